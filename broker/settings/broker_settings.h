@@ -138,16 +138,31 @@ void broker_settings_man(const struct broker_settings *bs, struct bytes *to);
 
 /* ---- topics --------------------------------------------------------------------------------- */
 
+/* compression.type. Values from 0 up are the codec ids in a record batch's attributes. */
+enum topic_compression {
+    TOPIC_COMPRESSION_PRODUCER = -1, /* keep the producer's codec */
+    TOPIC_COMPRESSION_NONE = 0,
+    TOPIC_COMPRESSION_GZIP = 1,
+    TOPIC_COMPRESSION_SNAPPY = 2,
+    TOPIC_COMPRESSION_LZ4 = 3,
+    TOPIC_COMPRESSION_ZSTD = 4,
+};
+
 /* A topic's settings as they hold: its own, else the broker's. Names are Kafka's. */
 struct topic_settings {
     bool cleanup_delete; /* cleanup.policy */
     bool cleanup_compact;
+    enum topic_compression compression_type;
+    int32_t compression_gzip_level; /* -1 is zlib's default */
+    int32_t compression_lz4_level;
+    int32_t compression_zstd_level;
     int64_t delete_retention_ms;
     int64_t file_delete_delay_ms;
     int64_t flush_messages; /* 1 here when nothing is set: Apache Kafka has 9223372036854775807 */
     int64_t flush_ms;
     int32_t index_interval_bytes;
     int64_t max_compaction_lag_ms;
+    int32_t max_decompressed_message_bytes; /* of one record */
     int32_t max_message_bytes;
     int64_t message_timestamp_after_max_ms;
     int64_t message_timestamp_before_max_ms;

@@ -29,6 +29,7 @@ static const struct {
     {"local.retention.bytes", {{"log.local.retention.bytes", 1}}},
     {"local.retention.ms", {{"log.local.retention.ms", 1}}},
     {"max.compaction.lag.ms", {{"log.cleaner.max.compaction.lag.ms", 1}}},
+    {"max.decompressed.message.bytes", {{"max.decompressed.message.bytes", 1}}},
     {"max.message.bytes", {{"message.max.bytes", 1}}},
     {"message.timestamp.after.max.ms", {{"log.message.timestamp.after.max.ms", 1}}},
     {"message.timestamp.before.max.ms", {{"log.message.timestamp.before.max.ms", 1}}},
@@ -156,17 +157,36 @@ static void resolve_words(const struct resolving *r, struct topic_settings *out)
     setting_value_free(&type);
 }
 
+static enum topic_compression resolve_compression(const struct resolving *r)
+{
+    static const char *const CODECS[] = {"uncompressed", "gzip", "snappy", "lz4", "zstd"};
+    struct setting_value type = resolve(r, "compression.type", SETTING_STRING);
+    enum topic_compression codec = TOPIC_COMPRESSION_PRODUCER;
+    for (size_t i = 0; i < sizeof CODECS / sizeof CODECS[0]; i++) {
+        if (strcmp(type.string, CODECS[i]) == 0) {
+            codec = (enum topic_compression)i;
+        }
+    }
+    setting_value_free(&type);
+    return codec;
+}
+
 struct topic_settings topic_settings_resolve(const struct broker_settings *bs,
                                              config_override_of override_of, void *ctx)
 {
     const struct resolving r = {.bs = bs, .override_of = override_of, .ctx = ctx};
     struct topic_settings out = {
+        .compression_type = resolve_compression(&r),
+        .compression_gzip_level = int_of(&r, "compression.gzip.level"),
+        .compression_lz4_level = int_of(&r, "compression.lz4.level"),
+        .compression_zstd_level = int_of(&r, "compression.zstd.level"),
         .delete_retention_ms = long_of(&r, "delete.retention.ms"),
         .file_delete_delay_ms = long_of(&r, "file.delete.delay.ms"),
         .flush_messages = long_of(&r, "flush.messages"),
         .flush_ms = long_of(&r, "flush.ms"),
         .index_interval_bytes = int_of(&r, "index.interval.bytes"),
         .max_compaction_lag_ms = long_of(&r, "max.compaction.lag.ms"),
+        .max_decompressed_message_bytes = int_of(&r, "max.decompressed.message.bytes"),
         .max_message_bytes = int_of(&r, "max.message.bytes"),
         .message_timestamp_after_max_ms = long_of(&r, "message.timestamp.after.max.ms"),
         .message_timestamp_before_max_ms = long_of(&r, "message.timestamp.before.max.ms"),
