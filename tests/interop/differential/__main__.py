@@ -1,0 +1,95 @@
+"""Sends the same seeded requests to Apache Kafka and barnabasd and compares the responses.
+
+Exits with 1 on an unexplained difference, an API version that was not covered, or a failure of either broker.
+"""
+import argparse
+import itertools
+import os
+import signal
+import sys
+import time
+
+from . import generators  # noqa: F401  (registers the generators)
+from .nodes import NodeError, start_nodes
+from .protocol import load_apis
+from .report import Report
+from .scenario import FAMILIES, SWEEP_SEED, Scenario
+
+PROGRESS_INTERVAL_S = 10
+
+
+def parse_arguments():
+    parser = argparse.ArgumentParser(prog='python3 -m tests.interop.differential', description=__doc__)
+    parser.add_argument('--barnabasd', default=os.environ.get('BARNABASD', 'build/asan/broker/barnabasd'), help='default: %(default)s')
+    parser.add_argument('--jars', default=os.environ.get('JARS', os.path.expanduser('~/.cache/barnabas-interop/java/jars')),
+                        help="the directory of Kafka's jars; default: %(default)s")
+    parser.add_argument('--requests', type=int, default=20000, help='compare at least this many; default: %(default)s')
+    parser.add_argument('--seed', type=int, default=1, help='the first seed; default: %(default)s')
+    parser.add_argument('--family', action='append', choices=FAMILIES, help='run only this family (repeatable)')
+    parser.add_argument('--scenario', action='append', metavar='FAMILY:SEED', help='run only this scenario (repeatable)')
+    parser.add_argument('--verbose', action='store_true', help='print every request and response')
+    parser.add_argument('--coverage', action='store_true', help='print the outcomes per API and the intended differences seen')
+    arguments = parser.parse_args()
+    if arguments.seed <= SWEEP_SEED:
+        parser.error('--seed must be positive')
+    for name in arguments.scenario or []:
+        family, _, seed = name.partition(':')
+        if family not in FAMILIES or not seed.isdigit():
+            parser.error('scenario %s is not FAMILY:SEED; the families are %s' % (name, ', '.join(FAMILIES)))
+    return arguments
+
+
+def advertised_versions(node):
+    """Returns {API name: versions}. Produce 0 to 2 are left out: both brokers advertise them, but they have no schema (KIP-896)."""
+    by_key = {api.key: api for api in node.apis.values()}
+    return {by_key[row['ApiKey']].name: range(max(row['MinVersion'], by_key[row['ApiKey']].versions[0]), row['MaxVersion'] + 1)
+            for row in node.call('ApiVersions', 0)['ApiKeys']}
+
+
+def scenario_names(arguments, report):
+    for seed in itertools.chain([SWEEP_SEED], itertools.count(arguments.seed)):
+        before = report.requests
+        yield from ('%s:%d' % (family, seed) for family in arguments.family or FAMILIES)
+        if report.requests >= arguments.requests or report.requests == before:
+            return
+
+
+def run_scenarios(arguments, nodes, report):
+    """Returns a list of failures other than differences."""
+    advertised = advertised_versions(nodes[1])
+    started = reported = time.monotonic()
+    completed = []
+    for name in arguments.scenario or scenario_names(arguments, report):
+        try:
+            completed.append(Scenario(name, nodes, advertised, report).run())
+        except (NodeError, ConnectionError) as error:
+            logs = ''.join('End of the log of %s:\n%s\n' % (node.name, node.process.log()[-2500:]) for node in nodes)
+            return ['%sScenario %s: %s' % (logs, name, error)]
+        if time.monotonic() - reported >= PROGRESS_INTERVAL_S:
+            reported = time.monotonic()
+            print('%4d s  %6d requests  %d unexplained differences' % (reported - started, report.requests, len(report.unexplained)), flush=True)
+    print('%d scenarios in %d s; %d ended early at a difference' % (len(completed), time.monotonic() - started, completed.count(False)))
+    uncovered = [] if arguments.scenario or arguments.family else report.uncovered(advertised)
+    return ['Advertised but not covered: ' + ', '.join(uncovered)] if uncovered else []
+
+
+def main():
+    arguments = parse_arguments()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # A normal exit stops the brokers.
+    report = Report(arguments.verbose)
+    print('Starting barnabasd and Apache Kafka', flush=True)
+    nodes = start_nodes(load_apis(arguments.jars), arguments.jars, arguments.barnabasd)
+    failures = run_scenarios(arguments, nodes, report)
+    if status := nodes[1].process.stop():
+        failures.append('%s\nbarnabasd exited with %d' % (nodes[1].process.log()[-4000:], status))
+    if arguments.coverage:
+        report.print_coverage()
+    report.print_differences()
+    print('', *failures, sep='\n')
+    print('%d requests compared (%d without any error), %d unexplained differences' % (
+        report.requests, report.successes.total(), len(report.unexplained)))
+    return 1 if failures or report.unexplained else 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())

@@ -1,0 +1,102 @@
+"""Topic and broker configuration. These scenarios write no records, so retention and compaction have nothing to act on."""
+from ..nodes import NODE_ID
+from ..scenario import Changes, family, generator
+from .values import INT32_MAX, INT64_MAX, create_topic, maybe_repeat, pick_topic
+
+TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS = 2, 4, 8, 16
+SET, DELETE, APPEND, SUBTRACT = range(4)
+# name: (ordinary values, boundary values and mistakes)
+TOPIC_CONFIGS = {
+    'cleanup.policy': (['delete', 'compact', 'compact,delete'], ['delete, compact', 'delete,delete', 'Compact']),
+    'compression.type': (['producer', 'uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'], ['none', 'GZIP']),
+    'compression.gzip.level': ([-1, 1, 9], [0, 10]),
+    'compression.lz4.level': ([1, 17], [0, 18]),
+    'compression.zstd.level': ([-131072, 3, 22], [23]),
+    'retention.ms': ([-1, 0, 60000, INT64_MAX], [-2, INT64_MAX + 1, ' 5 ', '+5', '007', '1.5', '1h']),
+    'retention.bytes': ([-1, 0, 1000000], [-2]),
+    'segment.bytes': ([1048576, INT32_MAX], [1048575, INT32_MAX + 1]),
+    'segment.ms': ([1, 60000], [0]),
+    'max.message.bytes': ([0, 2000000], [-1]),
+    'min.insync.replicas': ([1, 2], [0]),
+    'min.cleanable.dirty.ratio': (['0.1', '0.75'], [0, 1, '1.1', '.5', '1e-1']),
+    'min.compaction.lag.ms': ([0, 5000], [-1]),
+    'max.compaction.lag.ms': ([1000, INT64_MAX], [0]),
+    'delete.retention.ms': ([0, 1000], [-1]),
+    'message.timestamp.type': (['CreateTime', 'LogAppendTime'], ['createtime']),
+    'message.timestamp.before.max.ms': ([0, 1000], [-1]),
+    'unclean.leader.election.enable': (['true', 'false'], ['TRUE', 1, 'yes']),
+    'leader.replication.throttled.replicas': (['*', '0:1', '0:1,1:1'], ['0', '*,0:1']),
+}
+BROKER_CONFIGS = {
+    'log.retention.bytes': ([-1, 10 ** 12], ['1g']),
+    'message.max.bytes': ([100000, 2000000], [-1]),
+    'compression.type': (['producer', 'lz4'], ['none']),
+    'log.message.timestamp.type': (['CreateTime', 'LogAppendTime'], ['now']),
+    'log.cleaner.delete.retention.ms': ([1000], [-1]),
+    'auto.create.topics.enable': (['true'], ['false']),  # Not dynamic.
+}
+
+
+@family
+def configs(s):
+    s.cleanups.append(lambda node: node.call('IncrementalAlterConfigs', 1, Resources=[
+        dict(ResourceType=BROKER, ResourceName=broker, Configs=[
+            dict(Name=name, ConfigOperation=DELETE, Value=None) for name in BROKER_CONFIGS if name != 'auto.create.topics.enable'])
+        for broker in ('', str(NODE_ID))]))
+    create_topic(s, 'a', 1)
+    create_topic(s, 'b', 1, {'cleanup.policy': 'compact'})
+
+
+def pick_configs(s, table):
+    def config():
+        name = s.choice(list(table))
+        value = str(s.choice(table[name][s.chance(0.15)]))
+        if table is TOPIC_CONFIGS and s.chance(0.03):
+            name = s.pick('unknown', '', name + '\0')
+        return dict(Name=name, Value=s.usually(value, None, '', 'abc', value + '\0x'))
+
+    return maybe_repeat(s, s.some(config, key=lambda entry: entry['Name']))
+
+
+def pick_resources(s):
+    """Returns pairs of a resource and the table of its configs."""
+    def resource():
+        if s.chance(0.7):
+            return dict(ResourceType=TOPIC, ResourceName=pick_topic(s).name), TOPIC_CONFIGS
+        return dict(ResourceType=BROKER, ResourceName=s.usually(s.pick('', str(NODE_ID)), '7', 'abc')), BROKER_CONFIGS
+
+    return s.some(resource, key=lambda pair: pair[0]['ResourceName'])
+
+
+@generator('DescribeConfigs', configs=10)
+def describe_configs(s):
+    def keys(table):
+        # A broker's full list describes the implementation (threads, paths, plug-ins), so broker configs are read by name.
+        if table is TOPIC_CONFIGS and s.chance(0.3):
+            return s.pick(None, [])
+        return s.sample(list(table), 5) + s.usually([], ['unknown'], ['compression.type\0'])
+
+    s.send(Resources=[dict(resource, ConfigurationKeys=keys(table)) for resource, table in pick_resources(s)],
+           IncludeSynonyms=s.chance(0.5), IncludeDocumentation=s.chance(0.2))
+
+
+@generator('AlterConfigs', Changes.METADATA, configs=3)
+def alter_configs(s):
+    s.send(Resources=[dict(resource, Configs=pick_configs(s, table)) for resource, table in pick_resources(s)], ValidateOnly=s.chance(0.2))
+
+
+@generator('IncrementalAlterConfigs', Changes.METADATA, configs=6)
+def incremental_alter_configs(s):
+    def operation(name):
+        if name.endswith(('policy', 'throttled.replicas')):
+            return s.pick(SET, DELETE, APPEND, SUBTRACT)
+        return s.usually(s.pick(SET, SET, SET, DELETE), APPEND, SUBTRACT)
+
+    s.send(ValidateOnly=s.chance(0.2), Resources=[
+        dict(resource, Configs=[dict(config, ConfigOperation=operation(config['Name'])) for config in pick_configs(s, table)])
+        for resource, table in pick_resources(s)])
+
+
+@generator('ListConfigResources', configs=1)
+def list_config_resources(s):
+    s.send(ResourceTypes=s.some(lambda: s.usually(s.pick(TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS), 0, 3)))

@@ -1,0 +1,209 @@
+"""Classic consumer groups with dynamic and static members (KIP-345), and committed offsets.
+
+Session and rebalance timeouts are far longer than a scenario, so only requests change a group.
+"""
+import struct
+
+from ..scenario import Changes, family, generator
+from .values import INT64_MAX, create_topic, maybe_repeat, pick_partitions, pick_topics
+
+MAX_SESSION_TIMEOUT_MS = 1800000
+
+
+class Member:
+    def __init__(self, member_id='', instance_id=None):
+        self.id, self.instance_id = member_id, instance_id
+        self.protocols = None
+        self.is_waiting = False  # for a JoinGroup or SyncGroup response
+
+
+class Group:
+    def __init__(self, group_id, protocol_type='consumer'):
+        self.id, self.protocol_type = group_id, protocol_type
+        self.state, self.generation, self.protocol = 'Dead', 0, None
+        self.members = []  # in order of joining, so the leader is first
+        self.pending = []  # members that received MEMBER_ID_REQUIRED (KIP-394)
+        self.former = []
+
+
+@family
+def groups(s):
+    create_topic(s, 'a', 3)
+    create_topic(s, 'b', 1)
+    return [Group(s.prefix + 'g', s.pick('consumer', 'consumer', 'connect')), Group(s.prefix + s.pick('h', 'g\0h', 'é /', 'x' * 300))]
+
+
+def pick_group(s):
+    return s.usually(s.state[s.chance(0.2)], Group(s.prefix + 'missing'), Group(''))
+
+
+def pick_group_ids(s):
+    return maybe_repeat(s, s.some(lambda: pick_group(s).id))
+
+
+def pick_member(s, group):
+    """Never returns a member with a request in flight, because a client waits for each response."""
+    stranger = s.pick(Member('stranger'), Member(), *group.former[-2:], *group.pending)
+    idle = [member for member in group.members if not member.is_waiting]
+    return s.usually(s.choice(idle), stranger) if idle else stranger
+
+
+def identify(s, group, member):
+    return dict(GroupId=group.id, MemberId=member.id, GroupInstanceId=s.usually(member.instance_id, None, 'i1', 'unknown'))
+
+
+def pick_generation(s, group):
+    return s.usually(group.generation, group.generation - 1, group.generation + 1, -1)
+
+
+def refresh(s, group, joining=None):
+    """Updates `group` from the brokers. A member id that was not in the group before belongs to `joining`."""
+    described = s.probe('DescribeGroups', Groups=[group.id])['Groups'][0]
+    group.state = described['GroupState']
+    current = {member['MemberId']: member['GroupInstanceId'] for member in described['Members']}
+    gone = [member for member in group.members if member.id not in current]
+    for member_id in current.keys() - {member.id for member in group.members}:
+        joining.id, joining.instance_id = member_id, current[member_id]
+        # A static member takes the position of the member that it replaces.
+        group.members.insert(group.members.index(gone[0]) if gone else len(group.members), joining)
+    group.former += gone
+    group.members = [member for member in group.members if member.id in current]
+    group.pending = [member for member in group.pending if member.id not in current]
+
+
+def pick_protocols(s):
+    topic = (s.prefix + s.pick('a', 'b')).encode()
+    subscription = struct.pack('>hih', 0, 1, len(topic)) + topic + struct.pack('>i', -1)
+    # All members rank the protocols alike, because the winner of a tied vote is unspecified.
+    names = s.usually(s.pick(['range'], ['range', 'sticky']), ['sticky'], ['range\0x'], [])
+    return [dict(Name=name, Metadata=subscription) for name in names]
+
+
+def join(s, group, member):
+    def on_response(response):
+        member.is_waiting = False
+        if response['ErrorCode'] == 'MEMBER_ID_REQUIRED':
+            group.pending.append(Member(response['MemberId']))
+        elif response['ErrorCode'] == 'NONE':
+            group.generation, group.protocol = response['GenerationId'], response['ProtocolName']
+
+    if not member.protocols or s.chance(0.2):
+        member.protocols = pick_protocols(s)
+    body = dict(identify(s, group, member), SessionTimeoutMs=MAX_SESSION_TIMEOUT_MS, RebalanceTimeoutMs=MAX_SESSION_TIMEOUT_MS,
+                ProtocolType=group.protocol_type, Protocols=member.protocols, Reason=s.pick(None, 'test'))
+    body.update(s.usually({}, dict(SessionTimeoutMs=s.pick(5999, MAX_SESSION_TIMEOUT_MS + 1)), dict(ProtocolType=s.pick('', 'other'))))
+    member.is_waiting = True
+    s.send_delayed(on_response, client_id=s.usually('client', '', 'other', 'a\0b'), **body)
+    refresh(s, group, member)
+
+
+@generator('JoinGroup', Changes.GROUPS, groups=6)
+def join_group(s):
+    group = pick_group(s)
+    if group not in s.state:
+        join(s, group, Member('stranger'))
+    elif not group.members or s.chance(0.4):
+        join(s, group, Member(instance_id=s.pick(None, None, None, 'i1', 'i2', 'i1\0x')))
+    else:
+        join(s, group, pick_member(s, group))
+    # Usually the other members follow, as real consumers do. Otherwise later requests meet a rebalance in progress.
+    if s.chance(0.75):
+        for member in group.pending + group.members:
+            if member in group.pending or group.state == 'PreparingRebalance' and not member.is_waiting:
+                join(s, group, member)
+
+
+@generator('SyncGroup', Changes.GROUPS, groups=8)
+def sync_group(s):
+    def on_response(_):
+        member.is_waiting = False
+
+    group = pick_group(s)
+    member = pick_member(s, group)
+    member.is_waiting = True
+    s.send_delayed(on_response, **identify(s, group, member), GenerationId=pick_generation(s, group),
+                   ProtocolType=s.usually(group.protocol_type, None, 'other'), ProtocolName=s.usually(group.protocol, None, 'other'),
+                   Assignments=[dict(MemberId=s.usually(other.id, 'stranger'), Assignment=s.randbytes(s.pick(0, 4, 4))) for other in group.members])
+    refresh(s, group)
+
+
+@generator('Heartbeat', groups=4)
+def heartbeat(s):
+    group = pick_group(s)
+    s.send(**identify(s, group, pick_member(s, group)), GenerationId=pick_generation(s, group))
+
+
+@generator('LeaveGroup', Changes.GROUPS, groups=2.5)
+def leave_group(s):
+    group = pick_group(s)
+    members = s.some(lambda: s.usually(pick_member(s, group), Member('stranger'), *group.members), key=lambda member: member.id)
+    if len(group.members) > 2:  # The leader stays, because Kafka picks its successor by the hash of random member ids.
+        leader = group.members[0]
+        members = [member for member in members if member is not leader and (not member.instance_id or member.instance_id != leader.instance_id)]
+    s.send(GroupId=group.id, MemberId=members[0].id if members else 'stranger', Members=[
+        dict(MemberId=s.usually(member.id, '', 'stranger'), GroupInstanceId=s.usually(member.instance_id, None, 'unknown'),
+             Reason=s.pick(None, 'test')) for member in maybe_repeat(s, members)])
+    refresh(s, group)
+
+
+@generator('OffsetCommit', Changes.GROUPS, groups=7)
+def offset_commit(s):
+    def partition(index):
+        return dict(PartitionIndex=index, CommittedOffset=s.usually(s.randrange(100), -1, -2, INT64_MAX), CommittedLeaderEpoch=s.pick(-1, 0, 5, -2),
+                    CommittedMetadata=s.usually(s.pick('', None, 'text', 'a\0b'), 'x' * 4096, 'x' * 4097, 'é' * 4096, '\U0001f600' * 2049))
+
+    group = pick_group(s)
+    committer = dict(GroupId=group.id)
+    if s.chance(0.9 if group.members else 0.2):
+        committer = dict(identify(s, group, pick_member(s, group)), GenerationIdOrMemberEpoch=pick_generation(s, group))
+    s.send(**committer, RetentionTimeMs=s.pick(-1, 86400000), Topics=[
+        dict(Name=topic.name, TopicId=topic.id, Partitions=[partition(i) for i in pick_partitions(s, topic)]) for topic in pick_topics(s)])
+
+
+@generator('OffsetFetch', groups=5)
+def offset_fetch(s):
+    def topics(with_ids):
+        if s.version >= 2 and s.chance(0.3):
+            return None
+        return [dict(Name=topic.name, PartitionIndexes=pick_partitions(s, topic), **(dict(TopicId=topic.id) if with_ids else {}))
+                for topic in pick_topics(s)]
+
+    if s.version < 8:
+        s.send(GroupId=pick_group(s).id, Topics=topics(False), RequireStable=s.chance(0.5))
+    else:
+        s.send(RequireStable=s.chance(0.5), Groups=[
+            dict(GroupId=group_id, MemberId=s.usually(None, 'stranger'), MemberEpoch=s.usually(-1, 3), Topics=topics(True))
+            for group_id in pick_group_ids(s)])
+
+
+@generator('OffsetDelete', Changes.GROUPS, groups=2)
+def offset_delete(s):
+    s.send(GroupId=pick_group(s).id, Topics=[
+        dict(Name=topic.name, Partitions=[dict(PartitionIndex=i) for i in pick_partitions(s, topic)]) for topic in pick_topics(s)])
+
+
+@generator('DescribeGroups', groups=2)
+def describe_groups(s):
+    s.send(Groups=pick_group_ids(s), IncludeAuthorizedOperations=s.chance(0.5))
+
+
+@generator('ListGroups', groups=1.5)
+def list_groups(s):
+    states = s.some(lambda: s.pick('Stable', 'Empty', 'PreparingRebalance', 'CompletingRebalance', 'stable', ' EMPTY ', 'unknown', 'Stable\0x'))
+    s.send(StatesFilter=s.pick([], states), TypesFilter=s.pick([], s.some(lambda: s.pick('classic', 'Classic', 'consumer', 'other'))))
+
+
+@generator('DeleteGroups', Changes.GROUPS, groups=1.5)
+def delete_groups(s):
+    s.send(GroupsNames=[group_id for group_id in pick_group_ids(s) if group_id])  # All scenarios share the group with the empty id.
+
+
+@generator('FindCoordinator', groups=1)
+def find_coordinator(s):
+    key_type, case = (0, None) if s.version == 0 or s.chance(0.8) else s.pick((1, 'transactions'), (2, 'share groups'))
+    s.send(case, Key=pick_group(s).id, KeyType=key_type, CoordinatorKeys=pick_group_ids(s))
+
+
+@generator('ConsumerGroupHeartbeat', groups=0.2)
+def consumer_group_heartbeat(s):
+    s.send(GroupId=pick_group(s).id, MemberId='member', RebalanceTimeoutMs=60000, SubscribedTopicNames=[s.prefix + 'a'], TopicPartitions=[])

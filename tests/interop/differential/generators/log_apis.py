@@ -1,0 +1,103 @@
+"""Reading and trimming partition logs, with and without fetch sessions (KIP-227)."""
+import collections
+
+from .. import batches
+from ..nodes import TIMEOUT_MS
+from ..scenario import Changes, family, generator
+from .values import (HOUR_MS, INT32_MAX, INT64_MAX, create_topic, maybe_repeat, past_timestamp, pick_partitions, pick_topics,
+                     topic_partitions)
+
+FETCH_TOPIC_IDS_SINCE = 13
+
+
+class LogState:
+    def __init__(self, compressed):
+        self.compressed = compressed
+        self.codecs = range(batches.ZSTD + 1) if compressed else [batches.NONE]
+        self.end_offsets = collections.Counter()  # by (topic id, partition)
+        self.producers = []
+        self.sessions = {}  # whether the session uses topic ids: (session id, next epoch)
+
+
+@family
+def logs(s):
+    s.state = LogState(compressed=s.chance(0.7))
+    options = {
+        'compression.type': ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'] if s.state.compressed else ['uncompressed'],
+        'cleanup.policy': ['compact', 'compact,delete'],
+        'message.timestamp.type': ['LogAppendTime'],
+        'message.timestamp.before.max.ms': [str(50 * HOUR_MS)],
+        'message.timestamp.after.max.ms': ['0', str(INT64_MAX)],
+        'max.message.bytes': ['2000'],
+        'min.insync.replicas': ['2'],
+    }
+    for suffix, partitions in ('a', 2), ('b', 1):
+        create_topic(s, suffix, partitions, {name: s.choice(values) for name, values in options.items() if s.chance(0.3)})
+    s.run_step('InitProducerId', s.pick_version('InitProducerId'))
+    return s.state
+
+
+def pick_offset(s, topic, partition):
+    end = s.state.end_offsets[topic.id, partition]
+    return s.usually(s.pick(end, s.randint(0, end), s.randint(end // 2, end)), 0, end + 1, -1, -2, INT64_MAX)
+
+
+def pick_leader_epoch(s):
+    return s.usually(s.pick(-1, 0), 1, -2)
+
+
+def fetch_partition(s, topic, partition):
+    # The size of a recompressed batch depends on the library, so limits between batches are used only without compression.
+    limit = s.usually(1 << 20, 0, 1, INT32_MAX) if s.state.compressed or s.chance(0.5) else s.randrange(600)
+    return dict(Partition=partition, FetchOffset=pick_offset(s, topic, partition), CurrentLeaderEpoch=pick_leader_epoch(s),
+                LastFetchedEpoch=s.usually(-1, 0, 1), PartitionMaxBytes=limit)
+
+
+@generator('Fetch', Changes.LOGS, logs=12)
+def fetch(s):
+    uses_ids = s.version >= FETCH_TOPIC_IDS_SINCE
+    session, epoch = 0, -1
+    if s.version >= 7 and s.chance(0.7):
+        session, epoch = s.state.sessions.get(s.usually(uses_ids, uses_ids, not uses_ids), (0, 0))
+        session, epoch = s.usually((session, epoch), (session, epoch + 1), (session, 0), (session, -1), (12345, 1))
+    topics = [] if epoch > 0 and s.chance(0.4) else pick_topics(s)
+    forgotten = pick_topics(s) if epoch > 0 and s.chance(0.2) else []
+    response = s.send(
+        MaxWaitMs=s.usually(0, 5, -1), MinBytes=s.usually(1, 0, INT32_MAX), MaxBytes=s.usually(INT32_MAX, 0, 1), IsolationLevel=s.pick(0, 1),
+        SessionId=session, SessionEpoch=epoch, RackId=s.usually('', 'rack'),
+        Topics=[dict(Topic=topic.name, TopicId=topic.id, Partitions=[fetch_partition(s, topic, i) for i in pick_partitions(s, topic)])
+                for topic in topics],
+        ForgottenTopicsData=[dict(Topic=topic.name, TopicId=topic.id, Partitions=pick_partitions(s, topic)) for topic in forgotten])
+    if response.get('SessionId'):
+        s.state.sessions[uses_ids] = response['SessionId'], epoch + 1
+    elif response.get('ErrorCode') == 'FETCH_SESSION_ID_NOT_FOUND':
+        s.state.sessions.pop(uses_ids, None)
+
+
+@generator('ListOffsets', logs=6)
+def list_offsets(s):
+    def partition(index):
+        timestamp = s.usually(s.pick(-1, -2, -3, past_timestamp(s), past_timestamp(s)), -4, -5, -6, -7, 0, INT64_MAX)
+        return dict(PartitionIndex=index, CurrentLeaderEpoch=pick_leader_epoch(s), Timestamp=timestamp)
+
+    s.send(ReplicaId=s.usually(-1, -2), IsolationLevel=s.pick(0, 1), TimeoutMs=TIMEOUT_MS, Topics=[
+        dict(Name=topic.name, Partitions=[partition(i) for i in maybe_repeat(s, pick_partitions(s, topic))]) for topic in pick_topics(s)])
+
+
+@generator('DeleteRecords', Changes.LOGS, logs=1)
+def delete_records(s):
+    s.send(TimeoutMs=TIMEOUT_MS, Topics=[
+        dict(Name=topic.name, Partitions=[dict(PartitionIndex=i, Offset=pick_offset(s, topic, i)) for i in pick_partitions(s, topic)])
+        for topic in pick_topics(s)])
+
+
+@generator('OffsetForLeaderEpoch', logs=1)
+def offset_for_leader_epoch(s):
+    s.send(ReplicaId=s.pick(-1, -2), Topics=[dict(Topic=topic.name, Partitions=[
+        dict(Partition=i, CurrentLeaderEpoch=pick_leader_epoch(s), LeaderEpoch=s.pick(0, 0, -1, 1)) for i in pick_partitions(s, topic)])
+        for topic in pick_topics(s)])
+
+
+@generator('DescribeProducers', logs=1.5)
+def describe_producers(s):
+    s.send(Topics=topic_partitions(s, 'Name', 'PartitionIndexes'))
