@@ -72,7 +72,7 @@ def moves_round():
     tools('Unknown broker id 9', *reassign, '--execute', *plan([1, 2, 9]), code=1)
 
     # Settings of one broker, of all, of a topic; where each comes from.
-    configs = ['kafka.admin.ConfigCommand', *at]
+    configs = ['ConfigCommand', *at]
     tools('Completed updating default config for brokers', *configs, '--alter', '--entity-type', 'brokers', '--entity-default', '--add-config',
           'log.retention.ms=70000000')
     tools('Completed updating config for broker 2', *configs, '--alter', '--entity-type', 'brokers', '--entity-name', '2', '--add-config',

@@ -115,6 +115,8 @@ go_client() {
 
 java_jars() {
     [ -f "$CACHE/java/.complete" ] && cmp -s $HERE/java/pom.xml "$CACHE/java/pom.xml" && return 0
+    # Maven only adds files, so the jars of an earlier version would stay on the class path.
+    rm -rf "$CACHE/java/jars" "$CACHE/java/.complete"
     mkdir -p "$CACHE/java" && cp $HERE/java/pom.xml "$CACHE/java/"
     (cd "$CACHE/java" && mvn -q -B dependency:copy-dependencies -DoutputDirectory=jars) >"$WORK/mvn.out" 2>&1 &&
         touch "$CACHE/java/.complete" || { tail -n 20 "$WORK/mvn.out"; return 1; }
@@ -179,9 +181,9 @@ tools_round() {
     tool 'Created topic' $tools.TopicCommand --create --topic $topic --partitions 3 --config retention.ms=1000000 &&
         tool '' $tools.TopicCommand --alter --topic $topic --partitions 4 &&
         tool 'PartitionCount: 4.*retention.ms=1000000' $tools.TopicCommand --describe --topic $topic &&
-        tool 'Completed updating' kafka.admin.ConfigCommand --entity-type topics --entity-name $topic --alter --add-config flush.messages=1000 &&
-        tool 'flush.messages=1000' kafka.admin.ConfigCommand --entity-type topics --entity-name $topic --describe &&
-        tool "'abc' is not a number" kafka.admin.ConfigCommand --entity-type topics --entity-name $topic --alter --add-config flush.ms=abc &&
+        tool 'Completed updating' $tools.ConfigCommand --entity-type topics --entity-name $topic --alter --add-config flush.messages=1000 &&
+        tool 'flush.messages=1000' $tools.ConfigCommand --entity-type topics --entity-name $topic --describe &&
+        tool "'abc' is not a number" $tools.ConfigCommand --entity-type topics --entity-name $topic --alter --add-config flush.ms=abc &&
         tool "^$topic:3:0" $tools.GetOffsetShell --topic $topic &&
         tool 'LeaderId: +1' $tools.MetadataQuorumCommand describe --status &&
         tool 'Leader' $tools.MetadataQuorumCommand describe --replication &&

@@ -26,6 +26,9 @@ import schema  # noqa: E402  (found through the line above)
 # A string, or a comment to the end of its line: comments are not JSON, and strings may hold slashes.
 STRING_OR_COMMENT = re.compile(r'"(?:[^"\\]|\\.)*"|//[^\n]*')
 
+# The API versions that Kafka 4.4.0 added and we do not serve yet (broker/docs/compatibility.md).
+NOT_BUILT = {'ApiVersions': 5, 'DeleteGroups': 3}
+
 
 def read_json(text):
     return json.loads(STRING_OR_COMMENT.sub(
@@ -53,6 +56,19 @@ def versions(text):
     if text is None or text == 'none':
         return schema.NONE
     return schema.versions(text.replace('+', '-'))
+
+
+def fields_before(fields, version):
+    return [dict(field, fields=fields_before(field.get('fields', []), version))
+            for field in fields if versions(field['versions'])[0] < version]
+
+
+def without_unbuilt_version(message):
+    """Returns Kafka's schema without its latest version, if NOT_BUILT lists that version."""
+    first, last = versions(message['validVersions'])
+    if NOT_BUILT.get(re.sub('(Request|Response)$', '', message['name'])) != last:
+        return message
+    return dict(message, validVersions='%d-%d' % (first, last - 1), fields=fields_before(message['fields'], last))
 
 
 def field_name(field):
@@ -148,7 +164,7 @@ def main():
             for m in schema.parse(path)]
     for message in ours:
         if message.kafka in theirs:
-            compare.message(message, theirs[message.kafka])
+            compare.message(message, without_unbuilt_version(theirs[message.kafka]))
         else:
             compare.differences.append('%s: Kafka has no %s among what was given' % (
                 message.name, message.kafka))

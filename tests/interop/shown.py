@@ -120,7 +120,7 @@ class Printed:
     def configs(self, kind):
         """By topic or broker and setting: value, where it comes from, what else it would be."""
         rows = {}
-        for line in self('kafka.admin.ConfigCommand', '--describe', '--all', '--entity-type', kind).splitlines():
+        for line in self('ConfigCommand', '--describe', '--all', '--entity-type', kind).splitlines():
             found = re.match(r'(?:All configs for (?:topic|broker) (\S+)|Default configs for .*) are:$', line)
             if found:
                 its = rows.setdefault(found.group(1), {})
@@ -300,7 +300,7 @@ def fill(servers, tools):
         json.dump({'version': 1, 'partitions': [{'topic': 'pairs', 'partition': 1, 'offset': 30}]}, file)
     tools('low_watermark: 30', 'DeleteRecordsCommand', *at, '--offset-json-file', path)
     for entity, setting in (['--entity-name', '2'], 'leader.replication.throttled.rate=100000000'), (['--entity-default'], 'message.max.bytes=2000000'):
-        tools('Completed updating', 'kafka.admin.ConfigCommand', *at, '--alter', '--entity-type', 'brokers', *entity, '--add-config', setting)
+        tools('Completed updating', 'ConfigCommand', *at, '--alter', '--entity-type', 'brokers', *entity, '--add-config', setting)
     reading = ['kcat', '-b', servers.bootstrap, '-X', 'auto.offset.reset=earliest', '-X', 'auto.commit.interval.ms=200']
     subprocess.run(reading + ['-G', 'left', '-c', '5', 'orders'], check=True, capture_output=True)
     consumers = [subprocess.Popen(reading + ['-X', 'client.id=' + name, '-G', 'readers', 'orders', 'pairs'], stdout=subprocess.DEVNULL,

@@ -205,7 +205,7 @@ def the_rest_round(servers, tools):
     for where in at, controllers:
         tools('Cluster ID: ', 'ClusterTool', 'cluster-id', *where)
         tools(r'Feature: eligible.leader.replicas.version.*FinalizedVersionLevel: 1\b', 'FeatureCommand', *where, 'describe')
-        tools('min.insync.replicas=2', 'kafka.admin.ConfigCommand', *where, '--describe', '--entity-type', 'brokers', '--entity-name', '1', '--all')
+        tools('min.insync.replicas=2', 'ConfigCommand', *where, '--describe', '--entity-type', 'brokers', '--entity-name', '1', '--all')
         tools('No partition reassignments found', 'reassign.ReassignPartitionsCommand', *where, '--list')
     tools(r'(?s)(\d +127.0.0.1 .*unfenced +broker.*){3}', 'ClusterTool', 'list-endpoints', *at, '--include-fenced-brokers')
     tools(r'(?s)(\d +127.0.0.1 .*controller.*){3}', 'ClusterTool', 'list-endpoints', *controllers)
@@ -218,7 +218,7 @@ def the_rest_round(servers, tools):
     tools('was upgraded to 1', *features, 'upgrade', '--feature', 'eligible.leader.replicas.version=1')
 
     # min.insync.replicas belongs to the cluster or to a topic, as long as there are eligible leaders.
-    configs = ['kafka.admin.ConfigCommand', *at, '--alter', '--entity-type', 'brokers']
+    configs = ['ConfigCommand', *at, '--alter', '--entity-type', 'brokers']
     tools('min.insync.replicas of one broker cannot be changed', *configs, '--entity-name', '1', '--add-config', 'min.insync.replicas=1', code=1)
     tools('cannot be removed', *configs, '--entity-default', '--delete-config', 'min.insync.replicas', code=1)
     tools('Completed updating', *configs, '--entity-default', '--add-config', 'min.insync.replicas=2')

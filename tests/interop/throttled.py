@@ -24,7 +24,7 @@ def throttled_round():
     servers = Cluster(3, 'min.insync.replicas=1').start()
     tools = Tools()
     at = ['--bootstrap-server', servers.bootstrap]
-    configs = ['kafka.admin.ConfigCommand', *at]
+    configs = ['ConfigCommand', *at]
     reassign = ['reassign.ReassignPartitionsCommand', *at]
     tools('Created topic', 'TopicCommand', *at, '--create', '--topic', 'moved', '--replica-assignment', '1')
     subprocess.run(['kcat', '-P', '-b', servers.bootstrap, '-t', 'moved', '-X', 'acks=all'],

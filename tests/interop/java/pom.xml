@@ -3,7 +3,7 @@
   <groupId>interop</groupId>
   <artifactId>interop</artifactId>
   <version>1</version>
-  <properties><kafka.version>4.3.1</kafka.version></properties>
+  <properties><kafka.version>4.4.0</kafka.version></properties>
   <dependencies>
     <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>${kafka.version}</version></dependency>
     <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-tools</artifactId><version>${kafka.version}</version></dependency>
