@@ -113,11 +113,18 @@ struct api_context {
      * frees the request. */
     void (*answered)(void *ctx, struct request *request);
     void (*drop_connection)(void *ctx, struct request *request, const char *why);
+    /* While held, the request's connection delivers no further requests. */
+    void (*hold_connection)(void *ctx, struct request *request, bool held);
     void *ctx;
-    struct refused refused; /* zeroed at the start */
-    struct list orphans;    /* work under way for requests that are gone; list_init at the start */
+    struct list validations;    /* running validation jobs; the node initializes the list */
+    void (*drained)(void *ctx); /* set by api_drain */
+    struct refused refused;     /* zeroed at the start */
+    struct list orphans; /* work under way for requests that are gone; list_init at the start */
 };
 
+/* For shutdown, after all connections are closed. Returns true if no handler has a job on a worker
+ * thread. Otherwise `drained` is called with api->ctx when the last job ends. */
+bool api_drain(struct api_context *api, void (*drained)(void *ctx));
 /* Frees the orphans. For the owner, after a crash or a stop, when the logs are gone. */
 void api_forget(struct api_context *api);
 

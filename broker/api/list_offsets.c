@@ -4,6 +4,7 @@
  * not known right after an election). -2 is the debugging consumer: any replica answers with its
  * own log end, which is how an operator's tool learns follower lag. */
 #include "broker/api/handlers.h"
+#include "broker/api/validation_job.h"
 #include "common/base/mem.h"
 
 enum {
@@ -47,6 +48,7 @@ static void whole_free(struct list_offsets *whole)
 
 void api_forget(struct api_context *api)
 {
+    validation_jobs_free(api);
     while (api->orphans.next != NULL && !list_empty(&api->orphans)) {
         whole_free(CONTAINER_OF(api->orphans.next, struct list_offsets, orphan));
     }

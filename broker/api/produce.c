@@ -1,26 +1,40 @@
 /* Produce.
  *
- * Happy path: each partition's batch is appended straight from the frame it came in; the request
- * parks until every partition's wait fires (acks=1: our own end, acks=all: the high watermark),
- * then one answer leaves. Failure modes: an error of one partition is that partition's; the timeout
- * answers what other replicas lack with REQUEST_TIMED_OUT (the records stay in the log); acks=0 has
- * no answer, an error there closes the connection as Kafka does, so that the producer refreshes its
- * metadata. */
+ * Happy path: each partition's batch is validated and appended, in request order. The response is
+ * sent when every append is complete (acks=1: written locally; acks=all: below the high watermark).
+ *
+ * Batches are validated on the event loop up to a small budget per request, and on a worker after
+ * that. The connection delivers no further request until all batches are appended, which keeps each
+ * producer's records in order.
+ *
+ * Failure modes: an error affects only its partition. At the timeout, appends that are not yet
+ * replicated fail with REQUEST_TIMED_OUT, and their records stay in the log. With acks=0 an error
+ * closes the connection, as in Kafka, so that the producer refreshes its metadata. */
 #include <stdio.h>
 
 #include "broker/api/handlers.h"
+#include "broker/api/validation_job.h"
 #include "common/base/assert.h"
 #include "common/wire/batch.h"
 
-enum { LOOK_AGAIN_MS = 10, TELL_LIMIT_BYTES = 1 << 20, KEYLESS_MAX = 100 };
+enum {
+    LOOK_AGAIN_MS = 10,
+    /* In the units of validation_result.cost: about 4 MiB of uncompressed batches. */
+    EVENT_LOOP_BUDGET = 256 << 10,
+    /* These bound the memory that one small, highly compressed request can claim. */
+    RECORD_ERRORS_MAX = 10000,
+    EXPANSION_BYTES_MAX = 128 << 20,
+};
 
 struct produce;
 
 struct produce_part {
-    struct replica_append append;
+    struct replica_append append; /* append.error also holds errors found before the append */
     struct produce *produce;
+    const struct produce_request_partition *in;
     struct produce_response_partition_response *out;
     struct uuid topic_id;
+    uint64_t topic_key; /* from refused_topic */
     bool waiting;
 };
 
@@ -29,7 +43,11 @@ struct produce {
     struct produce_response *response;
     struct produce_part *parts;
     int32_t part_count;
-    int32_t waiting;
+    int32_t next_part; /* the first that is neither appended nor rejected */
+    int32_t waiting;   /* appends that are not complete */
+    size_t record_errors;
+    int64_t expansion_bytes; /* added to the batches by recompression */
+    struct validation_job *job;
     struct env_timer timeout;
 };
 
@@ -104,30 +122,20 @@ static void record_answer(struct produce_part *part)
     out->log_start_offset = part->append.log_start_offset;
 }
 
-/* Which records cost their batch its place (KIP-467): a producer blames those and no others. A
- * small batch may unpack to millions, so only the first of them are told, and none of a large one:
- * it has been unpacked once already, and everybody waits. */
-static void tell_keyless(struct produce_part *part, const struct wire_records *records)
+/* KIP-467: tells the producer which records caused the rejection. */
+static void report_record_errors(struct produce_part *part, const struct validation_result *result)
 {
-    struct request *request = part->produce->request;
-    struct record_walk walk;
-    struct record record;
-    if (record_walk_init(&walk, records->data, (size_t)records->size, TELL_LIMIT_BYTES, NULL) !=
-        ERR_NONE) {
+    struct produce *produce = part->produce;
+    if (result->record_error_count == 0 || produce->record_errors >= RECORD_ERRORS_MAX) {
         return;
     }
-    API_ARRAY(request, part->out->record_errors, KEYLESS_MAX);
-    part->out->record_errors.count = 0;
-    for (int32_t i = 0;
-         part->out->record_errors.count < KEYLESS_MAX && record_walk_next(&walk, &record); i++) {
-        if (record.key.size < 0) {
-            __typeof__(&part->out->record_errors.items[0]) error =
-                &part->out->record_errors.items[part->out->record_errors.count++];
-            error->batch_index = i;
-            error->batch_index_error_message = wire_str(log_keyless_message);
-        }
+    produce->record_errors += result->record_error_count;
+    API_ARRAY(produce->request, part->out->record_errors, (int32_t)result->record_error_count);
+    for (size_t i = 0; i < result->record_error_count; i++) {
+        part->out->record_errors.items[i].batch_index = result->record_errors[i].index;
+        part->out->record_errors.items[i].batch_index_error_message =
+            wire_str(result->record_errors[i].message);
     }
-    record_walk_free(&walk);
 }
 
 static void on_appended(struct replica_append *append)
@@ -137,7 +145,7 @@ static void on_appended(struct replica_append *append)
     ASSERT(part->waiting);
     part->waiting = false;
     record_answer(part);
-    if (--produce->waiting == 0) {
+    if (--produce->waiting == 0 && produce->next_part == produce->part_count) {
         finish(produce);
     }
 }
@@ -188,39 +196,38 @@ static void on_cancel(struct request *request)
 {
     struct produce *produce = request->state;
     env_timer_cancel(request->api->env, &produce->timeout);
+    if (produce->job != NULL) {
+        validation_job_cancel(produce->job);
+    }
     withdraw(produce, KAFKA_NETWORK_EXCEPTION);
 }
 
-/* What is demanded of a client's batch before a partition sees it (ProduceRequest.validateRecords,
- * LogValidator): one batch of magic 2, no control records, no transaction. */
-static int16_t check_batch(const struct request *request, const struct wire_records *records,
-                           const char **message)
+/* Checks that the field holds one batch that this request version allows. Source: Kafka's
+ * ProduceRequest.validateRecords. */
+static int16_t check_records_field(const struct request *request,
+                                   const struct wire_records *records, const char **message)
 {
+    enum { MAGIC_AT = 16 };
     struct batch batch;
-    enum err error = records->size > 0
-                         ? batch_parse(records->data, (size_t)records->size, &batch, NULL)
-                         : ERR_TRUNCATED;
-    if (error == ERR_UNSUPPORTED) {
-        *message = "records must be in a batch of magic 2";
-        return KAFKA_UNSUPPORTED_FOR_MESSAGE_FORMAT;
+    if (records->size > MAGIC_AT && records->data[MAGIC_AT] != 2) {
+        *message = "the records are not in message format 2; upgrade the producer";
+        return records->data[MAGIC_AT] < 2 ? KAFKA_INVALID_RECORD : KAFKA_CORRUPT_MESSAGE;
     }
-    if (error != ERR_NONE || batch.size != (uint32_t)records->size) {
-        *message = "a partition of a produce request holds exactly one record batch";
+    if (records->size <= 0 ||
+        batch_parse(records->data, (size_t)records->size, &batch, NULL) != ERR_NONE ||
+        batch.size != (uint32_t)records->size) {
+        *message = "each partition of a produce request must hold exactly one valid record batch";
         return KAFKA_INVALID_RECORD;
     }
     if (batch.attributes & BATCH_TRANSACTIONAL) {
-        *message = "transactions are not served by this broker";
+        *message = "this broker does not support transactions; unset transactional.id";
         return KAFKA_INVALID_TXN_STATE;
     }
-    if (batch.base_offset != 0) {
-        *message = "a produced batch's base offset must be 0";
-        return KAFKA_INVALID_RECORD;
-    }
     if (batch_codec(&batch) == BATCH_ZSTD && request->header.api_version < 7) {
-        *message = "zstd needs Produce version 7";
+        *message = "zstd requires Produce version 7; upgrade the producer or use another codec";
         return KAFKA_UNSUPPORTED_COMPRESSION_TYPE;
     }
-    return batch_check_produced(&batch, message);
+    return KAFKA_NONE;
 }
 
 /* Whose batch it is; false when it is of no idempotent producer, or none at all. */
@@ -242,165 +249,238 @@ static bool producer_of(const struct produce_request_partition *asked, uint64_t 
     return true;
 }
 
-/* Appends in the producer's order also where the log cannot tell (refused.c). */
-static bool append_in_turn(struct produce_part *part, struct replica *replica, uint64_t topic,
-                           const struct produce_request_partition *asked)
+static size_t frame_offset(const struct produce_part *part)
 {
-    struct request *request = part->produce->request;
-    struct refused *refused = &request->api->refused;
+    const struct buf *frame = part->produce->request->frame;
+    size_t offset = (size_t)(part->in->records.data - frame->data);
+    ASSERT(offset + (size_t)part->in->records.size <= frame->size);
+    return offset;
+}
+
+/* Returns the local leader, or NULL with the part's error set. The replica is looked up for each
+ * step, because it can be deleted or lose leadership while a worker validates. */
+static struct replica *find_leader(struct produce_part *part)
+{
+    if (part->append.error != KAFKA_NONE) {
+        return NULL;
+    }
+    struct replica *replica =
+        replicas_find(part->produce->request->api->replicas, &part->topic_id, part->in->index);
+    part->append.error =
+        replica != NULL ? replica_check(replica, -1, true) : KAFKA_NOT_LEADER_OR_FOLLOWER;
+    return part->append.error == KAFKA_NONE ? replica : NULL;
+}
+
+static void append_validated(struct produce_part *part, struct replica *replica,
+                             const struct validation_result *result)
+{
+    struct produce *produce = part->produce;
+    const struct produce_request *body = produce->request->body;
+    struct buf *rewritten = result->rewritten;
+    if (result->error != KAFKA_NONE) {
+        part->append.error = result->error;
+        part->append.message = result->message;
+        report_record_errors(part, result);
+    } else if (rewritten != NULL) {
+        produce->expansion_bytes += (int64_t)rewritten->size - part->in->records.size;
+        part->waiting =
+            !replica_append(replica, rewritten, 0, rewritten->size, body->acks, &part->append);
+    } else {
+        part->waiting = !replica_append(replica, produce->request->frame, frame_offset(part),
+                                        (size_t)part->in->records.size, body->acks, &part->append);
+    }
+}
+
+/* Kafka reports the log start offset with every error that the leader raises, except these. */
+static bool reports_log_start(int16_t error)
+{
+    return error != KAFKA_NOT_LEADER_OR_FOLLOWER && error != KAFKA_MESSAGE_TOO_LARGE &&
+           error != KAFKA_RECORD_LIST_TOO_LARGE && error != KAFKA_CORRUPT_MESSAGE &&
+           error != KAFKA_KAFKA_STORAGE_ERROR;
+}
+
+/* Appends or rejects the next part. `result` is NULL if the part failed before validation. A log
+ * accepts any sequence from an unknown producer, so refused.c enforces that producer's order. */
+static void complete_next_part(struct produce *produce, const struct validation_result *result)
+{
+    struct produce_part *part = &produce->parts[produce->next_part];
+    struct api_context *api = produce->request->api;
     struct replica_append *append = &part->append;
+    struct replica *replica = result != NULL ? find_leader(part) : NULL;
     struct refused_key key;
     int32_t sequence = 0;
-    int64_t now_ms = env_now_ms(request->api->env);
-    bool numbered = producer_of(asked, topic, &key, &sequence);
-    bool answered = true;
-    const struct log *log = replica != NULL ? replica_log(replica) : NULL; /* NULL: not open */
-    if (log != NULL && numbered && refused_before(refused, &key, sequence, now_ms) &&
-        !log_knows_producer(log, key.producer_id)) {
-        append->error = KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
-        append->message = "an earlier batch of this producer was refused and has to come first";
-        return true;
-    }
+    int64_t now_ms = env_now_ms(api->env);
+    bool idempotent = producer_of(part->in, part->topic_key, &key, &sequence);
     if (replica != NULL) {
-        const struct produce_request *body = request->body;
-        size_t at = (size_t)(asked->records.data - request->frame->data);
-        ASSERT(at + (size_t)asked->records.size <= request->frame->size);
-        answered = replica_append(replica, request->frame, at, (size_t)asked->records.size,
-                                  body->acks, append);
-    }
-    if (numbered && append->error == KAFKA_NONE) {
-        refused_forget(refused, &key);
-    } else if (numbered && kafka_error_retriable(append->error)) {
-        refused_note(refused, &key, sequence, now_ms);
-    }
-    return answered;
-}
-
-static void append_one(struct produce_part *part, const struct image_topic *topic, bool by_id,
-                       uint64_t named, const struct produce_request_partition *asked)
-{
-    struct request *request = part->produce->request;
-    part->append.done = on_appended;
-    part->append.ctx = part;
-    part->append.log_start_offset = -1;
-    part->append.log_append_time_ms = -1;
-    part->append.base_offset = -1;
-    struct replica *replica = api_replica(request, topic, by_id, asked->index, &part->append.error);
-    if (replica == NULL) {
-        (void)append_in_turn(part, NULL, named, asked);
-        record_answer(part);
-        return;
-    }
-    if (api_topic_internal(topic->name)) { /* a coordinator believes what it finds there */
-        part->append.error = KAFKA_INVALID_TOPIC_EXCEPTION;
-        part->append.message = "only its coordinators write to an internal topic";
-        record_answer(part);
-        return;
-    }
-    part->append.error = check_batch(request, &asked->records, &part->append.message);
-    if (part->append.error != KAFKA_NONE) {
-        record_answer(part);
-        return;
-    }
-    if (append_in_turn(part, replica, named, asked)) {
-        record_answer(part);
-        if (part->append.message == log_keyless_message) {
-            tell_keyless(part, &asked->records);
+        if (result->error == KAFKA_NONE && idempotent &&
+            refused_before(&api->refused, &key, sequence, now_ms) &&
+            !log_knows_producer(replica_log(replica), key.producer_id)) {
+            append->error = KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
+            append->message =
+                "an earlier batch of this producer was rejected; retry that one first";
+        } else {
+            append_validated(part, replica, result);
         }
-    } else {
-        part->waiting = true;
-        part->produce->waiting++;
+        if (reports_log_start(append->error)) {
+            append->log_start_offset = log_start(replica_log(replica));
+        }
     }
+    if (idempotent && append->error == KAFKA_NONE) {
+        refused_forget(&api->refused, &key);
+    } else if (idempotent && kafka_error_retriable(append->error)) {
+        refused_note(&api->refused, &key, sequence, now_ms);
+    }
+    if (part->waiting) {
+        produce->waiting++;
+    } else {
+        record_answer(part);
+    }
+    produce->next_part++;
 }
 
-/* Lays out the answer and appends, partition by partition. */
-static void append_all(struct produce *produce)
+static void process_parts(struct produce *produce, size_t budget);
+
+static void on_validated(struct request *request, const struct validation_result *results,
+                         size_t count)
+{
+    struct produce *produce = request->state;
+    produce->job = NULL;
+    for (size_t i = 0; i < count; i++) {
+        complete_next_part(produce, &results[i]);
+    }
+    request->api->hold_connection(request->api->ctx, request, false);
+    process_parts(produce, 0);
+}
+
+/* Hands the next parts to a worker, up to the first that has already failed. */
+static void start_validation_job(struct produce *produce)
+{
+    struct request *request = produce->request;
+    produce->job = validation_job_new(request, on_validated);
+    for (int32_t i = produce->next_part; i < produce->part_count; i++) {
+        struct produce_part *part = &produce->parts[i];
+        struct replica *replica = find_leader(part);
+        if (replica == NULL ||
+            !validation_job_add(produce->job, request->frame->data + frame_offset(part),
+                                (size_t)part->in->records.size,
+                                log_configuration(replica_log(replica)))) {
+            break;
+        }
+    }
+    validation_job_submit(produce->job);
+    request->api->hold_connection(request->api->ctx, request, true);
+}
+
+/* Continues with the remaining parts, spending at most `budget` on the event loop. */
+static void process_parts(struct produce *produce, size_t budget)
 {
     struct request *request = produce->request;
     const struct produce_request *body = request->body;
-    struct produce_response *response = produce->response;
-    bool by_id = request->header.api_version >= 13;
-    int32_t total = 0;
-    for (int32_t i = 0; i < body->topic_data.count; i++) {
-        total += body->topic_data.items[i].partition_data.count;
+    struct env *env = request->api->env;
+    while (produce->next_part < produce->part_count) {
+        struct produce_part *part = &produce->parts[produce->next_part];
+        if (part->append.error == KAFKA_NONE && produce->expansion_bytes > EXPANSION_BYTES_MAX) {
+            part->append.error = KAFKA_REQUEST_TIMED_OUT; /* so that the producer retries */
+            part->append.message = "the request grew by more than 128 MiB in conversion to the "
+                                   "topics' compression.type; retry this batch";
+        }
+        struct replica *replica = find_leader(part);
+        struct validation_result result;
+        if (replica == NULL) {
+            complete_next_part(produce, NULL);
+        } else if (validate_batch(request->frame->data + frame_offset(part),
+                                  (size_t)part->in->records.size,
+                                  log_configuration(replica_log(replica)), env_wall_ms(env), budget,
+                                  &result)) {
+            budget -= result.cost;
+            complete_next_part(produce, &result);
+            validation_result_free(&result);
+        } else {
+            start_validation_job(produce);
+            return;
+        }
     }
-    produce->parts = arena_array(&request->arena, (size_t)total, sizeof *produce->parts);
-    produce->part_count = total;
-    API_ARRAY(request, response->responses, body->topic_data.count);
+    if (produce->waiting == 0) {
+        finish(produce);
+    } else {
+        env_timer_after(env, &produce->timeout, body->timeout_ms > 0 ? body->timeout_ms : 0);
+    }
+}
+
+/* Finds the errors that do not depend on the partition's log, in Kafka's order. */
+static int16_t check_part(struct produce_part *part, const struct image_topic *topic, bool by_id)
+{
+    const struct request *request = part->produce->request;
+    const struct produce_request *body = request->body;
+    if (topic == NULL && by_id) {
+        return KAFKA_UNKNOWN_TOPIC_ID;
+    }
+    if (topic == NULL || part->in->index < 0 || part->in->index >= topic->partition_count) {
+        return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    }
+    int16_t error = check_records_field(request, &part->in->records, &part->append.message);
+    if (error != KAFKA_NONE) {
+        return error;
+    }
+    if (body->acks < -1 || body->acks > 1) {
+        return KAFKA_INVALID_REQUIRED_ACKS;
+    }
+    if (api_topic_internal(topic->name)) { /* coordinators trust the contents of these topics */
+        part->append.message = "clients cannot write to an internal topic";
+        return KAFKA_INVALID_TOPIC_EXCEPTION;
+    }
+    return KAFKA_NONE;
+}
+
+/* Lays out the response, with one part for each partition of the request. */
+static void create_parts(struct produce *produce)
+{
+    struct request *request = produce->request;
+    const struct produce_request *body = request->body;
+    bool by_id = request->header.api_version >= 13;
+    for (int32_t i = 0; i < body->topic_data.count; i++) {
+        produce->part_count += body->topic_data.items[i].partition_data.count;
+    }
+    produce->parts =
+        arena_array(&request->arena, (size_t)produce->part_count, sizeof *produce->parts);
+    API_ARRAY(request, produce->response->responses, body->topic_data.count);
     struct produce_part *part = produce->parts;
     for (int32_t i = 0; i < body->topic_data.count; i++) {
-        __typeof__(&body->topic_data.items[0]) asked = &body->topic_data.items[i];
-        __typeof__(&response->responses.items[0]) out = &response->responses.items[i];
+        const struct produce_request_topic *in = &body->topic_data.items[i];
+        struct produce_response_response *out = &produce->response->responses.items[i];
         const struct image_topic *topic =
-            by_id ? image_topic_by_id(request->api->image, &asked->topic_id)
-                  : api_topic(request->api->image, asked->name, NULL);
-        uint64_t named = refused_topic(asked->name, &asked->topic_id);
-        out->name = asked->name;
-        out->topic_id = asked->topic_id;
-        API_ARRAY(request, out->partition_responses, asked->partition_data.count);
-        for (int32_t j = 0; j < asked->partition_data.count; j++, part++) {
-            part->produce = produce;
-            part->out = &out->partition_responses.items[j];
-            part->out->index = asked->partition_data.items[j].index;
+            by_id ? image_topic_by_id(request->api->image, &in->topic_id)
+                  : api_topic(request->api->image, in->name, NULL);
+        uint64_t topic_key = refused_topic(in->name, &in->topic_id);
+        out->name = in->name;
+        out->topic_id = in->topic_id;
+        API_ARRAY(request, out->partition_responses, in->partition_data.count);
+        for (int32_t j = 0; j < in->partition_data.count; j++, part++) {
+            *part = (struct produce_part){.append = {.done = on_appended,
+                                                     .ctx = part,
+                                                     .log_append_time_ms = -1,
+                                                     .log_start_offset = -1},
+                                          .produce = produce,
+                                          .in = &in->partition_data.items[j],
+                                          .out = &out->partition_responses.items[j],
+                                          .topic_id = topic != NULL ? topic->id : uuid_zero(),
+                                          .topic_key = topic_key};
+            part->out->index = part->in->index;
             part->out->current_leader.leader_id = -1;
             part->out->current_leader.leader_epoch = -1;
-            part->topic_id = topic != NULL ? topic->id : uuid_zero();
-            if (topic == NULL && !by_id && !api_topic_name_valid(asked->name)) {
-                part->append.error = KAFKA_INVALID_TOPIC_EXCEPTION;
-                record_answer(part);
-                part->out->log_append_time_ms = -1;
-                part->out->log_start_offset = -1;
-                continue;
-            }
-            append_one(part, topic, by_id, named, &asked->partition_data.items[j]);
+            part->append.error = check_part(part, topic, by_id);
         }
     }
-}
-
-static void refuse_all(struct produce *produce, int16_t error)
-{
-    struct request *request = produce->request;
-    const struct produce_request *body = request->body;
-    API_ARRAY(request, produce->response->responses, body->topic_data.count);
-    for (int32_t i = 0; i < body->topic_data.count; i++) {
-        __typeof__(&body->topic_data.items[0]) asked = &body->topic_data.items[i];
-        __typeof__(&produce->response->responses.items[0]) out =
-            &produce->response->responses.items[i];
-        out->name = asked->name;
-        out->topic_id = asked->topic_id;
-        API_ARRAY(request, out->partition_responses, asked->partition_data.count);
-        for (int32_t j = 0; j < asked->partition_data.count; j++) {
-            out->partition_responses.items[j].index = asked->partition_data.items[j].index;
-            out->partition_responses.items[j].error_code = error;
-            out->partition_responses.items[j].base_offset = -1;
-            out->partition_responses.items[j].log_append_time_ms = -1;
-            out->partition_responses.items[j].log_start_offset = -1;
-            out->partition_responses.items[j].error_message = WIRE_STR_NULL;
-            out->partition_responses.items[j].current_leader.leader_id = -1;
-            out->partition_responses.items[j].current_leader.leader_epoch = -1;
-        }
-    }
-    request_respond(request, produce->response);
 }
 
 void api_produce(struct request *request)
 {
-    const struct produce_request *body = request->body;
     struct produce *produce = arena_alloc(&request->arena, sizeof *produce);
     produce->request = request;
     produce->response = api_response(request);
-    if (body->acks < -1 || body->acks > 1) {
-        refuse_all(produce, KAFKA_INVALID_REQUIRED_ACKS);
-        return;
-    }
-    append_all(produce);
-    if (produce->waiting == 0) {
-        finish(produce);
-        return;
-    }
+    produce->timeout.fire = on_timeout;
     request->state = produce;
     request->cancel = on_cancel;
-    produce->timeout.fire = on_timeout;
-    int64_t timeout_ms = body->timeout_ms > 0 ? body->timeout_ms : 0;
-    env_timer_set(request->api->env, &produce->timeout, request->arrived_ms + timeout_ms);
+    create_parts(produce);
+    process_parts(produce, EVENT_LOOP_BUDGET);
 }

@@ -87,6 +87,7 @@ enum env_worker {
     ENV_WORKER_COMMIT, /* fdatasync of partition logs, checkpoints */
     ENV_WORKER_READ,   /* cold reads and lookups */
     ENV_WORKER_BULK,   /* recovery, compaction, deletion, roll work */
+    ENV_WORKER_CPU,    /* validation and recompression of produced batches; no file access */
     ENV_WORKERS
 };
 

@@ -7,10 +7,8 @@
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
 
-/* The core unpacks these, and everybody waits for it. Producers split what is too large, and come
- * again with what was too much at once: a frame has room for tens of thousands of batches that are
- * nothing packed. */
-enum { WALK_LIMIT_BYTES = 16 << 20, TURN_LIMIT_BYTES = 128 << 20 };
+/* Limit on decompression on the event loop, for one batch. */
+enum { WALK_LIMIT_BYTES = 256 << 10 };
 
 struct refusal {
     int16_t error;
@@ -20,99 +18,7 @@ struct refusal {
 const char *const log_full_message =
     "the broker's disk is full: free some space there, records are taken again within seconds";
 
-const char *const log_keyless_message = "a record of a compacted topic must have a key";
-
 static const struct refusal accepted = {KAFKA_NONE, NULL};
-
-static bool turn_is_full(struct log_dir *dir)
-{
-    int64_t now_ms = env_now_ms(dir->env);
-    if (dir->unpacked_at_ms != now_ms) {
-        dir->unpacked_at_ms = now_ms;
-        dir->unpacked_bytes = 0;
-    }
-    return dir->unpacked_bytes >= TURN_LIMIT_BYTES;
-}
-
-/* Records are walked only where Kafka's rules need it: null keys in a compacted topic. */
-static struct refusal check_keys(struct log_dir *dir, const uint8_t *data,
-                                 const struct batch *batch)
-{
-    struct record_walk walk;
-    struct record record;
-    struct refusal r = accepted;
-    if (batch_codec(batch) != BATCH_NONE && turn_is_full(dir)) {
-        return (struct refusal){KAFKA_REQUEST_TIMED_OUT,
-                                "too much to unpack for compacted topics at once"};
-    }
-    enum err unpacked = record_walk_init(&walk, data, batch->size, WALK_LIMIT_BYTES, NULL);
-    dir->unpacked_bytes += walk.worked_bytes;
-    if (unpacked == ERR_TOO_LARGE) {
-        return (struct refusal){KAFKA_MESSAGE_TOO_LARGE,
-                                "a batch for a compacted topic unpacks to more than 16 MiB"};
-    }
-    if (unpacked != ERR_NONE) {
-        return (struct refusal){KAFKA_CORRUPT_MESSAGE, "the batch's records cannot be unpacked"};
-    }
-    int32_t count = 0;
-    while (r.error == KAFKA_NONE && record_walk_next(&walk, &record)) {
-        count++;
-        if (record.key.size < 0) {
-            r = (struct refusal){KAFKA_INVALID_RECORD, log_keyless_message};
-        }
-    }
-    if (r.error == KAFKA_NONE && (walk.in.error != ERR_NONE || count != batch->records_count)) {
-        r = (struct refusal){KAFKA_INVALID_RECORD, "the batch's records are malformed"};
-    }
-    record_walk_free(&walk);
-    return r;
-}
-
-/* Bounds on CreateTime. The header's maximum stands for all records (they are not walked). */
-static struct refusal check_times(const struct log *log, const struct batch *batch)
-{
-    int64_t now = env_wall_ms(log->env);
-    if (log->config.log_append_time || batch->max_timestamp < 0) {
-        return accepted;
-    }
-    int64_t before = log->config.timestamp_before_max_ms;
-    int64_t after = log->config.timestamp_after_max_ms;
-    if ((before >= 0 && batch->max_timestamp < now && now - batch->max_timestamp > before) ||
-        (after >= 0 && batch->max_timestamp > now && batch->max_timestamp - now > after)) {
-        return (struct refusal){KAFKA_INVALID_TIMESTAMP,
-                                "the timestamp lies outside of message.timestamp.before.max.ms and "
-                                "message.timestamp.after.max.ms"};
-    }
-    return accepted;
-}
-
-static struct refusal check_batch(const struct log *log, const uint8_t *data,
-                                  const struct batch *batch)
-{
-    struct refusal r = accepted;
-    bool control = (batch->attributes & BATCH_CONTROL) != 0;
-    if (batch->size > (uint32_t)log->config.max_message_bytes) {
-        return (struct refusal){KAFKA_MESSAGE_TOO_LARGE,
-                                "the batch is larger than max.message.bytes"};
-    }
-    if (!batch_crc_ok(data, batch)) {
-        return (struct refusal){KAFKA_CORRUPT_MESSAGE, "the batch does not match its CRC"};
-    }
-    if (batch->records_count <= 0 || batch->last_offset_delta + 1 != batch->records_count) {
-        return (struct refusal){KAFKA_INVALID_RECORD,
-                                "the batch's count does not match its offsets"};
-    }
-    if (!control) {
-        r.error = batch_check_produced(batch, &r.message);
-    }
-    if (r.error == KAFKA_NONE) {
-        r = check_times(log, batch);
-    }
-    if (r.error == KAFKA_NONE && log->config.compacted && !control) {
-        r = check_keys(log->dir, data, batch);
-    }
-    return r;
-}
 
 /* EndTransactionMarker: the key says which, the value is int16 version, int32 coordinator epoch. */
 static void read_marker(const struct batch *batch, const uint8_t *data, struct producer_append *out)
@@ -198,9 +104,9 @@ static struct refusal check_all(const struct log *log, const uint8_t *data, size
                                                               : KAFKA_CORRUPT_MESSAGE,
                                     "the records are not whole batches of magic 2"};
         }
-        r = check_batch(log, data + at, &batch);
-        if (r.error != KAFKA_NONE) {
-            return r;
+        if (batch.size > (uint32_t)log->config.max_message_bytes) {
+            return (struct refusal){KAFKA_MESSAGE_TOO_LARGE,
+                                    "the batch is larger than max.message.bytes"};
         }
         if (batch.producer_id >= 0 && previous.producer_id == batch.producer_id) {
             bool follows = previous.producer_epoch == batch.producer_epoch &&
@@ -350,6 +256,11 @@ enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset,
             e = check_copied(log, buf->data + at, &batch, log->assigned, text);
         }
         if (e == ERR_NONE) {
+            if (!batch_derive_max_timestamp(buf->data + at, &batch, WALK_LIMIT_BYTES) &&
+                batch.max_timestamp < env_wall_ms(log->env)) {
+                /* The unread records may be newer. Overestimating only delays their expiry. */
+                batch.max_timestamp = env_wall_ms(log->env);
+            }
             take_copied(log, buf, at, &batch);
             at += batch.size;
         }

@@ -18,9 +18,10 @@
 
 #include <string.h>
 
+#include "broker/log/batch_rewrite.h"
 #include "common/base/assert.h"
 
-enum { WALK_LIMIT_BYTES = 256 << 20, WRITE_BYTES = 1 << 20, GROUP_BYTES_MAX = 1900 << 20 };
+enum { WRITE_BYTES = 1 << 20, GROUP_BYTES_MAX = 1900 << 20 };
 
 void clean_free(struct clean *c)
 {
@@ -60,22 +61,24 @@ static bool plain(const struct batch *batch)
     return (batch->attributes & (BATCH_CONTROL | BATCH_TRANSACTIONAL)) == 0;
 }
 
-/* Readable to its end. Not every batch is: records are not walked when they are appended to a topic
- * that is not compacted yet, and a batch that matches its CRC is as its producer wrote it. */
-static bool begin_walk(struct record_walk *walk, const uint8_t *data, size_t size)
+static void begin_walk(struct record_walk *walk, const struct clean *c, const struct scanned *found)
 {
+    record_walk_stream(
+        walk, found->bytes, &found->batch,
+        (struct record_stream_options){.max_record_bytes = c->max_record_bytes, .keys = true});
+}
+
+/* Batches that were stored before produce validated records may be malformed. Their keys must not
+ * replace records that consumers can read. */
+static bool is_readable(const struct clean *c, const struct scanned *found)
+{
+    struct record_walk walk;
     struct record record;
-    if (record_walk_init(walk, data, size, WALK_LIMIT_BYTES, NULL) != ERR_NONE) {
-        return false;
+    begin_walk(&walk, c, found);
+    while (record_walk_next(&walk, &record)) {
     }
-    struct record_walk probe = *walk; /* over the same bytes */
-    while (record_walk_next(&probe, &record)) {
-    }
-    if (probe.in.error != ERR_NONE) {
-        record_walk_free(walk);
-        return false;
-    }
-    return true;
+    record_walk_free(&walk);
+    return walk.in.error == ERR_NONE;
 }
 
 /* Each batch of the present source from c->position on, until the budget is used or `each` says
@@ -128,9 +131,10 @@ static enum err map_batch(struct clean *c, struct env_fs *fs, const struct scann
         return ERR_NONE;
     }
     enum err e = ERR_NONE;
-    if (!begin_walk(&walk, found->bytes, found->batch.size)) {
+    if (!is_readable(c, found)) {
         return ERR_NONE;
     }
+    begin_walk(&walk, c, found);
     bool first = found->batch.base_offset <= c->dirty_offset;
     while (e == ERR_NONE && record_walk_next(&walk, &record)) {
         if (first && c->map.used == c->map.most) {
@@ -197,6 +201,7 @@ struct judged {
     int32_t kept;
     int32_t seen;
     bool tombstones;
+    size_t decompressed_bytes;
 };
 
 static bool keep_record(void *ctx, const struct record *record)
@@ -208,7 +213,7 @@ static bool keep_record(void *ctx, const struct record *record)
         bool horizon = (j->batch->attributes & BATCH_DELETE_HORIZON) != 0;
         keep = keymap_get(&c->map, record->key.data, (size_t)record->key.size) <= record->offset;
         if (record->value.size < 0 && horizon && c->now_ms >= j->batch->base_timestamp &&
-            !c->passed_transaction) {
+            !c->passed_transaction && c->skipped_batches == 0) {
             keep = false;
         }
     }
@@ -218,18 +223,22 @@ static bool keep_record(void *ctx, const struct record *record)
     return keep;
 }
 
-/* False: its records cannot be read. */
-static bool judge(struct judged *j, const uint8_t *data)
+/* Counts the records to keep. Returns false, with counts of zero, if the batch cannot be parsed. */
+static bool judge(struct judged *j, const struct scanned *found)
 {
     struct record_walk walk;
     struct record record;
-    if (!begin_walk(&walk, data, j->batch->size)) {
-        return false;
-    }
+    struct judged counted = *j;
+    begin_walk(&walk, j->clean, found);
     while (record_walk_next(&walk, &record)) {
-        (void)keep_record(j, &record);
+        (void)keep_record(&counted, &record);
     }
     record_walk_free(&walk);
+    if (walk.in.error != ERR_NONE) {
+        return false;
+    }
+    *j = counted;
+    j->decompressed_bytes = (size_t)walk.decompressed_bytes;
     return true;
 }
 
@@ -277,6 +286,7 @@ static void place_written(struct clean *c, size_t start)
     struct batch batch;
     enum err parsed = batch_parse(c->pending.data + start, c->pending.size - start, &batch, NULL);
     ASSERT(parsed == ERR_NONE && start + batch.size == c->pending.size);
+    (void)batch_derive_max_timestamp(c->pending.data + start, &batch, 0);
     segment_facts_place(&c->facts, &batch, c->index_interval_bytes);
 }
 
@@ -285,8 +295,8 @@ static enum err copy_batch(struct clean *c, struct env_fs *fs, const struct scan
 {
     struct judged j = {.clean = c, .batch = &found->batch};
     size_t start = c->pending.size;
-    enum err e = ERR_NONE;
-    bool judged = plain(&found->batch) && judge(&j, found->bytes);
+    bool judged = plain(&found->batch) && judge(&j, found);
+    c->skipped_batches += plain(&found->batch) && !judged;
     c->passed_transaction =
         c->passed_transaction ||
         (found->batch.attributes & (BATCH_CONTROL | BATCH_TRANSACTIONAL)) == BATCH_TRANSACTIONAL;
@@ -304,12 +314,19 @@ static enum err copy_batch(struct clean *c, struct env_fs *fs, const struct scan
                           : (found->batch.attributes & BATCH_DELETE_HORIZON)
                               ? found->batch.base_timestamp
                               : -1;
-        e = batch_rebuild(found->bytes, &found->batch, keep_record, &j, horizon, &c->pending, text);
+        struct batch_rewrite how = {.codec = batch_codec(&found->batch),
+                                    .size_hint = j.decompressed_bytes,
+                                    .delete_horizon_ms = horizon,
+                                    .max_bytes = GROUP_BYTES_MAX,
+                                    .keep = keep_record,
+                                    .ctx = &j};
+        if (!batch_rewrite(found->bytes, &found->batch, &how, &c->pending)) {
+            bytes_append(&c->pending, found->bytes, found->batch.size);
+            c->skipped_batches++;
+        }
     }
-    if (e == ERR_NONE) {
-        place_written(c, start);
-    }
-    return e == ERR_NONE && c->pending.size >= WRITE_BYTES ? write_pending(c, fs, text) : e;
+    place_written(c, start);
+    return c->pending.size >= WRITE_BYTES ? write_pending(c, fs, text) : ERR_NONE;
 }
 
 /* As many segments as fit one: at least one, all that begin below the map's end. */

@@ -30,6 +30,7 @@ struct clean {
     int64_t segment_bytes;
     int32_t segment_index_bytes;
     int32_t index_interval_bytes;
+    int32_t max_record_bytes;     /* max.decompressed.message.bytes */
     struct clean_source *sources; /* all settled segments below the limit */
     size_t source_count;
     size_t source_capacity;
@@ -58,6 +59,7 @@ struct clean {
     int64_t written_bytes;
     int64_t kept_records;
     int64_t dropped_records;
+    int64_t skipped_batches; /* copied unchanged because they cannot be parsed or rewritten */
 };
 
 void clean_free(struct clean *c);
@@ -67,11 +69,5 @@ enum err clean_step(struct clean *c, struct env_fs *fs, int64_t budget_bytes,
                     struct err_text *text);
 /* On a worker, when no step will follow: gives back the room of what was begun. */
 void clean_remove(const struct clean *c, struct env_fs *fs);
-
-/* rebuild.c: appends to `out` what is left of a batch: `keep` tells which records. With
- * `delete_horizon_ms` >= 0 that is put into it. */
-enum err batch_rebuild(const uint8_t *data, const struct batch *batch,
-                       bool (*keep)(void *ctx, const struct record *record), void *ctx,
-                       int64_t delete_horizon_ms, struct bytes *out, struct err_text *text);
 
 #endif

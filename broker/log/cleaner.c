@@ -224,6 +224,7 @@ static void clean_begin(struct log *log, const struct dirt *d)
     c->map_end = d->dirty_offset;
     c->now_ms = env_wall_ms(log->env);
     c->delete_retention_ms = log->config.delete_retention_ms;
+    c->max_record_bytes = log->config.max_decompressed_message_bytes;
     c->segment_bytes = log->config.segment_bytes;
     c->segment_index_bytes = log->config.segment_index_bytes;
     c->index_interval_bytes = log->config.index_interval_bytes;
@@ -332,6 +333,13 @@ static void clean_finish(struct log *log)
                log->name, (long long)c->map_end, (long long)c->read_bytes,
                (long long)c->written_bytes, (long long)c->kept_records,
                (long long)c->dropped_records);
+    if (c->skipped_batches > 0) {
+        trace_warn(
+            env_trace(log->env),
+            "compaction of %s kept %lld batches unchanged, and all later tombstones, because "
+            "their records are malformed or too large; check max.decompressed.message.bytes",
+            log->name, (long long)c->skipped_batches);
+    }
     log->entry->cleaned = c->map_end;
     dir_checkpoint(log->dir, CHECKPOINT_CLEANER);
     clean_end(log);

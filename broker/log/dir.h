@@ -95,8 +95,6 @@ struct log_dir {
     int64_t free_bytes;          /* of the volume, see dir_saw_space */
     int64_t total_bytes;
     int64_t space_seen_ms;
-    int64_t unpacked_at_ms; /* append.c: that turn's time, which stands still meanwhile */
-    size_t unpacked_bytes;  /* in it */
     /* checkpoints */
     int checkpoint_wanted; /* mask */
     bool checkpointing;

@@ -60,7 +60,7 @@ static void put(struct bytes *out, const char *format, ...)
 
 void known_format(const struct log_dir *dir, int64_t broker_epoch, struct bytes *out)
 {
-    put(out, "segments at the stop of broker epoch %" PRId64 "\n", broker_epoch);
+    put(out, "segment manifest 2, broker epoch %" PRId64 "\n", broker_epoch);
     char id[UUID_TEXT_BYTES];
     for (const struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         for (size_t i = 0; i < entry->known_count; i++) {
@@ -121,8 +121,8 @@ static bool is_whole(const char *text, size_t size, int64_t broker_epoch)
 {
     char head[HEAD_BYTES];
     char tail[TAIL_BYTES + 1];
-    int length = snprintf(head, sizeof head, "segments at the stop of broker epoch %" PRId64 "\n",
-                          broker_epoch);
+    int length =
+        snprintf(head, sizeof head, "segment manifest 2, broker epoch %" PRId64 "\n", broker_epoch);
     ASSERT(length > 0 && (size_t)length < sizeof head);
     if (size < (size_t)length + TAIL_BYTES || memcmp(text, head, (size_t)length) != 0) {
         return false;

@@ -13,6 +13,7 @@ struct log_config log_config_default(void)
                                .index_interval_bytes = 4096,
                                .segment_index_bytes = 10 << 20,
                                .max_message_bytes = (1 << 20) + 12,
+                               .max_decompressed_message_bytes = INT32_MAX - 8,
                                .flush_messages = 1,
                                .flush_ms = INT64_MAX,
                                .retention_ms = INT64_C(604800000),
@@ -35,6 +36,7 @@ static void take_load(struct log *log, struct load *load)
     for (size_t i = 0; i < load->segment_count; i++) {
         struct segment *segment = segment_of_facts(&load->segments[i], env_wall_ms(log->env));
         segment->exists = true;
+        segment->age_unconfirmed = segment->size > 0;
         segment->sealed = i + 1 < load->segment_count;
         if (segment->sealed && segment->size == 0) {
             segment->end_offset = load->segments[i + 1].base_offset; /* it is found by its end */

@@ -29,6 +29,7 @@
 #include "common/base/buf.h"
 #include "common/base/err.h"
 #include "common/base/uuid.h"
+#include "common/wire/compress.h"
 
 /* ---- a log directory --------------------------------------------------------------------------
  */
@@ -150,8 +151,12 @@ struct log_config {
     bool cleanup_delete;          /* cleanup.policy holds "delete" */
     bool compacted;               /* cleanup.policy holds "compact": null keys are INVALID_RECORD */
     bool log_append_time;         /* message.timestamp.type=LogAppendTime */
-    int64_t timestamp_before_max_ms; /* message.timestamp.before.max.ms */
-    int64_t timestamp_after_max_ms;  /* message.timestamp.after.max.ms */
+    int64_t timestamp_before_max_ms;        /* message.timestamp.before.max.ms */
+    int64_t timestamp_after_max_ms;         /* message.timestamp.after.max.ms */
+    int32_t max_decompressed_message_bytes; /* limit on one record of a compressed batch */
+    bool recompress;                        /* compression.type is not "producer" */
+    enum batch_codec codec;                 /* compression.type, if recompress is set */
+    int compression_level;                  /* of that codec, or COMPRESSION_DEFAULT_LEVEL */
     int64_t producer_id_expiration_ms;
     double min_cleanable_dirty_ratio; /* min.cleanable.dirty.ratio */
     int64_t min_compaction_lag_ms;    /* min.compaction.lag.ms */
@@ -241,13 +246,11 @@ struct log_append_result {
 
 /* What a client is told whose records find no room. */
 extern const char *const log_full_message;
-/* A refusal for records without a key in a compacted topic: which they are can be told. */
-extern const char *const log_keyless_message;
 
-/* Leader: checks the one or more batches in bytes [offset, offset+size) of `buf` (magic, CRC,
- * sizes, record count, idempotence), assigns offsets from the assigned end and writes base offset
- * and `leader_epoch` into the buffer (which must not be shared yet), then queues them. All batches
- * or none. Takes its own reference. Appends of one turn to one log leave in one write. */
+/* Queues the batches in bytes [offset, offset + size) of `buf` for writing, all or none. The caller
+ * has built them or passed them through validate_batch; the log checks only their sizes and
+ * producer sequences. Their base offset, leader epoch and, with LogAppendTime, maximum timestamp
+ * are overwritten in place. The log takes its own reference to `buf`. */
 void log_append_as_leader(struct log *log, struct buf *buf, size_t offset, size_t size,
                           int32_t leader_epoch, struct log_append_result *result);
 

@@ -31,7 +31,7 @@ struct scan {
 };
 
 struct scanned {
-    struct batch batch; /* header fields */
+    struct batch batch; /* the header; an unset maximum timestamp is derived from the records */
     int64_t position;
     const uint8_t
         *bytes; /* the whole batch when asked for, else the header only; until the next call */
@@ -80,15 +80,17 @@ struct segment {
     int64_t first_timestamp; /* of its first batch: segment.ms counts from there; -1 when empty */
     int64_t created_ms;      /* wall clock */
     int64_t modified_ms;     /* wall clock; stands for timestamps where there are none */
-    int64_t jitter_ms;       /* taken off segment.ms */
-    int32_t unindexed_bytes; /* since the last index entry */
-    bool exists;             /* the .log file is there */
-    bool dirty;              /* written since the last sync began */
-    bool name_dirty;         /* its directory was not synced since the file was made */
-    bool sealed;             /* no longer the active one */
-    bool settled;            /* sealed, synced, indexes on disk: `index` is empty then */
-    bool working;            /* a roll job is under way */
-    bool idle;               /* its file was at rest at the last look, and still is */
+    int64_t confirmed_timestamp; /* found by timestamp_check.c; 0 if not checked */
+    int64_t jitter_ms;           /* taken off segment.ms */
+    int32_t unindexed_bytes;     /* since the last index entry */
+    bool age_unconfirmed;        /* max_timestamp was loaded from disk and may be too low */
+    bool exists;                 /* the .log file is there */
+    bool dirty;                  /* written since the last sync began */
+    bool name_dirty;             /* its directory was not synced since the file was made */
+    bool sealed;                 /* no longer the active one */
+    bool settled;                /* sealed, synced, indexes on disk: `index` is empty then */
+    bool working;                /* a roll job is under way */
+    bool idle;                   /* its file was at rest at the last look, and still is */
     struct segment_index index;
     struct bytes snapshot;    /* producers at end_offset, for the roll job; empty: none */
     struct env_file *file;    /* NULL until someone needs it */
@@ -245,6 +247,7 @@ struct log {
     struct list deferred;       /* behind a cut: not placed yet */
     bool writing;               /* a job of the disk queue is in flight */
     int working;                /* roll and deletion jobs in flight */
+    bool checking_timestamps;   /* a job of timestamp_check.c is in flight */
     bool cut_wanted;
     bool cut_fully; /* start anew at cut_offset */
     int64_t cut_offset;
@@ -357,6 +360,9 @@ void recents_free(struct recents *r);
 /* On a worker: index_floor from the .index file. */
 int64_t index_file_floor(struct env_fs *fs, const char *log_path, int64_t base_offset,
                          int64_t offset, int64_t file_size);
+
+/* timestamp_check.c: confirms the segment's age in the background, then applies retention again. */
+void timestamp_check_start(struct log *log, const struct segment *segment, int64_t high_watermark);
 
 /* retention.c */
 void retention_step(struct log *log);

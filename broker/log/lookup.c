@@ -9,8 +9,6 @@
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
-enum { WALK_LIMIT_BYTES = 256 << 20 };
-
 struct lookup_task {
     struct task task;
     struct log_lookup *lookup;
@@ -23,6 +21,7 @@ struct lookup_task {
     uint32_t generation;
     uint32_t layout;
     int64_t timestamp_ms;
+    struct record_stream_options limits;
     bool largest;
     bool guess; /* the segment that should have it: the others come after it */
     int64_t start_offset;
@@ -40,8 +39,8 @@ static void lookup_release(struct task *task)
     mem_free(t->path);
 }
 
-/* Records are not walked when they are appended: those of a batch that matches its CRC are as its
- * producer wrote them, readable or not. Then the batch counts as a whole, from its first offset. */
+/* A batch that cannot be parsed (stored before produce validated records, or above a lowered
+ * max.decompressed.message.bytes) matches from its first offset, so that no record is skipped. */
 static void take_batch(struct lookup_task *t, const struct batch *batch)
 {
     t->offset = batch->base_offset > t->start_offset ? batch->base_offset : t->start_offset;
@@ -54,11 +53,7 @@ static void look_in_batch(struct lookup_task *t, const struct scanned *found, in
 {
     struct record_walk walk;
     struct record record;
-    if (record_walk_init(&walk, found->bytes, found->batch.size, WALK_LIMIT_BYTES, NULL) !=
-        ERR_NONE) {
-        take_batch(t, &found->batch);
-        return;
-    }
+    record_walk_stream(&walk, found->bytes, &found->batch, t->limits);
     while (record_walk_next(&walk, &record)) {
         if (record.timestamp >= timestamp_ms && record.offset >= t->start_offset &&
             record.offset < t->limit_offset) {
@@ -121,10 +116,7 @@ static int64_t largest_left(const struct lookup_task *t, const struct scanned *f
     struct record_walk walk;
     struct record record;
     int64_t largest = -1;
-    if (record_walk_init(&walk, found->bytes, found->batch.size, WALK_LIMIT_BYTES, NULL) !=
-        ERR_NONE) {
-        return found->batch.max_timestamp;
-    }
+    record_walk_stream(&walk, found->bytes, &found->batch, t->limits);
     while (record_walk_next(&walk, &record)) {
         if (record.offset >= t->start_offset && record.offset < t->limit_offset &&
             record.timestamp > largest) {
@@ -362,6 +354,7 @@ static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_ba
     task->layout = log->layout;
     task->timestamp_ms = lookup->timestamp_ms;
     task->largest = lookup->timestamp_ms == LOG_MAX_TIMESTAMP;
+    task->limits.max_record_bytes = log->config.max_decompressed_message_bytes;
     task->start_offset = log->start;
     task->limit_offset = limit;
     task->base_offset = -1;

@@ -199,7 +199,7 @@ static int64_t end_of(const struct log *log, size_t i)
 }
 
 /* How far the start may move by retention.ms: past segments all of whose records are too old. */
-static int64_t start_by_time(const struct log *log, int64_t high_watermark)
+static int64_t start_by_time(struct log *log, int64_t high_watermark)
 {
     int64_t start = log->start;
     if (log->config.retention_ms < 0) {
@@ -210,6 +210,10 @@ static int64_t start_by_time(const struct log *log, int64_t high_watermark)
         const struct segment *segment = log->segments[i];
         if (end_of(log, i) > high_watermark ||
             now - segment_age_from(segment) <= log->config.retention_ms) {
+            break;
+        }
+        if (segment->age_unconfirmed && end_of(log, i) > log->start) {
+            timestamp_check_start(log, segment, high_watermark);
             break;
         }
         start = end_of(log, i);

@@ -71,13 +71,15 @@ enum err scan_next(struct scan *s, bool whole, struct scanned *out, struct err_t
         err_set(text, "no sane batch at position %lld: %s", (long long)s->at, why.text);
         return ERR_CORRUPT;
     }
-    if (whole) {
+    if (whole || batch_max_timestamp_is_unset(&out->batch)) {
         e = fill(s, out->batch.size, text);
         if (e != ERR_NONE) {
             return e;
         }
         head = s->chunk + (s->at - s->chunk_at);
-        if (!batch_crc_ok(head, &out->batch)) {
+        if (batch_crc_ok(head, &out->batch)) {
+            (void)batch_derive_max_timestamp(head, &out->batch, 0);
+        } else if (whole) {
             err_set(text, "the batch at position %lld (offset %lld) does not match its CRC",
                     (long long)s->at, (long long)out->batch.base_offset);
             return ERR_CORRUPT;

@@ -45,7 +45,8 @@ struct segment *segment_of_facts(struct segment_facts *facts, int64_t now_ms)
 
 int64_t segment_age_from(const struct segment *segment)
 {
-    return segment->max_timestamp >= 0 ? segment->max_timestamp : segment->modified_ms;
+    int64_t indexed = segment->max_timestamp >= 0 ? segment->max_timestamp : segment->modified_ms;
+    return indexed > segment->confirmed_timestamp ? indexed : segment->confirmed_timestamp;
 }
 
 void segment_free(struct segment *segment)

@@ -82,7 +82,7 @@ static void update_pause(struct conn *conn)
 {
     /* Voters must be heard while this broker cannot serve clients yet. */
     bool early = !conn->broker->serving && conn->listener->kind == API_BROKER;
-    bool pause = early || conn->request_count >= CONN_REQUESTS_MAX ||
+    bool pause = early || conn->held || conn->request_count >= CONN_REQUESTS_MAX ||
                  conn->request_bytes >= CONN_INPUT_MAX || conn->answer_bytes > CONN_OUTPUT_MAX ||
                  env_conn_queued(conn->broker->env, conn->id) > CONN_OUTPUT_MAX;
     if (pause != conn->paused) {
@@ -136,6 +136,16 @@ void node_answered(void *ctx, struct request *request)
     if (!conn->closed) {
         conn->answer_bytes += answer_size(request);
         flush_answers(conn);
+    }
+}
+
+void node_hold_connection(void *ctx, struct request *request, bool held)
+{
+    struct conn *conn = request->conn;
+    (void)ctx;
+    conn->held = held;
+    if (!conn->closed) {
+        update_pause(conn);
     }
 }
 

@@ -40,6 +40,7 @@ struct conn {
     int32_t heartbeat_of;     /* the broker whose heartbeats it carries; -1 none */
     int64_t heartbeat_epoch;
     int depth; /* > 0 inside on_frame: the struct must not go */
+    bool held; /* a handler must finish its work before the next request is read */
     bool paused;
     bool closed;
 };
@@ -235,6 +236,7 @@ enum err node_listen(struct node_listener *listener, uint32_t max_frame_bytes,
 void node_conns_serve(struct broker *broker);
 void node_conns_close(struct broker *broker);
 /* api_context.answered and .drop_connection */
+void node_hold_connection(void *ctx, struct request *request, bool held);
 void node_answered(void *ctx, struct request *request);
 void node_drop_connection(void *ctx, struct request *request, const char *why);
 /* Memory only. */

@@ -374,6 +374,7 @@ static void fill_api(struct broker *broker)
         .next_producer_id = node_next_producer_id,
         .wait_producer_ids = node_wait_producer_ids,
         .answered = node_answered,
+        .hold_connection = node_hold_connection,
         .drop_connection = node_drop_connection,
         .ctx = broker,
     };
@@ -382,6 +383,7 @@ static void fill_api(struct broker *broker)
         broker->supported[i] = (struct image_feature_range){known->name, known->min, known->max};
     }
     list_init(&broker->api.orphans);
+    list_init(&broker->api.validations);
     const char *selector = settings_string(values, "replica.selector.class");
     broker->api.rack_aware = selector != NULL && strstr(selector, ".RackAware") != NULL;
     broker->api.fetch_sessions = fetch_sessions_new(

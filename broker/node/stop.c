@@ -5,8 +5,18 @@
 #include "broker/node/replica_link.h"
 #include "common/base/assert.h"
 
+static void stopped(struct broker *broker);
+
+static void on_api_drained(void *ctx)
+{
+    node_then(ctx, stopped);
+}
+
 static void stopped(struct broker *broker)
 {
+    if (!api_drain(&broker->api, on_api_drained)) {
+        return;
+    }
     broker->phase = BROKER_STOPPED;
     if (broker->news.stopped != NULL) {
         broker->news.stopped(broker->news.ctx, broker, broker->exit_code, broker->why);

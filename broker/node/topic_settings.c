@@ -14,6 +14,19 @@ static const char *override_of(void *ctx, const char *name)
     return image_config_value(from->image, IMAGE_RESOURCE_TOPIC, from->topic, name);
 }
 
+static void set_compression(const struct topic_settings *topic, struct log_config *log)
+{
+    const int levels[] = {[BATCH_GZIP] = topic->compression_gzip_level,
+                          [BATCH_LZ4] = topic->compression_lz4_level,
+                          [BATCH_ZSTD] = topic->compression_zstd_level};
+    log->max_decompressed_message_bytes = topic->max_decompressed_message_bytes;
+    log->recompress = topic->compression_type != TOPIC_COMPRESSION_PRODUCER;
+    if (log->recompress) {
+        log->codec = (enum batch_codec)topic->compression_type;
+        log->compression_level = levels[log->codec];
+    }
+}
+
 void node_topic_settings(void *ctx, const char *topic, struct replica_settings *out)
 {
     struct broker *broker = ctx;
@@ -24,6 +37,7 @@ void node_topic_settings(void *ctx, const char *topic, struct replica_settings *
     out->leader_throttled = override_of(&from, "leader.replication.throttled.replicas");
     out->follower_throttled = override_of(&from, "follower.replication.throttled.replicas");
     out->log = log_config_default();
+    set_compression(&topic_settings, &out->log);
     out->log.segment_bytes = topic_settings.segment_bytes;
     out->log.segment_ms = topic_settings.segment_ms;
     out->log.segment_jitter_ms = topic_settings.segment_jitter_ms;

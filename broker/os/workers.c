@@ -34,7 +34,7 @@ static const struct {
 } plans[ENV_WORKERS] = {
     [ENV_WORKER_META] = {"bnb-meta", 1},     [ENV_WORKER_APPEND] = {"bnb-append", 2},
     [ENV_WORKER_COMMIT] = {"bnb-commit", 2}, [ENV_WORKER_READ] = {"bnb-read", 2},
-    [ENV_WORKER_BULK] = {"bnb-bulk", 0},
+    [ENV_WORKER_BULK] = {"bnb-bulk", 0},     [ENV_WORKER_CPU] = {"bnb-cpu", 0},
 };
 
 /* True when the loop must be woken to see it. */

@@ -79,8 +79,6 @@ static struct log_config metadata_log_config(const struct quorum_config *quorum)
     config.compacted = false;
     config.log_append_time = false;
     config.max_message_bytes = QUORUM_BATCH_BYTES_MAX;
-    config.timestamp_before_max_ms = INT64_MAX;
-    config.timestamp_after_max_ms = INT64_MAX;
     return config;
 }
 

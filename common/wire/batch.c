@@ -84,10 +84,6 @@ int16_t batch_check_produced(const struct batch *b, const char **message)
         *message = "unknown compression type";
         return KAFKA_UNSUPPORTED_COMPRESSION_TYPE;
     }
-    if (b->attributes & BATCH_LOG_APPEND_TIME) {
-        *message = "producers may not set the timestamp type to LogAppendTime";
-        return KAFKA_INVALID_TIMESTAMP;
-    }
     if (b->attributes & BATCH_CONTROL) {
         *message = "clients may not write control batches";
         return KAFKA_INVALID_RECORD;
@@ -101,6 +97,25 @@ int16_t batch_check_produced(const struct batch *b, const char **message)
         return KAFKA_INVALID_RECORD;
     }
     return KAFKA_NONE;
+}
+
+void batch_write_header(void *data, const struct batch *b)
+{
+    uint8_t *at = data;
+    ASSERT(b->size >= BATCH_HEADER_BYTES);
+    put(at, (uint64_t)b->base_offset, 8);
+    put(at + 8, b->size - BATCH_PREFIX_BYTES, 4);
+    put(at + 12, (uint32_t)b->partition_leader_epoch, 4);
+    put(at + 16, 2, 1);
+    put(at + 21, b->attributes, 2);
+    put(at + 23, (uint32_t)b->last_offset_delta, 4);
+    put(at + 27, (uint64_t)b->base_timestamp, 8);
+    put(at + 35, (uint64_t)b->max_timestamp, 8);
+    put(at + 43, (uint64_t)b->producer_id, 8);
+    put(at + 51, (uint16_t)b->producer_epoch, 2);
+    put(at + 53, (uint32_t)b->base_sequence, 4);
+    put(at + 57, (uint32_t)b->records_count, 4);
+    put(at + 17, crc32c(at + BATCH_CRC_START, b->size - BATCH_CRC_START), 4);
 }
 
 void batch_set_base_offset(void *data, int64_t base_offset)

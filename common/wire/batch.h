@@ -68,12 +68,24 @@ enum err batch_parse(const void *data, size_t size, struct batch *out, struct er
 /* `data` holds the whole batch, as batch_parse checked. */
 bool batch_crc_ok(const void *data, const struct batch *b);
 
-/* What a broker demands of a batch from a producer, as far as the header tells (LogValidator).
- * Returns Kafka's code; *message gets static words for the client. The CRC is not looked at. One
- * rule is stricter than Kafka's: a timestamp type of LogAppendTime is refused everywhere, where
- * Kafka sets it back on topics of CreateTime. */
+/* Checks the header fields of a producer's batch, without its checksum or records. Returns a Kafka
+ * error code and sets *message to a static text or NULL. Source: Kafka's LogValidator. */
 int16_t batch_check_produced(const struct batch *b, const char **message);
 
+/* True if the records have timestamps but the header does not give their maximum. Sarama up to
+ * 1.45.0 sends such batches, and Barnabas used to store them uncorrected. */
+static inline bool batch_max_timestamp_is_unset(const struct batch *b)
+{
+    return b->max_timestamp < 0 && b->base_timestamp >= 0 && b->records_count > 0;
+}
+
+/* If the maximum timestamp is unset, computes batch->max_timestamp from the readable records in
+ * `data`, which is not changed. Returns false if it stopped early because decompression would
+ * exceed `budget_bytes` (0: no limit). */
+bool batch_derive_max_timestamp(const void *data, struct batch *batch, size_t budget_bytes);
+
+/* Writes the header `b`, with a new checksum, in front of the records that `data` already holds. */
+void batch_write_header(void *data, const struct batch *b);
 /* In place, outside the CRC. */
 void batch_set_base_offset(void *data, int64_t base_offset);
 void batch_set_leader_epoch(void *data, int32_t leader_epoch);
@@ -97,22 +109,48 @@ struct record {
     struct wire_in headers; /* walk with record_next_header */
 };
 
-/* Walks the records of one batch; decompresses when needed, at most `limit_bytes` of records. */
-struct record_walk {
-    struct batch batch;
-    struct wire_in in;
-    int32_t left;
-    struct bytes unpacked;
-    size_t worked_bytes; /* about how much was unpacked, in vain too */
+enum { RECORD_KEY_BYTES_MAX = 64 << 20 };
+
+struct record_stream_options {
+    int32_t max_record_bytes; /* limit on one record of a compressed batch; 0: none */
+    size_t budget_bytes;      /* limit on all decompressed bytes; 0: none */
+    bool keys;                /* provide key bytes, up to RECORD_KEY_BYTES_MAX */
+    bool any_offsets;         /* accept offsets outside the range that the header declares */
 };
 
-/* `data` holds the whole batch and must stay until record_walk_free. ERR_CORRUPT, ERR_TOO_LARGE,
- * ERR_UNSUPPORTED (codec). On error nothing needs freeing. */
+/* An iterator over the records of one batch. The batch's bytes must outlive it. */
+struct record_walk {
+    struct batch batch;
+    struct wire_in in;           /* in.error tells why the iteration ended */
+    uint64_t decompressed_bytes; /* so far */
+    /* Private. */
+    struct record_stream_options options;
+    int32_t left;
+    uint64_t record_end;
+    struct decompressor *stream; /* NULL if all records are in memory */
+    struct bytes window;
+    struct bytes key;
+};
+
+/* Starts an iteration that provides whole records, valid until record_walk_free. The batch is
+ * decompressed at once, into at most `limit_bytes`. Errors, after which nothing needs freeing:
+ * those of batch_parse and batch_decompress. */
 enum err record_walk_init(struct record_walk *w, const void *data, size_t size, size_t limit_bytes,
                           struct err_text *text);
-/* False at the end or at the first malformed record (then w->in.error is set). A record's lengths
- * must fill it exactly, its offset must be the batch's, and no bytes may follow the last one. */
+/* Starts an iteration that decompresses as it goes, in bounded memory. It provides offsets,
+ * timestamps and the sizes of keys and values, but no value bytes or headers. Key bytes, if
+ * requested, are valid until the next record. */
+void record_walk_stream(struct record_walk *w, const void *data, const struct batch *batch,
+                        struct record_stream_options options);
+/* Returns false at the end of the batch or on an error in w->in.error: ERR_CORRUPT (a malformed
+ * record, or a count that differs from the header), ERR_UNSUPPORTED (codec), ERR_TOO_LARGE (record
+ * or key size), ERR_BUSY (budget_bytes). */
 bool record_walk_next(struct record_walk *w, struct record *out);
+/* For copying records: reads only the timestamp and offset or, if keys were requested, everything
+ * up to the value's bytes. *tail_bytes of the record remain, which are not checked. */
+bool record_walk_next_head(struct record_walk *w, struct record *out, int32_t *tail_bytes);
+/* Returns the next piece of that remainder, valid until the next call; size 0 at its end. */
+struct wire_bytes record_walk_read_tail(struct record_walk *w);
 bool record_next_header(struct record *r, struct record_header *out);
 void record_walk_free(struct record_walk *w);
 

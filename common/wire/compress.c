@@ -1,326 +1,195 @@
+/* Streaming compression. Input is collected into blocks, because callers write a few bytes at a
+ * time. With valid parameters the libraries fail only when memory runs out, which is fatal. */
 #include "common/wire/compress.h"
 
-#include <limits.h>
-#include <stdbool.h>
 #include <lz4frame.h>
 #include <snappy-c.h>
-#include <string.h>
 #include <zlib.h>
 #include <zstd.h>
 
 #include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "common/wire/xerial.h"
 
-enum { STEP_BYTES = 64 << 10, XERIAL_HEADER = 16, XERIAL_BLOCK = 32 << 10, GZIP_WINDOW = 15 + 16 };
+enum { BLOCK_BYTES = 32 << 10, GZIP_WINDOW_BITS = 15 + 16, KAFKA_LZ4_DEFAULT_LEVEL = 9 };
 
-static const uint8_t XERIAL_MAGIC[8] = {0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0};
+struct compressor {
+    enum batch_codec codec;
+    struct bytes *out;
+    struct bytes block; /* input that is not compressed yet */
+    z_stream gzip;
+    LZ4F_cctx *lz4;
+    LZ4F_preferences_t lz4_preferences;
+    ZSTD_CCtx *zstd;
+};
 
-static enum err corrupt(struct err_text *text, const char *codec, const char *why)
+static void gzip_block(struct compressor *c, bool last)
 {
-    err_set(text, "%s data: %s", codec, why);
-    return ERR_CORRUPT;
+    c->gzip.next_in = c->block.data;
+    c->gzip.avail_in = (uInt)c->block.size;
+    do {
+        c->gzip.next_out = bytes_extend(c->out, BLOCK_BYTES);
+        c->gzip.avail_out = BLOCK_BYTES;
+        int code = deflate(&c->gzip, last ? Z_FINISH : Z_NO_FLUSH);
+        ASSERT(code != Z_STREAM_ERROR);
+        c->out->size -= c->gzip.avail_out;
+    } while (c->gzip.avail_out == 0);
 }
 
-static enum err too_large(struct err_text *text, const char *codec, size_t limit_bytes)
+static void snappy_block(struct compressor *c)
 {
-    err_set(text, "%s data unpacks to more than %zu bytes", codec, limit_bytes);
-    return ERR_TOO_LARGE;
-}
-
-/* Room for one more step of output: no more than the limit lets through, plus one byte to notice
- * excess. */
-static uint8_t *step_room(struct bytes *out, size_t start, size_t limit_bytes, size_t *room)
-{
-    ASSERT(out->size - start <= limit_bytes);
-    size_t left = limit_bytes - (out->size - start);
-    *room = left < STEP_BYTES ? left + 1 : STEP_BYTES;
-    return bytes_extend(out, *room);
-}
-
-/* ---- gzip ---- */
-
-static enum err gzip_pack(const void *data, size_t size, struct bytes *out, struct err_text *text)
-{
-    z_stream z = {0};
-    ASSERT(size <= UINT_MAX);
-    if (deflateInit2(&z, Z_DEFAULT_COMPRESSION, Z_DEFLATED, GZIP_WINDOW, 8, Z_DEFAULT_STRATEGY) !=
-        Z_OK) {
-        return corrupt(text, "gzip", "deflate does not start");
+    if (c->block.size == 0) {
+        return;
     }
-    size_t bound = deflateBound(&z, (uLong)size);
-    uint8_t *to = bytes_extend(out, bound);
-    z.next_in = (Bytef *)(uintptr_t)data;
-    z.avail_in = (uInt)size;
-    z.next_out = to;
-    z.avail_out = (uInt)bound;
-    int code = deflate(&z, Z_FINISH);
-    out->size -= z.avail_out;
-    deflateEnd(&z);
-    return code == Z_STREAM_END ? ERR_NONE : corrupt(text, "gzip", "deflate does not finish");
-}
-
-static enum err gzip_unpack(const void *data, size_t size, size_t limit_bytes, struct bytes *out,
-                            struct err_text *text)
-{
-    z_stream z = {0};
-    size_t start = out->size;
-    if (size > UINT_MAX || inflateInit2(&z, GZIP_WINDOW) != Z_OK) {
-        return corrupt(text, "gzip", "inflate does not start");
-    }
-    z.next_in = (Bytef *)(uintptr_t)data;
-    z.avail_in = (uInt)size;
-    int code = Z_OK;
-    while (code != Z_STREAM_END && out->size - start <= limit_bytes) {
-        size_t room;
-        z.next_out = step_room(out, start, limit_bytes, &room);
-        z.avail_out = (uInt)room;
-        code = inflate(&z, Z_NO_FLUSH);
-        out->size -= z.avail_out;
-        if (code != Z_OK && code != Z_STREAM_END) {
-            break;
-        }
-        if (code == Z_STREAM_END && z.avail_in > 0) { /* members follow one another */
-            code = inflateReset(&z);
-        }
-    }
-    inflateEnd(&z);
-    if (out->size - start > limit_bytes) {
-        return too_large(text, "gzip", limit_bytes);
-    }
-    return code == Z_STREAM_END ? ERR_NONE : corrupt(text, "gzip", "malformed or cut off");
-}
-
-/* ---- snappy ---- */
-
-static void put32(uint8_t *at, uint32_t v)
-{
+    size_t bound = snappy_max_compressed_length(c->block.size);
+    size_t size = bound;
+    uint8_t *to = bytes_extend(c->out, 4 + bound);
+    snappy_status status =
+        snappy_compress((const char *)c->block.data, c->block.size, (char *)to + 4, &size);
+    ASSERT(status == SNAPPY_OK);
     for (int i = 0; i < 4; i++) {
-        at[i] = (uint8_t)(v >> (24 - 8 * i));
+        to[i] = (uint8_t)(size >> (24 - 8 * i));
+    }
+    c->out->size -= bound - size;
+}
+
+static void lz4_begin(struct compressor *c, int level)
+{
+    /* Kafka takes its default level to mean the fast compressor, and every other level to mean the
+     * high-compression one, which liblz4 selects from level 3 up. */
+    bool fast = level == COMPRESSION_DEFAULT_LEVEL || level == KAFKA_LZ4_DEFAULT_LEVEL;
+    c->lz4_preferences = (LZ4F_preferences_t){
+        .frameInfo = {.blockSizeID = LZ4F_max64KB, .blockMode = LZ4F_blockIndependent},
+        .compressionLevel = fast ? 0 : (level < 3 ? 3 : level)};
+    size_t result = LZ4F_createCompressionContext(&c->lz4, LZ4F_VERSION);
+    ASSERT(!LZ4F_isError(result));
+    result = LZ4F_compressBegin(c->lz4, bytes_extend(c->out, LZ4F_HEADER_SIZE_MAX),
+                                LZ4F_HEADER_SIZE_MAX, &c->lz4_preferences);
+    ASSERT(!LZ4F_isError(result));
+    c->out->size -= LZ4F_HEADER_SIZE_MAX - result;
+}
+
+static void lz4_block(struct compressor *c, bool last)
+{
+    size_t bound = LZ4F_compressBound(c->block.size, &c->lz4_preferences) +
+                   LZ4F_compressBound(0, &c->lz4_preferences);
+    uint8_t *to = bytes_extend(c->out, bound);
+    size_t size = LZ4F_compressUpdate(c->lz4, to, bound, c->block.data, c->block.size, NULL);
+    ASSERT(!LZ4F_isError(size));
+    size_t end = last ? LZ4F_compressEnd(c->lz4, to + size, bound - size, NULL) : 0;
+    ASSERT(!LZ4F_isError(end));
+    c->out->size -= bound - size - end;
+}
+
+static void zstd_begin(struct compressor *c, int level, size_t size_hint)
+{
+    enum { WINDOW_LOG_MIN = 10, WINDOW_LOG_MAX = 21 };
+    /* zstd sizes its tables by the level when it does not know the input size: about 700 MB at
+     * level 22. Tables larger than the input gain nothing. */
+    int window_log = size_hint > 0 ? WINDOW_LOG_MIN : WINDOW_LOG_MAX;
+    while (window_log < WINDOW_LOG_MAX && ((size_t)1 << window_log) < size_hint) {
+        window_log++;
+    }
+    c->zstd = ZSTD_createCCtx();
+    ASSERT(c->zstd != NULL);
+    ZSTD_CCtx_setParameter(c->zstd, ZSTD_c_compressionLevel, level);
+    ZSTD_CCtx_setParameter(c->zstd, ZSTD_c_windowLog, window_log);
+    if (level > 2 * ZSTD_CLEVEL_DEFAULT) {
+        ZSTD_CCtx_setParameter(c->zstd, ZSTD_c_hashLog, window_log);
+        ZSTD_CCtx_setParameter(c->zstd, ZSTD_c_chainLog, window_log + 1);
     }
 }
 
-static enum err xerial_pack(const uint8_t *data, size_t size, struct bytes *out)
+static void zstd_block(struct compressor *c, bool last)
 {
-    uint8_t *header = bytes_extend(out, XERIAL_HEADER);
-    memcpy(header, XERIAL_MAGIC, sizeof XERIAL_MAGIC);
-    put32(header + 8, 1);
-    put32(header + 12, 1);
-    for (size_t at = 0; at < size; at += XERIAL_BLOCK) {
-        size_t step = size - at < XERIAL_BLOCK ? size - at : XERIAL_BLOCK;
-        size_t packed = snappy_max_compressed_length(step);
-        size_t where = out->size;
-        bytes_extend(out, 4 + packed);
-        snappy_status status =
-            snappy_compress((const char *)data + at, step, (char *)out->data + where + 4, &packed);
-        ASSERT(status == SNAPPY_OK && packed <= UINT32_MAX);
-        put32(out->data + where, (uint32_t)packed);
-        out->size = where + 4 + packed;
-    }
-    return ERR_NONE;
+    ZSTD_inBuffer in = {c->block.data, c->block.size, 0};
+    size_t unflushed = 0;
+    do {
+        ZSTD_outBuffer out = {bytes_extend(c->out, BLOCK_BYTES), BLOCK_BYTES, 0};
+        unflushed = ZSTD_compressStream2(c->zstd, &out, &in, last ? ZSTD_e_end : ZSTD_e_continue);
+        ASSERT(!ZSTD_isError(unflushed));
+        c->out->size -= out.size - out.pos;
+    } while (in.pos < in.size || (last && unflushed > 0));
 }
 
-static enum err snappy_block(const uint8_t *data, size_t size, size_t limit_bytes, size_t start,
-                             struct bytes *out, struct err_text *text)
+static void compress_block(struct compressor *c, bool last)
 {
-    size_t plain = 0;
-    ASSERT(out->size - start <= limit_bytes);
-    if (snappy_uncompressed_length((const char *)data, size, &plain) != SNAPPY_OK) {
-        return corrupt(text, "snappy", "malformed block");
+    switch (c->codec) {
+    case BATCH_NONE:
+        bytes_append(c->out, c->block.data, c->block.size);
+        break;
+    case BATCH_GZIP:
+        gzip_block(c, last);
+        break;
+    case BATCH_SNAPPY:
+        snappy_block(c);
+        break;
+    case BATCH_LZ4:
+        lz4_block(c, last);
+        break;
+    case BATCH_ZSTD:
+        zstd_block(c, last);
+        break;
     }
-    if (plain > limit_bytes - (out->size - start)) {
-        return too_large(text, "snappy", limit_bytes);
-    }
-    /* A copy of 64 bytes takes three: no block unpacks to 22 times its size. */
-    if (plain / 22 >= size) {
-        return corrupt(text, "snappy", "a block declares more than it can hold");
-    }
-    size_t before = out->size;
-    uint8_t *to = bytes_extend(out, plain);
-    if (snappy_uncompress((const char *)data, size, (char *)to, &plain) != SNAPPY_OK) {
-        out->size = before;
-        return corrupt(text, "snappy", "malformed block");
-    }
-    return ERR_NONE;
+    c->block.size = 0;
 }
 
-static enum err snappy_unpack(const uint8_t *data, size_t size, size_t limit_bytes,
-                              struct bytes *out, struct err_text *text)
+struct compressor *compressor_new(enum batch_codec codec, int level, size_t size_hint,
+                                  struct bytes *out)
 {
-    size_t start = out->size;
-    if (size < XERIAL_HEADER || memcmp(data, XERIAL_MAGIC, sizeof XERIAL_MAGIC) != 0) {
-        return snappy_block(data, size, limit_bytes, start, out, text);
+    ASSERT(codec <= BATCH_ZSTD);
+    struct compressor *c = mem_zalloc(sizeof *c);
+    c->codec = codec;
+    c->out = out;
+    if (codec == BATCH_GZIP) {
+        level = level == COMPRESSION_DEFAULT_LEVEL ? Z_DEFAULT_COMPRESSION : level;
+        int code =
+            deflateInit2(&c->gzip, level, Z_DEFLATED, GZIP_WINDOW_BITS, 8, Z_DEFAULT_STRATEGY);
+        ASSERT(code == Z_OK);
+    } else if (codec == BATCH_SNAPPY) {
+        bytes_append(out, XERIAL_HEADER, XERIAL_HEADER_BYTES);
+    } else if (codec == BATCH_LZ4) {
+        lz4_begin(c, level);
+    } else if (codec == BATCH_ZSTD) {
+        zstd_begin(c, level, size_hint);
     }
-    size_t at = XERIAL_HEADER;
-    while (at < size) {
-        if (size - at < 4) {
-            return corrupt(text, "snappy", "a block length is cut off");
+    return c;
+}
+
+void compressor_write(struct compressor *c, const void *data, size_t size)
+{
+    for (size_t at = 0; at < size;) {
+        if (c->block.size == BLOCK_BYTES) {
+            compress_block(c, false);
         }
-        size_t block = (size_t)data[at] << 24 | (size_t)data[at + 1] << 16 |
-                       (size_t)data[at + 2] << 8 | data[at + 3];
-        at += 4;
-        if (block > size - at) {
-            return corrupt(text, "snappy", "a block is longer than the data");
-        }
-        enum err error = snappy_block(data + at, block, limit_bytes, start, out, text);
-        if (error != ERR_NONE) {
-            return error;
-        }
-        at += block;
+        size_t space = BLOCK_BYTES - c->block.size;
+        size_t step = size - at < space ? size - at : space;
+        bytes_append(&c->block, (const uint8_t *)data + at, step);
+        at += step;
     }
-    return ERR_NONE;
 }
 
-/* ---- lz4 ---- */
-
-static enum err lz4_pack(const void *data, size_t size, struct bytes *out, struct err_text *text)
+void compressor_finish(struct compressor *c)
 {
-    /* Kafka's Java client reads frames of independent blocks only; LZ4F's default is linked ones.
-     */
-    const LZ4F_preferences_t prefs = {
-        .frameInfo = {.blockSizeID = LZ4F_max64KB, .blockMode = LZ4F_blockIndependent}};
-    size_t bound = LZ4F_compressFrameBound(size, &prefs);
-    size_t before = out->size;
-    uint8_t *to = bytes_extend(out, bound);
-    size_t n = LZ4F_compressFrame(to, bound, data, size, &prefs);
-    if (LZ4F_isError(n)) {
-        out->size = before;
-        return corrupt(text, "lz4", LZ4F_getErrorName(n));
+    compress_block(c, true);
+    if (c->codec == BATCH_GZIP) {
+        deflateEnd(&c->gzip);
     }
-    out->size = before + n;
-    return ERR_NONE;
+    LZ4F_freeCompressionContext(c->lz4);
+    ZSTD_freeCCtx(c->zstd);
+    bytes_free(&c->block);
+    mem_free(c);
 }
-
-static enum err lz4_unpack(const uint8_t *data, size_t size, size_t limit_bytes, struct bytes *out,
-                           struct err_text *text)
-{
-    LZ4F_dctx *ctx = NULL;
-    size_t start = out->size;
-    if (LZ4F_isError(LZ4F_createDecompressionContext(&ctx, LZ4F_VERSION))) {
-        return corrupt(text, "lz4", "no decompression context");
-    }
-    size_t at = 0;
-    size_t hint = 1;
-    bool stuck = false;
-    while (hint != 0 && !stuck && out->size - start <= limit_bytes) {
-        size_t room;
-        uint8_t *to = step_room(out, start, limit_bytes, &room);
-        size_t wrote = room;
-        size_t took = size - at;
-        hint = LZ4F_decompress(ctx, to, &wrote, data + at, &took, NULL);
-        out->size -= room - (LZ4F_isError(hint) ? 0 : wrote);
-        if (LZ4F_isError(hint)) {
-            break;
-        }
-        at += took;
-        stuck = took == 0 && wrote == 0;
-    }
-    bool done = hint == 0 && at == size;
-    LZ4F_freeDecompressionContext(ctx);
-    if (out->size - start > limit_bytes) {
-        return too_large(text, "lz4", limit_bytes);
-    }
-    return done ? ERR_NONE : corrupt(text, "lz4", "malformed or cut off");
-}
-
-/* ---- zstd ---- */
-
-static enum err zstd_pack(const void *data, size_t size, struct bytes *out, struct err_text *text)
-{
-    size_t bound = ZSTD_compressBound(size);
-    size_t before = out->size;
-    uint8_t *to = bytes_extend(out, bound);
-    size_t n = ZSTD_compress(to, bound, data, size, ZSTD_CLEVEL_DEFAULT);
-    if (ZSTD_isError(n)) {
-        out->size = before;
-        return corrupt(text, "zstd", ZSTD_getErrorName(n));
-    }
-    out->size = before + n;
-    return ERR_NONE;
-}
-
-static enum err zstd_unpack(const void *data, size_t size, size_t limit_bytes, struct bytes *out,
-                            struct err_text *text)
-{
-    enum { WINDOW_LOG_MAX = 27 }; /* 128 MiB: what a frame may ask us to remember */
-    ZSTD_DStream *stream = ZSTD_createDStream();
-    ASSERT(stream != NULL);
-    ZSTD_DCtx_setParameter(stream, ZSTD_d_windowLogMax, WINDOW_LOG_MAX);
-    size_t start = out->size;
-    ZSTD_inBuffer in = {data, size, 0};
-    size_t hint = 1;
-    bool stuck = false;
-    while (!(hint == 0 && in.pos == in.size) && !stuck && out->size - start <= limit_bytes) {
-        size_t room;
-        uint8_t *to = step_room(out, start, limit_bytes, &room);
-        ZSTD_outBuffer step = {to, room, 0};
-        size_t before = in.pos;
-        hint = ZSTD_decompressStream(stream, &step, &in);
-        out->size -= room - step.pos;
-        if (ZSTD_isError(hint)) {
-            break;
-        }
-        stuck = in.pos == before && step.pos == 0;
-    }
-    bool done = hint == 0 && in.pos == in.size;
-    ZSTD_freeDStream(stream);
-    if (out->size - start > limit_bytes) {
-        return too_large(text, "zstd", limit_bytes);
-    }
-    return done ? ERR_NONE : corrupt(text, "zstd", "malformed or cut off");
-}
-
-/* ---- by codec ---- */
 
 enum err batch_compress(enum batch_codec codec, const void *data, size_t size, struct bytes *out,
                         struct err_text *text)
 {
-    switch (codec) {
-    case BATCH_NONE:
-        bytes_append(out, data, size);
-        return ERR_NONE;
-    case BATCH_GZIP:
-        return gzip_pack(data, size, out, text);
-    case BATCH_SNAPPY:
-        return xerial_pack(data, size, out);
-    case BATCH_LZ4:
-        return lz4_pack(data, size, out, text);
-    case BATCH_ZSTD:
-        return zstd_pack(data, size, out, text);
+    if (codec > BATCH_ZSTD) {
+        err_set(text, "compression codec %d is not known", (int)codec);
+        return ERR_UNSUPPORTED;
     }
-    err_set(text, "compression codec %d is not known", (int)codec);
-    return ERR_UNSUPPORTED;
-}
-
-static enum err unpack(enum batch_codec codec, const void *data, size_t size, size_t limit_bytes,
-                       struct bytes *out, struct err_text *text)
-{
-    switch (codec) {
-    case BATCH_NONE:
-        if (size > limit_bytes) {
-            return too_large(text, "plain", limit_bytes);
-        }
-        bytes_append(out, data, size);
-        return ERR_NONE;
-    case BATCH_GZIP:
-        return gzip_unpack(data, size, limit_bytes, out, text);
-    case BATCH_SNAPPY:
-        return snappy_unpack(data, size, limit_bytes, out, text);
-    case BATCH_LZ4:
-        return lz4_unpack(data, size, limit_bytes, out, text);
-    case BATCH_ZSTD:
-        return zstd_unpack(data, size, limit_bytes, out, text);
-    }
-    err_set(text, "compression codec %d is not known", (int)codec);
-    return ERR_UNSUPPORTED;
-}
-
-enum err batch_decompress(enum batch_codec codec, const void *data, size_t size, size_t limit_bytes,
-                          struct bytes *out, struct err_text *text)
-{
-    size_t start = out->size;
-    enum err error = unpack(codec, data, size, limit_bytes, out, text);
-    ASSERT(error != ERR_NONE || out->size - start <= limit_bytes);
-    if (error != ERR_NONE) {
-        out->size = start;
-    }
-    return error;
+    struct compressor *c = compressor_new(codec, COMPRESSION_DEFAULT_LEVEL, size, out);
+    compressor_write(c, data, size);
+    compressor_finish(c);
+    return ERR_NONE;
 }

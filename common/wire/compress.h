@@ -1,25 +1,55 @@
-/* compress: the four codecs of Kafka's batches, whole blocks in memory.
+/* The compression codecs of record batches, as streams and for whole buffers.
  *
- * gzip by zlib; snappy in xerial's framing, as every Kafka client writes it (a bare snappy block is
- * read too); lz4 and zstd as their standard frames, lz4 with independent blocks. */
+ * gzip, lz4 and zstd use their standard frames. snappy is written in the xerial framing that the
+ * Java client uses; a single unframed block, as librdkafka writes it, is also read.
+ * Every function may be called on any thread. */
 #ifndef COMMON_WIRE_COMPRESS_H
 #define COMMON_WIRE_COMPRESS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "common/base/buf.h"
 #include "common/base/err.h"
 
+/* The values are the codec ids in a batch's attributes. */
 enum batch_codec { BATCH_NONE, BATCH_GZIP, BATCH_SNAPPY, BATCH_LZ4, BATCH_ZSTD };
 
-/* Appends the compressed bytes to `out`. */
+enum { COMPRESSION_DEFAULT_LEVEL = 0 };
+
+struct compressor;
+
+/* Starts a stream that is appended to `out`, which must outlive it. `codec` must be known.
+ * `level` is COMPRESSION_DEFAULT_LEVEL or a valid compression.CODEC.level (KIP-390).
+ * `size_hint` is the approximate input size in bytes, or 0; it limits zstd's working memory. */
+struct compressor *compressor_new(enum batch_codec codec, int level, size_t size_hint,
+                                  struct bytes *out);
+void compressor_write(struct compressor *c, const void *data, size_t size);
+/* Writes the end of the stream and frees the compressor. */
+void compressor_finish(struct compressor *c);
+
+struct decompressor;
+
+/* Starts reading `data`, which must outlive the stream. At most `limit_bytes` are produced.
+ * Memory use does not depend on the decompressed size, except that a snappy block is decompressed
+ * whole (at most 22 times its size) and that a zstd frame may use a window of up to 128 MiB. */
+struct decompressor *decompressor_new(enum batch_codec codec, const void *data, size_t size,
+                                      size_t limit_bytes);
+/* Appends the next chunk, usually up to 64 KiB, to `out`; appends nothing only at the end of the
+ * stream. Errors are final: ERR_CORRUPT, ERR_TOO_LARGE (the limit), ERR_UNSUPPORTED (the codec). */
+enum err decompressor_read(struct decompressor *d, struct bytes *out, struct err_text *text);
+/* NULL is allowed. */
+void decompressor_free(struct decompressor *d);
+
+/* Appends `data`, compressed at the default level, to `out`. ERR_UNSUPPORTED: unknown codec. */
 enum err batch_compress(enum batch_codec codec, const void *data, size_t size, struct bytes *out,
                         struct err_text *text);
-/* Appends the plain bytes to `out`, at most `limit_bytes` of them (else ERR_TOO_LARGE); `out`
- * grows with what is really unpacked, never with what is declared; a zstd frame may have zstd
- * reserve, without touching it, a window of 128 MiB. ERR_CORRUPT, ERR_UNSUPPORTED. On error `out`
- * holds what it held. */
+/* Appends the whole stream to `out`. Fails as decompressor_read does, and then appends nothing. */
 enum err batch_decompress(enum batch_codec codec, const void *data, size_t size, size_t limit_bytes,
                           struct bytes *out, struct err_text *text);
+
+/* Returns false if the frame header asks for an option that the Java client cannot read, although
+ * the codec's own library can. Source: Kafka's Lz4BlockInputStream, xerial's SnappyInputStream. */
+bool compression_is_portable(enum batch_codec codec, const uint8_t *data, size_t size);
 
 #endif

@@ -20,7 +20,7 @@ function(fuzz_target name)
 endfunction()
 
 fuzz_target(fuzz_request SOURCES fuzz_request.c USES wire_walk)
-fuzz_target(fuzz_batch SOURCES fuzz_batch.c USES wire)
+fuzz_target(fuzz_batch SOURCES fuzz_batch.c USES log wire)
 fuzz_target(fuzz_metadata_record SOURCES fuzz_metadata_record.c USES metadata wire base)
 fuzz_target(fuzz_ini SOURCES fuzz_ini.c USES settings)
 foreach(part text index snapshot)

@@ -6,6 +6,7 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "broker/log/validator.h"
 #include "common/base/arena.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -62,7 +63,7 @@ static void build_again(const uint8_t *data, size_t size, const struct batch *ba
     if (record_walk_init(&w, data, size, LIMIT_BYTES, NULL) != ERR_NONE) {
         return;
     }
-    ASSERT(w.unpacked.size <= LIMIT_BYTES);
+    ASSERT(w.decompressed_bytes <= LIMIT_BYTES);
     batch_builder_init(&builder);
     builder.codec = batch_codec(batch);
     bool few = batch->records_count <= BUILD_RECORDS;
@@ -104,6 +105,31 @@ static void patch(const uint8_t *data, const struct batch *batch)
     mem_free(copy);
 }
 
+/* A batch that passes validation is readable, and passes again unchanged. */
+static void validate(const uint8_t *data, struct batch batch)
+{
+    struct log_config config = log_config_default();
+    struct validation_result first;
+    struct validation_result second;
+    config.max_decompressed_message_bytes = LIMIT_BYTES;
+    config.timestamp_after_max_ms = INT64_MAX;
+    config.recompress = true;
+    config.codec = (enum batch_codec)(batch.crc % (BATCH_ZSTD + 1));
+    uint8_t *copy = mem_dup(data, batch.size);
+    batch.base_offset = 0;
+    batch_write_header(copy, &batch);
+    ASSERT(validate_batch(copy, batch.size, &config, 0, VALIDATION_UNLIMITED, &first));
+    if (first.error == 0) {
+        uint8_t *stored = first.rewritten != NULL ? first.rewritten->data : copy;
+        size_t size = first.rewritten != NULL ? first.rewritten->size : batch.size;
+        config.max_decompressed_message_bytes = INT32_MAX;
+        ASSERT(validate_batch(stored, size, &config, 0, VALIDATION_UNLIMITED, &second));
+        ASSERT(second.error == 0 && second.rewritten == NULL);
+    }
+    validation_result_free(&first);
+    mem_free(copy);
+}
+
 /* Batches follow one another, as in a segment and in a produce. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -117,6 +143,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             const char *message;
             ASSERT((batch_check_produced(&batch, &message) == 0) == (message == NULL));
             patch(data + at, &batch);
+            validate(data + at, batch);
             build_again(data + at, batch.size, &batch);
             at += batch.size;
         }

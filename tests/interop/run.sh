@@ -57,6 +57,7 @@ have() { command -v "$1" >/dev/null 2>&1; }
 start_broker() {
     PORT=$(python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
     "$BUILD"/broker/barnabasd --data-dir "$WORK/data" --set "listeners=PLAINTEXT://127.0.0.1:$PORT" \
+        --set log.retention.check.interval.ms=1000 \
         --set group.initial.rebalance.delay.ms=200 >"$WORK/broker.out" 2>"$WORK/broker.log" &
     BROKER_PID=$!
     ADDRESS=127.0.0.1:$PORT
@@ -105,12 +106,12 @@ node_client() {
 }
 
 go_client() {
-    have go || { skip franz-go 'go is not here'; return; }
-    mkdir -p "$CACHE/go/going" "$CACHE/go/bin"
-    cp $HERE/go/go.mod $HERE/go/main.go "$CACHE/go/" && cp $HERE/go/going/main.go "$CACHE/go/going/"
-    [ ! -f $HERE/go/go.sum ] || cp $HERE/go/go.sum "$CACHE/go/"
+    have go || { skip franz-go 'go is not installed'; skip sarama 'go is not installed'; return; }
+    mkdir -p "$CACHE/go/bin"
+    cp -R $HERE/go/. "$CACHE/go/"
     (cd "$CACHE/go" && go build -mod=mod -o bin/ ./...) >"$WORK/go.out" 2>&1 || { cat "$WORK/go.out"; }
     try franz-go "$CACHE/go/bin/interop" "$ADDRESS"
+    try sarama "$CACHE/go/bin/sarama" "$ADDRESS"
 }
 
 java_jars() {

@@ -117,6 +117,9 @@ void server_configure(struct server *server, const char *voters)
         set(server, "listeners", text);
         set_number(server, "offsets.topic.replication.factor", 1);
     }
+    if (server->id % 2 == 0) { /* recompression moves produce validation to a worker */
+        set(server, "compression.type", "lz4");
+    }
     set_snapshots(server);
     if (universe_chance(u, 50)) { /* who decides, and how eagerly, changes with the controller */
         set_number(server, "leader.imbalance.check.interval.seconds", 1 + universe_below(u, 5));

@@ -3,6 +3,7 @@ module interop
 go 1.23
 
 require (
+	github.com/IBM/sarama v1.45.0
 	github.com/twmb/franz-go v1.18.1
 	github.com/twmb/franz-go/pkg/kadm v1.15.0
 )

@@ -1,4 +1,6 @@
 unit_test(test_log_parts SOURCES test_log_parts.c USES log env wire base)
+unit_test(test_validator SOURCES test_validator.c USES log env wire base)
+unit_test(test_unset_max_timestamp SOURCES test_unset_max_timestamp.c rules.c rig.c USES log simenv env wire base)
 unit_test(test_log_life SOURCES test_log_life.c rig.c USES log simenv env wire base)
 unit_test(test_log_lookup SOURCES test_log_lookup.c rig.c USES log simenv env wire base)
 unit_test(test_log_crash SOURCES test_log_crash.c rig.c USES log simenv env wire base)

@@ -69,9 +69,6 @@ static void test_refusals(void **state)
     struct log_append_result result;
     fill(r, 1);
     struct buf *bad = copy_of(r, 0);
-    bad->data[70] ^= 1;
-    assert_int_equal(offer(r, bad, &result), KAFKA_CORRUPT_MESSAGE);
-    bad = copy_of(r, 0);
     bad->size -= 1;
     assert_int_equal(offer(r, bad, &result), KAFKA_CORRUPT_MESSAGE);
     bad = copy_of(r, 0);
@@ -83,13 +80,6 @@ static void test_refusals(void **state)
     assert_int_equal(rig_append(r, 4, 1100, -1), KAFKA_MESSAGE_TOO_LARGE);
     assert_int_equal(rig_append(r, 1, 1100, -1), KAFKA_MESSAGE_TOO_LARGE);
     assert_int_equal(log_assigned_end(r->log), 2);
-    r->config.timestamp_after_max_ms = 1000;
-    r->config.timestamp_before_max_ms = 1000;
-    log_configure(r->log, &r->config);
-    int64_t now = env_wall_ms(r->env);
-    assert_int_equal(rig_append_at(r, 1, 10, -1, now + 1001), KAFKA_INVALID_TIMESTAMP);
-    assert_int_equal(rig_append_at(r, 1, 10, -1, now - 1001), KAFKA_INVALID_TIMESTAMP);
-    assert_int_equal(rig_append_at(r, 1, 10, -1, now + 1000), 0);
     r->next_sequence[0] += 5;
     assert_int_equal(rig_append(r, 1, 10, 0), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
     rig_free(r);
@@ -443,7 +433,7 @@ static void test_high_watermark_is_no_promise(void **state)
     rig_free(r);
 }
 
-static void test_compacted_and_append_time(void **state)
+static void test_log_append_time(void **state)
 {
     (void)state;
     struct rig *r = rig_new(14);
@@ -452,29 +442,25 @@ static void test_compacted_and_append_time(void **state)
     assert_true(rig_open(r));
     struct batch_builder b;
     struct log_append_result result;
-    for (int with_key = 0; with_key < 2; with_key++) {
-        struct bytes out = {0};
-        batch_builder_init(&b);
-        b.codec = BATCH_ZSTD;
-        struct wire_bytes key = {.data = (const uint8_t *)"k", .size = with_key ? 1 : -1};
-        struct wire_bytes value = {.data = (const uint8_t *)"v", .size = 1};
-        batch_builder_add(&b, 5, key, value, NULL, 0);
-        assert_int_equal(batch_build(&b, &out, NULL), ERR_NONE);
-        struct buf *buf = buf_copy(out.data, out.size);
-        log_append_as_leader(r->log, buf, 0, buf->size, 0, &result);
-        assert_int_equal(result.error, with_key ? KAFKA_NONE : KAFKA_INVALID_RECORD);
-        if (with_key) {
-            struct batch parsed;
-            assert_int_equal(result.append_time_ms, env_wall_ms(r->env));
-            assert_int_equal(batch_parse(buf->data, buf->size, &parsed, NULL), ERR_NONE);
-            assert_true(batch_crc_ok(buf->data, &parsed));
-            assert_int_equal(parsed.max_timestamp, result.append_time_ms);
-            assert_true((parsed.attributes & BATCH_LOG_APPEND_TIME) != 0);
-        }
-        buf_unref(buf);
-        batch_builder_free(&b);
-        bytes_free(&out);
-    }
+    struct bytes out = {0};
+    batch_builder_init(&b);
+    b.codec = BATCH_ZSTD;
+    struct wire_bytes key = {.data = (const uint8_t *)"k", .size = 1};
+    struct wire_bytes value = {.data = (const uint8_t *)"v", .size = 1};
+    batch_builder_add(&b, 5, key, value, NULL, 0);
+    assert_int_equal(batch_build(&b, &out, NULL), ERR_NONE);
+    struct buf *buf = buf_copy(out.data, out.size);
+    log_append_as_leader(r->log, buf, 0, buf->size, 0, &result);
+    assert_int_equal(result.error, KAFKA_NONE);
+    struct batch parsed;
+    assert_int_equal(result.append_time_ms, env_wall_ms(r->env));
+    assert_int_equal(batch_parse(buf->data, buf->size, &parsed, NULL), ERR_NONE);
+    assert_true(batch_crc_ok(buf->data, &parsed));
+    assert_int_equal(parsed.max_timestamp, result.append_time_ms);
+    assert_true((parsed.attributes & BATCH_LOG_APPEND_TIME) != 0);
+    buf_unref(buf);
+    batch_builder_free(&b);
+    bytes_free(&out);
     rig_free(r);
 }
 
@@ -572,7 +558,7 @@ int main(void)
         cmocka_unit_test(test_start_is_kept_first),
         cmocka_unit_test(test_start_goes_back),
         cmocka_unit_test(test_high_watermark_is_no_promise),
-        cmocka_unit_test(test_compacted_and_append_time),
+        cmocka_unit_test(test_log_append_time),
         cmocka_unit_test(test_delete_and_again),
         cmocka_unit_test(test_delete_before_it_is_made),
     };

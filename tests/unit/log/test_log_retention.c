@@ -74,9 +74,11 @@ static void test_records_without_time(void **state)
     assert_int_equal(log_start(r->log), 0);
     assert_true(rig_close(r) && rig_run(r, HOUR_MS) && rig_open(r));
     log_tend(r->log, 2);
+    assert_true(rig_run(r, 100));
     assert_int_equal(log_start(r->log), 0);
     assert_true(rig_run(r, HOUR_MS + 1000));
     log_tend(r->log, 2);
+    assert_true(rig_run(r, 100));
     assert_int_equal(log_start(r->log), 2);
     rig_free(r);
 }
@@ -108,8 +110,10 @@ static void test_retention_of_compacted(void **state)
     r->config.retention_ms = 5 * (int64_t)HOUR_MS;
     log_configure(r->log, &r->config);
     log_tend(r->log, 31);
+    assert_true(rig_run(r, 100));
     assert_int_equal(log_start(r->log), 16);
     log_tend(r->log, log_durable_end(r->log));
+    assert_true(rig_run(r, 100));
     assert_int_equal(log_start(r->log), 32);
     assert_true(rig_run(r, 100000));
     assert_int_equal(segment_count(r), 2);

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
+#include "broker/log/batch_rewrite.h"
 #include "broker/log/clean.h"
 #include "tests/unit/log/rules.h"
 
@@ -26,7 +27,6 @@ static void test_last_batch_stays(void **state)
     log_configure(r->log, &r->config);
     settle(r);
     assert_string_equal(holds(r), "a0 b1 [4-5]");
-    assert_int_equal(put(r, "-"), KAFKA_INVALID_RECORD);
     assert_int_equal(put(r, "c"), 0);
     settle(r);
     assert_string_equal(holds(r), "a0 b1 c6");
@@ -175,29 +175,21 @@ static void test_unreadable_records(void **state)
     }
 }
 
-/* ProducerBatch.split: a producer that hears MESSAGE_TOO_LARGE sends the same records in smaller
- * batches. */
-static void test_unpacks_too_large(void **state)
+/* Compaction cannot see the keys of a batch that it cannot parse. Removing a later tombstone could
+ * therefore bring a deleted record back. */
+static void test_unreadable_batch_keeps_tombstones(void **state)
 {
     (void)state;
-    static const uint8_t zeros[17 << 20];
     struct rig *r = rules_rig(true);
-    for (int32_t mib = 17; mib >= 15; mib -= 2) {
-        struct bytes out = {0};
-        struct batch_builder b;
-        batch_builder_init(&b);
-        b.codec = BATCH_ZSTD;
-        batch_builder_add(&b, env_wall_ms(r->env), (struct wire_bytes){zeros, 1},
-                          (struct wire_bytes){zeros, mib << 20}, NULL, 0);
-        assert_int_equal(batch_build(&b, &out, NULL), ERR_NONE);
-        struct buf *buf = buf_copy(out.data, out.size);
-        struct log_append_result result;
-        log_append_as_leader(r->log, buf, 0, buf->size, 1, &result);
-        assert_int_equal(result.error, mib > 16 ? KAFKA_MESSAGE_TOO_LARGE : KAFKA_NONE);
-        buf_unref(buf);
-        bytes_free(&out);
-        batch_builder_free(&b);
+    r->config.delete_retention_ms = 1;
+    log_configure(r->log, &r->config);
+    assert_int_equal(put_unreadable(r, env_wall_ms(r->env), BATCH_GZIP), 0);
+    assert_int_equal(put_tombstones(r, "a"), 0);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(put(r, "b"), 0);
+        settle(r);
     }
+    assert_string_equal(holds(r), "{0-3} A4 b7");
     rig_free(r);
 }
 
@@ -384,8 +376,11 @@ static struct batch rebuilt(struct bytes *bytes, int64_t below_offset, int64_t h
     struct batch batch;
     struct bytes out = {0};
     assert_int_equal(batch_parse(bytes->data, bytes->size, &batch, NULL), ERR_NONE);
-    assert_int_equal(
-        batch_rebuild(bytes->data, &batch, below, &below_offset, horizon_ms, &out, NULL), ERR_NONE);
+    struct batch_rewrite how = {.delete_horizon_ms = horizon_ms,
+                                .max_bytes = INT32_MAX,
+                                .keep = below,
+                                .ctx = &below_offset};
+    assert_true(batch_rewrite(bytes->data, &batch, &how, &out));
     assert_int_equal(batch_parse(out.data, out.size, &batch, NULL), ERR_NONE);
     bytes_free(bytes);
     *bytes = out;
@@ -425,7 +420,7 @@ int main(void)
         cmocka_unit_test(test_future_records_are_compacted),
         cmocka_unit_test(test_checkpoint_above_end),
         cmocka_unit_test(test_unreadable_records),
-        cmocka_unit_test(test_unpacks_too_large),
+        cmocka_unit_test(test_unreadable_batch_keeps_tombstones),
         cmocka_unit_test(test_cut_makes_dirty),
         cmocka_unit_test(test_transactions_stay),
         cmocka_unit_test(test_tombstone_of_a_transaction),

@@ -93,8 +93,9 @@ static void test_refused_batches(void **state)
     } rows[] = {
         {{0}, 0},
         {{.copies = 2}, KAFKA_INVALID_RECORD},
-        {{.patch_at = 16, .patch_size = 1, .patch = 1}, KAFKA_UNSUPPORTED_FOR_MESSAGE_FORMAT},
-        {{.patch_at = 60, .patch_size = 1, .patch = 9, .crc_stays = true}, KAFKA_INVALID_RECORD},
+        {{.patch_at = 16, .patch_size = 1, .patch = 1}, KAFKA_INVALID_RECORD},
+        {{.patch_at = 16, .patch_size = 1, .patch = 3}, KAFKA_CORRUPT_MESSAGE},
+        {{.patch_at = 60, .patch_size = 1, .patch = 9, .crc_stays = true}, KAFKA_CORRUPT_MESSAGE},
         {{.patch_at = 70, .patch_size = 1, .patch = 9, .crc_stays = true}, KAFKA_CORRUPT_MESSAGE},
         {{.patch_at = 0, .patch_size = 8, .patch = 7, .crc_stays = true}, KAFKA_INVALID_RECORD},
         {{.patch_at = 23, .patch_size = 4, .patch = 1}, KAFKA_INVALID_RECORD},
@@ -102,8 +103,7 @@ static void test_refused_batches(void **state)
         {{.patch_at = 57, .patch_size = 4, .patch = 0}, KAFKA_INVALID_RECORD},
         {{.flags = BATCH_CONTROL}, KAFKA_INVALID_RECORD},
         {{.flags = BATCH_TRANSACTIONAL}, KAFKA_INVALID_TXN_STATE},
-        {{.patch_at = 21, .patch_size = 2, .patch = BATCH_LOG_APPEND_TIME},
-         KAFKA_INVALID_TIMESTAMP},
+        {{.patch_at = 21, .patch_size = 2, .patch = BATCH_LOG_APPEND_TIME}, 0},
         {{.patch_at = 21, .patch_size = 2, .patch = 5}, KAFKA_UNSUPPORTED_COMPRESSION_TYPE},
         {{.codec = BATCH_ZSTD, .version = 6}, KAFKA_UNSUPPORTED_COMPRESSION_TYPE},
         {{.codec = BATCH_ZSTD, .version = 7}, 0},
@@ -112,7 +112,7 @@ static void test_refused_batches(void **state)
         {{.timestamp = INT64_C(9000000000000)}, KAFKA_INVALID_TIMESTAMP},
         {{.records = 60000}, 0},
         {{.records = 100000}, KAFKA_MESSAGE_TOO_LARGE},
-        {{.topic = "t/t"}, KAFKA_INVALID_TOPIC_EXCEPTION},
+        {{.topic = "t/t"}, KAFKA_UNKNOWN_TOPIC_OR_PARTITION},
         {{.topic = "__consumer_offsets"}, KAFKA_INVALID_TOPIC_EXCEPTION},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -213,12 +213,11 @@ static void test_keyless_are_named(void **state)
     desk_free(d);
 }
 
-/* Batches for a compacted topic are unpacked while everybody waits. A few kilobytes that become
- * megabytes are taken; as many of them as a frame has room for are not. */
-static void test_unpacked_in_turns(void **state)
+/* A request that needs several validation jobs is appended completely and in order. */
+static void test_many_large_batches(void **state)
 {
     (void)state;
-    enum { COPIES = 60, PLAIN_BYTES = 15 << 20 };
+    enum { COPIES = 100, PLAIN_BYTES = 1 << 20 };
     struct desk *d = desk_new(7, NULL);
     struct line *l = line_new(d);
     struct arena arena = {0};
@@ -244,13 +243,84 @@ static void test_unpacked_in_turns(void **state)
     const struct produce_response *out = line_ask(l, WIRE_PRODUCE, 9, r, &arena);
     const struct produce_response_partition_response *p =
         out->responses.items[0].partition_responses.items;
-    assert_int_equal(p[0].error_code, 0);
-    assert_int_equal(p[1].error_code, 0);
-    assert_int_equal(p[COPIES - 1].error_code, KAFKA_REQUEST_TIMED_OUT);
-    topic->partition_data.count = 1;
-    out = line_ask(l, WIRE_PRODUCE, 9, r, &arena);
-    assert_int_equal(out->responses.items[0].partition_responses.items[0].error_code, 0);
+    for (int i = 0; i < COPIES; i++) {
+        assert_int_equal(p[i].error_code, 0);
+        assert_int_equal(p[i].base_offset, i);
+    }
     bytes_free(&batch);
+    arena_free(&arena);
+    line_free(l);
+    desk_free(d);
+}
+
+static const struct asked large_batch = {.records = 50000, .codec = BATCH_LZ4};
+
+static int64_t receive_base_offset(struct line *l, int32_t id, struct arena *arena)
+{
+    const struct produce_response *out = line_take(l, WIRE_PRODUCE, 9, id, arena);
+    return out->responses.items[0].partition_responses.items[0].base_offset;
+}
+
+/* The small batch could be validated at once, while the large one before it is on a worker. */
+static void test_small_batch_does_not_overtake(void **state)
+{
+    (void)state;
+    struct desk *d = desk_new(8, NULL);
+    struct line *l = line_new(d);
+    struct arena arena = {0};
+    int32_t first = line_send(l, WIRE_PRODUCE, 9, build(&arena, large_batch));
+    int32_t second = line_send(l, WIRE_PRODUCE, 9, build(&arena, (struct asked){0}));
+    assert_int_equal(receive_base_offset(l, first, &arena), 0);
+    assert_int_equal(receive_base_offset(l, second, &arena), large_batch.records);
+    arena_free(&arena);
+    line_free(l);
+    desk_free(d);
+}
+
+static bool is_validating(void *ctx)
+{
+    const struct desk *d = ctx;
+    return !list_empty(&d->broker->api.validations);
+}
+
+/* The sanitizers report a job that uses its cancelled request or is never freed. */
+static void test_stop_and_crash_during_validation(void **state)
+{
+    (void)state;
+    for (int crash = 0; crash <= 1; crash++) {
+        struct desk *d = desk_new(9, NULL);
+        struct line *l = line_new(d);
+        struct arena arena = {0};
+        line_send(l, WIRE_PRODUCE, 9, build(&arena, large_batch));
+        assert_true(sim_run_until(d->sim, is_validating, d, 1000, 0));
+        if (!crash) {
+            broker_stop(d->broker);
+            broker_stop(d->broker); /* skips controlled shutdown */
+            desk_run(d, 5000);
+            assert_true(d->stopped);
+        }
+        arena_free(&arena);
+        line_free(l);
+        desk_free(d);
+    }
+}
+
+/* Apache Kafka 4.4.0 applies the broker's compression.type to topics that do not set their own. */
+static void test_broker_compression_type(void **state)
+{
+    (void)state;
+    static const char *const settings[] = {"compression.type=zstd", NULL};
+    struct desk *d = desk_new(10, settings);
+    struct line *l = line_new(d);
+    struct arena arena = {0};
+    struct batch stored;
+    assert_int_equal(ask(l, (struct asked){.records = 100, .codec = BATCH_GZIP}), 0);
+    const struct fetch_response *out =
+        line_ask(l, WIRE_FETCH, 12, fetch_of(&arena, 0, 0, 0), &arena);
+    struct wire_records records = out->responses.items[0].partitions.items[0].records;
+    assert_int_equal(batch_parse(records.data, (size_t)records.size, &stored, NULL), ERR_NONE);
+    assert_int_equal(batch_codec(&stored), BATCH_ZSTD);
+    assert_int_equal(stored.records_count, 100);
     arena_free(&arena);
     line_free(l);
     desk_free(d);
@@ -337,7 +407,10 @@ int main(void)
         cmocka_unit_test(test_refused_come_first),
         cmocka_unit_test(test_refused_and_taken_elsewhere),
         cmocka_unit_test(test_keyless_are_named),
-        cmocka_unit_test(test_unpacked_in_turns),
+        cmocka_unit_test(test_many_large_batches),
+        cmocka_unit_test(test_small_batch_does_not_overtake),
+        cmocka_unit_test(test_stop_and_crash_during_validation),
+        cmocka_unit_test(test_broker_compression_type),
         cmocka_unit_test(test_new_producer_ids),
         cmocka_unit_test(test_producers_are_described),
     };

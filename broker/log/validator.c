@@ -1,0 +1,211 @@
+/* Happy path: one streaming pass over the records finds nothing to correct, and the batch is
+ * appended from the request buffer as it arrived.
+ *
+ * Failure modes: a batch is accepted or rejected as a whole. A batch that cannot be parsed gets one
+ * error; a missing key or a timestamp out of range is also reported for each record. */
+#include "broker/log/validator.h"
+
+#include "broker/log/batch_rewrite.h"
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
+
+/* Rough costs relative to decompressing one byte. */
+enum { UNCOMPRESSED_BYTES_PER_COST = 16, DECOMPRESSOR_SETUP_COST = 2048 };
+
+struct record_summary {
+    int64_t max_timestamp;
+    size_t decompressed_bytes;
+    bool needs_renumbering;
+};
+
+static void reject(struct validation_result *result, int16_t error, const char *message)
+{
+    result->error = error;
+    result->message = message;
+}
+
+static void reject_record(struct validation_result *result, int32_t index, int16_t error,
+                          const char *message)
+{
+    if (result->error != KAFKA_INVALID_TIMESTAMP) { /* which takes precedence, as in Kafka */
+        reject(result, error, message);
+    }
+    if (result->record_error_count < VALIDATION_RECORD_ERRORS_MAX) {
+        *MEM_PUSH(result->record_errors, result->record_error_count,
+                  result->record_error_capacity) = (struct record_error){index, message};
+    }
+}
+
+/* Returns NULL if the timestamp is acceptable. */
+static const char *timestamp_problem(const struct batch *batch, int64_t timestamp,
+                                     const struct log_config *config, int64_t now_ms)
+{
+    if (config->log_append_time || timestamp == -1) {
+        return batch->attributes & BATCH_LOG_APPEND_TIME
+                   ? "the batch has the timestamp type LogAppendTime; producers must use CreateTime"
+                   : NULL;
+    }
+    if (timestamp < now_ms &&
+        (uint64_t)now_ms - (uint64_t)timestamp > (uint64_t)config->timestamp_before_max_ms) {
+        return "a record's timestamp is older than the topic's message.timestamp.before.max.ms "
+               "allows; check the producer's clock or raise the limit";
+    }
+    if (timestamp > now_ms &&
+        (uint64_t)timestamp - (uint64_t)now_ms > (uint64_t)config->timestamp_after_max_ms) {
+        return "a record's timestamp is further in the future than the topic's "
+               "message.timestamp.after.max.ms allows; check the producer's clock and that "
+               "timestamps are in milliseconds";
+    }
+    return NULL;
+}
+
+static void check_header(const uint8_t *data, const struct batch *batch,
+                         const struct log_config *config, struct validation_result *result)
+{
+    if (batch->base_offset != 0) {
+        reject(result, KAFKA_INVALID_RECORD, "the base offset of a produced batch must be 0");
+    } else if (batch->size > (uint32_t)config->max_message_bytes) {
+        reject(result, KAFKA_MESSAGE_TOO_LARGE,
+               "the batch is larger than the topic's max.message.bytes; send smaller batches or "
+               "raise the limit");
+    } else if (!batch_crc_ok(data, batch)) {
+        reject(result, KAFKA_CORRUPT_MESSAGE, "the batch does not match its checksum");
+    } else {
+        result->error = batch_check_produced(batch, &result->message);
+    }
+}
+
+/* Returns the parser's error; errors of single records go into `result`. */
+static enum err check_records(const uint8_t *data, const struct batch *batch,
+                              const struct log_config *config, int64_t now_ms, size_t budget,
+                              struct record_summary *summary, struct validation_result *result)
+{
+    /* Consumers will see the records' own timestamps, whatever type the producer claimed. */
+    struct batch as_stored = *batch;
+    as_stored.attributes &= (uint16_t)~BATCH_LOG_APPEND_TIME;
+    struct record_walk walk;
+    struct record record;
+    record_walk_stream(
+        &walk, data, &as_stored,
+        (struct record_stream_options){.max_record_bytes = config->max_decompressed_message_bytes,
+                                       .budget_bytes = budget,
+                                       .any_offsets = true});
+    for (int32_t index = 0; record_walk_next(&walk, &record); index++) {
+        const char *problem = timestamp_problem(batch, record.timestamp, config, now_ms);
+        if (config->compacted && record.key.size < 0) {
+            reject_record(result, index, KAFKA_INVALID_RECORD,
+                          "a record of a compacted topic must have a key");
+        } else if (problem != NULL) {
+            reject_record(result, index, KAFKA_INVALID_TIMESTAMP, problem);
+        }
+        if (record.timestamp > summary->max_timestamp) {
+            summary->max_timestamp = record.timestamp;
+        }
+        summary->needs_renumbering |= record.offset != index;
+    }
+    summary->decompressed_bytes = (size_t)walk.decompressed_bytes;
+    record_walk_free(&walk);
+    return walk.in.error;
+}
+
+/* Returns NULL if every consumer can decode the batch. */
+static const char *encoding_problem(const uint8_t *data, const struct batch *batch, enum err parsed)
+{
+    if (parsed == ERR_TOO_LARGE) {
+        return "a record is larger after decompression than the topic's "
+               "max.decompressed.message.bytes; send smaller records or raise the limit";
+    }
+    if (parsed != ERR_NONE) {
+        return "the batch's records cannot be decoded, or their number differs from the batch "
+               "header; this is a fault in the producer's client library";
+    }
+    if (!compression_is_portable(batch_codec(batch), data + BATCH_HEADER_BYTES,
+                                 batch->size - BATCH_HEADER_BYTES)) {
+        return "the batch uses a compression option that Java consumers cannot read, such as "
+               "linked lz4 blocks; use another codec or client library";
+    }
+    return NULL;
+}
+
+static enum batch_codec target_codec(const struct batch *batch, const struct log_config *config)
+{
+    return config->recompress ? config->codec : batch_codec(batch);
+}
+
+static void rewrite(const uint8_t *data, const struct batch *batch, const struct log_config *config,
+                    const struct record_summary *summary, struct validation_result *result)
+{
+    struct batch_rewrite how = {.codec = target_codec(batch, config),
+                                .level = config->compression_level,
+                                .size_hint = summary->decompressed_bytes,
+                                .delete_horizon_ms = -1,
+                                .renumber = true,
+                                .max_bytes = config->max_message_bytes};
+    struct bytes out = {0};
+    if (batch_rewrite(data, batch, &how, &out)) {
+        result->rewritten = buf_copy(out.data, out.size);
+    } else {
+        reject(result, KAFKA_MESSAGE_TOO_LARGE,
+               "the batch is larger than max.message.bytes after conversion to the topic's "
+               "compression.type; send smaller batches or raise the limit");
+    }
+    result->cost += summary->decompressed_bytes;
+    bytes_free(&out);
+}
+
+bool validate_batch(uint8_t *data, size_t size, const struct log_config *config, int64_t now_ms,
+                    size_t budget, struct validation_result *result)
+{
+    struct batch batch;
+    enum err error = batch_parse(data, size, &batch, NULL);
+    ASSERT(error == ERR_NONE && batch.size == size);
+    bool compressed = batch_codec(&batch) != BATCH_NONE;
+    bool recompress = target_codec(&batch, config) != batch_codec(&batch);
+    bool may_rewrite = budget == VALIDATION_UNLIMITED;
+    /* Compressed input counts several times, so that a batch which will probably exceed the budget
+     * is not decompressed twice. */
+    size_t cost =
+        compressed ? DECOMPRESSOR_SETUP_COST + 8 * size : size / UNCOMPRESSED_BYTES_PER_COST;
+    *result = (struct validation_result){0};
+    if (cost >= budget || (recompress && !may_rewrite)) {
+        return false;
+    }
+    result->cost = cost;
+    check_header(data, &batch, config, result);
+    if (result->error != KAFKA_NONE) {
+        return true;
+    }
+    struct record_summary summary = {.max_timestamp = -1};
+    error = check_records(data, &batch, config, now_ms, budget - cost, &summary, result);
+    if (error == ERR_BUSY || (summary.needs_renumbering && !may_rewrite)) {
+        validation_result_free(result);
+        return false;
+    }
+    result->cost += compressed ? summary.decompressed_bytes : 0;
+    const char *problem = encoding_problem(data, &batch, error);
+    if (problem != NULL) {
+        result->record_error_count = 0;
+        reject(result, KAFKA_INVALID_RECORD, problem);
+    }
+    if (result->error != KAFKA_NONE) {
+        return true;
+    }
+    struct batch corrected = batch;
+    corrected.attributes &= (uint16_t)~BATCH_LOG_APPEND_TIME;
+    corrected.max_timestamp = summary.max_timestamp;
+    if (recompress || summary.needs_renumbering) {
+        rewrite(data, &corrected, config, &summary, result);
+    } else if (corrected.attributes != batch.attributes ||
+               corrected.max_timestamp != batch.max_timestamp) {
+        batch_write_header(data, &corrected);
+    }
+    return true;
+}
+
+void validation_result_free(struct validation_result *result)
+{
+    buf_unref(result->rewritten);
+    mem_free(result->record_errors);
+    *result = (struct validation_result){0};
+}

@@ -1,0 +1,47 @@
+/* Validation of a producer's record batch against its topic's config.
+ *
+ * Validation depends only on its arguments, so it may run on any thread.
+ * Source: Kafka's LogValidator and UnifiedLog.analyzeAndValidateRecords; KIP-467. */
+#ifndef BROKER_LOG_VALIDATOR_H
+#define BROKER_LOG_VALIDATOR_H
+
+#include "broker/log/log.h"
+
+/* A small compressed batch can hold millions of invalid records; only the first are reported. */
+enum { VALIDATION_RECORD_ERRORS_MAX = 100 };
+
+struct record_error {
+    int32_t index;       /* of the record in its batch */
+    const char *message; /* static */
+};
+
+struct validation_result {
+    int16_t error;         /* Kafka error code */
+    const char *message;   /* static; NULL on success */
+    struct buf *rewritten; /* if not NULL, the batch to append instead of the original */
+    struct record_error *record_errors;
+    size_t record_error_count;
+    size_t record_error_capacity;
+    size_t cost; /* the work done, in decompressed bytes or their equivalent */
+};
+
+#define VALIDATION_UNLIMITED SIZE_MAX
+
+/* Checks the checksum, the header and every record of one batch, and corrects what Kafka corrects.
+ *
+ * data, size  Exactly one batch that batch_parse accepts. Its maximum timestamp, timestamp type and
+ *             checksum are corrected in place. A batch that needs another codec or consecutive
+ *             offsets is copied into result->rewritten.
+ * now_ms      Unix time, for the timestamp limits.
+ * budget      The largest acceptable result->cost. Rewriting needs VALIDATION_UNLIMITED.
+ *
+ * Returns false if the budget is too small; the batch is then unchanged and the result is empty.
+ * Otherwise the caller frees the result with validation_result_free.
+ *
+ * Errors: MESSAGE_TOO_LARGE, CORRUPT_MESSAGE (checksum), UNSUPPORTED_COMPRESSION_TYPE,
+ * INVALID_TIMESTAMP, INVALID_RECORD. */
+bool validate_batch(uint8_t *data, size_t size, const struct log_config *config, int64_t now_ms,
+                    size_t budget, struct validation_result *result);
+void validation_result_free(struct validation_result *result);
+
+#endif

@@ -1,0 +1,219 @@
+/* Streaming decompression of untrusted input. Output grows with the bytes that are actually
+ * produced, never with a size that the input declares. */
+#include <limits.h>
+#include <lz4frame.h>
+#include <snappy-c.h>
+#include <string.h>
+#include <zlib.h>
+#include <zstd.h>
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "common/wire/compress.h"
+#include "common/wire/wire.h"
+#include "common/wire/xerial.h"
+
+enum { CHUNK_BYTES = 64 << 10, GZIP_WINDOW_BITS = 15 + 16, ZSTD_WINDOW_LOG_LIMIT = 27 };
+
+struct decompressor {
+    enum batch_codec codec;
+    struct wire_in in;
+    size_t limit_bytes;
+    size_t produced_bytes;
+    bool ended;
+    bool xerial_framed;
+    z_stream gzip;
+    LZ4F_dctx *lz4;
+    ZSTD_DCtx *zstd;
+};
+
+/* Each step consumes some input or appends some output, and sets `ended` at a valid end. */
+
+static enum err plain_step(struct decompressor *d, struct bytes *out)
+{
+    size_t size = wire_in_left(&d->in) < CHUNK_BYTES ? wire_in_left(&d->in) : CHUNK_BYTES;
+    bytes_append(out, wire_get_raw(&d->in, size), size);
+    d->ended = wire_in_left(&d->in) == 0;
+    return ERR_NONE;
+}
+
+static enum err gzip_step(struct decompressor *d, struct bytes *out)
+{
+    d->gzip.next_in = (Bytef *)(uintptr_t)d->in.at;
+    d->gzip.avail_in = (uInt)wire_in_left(&d->in);
+    d->gzip.next_out = bytes_extend(out, CHUNK_BYTES);
+    d->gzip.avail_out = CHUNK_BYTES;
+    int code = inflate(&d->gzip, Z_NO_FLUSH);
+    out->size -= d->gzip.avail_out;
+    d->in.at = d->gzip.next_in;
+    if (code == Z_STREAM_END) {
+        d->ended = d->gzip.avail_in == 0;
+        code = inflateReset(&d->gzip); /* another gzip member may follow */
+    }
+    return code == Z_OK ? ERR_NONE : ERR_CORRUPT;
+}
+
+static bool has_xerial_header(const uint8_t *data, size_t size)
+{
+    return size >= XERIAL_HEADER_BYTES && memcmp(data, XERIAL_HEADER, XERIAL_MAGIC_BYTES) == 0;
+}
+
+static enum err snappy_step(struct decompressor *d, struct bytes *out)
+{
+    /* The densest element, a copy of 64 bytes, takes 3 bytes. */
+    enum { RATIO_LIMIT = 22 };
+    if (!d->xerial_framed && has_xerial_header(d->in.at, wire_in_left(&d->in))) {
+        d->xerial_framed = true;
+        d->in.at += XERIAL_HEADER_BYTES;
+        d->ended = wire_in_left(&d->in) == 0;
+        return ERR_NONE;
+    }
+    size_t size = d->xerial_framed ? wire_get_u32(&d->in) : wire_in_left(&d->in);
+    const char *block = (const char *)wire_get_raw(&d->in, size);
+    size_t declared = 0;
+    if (d->in.error != ERR_NONE ||
+        snappy_uncompressed_length(block, size, &declared) != SNAPPY_OK) {
+        return ERR_CORRUPT;
+    }
+    if (declared > d->limit_bytes - d->produced_bytes) {
+        return ERR_TOO_LARGE;
+    }
+    if (declared / RATIO_LIMIT >= size) {
+        return ERR_CORRUPT;
+    }
+    d->ended = wire_in_left(&d->in) == 0;
+    char *to = (char *)bytes_extend(out, declared);
+    return snappy_uncompress(block, size, to, &declared) == SNAPPY_OK ? ERR_NONE : ERR_CORRUPT;
+}
+
+static enum err lz4_step(struct decompressor *d, struct bytes *out)
+{
+    size_t produced = CHUNK_BYTES;
+    size_t consumed = wire_in_left(&d->in);
+    size_t expected = LZ4F_decompress(d->lz4, bytes_extend(out, CHUNK_BYTES), &produced, d->in.at,
+                                      &consumed, NULL);
+    if (LZ4F_isError(expected)) {
+        return ERR_CORRUPT;
+    }
+    out->size -= CHUNK_BYTES - produced;
+    d->in.at += consumed;
+    d->ended = expected == 0;
+    return d->ended && wire_in_left(&d->in) > 0 ? ERR_CORRUPT : ERR_NONE;
+}
+
+static enum err zstd_step(struct decompressor *d, struct bytes *out)
+{
+    ZSTD_inBuffer from = {d->in.at, wire_in_left(&d->in), 0};
+    ZSTD_outBuffer to = {bytes_extend(out, CHUNK_BYTES), CHUNK_BYTES, 0};
+    size_t expected = ZSTD_decompressStream(d->zstd, &to, &from);
+    out->size -= to.size - to.pos;
+    d->in.at += from.pos;
+    d->ended = expected == 0 && from.pos == from.size;
+    return ZSTD_isError(expected) ? ERR_CORRUPT : ERR_NONE;
+}
+
+static const struct {
+    const char *name;
+    enum err (*step)(struct decompressor *d, struct bytes *out);
+} codecs[] = {
+    [BATCH_NONE] = {"plain", plain_step},     [BATCH_GZIP] = {"gzip", gzip_step},
+    [BATCH_SNAPPY] = {"snappy", snappy_step}, [BATCH_LZ4] = {"lz4", lz4_step},
+    [BATCH_ZSTD] = {"zstd", zstd_step},
+};
+
+struct decompressor *decompressor_new(enum batch_codec codec, const void *data, size_t size,
+                                      size_t limit_bytes)
+{
+    ASSERT(size <= UINT_MAX);
+    struct decompressor *d = mem_zalloc(sizeof *d);
+    d->codec = codec;
+    d->in = wire_in_of(data, size);
+    d->limit_bytes = limit_bytes;
+    if (codec == BATCH_GZIP) {
+        int code = inflateInit2(&d->gzip, GZIP_WINDOW_BITS);
+        ASSERT(code == Z_OK);
+    } else if (codec == BATCH_LZ4) {
+        size_t result = LZ4F_createDecompressionContext(&d->lz4, LZ4F_VERSION);
+        ASSERT(!LZ4F_isError(result));
+    } else if (codec == BATCH_ZSTD) {
+        d->zstd = ZSTD_createDCtx();
+        ASSERT(d->zstd != NULL);
+        ZSTD_DCtx_setParameter(d->zstd, ZSTD_d_windowLogMax, ZSTD_WINDOW_LOG_LIMIT);
+    }
+    return d;
+}
+
+enum err decompressor_read(struct decompressor *d, struct bytes *out, struct err_text *text)
+{
+    if (d->codec > BATCH_ZSTD) {
+        err_set(text, "compression codec %d is not known", (int)d->codec);
+        return ERR_UNSUPPORTED;
+    }
+    size_t start = out->size;
+    enum err error = ERR_NONE;
+    while (error == ERR_NONE && !d->ended && out->size == start) {
+        const uint8_t *before = d->in.at;
+        error = codecs[d->codec].step(d, out);
+        if (error == ERR_NONE && !d->ended && d->in.at == before && out->size == start) {
+            error = ERR_CORRUPT; /* the input ends inside a frame */
+        }
+    }
+    if (error == ERR_NONE && out->size - start > d->limit_bytes - d->produced_bytes) {
+        error = ERR_TOO_LARGE;
+    }
+    if (error == ERR_NONE) {
+        d->produced_bytes += out->size - start;
+        return ERR_NONE;
+    }
+    out->size = start;
+    if (error == ERR_TOO_LARGE) {
+        err_set(text, "%s data decompresses to more than %zu bytes", codecs[d->codec].name,
+                d->limit_bytes);
+    } else {
+        err_set(text, "%s data is malformed or truncated", codecs[d->codec].name);
+    }
+    return error;
+}
+
+void decompressor_free(struct decompressor *d)
+{
+    if (d == NULL) {
+        return;
+    }
+    if (d->codec == BATCH_GZIP) {
+        inflateEnd(&d->gzip);
+    }
+    LZ4F_freeDecompressionContext(d->lz4);
+    ZSTD_freeDCtx(d->zstd);
+    mem_free(d);
+}
+
+enum err batch_decompress(enum batch_codec codec, const void *data, size_t size, size_t limit_bytes,
+                          struct bytes *out, struct err_text *text)
+{
+    struct decompressor *d = decompressor_new(codec, data, size, limit_bytes);
+    size_t start = out->size;
+    enum err error = ERR_NONE;
+    while (error == ERR_NONE && !d->ended) {
+        error = decompressor_read(d, out, text);
+    }
+    decompressor_free(d);
+    if (error != ERR_NONE) {
+        out->size = start;
+    }
+    return error;
+}
+
+bool compression_is_portable(enum batch_codec codec, const uint8_t *data, size_t size)
+{
+    enum { LZ4_FLAGS_AT = 4, LZ4_INDEPENDENT_BLOCKS = 0x20, LZ4_DICTIONARY = 0x01 };
+    if (codec == BATCH_LZ4 && size > LZ4_FLAGS_AT) {
+        return (data[LZ4_FLAGS_AT] & (LZ4_INDEPENDENT_BLOCKS | LZ4_DICTIONARY)) ==
+               LZ4_INDEPENDENT_BLOCKS;
+    }
+    if (codec == BATCH_SNAPPY && has_xerial_header(data, size)) {
+        struct wire_in version = wire_in_of(data + XERIAL_MAGIC_BYTES, 4);
+        return wire_get_i32(&version) >= 1;
+    }
+    return true;
+}

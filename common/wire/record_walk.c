@@ -1,0 +1,314 @@
+/* The parser of the records in a batch (Kafka: DefaultRecord).
+ *
+ * `in` covers the decompressed bytes that are in memory. For a compressed stream it is a window
+ * that is refilled as parsing proceeds, so a field may span any number of windows. */
+#include "common/base/assert.h"
+#include "common/wire/batch.h"
+
+/* The Java client rejects longer encodings, so accepting them would block its consumers. */
+enum { VARINT_BYTES_MAX = 5, VARLONG_BYTES_MAX = 10 };
+
+static void fail(struct record_walk *w, enum err error)
+{
+    if (w->in.error == ERR_NONE) {
+        w->in.error = error;
+    }
+    w->in.at = w->in.end;
+}
+
+/* The number of decompressed bytes that have been parsed. */
+static inline uint64_t position(const struct record_walk *w)
+{
+    return w->decompressed_bytes - (uint64_t)(w->in.end - w->in.at);
+}
+
+static inline int64_t record_bytes_left(const struct record_walk *w)
+{
+    return (int64_t)(w->record_end - position(w));
+}
+
+/* Replaces an exhausted window. Returns false at the end of the records and after an error. */
+static bool refill(struct record_walk *w)
+{
+    ASSERT(w->in.at == w->in.end);
+    if (w->stream == NULL || w->in.error != ERR_NONE) {
+        return false;
+    }
+    w->window.size = 0;
+    enum err error = decompressor_read(w->stream, &w->window, NULL);
+    w->in = wire_in_of(w->window.data, w->window.size);
+    w->in.error = error == ERR_TOO_LARGE ? ERR_BUSY : error;
+    w->decompressed_bytes += w->window.size;
+    return w->window.size > 0;
+}
+
+static inline bool require_input(struct record_walk *w)
+{
+    if (w->in.at != w->in.end || refill(w)) {
+        return true;
+    }
+    fail(w, ERR_CORRUPT);
+    return false;
+}
+
+static uint64_t read_long_uvarint(struct record_walk *w, int max_bytes)
+{
+    uint64_t value = 0;
+    for (int i = 0; i < max_bytes && require_input(w); i++) {
+        uint8_t byte = *w->in.at++;
+        value |= (uint64_t)(byte & 0x7F) << (7 * i);
+        if (byte < 0x80) {
+            if (max_bytes == VARINT_BYTES_MAX && value > UINT32_MAX) {
+                break;
+            }
+            return value;
+        }
+    }
+    fail(w, ERR_CORRUPT);
+    return 0;
+}
+
+/* Produce validation spends its time here, and nearly all values take one or two bytes. */
+static inline int64_t read_varint(struct record_walk *w, int max_bytes)
+{
+    const uint8_t *at = w->in.at;
+    uint64_t value;
+    if (at != w->in.end && at[0] < 0x80) {
+        value = at[0];
+        w->in.at = at + 1;
+    } else if (w->in.end - at >= 2 && at[1] < 0x80) {
+        value = (uint64_t)(at[0] & 0x7F) | (uint64_t)at[1] << 7;
+        w->in.at = at + 2;
+    } else {
+        value = read_long_uvarint(w, max_bytes);
+    }
+    return (int64_t)(value >> 1) ^ -(int64_t)(value & 1);
+}
+
+/* Consumes up to `size` bytes of the current window. The result is empty after an error. */
+static inline struct wire_bytes read_chunk(struct record_walk *w, int64_t size)
+{
+    if (size <= 0 || !require_input(w)) {
+        return (struct wire_bytes){NULL, 0};
+    }
+    int64_t available = w->in.end - w->in.at;
+    struct wire_bytes chunk = {w->in.at, (int32_t)(size < available ? size : available)};
+    w->in.at += chunk.size;
+    return chunk;
+}
+
+static inline void skip(struct record_walk *w, int64_t size)
+{
+    if (size > 0 && size <= w->in.end - w->in.at) {
+        w->in.at += size;
+        return;
+    }
+    while (size > 0 && w->in.error == ERR_NONE) {
+        size -= read_chunk(w, size).size;
+    }
+}
+
+/* Reads the length of a key or value and stops in front of its bytes. */
+static inline struct wire_bytes read_field_start(struct record_walk *w)
+{
+    int64_t size = read_varint(w, VARINT_BYTES_MAX);
+    if (size > record_bytes_left(w)) {
+        fail(w, ERR_CORRUPT);
+        size = -1;
+    }
+    if (size < 0) {
+        return (struct wire_bytes){NULL, -1};
+    }
+    return (struct wire_bytes){w->stream == NULL ? w->in.at : NULL, (int32_t)size};
+}
+
+static const uint8_t *copy_key(struct record_walk *w, int32_t size)
+{
+    if (size > RECORD_KEY_BYTES_MAX) {
+        fail(w, ERR_TOO_LARGE);
+    }
+    w->key.size = 0;
+    while (w->key.size < (size_t)size && w->in.error == ERR_NONE) {
+        struct wire_bytes chunk = read_chunk(w, size - (int64_t)w->key.size);
+        bytes_append(&w->key, chunk.data, (size_t)chunk.size);
+    }
+    return size > 0 ? w->key.data : (const uint8_t *)"";
+}
+
+void record_walk_stream(struct record_walk *w, const void *data, const struct batch *batch,
+                        struct record_stream_options options)
+{
+    const uint8_t *records = (const uint8_t *)data + BATCH_HEADER_BYTES;
+    size_t size = batch->size - BATCH_HEADER_BYTES;
+    *w = (struct record_walk){.batch = *batch, .left = batch->records_count, .options = options};
+    if (batch_codec(batch) == BATCH_NONE) {
+        w->in = wire_in_of(records, size);
+        w->decompressed_bytes = size;
+        w->options.max_record_bytes = 0;
+    } else {
+        w->stream = decompressor_new(batch_codec(batch), records, size,
+                                     options.budget_bytes > 0 ? options.budget_bytes : SIZE_MAX);
+    }
+}
+
+enum err record_walk_init(struct record_walk *w, const void *data, size_t size, size_t limit_bytes,
+                          struct err_text *text)
+{
+    *w = (struct record_walk){0};
+    enum err error = batch_parse(data, size, &w->batch, text);
+    if (error != ERR_NONE) {
+        return error;
+    }
+    w->left = w->batch.records_count;
+    w->in =
+        wire_in_of((const uint8_t *)data + BATCH_HEADER_BYTES, w->batch.size - BATCH_HEADER_BYTES);
+    if (batch_codec(&w->batch) != BATCH_NONE) {
+        error = batch_decompress(batch_codec(&w->batch), w->in.at, wire_in_left(&w->in),
+                                 limit_bytes, &w->window, text);
+        if (error != ERR_NONE) {
+            bytes_free(&w->window);
+            return error;
+        }
+        w->in = wire_in_of(w->window.data, w->window.size);
+    }
+    w->decompressed_bytes = wire_in_left(&w->in);
+    return ERR_NONE;
+}
+
+/* Reads a record up to its key. */
+static inline bool read_prefix(struct record_walk *w, struct record *out)
+{
+    if (w->left == 0) {
+        if (w->in.at != w->in.end || refill(w)) {
+            fail(w, ERR_CORRUPT); /* the batch holds more than its header declares */
+        }
+        return false;
+    }
+    w->left--;
+    int64_t size = read_varint(w, VARINT_BYTES_MAX);
+    if (w->options.max_record_bytes > 0 && size > w->options.max_record_bytes) {
+        fail(w, ERR_TOO_LARGE);
+    }
+    w->record_end = position(w) + (uint64_t)size;
+    skip(w, 1); /* attributes, which are unused */
+    int64_t timestamp_delta = read_varint(w, VARLONG_BYTES_MAX);
+    int64_t offset_delta = read_varint(w, VARINT_BYTES_MAX);
+    if (record_bytes_left(w) < 0 ||
+        ((offset_delta < 0 || offset_delta > w->batch.last_offset_delta) &&
+         !w->options.any_offsets)) {
+        fail(w, ERR_CORRUPT);
+    }
+    out->offset = w->batch.base_offset + offset_delta;
+    out->timestamp = w->batch.attributes & BATCH_LOG_APPEND_TIME
+                         ? w->batch.max_timestamp
+                         : (int64_t)((uint64_t)w->batch.base_timestamp + (uint64_t)timestamp_delta);
+    return w->in.error == ERR_NONE;
+}
+
+static inline void read_key_and_value_size(struct record_walk *w, struct record *out)
+{
+    out->key = read_field_start(w);
+    if (w->options.keys && w->stream != NULL && out->key.size >= 0) {
+        out->key.data = copy_key(w, out->key.size);
+    } else {
+        skip(w, out->key.size);
+    }
+    out->value = read_field_start(w);
+}
+
+bool record_walk_next(struct record_walk *w, struct record *out)
+{
+    if (!read_prefix(w, out)) {
+        return false;
+    }
+    read_key_and_value_size(w, out);
+    skip(w, out->value.size);
+    out->header_count = (int32_t)read_varint(w, VARINT_BYTES_MAX);
+    const uint8_t *headers = w->in.at;
+    for (int32_t i = 0; i < out->header_count && w->in.error == ERR_NONE; i++) {
+        int32_t key_size = read_field_start(w).size;
+        if (key_size < 0) {
+            fail(w, ERR_CORRUPT); /* a header key cannot be null */
+        }
+        skip(w, key_size);
+        skip(w, read_field_start(w).size);
+    }
+    if (out->header_count < 0 || record_bytes_left(w) != 0) {
+        fail(w, ERR_CORRUPT);
+    }
+    out->headers = (struct wire_in){.at = w->stream == NULL ? headers : w->in.at, .end = w->in.at};
+    return w->in.error == ERR_NONE;
+}
+
+bool record_walk_next_head(struct record_walk *w, struct record *out, int32_t *tail_bytes)
+{
+    *out = (struct record){0};
+    skip(w, record_bytes_left(w));
+    if (!read_prefix(w, out)) {
+        return false;
+    }
+    if (w->options.keys) {
+        read_key_and_value_size(w, out);
+    }
+    *tail_bytes = (int32_t)record_bytes_left(w);
+    return w->in.error == ERR_NONE;
+}
+
+struct wire_bytes record_walk_read_tail(struct record_walk *w)
+{
+    return read_chunk(w, record_bytes_left(w));
+}
+
+static struct wire_bytes read_header_field(struct wire_in *in)
+{
+    int64_t size = wire_get_varint(in);
+    return size < 0 ? (struct wire_bytes){NULL, -1}
+                    : (struct wire_bytes){wire_get_raw(in, (size_t)size), (int32_t)size};
+}
+
+bool record_next_header(struct record *r, struct record_header *out)
+{
+    if (r->header_count <= 0) {
+        return false;
+    }
+    r->header_count--;
+    struct wire_bytes key = read_header_field(&r->headers);
+    out->key = (struct wire_str){(const char *)key.data, key.size};
+    out->value = read_header_field(&r->headers);
+    return r->headers.error == ERR_NONE;
+}
+
+void record_walk_free(struct record_walk *w)
+{
+    decompressor_free(w->stream);
+    w->stream = NULL;
+    bytes_free(&w->window);
+    bytes_free(&w->key);
+}
+
+int16_t record_control_type(struct wire_bytes key)
+{
+    struct wire_in in = wire_in_of(key.data, key.size > 0 ? (size_t)key.size : 0);
+    wire_get_i16(&in);
+    int16_t type = wire_get_i16(&in);
+    return in.error == ERR_NONE ? type : -1;
+}
+
+bool batch_derive_max_timestamp(const void *data, struct batch *batch, size_t budget_bytes)
+{
+    if (!batch_max_timestamp_is_unset(batch)) {
+        return true;
+    }
+    struct record_walk walk;
+    struct record record;
+    record_walk_stream(
+        &walk, data, batch,
+        (struct record_stream_options){.budget_bytes = budget_bytes, .any_offsets = true});
+    while (record_walk_next(&walk, &record)) {
+        if (record.timestamp > batch->max_timestamp) {
+            batch->max_timestamp = record.timestamp;
+        }
+    }
+    record_walk_free(&walk);
+    return walk.in.error != ERR_BUSY;
+}

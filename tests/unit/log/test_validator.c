@@ -1,0 +1,279 @@
+/* Produce validation. Unless a test says otherwise, the expected values are those of Apache Kafka
+ * 4.4.0 (LogValidator). */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "broker/log/validator.h"
+#include "common/wire/batch.h"
+#include "common/wire/kafka_error.h"
+
+enum { NOW_MS = 1000000, VALUE_BYTES_MAX = 20000000 };
+
+static uint8_t value[VALUE_BYTES_MAX];
+
+struct fixture {
+    struct log_config config;
+    struct bytes bytes;
+    struct batch header;
+    struct validation_result result;
+};
+
+/* Record i has the timestamp NOW_MS + i % 3, and a key unless i is 1. */
+static struct fixture fixture_new(enum batch_codec codec, int count, int32_t value_bytes)
+{
+    struct fixture f = {.config = log_config_default()};
+    struct record_header header = {wire_str("name"), {value, 3}};
+    struct batch_builder builder;
+    batch_builder_init(&builder);
+    builder.codec = codec;
+    builder.producer_id = 7;
+    builder.producer_epoch = 1;
+    builder.base_sequence = 40;
+    for (int i = 0; i < count; i++) {
+        batch_builder_add(&builder, NOW_MS + i % 3, (struct wire_bytes){value, i == 1 ? -1 : 2},
+                          (struct wire_bytes){value, value_bytes}, &header, 1);
+    }
+    assert_int_equal(batch_build(&builder, &f.bytes, NULL), ERR_NONE);
+    assert_int_equal(batch_parse(f.bytes.data, f.bytes.size, &f.header, NULL), ERR_NONE);
+    batch_builder_free(&builder);
+    return f;
+}
+
+static void fixture_free(struct fixture *f)
+{
+    validation_result_free(&f->result);
+    bytes_free(&f->bytes);
+}
+
+/* Validates the batch under f->header. On success the fixture holds the batch to be stored. */
+static int16_t validate(struct fixture *f)
+{
+    validation_result_free(&f->result);
+    f->header.size = (uint32_t)f->bytes.size;
+    batch_write_header(f->bytes.data, &f->header);
+    assert_true(validate_batch(f->bytes.data, f->bytes.size, &f->config, NOW_MS,
+                               VALIDATION_UNLIMITED, &f->result));
+    if (f->result.rewritten != NULL) {
+        f->bytes.size = 0;
+        bytes_append(&f->bytes, f->result.rewritten->data, f->result.rewritten->size);
+    }
+    assert_int_equal(batch_parse(f->bytes.data, f->bytes.size, &f->header, NULL), ERR_NONE);
+    assert_true(batch_crc_ok(f->bytes.data, &f->header));
+    return f->result.error;
+}
+
+static int16_t convert(struct fixture *f, enum batch_codec codec, int level)
+{
+    f->config.recompress = true;
+    f->config.codec = codec;
+    f->config.compression_level = level;
+    return validate(f);
+}
+
+static void assert_same_batch(const struct fixture *a, const struct fixture *b)
+{
+    assert_int_equal(a->bytes.size, b->bytes.size);
+    assert_memory_equal(a->bytes.data, b->bytes.data, a->bytes.size);
+}
+
+/* Sarama up to 1.45.0 sends -1. */
+static void test_header_timestamp_is_corrected(void **state)
+{
+    (void)state;
+    static const int64_t claimed[] = {-1, 0, NOW_MS + 2, INT64_MAX};
+    for (enum batch_codec codec = BATCH_NONE; codec <= BATCH_ZSTD; codec++) {
+        struct fixture f = fixture_new(codec, 4, 10);
+        for (size_t i = 0; i < 8; i++) {
+            f.header.max_timestamp = claimed[i / 2];
+            f.header.attributes |= i % 2 == 0 ? 0 : BATCH_LOG_APPEND_TIME;
+            assert_int_equal(validate(&f), KAFKA_NONE);
+            assert_int_equal(f.header.max_timestamp, NOW_MS + 2);
+            assert_int_equal(f.header.attributes, codec);
+            assert_null(f.result.rewritten);
+        }
+        f.config.log_append_time = true;
+        f.header.attributes |= BATCH_LOG_APPEND_TIME;
+        assert_int_equal(validate(&f), KAFKA_INVALID_TIMESTAMP);
+        fixture_free(&f);
+    }
+}
+
+static void test_record_errors(void **state)
+{
+    (void)state;
+    struct fixture f = fixture_new(BATCH_GZIP, 3, 10);
+    f.header.base_timestamp = NOW_MS - 1;
+    f.config.timestamp_before_max_ms = 1;
+    f.config.timestamp_after_max_ms = 1;
+    assert_int_equal(validate(&f), KAFKA_NONE);
+    f.config.compacted = true;
+    assert_int_equal(validate(&f), KAFKA_INVALID_RECORD);
+    assert_int_equal(f.result.record_error_count, 1);
+    assert_int_equal(f.result.record_errors[0].index, 1);
+    f.config.timestamp_before_max_ms = 0;
+    assert_int_equal(validate(&f), KAFKA_INVALID_TIMESTAMP);
+    assert_int_equal(f.result.record_error_count, 2);
+    f.config.timestamp_after_max_ms = 0;
+    assert_int_equal(validate(&f), KAFKA_INVALID_TIMESTAMP);
+    assert_int_equal(f.result.record_error_count, 3);
+    f.config.compacted = false;
+    f.config.log_append_time = true;
+    assert_int_equal(validate(&f), KAFKA_NONE);
+    fixture_free(&f);
+}
+
+static void test_wrong_record_count(void **state)
+{
+    (void)state;
+    for (enum batch_codec codec = BATCH_NONE; codec <= BATCH_ZSTD; codec++) {
+        struct fixture f = fixture_new(codec, 3, 10);
+        for (int32_t count = 2; count <= 4; count++) {
+            f.header.records_count = count;
+            f.header.last_offset_delta = count - 1;
+            assert_int_equal(validate(&f), count == 3 ? KAFKA_NONE : KAFKA_INVALID_RECORD);
+        }
+        fixture_free(&f);
+    }
+}
+
+/* Kafka rejects these too, some with UNKNOWN_SERVER_ERROR. */
+static void test_undecodable_batches(void **state)
+{
+    (void)state;
+    for (enum batch_codec codec = BATCH_NONE; codec <= BATCH_ZSTD; codec++) {
+        struct fixture f = fixture_new(codec, 3, 10);
+        for (enum batch_codec claimed = BATCH_NONE; claimed <= BATCH_ZSTD; claimed++) {
+            f.header.attributes = (uint16_t)claimed;
+            assert_int_equal(validate(&f), claimed == codec ? KAFKA_NONE : KAFKA_INVALID_RECORD);
+        }
+        f.header.attributes = (uint16_t)codec;
+        while (f.bytes.size-- > BATCH_HEADER_BYTES) {
+            assert_int_equal(validate(&f), KAFKA_INVALID_RECORD);
+        }
+        fixture_free(&f);
+    }
+}
+
+/* Linked blocks are liblz4's default, but Kafka's Lz4BlockInputStream does not read them. */
+static void test_linked_lz4_blocks(void **state)
+{
+    (void)state;
+    struct fixture f = fixture_new(BATCH_LZ4, 3, 10);
+    memcpy(f.bytes.data + BATCH_HEADER_BYTES + 4, "\x40\x40\xc0", 3);
+    assert_int_equal(validate(&f), KAFKA_INVALID_RECORD);
+    assert_non_null(strstr(f.result.message, "linked lz4"));
+    fixture_free(&f);
+}
+
+/* Kafka renumbers only when it recompresses; Barnabas always does. */
+static void test_offsets_are_renumbered(void **state)
+{
+    (void)state;
+    struct fixture expected = fixture_new(BATCH_NONE, 3, 10);
+    struct fixture f = fixture_new(BATCH_NONE, 3, 10);
+    f.bytes.data[BATCH_HEADER_BYTES + 3] = 2 * 9; /* the first record's offset delta */
+    assert_int_equal(validate(&f), KAFKA_NONE);
+    assert_same_batch(&f, &expected);
+    fixture_free(&f);
+    fixture_free(&expected);
+}
+
+/* With many small records, every kind of field straddles a decompression chunk somewhere. */
+static void test_recompression_preserves_records(void **state)
+{
+    (void)state;
+    for (enum batch_codec from = BATCH_NONE; from <= BATCH_ZSTD; from++) {
+        for (enum batch_codec to = BATCH_NONE; to <= BATCH_ZSTD; to++) {
+            int32_t value_bytes = (int32_t)(5 * from + to) - 1;
+            struct fixture expected = fixture_new(BATCH_NONE, 12000, value_bytes);
+            struct fixture f = fixture_new(from, 12000, value_bytes);
+            assert_int_equal(convert(&f, to, COMPRESSION_DEFAULT_LEVEL), KAFKA_NONE);
+            assert_int_equal(batch_codec(&f.header), to);
+            assert_int_equal(f.result.rewritten != NULL, from != to);
+            assert_int_equal(convert(&f, BATCH_NONE, COMPRESSION_DEFAULT_LEVEL), KAFKA_NONE);
+            assert_same_batch(&f, &expected);
+            fixture_free(&f);
+            fixture_free(&expected);
+        }
+    }
+}
+
+/* KIP-390. Kafka's lz4 level 9 is the fast compressor. */
+static void test_compression_levels(void **state)
+{
+    (void)state;
+    static const struct {
+        enum batch_codec codec;
+        int weak;
+        int strong;
+    } rows[] = {{BATCH_GZIP, 1, 9}, {BATCH_LZ4, 9, 17}, {BATCH_ZSTD, -131072, 22}};
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct fixture weak = fixture_new(BATCH_NONE, 200, 900);
+        struct fixture strong = fixture_new(BATCH_NONE, 200, 900);
+        assert_int_equal(convert(&weak, rows[i].codec, rows[i].weak), KAFKA_NONE);
+        assert_int_equal(convert(&strong, rows[i].codec, rows[i].strong), KAFKA_NONE);
+        assert_true(strong.bytes.size < weak.bytes.size);
+        fixture_free(&weak);
+        fixture_free(&strong);
+    }
+}
+
+static void test_size_limits(void **state)
+{
+    (void)state;
+    enum { RECORD_OVERHEAD = 20 }; /* everything but the value and the record's own length */
+    struct fixture f = fixture_new(BATCH_ZSTD, 1, VALUE_BYTES_MAX);
+    f.config.compacted = true;
+    assert_int_equal(validate(&f), KAFKA_NONE);
+    f.config.max_decompressed_message_bytes = VALUE_BYTES_MAX + RECORD_OVERHEAD - 1;
+    assert_int_equal(validate(&f), KAFKA_INVALID_RECORD);
+    f.config.max_decompressed_message_bytes++;
+    assert_int_equal(validate(&f), KAFKA_NONE);
+    assert_int_equal(convert(&f, BATCH_NONE, 0), KAFKA_MESSAGE_TOO_LARGE);
+    fixture_free(&f);
+    f = fixture_new(BATCH_NONE, 1, 100);
+    f.config.max_decompressed_message_bytes = 10; /* applies to compressed batches only */
+    assert_int_equal(validate(&f), KAFKA_NONE);
+    fixture_free(&f);
+}
+
+static void test_large_record_is_streamed(void **state)
+{
+    (void)state;
+    for (enum batch_codec codec = BATCH_NONE; codec <= BATCH_ZSTD; codec++) {
+        struct fixture f = fixture_new(codec, 1, VALUE_BYTES_MAX);
+        struct record_walk walk;
+        struct record record;
+        assert_false(
+            validate_batch(f.bytes.data, f.bytes.size, &f.config, NOW_MS, 256 << 10, &f.result));
+        record_walk_stream(&walk, f.bytes.data, &f.header, (struct record_stream_options){0});
+        assert_true(record_walk_next(&walk, &record));
+        assert_int_equal(record.value.size, VALUE_BYTES_MAX);
+        assert_true(walk.window.capacity <= 128 << 10);
+        record_walk_free(&walk);
+        fixture_free(&f);
+    }
+}
+
+int main(void)
+{
+    for (size_t i = 0; i < 1000; i++) {
+        value[i] = (uint8_t)('a' + i * i / 7 % 5 + i / 97);
+    }
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_header_timestamp_is_corrected),
+        cmocka_unit_test(test_record_errors),
+        cmocka_unit_test(test_wrong_record_count),
+        cmocka_unit_test(test_undecodable_batches),
+        cmocka_unit_test(test_linked_lz4_blocks),
+        cmocka_unit_test(test_offsets_are_renumbered),
+        cmocka_unit_test(test_recompression_preserves_records),
+        cmocka_unit_test(test_compression_levels),
+        cmocka_unit_test(test_size_limits),
+        cmocka_unit_test(test_large_record_is_streamed),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
