@@ -69,9 +69,16 @@ static void on_stopped(void *ctx, struct broker *broker, enum broker_exit code, 
     os_stop(program->os, (int)code);
 }
 
-static void warn(void *ctx, const char *line)
+static void log_ignored_settings(const struct broker_settings *settings, const struct trace *trace)
 {
-    trace_warn(ctx, "%s", line);
+    struct bytes names = {0};
+    size_t count = broker_settings_list_ignored(settings, &names);
+    if (count > 0) {
+        trace_info(trace,
+                   "settings: %zu ignored, without effect in Barnabas (see --help=settings): %s",
+                   count, (const char *)names.data);
+    }
+    bytes_free(&names);
 }
 
 static enum err set_one(struct broker_settings *settings, const char *key, const char *value,
@@ -154,13 +161,13 @@ static int with_settings(struct os *os, const struct trace *trace, const struct 
     struct err_text text = {""};
     int code = BROKER_EXIT_OK;
     if (options->help_settings) {
-        broker_settings_help(settings, false, print_line, NULL);
+        broker_settings_help(settings, print_line, NULL);
     } else if (options->help_man) {
         print_man(settings);
     } else if (load(settings, os, options, &text) != ERR_NONE) {
         code = complain(BROKER_EXIT_USAGE, text.text);
     } else {
-        broker_settings_warnings(settings, warn, (void *)(uintptr_t)trace);
+        log_ignored_settings(settings, trace);
         if (options->check_config) {
             print_settings(settings);
         } else {

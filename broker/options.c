@@ -41,11 +41,11 @@ static const struct option_row {
     {"--data-dir", "DIR", OPT_DATA_DIR,
      "keep data here (default ./barnabas-data); short for --set log.dirs=DIR"},
     {"--set", "KEY=VALUE", OPT_SET, "set one setting; wins over the file; may be repeated"},
-    {"--check-config", NULL, OPT_CHECK, "read and judge the settings, say what is wrong, and exit"},
+    {"--check-config", NULL, OPT_CHECK, "validate the settings and exit"},
     {"--verbose", NULL, OPT_VERBOSE, "say more"},
     {"--version", NULL, OPT_VERSION, "print the version and exit"},
     {"--help", "settings|man", OPT_HELP,
-     "print this, every setting that has an effect, or the manual page, and exit"},
+     "print this, every setting with its class, or the manual page, and exit"},
 };
 
 enum { ROWS = sizeof rows / sizeof rows[0] };
@@ -224,5 +224,5 @@ void options_man(struct bytes *to)
     man_heading(to, "SETTINGS");
     man_text(to,
              "Names and meanings are Apache Kafka's. The file is INI; sections only group. Each "
-             "is shown with its default, its type and what it may be.");
+             "is shown with its default, type and valid values.");
 }

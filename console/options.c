@@ -453,7 +453,7 @@ static void man_settings(struct bytes *to)
                  "properties that --command-config names. A password that is not there is taken "
                  "from the file that --password-file names, from BARNABAS_PASSWORD, or asked for.");
     for (const struct setting_def *def = way_rows; def->name != NULL; def++) {
-        if (def->effect == EFFECT_LIVE) {
+        if (def->effect == EFFECT_IMPLEMENTED) {
             man_term(to, def->name, def->doc);
         }
     }

@@ -2,10 +2,10 @@
 #include <string.h>
 
 #include "broker/api/handlers.h"
-#include "common/base/assert.h"
+#include "common/base/mem.h"
 
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SOURCE_LOGGER = 6 };
-enum { CONFIGS_MAX = 512 }; /* rows of the larger table; ASSERTed below */
+enum { CONFIGS_MAX = 512 }; /* names in one request; more than the larger table has */
 
 struct topic_override {
     const struct image *image;
@@ -25,29 +25,38 @@ static bool asked_for(const struct describe_configs_request_resource *asked, con
             return true;
         }
     }
-    return asked->configuration_keys.count < 0;
+    return asked->configuration_keys.count <= 0;
 }
 
-static struct wire_str doc_of(struct request *request, const struct config_view *view)
-{
-    return wire_str(view->no_effect
-                        ? arena_printf(&request->arena, "%s %s", view->doc, SETTING_NO_EFFECT)
-                        : view->doc);
-}
+/* Collects the requested entries of one resource. */
+struct collector {
+    struct request *request;
+    const struct describe_configs_request_resource *asked;
+    struct describe_configs_response_config *entries;
+    size_t count;
+    size_t capacity;
+};
 
-static void add(struct request *request, struct describe_configs_response_result *result,
-                const struct config_view *view)
+static void collect(void *ctx, const struct config_view *view)
 {
+    struct collector *collector = ctx;
+    struct request *request = collector->request;
     const struct describe_configs_request *body = request->body;
-    ASSERT(result->configs.count < CONFIGS_MAX);
-    __typeof__(&result->configs.items[0]) out = &result->configs.items[result->configs.count++];
+    if (!asked_for(collector->asked, view->name)) {
+        return;
+    }
+    struct describe_configs_response_config *out =
+        MEM_PUSH(collector->entries, collector->count, collector->capacity);
+    memset(out, 0, sizeof *out);
     out->name = wire_str(view->name);
     out->value = wire_str(view->value);
     out->read_only = view->read_only;
     out->config_source = (int8_t)view->source;
     out->is_sensitive = view->sensitive;
     out->config_type = view->type;
-    out->documentation = body->include_documentation ? doc_of(request, view) : WIRE_STR_NULL;
+    out->documentation = body->include_documentation
+                             ? wire_str(setting_documentation(view->def, &request->arena))
+                             : WIRE_STR_NULL;
     int count = body->include_synonyms ? view->synonym_count : 0;
     API_ARRAY(request, out->synonyms, count);
     for (int i = 0; i < count; i++) {
@@ -69,12 +78,13 @@ static bool told(struct request *request, struct api_seen **seen, const void *wh
     return true;
 }
 
-/* `plain` is the first one told of that sets nothing itself: others that do not are told the same,
- * since who asks often names all topics there are. */
+/* Clients often describe all topics at once, so topics without overrides share the entries of the
+ * first such result, `plain`. */
 static void describe_topic(struct request *request, struct api_seen **seen,
                            const struct describe_configs_request_resource *asked,
                            struct describe_configs_response_result *result,
-                           const struct describe_configs_response_result **plain)
+                           const struct describe_configs_response_result **plain,
+                           const struct config_visitor *visitor)
 {
     const struct image_topic *topic = api_topic(request->api->image, asked->resource_name, NULL);
     if (topic == NULL) {
@@ -86,38 +96,15 @@ static void describe_topic(struct request *request, struct api_seen **seen,
     if (told(request, seen, topic, result)) {
         return;
     }
-    bool is_plain = asked->configuration_keys.count < 0 &&
+    bool is_plain = asked->configuration_keys.count <= 0 &&
                     image_configs(request->api->image, IMAGE_RESOURCE_TOPIC, topic->name) == NULL;
     if (is_plain && *plain != NULL) {
-        result->configs.count = (*plain)->configs.count;
-        memcpy(result->configs.items, (*plain)->configs.items,
-               (size_t)result->configs.count * sizeof *result->configs.items);
+        result->configs = (*plain)->configs;
         return;
     }
     *plain = is_plain ? result : *plain;
     struct topic_override from = {request->api->image, topic->name};
-    struct config_view view;
-    for (size_t i = 0; topic_config_at(request->api->settings, i, override_of, &from, &view); i++) {
-        if (asked_for(asked, view.name)) {
-            add(request, result, &view);
-        }
-    }
-}
-
-/* What was set for all brokers while they run: only that, as Kafka has it. */
-static void describe_cluster_default(struct request *request, struct api_seen **seen,
-                                     const struct describe_configs_request_resource *asked,
-                                     struct describe_configs_response_result *result)
-{
-    struct config_view view;
-    if (told(request, seen, request->api->settings->values, result)) {
-        return;
-    }
-    for (size_t i = 0; cluster_config_at(request->api->settings, i, &view); i++) {
-        if (asked_for(asked, view.name)) {
-            add(request, result, &view);
-        }
-    }
+    topic_configs_describe(request->api->settings, override_of, &from, visitor);
 }
 
 static bool refuse_stranger(struct request *request, struct wire_str name, const char *or_empty,
@@ -134,41 +121,40 @@ static bool refuse_stranger(struct request *request, struct wire_str name, const
     return true;
 }
 
-/* How much this node writes of what it does (KIP-412). */
+/* This node's log level (KIP-412). */
 static void describe_logger(struct request *request, struct api_seen **seen,
                             const struct describe_configs_request_resource *asked,
-                            struct describe_configs_response_result *result)
+                            struct describe_configs_response_result *result,
+                            const struct config_visitor *visitor)
 {
+    static const struct setting_def LOGGER = {
+        .doc = "Minimum severity of the messages that are logged."};
     const struct trace *trace = env_trace(request->api->env);
     struct config_view view = {
         .name = API_ROOT_LOGGER,
         .value = trace_level_name(trace != NULL ? trace->level : TRACE_ERROR),
         .source = (enum config_source)SOURCE_LOGGER,
-        .doc = "The lines that are written are of this level or more severe.",
+        .def = &LOGGER,
     };
     if (!refuse_stranger(request, asked->resource_name, "", result) &&
-        !told(request, seen, request->api, result) && asked_for(asked, view.name)) {
-        add(request, result, &view);
+        !told(request, seen, request->api, result)) {
+        visitor->visit(visitor->ctx, &view);
     }
 }
 
 static void describe_broker(struct request *request, struct api_seen **seen,
                             const struct describe_configs_request_resource *asked,
-                            struct describe_configs_response_result *result)
+                            struct describe_configs_response_result *result,
+                            const struct config_visitor *visitor)
 {
+    const struct broker_settings *settings = request->api->settings;
     if (asked->resource_name.size <= 0) {
-        describe_cluster_default(request, seen, asked, result);
-        return;
-    }
-    if (refuse_stranger(request, asked->resource_name, " or empty string", result) ||
-        told(request, seen, request->api->settings, result)) {
-        return;
-    }
-    struct config_view view;
-    for (size_t i = 0; broker_config_at(request->api->settings, i, &view); i++) {
-        if (asked_for(asked, view.name)) {
-            add(request, result, &view);
+        if (!told(request, seen, settings->values, result)) {
+            cluster_configs_describe(settings, visitor);
         }
+    } else if (!refuse_stranger(request, asked->resource_name, " or empty string", result) &&
+               !told(request, seen, settings, result)) {
+        broker_configs_describe(settings, visitor);
     }
 }
 
@@ -180,35 +166,38 @@ void api_describe_configs(struct request *request)
     API_ARRAY(request, response->results, count);
     struct api_seen *seen = NULL;
     const struct describe_configs_response_result *plain = NULL;
-    struct describe_configs_response_config *rows =
-        arena_array(&request->arena, CONFIGS_MAX, sizeof *rows);
+    struct collector collector = {.request = request};
+    const struct config_visitor visitor = {collect, &collector, &request->arena};
     for (int32_t i = 0; i < count; i++) {
         struct describe_configs_response_result *result = &response->results.items[i];
         result->resource_type = body->resources.items[i].resource_type;
         result->resource_name = body->resources.items[i].resource_name;
         result->error_message = WIRE_STR_NULL;
-        result->configs.items = rows;
-        result->configs.count = 0;
+        collector.asked = &body->resources.items[i];
+        collector.count = 0;
         if (body->resources.items[i].configuration_keys.count > CONFIGS_MAX) {
-            /* A frame has room for millions, and each setting is looked for among them. */
+            /* Every setting is compared with every name, and a request could hold millions. */
             result->error_code = KAFKA_INVALID_REQUEST;
             result->error_message = wire_str("more settings are named than there are");
         } else if (result->resource_type == RESOURCE_TOPIC) {
-            describe_topic(request, &seen, &body->resources.items[i], result, &plain);
+            describe_topic(request, &seen, &body->resources.items[i], result, &plain, &visitor);
         } else if (result->resource_type == RESOURCE_BROKER) {
-            describe_broker(request, &seen, &body->resources.items[i], result);
+            describe_broker(request, &seen, &body->resources.items[i], result, &visitor);
         } else if (result->resource_type == API_BROKER_LOGGER) {
-            describe_logger(request, &seen, &body->resources.items[i], result);
+            describe_logger(request, &seen, &body->resources.items[i], result, &visitor);
         } else {
             result->error_code = KAFKA_INVALID_REQUEST;
             result->error_message = wire_str(
                 arena_printf(&request->arena, "this version of Barnabas has no settings of %s",
                              image_resource_words(result->resource_type)));
         }
-        int32_t described = result->configs.count;
-        API_ARRAY(request, result->configs, described);
-        memcpy(result->configs.items, rows, (size_t)described * sizeof *rows);
+        if (collector.count > 0) {
+            result->configs.count = (int32_t)collector.count;
+            result->configs.items = arena_dup(&request->arena, collector.entries,
+                                              collector.count * sizeof *collector.entries);
+        }
     }
+    mem_free(collector.entries);
     api_seen_free(&seen);
     request_respond(request, response);
 }

@@ -27,6 +27,7 @@
 #include <strings.h>
 
 #include "broker/controller/controller_internal.h"
+#include "common/base/settings.h"
 #include "common/wire/messages.h"
 
 bool broker_active(const struct image *image, int32_t broker_id)
@@ -82,7 +83,9 @@ bool unclean_allowed(const struct controller *controller, const struct image_top
     if (value == NULL && hooks->default_value != NULL) {
         value = hooks->default_value(hooks->ctx, IMAGE_RESOURCE_TOPIC, key);
     }
-    return value != NULL && strcasecmp(value, "true") == 0;
+    static const struct setting_def def = {.name = key, .type = SETTING_BOOL};
+    struct setting_value parsed;
+    return value != NULL && setting_parse(&def, value, &parsed, NULL) == ERR_NONE && parsed.flag;
 }
 
 struct partition_change partition_change_of(struct controller *controller,

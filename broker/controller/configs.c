@@ -1,5 +1,6 @@
-/* IncrementalAlterConfigs (KIP-339) and AlterConfigs, which says all there is to be of a resource.
- * Each resource succeeds or fails as a whole. */
+/* IncrementalAlterConfigs (KIP-339), and AlterConfigs, which replaces all settings of a resource.
+ * Each resource succeeds or fails as a whole. Errors take precedence as in Kafka: a malformed
+ * request, then an invalid value, then a missing topic. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -94,15 +95,16 @@ struct change {
 static int16_t check_broker(struct change *change)
 {
     const struct image *image = change->controller->image;
-    char *end = NULL;
-    long id = strtol(change->name, &end, 10);
-    if (end == change->name || *end != '\0' || id < 0 || id > INT32_MAX) {
+    long id = strtol(change->name, NULL, 10);
+    /* Brokers look up their settings by the id's plain text, so "01" would have no effect. */
+    if (id < 0 || id > INT32_MAX ||
+        strcmp(change->name, arena_printf(change->call->arena, "%ld", id)) != 0) {
         err_set(&change->text, "\"%s\" is not a broker id", change->name);
         return KAFKA_INVALID_REQUEST;
     }
     if (image_broker(image, (int32_t)id) == NULL && image_controller(image, (int32_t)id) == NULL) {
         err_set(&change->text, "broker %ld is not registered", id);
-        return KAFKA_BROKER_ID_NOT_REGISTERED;
+        return KAFKA_INVALID_REQUEST;
     }
     return 0;
 }
@@ -119,7 +121,7 @@ static struct wire_str resource_key(struct arena *arena, int8_t type, struct wir
     return (struct wire_str){key, (int32_t)size + 1};
 }
 
-/* Of one that the request names more than once nobody knows what is meant. */
+/* Validates the resource's type and name. A repeated resource is ambiguous and is rejected. */
 static int16_t check_resource(struct change *change, const struct name_set *repeated)
 {
     if (holds_nul(change->resource)) {
@@ -132,9 +134,8 @@ static int16_t check_resource(struct change *change, const struct name_set *repe
         return KAFKA_INVALID_REQUEST;
     }
     if (change->type == IMAGE_RESOURCE_TOPIC) {
-        if (image_topic_by_name(change->controller->image, change->name) == NULL) {
-            err_set(&change->text, "topic %s does not exist", change->name);
-            return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+        if (!topic_name_valid(change->resource, &change->text)) {
+            return change->name[0] == '\0' ? KAFKA_INVALID_REQUEST : KAFKA_INVALID_TOPIC_EXCEPTION;
         }
         return 0;
     }
@@ -169,11 +170,10 @@ static bool list_holds(const char *list, const char *item, size_t size)
     return false;
 }
 
-/* The list `value` with the items of `items` added (those not in it) or taken out. */
+/* Returns the list `value` with each of `items` appended unless present, or with them removed. */
 static const char *edit_list(struct arena *arena, const char *value, const char *items, bool add)
 {
     const char *from = add ? items : value;
-    const char *against = add ? value : items;
     ASSERT(value != NULL && items != NULL);
     struct bytes out = {0};
     if (add) {
@@ -181,6 +181,7 @@ static const char *edit_list(struct arena *arena, const char *value, const char 
     }
     for (const char *at = from; *at != '\0';) {
         size_t part = strcspn(at, ",");
+        const char *against = add ? (const char *)out.data : items;
         if (part > 0 && !list_holds(against, at, part)) {
             bytes_printf(&out, "%s%.*s", out.size > 0 ? "," : "", (int)part, at);
         }
@@ -200,7 +201,27 @@ static bool is_list(const struct change *change, const char *key)
     return hooks->is_list != NULL && hooks->is_list(hooks->ctx, change->type, key);
 }
 
-/* Judges one setting and adds its record, if it changes anything. */
+/* Rejects repeated keys, unknown operations and null values. */
+static int16_t check_entry(struct change *change, struct wire_str key, enum operation operation,
+                           struct wire_str value)
+{
+    const char *name = key.size > 0 ? wire_str_dup(change->call->arena, key) : "";
+    if (key.size > 0 && !name_set_add(&change->keys, key.data, (size_t)key.size)) {
+        err_set(&change->text, "%s is named twice for one resource", name);
+        return KAFKA_INVALID_REQUEST;
+    }
+    if (operation < SET || operation > SUBTRACT) {
+        err_set(&change->text, "%s: there is no operation %d", name, (int)operation);
+        return KAFKA_INVALID_REQUEST;
+    }
+    if (operation != DELETE && value.size < 0) {
+        err_set(&change->text, "%s: a null value is not supported: delete the setting", name);
+        return KAFKA_INVALID_REQUEST;
+    }
+    return 0;
+}
+
+/* Validates the value of an entry that passed check_entry, and adds a record if it changes. */
 static int16_t change_one(struct change *change, struct wire_str key, enum operation operation,
                           struct wire_str value)
 {
@@ -209,20 +230,8 @@ static int16_t change_one(struct change *change, struct wire_str key, enum opera
     if (error != 0) {
         return error;
     }
-    if (!name_set_add(&change->keys, key.data, (size_t)key.size)) {
-        err_set(&change->text, "a setting is named twice for one resource");
-        return KAFKA_INVALID_REQUEST;
-    }
     const char *name = wire_str_dup(arena, key);
     const char *wanted = operation == DELETE ? NULL : wire_str_dup(arena, value);
-    if (operation < SET || operation > SUBTRACT) {
-        err_set(&change->text, "%s: there is no operation %d", name, (int)operation);
-        return KAFKA_INVALID_REQUEST;
-    }
-    if (operation != DELETE && wanted == NULL) {
-        err_set(&change->text, "%s: a null value is not supported: delete the setting", name);
-        return KAFKA_INVALID_REQUEST;
-    }
     if (operation == APPEND || operation == SUBTRACT) {
         if (!is_list(change, name)) {
             err_set(&change->text, "%s is not a list: it can be set or deleted only", name);
@@ -246,10 +255,15 @@ static int16_t change_one(struct change *change, struct wire_str key, enum opera
 
 static int16_t check_together(struct change *change)
 {
-    return change->type != IMAGE_RESOURCE_TOPIC
-               ? 0
-               : configs_check_topic(change->controller, change->name, change->records,
-                                     change->before, &change->text);
+    if (change->type != IMAGE_RESOURCE_TOPIC) {
+        return 0;
+    }
+    if (image_topic_by_name(change->controller->image, change->name) == NULL) {
+        err_set(&change->text, "topic %s does not exist", change->name);
+        return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    }
+    return configs_check_topic(change->controller, change->name, change->records, change->before,
+                               &change->text);
 }
 
 static void note(const struct change *change, int16_t error, size_t changed, bool validate_only)
@@ -347,6 +361,11 @@ void incremental_alter_configs_handle(struct controller *controller, struct cont
             change_of(controller, call, asked->resource_type, asked->resource_name, records);
         int16_t error = check_resource(&change, &repeated);
         for (int32_t k = 0; k < asked->configs.count && error == 0; k++) {
+            error = check_entry(&change, asked->configs.items[k].name,
+                                (enum operation)asked->configs.items[k].config_operation,
+                                asked->configs.items[k].value);
+        }
+        for (int32_t k = 0; k < asked->configs.count && error == 0; k++) {
             error = change_one(&change, asked->configs.items[k].name,
                                (enum operation)asked->configs.items[k].config_operation,
                                asked->configs.items[k].value);
@@ -421,6 +440,10 @@ void alter_configs_handle(struct controller *controller, struct controller_call 
         struct change change =
             change_of(controller, call, asked->resource_type, asked->resource_name, records);
         int16_t error = check_resource(&change, &repeated);
+        for (int32_t k = 0; k < asked->configs.count && error == 0; k++) {
+            error = check_entry(&change, asked->configs.items[k].name, SET,
+                                asked->configs.items[k].value);
+        }
         for (int32_t k = 0; k < asked->configs.count && error == 0; k++) {
             error = change_one(&change, asked->configs.items[k].name, SET,
                                asked->configs.items[k].value);

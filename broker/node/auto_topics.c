@@ -48,9 +48,11 @@ static int16_t offsets_replication_factor(const struct broker *broker)
 static void fill_offsets_topic(struct broker *broker, struct auto_topic *topic,
                                struct create_topics_request_topic *out)
 {
-    static const char *const configs[][2] = {{"cleanup.policy", "compact"},
-                                             {"compression.type", "producer"},
-                                             {"segment.bytes", "104857600"}};
+    int32_t segment_bytes = settings_int(broker->settings->values, "offsets.topic.segment.bytes");
+    const char *const configs[][2] = {
+        {"cleanup.policy", "compact"},
+        {"compression.type", "producer"},
+        {"segment.bytes", arena_printf(&topic->arena, "%d", segment_bytes)}};
     enum { COUNT = sizeof configs / sizeof configs[0] };
     out->num_partitions = settings_int(broker->settings->values, "offsets.topic.num.partitions");
     out->replication_factor = offsets_replication_factor(broker);
@@ -60,6 +62,13 @@ static void fill_offsets_topic(struct broker *broker, struct auto_topic *topic,
         out->configs.items[i].name = wire_str(configs[i][0]);
         out->configs.items[i].value = wire_str(configs[i][1]);
     }
+}
+
+/* This broker's value if it is set; otherwise -1, which selects the controller's (KIP-464). */
+static int32_t creation_default(const struct broker *broker, const char *name)
+{
+    const struct settings *values = broker->settings->values;
+    return settings_is_set(values, name) ? settings_int(values, name) : -1;
 }
 
 void node_auto_create(void *ctx, const char *name)
@@ -79,8 +88,9 @@ void node_auto_create(void *ctx, const char *name)
     request->topics.count = 1;
     request->topics.items = arena_array(&topic->arena, 1, sizeof *request->topics.items);
     request->topics.items[0].name = wire_str(topic->name);
-    request->topics.items[0].num_partitions = -1; /* KIP-464: the defaults */
-    request->topics.items[0].replication_factor = -1;
+    request->topics.items[0].num_partitions = creation_default(broker, "num.partitions");
+    request->topics.items[0].replication_factor =
+        (int16_t)creation_default(broker, "default.replication.factor");
     if (strcmp(name, "__consumer_offsets") == 0) {
         fill_offsets_topic(broker, topic, &request->topics.items[0]);
     }

@@ -69,7 +69,9 @@ struct broker *broker_format(struct env *env, struct broker_settings *settings,
 
 void broker_stop(struct broker *broker)
 {
-    if (broker->phase == BROKER_RUNNING && node_registration_leave(broker)) {
+    if (broker->phase == BROKER_RUNNING &&
+        settings_bool(broker->settings->values, "controlled.shutdown.enable") &&
+        node_registration_leave(broker)) {
         broker->phase = BROKER_LEAVING;
     } else if (broker->phase < BROKER_STOPPING) {
         broker->phase = BROKER_STOPPING; /* a second stop does not wait for the first */

@@ -7,6 +7,8 @@
  * (ApiVersions alone answers an unknown version: KIP-511). At most CONN_REQUESTS_MAX unanswered
  * requests and CONN_INPUT_MAX bytes of them per connection, then reading stops; likewise while more
  * than CONN_OUTPUT_MAX bytes wait for the peer, or for the answer to an older request. */
+#include <string.h>
+
 #include "broker/node/node_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -282,9 +284,32 @@ static void on_closed(void *ctx, env_conn id, enum err reason, const char *why)
 static const struct env_conn_events conn_events = {
     .frame = on_frame, .drained = on_drained, .closed = on_closed};
 
+/* Broker and controller listeners are counted separately, as in Kafka, so that clients cannot use
+ * up the quorum's connections. */
+static bool is_address_at_limit(const struct node_listener *listener, const struct env_peer *peer)
+{
+    int32_t remaining = settings_int(listener->broker->settings->values, "max.connections.per.ip");
+    if (remaining == INT32_MAX) {
+        return false;
+    }
+    LIST_FOREACH(node, &listener->broker->conns) {
+        const struct conn *conn = CONTAINER_OF(node, struct conn, node);
+        remaining -=
+            conn->listener->kind == listener->kind && strcmp(conn->peer.host, peer->host) == 0;
+    }
+    return remaining <= 0;
+}
+
 static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer *peer)
 {
     struct node_listener *listener = listener_ctx;
+    if (is_address_at_limit(listener, peer)) {
+        trace_warn(env_trace(listener->broker->env),
+                   "connection from %s:%u rejected: the address has reached max.connections.per.ip",
+                   peer->host, peer->port);
+        env_close(listener->broker->env, id, false);
+        return NULL;
+    }
     struct conn *conn = mem_zalloc(sizeof *conn);
     conn->broker = listener->broker;
     conn->listener = listener;

@@ -11,6 +11,9 @@
 #include "broker/quorum/quorum.h"
 
 enum { NODE_DIRS_MAX = 64, NODE_LISTENERS_MAX = 8, NODE_HOST_MAX = 256, NODE_FEATURES_MAX = 16 };
+_Static_assert((int)BROKER_LISTENERS_MAX <= (int)NODE_LISTENERS_MAX &&
+                   (int)BROKER_VOTERS_MAX <= (int)QUORUM_VOTERS_MAX,
+               "the node must have space for every list that the settings accept");
 
 struct node_listener {
     struct broker *broker;
@@ -319,6 +322,9 @@ void node_apply_dynamic_settings(struct broker *broker, const struct image_delta
 void node_topic_settings(void *ctx, const char *topic, struct replica_settings *out);
 void node_throttle_rates(void *ctx, int64_t *leader, int64_t *follower);
 struct log_cleaner node_cleaner_settings(const struct broker *broker);
+/* An int setting, raised to 1 if it is lower: the replica and quorum modules would replace 0 with
+ * their default. */
+int32_t node_setting_at_least_one(const struct settings *values, const char *name);
 struct replication_settings node_replication_settings(const struct broker *broker);
 struct groups_config node_groups_config(const struct broker *broker);
 struct controller_config node_controller_config(struct broker *broker);

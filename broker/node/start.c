@@ -460,7 +460,8 @@ static struct quorum_config quorum_config_of(struct broker *broker)
         settings_int(settings->values, "controller.quorum.election.backoff.max.ms");
     config.request_timeout_ms =
         settings_int(settings->values, "controller.quorum.request.timeout.ms");
-    config.retry_backoff_ms = settings_int(settings->values, "controller.quorum.retry.backoff.ms");
+    config.retry_backoff_ms =
+        node_setting_at_least_one(settings->values, "controller.quorum.retry.backoff.ms");
     add_log_settings(&config, settings->values);
     return config;
 }

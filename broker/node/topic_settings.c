@@ -81,16 +81,23 @@ struct log_cleaner node_cleaner_settings(const struct broker *broker)
     };
 }
 
+int32_t node_setting_at_least_one(const struct settings *values, const char *name)
+{
+    int32_t value = settings_int(values, name);
+    return value > 0 ? value : 1;
+}
+
 struct replication_settings node_replication_settings(const struct broker *broker)
 {
     const struct settings *values = broker->settings->values;
     return (struct replication_settings){
         .lag_time_max_ms = settings_long(values, "replica.lag.time.max.ms"),
-        .fetch_wait_max_ms = settings_int(values, "replica.fetch.wait.max.ms"),
-        .fetch_min_bytes = settings_int(values, "replica.fetch.min.bytes"),
-        .fetch_max_bytes = settings_int(values, "replica.fetch.max.bytes"),
-        .fetch_response_max_bytes = settings_int(values, "replica.fetch.response.max.bytes"),
-        .fetch_backoff_ms = settings_int(values, "replica.fetch.backoff.ms"),
+        .fetch_wait_max_ms = node_setting_at_least_one(values, "replica.fetch.wait.max.ms"),
+        .fetch_min_bytes = node_setting_at_least_one(values, "replica.fetch.min.bytes"),
+        .fetch_max_bytes = node_setting_at_least_one(values, "replica.fetch.max.bytes"),
+        .fetch_response_max_bytes =
+            node_setting_at_least_one(values, "replica.fetch.response.max.bytes"),
+        .fetch_backoff_ms = node_setting_at_least_one(values, "replica.fetch.backoff.ms"),
         .socket_timeout_ms = settings_int(values, "replica.socket.timeout.ms"),
     };
 }
@@ -123,7 +130,6 @@ static int16_t check(void *ctx, enum image_resource type, const char *name, cons
     }
     if (type == IMAGE_RESOURCE_BROKER) {
         enum setting_layer layer = name[0] == '\0' ? SETTING_LAYER_CLUSTER : SETTING_LAYER_BROKER;
-        /* What nothing here would heed is better refused than swallowed. */
         return broker_settings_override_check(broker->settings, key, layer, value, text) == ERR_NONE
                    ? KAFKA_NONE
                    : KAFKA_INVALID_REQUEST;
@@ -131,13 +137,9 @@ static int16_t check(void *ctx, enum image_resource type, const char *name, cons
     if (topic_setting_check(broker->settings, key, value, text) != ERR_NONE) {
         return KAFKA_INVALID_CONFIG;
     }
-    struct config_view view;
-    if (topic_config_find(broker->settings, key, NULL, NULL, &view) && view.no_effect &&
-        (view.value == NULL || strcmp(view.value, value) != 0)) {
-        trace_warn(env_trace(broker->env),
-                   "settings: %s=%s of topic %s is known and has no effect in this version of "
-                   "Barnabas",
-                   key, value, name);
+    if (topic_setting_is_ignored(broker->settings, key)) {
+        trace_info(env_trace(broker->env), "settings: topic %s: %s is ignored by Barnabas", name,
+                   key);
     }
     return KAFKA_NONE;
 }
@@ -161,18 +163,18 @@ static bool is_list(void *ctx, enum image_resource type, const char *key)
 static const char *default_value(void *ctx, enum image_resource type, const char *key)
 {
     const struct broker *broker = ctx;
-    struct config_view view;
+    struct setting_info info;
     if (type == IMAGE_RESOURCE_TOPIC) {
         return topic_setting_default(broker->settings, key);
     }
-    return broker_config_find(broker->settings, key, &view) ? view.value : NULL;
+    return settings_info_of(broker->settings->values, key, &info) ? info.holds : NULL;
 }
 
 static bool topic_default_at(void *ctx, size_t index, struct controller_topic_default *out)
 {
     const struct broker *broker = ctx;
     struct config_view view;
-    if (!topic_config_at(broker->settings, index, NULL, NULL, &view)) {
+    if (!topic_config_default_at(broker->settings, index, &view)) {
         return false;
     }
     *out = (struct controller_topic_default){view.name, view.value, (int8_t)view.source};

@@ -1,6 +1,5 @@
 #include "broker/settings/broker_settings.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "broker/settings/settings_internal.h"
@@ -63,64 +62,24 @@ enum err broker_settings_set(struct broker_settings *bs, const char *assignment,
 
 void broker_settings_forget(struct broker_settings *bs)
 {
-    for (size_t i = 0; i < settings_table_count(bs->broker_table); i++) {
-        const char *name = settings_table_at(bs->broker_table, i)->name;
-        for (int layer = 0; layer < SETTING_LAYERS; layer++) {
+    for (enum setting_layer layer = 0; layer < SETTING_LAYERS; layer++) {
+        for (size_t i = settings_count(bs->values); i-- > 0;) {
             enum err error =
-                settings_override(bs->values, name, (enum setting_layer)layer, NULL, NULL);
+                settings_override(bs->values, settings_info(bs->values, i).name, layer, NULL, NULL);
             ASSERT(error == ERR_NONE);
         }
     }
     broker_settings_refresh(bs);
 }
 
-enum err broker_settings_override_check(const struct broker_settings *bs, const char *name,
-                                        enum setting_layer layer, const char *value,
-                                        struct err_text *text)
+size_t broker_settings_list_ignored(const struct broker_settings *bs, struct bytes *names)
 {
-    enum err error = broker_setting_check(bs, name, value, text);
-    if (error != ERR_NONE) {
-        return error;
-    }
-    const struct setting_def *def = settings_table_find(bs->broker_table, name);
-    ASSERT(def != NULL && layer < SETTING_LAYERS);
-    if (!(def->flags & SETTING_DYNAMIC_BROKER)) {
-        err_set(text,
-                "%s is read when a broker starts: change it in the broker's file and restart it",
-                name);
-        return ERR_UNSUPPORTED;
-    }
-    if (def->effect == EFFECT_NONE && !(def->flags & SETTING_IDLE)) {
-        err_set(text, "%s is known and has no effect in this version of Barnabas: not changed",
-                name);
-        return ERR_UNSUPPORTED;
-    }
-    if (layer == SETTING_LAYER_CLUSTER && !(def->flags & SETTING_DYNAMIC_CLUSTER)) {
-        err_set(text, "%s is for one broker: name the broker it is to hold for", name);
-        return ERR_UNSUPPORTED;
-    }
-    return ERR_NONE;
-}
-
-void broker_settings_warnings(const struct broker_settings *bs,
-                              void (*warn)(void *ctx, const char *line), void *ctx)
-{
-    ASSERT(warn != NULL);
-    for (size_t i = 0; i < settings_table_count(bs->broker_table); i++) {
+    size_t count = 0;
+    for (size_t i = 0; i < settings_count(bs->values); i++) {
         struct setting_info info = settings_info(bs->values, i);
-        char line[512];
-        if (info.scoped_origin != NULL) {
-            snprintf(line, sizeof line,
-                     "%s: %s for one listener is known and has no effect in this version of "
-                     "Barnabas",
-                     info.scoped_origin, info.def->name);
-            warn(ctx, line);
-        }
-        if (info.source != SETTING_FROM_DEFAULT && info.def->effect == EFFECT_NONE) {
-            snprintf(line, sizeof line,
-                     "%s: %s is known and has no effect in this version of Barnabas", info.origin,
-                     info.def->name);
-            warn(ctx, line);
+        if (info.source != SETTING_FROM_DEFAULT && info.def->effect != EFFECT_IMPLEMENTED) {
+            bytes_printf(names, "%s%s", count++ > 0 ? ", " : "", info.name);
         }
     }
+    return count;
 }

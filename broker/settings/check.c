@@ -1,9 +1,8 @@
-/* The rules between settings (KafkaConfig.validateValues), and the parsed fields they lead to.
+/* Checks the constraints between broker settings and fills the parsed fields.
  *
- * The happy path: node and roles -> listeners -> which of them carry the quorum -> what is
- * advertised -> voters -> directories -> rules between numbers -> the topics' defaults. A later
- * step uses the fields of the earlier ones. Any error leaves fields that may be freed and filled
- * again, nothing else. */
+ * Happy path: single values -> node id and roles -> listeners -> voters -> advertised listeners ->
+ * directories -> timeouts -> topic defaults. Each step uses the fields of the earlier ones.
+ * Failure modes: after an error the settings may only be freed, or changed and checked again. */
 #include "broker/settings/broker_settings.h"
 
 #include <inttypes.h>
@@ -16,11 +15,31 @@
 #include "common/base/buf.h"
 #include "common/base/mem.h"
 
-/* "ORIGIN: KEY: " before the text. */
+/* Prefixes the error text with "ORIGIN: KEY: ". */
 static enum err at(const struct broker_settings *bs, const char *key, struct err_text *text)
 {
     err_wrap(text, "%s: %s", settings_origin(bs->values, key), key);
     return ERR_INVALID;
+}
+
+static enum err check_list_lengths(const struct broker_settings *bs, struct err_text *text)
+{
+    static const struct {
+        const char *key;
+        size_t max;
+    } LIMITS[] = {
+        {"listeners", BROKER_LISTENERS_MAX},
+        {"controller.quorum.voters", BROKER_VOTERS_MAX},
+        {"controller.quorum.bootstrap.servers", BROKER_VOTERS_MAX},
+    };
+    for (size_t i = 0; i < sizeof LIMITS / sizeof LIMITS[0]; i++) {
+        size_t count = settings_list(bs->values, LIMITS[i].key).count;
+        if (count > LIMITS[i].max) {
+            err_set(text, "%zu entries are too many: list at most %zu", count, LIMITS[i].max);
+            return at(bs, LIMITS[i].key, text);
+        }
+    }
+    return ERR_NONE;
 }
 
 static enum err check_node(struct broker_settings *bs, struct err_text *text)
@@ -55,7 +74,7 @@ static enum err check_node(struct broker_settings *bs, struct err_text *text)
     bs->cluster_id = cluster_id != NULL ? cluster_id : "";
     if (strlen(bs->cluster_id) > 63 || strpbrk(bs->cluster_id, " \t=#!") != NULL) {
         err_set(text,
-                "'%.100s' is not an id (expected up to 63 characters without blanks, '=', "
+                "'%.100s' is not a valid id (expected up to 63 characters without blanks, '=', "
                 "'#' and '!')",
                 bs->cluster_id);
         return at(bs, "cluster.id", text);
@@ -73,8 +92,8 @@ bool broker_settings_is_controller_listener(const struct broker_settings *bs, co
     return false;
 }
 
-/* Without controller.listener.names the listener called CONTROLLER is meant, where there is one or,
- * on a node that is no controller, where the voters' protocol must be known. */
+/* controller.listener.names defaults to CONTROLLER if that listener exists, and always on a
+ * broker-only node, which needs a name to look up the controllers' protocol. */
 static const char *const DEFAULT_CONTROLLER_NAMES[] = {"CONTROLLER"};
 
 static void find_controller_names(struct broker_settings *bs)
@@ -92,8 +111,7 @@ static void find_controller_names(struct broker_settings *bs)
         (struct setting_list){.items = DEFAULT_CONTROLLER_NAMES, .count = named ? 1 : 0};
 }
 
-/* The protocol map; unless it is set, a controller listener's name not in it speaks PLAINTEXT
- * (KafkaConfig.effectiveListenerSecurityProtocolMap). */
+/* If the map is not set, controller listeners default to PLAINTEXT, as in Kafka. */
 static void protocol_map(const struct broker_settings *bs, struct bytes *map)
 {
     const char *given = settings_string(bs->values, "listener.security.protocol.map");
@@ -110,15 +128,40 @@ static bool every_interface(const struct endpoint *e)
     return e->host[0] == '\0' || strcmp(e->host, "0.0.0.0") == 0 || strcmp(e->host, "::") == 0;
 }
 
+static bool is_protocol_supported(const char *listener, enum security_protocol protocol,
+                                  struct err_text *text)
+{
+    if (protocol != SECURITY_PLAINTEXT) {
+        err_set(text,
+                "listener %s uses %s, but this version of Barnabas supports only PLAINTEXT: remove "
+                "the listener or change its protocol",
+                listener, security_protocol_name(protocol));
+    }
+    return protocol == SECURITY_PLAINTEXT;
+}
+
+/* A broker-only node does not bind the controller listener, but it connects with its protocol. */
+static enum err check_controller_protocol(const struct broker_settings *bs, const char *map,
+                                          struct err_text *text)
+{
+    if (bs->controller_listeners.count == 0) {
+        return ERR_NONE;
+    }
+    const char *name = bs->controller_listeners.items[0];
+    enum security_protocol protocol = SECURITY_PLAINTEXT; /* if the map does not name it */
+    if (listener_protocol_find(map, name, &protocol, text) == ERR_INVALID ||
+        !is_protocol_supported(name, protocol, text)) {
+        return at(bs, "listener.security.protocol.map", text);
+    }
+    return ERR_NONE;
+}
+
 static enum err check_ports_and_protocols(struct broker_settings *bs, struct err_text *text)
 {
     const struct endpoint_list *list = &bs->listeners;
     for (size_t i = 0; i < list->count; i++) {
         const struct endpoint *a = &list->items[i];
-        if (a->protocol != SECURITY_PLAINTEXT) {
-            err_set(text,
-                    "listener %s speaks %s, and this version of Barnabas speaks PLAINTEXT only",
-                    a->name, security_protocol_name(a->protocol));
+        if (!is_protocol_supported(a->name, a->protocol, text)) {
             return at(bs, "listeners", text);
         }
         for (size_t j = i + 1; j < list->count; j++) {
@@ -144,10 +187,11 @@ static enum err check_listener_roles(struct broker_settings *bs, struct err_text
     bool is_controller = (bs->roles & BROKER_ROLE_CONTROLLER) != 0;
     struct setting_list names = bs->controller_listeners;
     if (!(is_broker && is_controller) && !settings_is_set(bs->values, "listeners")) {
-        err_set(text,
-                "these are for a broker and controller in one, and this node is only a %s: set "
-                "listeners=%s://HOST:PORT",
-                is_broker ? "broker" : "controller", is_broker ? "PLAINTEXT" : names.items[0]);
+        err_set(
+            text,
+            "the default is for a combined broker and controller, but this node is only a %s: set "
+            "listeners=%s://HOST:PORT",
+            is_broker ? "broker" : "controller", is_broker ? "PLAINTEXT" : names.items[0]);
         return at(bs, "listeners", text);
     }
     if (is_broker && controllers == bs->listeners.count) {
@@ -155,12 +199,12 @@ static enum err check_listener_roles(struct broker_settings *bs, struct err_text
         return at(bs, "listeners", text);
     }
     if (!is_broker && controllers < bs->listeners.count) {
-        err_set(text, "a node that is only a controller has no listener for clients: leave those "
+        err_set(text, "a controller-only node cannot have client listeners: keep only those "
                       "named in controller.listener.names");
         return at(bs, "listeners", text);
     }
     if (!is_controller && controllers > 0) {
-        err_set(text, "a node that is only a broker has no controller listener: remove %s",
+        err_set(text, "a broker-only node cannot have a controller listener: remove %s",
                 names.items[0]);
         return at(bs, "listeners", text);
     }
@@ -174,7 +218,7 @@ static enum err check_listener_roles(struct broker_settings *bs, struct err_text
     bool alone = settings_list(bs->values, "controller.quorum.voters").count <= 1 &&
                  settings_list(bs->values, "controller.quorum.bootstrap.servers").count == 0;
     if (is_controller && controllers == 0 && !(is_broker && alone)) {
-        err_set(text, "a controller that others must reach needs a listener: add "
+        err_set(text, "a controller in a multi-node cluster needs a controller listener: add "
                       "CONTROLLER://HOST:PORT");
         return at(bs, "listeners", text);
     }
@@ -194,7 +238,8 @@ static enum err check_listeners(struct broker_settings *bs, const char *map, str
         return at(bs, "listeners", text);
     }
     error = check_listener_roles(bs, text);
-    return error != ERR_NONE ? error : check_ports_and_protocols(bs, text);
+    error = error != ERR_NONE ? error : check_ports_and_protocols(bs, text);
+    return error != ERR_NONE ? error : check_controller_protocol(bs, map, text);
 }
 
 static void add_endpoint(struct endpoint_list *list, const struct endpoint *e)
@@ -203,23 +248,23 @@ static void add_endpoint(struct endpoint_list *list, const struct endpoint *e)
     *MEM_PUSH(list->items, list->count, capacity) = *e;
 }
 
-/* A listener whose own address serves as the advertised one. */
+/* Advertises a listener's bind address. */
 static enum err advertise_own(struct broker_settings *bs, const struct endpoint *e,
                               struct err_text *text)
 {
     bool controller = broker_settings_is_controller_listener(bs, e->name);
-    struct endpoint told = *e;
+    struct endpoint advertised = *e;
     const struct voter *voter = voters_find(&bs->voters, bs->node_id);
     if (every_interface(e) && controller && voter != NULL) {
-        memcpy(told.host, voter->host, sizeof told.host);
+        memcpy(advertised.host, voter->host, sizeof advertised.host);
     } else if (every_interface(e)) {
         err_set(text,
-                "%s listens on every interface, and others must be told one address: set "
+                "%s listens on every interface, so it needs an advertised address: set "
                 "advertised.listeners=%s://HOST:%d",
                 e->name, e->name, (int)e->port);
         return at(bs, "listeners", text);
     }
-    add_endpoint(controller ? &bs->advertised_controllers : &bs->advertised, &told);
+    add_endpoint(controller ? &bs->advertised_controllers : &bs->advertised, &advertised);
     return ERR_NONE;
 }
 
@@ -239,8 +284,8 @@ static enum err check_advertised(struct broker_settings *bs, const char *map, st
             err_set(text, "%s is not among listeners", e->name);
             error = at(bs, "advertised.listeners", text);
         } else if (every_interface(e)) {
-            err_set(text, "%s: '%s' is no address others can connect to: name a host", e->name,
-                    e->host);
+            err_set(text, "%s: '%s' is a wildcard address: specify a host that clients can reach",
+                    e->name, e->host);
             error = at(bs, "advertised.listeners", text);
         } else {
             add_endpoint(broker_settings_is_controller_listener(bs, e->name)
@@ -252,7 +297,7 @@ static enum err check_advertised(struct broker_settings *bs, const char *map, st
     bool any_broker = bs->advertised.count > 0;
     for (size_t i = 0; i < bs->listeners.count && error == ERR_NONE; i++) {
         const struct endpoint *e = &bs->listeners.items[i];
-        /* A client listener left out of a given list is private to this machine on purpose. */
+        /* A client listener left out of a given list is deliberately not advertised. */
         bool controller = broker_settings_is_controller_listener(bs, e->name);
         if ((controller || !any_broker || list.count == 0) &&
             endpoints_find(&given, e->name) == NULL) {
@@ -285,8 +330,8 @@ static enum err check_inter_broker(struct broker_settings *bs, struct err_text *
     const struct endpoint *e = endpoints_find(&bs->advertised, name);
     if (e == NULL) {
         err_set(text,
-                "no listener for clients is called %s: set inter.broker.listener.name to one "
-                "that is",
+                "no advertised broker listener is named %s: set inter.broker.listener.name to an "
+                "existing listener",
                 name);
         return at(bs, key, text);
     }
@@ -294,7 +339,7 @@ static enum err check_inter_broker(struct broker_settings *bs, struct err_text *
     return ERR_NONE;
 }
 
-/* A controller without voters given is its own only voter, at its first controller listener. */
+/* Without configured voters, a controller is the only voter, at its first controller listener. */
 static void add_lone_voter(struct broker_settings *bs)
 {
     if (bs->voters.count > 0 || bs->bootstrap_servers.count > 0) {
@@ -345,7 +390,7 @@ static enum err check_voters(struct broker_settings *bs, struct err_text *text)
         return ERR_NONE;
     }
     if (bs->voters.count == 0) {
-        err_set(text, "a node that is only a broker must know the controllers: set "
+        err_set(text, "a broker-only node needs the controllers' addresses: set "
                       "controller.quorum.voters=ID@HOST:PORT,... or "
                       "controller.quorum.bootstrap.servers=HOST:PORT,...");
         return at(bs, key, text);
@@ -387,7 +432,7 @@ static enum err check_dirs(struct broker_settings *bs, struct err_text *text)
     return ERR_NONE;
 }
 
-/* `low` must not be above `high`. */
+/* `low` multiplied by `low_times` must not exceed `high`. */
 static const struct {
     const char *low;
     const char *high;
@@ -395,81 +440,21 @@ static const struct {
 } ORDERED[] = {
     {"broker.heartbeat.interval.ms", "broker.session.timeout.ms", 2},
     {"group.min.session.timeout.ms", "group.max.session.timeout.ms", 1},
+    {"log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", 1},
     {"replica.fetch.wait.max.ms", "replica.socket.timeout.ms", 1},
     {"replica.fetch.wait.max.ms", "replica.lag.time.max.ms", 1},
 };
 
-/* Kafka gives these no bounds in the table and refuses them on the way. */
-static const struct {
-    const char *name;
-    int64_t least;
-} LEAST[] = {
-    {"broker.heartbeat.interval.ms", 1},
-    {"broker.session.timeout.ms", 1},
-    {"default.replication.factor", 1},
-    {"group.initial.rebalance.delay.ms", 0},
-    {"group.min.session.timeout.ms", 1},
-    {"log.flush.interval.ms", 0},
-    {"log.flush.scheduler.interval.ms", 0},
-    {"log.roll.jitter.ms", 0},
-    {"log.roll.ms", 1},
-    {"offset.metadata.max.bytes", 0},
-    {"replica.lag.time.max.ms", 1},
-    {"replica.high.watermark.checkpoint.interval.ms", 1},
-};
-
-static const char *const NEVER_ZERO[] = {
-    "log.retention.ms",
-    "log.retention.minutes",
-    "log.retention.hours",
-};
-
-enum err broker_setting_check_number(const char *name, int64_t value, struct err_text *text)
-{
-    for (size_t i = 0; i < sizeof LEAST / sizeof LEAST[0]; i++) {
-        if (strcmp(LEAST[i].name, name) == 0 && value < LEAST[i].least) {
-            err_set(text, "%" PRId64 " is out of range (expected %" PRId64 " or more)", value,
-                    LEAST[i].least);
-            return ERR_INVALID;
-        }
-    }
-    for (size_t i = 0; i < sizeof NEVER_ZERO / sizeof NEVER_ZERO[0]; i++) {
-        if (strcmp(NEVER_ZERO[i], name) == 0 && (value == 0 || value < -1)) {
-            err_set(text, "%" PRId64 " is out of range (expected 1 or more, or -1 for ever)",
-                    value);
-            return ERR_INVALID;
-        }
-    }
-    return ERR_NONE;
-}
-
-static enum err check_number(const struct broker_settings *bs, const char *name,
-                             struct err_text *text)
-{
-    bool fits =
-        !settings_has_value(bs->values, name) ||
-        broker_setting_check_number(name, settings_long(bs->values, name), text) == ERR_NONE;
-    return fits ? ERR_NONE : at(bs, name, text);
-}
-
 static enum err check_numbers(const struct broker_settings *bs, struct err_text *text)
 {
-    enum err error = ERR_NONE;
-    for (size_t i = 0; i < sizeof LEAST / sizeof LEAST[0] && error == ERR_NONE; i++) {
-        error = check_number(bs, LEAST[i].name, text);
-    }
-    for (size_t i = 0; i < sizeof NEVER_ZERO / sizeof NEVER_ZERO[0] && error == ERR_NONE; i++) {
-        error = check_number(bs, NEVER_ZERO[i], text);
-    }
-    if (error != ERR_NONE) {
-        return error;
-    }
     for (size_t i = 0; i < sizeof ORDERED / sizeof ORDERED[0]; i++) {
         int64_t low = settings_long(bs->values, ORDERED[i].low);
         int64_t high = settings_long(bs->values, ORDERED[i].high);
         if (low * ORDERED[i].low_times > high) {
-            err_set(text, "%" PRId64 " is more than %s%s (%" PRId64 ") allows", low,
-                    ORDERED[i].low_times == 2 ? "half of " : "", ORDERED[i].high, high);
+            err_set(text,
+                    "%" PRId64 " is more than %s%s (%" PRId64
+                    "): lower the first or raise the second",
+                    low, ORDERED[i].low_times == 2 ? "half of " : "", ORDERED[i].high, high);
             return at(bs, ORDERED[i].low, text);
         }
     }
@@ -478,7 +463,13 @@ static enum err check_numbers(const struct broker_settings *bs, struct err_text 
 
 enum err broker_settings_check(struct broker_settings *bs, struct err_text *text)
 {
-    enum err error = check_node(bs, text);
+    enum err error = broker_settings_check_values(bs, text);
+    if (error == ERR_NONE) {
+        error = check_list_lengths(bs, text);
+    }
+    if (error == ERR_NONE) {
+        error = check_node(bs, text);
+    }
     if (error != ERR_NONE) {
         return error;
     }

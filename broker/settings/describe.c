@@ -1,4 +1,4 @@
-/* Views of settings as DescribeConfigs answers them (KIP-226 synonyms and sources). */
+/* Values, sources and synonyms of settings for DescribeConfigs and CreateTopics (KIP-226). */
 #include "broker/settings/broker_settings.h"
 
 #include <string.h>
@@ -28,161 +28,177 @@ static void add_synonym(struct config_view *view, const char *name, const char *
     };
 }
 
-/* Where a broker setting was given: while running, then in the file or argument. */
-static void add_given(struct config_view *view, const struct setting_info *info)
+/* node.id and broker.id are aliases: setting either one sets both. */
+static struct setting_info info_of(const struct broker_settings *bs, const char *name)
 {
-    static const enum config_source sources[] = {
-        [SETTING_LAYER_CLUSTER] = CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER,
-        [SETTING_LAYER_BROKER] = CONFIG_SOURCE_DYNAMIC_BROKER,
-    };
-    for (int i = SETTING_LAYERS - 1; i >= 0; i--) {
-        if (info->layers[i] != NULL) {
-            add_synonym(view, info->def->name, info->layers[i], sources[i]);
+    struct setting_info info;
+    bool found = settings_info_of(bs->values, name, &info);
+    ASSERT(found);
+    const char *alias = strcmp(name, "broker.id") == 0 ? "node.id"
+                        : strcmp(name, "node.id") == 0 ? "broker.id"
+                                                       : NULL;
+    struct setting_info other;
+    if (alias != NULL && info.source == SETTING_FROM_DEFAULT &&
+        settings_info_of(bs->values, alias, &other) && settings_int(bs->values, alias) >= 0) {
+        info.source = other.source;
+        info.text = info.holds = other.text;
+    }
+    return info;
+}
+
+static bool is_scoped(const struct setting_info *info)
+{
+    return strcmp(info->name, info->def->name) != 0;
+}
+
+/* The value that one source gives a broker setting; NULL if it gives none. */
+static const char *value_from(const struct setting_info *info, enum config_source source)
+{
+    if (source == CONFIG_SOURCE_DEFAULT) {
+        return is_scoped(info) || (info->def->flags & SETTING_UNLISTED) ? NULL
+                                                                        : info->def->default_text;
+    }
+    if (source == CONFIG_SOURCE_STATIC_BROKER) {
+        return info->source != SETTING_FROM_DEFAULT ? info->text : NULL;
+    }
+    return info->layers[source == CONFIG_SOURCE_DYNAMIC_BROKER ? SETTING_LAYER_BROKER
+                                                               : SETTING_LAYER_CLUSTER];
+}
+
+/* Adds the values of `names` from the sources `first` to `last`, in order of precedence. */
+static void add_broker_synonyms(const struct broker_settings *bs, const struct topic_synonym *names,
+                                enum config_source first, enum config_source last,
+                                struct config_view *view)
+{
+    for (enum config_source source = first; source <= last; source++) {
+        for (const struct topic_synonym *s = names; s != NULL && s->name != NULL; s++) {
+            struct setting_info info = info_of(bs, s->name);
+            const char *value = value_from(&info, source);
+            if (value != NULL) {
+                add_synonym(view, info.name, value, source);
+            }
         }
     }
-    if (info->source != SETTING_FROM_DEFAULT) {
-        add_synonym(view, info->def->name, info->text, CONFIG_SOURCE_STATIC_BROKER);
-    }
+    view->source = view->synonym_count > 0 ? view->synonyms[0].source : CONFIG_SOURCE_DEFAULT;
 }
 
-/* These, then the table's default. */
-static void add_broker_synonyms(struct config_view *view, const struct setting_info *info)
+/* Kafka lists broker-level synonyms only from the first value of the primary name on. So
+ * retention.ms counts as a default, without synonyms, if only log.retention.hours is set. */
+static void trim_synonyms(struct config_view *view, const char *primary)
 {
-    add_given(view, info);
-    if (info->def->default_text != NULL) {
-        add_synonym(view, info->def->name, info->def->default_text, CONFIG_SOURCE_DEFAULT);
+    int kept = 0;
+    bool found = false;
+    for (int i = 0; i < view->synonym_count; i++) {
+        bool of_topic = view->synonyms[i].source == CONFIG_SOURCE_TOPIC;
+        found = found || (!of_topic && strcmp(view->synonyms[i].name, primary) == 0);
+        if (of_topic || found) {
+            view->synonyms[kept++] = view->synonyms[i];
+        }
     }
+    view->synonym_count = kept;
+    view->source = kept > 0 ? view->synonyms[0].source : CONFIG_SOURCE_DEFAULT;
 }
 
-static void view_broker(const struct setting_info *info, struct config_view *out)
+static struct config_view view_broker(const struct broker_settings *bs, const char *name,
+                                      enum config_source first, enum config_source last)
 {
-    bool sensitive = info->def->type == SETTING_PASSWORD;
-    bool heeded = info->def->effect != EFFECT_NONE || (info->def->flags & SETTING_IDLE);
-    *out = (struct config_view){
-        .name = info->def->name,
-        .value = sensitive ? NULL : info->holds,
-        .source = CONFIG_SOURCE_DEFAULT,
-        .read_only = !heeded || !(info->def->flags & SETTING_DYNAMIC_BROKER),
+    struct setting_info info = info_of(bs, name);
+    bool sensitive = info.def->type == SETTING_PASSWORD;
+    struct config_view view = {
+        .def = info.def,
+        .name = info.name,
+        .value = sensitive ? NULL : info.holds,
+        .read_only = is_scoped(&info) || !(info.def->flags & SETTING_DYNAMIC_BROKER),
         .sensitive = sensitive,
-        .type = kafka_type(info->def->type),
-        .doc = info->def->doc,
-        .no_effect = info->def->effect == EFFECT_NONE,
+        .type = kafka_type(info.def->type),
     };
-    add_broker_synonyms(out, info);
-    if (out->synonym_count > 0) {
-        out->source = out->synonyms[0].source;
-    }
+    const struct topic_synonym own[] = {
+        {info.name, 1}, {is_scoped(&info) ? info.def->name : NULL, 1}, {NULL, 0}};
+    const struct topic_synonym *names = broker_synonyms(name);
+    add_broker_synonyms(bs, names != NULL ? names : own, first, last, &view);
+    trim_synonyms(&view, name);
+    return view;
 }
 
-bool broker_config_at(const struct broker_settings *bs, size_t index, struct config_view *out)
-{
-    for (size_t i = 0; i < settings_table_count(bs->broker_table); i++) {
-        struct setting_info info = settings_info(bs->values, i);
-        if (!(info.def->flags & SETTING_INTERNAL) && index-- == 0) {
-            view_broker(&info, out);
-            return true;
-        }
-    }
-    return false;
-}
-
-bool cluster_config_at(const struct broker_settings *bs, size_t index, struct config_view *out)
-{
-    for (size_t i = 0; i < settings_table_count(bs->broker_table); i++) {
-        struct setting_info info = settings_info(bs->values, i);
-        const char *given = info.layers[SETTING_LAYER_CLUSTER];
-        if (given != NULL && index-- == 0) {
-            view_broker(&info, out);
-            out->synonym_count = 0;
-            add_synonym(out, info.def->name, given, CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER);
-            out->value = out->synonyms[0].value;
-            out->source = CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER;
-            return true;
-        }
-    }
-    return false;
-}
-
-bool broker_config_find(const struct broker_settings *bs, const char *name, struct config_view *out)
-{
-    struct setting_info info;
-    if (!settings_info_of(bs->values, name, &info)) {
-        return false;
-    }
-    view_broker(&info, out);
-    return true;
-}
-
-/* What stands behind a topic setting that is not overridden: every broker setting given, then the
- * default that would hold without them. */
-static void add_topic_synonyms(const struct broker_settings *bs, const struct setting_def *def,
-                               struct config_view *out)
-{
-    const struct topic_synonym *first = topic_synonyms(def->name);
-    if (first == NULL) {
-        if (def->default_text != NULL) {
-            add_synonym(out, def->name, def->default_text, CONFIG_SOURCE_DEFAULT);
-        }
-        return;
-    }
-    struct setting_info info;
-    for (const struct topic_synonym *s = first; s->name != NULL; s++) {
-        bool found = settings_info_of(bs->values, s->name, &info);
-        ASSERT(found);
-        add_given(out, &info);
-    }
-    for (const struct topic_synonym *s = first; s->name != NULL; s++) {
-        bool found = settings_info_of(bs->values, s->name, &info);
-        ASSERT(found);
-        if (info.def->default_text != NULL) {
-            add_synonym(out, s->name, info.def->default_text, CONFIG_SOURCE_DEFAULT);
-            return;
-        }
-    }
-}
-
-static void view_topic(const struct broker_settings *bs, size_t index,
-                       config_override_of override_of, void *ctx, struct config_view *out)
+static struct config_view view_topic(const struct broker_settings *bs, size_t index,
+                                     const char *override)
 {
     const struct setting_def *def = settings_table_at(bs->topic_table, index);
-    const char *own = override_of != NULL ? override_of(ctx, def->name) : NULL;
-    *out = (struct config_view){
+    struct config_view view = {
+        .def = def,
         .name = def->name,
-        .value = own != NULL ? own : bs->topic_defaults[index],
-        .source = CONFIG_SOURCE_DEFAULT,
+        .value = override != NULL ? override : bs->topic_defaults[index],
         .type = kafka_type(def->type),
-        .doc = def->doc,
-        .no_effect = def->effect == EFFECT_NONE,
     };
-    if (own != NULL) {
-        add_synonym(out, def->name, own, CONFIG_SOURCE_TOPIC);
+    if (override != NULL) {
+        add_synonym(&view, def->name, override, CONFIG_SOURCE_TOPIC);
     }
-    add_topic_synonyms(bs, def, out);
-    if (out->synonym_count > 0) {
-        out->source = out->synonyms[0].source;
+    add_broker_synonyms(bs, topic_synonyms(def->name), CONFIG_SOURCE_DYNAMIC_BROKER,
+                        CONFIG_SOURCE_DEFAULT, &view);
+    return view;
+}
+
+static void visit_if_listed(struct config_view *view, const struct config_visitor *visitor)
+{
+    bool is_set = view->source != CONFIG_SOURCE_DEFAULT;
+    bool is_public = !(view->def->flags & (SETTING_INTERNAL | SETTING_UNLISTED));
+    if (is_set && is_public && view->value != NULL) {
+        view->value = setting_canonical(view->def, view->value, visitor->arena);
+    }
+    if (view->source == CONFIG_SOURCE_TOPIC) {
+        view->synonyms[0].value = view->value;
+    }
+    if (is_set || is_public) {
+        visitor->visit(visitor->ctx, view);
     }
 }
 
-bool topic_config_at(const struct broker_settings *bs, size_t index, config_override_of override_of,
-                     void *ctx, struct config_view *out)
+void broker_configs_describe(const struct broker_settings *bs, const struct config_visitor *visitor)
+{
+    for (size_t i = 0; i < settings_count(bs->values); i++) {
+        struct config_view view = view_broker(bs, settings_info(bs->values, i).name,
+                                              CONFIG_SOURCE_DYNAMIC_BROKER, CONFIG_SOURCE_DEFAULT);
+        visit_if_listed(&view, visitor);
+    }
+}
+
+void cluster_configs_describe(const struct broker_settings *bs,
+                              const struct config_visitor *visitor)
+{
+    const enum config_source source = CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER;
+    for (size_t i = 0; i < settings_count(bs->values); i++) {
+        struct setting_info info = settings_info(bs->values, i);
+        if (value_from(&info, source) != NULL) {
+            struct config_view view = view_broker(bs, info.name, source, source);
+            view.value = view.synonyms[0].value;
+            visitor->visit(visitor->ctx, &view);
+        }
+    }
+}
+
+void topic_configs_describe(const struct broker_settings *bs, config_override_of override_of,
+                            void *ctx, const struct config_visitor *visitor)
 {
     for (size_t i = 0; i < settings_table_count(bs->topic_table); i++) {
-        const struct setting_def *def = settings_table_at(bs->topic_table, i);
-        if (!(def->flags & SETTING_INTERNAL) && index-- == 0) {
-            view_topic(bs, i, override_of, ctx, out);
+        const char *name = settings_table_at(bs->topic_table, i)->name;
+        struct config_view view =
+            view_topic(bs, i, override_of != NULL ? override_of(ctx, name) : NULL);
+        const struct topic_synonym *synonyms = topic_synonyms(name);
+        if (synonyms != NULL) {
+            trim_synonyms(&view, synonyms[0].name);
+        }
+        visit_if_listed(&view, visitor);
+    }
+}
+
+bool topic_config_default_at(const struct broker_settings *bs, size_t index,
+                             struct config_view *out)
+{
+    for (size_t i = 0; i < settings_table_count(bs->topic_table); i++) {
+        if (!(settings_table_at(bs->topic_table, i)->flags & SETTING_INTERNAL) && index-- == 0) {
+            *out = view_topic(bs, i, NULL);
             return true;
         }
     }
     return false;
-}
-
-bool topic_config_find(const struct broker_settings *bs, const char *name,
-                       config_override_of override_of, void *ctx, struct config_view *out)
-{
-    size_t index;
-    if (!settings_table_index_of(bs->topic_table, name, &index)) {
-        return false;
-    }
-    view_topic(bs, index, override_of, ctx, out);
-    return true;
 }

@@ -16,7 +16,7 @@ const char *security_protocol_name(enum security_protocol protocol)
     return PROTOCOLS[protocol];
 }
 
-/* Decimal digits and nothing else, up to `most`. */
+/* Parses an unsigned decimal number no greater than `most`. */
 static bool number_parse(const char *text, long most, long *out)
 {
     size_t digits = strspn(text, "0123456789");
@@ -27,12 +27,12 @@ static bool number_parse(const char *text, long most, long *out)
     return *out <= most;
 }
 
-static bool host_is_sound(const char *host, size_t size, bool bracketed)
+static bool host_is_valid(const char *host, size_t size, bool bracketed)
 {
-    static const char sound[] =
+    static const char valid[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._%";
     for (size_t i = 0; i < size; i++) {
-        if (strchr(sound, host[i]) == NULL && !(bracketed && host[i] == ':')) {
+        if (strchr(valid, host[i]) == NULL && !(bracketed && host[i] == ':')) {
             return false;
         }
     }
@@ -54,7 +54,7 @@ bool host_port_parse(const char *text, char host[ENDPOINT_HOST_BYTES], uint16_t 
     }
     size_t size = (size_t)(end - start);
     long number;
-    if (size >= ENDPOINT_HOST_BYTES || !host_is_sound(start, size, bracketed) ||
+    if (size >= ENDPOINT_HOST_BYTES || !host_is_valid(start, size, bracketed) ||
         !number_parse(colon + 1, UINT16_MAX, &number)) {
         return false;
     }
@@ -74,8 +74,8 @@ static bool name_parse(const char *text, size_t size, char to[ENDPOINT_NAME_BYTE
         if (c >= 'a' && c <= 'z') {
             c = (char)(c - 'a' + 'A');
         }
-        bool sound = (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || strchr("_-.", c) != NULL;
-        if (!sound || c == '\0') {
+        bool valid = (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || strchr("_-.", c) != NULL;
+        if (!valid || c == '\0') {
             return false;
         }
         to[i] = c;
@@ -84,10 +84,8 @@ static bool name_parse(const char *text, size_t size, char to[ENDPOINT_NAME_BYTE
     return true;
 }
 
-/* Finds NAME in "NAME:PROTOCOL,NAME:PROTOCOL". ERR_NOT_FOUND, or ERR_INVALID for a map that is
- * wrong. */
-static enum err protocol_of(const char *map, const char *name, enum security_protocol *out,
-                            struct err_text *text)
+enum err listener_protocol_find(const char *map, const char *name, enum security_protocol *out,
+                                struct err_text *text)
 {
     size_t name_size = strlen(name);
     for (const char *at = map; *at != '\0';) {
@@ -111,7 +109,7 @@ static enum err protocol_of(const char *map, const char *name, enum security_pro
                 }
             }
             err_set(text,
-                    "'%.*s' is no protocol (expected PLAINTEXT, SSL, SASL_PLAINTEXT or "
+                    "'%.*s' is not a security protocol (expected PLAINTEXT, SSL, SASL_PLAINTEXT or "
                     "SASL_SSL)",
                     (int)(word_size < 80 ? word_size : 80), word);
             return ERR_INVALID;
@@ -130,7 +128,7 @@ static enum err endpoint_parse(const char *item, const char *map, struct endpoin
         err_set(text, "'%.100s' is not NAME://HOST:PORT", item);
         return ERR_INVALID;
     }
-    enum err error = protocol_of(map, out->name, &out->protocol, text);
+    enum err error = listener_protocol_find(map, out->name, &out->protocol, text);
     if (error == ERR_NOT_FOUND) {
         err_set(text,
                 "listener %s has no protocol: add %s:PLAINTEXT (or another protocol) to "
@@ -209,14 +207,14 @@ enum err voters_parse(struct setting_list voters, struct voter_list *out, struct
     *out = (struct voter_list){.items = mem_array(voters.count, sizeof *out->items)};
     for (size_t i = 0; i < voters.count; i++) {
         struct voter voter = {.id = 0};
-        bool sound = voter_parse(voters.items[i], &voter);
-        if (!sound) {
+        bool valid = voter_parse(voters.items[i], &voter);
+        if (!valid) {
             err_set(text, "'%.100s' is not ID@HOST:PORT", voters.items[i]);
         } else if (voters_find(out, voter.id) != NULL) {
             err_set(text, "voter %d is given twice", (int)voter.id);
-            sound = false;
+            valid = false;
         }
-        if (!sound) {
+        if (!valid) {
             voters_free(out);
             return ERR_INVALID;
         }

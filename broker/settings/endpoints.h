@@ -1,9 +1,5 @@
-/* endpoints: listeners and voters as text and as structs.
- *
- *   listeners, advertised.listeners   NAME://HOST:PORT,...
- * (SocketServerConfigs.listenerListToEndPoints) controller.quorum.voters          ID@HOST:PORT,...
- * (QuorumConfig.parseVoterConnections) listener.security.protocol.map    NAME:PROTOCOL,... An IPv6
- * host stands in brackets. No name is looked up here. */
+/* Parsers for listeners (NAME://HOST:PORT), voters (ID@HOST:PORT) and the security protocol map
+ * (NAME:PROTOCOL). IPv6 hosts are written in brackets. Host names are not resolved. */
 #ifndef BROKER_SETTINGS_ENDPOINTS_H
 #define BROKER_SETTINGS_ENDPOINTS_H
 
@@ -52,7 +48,7 @@ struct voter_list {
  * the text of listener.security.protocol.map; a name that is not in it is an error. */
 enum err endpoints_parse(struct setting_list listeners, const char *map, struct endpoint_list *out,
                          struct err_text *text);
-/* Port 0 (KIP-853's "not known") is refused; an id given twice is an error. */
+/* Port 0 (KIP-853's "not known") is rejected; an id given twice is an error. */
 enum err voters_parse(struct setting_list voters, struct voter_list *out, struct err_text *text);
 void endpoints_free(struct endpoint_list *list);
 void voters_free(struct voter_list *list);
@@ -60,9 +56,13 @@ void voters_free(struct voter_list *list);
 /* The listener of that name, in any case; NULL when there is none. */
 const struct endpoint *endpoints_find(const struct endpoint_list *list, const char *name);
 const struct voter *voters_find(const struct voter_list *list, int32_t id);
+/* Looks up a listener in "NAME:PROTOCOL,...". Returns ERR_NOT_FOUND if it is absent, and
+ * ERR_INVALID with `text` if the map is malformed. `out` is written only on success. */
+enum err listener_protocol_find(const char *map, const char *name, enum security_protocol *out,
+                                struct err_text *text);
 const char *security_protocol_name(enum security_protocol protocol);
 
-/* "HOST:PORT" or "[HOST]:PORT" taken apart; false when it is neither. An empty host is allowed. */
+/* Splits "HOST:PORT" or "[HOST]:PORT"; false if malformed. An empty host is allowed. */
 bool host_port_parse(const char *text, char host[ENDPOINT_HOST_BYTES], uint16_t *port);
 
 #endif

@@ -1,4 +1,12 @@
-/* How the table_*.c files write a row. Bounds 0, 0 are the type's own; effects: LIVE, NONE. */
+/* Macros for the rows of table_*.c. The range 0, 0 means the full range of the type.
+ *
+ * Every row is in one of three classes:
+ *   IMPLEMENTED          The broker acts on the value.
+ *   IGNORED              The value tunes Kafka's internals, or a feature that cannot be used here
+ *                        (clients get an error, or the setting that enables it is unsupported).
+ *                        Reclassify a feature's rows when implementing the feature.
+ *   UNSUPPORTED(reason)  A value other than the default asks for security, a policy, a limit or a
+ *                        data guarantee that the broker would not provide, and is rejected. */
 #ifndef BROKER_SETTINGS_ROWS_H
 #define BROKER_SETTINGS_ROWS_H
 
@@ -6,17 +14,28 @@
 
 enum {
     PER_BROKER = SETTING_DYNAMIC_BROKER,
-    PER_LISTENER = SETTING_DYNAMIC_BROKER | SETTING_SCOPED,
+    LISTENER = SETTING_SCOPED, /* also accepted as listener.name.LISTENER[.MECHANISM].NAME */
     CLUSTER = SETTING_DYNAMIC_BROKER | SETTING_DYNAMIC_CLUSTER,
     HIDDEN = SETTING_INTERNAL,
     ANY_CASE = SETTING_ANY_CASE,
     OURS = SETTING_OURS,
-    IDLE = SETTING_IDLE,
+    UNLISTED = SETTING_UNLISTED,
 };
 
+#define NO_AUTHENTICATION    "clients are not authenticated"
+#define NO_AUTHORIZER        "there is no authorizer, so every client has full access"
+#define NO_CONNECTION_QUOTAS "the only configurable connection limit is max.connections.per.ip"
+#define NO_PLUGINS           "Java plug-ins cannot be loaded"
+#define NO_TIERED_STORAGE    "there is no tiered storage, so only local segments are served"
+#define NO_TLS               "connections do not use TLS"
+
+#define ROW_IMPLEMENTED         .effect = EFFECT_IMPLEMENTED
+#define ROW_IGNORED             .effect = EFFECT_IGNORED
+#define ROW_UNSUPPORTED(reason) .effect = EFFECT_UNSUPPORTED, .unsupported_reason = (reason)
+
 #define ROW(name_, type_, default_, effect_, flags_, doc_)                                         \
-    .name = (name_), .type = SETTING_##type_, .default_text = (default_),                          \
-    .effect = EFFECT_##effect_, .flags = (flags_), .doc = (doc_)
+    .name = (name_), .type = SETTING_##type_, .default_text = (default_), ROW_##effect_,           \
+    .flags = (flags_), .doc = (doc_)
 
 #define TEXT(name, type, default_text, effect, flags, doc)                                         \
     {                                                                                              \

@@ -1,4 +1,4 @@
-/* settings' own: what its files share. */
+/* Declarations shared within the settings module. */
 #ifndef BROKER_SETTINGS_SETTINGS_INTERNAL_H
 #define BROKER_SETTINGS_SETTINGS_INTERNAL_H
 
@@ -6,18 +6,24 @@
 
 enum { TOPIC_SYNONYMS_MAX = 3 };
 
-/* The broker settings a topic setting falls back to, the first that is set wins, else the last
- * one's default. `scale` makes the topic's unit of the broker's (hours to ms). */
+/* A broker setting that provides the default of a topic setting. `scale` converts the broker
+ * setting's unit to the topic setting's, for example hours to milliseconds. */
 struct topic_synonym {
     const char *name;
     int64_t scale;
 };
 
-/* Bounds that Kafka checks outside its table, of those numbers that have any. */
-enum err broker_setting_check_number(const char *name, int64_t value, struct err_text *text);
+/* Validates each value from the configuration file and the command line on its own. */
+enum err broker_settings_check_values(const struct broker_settings *bs, struct err_text *text);
 
-/* NULL when `name` has none; ends with a NULL name. */
+/* The canonical form of `text`, valid as long as `arena`; `text` itself if it does not parse. */
+const char *setting_canonical(const struct setting_def *def, const char *text, struct arena *arena);
+
+/* The synonyms of a topic setting in order of precedence, ending with a NULL name; or NULL. */
 const struct topic_synonym *topic_synonyms(const char *name);
+/* The remainder of the synonym list that contains the broker setting `name`, from `name` on; or
+ * NULL. */
+const struct topic_synonym *broker_synonyms(const char *name);
 void topic_defaults_free(struct broker_settings *bs);
 
 #endif

@@ -1,4 +1,4 @@
-/* A topic's settings: its own, else the broker's that stands for it, else the table's default. */
+/* Resolves a topic's settings: its override, else the broker-level synonym, else the default. */
 #include "broker/settings/broker_settings.h"
 
 #include <inttypes.h>
@@ -11,7 +11,7 @@
 
 enum { MS_PER_MINUTE = 60 * 1000, MS_PER_HOUR = 60 * MS_PER_MINUTE };
 
-/* ServerTopicConfigSynonyms. In order of topic setting. */
+/* Source: Kafka's ServerTopicConfigSynonyms. Sorted by topic setting. */
 static const struct {
     const char *topic;
     struct topic_synonym broker[TOPIC_SYNONYMS_MAX + 1];
@@ -38,6 +38,8 @@ static const struct {
     {"min.compaction.lag.ms", {{"log.cleaner.min.compaction.lag.ms", 1}}},
     {"min.insync.replicas", {{"min.insync.replicas", 1}}},
     {"preallocate", {{"log.preallocate", 1}}},
+    {"remote.copy.lag.bytes", {{"log.remote.copy.lag.bytes", 1}}},
+    {"remote.copy.lag.ms", {{"log.remote.copy.lag.ms", 1}}},
     {"retention.bytes", {{"log.retention.bytes", 1}}},
     {"retention.ms",
      {{"log.retention.ms", 1},
@@ -60,13 +62,25 @@ const struct topic_synonym *topic_synonyms(const char *name)
     return NULL;
 }
 
-/* In the topic's unit; a negative number (none, for ever) has none. */
+const struct topic_synonym *broker_synonyms(const char *name)
+{
+    for (size_t i = 0; i < sizeof SYNONYMS / sizeof SYNONYMS[0]; i++) {
+        for (const struct topic_synonym *s = SYNONYMS[i].broker; s->name != NULL; s++) {
+            if (strcmp(s->name, name) == 0) {
+                return s;
+            }
+        }
+    }
+    return NULL;
+}
+
+/* The synonym's value in the topic setting's unit. Every negative retention time means -1. */
 static char *synonym_text(const struct broker_settings *bs, const struct topic_synonym *synonym)
 {
-    if (synonym->scale != 1) {
+    if (synonym->scale != 1 || strcmp(synonym->name, "log.retention.ms") == 0) {
         int64_t value = settings_long(bs->values, synonym->name);
         char text[24];
-        snprintf(text, sizeof text, "%" PRId64, value < 0 ? value : value * synonym->scale);
+        snprintf(text, sizeof text, "%" PRId64, value < 0 ? -1 : value * synonym->scale);
         return mem_strdup(text);
     }
     struct setting_info info;
@@ -105,15 +119,13 @@ void topic_defaults_free(struct broker_settings *bs)
     bs->topic_defaults = NULL;
 }
 
-/* ---- the effective values of one topic ------------------------------------------------------ */
-
 struct resolving {
     const struct broker_settings *bs;
     config_override_of override_of;
     void *ctx;
 };
 
-/* Freed by the caller with setting_value_free. */
+/* The caller frees the result with setting_value_free. It is zeroed if there is no value. */
 static struct setting_value resolve(const struct resolving *r, const char *name,
                                     enum setting_type type)
 {
@@ -126,6 +138,9 @@ static struct setting_value resolve(const struct resolving *r, const char *name,
     const char *own = r->override_of != NULL ? r->override_of(r->ctx, name) : NULL;
     if (own != NULL && setting_parse(def, own, &value, NULL) == ERR_NONE) {
         return value;
+    }
+    if (r->bs->topic_defaults[index] == NULL) {
+        return (struct setting_value){0};
     }
     if (setting_parse(def, r->bs->topic_defaults[index], &value, NULL) != ERR_NONE) {
         enum err error = setting_parse(def, def->default_text, &value, NULL);
@@ -144,7 +159,7 @@ static int32_t int_of(const struct resolving *r, const char *name)
     return (int32_t)resolve(r, name, SETTING_INT).number;
 }
 
-static void resolve_words(const struct resolving *r, struct topic_settings *out)
+static void resolve_choices(const struct resolving *r, struct topic_settings *out)
 {
     struct setting_value policy = resolve(r, "cleanup.policy", SETTING_LIST);
     for (size_t i = 0; i < policy.list.count; i++) {
@@ -200,7 +215,11 @@ struct topic_settings topic_settings_resolve(const struct broker_settings *bs,
         .segment_jitter_ms = long_of(&r, "segment.jitter.ms"),
         .segment_ms = long_of(&r, "segment.ms"),
     };
-    resolve_words(&r, &out);
+    resolve_choices(&r, &out);
+    int32_t internal_segment_bytes = int_of(&r, "internal.segment.bytes");
+    if (internal_segment_bytes > 0) {
+        out.segment_bytes = internal_segment_bytes;
+    }
     return out;
 }
 
@@ -209,88 +228,11 @@ enum err topic_settings_check(const struct topic_settings *settings, struct err_
     if (settings->min_compaction_lag_ms > settings->max_compaction_lag_ms) {
         err_set(text,
                 "min.compaction.lag.ms (%" PRId64 ") is more than max.compaction.lag.ms (%" PRId64
-                ") allows",
+                "): lower the minimum or raise the maximum",
                 settings->min_compaction_lag_ms, settings->max_compaction_lag_ms);
         return ERR_INVALID;
     }
     return ERR_NONE;
-}
-
-/* "PARTITION:BROKER" */
-static bool names_replica(const char *item)
-{
-    size_t partition = strspn(item, "0123456789");
-    const char *broker = item + partition + (item[partition] == ':');
-    size_t size = strspn(broker, "0123456789");
-    return partition > 0 && broker > item + partition && size > 0 && broker[size] == '\0';
-}
-
-static enum err check_throttled(const struct setting_list *list, struct err_text *text)
-{
-    bool all = list->count == 1 && strcmp(list->items[0], "*") == 0;
-    for (size_t i = 0; i < list->count && !all; i++) {
-        if (!names_replica(list->items[i])) {
-            err_set(text, "'%.40s' is no replica (expected PARTITION:BROKER,..., or * for all)",
-                    list->items[i]);
-            return ERR_INVALID;
-        }
-    }
-    return ERR_NONE;
-}
-
-/* What the type and the bounds of a setting leave open. */
-static enum err check_further(const struct setting_def *def, const struct setting_value *value,
-                              struct err_text *text)
-{
-    if (def->type == SETTING_INT || def->type == SETTING_LONG) {
-        return broker_setting_check_number(def->name, value->number, text);
-    }
-    if (strcmp(def->name, "leader.replication.throttled.replicas") == 0 ||
-        strcmp(def->name, "follower.replication.throttled.replicas") == 0) {
-        return check_throttled(&value->list, text);
-    }
-    if (strcmp(def->name, "remote.storage.enable") == 0 && value->flag) {
-        err_set(text, "there is no remote storage in this version of Barnabas");
-        return ERR_INVALID;
-    }
-    return ERR_NONE;
-}
-
-static enum err check(const struct settings_table *table, const char *kind, const char *name,
-                      const char *value, struct err_text *text)
-{
-    const struct setting_def *def = settings_table_find(table, name);
-    if (def == NULL) {
-        const char *nearest = settings_table_nearest(table, name);
-        if (nearest != NULL) {
-            err_set(text, "unknown %s setting '%.100s': did you mean '%s'?", kind, name, nearest);
-        } else {
-            err_set(text, "unknown %s setting '%.100s'", kind, name);
-        }
-        return ERR_NOT_FOUND;
-    }
-    struct setting_value parsed;
-    enum err error = setting_parse(def, value, &parsed, text);
-    if (error == ERR_NONE) {
-        error = check_further(def, &parsed, text);
-        if (error != ERR_NONE) {
-            err_wrap(text, "%s", name);
-        }
-    }
-    setting_value_free(&parsed);
-    return error;
-}
-
-enum err topic_setting_check(const struct broker_settings *bs, const char *name, const char *value,
-                             struct err_text *text)
-{
-    return check(bs->topic_table, "topic", name, value, text);
-}
-
-enum err broker_setting_check(const struct broker_settings *bs, const char *name, const char *value,
-                              struct err_text *text)
-{
-    return check(bs->broker_table, "broker", name, value, text);
 }
 
 static bool is_list(const struct settings_table *table, const char *name)
@@ -302,6 +244,12 @@ static bool is_list(const struct settings_table *table, const char *name)
 bool topic_setting_is_list(const struct broker_settings *bs, const char *name)
 {
     return is_list(bs->topic_table, name);
+}
+
+bool topic_setting_is_ignored(const struct broker_settings *bs, const char *name)
+{
+    const struct setting_def *def = settings_table_find(bs->topic_table, name);
+    return def != NULL && def->effect == EFFECT_IGNORED;
 }
 
 bool broker_setting_is_list(const struct broker_settings *bs, const char *name)

@@ -7,15 +7,18 @@
 #include "common/base/ini.h"
 #include "common/base/mem.h"
 
+enum { SCOPED_MAX = 1024 }; /* scoped names are searched linearly */
+
 struct layer {
     char *text; /* NULL: none */
     struct setting_value value;
 };
 
 struct slot {
-    char *text;   /* what was set; NULL: the row's default holds */
-    char *origin; /* NULL: "default" */
-    char *scoped_origin;
+    const struct setting_def *def;
+    char *scoped_name; /* NULL for a table row */
+    char *text;        /* what was set; NULL: the row's default holds */
+    char *origin;      /* NULL: "default" */
     enum setting_source source;
     uint32_t load; /* the settings_load that set it; 0 for none */
     bool has_value;
@@ -25,7 +28,9 @@ struct slot {
 
 struct settings {
     const struct settings_table *table;
-    struct slot *slots;
+    struct slot *slots; /* the table's rows, then scoped names */
+    size_t count;
+    size_t capacity;
     uint32_t loads;
 };
 
@@ -33,9 +38,11 @@ struct settings *settings_new(const struct settings_table *table)
 {
     struct settings *s = mem_zalloc(sizeof *s);
     s->table = table;
-    s->slots = mem_array(settings_table_count(table), sizeof *s->slots);
-    for (size_t i = 0; i < settings_table_count(table); i++) {
+    s->count = s->capacity = settings_table_count(table);
+    s->slots = mem_array(s->count, sizeof *s->slots);
+    for (size_t i = 0; i < s->count; i++) {
         const struct setting_def *def = settings_table_at(table, i);
+        s->slots[i].def = def;
         if (def->default_text != NULL) {
             enum err error = setting_parse(def, def->default_text, &s->slots[i].value, NULL);
             ASSERT(error == ERR_NONE);
@@ -50,11 +57,11 @@ void settings_free(struct settings *s)
     if (s == NULL) {
         return;
     }
-    for (size_t i = 0; i < settings_table_count(s->table); i++) {
+    for (size_t i = 0; i < s->count; i++) {
         setting_value_free(&s->slots[i].value);
         mem_free(s->slots[i].text);
         mem_free(s->slots[i].origin);
-        mem_free(s->slots[i].scoped_origin);
+        mem_free(s->slots[i].scoped_name);
         for (size_t k = 0; k < SETTING_LAYERS; k++) {
             setting_value_free(&s->slots[i].layers[k].value);
             mem_free(s->slots[i].layers[k].text);
@@ -69,48 +76,54 @@ const struct settings_table *settings_table_of(const struct settings *s)
     return s->table;
 }
 
-static enum err unknown(const struct settings *s, const char *name, const char *origin,
-                        struct err_text *text)
+static bool find_slot(const struct settings *s, const char *name, size_t *index)
 {
-    const char *nearest = settings_table_nearest(s->table, name);
-    if (nearest != NULL) {
-        err_set(text, "%s: unknown setting '%.100s': did you mean '%s'?", origin, name, nearest);
-    } else {
-        err_set(text, "%s: unknown setting '%.100s': no setting has a name like it", origin, name);
+    if (settings_table_index_of(s->table, name, index)) {
+        return true;
     }
-    return ERR_NOT_FOUND;
+    for (*index = settings_table_count(s->table); *index < s->count; ++*index) {
+        if (strcmp(s->slots[*index].scoped_name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
-/* A name that is no row's: perhaps one for a part. */
-static enum err set_scoped(struct settings *s, const char *name, const char *value,
-                           const char *origin, struct err_text *text)
+/* Finds the slot of `name`, adding one for a new scoped name, and parses `value` unless it is NULL.
+ * Changes nothing on error. */
+static enum err prepare_slot(struct settings *s, const char *name, const char *value, size_t *index,
+                             struct setting_value *parsed, struct err_text *text)
 {
-    size_t index;
-    const struct setting_def *def = settings_table_find_scoped(s->table, name, &index);
+    const struct setting_def *def = settings_table_resolve(s->table, name);
     if (def == NULL) {
-        return unknown(s, name, origin, text);
+        const char *nearest = settings_table_nearest(s->table, name);
+        if (nearest != NULL) {
+            err_set(text, "unknown setting '%.100s': did you mean '%s'?", name, nearest);
+        } else {
+            err_set(text, "unknown setting '%.100s': no setting has a name like it", name);
+        }
+        return ERR_NOT_FOUND;
     }
-    struct setting_value parsed;
-    enum err error = setting_parse(def, value, &parsed, text);
-    if (error != ERR_NONE) {
-        err_wrap(text, "%s", origin);
-        return error;
+    bool exists = find_slot(s, name, index);
+    if (!exists && s->count - settings_table_count(s->table) >= SCOPED_MAX) {
+        err_set(text, "%.100s: more than %d settings have a prefix: remove some", name, SCOPED_MAX);
+        return ERR_INVALID;
     }
-    setting_value_free(&parsed);
-    mem_free(s->slots[index].scoped_origin);
-    s->slots[index].scoped_origin = mem_strdup(origin);
-    return ERR_NONE;
+    enum err error = value != NULL ? setting_parse(def, value, parsed, text) : ERR_NONE;
+    if (error == ERR_NONE && !exists) {
+        *index = s->count;
+        *MEM_PUSH(s->slots, s->count, s->capacity) =
+            (struct slot){.def = def, .scoped_name = mem_strdup(name)};
+    }
+    return error;
 }
 
 enum err settings_set(struct settings *s, const char *name, const char *value,
                       enum setting_source source, const char *origin, struct err_text *text)
 {
     size_t index;
-    if (!settings_table_index_of(s->table, name, &index)) {
-        return set_scoped(s, name, value, origin, text);
-    }
-    struct setting_value parsed;
-    enum err error = setting_parse(settings_table_at(s->table, index), value, &parsed, text);
+    struct setting_value parsed = {0};
+    enum err error = prepare_slot(s, name, value, &index, &parsed, text);
     if (error != ERR_NONE) {
         err_wrap(text, "%s", origin);
         return error;
@@ -128,32 +141,7 @@ enum err settings_set(struct settings *s, const char *name, const char *value,
     return ERR_NONE;
 }
 
-enum err settings_override(struct settings *s, const char *name, enum setting_layer layer,
-                           const char *value, struct err_text *text)
-{
-    size_t index;
-    ASSERT(layer < SETTING_LAYERS);
-    if (!settings_table_index_of(s->table, name, &index)) {
-        err_set(text, "unknown setting '%.100s'", name);
-        return ERR_NOT_FOUND;
-    }
-    struct layer next = {0};
-    if (value != NULL) {
-        enum err error =
-            setting_parse(settings_table_at(s->table, index), value, &next.value, text);
-        if (error != ERR_NONE) {
-            return error;
-        }
-        next.text = mem_strdup(value);
-    }
-    struct layer *now = &s->slots[index].layers[layer];
-    setting_value_free(&now->value);
-    mem_free(now->text);
-    *now = next;
-    return ERR_NONE;
-}
-
-/* The layer that holds; NULL: what was set, or the default. */
+/* The layer in effect; NULL if the static value or the default applies. */
 static const struct layer *top_layer(const struct slot *slot)
 {
     for (int i = SETTING_LAYERS - 1; i >= 0; i--) {
@@ -162,6 +150,28 @@ static const struct layer *top_layer(const struct slot *slot)
         }
     }
     return NULL;
+}
+
+enum err settings_override(struct settings *s, const char *name, enum setting_layer layer,
+                           const char *value, struct err_text *text)
+{
+    ASSERT(layer < SETTING_LAYERS);
+    size_t index;
+    struct layer next = {0};
+    enum err error = prepare_slot(s, name, value, &index, &next.value, text);
+    if (error != ERR_NONE) {
+        return error;
+    }
+    next.text = value != NULL ? mem_strdup(value) : NULL;
+    struct slot *slot = &s->slots[index];
+    setting_value_free(&slot->layers[layer].value);
+    mem_free(slot->layers[layer].text);
+    slot->layers[layer] = next;
+    if (slot->scoped_name != NULL && slot->text == NULL && top_layer(slot) == NULL) {
+        mem_free(slot->scoped_name);
+        *slot = s->slots[--s->count];
+    }
+    return ERR_NONE;
 }
 
 static bool is_list(void *ctx, const char *key)
@@ -177,14 +187,13 @@ static enum err load_entry(void *ctx, const struct ini_entry *entry, struct err_
     char origin[256];
     snprintf(origin, sizeof origin, "%.200s:%d", entry->file, entry->line);
     size_t index;
-    bool known = settings_table_index_of(s->table, entry->key, &index);
-    if (known && s->slots[index].load == s->loads) {
+    if (find_slot(s, entry->key, &index) && s->slots[index].load == s->loads) {
         err_set(text, "%s: %s is given twice (first at %s): keep one", origin, entry->key,
                 s->slots[index].origin);
         return ERR_DUPLICATE;
     }
     enum err error = settings_set(s, entry->key, entry->value, SETTING_FROM_FILE, origin, text);
-    if (error == ERR_NONE && known) {
+    if (error == ERR_NONE && find_slot(s, entry->key, &index)) {
         s->slots[index].load = s->loads;
     }
     return error;
@@ -276,14 +285,20 @@ const char *settings_origin(const struct settings *s, const char *name)
     return slot->origin != NULL ? slot->origin : "default";
 }
 
+size_t settings_count(const struct settings *s)
+{
+    return s->count;
+}
+
 struct setting_info settings_info(const struct settings *s, size_t index)
 {
-    ASSERT(index < settings_table_count(s->table));
+    ASSERT(index < s->count);
     const struct slot *slot = &s->slots[index];
-    const struct setting_def *def = settings_table_at(s->table, index);
+    const struct setting_def *def = slot->def;
     const char *text = slot->text != NULL ? slot->text : def->default_text;
     const struct layer *layer = top_layer(slot);
     return (struct setting_info){
+        .name = slot->scoped_name != NULL ? slot->scoped_name : def->name,
         .def = def,
         .text = text,
         .layers = {slot->layers[SETTING_LAYER_CLUSTER].text,
@@ -291,14 +306,13 @@ struct setting_info settings_info(const struct settings *s, size_t index)
         .holds = layer != NULL ? layer->text : text,
         .source = slot->source,
         .origin = slot->origin != NULL ? slot->origin : "default",
-        .scoped_origin = slot->scoped_origin,
     };
 }
 
 bool settings_info_of(const struct settings *s, const char *name, struct setting_info *out)
 {
     size_t index;
-    if (!settings_table_index_of(s->table, name, &index)) {
+    if (!find_slot(s, name, &index)) {
         return false;
     }
     *out = settings_info(s, index);

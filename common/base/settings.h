@@ -27,18 +27,19 @@ enum setting_type {
 };
 
 enum setting_effect {
-    EFFECT_LIVE, /* changes what we do */
-    EFFECT_NONE, /* known, and without effect here: said once when set */
+    EFFECT_IMPLEMENTED,
+    EFFECT_IGNORED,     /* every valid value is accepted and has no effect */
+    EFFECT_UNSUPPORTED, /* the table's owner rejects values other than the default */
 };
 
 enum setting_flags {
     SETTING_DYNAMIC_BROKER = 1 << 0,  /* Kafka lets it change per broker while running */
     SETTING_DYNAMIC_CLUSTER = 1 << 1, /* ... or for the whole cluster */
-    SETTING_INTERNAL = 1 << 2,        /* not for operators: left out of help and DescribeConfigs */
+    SETTING_INTERNAL = 1 << 2,        /* for tests: described only when set */
     SETTING_ANY_CASE = 1 << 3,        /* `choices` in any case */
     SETTING_OURS = 1 << 4,            /* Apache Kafka does not have it */
-    SETTING_SCOPED = 1 << 5,          /* may be given for a part: see settings_table_scope */
-    SETTING_IDLE = 1 << 6,            /* it bounds what never happens here, so it always holds */
+    SETTING_SCOPED = 1 << 5,          /* accepts a prefix: see settings_table_scope */
+    SETTING_UNLISTED = 1 << 6,        /* public, but described only when set */
 };
 
 struct setting_def {
@@ -51,7 +52,8 @@ struct setting_def {
     const char *choices; /* "a|b": what a value, or each item of a list, must be. NULL: anything. */
     const char *unit;    /* "ms", "bytes", ...; "" for none */
     enum setting_effect effect;
-    unsigned flags; /* enum setting_flags */
+    const char *unsupported_reason; /* for EFFECT_UNSUPPORTED: a clause naming what is missing */
+    unsigned flags;                 /* enum setting_flags */
     const char *doc;
 };
 
@@ -66,12 +68,12 @@ struct settings_table *settings_table_new(const struct setting_def *const *parts
                                           size_t part_count);
 void settings_table_free(struct settings_table *table);
 /* Settings with SETTING_SCOPED may also be given as PREFIX + SCOPE + "." + NAME, as Kafka's
- * "listener.name.internal.ssl.key.password". Such a value is judged and its origin kept, no more.
+ * "listener.name.internal.ssl.key.password". A store keeps such a value under its full name.
  * `prefix` ends with a dot and must outlive the table. */
 void settings_table_scope(struct settings_table *table, const char *prefix);
-/* The row a scoped name is for; NULL when it is none. */
-const struct setting_def *settings_table_find_scoped(const struct settings_table *table,
-                                                     const char *name, size_t *index);
+/* The row for a plain or scoped name; NULL if there is none. */
+const struct setting_def *settings_table_resolve(const struct settings_table *table,
+                                                 const char *name);
 size_t settings_table_count(const struct settings_table *table);
 const struct setting_def *settings_table_at(const struct settings_table *table, size_t index);
 /* NULL when there is none. */
@@ -156,16 +158,18 @@ bool settings_is_set(const struct settings *s, const char *name);
 const char *settings_origin(const struct settings *s, const char *name);
 
 struct setting_info {
+    const char *name; /* def->name, or the full scoped name */
     const struct setting_def *def;
     const char *text; /* as given or the default; NULL when there is none. Secrets are here too. */
     const char *layers[SETTING_LAYERS]; /* NULL: nothing */
     const char *holds;                  /* what wins of all these */
     enum setting_source source;
     const char *origin;
-    const char *scoped_origin; /* where it was last given for a part; NULL: nowhere */
 };
 
-/* `index` below settings_table_count. */
+/* The number of entries: the table's rows, followed by the scoped names that have a value. */
+size_t settings_count(const struct settings *s);
+/* `index` is below settings_count. Removing a scoped value moves the last entry to its index. */
 struct setting_info settings_info(const struct settings *s, size_t index);
 /* False when there is no such setting. */
 bool settings_info_of(const struct settings *s, const char *name, struct setting_info *out);

@@ -134,6 +134,13 @@ static enum err parse_number(const struct setting_def *def, const char *word,
     if (errno == ERANGE || number < min || number > max) {
         return refuse(def, word, "is out of range", text);
     }
+    if (def->choices != NULL) {
+        char plain[24];
+        snprintf(plain, sizeof plain, "%lld", number);
+        if (!choose(def, plain)) {
+            return refuse(def, word, "is not a valid value", text);
+        }
+    }
     out->number = number;
     return ERR_NONE;
 }
@@ -215,7 +222,8 @@ enum err setting_parse(const struct setting_def *def, const char *value, struct 
     char *copy = mem_strdup(value);
     char *word = trimmed(copy);
     enum err error = ERR_NONE;
-    if (def->choices != NULL && def->type != SETTING_LIST && !choose(def, word)) {
+    if (def->choices != NULL && def->type != SETTING_LIST && !whole_number(def->type) &&
+        !choose(def, word)) {
         error = refuse(def, word, "is not a valid value", text);
     } else if (whole_number(def->type)) {
         error = parse_number(def, word, out, text);

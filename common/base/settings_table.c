@@ -87,17 +87,17 @@ void settings_table_scope(struct settings_table *table, const char *prefix)
     table->scope = prefix;
 }
 
-const struct setting_def *settings_table_find_scoped(const struct settings_table *table,
-                                                     const char *name, size_t *index)
+const struct setting_def *settings_table_resolve(const struct settings_table *table,
+                                                 const char *name)
 {
     if (table->scope == NULL || strncmp(name, table->scope, strlen(table->scope)) != 0) {
-        return NULL;
+        return settings_table_find(table, name);
     }
     const char *scope = name + strlen(table->scope);
     for (const char *dot = strchr(scope, '.'); dot != NULL; dot = strchr(dot + 1, '.')) {
-        bool known = dot > scope && settings_table_index_of(table, dot + 1, index);
-        if (known && (table->rows[*index]->flags & SETTING_SCOPED)) {
-            return table->rows[*index];
+        const struct setting_def *def = dot > scope ? settings_table_find(table, dot + 1) : NULL;
+        if (def != NULL && (def->flags & SETTING_SCOPED)) {
+            return def;
         }
     }
     return NULL;

@@ -14,7 +14,7 @@
     }
 #define IDLE(name_)                                                                                \
     {                                                                                              \
-        .name = (name_), .type = SETTING_STRING, .unit = "", .effect = EFFECT_NONE                 \
+        .name = (name_), .type = SETTING_STRING, .unit = "", .effect = EFFECT_IGNORED              \
     }
 
 const struct setting_def way_rows[] = {
@@ -103,7 +103,7 @@ static enum err on_property(void *ctx, int line, const char *key, const char *va
     struct setting_info info;
     char origin[400];
     bool known = settings_info_of(l->settings, key, &info);
-    if (!known || info.def->effect == EFFECT_NONE || (info.def->flags & SETTING_OURS) != 0) {
+    if (!known || info.def->effect == EFFECT_IGNORED || (info.def->flags & SETTING_OURS) != 0) {
         const char *near =
             known ? NULL : settings_table_nearest(settings_table_of(l->settings), key);
         bytes_printf(l->unused, "%s%.80s", l->unused->size > 0 ? ", " : "", key);

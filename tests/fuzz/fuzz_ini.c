@@ -7,10 +7,10 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void ignore_line(void *ctx, const char *line)
+static void check_view(void *ctx, const struct config_view *view)
 {
     (void)ctx;
-    (void)line;
+    ASSERT(view->name != NULL && (!view->sensitive || view->value == NULL));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -24,14 +24,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         ASSERT((error == ERR_NONE) == (text.text[0] == '\0'));
     }
     if (error == ERR_NONE) {
-        struct config_view view;
-        broker_settings_warnings(bs, ignore_line, NULL);
-        for (size_t i = 0; broker_config_at(bs, i, &view); i++) {
-            ASSERT(!view.sensitive || view.value == NULL);
-        }
-        for (size_t i = 0; topic_config_at(bs, i, NULL, NULL, &view); i++) {
-            ASSERT(view.name != NULL);
-        }
+        struct arena arena = {0};
+        struct bytes ignored = {0};
+        const struct config_visitor visitor = {.visit = check_view, .arena = &arena};
+        broker_settings_list_ignored(bs, &ignored);
+        broker_configs_describe(bs, &visitor);
+        topic_configs_describe(bs, NULL, NULL, &visitor);
+        bytes_free(&ignored);
+        arena_free(&arena);
         struct topic_settings topic = topic_settings_resolve(bs, NULL, NULL);
         ASSERT(topic.segment_bytes > 0);
     }

@@ -45,6 +45,19 @@ class Arguments(unittest.TestCase):
         self.assertIn('log.segment.bytes', done.stderr, 'the nearest known key is named')
         shutil.rmtree(root)
 
+    def test_unsupported_setting_prevents_the_start(self):
+        with cluster.tempfile.TemporaryDirectory(prefix='barnabas-test.') as root:
+            for mode in ['--check-config'], []:
+                done = run('--data-dir', root, '--set', 'authorizer.class.name=example.Authorizer', *mode)
+                self.assertEqual(done.returncode, 2)
+                self.assertIn('authorizer.class.name is not supported', done.stderr)
+                self.assertEqual(os.listdir(root), [])
+
+    def test_ignored_settings_share_one_line(self):
+        done = run('--check-config', '--set', 'num.io.threads=4', '--set', 'num.network.threads=2')
+        self.assertEqual(done.returncode, 0)
+        self.assertRegex(done.stderr, r'^.* 2 ignored.*: num.io.threads, num.network.threads\n$')
+
     def test_check_config_is_silent_about_the_disk(self):
         root = cluster.tempfile.mkdtemp(prefix='barnabas-test.')
         done = run('--check-config', '--data-dir', os.path.join(root, 'd'))

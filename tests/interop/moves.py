@@ -81,9 +81,9 @@ def moves_round():
     tools.until(r'log.retention.ms=80000000 .*DYNAMIC_BROKER_CONFIG:log.retention.ms=80000000, DYNAMIC_DEFAULT_BROKER_CONFIG:log.retention.ms=70000000',
                 *configs, '--describe', '--entity-type', 'brokers', '--entity-name', '2')
     tools('', *configs, '--describe', '--entity-type', 'brokers', '--entity-name', '1')
-    tools('is read when a broker starts', *configs, '--alter', '--entity-type', 'brokers', '--entity-default', '--add-config',
+    tools('cannot be changed dynamically', *configs, '--alter', '--entity-type', 'brokers', '--entity-default', '--add-config',
           'default.replication.factor=2', code=1)
-    tools('0 is out of range', *configs, '--alter', '--entity-type', 'brokers', '--entity-default', '--add-config', 'log.retention.ms=0', code=1)
+    tools("'0' is not valid", *configs, '--alter', '--entity-type', 'brokers', '--entity-default', '--add-config', 'log.retention.ms=0', code=1)
     servers.broker(2).kill9()
     servers.broker(2).start()
     tools.until('log.retention.ms=80000000', *configs, '--describe', '--entity-type', 'brokers', '--entity-name', '2')

@@ -141,6 +141,7 @@ java_client() {
     try kafka-tools tools_round
     exec {TOOLS[1]}>&-
     try java-client "${JAVA[@]}" Interop "$ADDRESS"
+    try settings-table "${JAVA[@]}" SettingsTable "$BARNABASD"
     [ ! -f $HERE/schemas.py ] || try schemas python3 -B $HERE/schemas.py "$CACHE"/java/jars/kafka-*.jar
 }
 

@@ -1,4 +1,4 @@
-"""The settings' tables say of each key whether it does anything: is that so?"""
+"""A setting is marked IMPLEMENTED if and only if some code reads it."""
 
 import re
 
@@ -6,6 +6,7 @@ from tree import Finding
 
 ROOM = "broker/settings/"
 SYNONYMS = ROOM + "topics.c"
+NOT_READERS = (ROOM + "table_", ROOM + "validate.c")
 ROW = re.compile(r"^    (?:TEXT|CHOICE|NUMBER|REAL)\(\"([a-zA-Z0-9._]+)\"")
 WORDS = re.compile(r'"(?:[^"\\]|\\.)*"')
 KEY = re.compile(r'"([a-zA-Z0-9._]+)"')
@@ -23,7 +24,7 @@ def rows(tree):
             match = ROW.match(line)
             if match:
                 at = (path, number, match.group(1))
-            mark = re.search(r"\b(LIVE|NONE)\b", WORDS.sub("", line))
+            mark = re.search(r"\b(IMPLEMENTED|IGNORED|UNSUPPORTED)\b", WORDS.sub("", line))
             if at and mark:
                 yield *at, mark.group(1)
                 at = None
@@ -38,7 +39,7 @@ def keys_read(tree):
     read = set()
     pairs = []
     for path in tree.c_files():
-        if path.startswith(("broker/", "common/")) and not path.startswith(ROOM + "table_"):
+        if path.startswith(("broker/", "common/")) and not path.startswith(NOT_READERS):
             text = GIVEN.sub("", text_of(tree, path))
             if path == SYNONYMS:
                 pairs = PAIR.findall(text)
@@ -53,12 +54,12 @@ def keys_read(tree):
 def check_settings(tree):
     read = keys_read(tree)
     for path, number, key, mark in rows(tree):
-        if mark == "LIVE" and key not in read:
-            yield Finding("setting", path, number, f"{key} is LIVE and no code reads it",
-                          "mark it NONE, or make it do something")
-        if mark == "NONE" and key in read:
-            yield Finding("setting", path, number, f"{key} is NONE and there is code that reads it",
-                          "mark it LIVE")
+        if mark == "IMPLEMENTED" and key not in read:
+            yield Finding("setting", path, number, f"{key} is {mark} and no code reads it",
+                          "mark it IGNORED or UNSUPPORTED, or implement it")
+        if mark != "IMPLEMENTED" and key in read:
+            yield Finding("setting", path, number, f"{key} is {mark} and there is code that reads it",
+                          "mark it IMPLEMENTED")
 
 
 CHECKS = [check_settings]

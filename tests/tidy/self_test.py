@@ -73,8 +73,8 @@ class Planted(unittest.TestCase):
         self.expect(("include-parent", "broker/high/high.c", 9))
 
     def test_settings(self):
-        rows = '    TEXT("a.b", BOOL, "true", LIVE, 0,\n         "Is NONE."),\n'
-        rows += '    NUMBER("c.d", INT, "1", 0, 9, "ms",\n           NONE, 0, "Is LIVE."),\n'
+        rows = '    TEXT("a.b", BOOL, "true", IMPLEMENTED, 0,\n         "Is IGNORED."),\n'
+        rows += '    NUMBER("c.d", INT, "1", 0, 9, "ms",\n           IGNORED, 0, "Is IMPLEMENTED."),\n'
         self.write("broker/settings/table_x.c", rows)
         self.expect(("setting", "broker/settings/table_x.c", 1))
         self.add("broker/high/high.c", '/* */ const char *high[] = {"c.d", "e.f"};\n')

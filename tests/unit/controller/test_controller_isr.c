@@ -326,7 +326,7 @@ static void a_leader_elected_unclean_recovers(void **state)
     (void)state;
     struct house house;
     house_start(&house);
-    rig_configure(&house.rig, 2, "a", "unclean.leader.election.enable", "true");
+    rig_configure(&house.rig, 2, "a", "unclean.leader.election.enable", " True ");
     struct ask alone = {.version = 3, .broker = 1, .isr = {1}};
     assert_int_equal(alter_error(&house, &alone), 0);
     assert_int_equal(heartbeat(&house, 1, true, false), 0);

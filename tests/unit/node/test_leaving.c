@@ -117,6 +117,18 @@ static void test_registers_twice(void **state)
     second_free(s);
 }
 
+static void test_controlled_shutdown_disabled(void **state)
+{
+    (void)state;
+    struct second *s = second_new(7);
+    assert_int_equal(
+        broker_settings_set(s->desk->settings, "controlled.shutdown.enable=false", NULL), ERR_NONE);
+    broker_stop(s->desk->broker);
+    desk_run(s->desk, 500);
+    assert_true(s->desk->stopped); /* without waiting for the other broker's heartbeat */
+    second_free(s);
+}
+
 static void test_leaves_others_behind(void **state)
 {
     (void)state;
@@ -283,6 +295,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_registers_twice),
+        cmocka_unit_test(test_controlled_shutdown_disabled),
         cmocka_unit_test(test_leaves_others_behind),
         cmocka_unit_test(test_serves_to_the_end),
         cmocka_unit_test(test_goes_after_who_stops_too),

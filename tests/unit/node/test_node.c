@@ -157,15 +157,16 @@ static void test_auto_create(void **state)
 }
 
 /* Text of a client's in an answer's words, and resources named again and again. */
-/* Each says so that does nothing, and no other. */
+/* The description of a setting says if it is ignored or unsupported. */
 static void check_documentation(const struct describe_configs_response_result *result)
 {
     int idle = 0;
     for (int32_t i = 0; i < result->configs.count; i++) {
         struct wire_str doc = result->configs.items[i].documentation;
-        size_t size = strlen(SETTING_NO_EFFECT);
-        bool says = doc.size > (int32_t)size &&
-                    memcmp(doc.data + doc.size - size, SETTING_NO_EFFECT, size) == 0;
+        char text[512];
+        snprintf(text, sizeof text, "%.*s", (int)doc.size, doc.data);
+        bool says =
+            strstr(text, "Barnabas ignores") != NULL || strstr(text, "only the default") != NULL;
         idle += says;
         assert_false(says && wire_str_is(result->configs.items[i].name, "retention.ms"));
         assert_true(says || !wire_str_is(result->configs.items[i].name, "preallocate"));
@@ -355,6 +356,9 @@ int main(void)
         cmocka_unit_test(test_configs_while_running),
         cmocka_unit_test(test_configs_of_several),
         cmocka_unit_test(test_configs_refused),
+        cmocka_unit_test(test_configs_canonical),
+        cmocka_unit_test(test_configs_stored_unsupported),
+        cmocka_unit_test(test_configs_take_effect),
         cmocka_unit_test(test_configs_of_lists),
         cmocka_unit_test(test_configs_as_a_whole),
         cmocka_unit_test(test_configs_of_loggers),

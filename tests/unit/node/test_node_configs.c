@@ -1,4 +1,6 @@
 /* Settings that change while the broker runs (KIP-226): of it, of all brokers, of a topic. */
+#include "broker/controller/controller_internal.h"
+#include "broker/node/node_internal.h"
 #include "tests/unit/node/desk.h"
 
 enum { TOPIC = 2, BROKER = 4, LOGGER = 8, SET = 0, DELETE = 1, APPEND = 2, SUBTRACT = 3 };
@@ -90,7 +92,7 @@ void test_configs_while_running(void **state)
     struct line *l = line_new(d);
     shows(l, TOPIC, "t", "retention.ms", "9000@4 9000@4 168@5");
     assert_int_equal(alter(l, BROKER, "", "log.retention.ms", "5000", NULL), 0);
-    shows(l, BROKER, "1", "log.retention.ms", "5000@3 5000@3 9000@4");
+    shows(l, BROKER, "1", "log.retention.ms", "5000@3 5000@3 9000@4 168@5");
     shows(l, BROKER, "", "log.retention.ms", "5000@3 5000@3");
     shows(l, TOPIC, "t", "retention.ms", "5000@3 5000@3 9000@4 168@5");
     assert_int_equal(alter(l, BROKER, "1", "log.retention.ms", "6000", NULL), 0);
@@ -185,19 +187,24 @@ void test_configs_refused(void **state)
     names_too_many(l);
     assert_int_equal(alter(l, BROKER, "", "num.partitions", "3", "restart it"),
                      KAFKA_INVALID_REQUEST);
-    assert_int_equal(alter(l, BROKER, "1", "num.io.threads", "3", "no effect"),
+    assert_int_equal(alter(l, BROKER, "1", "max.connections", "3", "not supported"),
                      KAFKA_INVALID_REQUEST);
     assert_int_equal(alter(l, BROKER, "", "log.retention.mss", "3", "did you mean"),
                      KAFKA_INVALID_REQUEST);
     assert_int_equal(alter(l, BROKER, "", "log.retention.ms", "x", "'x' is not a number"),
                      KAFKA_INVALID_REQUEST);
     /* As in a broker's file: it would delete everything. */
-    assert_int_equal(alter(l, BROKER, "", "log.retention.ms", "0", "0 is out of range"),
+    assert_int_equal(alter(l, BROKER, "", "log.retention.ms", "0", "'0' is not valid"),
                      KAFKA_INVALID_REQUEST);
     assert_int_equal(alter(l, BROKER, "one", "log.retention.ms", "3", "not a broker id"),
                      KAFKA_INVALID_REQUEST);
     assert_int_equal(alter(l, BROKER, "9", "log.retention.ms", "3", "not registered"),
-                     KAFKA_BROKER_ID_NOT_REGISTERED);
+                     KAFKA_INVALID_REQUEST);
+    assert_int_equal(alter(l, BROKER, "01", "log.retention.ms", "3", "not a broker id"),
+                     KAFKA_INVALID_REQUEST);
+    /* Apache Kafka 4.4.0 validates the value before it looks for the topic. */
+    assert_int_equal(alter(l, TOPIC, "missing", "flush.ms", "x", "'x'"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(alter(l, TOPIC, "a b", "flush.ms", "1", ""), KAFKA_INVALID_TOPIC_EXCEPTION);
     assert_int_equal(alter(l, 16, "m", "interval.ms", "3", "no settings of client metrics"),
                      KAFKA_INVALID_REQUEST);
     assert_int_equal(alter(l, 32, "g", "consumer.session.timeout.ms", "3", "settings of groups"),
@@ -211,10 +218,100 @@ void test_configs_refused(void **state)
     /* it bounds nothing, and Kafka's tools set it together with the other rates */
     static const char moves[] = "replica.alter.log.dirs.io.max.bytes.per.second";
     assert_int_equal(alter(l, BROKER, "1", moves, "1000", NULL), 0);
-    shows(l, BROKER, "1", moves, "1000@2 1000@2 9223372036854775807@5");
+    shows(l, BROKER, "1", moves, "1000@2 1000@2");
     assert_int_equal(alter(l, BROKER, "1", moves, NULL, NULL), 0);
     /* what is there no more may be taken back, whoever set it */
     assert_int_equal(alter(l, BROKER, "1", "leader.replication.throttled.rate", NULL, NULL), 0);
+    line_free(l);
+    desk_free(d);
+}
+
+/* The expected values are the responses of Apache Kafka 4.4.0. */
+void test_configs_canonical(void **state)
+{
+    (void)state;
+    static const char *const CASES[][3] = {
+        {"retention.ms", " +007 ", "7@1 7@1"},
+        {"compression.gzip.level", "05", "5@1 5@1 -1@5"},
+        {"preallocate", "TRUE", "true@1 true@1 false@5"},
+        {"cleanup.policy", "delete , delete", "delete@1 delete@1 delete@5"},
+        {"min.cleanable.dirty.ratio", "1", "1.0@1 1.0@1 0.5@5"},
+        {"min.cleanable.dirty.ratio", ".250", "0.25@1 0.25@1 0.5@5"},
+        {"min.cleanable.dirty.ratio", "0.0001", "1.0E-4@1 1.0E-4@1 0.5@5"},
+    };
+    struct desk *d = desk_new(48, NULL);
+    struct line *l = line_new(d);
+    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
+        assert_int_equal(alter(l, TOPIC, "t", CASES[i][0], CASES[i][1], NULL), 0);
+        shows(l, TOPIC, "t", CASES[i][0], CASES[i][2]);
+    }
+    assert_int_equal(alter(l, BROKER, "1", "log.cleaner.threads", "02", NULL), 0);
+    shows(l, BROKER, "1", "log.cleaner.threads", "2@2 02@2 1@5");
+    line_free(l);
+    desk_free(d);
+}
+
+static void count_removal_hints(void *ctx, enum trace_level level, const char *line)
+{
+    *(int *)ctx += level == TRACE_WARN && strstr(line, "--delete-config") != NULL;
+}
+
+/* Unsupported values that a Kafka controller wrote are logged, described and can be deleted. */
+void test_configs_stored_unsupported(void **state)
+{
+    (void)state;
+    static const char limit[] = "listener.name.plaintext.max.connections";
+    static const char remote[] = "remote.storage.enable";
+    struct desk *d = desk_new(49, NULL);
+    struct line *l = line_new(d);
+    int hints = 0;
+    *(struct trace *)(uintptr_t)env_trace(d->broker->env) =
+        (struct trace){TRACE_WARN, count_removal_hints, &hints};
+    struct controller_settings_hooks *hooks = &d->broker->controller->config.settings;
+    const struct controller_settings_hooks original = *hooks;
+    hooks->check = NULL;
+    assert_int_equal(alter(l, BROKER, "", limit, "5", NULL), 0);
+    assert_int_equal(alter(l, TOPIC, "t", remote, "true", NULL), 0);
+    assert_int_equal(alter(l, BROKER, "1", "plugin.option", "1", NULL), 0);
+    *hooks = original;
+    assert_int_equal(hints, 3);
+    shows(l, BROKER, "", limit, "5@3 5@3");
+    shows(l, TOPIC, "t", remote, "true@1 true@1");
+    assert_int_equal(alter(l, TOPIC, "t", "flush.ms", "5", NULL), 0);
+    assert_int_equal(alter(l, BROKER, "", limit, NULL, NULL), 0);
+    assert_int_equal(alter(l, TOPIC, "t", remote, NULL, NULL), 0);
+    assert_int_equal(alter(l, BROKER, "1", "plugin.option", NULL, NULL), 0);
+    shows(l, BROKER, "1", limit, "");
+    shows(l, TOPIC, "t", remote, "false@5");
+    assert_int_equal(alter(l, TOPIC, "t", remote, "true", "not supported"), KAFKA_INVALID_CONFIG);
+    line_free(l);
+    desk_free(d);
+}
+
+void test_configs_take_effect(void **state)
+{
+    (void)state;
+    const char *more[] = {"offsets.topic.segment.bytes=2000000", "num.partitions=3", NULL};
+    struct desk *d = desk_new(50, more);
+    struct line *l = line_new(d);
+    shows(l, TOPIC, "__consumer_offsets", "segment.bytes", "2000000@1 2000000@1 1073741824@5");
+
+    d->broker->controller->config.num_partitions = 1; /* as on a dedicated controller */
+    node_auto_create(d->broker, "auto");
+    desk_run(d, 1000);
+    assert_int_equal(image_topic_by_name(d->broker->image, "auto")->partition_count, 3);
+
+    assert_int_equal(alter(l, BROKER, "", "max.connections.per.ip", "2", NULL), 0);
+    struct line *second = line_new(d);
+    struct line *third = line_new(d);
+    desk_run(d, 100);
+    assert_true(third->closed && !second->closed);
+    line_free(third);
+    line_free(second);
+    desk_run(d, 100);
+    second = line_new(d);
+    assert_int_equal(produce(second, 10), 0);
+    line_free(second);
     line_free(l);
     desk_free(d);
 }
@@ -239,7 +336,8 @@ void test_configs_of_lists(void **state)
     assert_int_equal(alter_by(l, TOPIC, "t", key, APPEND, NULL, "null"), KAFKA_INVALID_REQUEST);
     assert_int_equal(alter_by(l, TOPIC, "t", key, 9, "compact", "operation 9"),
                      KAFKA_INVALID_REQUEST);
-    assert_int_equal(alter_by(l, BROKER, "", "log.cleanup.policy", APPEND, "compact", NULL), 0);
+    assert_int_equal(alter_by(l, BROKER, "", "log.cleanup.policy", APPEND, "compact,compact", NULL),
+                     0);
     shows(l, BROKER, "", "log.cleanup.policy", "delete,compact@3 delete,compact@3");
     shows(l, TOPIC, "t", key, "compact@1 compact@1 delete,compact@3 delete@5");
     assert_int_equal(alter_by(l, TOPIC, "t", key, SUBTRACT, "compact", NULL), 0); /* for ever */
@@ -282,7 +380,7 @@ void test_configs_of_loggers(void **state)
         assert_int_equal(out->responses.items[i].resource_type, resources[i].resource_type);
     }
     assert_int_equal(trace->level, TRACE_ERROR);
-    shows(l, BROKER, "1", "log.retention.ms", "5000@2 5000@2");
+    shows(l, BROKER, "1", "log.retention.ms", "5000@2 5000@2 168@5");
     arena_free(&arena);
     line_free(l);
     desk_free(d);
@@ -356,18 +454,17 @@ void test_configs_as_a_whole(void **state)
     struct line *l = line_new(d);
     assert_int_equal(alter(l, TOPIC, "t", "retention.ms", "7000", NULL), 0);
     assert_int_equal(replace(l, "t", "flush.ms", "100"), 0);
-    shows(l, TOPIC, "t", "flush.ms", "100@1 100@1 9223372036854775807@5");
-    shows(l, TOPIC, "t", "retention.ms", "604800000@5 168@5");
+    shows(l, TOPIC, "t", "flush.ms", "100@1 100@1");
+    shows(l, TOPIC, "t", "retention.ms", "604800000@5");
     assert_int_equal(replace(l, "t", "flush.ms", "x"), KAFKA_INVALID_CONFIG);
     assert_int_equal(replace(l, "t", "flush.ms", NULL), KAFKA_INVALID_REQUEST);
     assert_int_equal(replace(l, "t", "min.compaction.lag.ms", "9223372036854775807"), 0);
     assert_int_equal(replace(l, "t", "max.compaction.lag.ms", "1"), 0); /* in its place */
     assert_int_equal(replace(l, "t", "flush.ms", "100"), 0);
-    shows(l, TOPIC, "t", "flush.ms",
-          "100@1 100@1 9223372036854775807@5"); /* nothing was taken back either */
+    shows(l, TOPIC, "t", "flush.ms", "100@1 100@1"); /* nothing was taken back either */
     assert_int_equal(replace(l, "nowhere", "flush.ms", "1"), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     assert_int_equal(replace(l, "t", NULL, NULL), 0);
-    shows(l, TOPIC, "t", "flush.ms", "9223372036854775807@5 9223372036854775807@5");
+    shows(l, TOPIC, "t", "flush.ms", "9223372036854775807@5");
     line_free(l);
     desk_free(d);
 }

@@ -84,8 +84,7 @@ static void a_file_of_three(void **state)
                                "advertised.listeners=PLAINTEXT://b.example:9092\n"
                                "[disk]\n"
                                "log.dirs = /d1, /d2\n"
-                               "num.io.threads = 8\n"
-                               "ssl.keystore.password = hush\n";
+                               "num.io.threads = 8\n";
     struct broker_settings *bs = broker_settings_new();
     struct err_text text = {""};
     assert_int_equal(settings_load(bs->values, "conf/b.ini", file, sizeof file - 1, &text),
@@ -100,28 +99,19 @@ static void a_file_of_three(void **state)
     broker_settings_free(bs);
 }
 
-static void keep_line(void *ctx, const char *line)
-{
-    char *to = ctx;
-    strncat(to, line, 900);
-    strcat(to, "\n");
-}
-
-static void warnings_name_what_has_no_effect(void **state)
+static void ignored_settings_are_listed(void **state)
 {
     (void)state;
     struct broker_settings *bs = broker_settings_new();
     struct err_text text = {""};
     static const char file[] = "num.partitions=3\n\nnum.io.threads=8\n"
-                               "listener.name.in.out.ssl.key.password=hush\n";
+                               "listener.name.in.num.network.threads=2\n";
     assert_int_equal(settings_load(bs->values, "b.ini", file, sizeof file - 1, &text), ERR_NONE);
-    char lines[2048] = "";
-    broker_settings_warnings(bs, keep_line, lines);
-    assert_string_equal(lines,
-                        "b.ini:3: num.io.threads is known and has no effect in this version of "
-                        "Barnabas\n"
-                        "b.ini:4: ssl.key.password for one listener is known and has no effect in "
-                        "this version of Barnabas\n");
+    struct bytes names = {0};
+    assert_int_equal(broker_settings_list_ignored(bs, &names), 2);
+    assert_string_equal((const char *)names.data,
+                        "num.io.threads, listener.name.in.num.network.threads");
+    bytes_free(&names);
     assert_int_equal(broker_settings_set(bs, "listener.name.x.num.partitions=1", &text),
                      ERR_NOT_FOUND);
     assert_int_equal(broker_settings_set(bs, "listener.name.x.ssl.client.auth=maybe", &text),
@@ -147,60 +137,68 @@ static const struct {
      "list of broker, controller)"},
     {{"node.id=2", "broker.id=3"}, "--set: broker.id: 3 differs from node.id 2: remove broker.id"},
     {{"cluster.id=a b"},
-     "--set: cluster.id: 'a b' is not an id (expected up to 63 characters "
+     "--set: cluster.id: 'a b' is not a valid id (expected up to 63 characters "
      "without blanks, '=', '#' and '!')"},
     {{"listeners=PLAINTEXT://:9092"},
-     "--set: listeners: PLAINTEXT listens on every interface, and others must be told one address: "
+     "--set: listeners: PLAINTEXT listens on every interface, so it needs an advertised address: "
      "set advertised.listeners=PLAINTEXT://HOST:9092"},
     {{"listeners=PLAINTEXT://a:1", "advertised.listeners=PLAINTEXT://0.0.0.0:1"},
-     "--set: advertised.listeners: PLAINTEXT: '0.0.0.0' is no address others can connect to: name "
-     "a host"},
+     "--set: advertised.listeners: PLAINTEXT: '0.0.0.0' is a wildcard address: specify a host that "
+     "clients can reach"},
     {{"listeners=SSL://a:1"},
-     "--set: listeners: listener SSL speaks SSL, and this version of "
-     "Barnabas speaks PLAINTEXT only"},
+     "--set: listeners: listener SSL uses SSL, but this version of Barnabas supports only "
+     "PLAINTEXT: remove the listener or change its protocol"},
+    {{"process.roles=broker", "listeners=A://a:1",
+      "listener.security.protocol.map=A:PLAINTEXT,CONTROLLER:SSL"},
+     "--set: listener.security.protocol.map: listener CONTROLLER uses SSL, but this version of "
+     "Barnabas supports only PLAINTEXT: remove the listener or change its protocol"},
+    {{"listeners=1,2,3,4,5,6,7,8,9"}, "--set: listeners: 9 entries are too many: list at most 8"},
     {{"listeners=PLAINTEXT://a:1,CONTROLLER://a:1"},
      "--set: listeners: PLAINTEXT and CONTROLLER share port 1: give each its own"},
     {{"listeners=CONTROLLER://a:1"},
      "--set: listeners: a broker needs a listener for clients: add PLAINTEXT://HOST:PORT"},
     {{"listeners="}, "--set: listeners: no listener is given (expected NAME://HOST:PORT)"},
     {{"process.roles=broker"},
-     "default: listeners: these are for a broker and controller in one, and this node is only a "
+     "default: listeners: the default is for a combined broker and controller, but this node is "
+     "only a "
      "broker: set listeners=PLAINTEXT://HOST:PORT"},
     {{"process.roles=broker", "listeners=PLAINTEXT://a:1,CONTROLLER://a:2"},
-     "--set: listeners: a node that is only a broker has no controller listener: remove "
+     "--set: listeners: a broker-only node cannot have a controller listener: remove "
      "CONTROLLER"},
     {{"process.roles=broker", "listeners=PLAINTEXT://a:1"},
-     "default: controller.quorum.voters: a node that is only a broker must know the controllers: "
+     "default: controller.quorum.voters: a broker-only node needs the controllers' addresses: "
      "set controller.quorum.voters=ID@HOST:PORT,... or "
      "controller.quorum.bootstrap.servers=HOST:PORT,..."},
     {{"controller.quorum.bootstrap.servers=a:1,b"},
      "--set: controller.quorum.bootstrap.servers: 'b' is not HOST:PORT"},
     {{"process.roles=controller"},
-     "default: listeners: these are for a broker and controller in one, and this node is only a "
+     "default: listeners: the default is for a combined broker and controller, but this node is "
+     "only a "
      "controller: set listeners=CONTROLLER://HOST:PORT"},
     {{"process.roles=controller", "listeners=PLAINTEXT://a:1,CONTROLLER://a:2"},
-     "--set: listeners: a node that is only a controller has no listener for clients: leave those "
+     "--set: listeners: a controller-only node cannot have client listeners: keep only those "
      "named in controller.listener.names"},
     {{"listeners=PLAINTEXT://a:1", "controller.listener.names=RAFT"},
      "--set: controller.listener.names: RAFT is not among listeners: add RAFT://HOST:PORT there"},
     {{"listeners=PLAINTEXT://a:1", "controller.quorum.voters=1@a:2,2@b:2"},
-     "--set: listeners: a controller that others must reach needs a listener: add "
+     "--set: listeners: a controller in a multi-node cluster needs a controller listener: add "
      "CONTROLLER://HOST:PORT"},
     {{"node.id=4", "controller.quorum.voters=1@a:2,2@b:2"},
      "--set: controller.quorum.voters: node 4 is a controller but not among the voters: add it"},
     {{"inter.broker.listener.name=X"},
-     "--set: inter.broker.listener.name: no listener for clients is called X: set "
-     "inter.broker.listener.name to one that is"},
+     "--set: inter.broker.listener.name: no advertised broker listener is named X: set "
+     "inter.broker.listener.name to an existing listener"},
     {{"log.dirs=/a,/a"}, "--set: log.dirs: /a is given twice"},
     {{"log.dir="}, "--set: log.dir: no data directory is given"},
     {{"broker.session.timeout.ms=3000"},
      "default: broker.heartbeat.interval.ms: 2000 is more than half of broker.session.timeout.ms "
-     "(3000) allows"},
+     "(3000): lower the first or raise the second"},
     {{"default.replication.factor=0"},
-     "--set: default.replication.factor: 0 is out of range (expected 1 or more)"},
+     "--set: default.replication.factor: '0' is out of range (expected 1..32767)"},
     {{"log.retention.ms=0"},
-     "--set: log.retention.ms: 0 is out of range (expected 1 or more, or -1 for ever)"},
-    {{"log.roll.ms=0"}, "--set: log.roll.ms: 0 is out of range (expected 1 or more)"},
+     "--set: log.retention.ms: '0' is not valid (expected 1 or more, or -1 for no limit)"},
+    {{"log.roll.ms=0"},
+     "--set: log.roll.ms: '0' is out of range (expected 1..9223372036854775807 ms)"},
 };
 
 static void what_is_wrong_is_said(void **state)
@@ -215,58 +213,63 @@ static void what_is_wrong_is_said(void **state)
     }
 }
 
+static void check_view(void *ctx, const struct config_view *view)
+{
+    int *checked = ctx;
+    const char *doc = view->def->doc;
+    assert_true(strlen(doc) > 10 && doc[strlen(doc) - 1] == '.');
+    if (strcmp(view->name, "ssl.key.password") == 0) {
+        assert_true(view->sensitive);
+        assert_null(view->value);
+        assert_null(view->synonyms[0].value);
+        ++*checked;
+    } else if (strcmp(view->name, "num.partitions") == 0) {
+        assert_string_equal(view->value, "3");
+        assert_int_equal(view->source, CONFIG_SOURCE_STATIC_BROKER);
+        assert_int_equal(view->type, 3);
+        assert_true(view->read_only);
+        assert_int_equal(view->synonym_count, 2);
+        assert_string_equal(view->synonyms[1].value, "1");
+        assert_int_equal(view->synonyms[1].source, CONFIG_SOURCE_DEFAULT);
+        ++*checked;
+    } else if (strcmp(view->name, "log.roll.ms") == 0) {
+        assert_null(view->value);
+        assert_int_equal(view->synonym_count, 0);
+        assert_false(view->read_only);
+        ++*checked;
+    }
+}
+
 static void views(void **state)
 {
     (void)state;
     struct broker_settings *bs = broker_settings_new();
-    struct err_text text = {""};
-    assert_int_equal(BUILD(bs, &text, "ssl.key.password=hush", "num.partitions=3"), ERR_NONE);
-    struct config_view view;
-    size_t count = 0;
-    char before[128] = "";
-    while (broker_config_at(bs, count, &view)) {
-        assert_true(strcmp(before, view.name) < 0);
-        assert_true(strlen(view.doc) > 10 && view.doc[strlen(view.doc) - 1] == '.');
-        snprintf(before, sizeof before, "%s", view.name);
-        count++;
-    }
-    assert_in_range(count, 300, 400);
-    assert_true(broker_config_find(bs, "ssl.key.password", &view));
-    assert_true(view.sensitive);
-    assert_null(view.value);
-    assert_null(view.synonyms[0].value);
-    assert_true(broker_config_find(bs, "num.partitions", &view));
-    assert_string_equal(view.value, "3");
-    assert_int_equal(view.source, CONFIG_SOURCE_STATIC_BROKER);
-    assert_int_equal(view.type, 3);
-    assert_true(view.read_only);
-    assert_int_equal(view.synonym_count, 2);
-    assert_string_equal(view.synonyms[1].value, "1");
-    assert_int_equal(view.synonyms[1].source, CONFIG_SOURCE_DEFAULT);
-    assert_true(broker_config_find(bs, "log.roll.ms", &view));
-    assert_null(view.value);
-    assert_int_equal(view.synonym_count, 0);
-    assert_false(view.read_only);
-    assert_false(broker_config_find(bs, "no.such", &view));
+    assert_int_equal(BUILD(bs, NULL, "num.partitions=3"), ERR_NONE);
+    assert_int_equal(
+        settings_override(bs->values, "ssl.key.password", SETTING_LAYER_BROKER, "hush", NULL),
+        ERR_NONE);
+    struct arena arena = {0};
+    int checked = 0;
+    broker_configs_describe(bs, &(struct config_visitor){check_view, &checked, &arena});
+    assert_int_equal(checked, 3);
+    arena_free(&arena);
     broker_settings_free(bs);
 }
 
-static void count_line(void *ctx, const char *line)
+static void count_entry(void *ctx, const char *line)
 {
     assert_true(strlen(line) <= 200);
-    ++*(int *)ctx;
+    *(size_t *)ctx += strncmp(line, "    [", 5) == 0;
 }
 
 static void help_lists_the_table(void **state)
 {
     (void)state;
     struct broker_settings *bs = broker_settings_new();
-    int live = 0;
-    int all = 0;
-    broker_settings_help(bs, false, count_line, &live);
-    broker_settings_help(bs, true, count_line, &all);
-    assert_true(live > 100);
-    assert_true(all > 3 * live);
+    size_t entries = 0;
+    broker_settings_help(bs, count_entry, &entries);
+    assert_int_equal(entries, settings_table_count(bs->broker_table) +
+                                  settings_table_count(bs->topic_table));
     broker_settings_free(bs);
 }
 
@@ -294,11 +297,12 @@ static void the_manual_lists_topic_settings(void **state)
     const char *text = strstr((const char *)page.data, ".SH TOPIC SETTINGS");
     assert_non_null(text);
     struct config_view view;
-    for (size_t i = 0; topic_config_at(bs, i, NULL, NULL, &view); i++) {
+    for (size_t i = 0; topic_config_default_at(bs, i, &view); i++) {
         assert_true(manual_says(text, view.name, "."));
     }
-    assert_false(manual_says(text, "segment.bytes", SETTING_NO_EFFECT));
-    assert_true(manual_says(text, "preallocate", SETTING_NO_EFFECT));
+    assert_true(manual_says(text, "segment.bytes", "[implemented"));
+    assert_true(manual_says(text, "preallocate", "[ignored"));
+    assert_true(manual_says(text, "remote.storage.enable", "[unsupported"));
     bytes_free(&page);
     broker_settings_free(bs);
 }
@@ -309,7 +313,7 @@ int main(void)
         cmocka_unit_test(defaults),
         cmocka_unit_test(one_listener_needs_no_controller),
         cmocka_unit_test(a_file_of_three),
-        cmocka_unit_test(warnings_name_what_has_no_effect),
+        cmocka_unit_test(ignored_settings_are_listed),
         cmocka_unit_test(what_is_wrong_is_said),
         cmocka_unit_test(views),
         cmocka_unit_test(help_lists_the_table),

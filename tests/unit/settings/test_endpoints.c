@@ -71,8 +71,9 @@ static void wrong_listeners(void **state)
         {"PLAINTEXT://x", "'PLAINTEXT://x' is not NAME://HOST:PORT"},
         {"OTHER://x:1", "listener OTHER has no protocol: add OTHER:PLAINTEXT (or another protocol) "
                         "to listener.security.protocol.map"},
-        {"ODD://x:1", "listener.security.protocol.map: 'FOO' is no protocol (expected PLAINTEXT, "
-                      "SSL, SASL_PLAINTEXT or SASL_SSL)"},
+        {"ODD://x:1",
+         "listener.security.protocol.map: 'FOO' is not a security protocol (expected PLAINTEXT, "
+         "SSL, SASL_PLAINTEXT or SASL_SSL)"},
         {"CONTROLLER://y:2", "listener CONTROLLER is given twice"},
     };
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {

@@ -71,6 +71,11 @@ static void broker_then_topic(void **state)
     assert_true(t.log_append_time);
     assert_int_equal(t.flush_messages, INT64_MAX);
     assert_string_equal(topic_setting_default(bs, "retention.ms"), "7200000");
+    struct pair small[] = {
+        {"internal.segment.bytes", "4096"}, {"compression.type", "lz4"}, {NULL, NULL}};
+    t = topic_settings_resolve(bs, find_pair, small);
+    assert_int_equal(t.segment_bytes, 4096);
+    assert_int_equal(t.compression_type, TOPIC_COMPRESSION_LZ4);
     /* minutes win over hours, ms over minutes; -1 has no unit */
     assert_int_equal(broker_settings_set(bs, "log.retention.minutes=-1", &text), ERR_NONE);
     assert_int_equal(broker_settings_check(bs, &text), ERR_NONE);
@@ -115,12 +120,20 @@ static void judging(void **state)
     assert_string_equal(text.text,
                         "unknown topic setting 'retention.msec': did you mean 'retention.ms'?");
     assert_int_equal(topic_setting_check(bs, "compression.gzip.level", "0", &text), ERR_INVALID);
-    assert_int_equal(broker_setting_check(bs, "num.partitions", "0", &text), ERR_INVALID);
-    assert_int_equal(broker_setting_check(bs, "log.retention.ms", "-1", &text), ERR_NONE);
-    assert_int_equal(broker_setting_check(bs, "log.retention.ms", "0", &text), ERR_INVALID);
-    assert_string_equal(text.text, "log.retention.ms: 0 is out of range (expected 1 or more, or -1 "
-                                   "for ever)");
-    assert_int_equal(broker_setting_check(bs, "log.roll.ms", "0", &text), ERR_INVALID);
+    assert_int_equal(
+        broker_settings_override_check(bs, "num.partitions", SETTING_LAYER_BROKER, "0", &text),
+        ERR_INVALID);
+    assert_int_equal(
+        broker_settings_override_check(bs, "log.retention.ms", SETTING_LAYER_BROKER, "-1", &text),
+        ERR_NONE);
+    assert_int_equal(
+        broker_settings_override_check(bs, "log.retention.ms", SETTING_LAYER_BROKER, "0", &text),
+        ERR_INVALID);
+    assert_string_equal(
+        text.text, "log.retention.ms: '0' is not valid (expected 1 or more, or -1 for no limit)");
+    assert_int_equal(
+        broker_settings_override_check(bs, "log.roll.ms", SETTING_LAYER_BROKER, "0", &text),
+        ERR_INVALID);
     assert_true(topic_setting_is_list(bs, "cleanup.policy"));
     assert_false(topic_setting_is_list(bs, "retention.ms"));
     assert_true(broker_setting_is_list(bs, "listeners"));
@@ -152,9 +165,9 @@ static void what_is_asked_in_vain_is_refused(void **state)
         }
     }
     assert_int_equal(topic_setting_check(bs, "remote.storage.enable", "false", &text), ERR_NONE);
-    assert_int_equal(topic_setting_check(bs, "remote.storage.enable", "true", &text), ERR_INVALID);
-    assert_string_equal(text.text, "remote.storage.enable: there is no remote storage in this "
-                                   "version of Barnabas");
+    assert_int_equal(topic_setting_check(bs, "remote.storage.enable", "true", &text),
+                     ERR_UNSUPPORTED);
+    assert_non_null(strstr(text.text, "no tiered storage"));
     broker_settings_free(bs);
 }
 
@@ -165,28 +178,15 @@ static void views(void **state)
     struct err_text text = {""};
     assert_int_equal(broker_settings_set(bs, "log.retention.minutes=1", &text), ERR_NONE);
     assert_int_equal(broker_settings_check(bs, &text), ERR_NONE);
-    struct pair own[] = {{"retention.ms", "7"}, {NULL, NULL}};
     struct config_view view;
-    assert_true(topic_config_find(bs, "retention.ms", find_pair, own, &view));
-    assert_string_equal(view.value, "7");
-    assert_int_equal(view.source, CONFIG_SOURCE_TOPIC);
-    assert_int_equal(view.synonym_count, 3);
-    assert_string_equal(view.synonyms[1].name, "log.retention.minutes");
-    assert_int_equal(view.synonyms[1].source, CONFIG_SOURCE_STATIC_BROKER);
-    assert_string_equal(view.synonyms[2].name, "log.retention.hours");
-    assert_int_equal(view.synonyms[2].source, CONFIG_SOURCE_DEFAULT);
-    assert_true(topic_config_find(bs, "retention.ms", NULL, NULL, &view));
-    assert_string_equal(view.value, "60000");
-    assert_int_equal(view.source, CONFIG_SOURCE_STATIC_BROKER);
-    assert_true(topic_config_find(bs, "segment.bytes", NULL, NULL, &view));
-    assert_int_equal(view.source, CONFIG_SOURCE_DEFAULT);
-    assert_false(topic_config_find(bs, "no.such", NULL, NULL, &view));
     size_t count = 0;
-    while (topic_config_at(bs, count, NULL, NULL, &view)) {
-        assert_true(strlen(view.doc) > 10);
-        count++;
+    for (; topic_config_default_at(bs, count, &view); count++) {
+        bool is_retention = strcmp(view.name, "retention.ms") == 0;
+        assert_int_equal(view.source,
+                         is_retention ? CONFIG_SOURCE_STATIC_BROKER : CONFIG_SOURCE_DEFAULT);
+        assert_true(!is_retention || strcmp(view.value, "60000") == 0);
     }
-    assert_int_equal(count, 33); /* LogConfig's 34 without internal.segment.bytes */
+    assert_int_equal(count, 37); /* Kafka 4.4.0's LogConfig without internal.segment.bytes */
     broker_settings_free(bs);
 }
 

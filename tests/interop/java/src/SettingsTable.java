@@ -1,0 +1,125 @@
+// Compares `barnabasd --help=settings` with the definitions in Apache Kafka's jars: names, types, defaults, valid
+// values, update modes and which settings are internal. Usage: SettingsTable BARNABASD
+import java.math.BigDecimal;
+import java.util.*;
+import java.util.regex.*;
+import kafka.server.KafkaConfig;
+import org.apache.kafka.common.config.ConfigDef;
+import org.apache.kafka.common.config.ConfigDef.ConfigKey;
+import org.apache.kafka.common.config.ConfigException;
+import org.apache.kafka.server.config.DynamicBrokerConfig;
+import org.apache.kafka.server.config.DynamicConfig;
+import org.apache.kafka.storage.internals.log.LogConfig;
+
+public class SettingsTable {
+    static final Pattern ENTRY = Pattern.compile(
+        "^(?<name>\\S+) = (?<default>.*?) +\\((?<type>\\w+): (?<valid>.*)\\)\\n"
+        + " +\\[(?:implemented|ignored|unsupported), (?<mode>[a-z-]+)(?<internal>, internal)?\\]", Pattern.MULTILINE);
+    static final Pattern RANGE = Pattern.compile("(\\S+?)\\.\\.(\\S+).*");
+    static final Pattern CHOICES = Pattern.compile("(?:one|a list) of (.*)");
+    static final Map<String, String> MODES = DynamicBrokerConfig.dynamicConfigUpdateModes();
+    static final Set<String> intended = new TreeSet<>();
+    static final Map<String, String> found = new TreeMap<>();
+
+    static {
+        // An argument of Kafka's format tool, and two settings that its authorizer reads directly.
+        intend("extra", "cluster.id", "super.users", "allow.everyone.if.no.acl.found");
+        // Barnabas starts without a configuration file, on loopback.
+        intend("default", "node.id", "process.roles", "listeners", "log.dir");
+        // Acknowledged writes are on disk.
+        intend("default", "log.flush.interval.messages", "flush.messages");
+        // Listeners are bound once, at startup.
+        intend("mode", "listeners", "listener.security.protocol.map");
+        // Only the built-in selectors exist.
+        intend("stricter", "replica.selector.class");
+        // Kafka's declared range includes values that cannot work here, such as a negative timeout.
+        intend("stricter", "broker.heartbeat.interval.ms", "broker.session.timeout.ms",
+            "controller.quorum.election.timeout.ms", "controller.quorum.fetch.timeout.ms",
+            "controller.quorum.request.timeout.ms", "default.replication.factor", "group.initial.rebalance.delay.ms",
+            "group.min.session.timeout.ms", "internal.segment.bytes", "log.cleaner.dedupe.buffer.size",
+            "log.cleaner.threads", "log.flush.interval.ms", "log.flush.scheduler.interval.ms", "log.roll.jitter.ms",
+            "log.roll.ms", "max.connections.per.ip", "metadata.log.segment.ms", "offset.metadata.max.bytes",
+            "offsets.topic.segment.bytes", "replica.high.watermark.checkpoint.interval.ms", "replica.lag.time.max.ms",
+            "replica.socket.timeout.ms");
+    }
+
+    static void intend(String aspect, String... names) {
+        for (String name : names) intended.add(name + " " + aspect);
+    }
+
+    static void compare(ConfigKey key, String aspect, Object ours, Object kafkas) {
+        if (!ours.equals(kafkas)) found.put(key.name + " " + aspect, "Barnabas " + ours + ", Kafka " + kafkas);
+    }
+
+    static void probe(ConfigKey key, Object value, boolean weAccept) {
+        try {
+            Object parsed = ConfigDef.parseType(key.name, value.toString(), key.type);
+            if (key.validator != null) key.validator.ensureValid(key.name, parsed);
+            if (!weAccept) found.put(key.name + " stricter", "only Kafka accepts " + value);
+        } catch (ConfigException e) {
+            if (weAccept) found.put(key.name + " laxer", "only Barnabas accepts " + value);
+        }
+    }
+
+    static void compareValidValues(ConfigKey key, String valid) {
+        Matcher range = RANGE.matcher(valid), choices = CHOICES.matcher(valid);
+        if (range.matches()) {
+            BigDecimal min = new BigDecimal(range.group(1)), max = new BigDecimal(range.group(2));
+            BigDecimal step = new BigDecimal(key.type == ConfigDef.Type.DOUBLE ? "0.001" : "1");
+            probe(key, min, true);
+            probe(key, max, true);
+            probe(key, min.subtract(step), false);
+            probe(key, max.add(step), false);
+        } else if (choices.matches()) {
+            List<String> ours = List.of(choices.group(1).split(", "));
+            for (String value : ours) probe(key, value, true);
+            // A validator's text lists its choices.
+            for (String value : ("0 " + key.validator).split("[^\\w-]+")) {
+                if (ours.stream().noneMatch(value::equalsIgnoreCase)) probe(key, value, false);
+            }
+        } else if (key.type == ConfigDef.Type.DOUBLE) {
+            probe(key, -Double.MAX_VALUE, true);
+            probe(key, Double.MAX_VALUE, true);
+        }
+    }
+
+    static void compareTable(String help, Map<String, ConfigKey> keys, boolean ofBroker) {
+        Map<String, ConfigKey> remaining = new HashMap<>(keys);
+        for (Matcher entry = ENTRY.matcher(help); entry.find();) {
+            ConfigKey key = remaining.remove(entry.group("name"));
+            if (key == null) {
+                found.put(entry.group("name") + " extra", "unknown to Kafka");
+                continue;
+            }
+            String value = key.hasDefault() ? ConfigDef.convertToString(key.defaultValue, key.type) : null;
+            compare(key, "default", ordered(key, entry.group("default")), ordered(key, Objects.toString(value, "")));
+            compare(key, "type", entry.group("type"), key.type.name().toLowerCase(Locale.ROOT));
+            compare(key, "internal", entry.group("internal") != null, key.internalConfig);
+            if (ofBroker) compare(key, "mode", entry.group("mode"), MODES.getOrDefault(key.name, "read-only"));
+            compareValidValues(key, entry.group("valid"));
+        }
+        for (String name : remaining.keySet()) found.put(name + " missing", "unknown to Barnabas");
+    }
+
+    // Kafka builds the default protocol map from a hash map.
+    static Object ordered(ConfigKey key, String value) {
+        return key.name.equals("listener.security.protocol.map") ? Set.of(value.split(",")) : value;
+    }
+
+    public static void main(String[] args) throws Exception {
+        Process process = new ProcessBuilder(args[0], "--help=settings").redirectErrorStream(true).start();
+        String[] help = new String(process.getInputStream().readAllBytes()).split("\nTOPIC SETTINGS\n");
+        if (process.waitFor() != 0 || help.length != 2) throw new AssertionError("unexpected output: " + help[0]);
+        Map<String, ConfigKey> broker = new HashMap<>(KafkaConfig.configDef().configKeys());
+        broker.putAll(DynamicConfig.Broker.configKeys());
+        compareTable(help[0], broker, true);
+        compareTable(help[1], LogConfig.configKeys(), false);
+        for (String difference : intended) {
+            if (found.remove(difference) == null) found.put(difference, "listed as intended, but not found");
+        }
+        found.forEach((difference, detail) -> System.out.println(difference + ": " + detail));
+        System.out.printf("%d broker and %d topic settings, %d intended and %d unexplained differences%n",
+            broker.size(), LogConfig.configKeys().size(), intended.size(), found.size());
+        System.exit(found.isEmpty() ? 0 : 1);
+    }
+}
