@@ -26,6 +26,10 @@
 struct request;
 struct api_row;
 
+/* Memory that decoding one request may allocate: enough for a million partitions. A frame can list
+ * fifty million elements, and the response takes several times as much memory for each. */
+enum { API_DECODED_MAX_BYTES = 64 << 20 };
+
 enum api_listener { API_BROKER = 1, API_CONTROLLER = 2 };
 
 /* A call to the active controller, local or forwarded: what controller.h calls a controller_call,

@@ -73,7 +73,7 @@ static bool is_forwarded(const struct api_row *row)
            (row->listeners & API_BROKER) && (row->listeners & API_CONTROLLER);
 }
 
-/* Decodes what is embedded. 0, or the envelope's error. */
+/* Decodes the embedded request. Returns 0 or the error code for the Envelope response. */
 static int16_t open_envelope(struct envelope *envelope, void **body)
 {
     struct request *request = envelope->request;
@@ -90,7 +90,7 @@ static int16_t open_envelope(struct envelope *envelope, void **body)
     enum err error = wire_get_request_header(&in, header);
     const struct api_row *row = api_row_of(header->api_key);
     if (row == NULL && wire_api_of(header->api_key) != NULL) {
-        return KAFKA_UNSUPPORTED_VERSION; /* the broker looks again at what is served here */
+        return KAFKA_UNSUPPORTED_VERSION; /* makes the broker refresh our API versions */
     }
     if (row == NULL || !is_forwarded(row)) {
         return KAFKA_INVALID_REQUEST;
@@ -100,7 +100,8 @@ static int16_t open_envelope(struct envelope *envelope, void **body)
     }
     const struct wire_message *message = wire_api_of(header->api_key)->request;
     *body = arena_alloc(&request->arena, wire_message_size(message));
-    error = wire_decode(message, header->api_version, &in, *body, &request->arena);
+    error = wire_decode_within(message, header->api_version, &in, *body, &request->arena,
+                               API_DECODED_MAX_BYTES);
     return error == ERR_NONE ? KAFKA_NONE : KAFKA_INVALID_REQUEST;
 }
 

@@ -6,6 +6,7 @@
 
 #include "broker/controller/controller_internal.h"
 #include "common/wire/messages.h"
+#include "common/wire/string_codec.h"
 
 typedef struct incremental_alter_configs_request_resource incremental_resource;
 typedef struct alter_configs_request_resource whole_resource;
@@ -34,9 +35,10 @@ int16_t config_check(const struct controller *controller, enum image_resource ty
                      const char *name, const char *key, const char *value, struct err_text *text)
 {
     const struct controller_settings_hooks *hooks = &controller->config.settings;
-    if (value != NULL && strlen(value) > VALUE_BYTES_MAX) {
+    size_t value_bytes = wire_str_encoded_size(wire_str(value));
+    if (value_bytes > VALUE_BYTES_MAX) {
         err_set(text, "%s: a value may have %d bytes, this one has %zu", key, VALUE_BYTES_MAX,
-                strlen(value));
+                value_bytes);
         return KAFKA_INVALID_CONFIG;
     }
     int16_t error = elr_setting_check(controller->image, type, name, key, value, text);
@@ -59,19 +61,10 @@ int16_t configs_check_topic(const struct controller *controller, const char *top
     return error;
 }
 
-static bool holds_nul(struct wire_str s)
-{
-    return s.size > 0 && memchr(s.data, '\0', (size_t)s.size) != NULL;
-}
-
-int16_t config_text_check(struct wire_str key, struct wire_str value, struct err_text *text)
+int16_t config_text_check(struct wire_str key, struct err_text *text)
 {
     if (key.size <= 0) {
         err_set(text, "a setting without a name");
-        return KAFKA_INVALID_CONFIG;
-    }
-    if (holds_nul(key) || holds_nul(value)) {
-        err_set(text, "the name or the value of a setting holds a NUL byte");
         return KAFKA_INVALID_CONFIG;
     }
     return 0;
@@ -124,10 +117,6 @@ static struct wire_str resource_key(struct arena *arena, int8_t type, struct wir
 /* Validates the resource's type and name. A repeated resource is ambiguous and is rejected. */
 static int16_t check_resource(struct change *change, const struct name_set *repeated)
 {
-    if (holds_nul(change->resource)) {
-        err_set(&change->text, "the name of the resource holds a NUL byte");
-        return KAFKA_INVALID_REQUEST;
-    }
     struct wire_str key = resource_key(change->call->arena, (int8_t)change->type, change->resource);
     if (name_set_has(repeated, key.data, (size_t)key.size)) {
         err_set(&change->text, "the request names the resource twice: it is not changed");
@@ -226,7 +215,7 @@ static int16_t change_one(struct change *change, struct wire_str key, enum opera
                           struct wire_str value)
 {
     struct arena *arena = change->call->arena;
-    int16_t error = config_text_check(key, value, &change->text);
+    int16_t error = config_text_check(key, &change->text);
     if (error != 0) {
         return error;
     }

@@ -275,8 +275,8 @@ void name_set_free(struct name_set *set);
 /* configs.c */
 void add_config_record(struct record_list *records, enum image_resource type, struct wire_str name,
                        struct wire_str key, struct wire_str value);
-/* What no image takes: 0 or Kafka's code with words. */
-int16_t config_text_check(struct wire_str key, struct wire_str value, struct err_text *text);
+/* Returns 0, or INVALID_CONFIG with a message in `text` if the config name is empty. */
+int16_t config_text_check(struct wire_str key, struct err_text *text);
 /* Whether a topic's settings go together once the records from `from` on are applied: 0 or Kafka's
  * code with words. */
 int16_t configs_check_topic(const struct controller *controller, const char *topic,

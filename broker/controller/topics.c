@@ -141,7 +141,7 @@ static int16_t add_configs(struct creation *creation)
     for (int32_t i = 0; i < creation->asked->configs.count; i++) {
         struct wire_str key = creation->asked->configs.items[i].name;
         struct wire_str value = creation->asked->configs.items[i].value;
-        int16_t error = config_text_check(key, value, &creation->text);
+        int16_t error = config_text_check(key, &creation->text);
         if (error != 0) {
             return error;
         }

@@ -209,8 +209,6 @@ void group_free(struct group *group);
 /* Frees a group that nothing was ever stored of and that has nothing left: ids handed out and never
  * used, commits that failed. */
 void group_forget_if_void(struct group *group);
-/* Ids are C strings here: false for one with a NUL in it, which would be taken for another. */
-bool group_text_ok(struct wire_str text);
 /* Answers a call: response is filled in. */
 void group_call_done(struct group_call *call);
 /* Parks the call in `*slot`, which group_call_done and groups_cancel empty. */

@@ -10,6 +10,7 @@
 #include "broker/group/group_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/base/utf8.h"
 
 struct groups_config groups_config_default(void)
 {
@@ -163,15 +164,9 @@ int32_t groups_partition_for(struct wire_str group_id, int32_t count)
     ASSERT(count > 0);
     /* Java hashes UTF-16 units; group ids outside ASCII are decoded for that. */
     uint32_t hash = 0;
-    const uint8_t *s = (const uint8_t *)group_id.data;
-    int32_t n = group_id.size;
-    for (int32_t i = 0; i < n;) {
-        uint32_t c = s[i++];
-        int more = c >= 0xF0 ? 3 : c >= 0xE0 ? 2 : c >= 0xC0 ? 1 : 0;
-        c = more == 3 ? c & 7 : more == 2 ? c & 15 : more == 1 ? c & 31 : c;
-        for (; more > 0 && i < n; more--) {
-            c = (c << 6) | (s[i++] & 63U);
-        }
+    for (int32_t i = 0; i < group_id.size;) {
+        uint32_t c;
+        i += (int32_t)utf8_next(UTF8_INTERNAL, group_id.data + i, (size_t)(group_id.size - i), &c);
         if (c >= 0x10000) {
             c -= 0x10000;
             hash = 31 * hash + (0xD800 + (c >> 10));
@@ -179,21 +174,16 @@ int32_t groups_partition_for(struct wire_str group_id, int32_t count)
         }
         hash = 31 * hash + c;
     }
-    /* Kafka's Utils.abs: the absolute value, and 0 for the one that has none. */
+    /* Kafka's Utils.abs: the absolute value, or 0 for INT32_MIN. */
     uint32_t magnitude = hash <= INT32_MAX ? hash : hash == 0x80000000U ? 0 : 0U - hash;
     return (int32_t)(magnitude % (uint32_t)count);
-}
-
-bool group_text_ok(struct wire_str text)
-{
-    return text.size <= 0 || memchr(text.data, '\0', (size_t)text.size) == NULL;
 }
 
 struct coordinator *groups_coordinator(struct groups *all, struct wire_str group_id, int16_t *error)
 {
     struct coordinator *at = NULL;
     *error = KAFKA_NONE;
-    if (group_id.size < 0 || !group_text_ok(group_id)) {
+    if (group_id.size < 0) {
         *error = KAFKA_INVALID_GROUP_ID;
     } else if (all->partition_count == 0) {
         *error = KAFKA_COORDINATOR_NOT_AVAILABLE;

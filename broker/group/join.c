@@ -14,6 +14,7 @@
 #include "broker/group/group_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/base/utf8.h"
 
 enum { PROTOCOLS_MAX = 64, ALL_AWAY_MIN_MS = 1000 };
 
@@ -327,17 +328,17 @@ static void join_and_wait(struct member *member, struct group_call *call, const 
 
 static char *new_member_id(struct groups *all, struct group_call *call, const char *instance_id)
 {
-    /* As long a name as the protocol can carry leaves no room for what follows it. */
+    /* The prefix is limited so that the member id always fits in a protocol string. */
     enum { PREFIX_MAX = 1024 };
     struct uuid id = env_random_uuid(all->env);
     const uint8_t *b = id.bytes;
     const char *prefix = instance_id != NULL        ? instance_id
                          : call->client_id.size > 0 ? wire_str_dup(call->arena, call->client_id)
                                                     : "";
-    return arena_printf(call->arena,
-                        "%.*s-%02x%02x%02x%02x-%02x%02x-%02x%02x-%02x%02x-%02x%02x%02x%02x%02x%02x",
-                        PREFIX_MAX, prefix, b[0], b[1], b[2], b[3], b[4], b[5], b[6], b[7], b[8],
-                        b[9], b[10], b[11], b[12], b[13], b[14], b[15]);
+    return arena_printf(
+        call->arena, "%.*s-%02x%02x%02x%02x-%02x%02x-%02x%02x-%02x%02x-%02x%02x%02x%02x%02x%02x",
+        (int)utf8_prefix_size(prefix, strlen(prefix), PREFIX_MAX), prefix, b[0], b[1], b[2], b[3],
+        b[4], b[5], b[6], b[7], b[8], b[9], b[10], b[11], b[12], b[13], b[14], b[15]);
 }
 
 static void add_member(struct group *group, struct group_call *call, const char *member_id,
@@ -461,8 +462,8 @@ static int16_t check_join(struct groups *all, const struct join_group_request *r
     if (request->group_id.size <= 0) {
         return KAFKA_INVALID_GROUP_ID;
     }
-    /* Choosing a protocol compares every one with every other. */
-    if (!group_text_ok(request->group_instance_id) || request->protocols.count > PROTOCOLS_MAX) {
+    /* The limit bounds the cost of protocol selection. */
+    if (request->protocols.count > PROTOCOLS_MAX) {
         return KAFKA_INVALID_REQUEST;
     }
     if (request->session_timeout_ms < all->config.min_session_timeout_ms ||

@@ -10,8 +10,7 @@
 #include "broker/group/group_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-
-enum { OFFSET_KEY_TOPIC_MAX = 32767 };
+#include "common/base/utf8.h"
 
 static unsigned make_key(char *to, const char *topic, size_t topic_size, int32_t partition)
 {
@@ -24,7 +23,6 @@ static unsigned make_key(char *to, const char *topic, size_t topic_size, int32_t
 struct committed_offset *offset_find(struct group *group, const char *topic, size_t topic_size,
                                      int32_t partition)
 {
-    ASSERT(topic_size <= OFFSET_KEY_TOPIC_MAX);
     char small[300];
     char *key = topic_size + 8 <= sizeof small ? small : mem_alloc(topic_size + 8);
     unsigned size = make_key(key, topic, topic_size, partition);
@@ -247,7 +245,10 @@ static void add_entry(struct groups *all, struct commit *commit, const struct im
                       int16_t *error)
 {
     int32_t metadata_size = asked->committed_metadata.size > 0 ? asked->committed_metadata.size : 0;
-    if (metadata_size > all->config.offset_metadata_max_bytes) {
+    /* Despite its name, Kafka applies offset.metadata.max.bytes to UTF-16 code units. */
+    int32_t length =
+        (int32_t)utf8_utf16_length(asked->committed_metadata.data, (size_t)metadata_size);
+    if (length > all->config.offset_metadata_max_bytes) {
         *error = KAFKA_OFFSET_METADATA_TOO_LARGE;
         return;
     }

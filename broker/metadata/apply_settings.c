@@ -5,11 +5,6 @@
 #include "broker/metadata/image_internal.h"
 #include "common/wire/messages.h"
 
-static bool plain_text(struct wire_str s)
-{
-    return s.size <= 0 || memchr(s.data, '\0', (size_t)s.size) == NULL;
-}
-
 static size_t size_of(struct wire_str s)
 {
     return s.size < 0 ? 0 : (size_t)s.size;
@@ -18,11 +13,6 @@ static size_t size_of(struct wire_str s)
 enum err apply_config(struct apply_ctx *ctx, const void *msg)
 {
     const struct config_record *record = msg;
-    if (!plain_text(record->resource_name) || !plain_text(record->name) ||
-        !plain_text(record->value)) {
-        err_set(ctx->text, "a setting's name or value holds a NUL byte");
-        return ERR_INVALID;
-    }
     enum image_resource type = (enum image_resource)record->resource_type;
     const char *name = record->resource_name.data;
     size_t size = size_of(record->resource_name);
@@ -52,7 +42,7 @@ enum err apply_config(struct apply_ctx *ctx, const void *msg)
 enum err apply_feature_level(struct apply_ctx *ctx, const void *msg)
 {
     const struct feature_level_record *record = msg;
-    if (!plain_text(record->name) || record->name.size <= 0 || record->feature_level < 0) {
+    if (record->name.size <= 0 || record->feature_level < 0) {
         err_set(ctx->text, "feature level %d", record->feature_level);
         return ERR_INVALID;
     }

@@ -24,8 +24,7 @@ enum err apply_topic(struct apply_ctx *ctx, const void *msg)
 {
     const struct topic_record *record = msg;
     struct image *image = ctx->image;
-    if (record->name.size <= 0 || record->name.size > TOPIC_NAME_BYTES_MAX ||
-        memchr(record->name.data, '\0', (size_t)record->name.size) != NULL) {
+    if (record->name.size <= 0 || record->name.size > TOPIC_NAME_BYTES_MAX) {
         err_set(ctx->text, "a topic name of %" PRId32 " bytes", record->name.size);
         return ERR_INVALID;
     }

@@ -12,11 +12,9 @@
 #include "broker/node/node_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/wire/string_codec.h"
 
 enum { CONN_REQUESTS_MAX = 64, CONN_INPUT_MAX = 128 << 20, CONN_OUTPUT_MAX = 16 << 20 };
-/* Of a request beside its frame: lists of a million partitions. What is answered to each element
- * takes several times as much, and a frame has room for fifty million. */
-enum { CONN_DECODED_MAX = 64 << 20 };
 
 static void conn_free(struct conn *conn);
 
@@ -191,6 +189,12 @@ static const char *parse(struct conn *conn, struct request *request, char *why, 
                  conn->listener->name);
         return why;
     }
+    request->header.client_id = wire_str_import(&request->arena, request->header.client_id);
+    if (wire_str_encoded_size(request->header.client_id) > INT16_MAX) {
+        snprintf(why, why_size, "the client id exceeds %d bytes after replacing malformed UTF-8",
+                 INT16_MAX);
+        return why;
+    }
     const struct wire_api *api = wire_api_of(key);
     request->encode_version = version;
     request->body = arena_alloc(&request->arena, wire_message_size(api->request));
@@ -206,7 +210,7 @@ static const char *parse(struct conn *conn, struct request *request, char *why, 
         return NULL;
     }
     error = wire_decode_within(api->request, version, &in, request->body, &request->arena,
-                               CONN_DECODED_MAX);
+                               API_DECODED_MAX_BYTES);
     if (error != ERR_NONE) {
         snprintf(why, why_size, "%s request version %d does not decode: %s", api->name, version,
                  err_name(error));

@@ -5,6 +5,7 @@
 
 #include "broker/quorum/quorum_internal.h"
 #include "common/wire/messages.h"
+#include "common/base/utf8.h"
 
 bool quorum_key_fits(const struct quorum_voter *voter, int32_t id, const struct uuid *directory_id)
 {
@@ -91,7 +92,7 @@ static bool take_text(struct wire_str text, char *out, size_t size)
     }
     memcpy(out, text.data, (size_t)text.size);
     out[text.size] = '\0';
-    return memchr(text.data, '\0', (size_t)text.size) == NULL;
+    return strstr(out, UTF8_INTERNAL_NUL) == NULL;
 }
 
 bool quorum_endpoint_take(struct wire_str host, int32_t port, struct quorum_endpoint *out)

@@ -11,8 +11,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-
-static const char BLANKS[] = " \t\n\v\f\r";
+#include "common/base/utf8.h"
 
 const char *setting_type_name(enum setting_type type)
 {
@@ -162,15 +161,24 @@ static enum err parse_double(const struct setting_def *def, const char *word,
     return ERR_NONE;
 }
 
+/* Strips U+0000 to U+0020 from both ends, as Kafka's ConfigDef does, so that a value which Kafka
+ * accepted into the metadata log has the same meaning here. */
 static char *trimmed(char *word)
 {
-    word += strspn(word, BLANKS);
     size_t size = strlen(word);
-    while (size > 0 && strchr(BLANKS, word[size - 1]) != NULL) {
-        size--;
+    size_t start = 0;
+    size_t end = 0;
+    for (size_t at = 0; at < size;) {
+        uint32_t code;
+        size_t length = utf8_next(UTF8_INTERNAL, word + at, size - at, &code);
+        if (code > ' ') {
+            start = end == 0 ? at : start;
+            end = at + length;
+        }
+        at += length;
     }
-    word[size] = '\0';
-    return word;
+    word[end] = '\0';
+    return word + start;
 }
 
 /* Splits `word` in place. The items stand in front of the text in one piece of memory. */

@@ -7,6 +7,7 @@
 
 #include "common/base/assert.h"
 #include "common/wire/table.h"
+#include "common/wire/string_codec.h"
 
 struct decoder {
     struct wire_in *in;
@@ -83,6 +84,23 @@ static const uint8_t *get_blob(struct decoder *d, const struct wire_field *f, si
     return *size >= 0 ? wire_get_raw(d->in, (size_t)*size) : NULL;
 }
 
+static struct wire_str get_string(struct decoder *d, const struct wire_field *f)
+{
+    struct wire_str raw;
+    raw.data = (const char *)get_blob(d, f, 2, &raw.size);
+    struct wire_str s = wire_str_import(d->arena, raw);
+    if (s.data == raw.data) {
+        return s;
+    }
+    /* Replacement characters can make a string too long to be echoed or stored. */
+    if ((size_t)s.size > d->budget_bytes || wire_str_encoded_size(s) > INT16_MAX) {
+        fail(d, ERR_TOO_LARGE);
+        return wire_str("");
+    }
+    d->budget_bytes -= (size_t)s.size;
+    return s;
+}
+
 static void get_value(struct decoder *d, const struct wire_field *f, void *at)
 {
     int32_t size = 0;
@@ -108,11 +126,9 @@ static void get_value(struct decoder *d, const struct wire_field *f, void *at)
     case WIRE_KIND_UUID:
         *(struct uuid *)at = wire_get_uuid(d->in);
         break;
-    case WIRE_KIND_STR: {
-        const uint8_t *data = get_blob(d, f, 2, &size);
-        *(struct wire_str *)at = (struct wire_str){(const char *)data, size};
+    case WIRE_KIND_STR:
+        *(struct wire_str *)at = get_string(d, f);
         break;
-    }
     case WIRE_KIND_BYTES: {
         const uint8_t *data = get_blob(d, f, 4, &size);
         *(struct wire_bytes *)at = (struct wire_bytes){data, size};

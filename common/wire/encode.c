@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/table.h"
+#include "common/base/utf8.h"
 
 struct encoder {
     struct wire_out *out;
@@ -63,6 +64,20 @@ static void put_bytes_of(struct encoder *e, const struct wire_field *f, const vo
     }
 }
 
+/* The output is always well-formed, even for an error message that was truncated in the middle of a
+ * character. */
+static void put_string(struct encoder *e, const struct wire_field *f, struct wire_str s)
+{
+    if (s.size <= 0 || utf8_is_plain(s.data, (size_t)s.size)) {
+        put_bytes_of(e, f, s.data, s.size, 2);
+        return;
+    }
+    char *data = mem_array((size_t)s.size, 3);
+    size_t size = utf8_convert(UTF8_INTERNAL, s.data, (size_t)s.size, UTF8_STANDARD, data);
+    put_bytes_of(e, f, data, (int32_t)size, 2);
+    mem_free(data);
+}
+
 static void put_records(struct encoder *e, const struct wire_field *f, const struct wire_records *r)
 {
     if (r->splice == NULL || r->size < 0) {
@@ -101,11 +116,9 @@ static void put_value(struct encoder *e, const struct wire_field *f, const void 
     case WIRE_KIND_UUID:
         wire_put_uuid(e->out, *(const struct uuid *)at);
         break;
-    case WIRE_KIND_STR: {
-        const struct wire_str *s = at;
-        put_bytes_of(e, f, s->data, s->size, 2);
+    case WIRE_KIND_STR:
+        put_string(e, f, *(const struct wire_str *)at);
         break;
-    }
     case WIRE_KIND_BYTES: {
         const struct wire_bytes *b = at;
         put_bytes_of(e, f, b->data, b->size, 4);

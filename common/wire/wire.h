@@ -20,7 +20,7 @@
 #include "common/base/err.h"
 #include "common/base/uuid.h"
 
-/* Not NUL-terminated; size -1 is null. Borrowed from whoever made it. */
+/* Borrowed text in the internal form of common/base/utf8.h. No terminator; size -1 is null. */
 struct wire_str {
     const char *data;
     int32_t size;
@@ -44,7 +44,7 @@ struct wire_records {
 struct wire_str wire_str(const char *s); /* NULL becomes null */
 bool wire_str_is(struct wire_str s, const char *text);
 bool wire_str_equal(struct wire_str a, struct wire_str b);
-/* NUL-terminated copy in the arena; NULL for null. Embedded NULs are kept as they are. */
+/* NUL-terminated copy in the arena; NULL for null. */
 char *wire_str_dup(struct arena *a, struct wire_str s);
 
 /* ---- cursors: sticky errors, check once at the end --------------------------------------------
@@ -125,9 +125,9 @@ enum err wire_encode(const struct wire_message *m, int16_t version, const void *
 /* A decoded message allocates at most this many bytes per byte of input, and EXTRA. */
 enum { WIRE_DECODE_BYTES_PER_BYTE = 32, WIRE_DECODE_BYTES_EXTRA = 4096 };
 
-/* Fills `msg` (every field: what the version lacks gets its default). Strings, bytes and records
- * point into the input; arrays come from the arena, bounded by what the input can hold. Unknown
- * tagged fields are skipped in place. Bytes left over are the caller's to judge (wire_in_left).
+/* Fills every field of `msg`; those that the version lacks get their default. Bytes and records
+ * point into the input, strings into the input or the arena (string_codec.h), and arrays into the
+ * arena. Unknown tagged fields are skipped. The caller checks for trailing bytes (wire_in_left).
  * Returns in->error. */
 enum err wire_decode(const struct wire_message *m, int16_t version, struct wire_in *in, void *msg,
                      struct arena *arena);
@@ -168,7 +168,7 @@ struct wire_request_header {
     int16_t api_key;
     int16_t api_version;
     int32_t correlation_id;
-    struct wire_str client_id;
+    struct wire_str client_id; /* read as raw bytes: see wire_str_import */
 };
 
 /* Reads key and version, then the header those call for. An api key without a schema gives

@@ -13,6 +13,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "console/model/clock.h"
+#include "console/model/json_text.h"
 
 enum { MAX_FILE_BYTES = 256 << 20, TRIES = 100 };
 
@@ -23,13 +24,6 @@ void ledger_set(json_t *o, const char *name, json_t *value)
 {
     int failed = json_object_set_new(o, name, value);
     ASSERT(failed == 0);
-}
-
-json_t *ledger_text(const char *s)
-{
-    char safe[TEXT_MAX];
-    json_t *value = s == NULL ? json_null() : json_string(s);
-    return value == NULL ? json_string(text_safe(s, safe)) : value; /* it is not UTF-8 */
 }
 
 json_t *ledger_number(int64_t n)
@@ -299,16 +293,15 @@ static char *slurp(const char *path, size_t *size, struct err_text *text)
     return data;
 }
 
-static const char *string_of(struct arena *a, const json_t *o, const char *name)
-{
-    const char *s = json_string_value(json_object_get(o, name));
-    return s == NULL ? "" : arena_strdup(a, s);
-}
-
 static const char *text_or_null(struct arena *a, const json_t *o, const char *name)
 {
-    const char *s = json_string_value(json_object_get(o, name));
-    return s == NULL ? NULL : arena_strdup(a, s);
+    return json_text_decode(a, json_object_get(o, name));
+}
+
+static const char *string_of(struct arena *a, const json_t *o, const char *name)
+{
+    const char *s = text_or_null(a, o, name);
+    return s == NULL ? "" : s;
 }
 
 static int64_t number_of(const json_t *o, const char *name)
@@ -337,7 +330,6 @@ static struct action_brokers brokers_of(struct arena *a, const json_t *o, const 
 static void read_row(struct action_record *r, const json_t *o)
 {
     struct action_row *row = &r->rows[r->row_count++];
-    const char *note = json_string_value(json_object_get(o, "stays"));
     *row = (struct action_row){
         .topic = string_of(&r->arena, o, "topic"),
         .partition = (int32_t)number_of(o, "partition"),
@@ -345,7 +337,7 @@ static void read_row(struct action_record *r, const json_t *o)
         .after = number_of(o, "after"),
         .from_text = text_or_null(&r->arena, o, "from"),
         .to_text = text_or_null(&r->arena, o, "to"),
-        .note = note == NULL ? NULL : arena_strdup(&r->arena, note),
+        .note = text_or_null(&r->arena, o, "stays"),
         .replicas = brokers_of(&r->arena, o, "replicas_before"),
         .to_replicas = brokers_of(&r->arena, o, "replicas_after"),
     };
@@ -417,7 +409,7 @@ enum err ledger_read(const char *root, const char *id, struct action_record **ou
     struct action_record *r = record_new();
     snprintf(r->id, sizeof r->id, "%s", id);
     for (char *line = data, *next; (next = strchr(line, '\n')) != NULL; line = next + 1) {
-        json_t *o = json_loadb(line, (size_t)(next - line), 0, NULL);
+        json_t *o = json_loadb(line, (size_t)(next - line), JSON_ALLOW_NUL, NULL);
         if (o != NULL) {
             read_line(r, o, &promised, &planned);
             json_decref(o);

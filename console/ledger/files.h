@@ -31,7 +31,6 @@ enum err ledger_read(const char *root, const char *id, struct action_record **ou
 
 /* "replicas", "leader", "committed": what a request of that phase changes. */
 const char *ledger_phase_name(enum action_phase phase);
-json_t *ledger_text(const char *s);
 json_t *ledger_number(int64_t n);
 json_t *ledger_brokers(struct action_brokers b);
 void ledger_set(json_t *o, const char *name, json_t *value);

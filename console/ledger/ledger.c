@@ -21,6 +21,7 @@
 #include "common/wire/kafka_error.h"
 #include "console/ledger/files.h"
 #include "console/model/clock.h"
+#include "console/model/json_text.h"
 
 enum { NEWEST = 100, NAME_BYTES = 64 };
 
@@ -80,12 +81,12 @@ static json_t *line_of_now(const char *what, const char *id)
     json_t *o = json_object();
     gmtime_r(&seconds, &utc);
     strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &utc);
-    ledger_set(o, what, ledger_text(id));
-    ledger_set(o, "time", ledger_text(text));
+    ledger_set(o, what, json_text_encode(id));
+    ledger_set(o, "time", json_text_encode(text));
     ledger_set(o, "time_ms", json_integer(ms));
-    ledger_set(o, "user", ledger_text(user_name(text)));
-    ledger_set(o, "sudo_user", ledger_text(getenv("SUDO_USER")));
-    ledger_set(o, "ssh_connection", ledger_text(getenv("SSH_CONNECTION")));
+    ledger_set(o, "user", json_text_encode(user_name(text)));
+    ledger_set(o, "sudo_user", json_text_encode(getenv("SUDO_USER")));
+    ledger_set(o, "ssh_connection", json_text_encode(getenv("SSH_CONNECTION")));
     return o;
 }
 
@@ -115,16 +116,16 @@ static json_t *head_of(const struct ledger *l, const struct action *a)
                                   json_string(ledger_phase_name((enum action_phase)phase)));
         }
     }
-    ledger_set(o, "cluster_id", ledger_text(a->cluster_id));
-    ledger_set(o, "asked_at", ledger_text(a->where));
-    ledger_set(o, "action", ledger_text(action_name(a)));
-    ledger_set(o, "what", ledger_text(a->plan.title));
+    ledger_set(o, "cluster_id", json_text_encode(a->cluster_id));
+    ledger_set(o, "asked_at", json_text_encode(a->where));
+    ledger_set(o, "action", json_text_encode(action_name(a)));
+    ledger_set(o, "what", json_text_encode(a->plan.title));
     ledger_set(o, "changes", changes);
     ledger_set(o, "reversible", json_boolean(action_reversible(a)));
-    ledger_set(o, "undoes", ledger_text(undoes(a)));
+    ledger_set(o, "undoes", json_text_encode(undoes(a)));
     ledger_set(o, "broker", json_integer(from != NULL ? from->broker : a->wish.broker));
-    ledger_set(o, "group", ledger_text(a->wish.group));
-    ledger_set(o, "topic", ledger_text(a->wish.topic));
+    ledger_set(o, "group", json_text_encode(a->wish.group));
+    ledger_set(o, "topic", json_text_encode(a->wish.topic));
     ledger_set(o, "rows", json_integer(a->plan.row_count));
     return o;
 }
@@ -135,21 +136,21 @@ static json_t *row_of(const struct action *a, int i)
     char id[UUID_TEXT_BYTES];
     json_t *o = json_object();
     ledger_set(o, "row", json_integer(i));
-    ledger_set(o, "topic", ledger_text(row->topic));
-    ledger_set(o, "topic_id", ledger_text(uuid_format(&row->topic_id, id)));
+    ledger_set(o, "topic", json_text_encode(row->topic));
+    ledger_set(o, "topic_id", json_text_encode(uuid_format(&row->topic_id, id)));
     ledger_set(o, "partition", json_integer(row->partition));
     ledger_set(o, "before", ledger_number(row->before));
     ledger_set(o, "after", ledger_number(row->after));
     if ((a->plan.phases >> ACTION_PHASE_OBJECT & 1) != 0) {
-        ledger_set(o, "from", ledger_text(row->from_text));
-        ledger_set(o, "to", ledger_text(row->to_text));
+        ledger_set(o, "from", json_text_encode(row->from_text));
+        ledger_set(o, "to", json_text_encode(row->to_text));
     }
     if ((a->plan.phases >> ACTION_PHASE_REPLICAS & 1) != 0) {
         ledger_set(o, "replicas_before", ledger_brokers(row->replicas));
         ledger_set(o, "replicas_after", ledger_brokers(row->to_replicas));
     }
     if (row->note != NULL) {
-        ledger_set(o, "stays", ledger_text(row->note));
+        ledger_set(o, "stays", json_text_encode(row->note));
     }
     return o;
 }
@@ -225,12 +226,12 @@ static json_t *change_of(const struct action *a, const struct action_row *row)
     bool replicas = a->batch.phase == ACTION_PHASE_REPLICAS;
     json_t *o = json_object();
     if (a->batch.phase == ACTION_PHASE_OBJECT) {
-        ledger_set(o, "name", ledger_text(row->topic));
-        ledger_set(o, "old", ledger_text(row->from_text));
-        ledger_set(o, "new", ledger_text(row->to_text));
+        ledger_set(o, "name", json_text_encode(row->topic));
+        ledger_set(o, "old", json_text_encode(row->from_text));
+        ledger_set(o, "new", json_text_encode(row->to_text));
         return o;
     }
-    ledger_set(o, "topic", ledger_text(row->topic));
+    ledger_set(o, "topic", json_text_encode(row->topic));
     ledger_set(o, "partition", json_integer(row->partition));
     ledger_set(o, "old", replicas ? ledger_brokers(row->replicas) : ledger_number(row->before));
     ledger_set(o, "new", replicas ? ledger_brokers(row->to_replicas) : ledger_number(row->after));
@@ -258,15 +259,16 @@ static json_t *audit_line(const struct ledger *l, const struct action *a, const 
     char inverse[NAME_BYTES];
     snprintf(inverse, sizeof inverse, "barnabas undo %s", l->id);
     json_t *o = line_of_now("id", l->id);
-    ledger_set(o, "event", ledger_text(event));
-    ledger_set(o, "cluster_id", ledger_text(a->cluster_id));
-    ledger_set(o, "asked_at", ledger_text(a->where));
-    ledger_set(o, "action", ledger_text(action_name(a)));
-    ledger_set(o, "what", ledger_text(a->plan.title));
-    ledger_set(o, "group", a->wish.group[0] == '\0' ? json_null() : ledger_text(a->wish.group));
-    ledger_set(o, "changes_what", ledger_text(ledger_phase_name(a->batch.phase)));
+    ledger_set(o, "event", json_text_encode(event));
+    ledger_set(o, "cluster_id", json_text_encode(a->cluster_id));
+    ledger_set(o, "asked_at", json_text_encode(a->where));
+    ledger_set(o, "action", json_text_encode(action_name(a)));
+    ledger_set(o, "what", json_text_encode(a->plan.title));
+    ledger_set(o, "group",
+               a->wish.group[0] == '\0' ? json_null() : json_text_encode(a->wish.group));
+    ledger_set(o, "changes_what", json_text_encode(ledger_phase_name(a->batch.phase)));
     ledger_set(o, "changes", changes_of(a, failed));
-    ledger_set(o, "inverse", action_reversible(a) ? ledger_text(inverse) : json_null());
+    ledger_set(o, "inverse", action_reversible(a) ? json_text_encode(inverse) : json_null());
     return o;
 }
 
@@ -335,19 +337,19 @@ void ledger_answered(struct ledger *l, const struct action *a, const struct acti
     const char *why = answer->error != ERR_NONE    ? answer->why
                       : answer->code != KAFKA_NONE ? kafka_error_name(answer->code)
                                                    : NULL;
-    ledger_set(o, "result", ledger_text(result));
-    ledger_set(o, "error", ledger_text(why));
-    ledger_set(o, "message", ledger_text(answer->message));
+    ledger_set(o, "result", json_text_encode(result));
+    ledger_set(o, "error", json_text_encode(why));
+    ledger_set(o, "message", json_text_encode(answer->message));
     if (append_audit(l, o, &text) != ERR_NONE) {
         tell_syslog(l, a, LOG_ERR, text.text);
     }
     tell_syslog(l, a, LOG_NOTICE, result);
     json_t *line = line_of_now("answered", l->id);
-    ledger_set(line, "changes", ledger_text(ledger_phase_name(a->batch.phase)));
+    ledger_set(line, "changes", json_text_encode(ledger_phase_name(a->batch.phase)));
     ledger_set(line, "from", json_integer(a->batch.from));
     ledger_set(line, "to", json_integer(a->batch.to));
-    ledger_set(line, "result", ledger_text(result));
-    ledger_set(line, "error", ledger_text(why));
+    ledger_set(line, "result", json_text_encode(result));
+    ledger_set(line, "error", json_text_encode(why));
     if (ledger_append(l->plan_fd, line, l->id, &text) != ERR_NONE) {
         tell_syslog(l, a, LOG_ERR, text.text);
     }
@@ -361,7 +363,7 @@ static void write_end(const struct ledger *l, const struct action *a, const char
     struct err_text text;
     struct action_tally t = action_tally(a);
     json_t *o = line_of_now("ended", l->id);
-    ledger_set(o, "end", ledger_text(ending));
+    ledger_set(o, "end", json_text_encode(ending));
     ledger_set(o, "done", json_integer(t.done));
     ledger_set(o, "failed", json_integer(t.failed));
     ledger_set(o, "not_tried", json_integer(t.left));
@@ -379,12 +381,12 @@ static void end_earlier(struct ledger *l, const struct action *a, const char *id
     enum err e = ledger_reopen(l->root, id, &fd, &text);
     if (e == ERR_NONE) {
         json_t *end = line_of_now("ended", id);
-        ledger_set(end, "end", ledger_text(ending));
+        ledger_set(end, "end", json_text_encode(ending));
         e = ledger_append_unsynced(fd, end, id, &text);
     }
     if (e == ERR_NONE && undone_by != NULL) {
         json_t *o = line_of_now("taken_back", id);
-        ledger_set(o, "undone_by", ledger_text(undone_by));
+        ledger_set(o, "undone_by", json_text_encode(undone_by));
         e = ledger_append(fd, o, id, &text);
     }
     if (fd >= 0) {
@@ -526,7 +528,7 @@ enum err ledger_forget(struct ledger *l, const char *id, struct err_text *text)
     e = ledger_reopen(l->root, r->id, &fd, text);
     if (e == ERR_NONE && r->ending[0] == '\0') {
         json_t *o = line_of_now("ended", r->id);
-        ledger_set(o, "end", ledger_text("given up"));
+        ledger_set(o, "end", json_text_encode("given up"));
         e = ledger_append(fd, o, r->id, text);
     }
     if (fd >= 0) {

@@ -10,6 +10,8 @@
 #include "common/wire/batch.h"
 #include "console/model/model.h"
 #include "console/screen/moment.h"
+#include "common/base/utf8.h"
+#include "common/wire/string_codec.h"
 
 bool messages_read_from(const char *word, int64_t now_ms, struct messages_from *out)
 {
@@ -102,7 +104,7 @@ static void add_headers(struct messages *m, struct message *to, struct record *r
     struct record_header header;
     to->headers = arena_array(&m->arena, (size_t)r->header_count + 1, sizeof *to->headers);
     while (to->header_count < r->header_count && record_next_header(r, &header)) {
-        const char *key = wire_str_dup(&m->arena, header.key);
+        const char *key = wire_str_dup(&m->arena, wire_str_import(&m->arena, header.key));
         to->headers[to->header_count++] =
             (struct message_header){key == NULL ? "" : key, keep(m, header.value)};
     }
@@ -196,29 +198,12 @@ const char *messages_format_name(enum messages_format format)
     return names[format];
 }
 
-/* Bytes of the UTF-8 character at `s`; 0: it is none. */
+/* The size of the UTF-8 character at `s`, or 0 if it is malformed. */
 static int32_t character(const uint8_t *s, int32_t left)
 {
-    static const struct {
-        uint8_t mask;
-        uint8_t lead;
-        uint32_t least;
-    } forms[] = {{0x80, 0x00, 0}, {0xe0, 0xc0, 0x80}, {0xf0, 0xe0, 0x800}, {0xf8, 0xf0, 0x10000}};
-    for (int32_t more = 0; more < 4; more++) {
-        if ((s[0] & forms[more].mask) != forms[more].lead || more >= left) {
-            continue;
-        }
-        uint32_t code = s[0] & (uint8_t)~forms[more].mask;
-        for (int32_t i = 1; i <= more; i++) {
-            if ((s[i] & 0xc0) != 0x80) {
-                return 0;
-            }
-            code = code << 6 | (s[i] & 0x3f);
-        }
-        bool surrogate = code >= 0xd800 && code < 0xe000;
-        return code >= forms[more].least && code <= 0x10ffff && !surrogate ? more + 1 : 0;
-    }
-    return 0;
+    uint32_t code;
+    size_t size = utf8_next(UTF8_STANDARD, (const char *)s, (size_t)left, &code);
+    return code == UTF8_MALFORMED ? 0 : (int32_t)size;
 }
 
 bool messages_is_text(struct message_part part)

@@ -11,21 +11,24 @@ struct mark {
     char key[]; /* the number's bytes, then the name */
 };
 
-static size_t key_of(const char *name, int64_t number, char key[static 1024])
+/* Allocates a mark that is not in any set yet. */
+static struct mark *mark_new(const char *name, int64_t number, size_t *key_size)
 {
-    size_t size = strnlen(name, 1024 - sizeof number);
-    memcpy(key, &number, sizeof number);
-    memcpy(key + sizeof number, name, size);
-    return sizeof number + size;
+    *key_size = sizeof number + strlen(name);
+    struct mark *mark = mem_zalloc(sizeof *mark + *key_size);
+    memcpy(mark->key, &number, sizeof number);
+    memcpy(mark->key + sizeof number, name, *key_size - sizeof number);
+    return mark;
 }
 
 static struct mark *find(const struct marks *m, const char *name, int64_t number)
 {
-    char key[1024];
     struct mark *found = NULL;
     if (m->set != NULL) {
-        size_t size = key_of(name, number, key);
-        HASH_FIND(hh, m->set, key, size, found);
+        size_t size;
+        struct mark *wanted = mark_new(name, number, &size);
+        HASH_FIND(hh, m->set, wanted->key, size, found);
+        mem_free(wanted);
     }
     return found;
 }
@@ -48,14 +51,12 @@ static void drop(struct marks *m, struct mark *mark)
 
 void marks_set(struct marks *m, const char *name, int64_t number, bool marked)
 {
-    char key[1024];
     struct mark *mark = find(m, name, number);
     if (mark != NULL && !marked) {
         drop(m, mark);
     } else if (mark == NULL && marked) {
-        size_t size = key_of(name, number, key);
-        mark = mem_zalloc(sizeof *mark + size);
-        memcpy(mark->key, key, size);
+        size_t size;
+        mark = mark_new(name, number, &size);
         HASH_ADD_KEYPTR(hh, m->set, mark->key, size, mark);
     }
 }

@@ -10,6 +10,7 @@
 
 #include "common/base/assert.h"
 #include "console/model/model.h"
+#include "common/base/utf8.h"
 
 static bool utf8;
 
@@ -52,7 +53,7 @@ static size_t next_char(const char *s, mbstate_t *state, char out[8], int *cells
     size_t used = mbrtowc(&wide, s, strlen(s), state);
     if (used == (size_t)-1 || used == (size_t)-2 || used == 0 || used > 7) {
         memset(state, 0, sizeof *state);
-        used = 1;
+        used = strncmp(s, UTF8_INTERNAL_NUL, 2) == 0 ? 2 : 1;
         wide = 0;
     }
     int width = wide == 0 ? -1 : wcwidth(wide);

@@ -358,7 +358,8 @@ static bool name_partition(struct ui *ui, const char *command, char name[PROMPT_
     return true;
 }
 
-/* ... and the row's group. `of_rows`: the rows are its partitions, and some are marked. */
+/* Copies the id of the selected group to `name`, or shows an error and returns false. *of_rows is
+ * set if the view lists the partitions of that group and some are marked. */
 static bool name_group(struct ui *ui, char name[PROMPT_MAX_BYTES], bool *of_rows)
 {
     const char *group = group_meant(ui);
@@ -371,7 +372,12 @@ static bool name_group(struct ui *ui, char name[PROMPT_MAX_BYTES], bool *of_rows
                "reset-offsets is of a group: name it, or choose it on their screen (5)");
         return false;
     }
-    snprintf(name, PROMPT_MAX_BYTES, "%s", group);
+    if (snprintf(name, PROMPT_MAX_BYTES, "%s", group) >= PROMPT_MAX_BYTES) {
+        /* The truncated id could be the id of another group. */
+        ui_say(ui, STYLE_WARNING, "the group id exceeds %d bytes; use kafka-consumer-groups.sh",
+               PROMPT_MAX_BYTES - 1);
+        return false;
+    }
     return true;
 }
 

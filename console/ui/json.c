@@ -5,17 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-
-/* json_string wants valid UTF-8; what is not, is shown as it would be on a terminal. */
-static json_t *text_of(const char *s)
-{
-    if (s == NULL) {
-        return json_null();
-    }
-    json_t *string = json_string(s);
-    char safe[TEXT_MAX];
-    return string != NULL ? string : json_string(text_safe(s, safe));
-}
+#include "console/model/json_text.h"
 
 static json_t *number_of(int64_t value)
 {
@@ -45,12 +35,12 @@ static json_t *reasons_of(const struct model *m)
     int count = model_reasons(m, reasons);
     for (int i = 0; i < count; i++) {
         json_t *o = json_object();
-        set(o, "severity", text_of(model_severity_name(reasons[i].severity)));
+        set(o, "severity", json_text_encode(model_severity_name(reasons[i].severity)));
         set(o, "count", reasons[i].count == 0 ? json_null() : json_integer(reasons[i].count));
-        set(o, "what", text_of(reasons[i].what));
+        set(o, "what", json_text_encode(reasons[i].what));
         set(o, "since_ms", time_of(reasons[i].since_ms));
-        set(o, "cause", text_of(reasons[i].cause));
-        set(o, "advice", text_of(reasons[i].advice));
+        set(o, "cause", json_text_encode(reasons[i].cause));
+        set(o, "advice", json_text_encode(reasons[i].advice));
         json_array_append_new(list, o);
     }
     return list;
@@ -61,8 +51,8 @@ static json_t *overview(const struct model *m, const struct view_target *of)
     (void)of;
     struct model_counts n = model_count(m);
     json_t *o = json_object();
-    set(o, "cluster_id", text_of(m->cluster_id));
-    set(o, "verdict", text_of(model_verdict_name(model_judge(m))));
+    set(o, "cluster_id", json_text_encode(m->cluster_id));
+    set(o, "verdict", json_text_encode(model_verdict_name(model_judge(m))));
     set(o, "reasons", reasons_of(m));
     set(o, "quorum_leader", broker_of(m->quorum.leader));
     set(o, "brokers", number_of(n.brokers));
@@ -87,10 +77,10 @@ static json_t *brokers(const struct model *m, const struct view_target *of)
         const struct model_broker *b = &m->brokers[i];
         json_t *o = json_object();
         set(o, "broker", json_integer(b->id));
-        set(o, "host", text_of(b->host));
+        set(o, "host", json_text_encode(b->host));
         set(o, "port", b->host == NULL ? json_null() : json_integer(b->port));
-        set(o, "rack", text_of(b->rack));
-        set(o, "state", text_of(model_broker_state(b)));
+        set(o, "rack", json_text_encode(b->rack));
+        set(o, "state", json_text_encode(model_broker_state(b)));
         set(o, "leaders", number_of(b->leaders));
         set(o, "replicas", number_of(b->replicas));
         set(o, "out_of_sync", number_of(b->out_of_sync));
@@ -116,7 +106,7 @@ static json_t *overrides_of(const struct model_settings *s)
     json_t *o = json_object();
     for (int i = 0; i < s->count; i++) {
         if (s->settings[i].set) {
-            set(o, s->settings[i].name, text_of(s->settings[i].value));
+            set(o, s->settings[i].name, json_text_encode(s->settings[i].value));
         }
     }
     return o;
@@ -142,8 +132,9 @@ static json_t *topics(const struct model *m, const struct view_target *of)
                 size = model_sum(size, p->replicas[k].size_bytes);
             }
         }
-        set(o, "topic", text_of(t->name));
-        set(o, "topic_id", uuid_is_zero(&t->id) ? json_null() : text_of(uuid_format(&t->id, id)));
+        set(o, "topic", json_text_encode(t->name));
+        set(o, "topic_id",
+            uuid_is_zero(&t->id) ? json_null() : json_text_encode(uuid_format(&t->id, id)));
         set(o, "internal", json_boolean(t->internal));
         set(o, "partitions", t->error != NULL ? json_null() : json_integer(t->partition_count));
         set(o, "replication_factor",
@@ -153,8 +144,8 @@ static json_t *topics(const struct model *m, const struct view_target *of)
         set(o, "size_bytes", sized ? json_integer(size) : json_null());
         set(o, "worst_lag", number_of(model_worst_lag_of_topic(t)));
         set(o, "overrides", overrides_of(model_find_settings(m, t->name, MODEL_NO_BROKER)));
-        set(o, "state", t->error != NULL ? json_null() : text_of(view_fault_name(worst)));
-        set(o, "error", text_of(t->error));
+        set(o, "state", t->error != NULL ? json_null() : json_text_encode(view_fault_name(worst)));
+        set(o, "error", json_text_encode(t->error));
         json_array_append_new(list, o);
     }
     return list;
@@ -193,7 +184,7 @@ static json_t *partitions(const struct model *m, const struct view_target *of)
         for (int j = 0; j < t->partition_count && !other; j++) {
             const struct model_partition *p = &t->partitions[j];
             json_t *o = json_object();
-            set(o, "topic", text_of(t->name));
+            set(o, "topic", json_text_encode(t->name));
             set(o, "partition", json_integer(p->partition));
             set(o, "leader", broker_of(p->leader));
             set(o, "preferred_leader",
@@ -222,13 +213,13 @@ static json_t *members_of(const struct model_group *g)
         json_t *assigned = json_array();
         for (int j = 0; j < mb->partition_count; j++) {
             json_t *a = json_object();
-            set(a, "topic", text_of(mb->partitions[j].topic));
+            set(a, "topic", json_text_encode(mb->partitions[j].topic));
             set(a, "partition", json_integer(mb->partitions[j].partition));
             json_array_append_new(assigned, a);
         }
-        set(o, "member_id", text_of(mb->member_id));
-        set(o, "client_id", text_of(mb->client_id));
-        set(o, "host", text_of(mb->host));
+        set(o, "member_id", json_text_encode(mb->member_id));
+        set(o, "client_id", json_text_encode(mb->client_id));
+        set(o, "host", json_text_encode(mb->host));
         set(o, "partitions", assigned);
         json_array_append_new(list, o);
     }
@@ -244,14 +235,14 @@ static json_t *offsets_of(const struct model_group *g)
     for (int i = 0; i < g->offset_count; i++) {
         const struct model_offset *f = &g->offsets[i];
         json_t *o = json_object();
-        set(o, "topic", text_of(f->topic));
+        set(o, "topic", json_text_encode(f->topic));
         set(o, "partition", json_integer(f->partition));
         set(o, "committed", number_of(f->committed));
         set(o, "end_offset", number_of(f->end_offset));
         set(o, "lag", number_of(f->lag));
         set(o, "lag_ms", number_of(f->lag_ms));
         set(o, "rate_milli", number_of(f->rate_milli));
-        set(o, "progress", text_of(model_progress_name(f->progress)));
+        set(o, "progress", json_text_encode(model_progress_name(f->progress)));
         set(o, "below_log_start", json_boolean(model_below_log_start(f)));
         set(o, "at_marker", json_boolean(model_at_marker(f)));
         set(o, "at_open_transaction", json_boolean(model_at_open_transaction(f)));
@@ -269,10 +260,10 @@ static json_t *groups(const struct model *m, const struct view_target *of)
             continue;
         }
         json_t *o = json_object();
-        set(o, "group", text_of(g->group));
-        set(o, "state", text_of(g->state));
-        set(o, "type", text_of(g->type));
-        set(o, "protocol", text_of(g->protocol));
+        set(o, "group", json_text_encode(g->group));
+        set(o, "state", json_text_encode(g->state));
+        set(o, "type", json_text_encode(g->type));
+        set(o, "protocol", json_text_encode(g->protocol));
         set(o, "epoch", model_group_is_consumer(g) ? json_integer(g->epoch) : json_null());
         set(o, "assigned_epoch",
             model_group_is_consumer(g) ? json_integer(g->assigned_epoch) : json_null());
@@ -318,9 +309,9 @@ static json_t *events(const struct model *m, const struct view_target *of)
         const struct model_event *e = &m->events[i];
         json_t *o = json_object();
         set(o, "at_ms", json_integer(e->at_ms));
-        set(o, "severity", text_of(model_verdict_name(e->severity)));
-        set(o, "object", text_of(e->object));
-        set(o, "what", text_of(e->what));
+        set(o, "severity", json_text_encode(model_verdict_name(e->severity)));
+        set(o, "object", json_text_encode(e->object));
+        set(o, "what", json_text_encode(e->what));
         json_array_append_new(list, o);
     }
     return list;
@@ -346,7 +337,7 @@ static json_t *moves(const struct model *m, const struct view_target *of)
             const struct model_partition *p = &m->topics[i].partitions[j];
             if (model_is_moving(p)) {
                 json_t *o = json_object();
-                set(o, "topic", text_of(m->topics[i].name));
+                set(o, "topic", json_text_encode(m->topics[i].name));
                 set(o, "partition", json_integer(p->partition));
                 set(o, "adding", brokers_that(p, true));
                 set(o, "removing", brokers_that(p, false));
@@ -368,12 +359,12 @@ static json_t *configs(const struct model *m, const struct view_target *of)
         for (int j = 0; j < all->count && !other; j++) {
             const struct model_setting *s = &m->settings[i].settings[j];
             json_t *o = json_object();
-            set(o, "topic", text_of(m->settings[i].topic));
+            set(o, "topic", json_text_encode(m->settings[i].topic));
             set(o, "broker", broker_of(m->settings[i].broker));
-            set(o, "name", text_of(s->name));
-            set(o, "value", text_of(s->value));
-            set(o, "fallback", text_of(s->fallback));
-            set(o, "source", text_of(s->source));
+            set(o, "name", json_text_encode(s->name));
+            set(o, "value", json_text_encode(s->value));
+            set(o, "fallback", json_text_encode(s->fallback));
+            set(o, "source", json_text_encode(s->source));
             set(o, "sensitive", json_boolean(s->sensitive));
             set(o, "read_only", json_boolean(s->read_only));
             json_array_append_new(list, o);
@@ -391,8 +382,8 @@ static json_t *log_dirs(const struct model *m, const struct view_target *of)
             const struct model_dir *d = &m->brokers[i].dirs[j];
             json_t *o = json_object();
             set(o, "broker", json_integer(m->brokers[i].id));
-            set(o, "directory", text_of(d->path));
-            set(o, "error", text_of(d->error));
+            set(o, "directory", json_text_encode(d->path));
+            set(o, "error", json_text_encode(d->error));
             set(o, "replicas", number_of(d->replicas));
             set(o, "moving_in", number_of(d->future));
             set(o, "size_bytes", number_of(d->size_bytes));
@@ -441,7 +432,7 @@ static void set_part(json_t *o, const char *name, struct message_part part)
         size_t size = (size_t)part.size * 2 + 8;
         char *hex = mem_alloc(size);
         messages_line(part, MESSAGES_HEX, hex, size);
-        set(o, other, text_of(hex));
+        set(o, other, json_text_encode(hex));
         mem_free(hex);
     }
 }
@@ -453,11 +444,11 @@ void json_print_contexts(const struct view_contexts *c, FILE *to)
         const struct view_context *x = &c->items[i];
         bool told = model_known(x->age_ms);
         json_t *o = json_object();
-        set(o, "context", text_of(x->name));
-        set(o, "verdict", told ? text_of(model_verdict_name(x->verdict)) : json_null());
+        set(o, "context", json_text_encode(x->name));
+        set(o, "verdict", told ? json_text_encode(model_verdict_name(x->verdict)) : json_null());
         set(o, "answers", json_boolean(!x->silent));
-        set(o, "why", text_of(x->why));
-        set(o, "asked_at", text_of(x->where));
+        set(o, "why", json_text_encode(x->why));
+        set(o, "asked_at", json_text_encode(x->where));
         json_array_append_new(list, o);
     }
     print(list, to);
@@ -472,14 +463,14 @@ void json_print_messages(const struct messages *m, FILE *to)
         json_t *headers = json_array();
         for (int j = 0; j < from->header_count; j++) {
             json_t *h = json_object();
-            set(h, "key", text_of(from->headers[j].key));
+            set(h, "key", json_text_encode(from->headers[j].key));
             set_part(h, "value", from->headers[j].value);
             json_array_append_new(headers, h);
         }
         set(o, "offset", json_integer(from->offset));
         set(o, "timestamp_ms", number_of(from->timestamp_ms));
-        set(o, "compression", text_of(from->codec));
-        set(o, "marker", text_of(from->marker));
+        set(o, "compression", json_text_encode(from->codec));
+        set(o, "marker", json_text_encode(from->marker));
         set_part(o, "key", from->key);
         set_part(o, "value", from->value);
         set(o, "value_bytes",
@@ -493,8 +484,8 @@ void json_print_messages(const struct messages *m, FILE *to)
 void json_print_check(const struct model *m, enum model_verdict verdict, FILE *to)
 {
     json_t *o = json_object();
-    set(o, "cluster_id", text_of(m->cluster_id));
-    set(o, "verdict", text_of(model_verdict_name(verdict)));
+    set(o, "cluster_id", json_text_encode(m->cluster_id));
+    set(o, "verdict", json_text_encode(model_verdict_name(verdict)));
     set(o, "reasons", reasons_of(m));
     set(o, "taken_ms", time_of(m->taken_ms));
     print(o, to);
@@ -513,10 +504,10 @@ static json_t *brokers_of(struct action_brokers b)
 static json_t *object_of(const struct action_row *row)
 {
     json_t *o = json_object();
-    set(o, "name", text_of(row->topic));
-    set(o, "old", text_of(row->from_text));
-    set(o, "new", text_of(row->to_text));
-    set(o, "stays", text_of(row->note));
+    set(o, "name", json_text_encode(row->topic));
+    set(o, "old", json_text_encode(row->from_text));
+    set(o, "new", json_text_encode(row->to_text));
+    set(o, "stays", json_text_encode(row->note));
     return o;
 }
 
@@ -539,7 +530,7 @@ static json_t *changes_of(const struct action_plan *plan)
             continue;
         }
         json_t *o = json_object();
-        set(o, "topic", text_of(plan->rows[i].topic));
+        set(o, "topic", json_text_encode(plan->rows[i].topic));
         set(o, "partition", json_integer(plan->rows[i].partition));
         set(o, "before", number_of(plan->rows[i].before));
         set(o, "after", number_of(leader_after(&plan->rows[i])));
@@ -547,7 +538,7 @@ static json_t *changes_of(const struct action_plan *plan)
             set(o, "replicas_before", brokers_of(plan->rows[i].replicas));
             set(o, "replicas_after", brokers_of(plan->rows[i].to_replicas));
         }
-        set(o, "stays", text_of(plan->rows[i].note));
+        set(o, "stays", json_text_encode(plan->rows[i].note));
         json_array_append_new(list, o);
     }
     return list;
@@ -566,22 +557,22 @@ void json_print_action(const struct action *a, int status, const char *ending, F
         action_kafka(a, kafka);
     }
     for (int i = 0; i < a->plan.object_count; i++) {
-        set(plan, a->plan.objects[i].label, text_of(a->plan.objects[i].text));
+        set(plan, a->plan.objects[i].label, json_text_encode(a->plan.objects[i].text));
     }
-    set(o, "action", text_of(planned ? a->plan.title : NULL));
+    set(o, "action", json_text_encode(planned ? a->plan.title : NULL));
     set(o, "plan", plan);
     set(o, "changes", changes_of(&a->plan));
     set(o, "possible", json_boolean(a->plan.possible));
-    set(o, "verdict", text_of(a->plan.verdict));
-    set(o, "kafka", text_of(planned ? kafka : NULL));
-    set(o, "result", text_of(results[status]));
-    set(o, "said", text_of(ended ? a->headline : ending));
-    set(o, "advice", text_of(ended ? a->advice : ""));
-    set(o, "now", text_of(ended ? a->now : ""));
+    set(o, "verdict", json_text_encode(a->plan.verdict));
+    set(o, "kafka", json_text_encode(planned ? kafka : NULL));
+    set(o, "result", json_text_encode(results[status]));
+    set(o, "said", json_text_encode(ended ? a->headline : ending));
+    set(o, "advice", json_text_encode(ended ? a->advice : ""));
+    set(o, "now", json_text_encode(ended ? a->now : ""));
     struct action_tally t = action_tally(a);
     set(o, "done", json_integer(t.done));
     set(o, "failed", json_integer(t.failed));
     set(o, "not_tried", json_integer(t.left));
-    set(o, "id", text_of(a->record_id[0] == '\0' ? NULL : a->record_id));
+    set(o, "id", json_text_encode(a->record_id[0] == '\0' ? NULL : a->record_id));
     print(o, to);
 }

@@ -1,6 +1,7 @@
 /* Requests that no sensible client sends: they are refused, and the controller goes on. */
 #include "tests/unit/controller/eligible.h"
 #include "tests/unit/metadata/records.h"
+#include "common/base/utf8.h"
 
 enum { UPDATE_FEATURES = 57, INCREMENTAL = 44 };
 
@@ -13,14 +14,16 @@ static int16_t settings_go_together(void *ctx, const struct image *image, const 
     return 0;
 }
 
-/* A text that ends before it does names nothing, least of all what its beginning names. */
+/* A name that contains U+0000 must not match the resource named by its prefix. */
 static void a_resource_name_with_a_nul_is_no_resources(void **state)
 {
     (void)state;
     static const struct {
         int8_t type;
         struct wire_str name;
-    } asked[] = {{OF_TOPIC, {"a\0b", 3}}, {OF_BROKER, {"1\0", 2}}, {OF_BROKER, {"\0", 1}}};
+    } asked[] = {{OF_TOPIC, {"a" UTF8_INTERNAL_NUL "b", 4}},
+                 {OF_BROKER, {"1" UTF8_INTERNAL_NUL, 3}},
+                 {OF_BROKER, {UTF8_INTERNAL_NUL, 2}}};
     struct controller_config config = controller_config_default();
     config.node_id = 100;
     snprintf(config.cluster_id, sizeof config.cluster_id, "cluster");
@@ -44,7 +47,8 @@ static void a_resource_name_with_a_nul_is_no_resources(void **state)
         struct rig_call call;
         rig_exchange(&rig, &call, INCREMENTAL, 1, &request);
         assert_int_equal(call.response.configs.responses.items[0].error_code,
-                         KAFKA_INVALID_REQUEST);
+                         asked[i].type == OF_TOPIC ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
+                                                   : KAFKA_INVALID_REQUEST);
         rig_call_free(&call);
     }
     assert_int_equal(rig.count, before);
@@ -54,7 +58,7 @@ static void a_resource_name_with_a_nul_is_no_resources(void **state)
 static void a_feature_without_a_name_is_none(void **state)
 {
     (void)state;
-    static const struct wire_str names[] = {{"", 0}, {"\0x", 2}};
+    static const struct wire_str names[] = {{"", 0}, {UTF8_INTERNAL_NUL "x", 3}};
     struct rig rig;
     rig_start(&rig, NULL, true);
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {

@@ -428,7 +428,7 @@ static void a_setting_no_image_takes_is_refused_before_the_log(void **state)
     wire_defaults(&wire_create_topics_request, &request);
     __typeof__(request.topics.items[0]) topic = {
         .name = wire_str("a"), .num_partitions = 1, .replication_factor = 1};
-    __typeof__(topic.configs.items[0]) config = {.name = {"k\0x", 3}, .value = wire_str("v")};
+    __typeof__(topic.configs.items[0]) config = {.name = wire_str(""), .value = wire_str("v")};
     topic.configs.items = &config;
     topic.configs.count = 1;
     request.topics.items = &topic;

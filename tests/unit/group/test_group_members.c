@@ -188,26 +188,11 @@ static void test_refusals(void **state)
     world_free(w);
 }
 
-/* Ids are bytes on the wire and C strings in here: what a NUL would cut short is refused. A client
- * id may be as long as a string can be; the member id made of it must still be sayable. */
+/* A client id may have the maximum length; the member id derived from it must still encode. */
 static void test_strange_names(void **state)
 {
     (void)state;
     struct world *w = house_new(6, NULL);
-    struct ask *a = ask_new(w, WIRE_OFFSET_COMMIT, 9);
-    struct offset_commit_request *r = (void *)(uintptr_t)a->call.request;
-    r->group_id = (struct wire_str){"g\0x", 3};
-    r->topics.count = 0;
-    ask_submit(a);
-    assert_true(a->done);
-    ask_free(a);
-    struct ask *beat = ask_new(w, WIRE_HEARTBEAT, 4);
-    ((struct heartbeat_request *)(uintptr_t)beat->call.request)->group_id =
-        (struct wire_str){"g\0x", 3};
-    ask_submit(beat);
-    assert_int_equal(((struct heartbeat_response *)beat->call.response)->error_code,
-                     KAFKA_INVALID_GROUP_ID);
-    ask_free(beat);
     char *name = mem_zalloc(32768);
     memset(name, 'n', 32767);
     struct ask *one = join_fully(w, (struct member_spec){.group = name, .client_id = name});

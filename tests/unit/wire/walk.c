@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/wire/table.h"
+#include "common/wire/string_codec.h"
 
 struct filler {
     int16_t version;
@@ -52,7 +53,7 @@ static void fill_value(struct filler *f, const struct wire_field *field, void *a
         break;
     case WIRE_KIND_STR: {
         int32_t size = draw_bytes(f, may_be_null, &data);
-        *(struct wire_str *)at = (struct wire_str){data, size};
+        *(struct wire_str *)at = wire_str_import(f->arena, (struct wire_str){data, size});
         break;
     }
     case WIRE_KIND_BYTES: {

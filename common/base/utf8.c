@@ -1,0 +1,99 @@
+#include "common/base/utf8.h"
+
+#include <string.h>
+
+#include "common/base/assert.h"
+
+static bool is_continuation(char byte)
+{
+    return ((uint8_t)byte & 0xC0) == 0x80;
+}
+
+size_t utf8_next(enum utf8_form form, const char *data, size_t size, uint32_t *code)
+{
+    ASSERT(size > 0);
+    const uint8_t *s = (const uint8_t *)data;
+    *code = s[0] < 0x80 ? s[0] : UTF8_MALFORMED;
+    if (form == UTF8_INTERNAL && size >= 2 && s[0] == 0xC0 && s[1] == 0x80) {
+        *code = 0;
+        return 2;
+    }
+    if (s[0] < 0xC2 || s[0] > 0xF4 || size == 1) {
+        return 1;
+    }
+    bool overlong = (s[0] == 0xE0 && s[1] < 0xA0) || (s[0] == 0xF0 && s[1] < 0x90);
+    bool beyond_unicode = s[0] == 0xF4 && s[1] > 0x8F;
+    if (overlong || beyond_unicode) {
+        return 1;
+    }
+    size_t length = s[0] >= 0xF0 ? 4 : s[0] >= 0xE0 ? 3 : 2;
+    uint32_t value = s[0] & (0x7FU >> length);
+    for (size_t i = 1; i < length; i++) {
+        if (i == size || !is_continuation(data[i])) {
+            return i;
+        }
+        value = value << 6 | (s[i] & 0x3FU);
+    }
+    /* Java counts an encoded surrogate as one malformed sequence; Unicode recommends three. */
+    *code = value >= 0xD800 && value <= 0xDFFF ? UTF8_MALFORMED : value;
+    return length;
+}
+
+bool utf8_is_plain(const char *data, size_t size)
+{
+    for (size_t at = 0; at < size;) {
+        uint32_t code = (uint8_t)data[at];
+        at += code < 0x80 ? 1 : utf8_next(UTF8_STANDARD, data + at, size - at, &code);
+        if (code == 0 || code == UTF8_MALFORMED) {
+            return false;
+        }
+    }
+    return true;
+}
+
+size_t utf8_convert(enum utf8_form from, const char *data, size_t size, enum utf8_form to,
+                    char *out)
+{
+    size_t written = 0;
+    for (size_t at = 0; at < size;) {
+        uint32_t code;
+        const char *bytes = data + at;
+        size_t length = utf8_next(from, bytes, size - at, &code);
+        at += length;
+        if (code == UTF8_MALFORMED) {
+            bytes = "\xef\xbf\xbd";
+            length = 3;
+        } else if (code == 0) {
+            bytes = to == UTF8_INTERNAL ? UTF8_INTERNAL_NUL : "\0";
+            length = to == UTF8_INTERNAL ? 2 : 1;
+        }
+        if (out != NULL) {
+            memcpy(out + written, bytes, length);
+        }
+        written += length;
+    }
+    return written;
+}
+
+size_t utf8_utf16_length(const char *data, size_t size)
+{
+    size_t units = 0;
+    for (size_t at = 0; at < size;) {
+        uint32_t code;
+        size_t length = utf8_next(UTF8_INTERNAL, data + at, size - at, &code);
+        units += length == 4 ? 2 : 1;
+        at += length;
+    }
+    return units;
+}
+
+size_t utf8_prefix_size(const char *data, size_t size, size_t max_bytes)
+{
+    if (size <= max_bytes) {
+        return size;
+    }
+    while (max_bytes > 0 && is_continuation(data[max_bytes])) {
+        max_bytes--;
+    }
+    return max_bytes;
+}

@@ -1,0 +1,41 @@
+/* utf8: conversion between standard UTF-8 and the internal form of strings.
+ *
+ * A Kafka string is any sequence of Unicode characters, including U+0000. The internal form is
+ * well-formed UTF-8 except that U+0000 is the two bytes C0 80, which standard UTF-8 never uses. An
+ * internal string has no zero byte, so C string functions can neither shorten it nor mistake it for
+ * another string. The protocol codec converts in both directions.
+ *
+ * Sizes are in bytes. Inputs need no terminator and outputs get none. */
+#ifndef COMMON_BASE_UTF8_H
+#define COMMON_BASE_UTF8_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define UTF8_INTERNAL_NUL "\xc0\x80"
+
+enum utf8_form { UTF8_STANDARD, UTF8_INTERNAL };
+enum { UTF8_MALFORMED = 0x110000 }; /* not a code point */
+
+/* Reads the first character of `data` (size > 0) and returns its size, 1 to 4. *code receives the
+ * code point or UTF8_MALFORMED. Malformed input is divided into sequences as by Java's String
+ * constructor, which Kafka uses. */
+size_t utf8_next(enum utf8_form form, const char *data, size_t size, uint32_t *code);
+
+/* True if `data` is well-formed and has no U+0000, so that no conversion would change it. */
+bool utf8_is_plain(const char *data, size_t size);
+
+/* Converts between forms, replacing each malformed sequence with U+FFFD. Returns the size of the
+ * result, at most 3 * size. With a NULL `out` it only measures. */
+size_t utf8_convert(enum utf8_form from, const char *data, size_t size, enum utf8_form to,
+                    char *out);
+
+/* The number of UTF-16 code units in an internal string (Java's String.length). */
+size_t utf8_utf16_length(const char *data, size_t size);
+
+/* The size of the longest prefix of an internal string that fits in `max_bytes` and ends on a
+ * character boundary. */
+size_t utf8_prefix_size(const char *data, size_t size, size_t max_bytes);
+
+#endif

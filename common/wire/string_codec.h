@@ -1,0 +1,18 @@
+/* string_codec: protocol strings and their internal form (common/base/utf8.h).
+ *
+ * wire_decode converts every string field. Strings read without a schema, which are the client id
+ * of a request header and the key of a record header, go through wire_str_import. */
+#ifndef COMMON_WIRE_STRING_CODEC_H
+#define COMMON_WIRE_STRING_CODEC_H
+
+#include "common/wire/wire.h"
+
+/* Returns the internal form of bytes from the wire (raw.size <= INT32_MAX / 3). The result is `raw`
+ * itself if nothing changes, and otherwise belongs to `arena`. Null stays null. */
+struct wire_str wire_str_import(struct arena *arena, struct wire_str raw);
+
+/* The number of bytes that an internal string takes on the wire, without its length prefix. A
+ * string field holds at most INT16_MAX. */
+size_t wire_str_encoded_size(struct wire_str s);
+
+#endif
