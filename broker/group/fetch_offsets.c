@@ -23,8 +23,8 @@ struct one_offset {
     int16_t error;
 };
 
-/* A partition may be named as often as a frame has room for; its metadata, which may be a thousand
- * times as long as its number, is told once in the call numbered `serial`. */
+/* Metadata is returned once per request (`serial`), so that repeating a partition cannot inflate
+ * the response. */
 static struct one_offset look_up(struct group *group, const char *topic, int32_t partition,
                                  bool require_stable, uint64_t serial, struct arena *arena)
 {
@@ -34,14 +34,14 @@ static struct one_offset look_up(struct group *group, const char *topic, int32_t
     if (offset == NULL) {
         return found;
     }
-    if (require_stable && offset->pending > 0) {
+    if (require_stable && offset_is_unstable(offset)) {
         found.error = KAFKA_UNSTABLE_OFFSET_COMMIT;
         return found;
     }
-    found.offset = offset->offset;
-    found.leader_epoch = offset->leader_epoch;
+    found.offset = offset->value.offset;
+    found.leader_epoch = offset->value.leader_epoch;
     if (!offset_seen(offset, serial)) {
-        found.metadata = wire_str(arena_strdup(arena, offset->metadata));
+        found.metadata = wire_str(arena_strdup(arena, offset->value.metadata));
     }
     return found;
 }
@@ -71,7 +71,7 @@ static int32_t all_topics(struct groups *all, struct group *group, struct arena 
     struct committed_offset *first = group != NULL ? group->offsets : NULL;
     HASH_ITER(hh, first, offset, next)
     {
-        if (offset->offset >= 0) {
+        if (offset->has_value) {
             sorted[known_count++] = offset;
         }
     }

@@ -60,21 +60,28 @@ struct pending_member {
     struct env_timer expiry;
 };
 
+/* The contents of an offset commit record. */
+struct offset_value {
+    int64_t offset;
+    int32_t leader_epoch;
+    struct uuid topic_id; /* zero if the record has none */
+    char *metadata;
+    int64_t commit_timestamp_ms;
+    int64_t expires_ms; /* Unix time set by the client (up to version 4); 0: broker retention */
+};
+
 struct committed_offset {
     char *key; /* "topic\0" + 4 bytes of partition, owned; key_size bytes */
     unsigned key_size;
     const char *topic; /* in key */
     int32_t partition;
-    int64_t offset; /* -1: commits pending or in doubt so far */
-    int32_t leader_epoch;
-    struct uuid topic_id; /* zero: the record that it was loaded from has none */
-    char *metadata;
-    int64_t commit_timestamp_ms;
-    int64_t expires_ms; /* as the client said (up to version 4); 0: by the broker's settings */
-    int32_t pending;    /* commits on their way to the log */
-    bool in_doubt;      /* one has failed that the log may have: to be deleted there */
-    uint64_t serial;    /* tells it from one made for the same partition after it was removed */
-    uint64_t seen_in;   /* as group.seen_in */
+    struct offset_value value; /* offset -1 unless has_value */
+    bool has_value;
+    struct list txn_commits; /* commits of open transactions, newer than `value`, in log order */
+    int32_t pending;         /* commits on their way to the log */
+    bool in_doubt;           /* one has failed that the log may have: to be deleted there */
+    uint64_t serial;  /* tells it from one made for the same partition after it was removed */
+    uint64_t seen_in; /* as group.seen_in */
     UT_hash_handle hh;
 };
 
@@ -116,6 +123,7 @@ struct coordinator {
     struct group *groups; /* uthash by id */
     struct list writes;   /* group_write.node */
     struct group_load *load;
+    struct open_txn *open_txns; /* uthash by producer id */
     UT_hash_handle hh;
 };
 
@@ -142,13 +150,13 @@ void group_record_free(struct group_record *record);
 void group_record_of_group(const struct group *group, struct group_record *out);
 void group_record_tombstone(const char *group_id, struct group_record *out);
 void group_record_of_offset(const char *group_id, const char *topic, int32_t partition,
-                            const struct committed_offset *value, struct group_record *out);
+                            const struct offset_value *value, struct group_record *out);
 void group_record_offset_tombstone(const char *group_id, const char *topic, int32_t partition,
                                    struct group_record *out);
-/* Applies one record read from the log. Unknown kinds are passed over. False when it does not
- * decode. */
-bool group_record_apply(struct coordinator *at, const uint8_t *key, int32_t key_size,
-                        const uint8_t *value, int32_t value_size);
+/* Replays one record from the log. `txn_producer_id` is -1 outside a transaction. Unknown record
+ * types are skipped. Returns false if the record is malformed. */
+bool group_record_apply(struct coordinator *at, int64_t txn_producer_id, const uint8_t *key,
+                        int32_t key_size, const uint8_t *value, int32_t value_size);
 
 /* ---- store.c ----------------------------------------------------------------------------------
  */
@@ -291,8 +299,14 @@ struct committed_offset *offset_make(struct group *group, const char *topic, siz
 /* As group_seen. */
 bool offset_seen(struct committed_offset *offset, uint64_t serial);
 void offset_free(struct group *group, struct committed_offset *offset);
-void offset_set(struct committed_offset *offset, int64_t value, int32_t leader_epoch,
-                const char *metadata, size_t metadata_size, int64_t timestamp_ms);
+/* Frees an entry that has no value and no commit that could still give it one. */
+void offset_free_if_unused(struct group *group, struct committed_offset *offset);
+/* True while a commit is being replicated or belongs to an open transaction. */
+bool offset_is_unstable(const struct committed_offset *offset);
+/* Copies `from` with its metadata, and frees the previous metadata of `to`. */
+void offset_value_copy(struct offset_value *to, const struct offset_value *from);
+/* Applies a copy of a non-transactional commit, which supersedes all earlier commits. */
+void offset_set(struct committed_offset *offset, const struct offset_value *value);
 void group_offset_commit(struct groups *all, struct group_call *call);
 void group_offset_delete(struct groups *all, struct group_call *call);
 void group_offset_fetch(struct groups *all, struct group_call *call);
@@ -304,5 +318,15 @@ void groups_expire(struct groups *all);
 void group_list(struct groups *all, struct group_call *call);
 void group_describe(struct groups *all, struct group_call *call);
 void group_delete(struct groups *all, struct group_call *call);
+
+/* Holds a copy of `value` until the producer's transaction marker. */
+void txn_offsets_add(struct group *group, struct committed_offset *offset, int64_t producer_id,
+                     const struct offset_value *value);
+/* Replays a marker. Does nothing if the producer has no commits. */
+void txn_offsets_complete(struct coordinator *at, int64_t producer_id, bool committed);
+/* Discards the partition's commits in all open transactions. */
+void txn_offsets_discard(struct committed_offset *offset);
+/* Logs a warning for each transaction that is still open after loading. */
+void txn_offsets_warn_open(const struct coordinator *at);
 
 #endif

@@ -46,7 +46,7 @@ static void finish(struct group_load *load)
     HASH_ITER(hh, at->groups, group, next)
     {
         LIST_FOREACH(node, &group->members) {
-            /* Everyone gets a whole session to be heard from again. */
+            /* Each member gets a full session timeout to find the new coordinator. */
             member_heard(CONTAINER_OF(node, struct member, node));
         }
     }
@@ -55,6 +55,23 @@ static void finish(struct group_load *load)
     replica_watch_cancel(&load->watch);
     mem_free(load);
     group_offsets_loaded(at);
+    txn_offsets_warn_open(at);
+}
+
+/* Returns false if the record is malformed. */
+static bool apply_record(struct coordinator *at, const struct batch *batch,
+                         const struct record *record)
+{
+    if (batch->attributes & BATCH_CONTROL) {
+        int16_t type = record_control_type(record->key);
+        if (type == CONTROL_COMMIT || type == CONTROL_ABORT) {
+            txn_offsets_complete(at, batch->producer_id, type == CONTROL_COMMIT);
+        }
+        return type >= 0;
+    }
+    int64_t txn_producer_id = (batch->attributes & BATCH_TRANSACTIONAL) ? batch->producer_id : -1;
+    return group_record_apply(at, txn_producer_id, record->key.data, record->key.size,
+                              record->value.data, record->value.size);
 }
 
 static void apply_batch(struct group_load *load, const uint8_t *data, size_t size)
@@ -69,13 +86,12 @@ static void apply_batch(struct group_load *load, const uint8_t *data, size_t siz
         return;
     }
     struct record record;
-    while (!(walk.batch.attributes & BATCH_CONTROL) && record_walk_next(&walk, &record)) {
+    while (record_walk_next(&walk, &record)) {
         if (record.offset < load->next) {
-            continue; /* a batch may begin below what was asked for */
+            continue; /* a batch may begin below the requested offset */
         }
         load->records++;
-        if (!group_record_apply(at, record.key.data, record.key.size, record.value.data,
-                                record.value.size)) {
+        if (!apply_record(at, &walk.batch, &record)) {
             trace_error(trace, "__consumer_offsets-%d: the record at offset %lld is passed over",
                         at->partition, (long long)record.offset);
         }

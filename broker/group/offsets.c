@@ -46,9 +46,10 @@ struct committed_offset *offset_make(struct group *group, const char *topic, siz
     offset->key_size = make_key(offset->key, topic, topic_size, partition);
     offset->topic = offset->key;
     offset->partition = partition;
-    offset->offset = -1;
-    offset->leader_epoch = -1;
-    offset->metadata = mem_strdup("");
+    offset->value.offset = -1;
+    offset->value.leader_epoch = -1;
+    offset->value.metadata = mem_strdup("");
+    list_init(&offset->txn_commits);
     offset->serial = ++group->at->all->last_serial;
     HASH_ADD_KEYPTR(hh, group->offsets, offset->key, offset->key_size, offset);
     return offset;
@@ -63,24 +64,37 @@ bool offset_seen(struct committed_offset *offset, uint64_t serial)
 
 void offset_free(struct group *group, struct committed_offset *offset)
 {
+    txn_offsets_discard(offset);
     HASH_DEL(group->offsets, offset);
-    mem_free(offset->metadata);
+    mem_free(offset->value.metadata);
     mem_free(offset->key);
     mem_free(offset);
 }
 
-void offset_set(struct committed_offset *offset, int64_t value, int32_t leader_epoch,
-                const char *metadata, size_t metadata_size, int64_t timestamp_ms)
+bool offset_is_unstable(const struct committed_offset *offset)
 {
-    offset->offset = value;
-    offset->leader_epoch = leader_epoch;
-    offset->commit_timestamp_ms = timestamp_ms;
-    mem_free(offset->metadata);
-    offset->metadata = mem_alloc(metadata_size + 1);
-    if (metadata_size > 0) {
-        memcpy(offset->metadata, metadata, metadata_size);
+    return offset->pending > 0 || !list_empty(&offset->txn_commits);
+}
+
+void offset_free_if_unused(struct group *group, struct committed_offset *offset)
+{
+    if (!offset->has_value && !offset->in_doubt && !offset_is_unstable(offset)) {
+        offset_free(group, offset);
     }
-    offset->metadata[metadata_size] = '\0';
+}
+
+void offset_value_copy(struct offset_value *to, const struct offset_value *from)
+{
+    mem_free(to->metadata);
+    *to = *from;
+    to->metadata = mem_strdup(from->metadata);
+}
+
+void offset_set(struct committed_offset *offset, const struct offset_value *value)
+{
+    txn_offsets_discard(offset);
+    offset_value_copy(&offset->value, value);
+    offset->has_value = true;
 }
 
 /* ---- OffsetCommit ---- */
@@ -89,9 +103,9 @@ void offset_set(struct committed_offset *offset, int64_t value, int32_t leader_e
 struct commit_entry {
     char *topic;
     int32_t partition;
-    struct committed_offset value; /* what is in its record only */
-    uint64_t serial;               /* of the offset it is pending on */
-    int16_t *error;                /* in the response; meaningless once the call is gone */
+    struct offset_value value;
+    uint64_t serial; /* of the offset it is pending on */
+    int16_t *error;  /* in the response; meaningless once the call is gone */
 };
 
 struct commit {
@@ -144,17 +158,11 @@ static void on_commit_stored(struct group_write *write, int16_t error)
         ASSERT(offset->pending > 0);
         offset->pending--;
         if (error == KAFKA_NONE) {
-            offset_set(offset, entry->value.offset, entry->value.leader_epoch,
-                       entry->value.metadata, strlen(entry->value.metadata),
-                       entry->value.commit_timestamp_ms);
-            offset->expires_ms = entry->value.expires_ms;
-            offset->topic_id = entry->value.topic_id;
+            offset_set(offset, &entry->value);
             continue;
         }
         offset->in_doubt = offset->in_doubt || !write->refused;
-        if (offset->offset < 0 && offset->pending == 0 && !offset->in_doubt) {
-            offset_free(group, offset);
-        }
+        offset_free_if_unused(group, offset);
     }
     if (group != NULL) {
         group_forget_if_void(group);
@@ -256,8 +264,13 @@ static void add_entry(struct groups *all, struct commit *commit, const struct im
     entry->topic = mem_strdup(topic->name);
     entry->partition = asked->partition_index;
     entry->error = error;
-    offset_set(&entry->value, asked->committed_offset, asked->committed_leader_epoch,
-               asked->committed_metadata.data, (size_t)metadata_size, env_wall_ms(all->env));
+    entry->value = (struct offset_value){.offset = asked->committed_offset,
+                                         .leader_epoch = asked->committed_leader_epoch,
+                                         .metadata = mem_zalloc((size_t)metadata_size + 1),
+                                         .commit_timestamp_ms = env_wall_ms(all->env)};
+    if (metadata_size > 0) {
+        memcpy(entry->value.metadata, asked->committed_metadata.data, (size_t)metadata_size);
+    }
     int64_t most_ms = INT64_MAX - entry->value.commit_timestamp_ms;
     if (keep_ms >= 0) {
         entry->value.expires_ms =
@@ -447,8 +460,8 @@ void group_offset_delete(struct groups *all, struct group_call *call)
     group_removals_end(removals);
 }
 
-/* Offsets that are past retention: of a group without members, which goes itself when it has none
- * (left); of a stable one those of topics to which nobody subscribes any more. */
+/* Deletes offsets past their retention: any offset of an empty group, and those of a stable group's
+ * unsubscribed topics. An empty group is deleted with its last offset. */
 static void expire_group(struct group *group)
 {
     struct groups *all = group->at->all;
@@ -466,9 +479,10 @@ static void expire_group(struct group *group)
     struct committed_offset *next;
     HASH_ITER(hh, group->offsets, offset, next)
     {
-        bool expired = offset->expires_ms > 0 ? offset->expires_ms <= now_ms
-                                              : rests && offset->commit_timestamp_ms <= horizon_ms;
-        if (expired && offset->pending == 0 &&
+        bool expired = offset->value.expires_ms > 0
+                           ? offset->value.expires_ms <= now_ms
+                           : rests && offset->value.commit_timestamp_ms <= horizon_ms;
+        if (expired && !offset_is_unstable(offset) &&
             !subscriptions_may_have(&subscribed, group, offset->topic, strlen(offset->topic))) {
             add_offset(&removal, group, offset);
         }
@@ -545,7 +559,8 @@ void groups_topics_deleted(struct groups *groups, const char *const *topics, int
     mem_free(sorted);
 }
 
-/* The image is no older than any commit here: it has told of our leadership, which came after. */
+/* Deletes the offsets of deleted or recreated topics. The image made this broker the leader, so it
+ * is newer than every loaded commit. */
 static void remove_unknown(struct group *group)
 {
     const struct image *image = group->at->all->image;
@@ -555,8 +570,8 @@ static void remove_unknown(struct group *group)
     HASH_ITER(hh, group->offsets, offset, next)
     {
         const struct image_topic *topic = image_topic_by_name(image, offset->topic);
-        bool same = topic != NULL &&
-                    (uuid_is_zero(&offset->topic_id) || uuid_equal(&offset->topic_id, &topic->id));
+        bool same = topic != NULL && (uuid_is_zero(&offset->value.topic_id) ||
+                                      uuid_equal(&offset->value.topic_id, &topic->id));
         if (!same) {
             add_offset(&removal, group, offset);
         }

@@ -90,7 +90,7 @@ void group_record_tombstone(const char *group_id, struct group_record *out)
 }
 
 void group_record_of_offset(const char *group_id, const char *topic, int32_t partition,
-                            const struct committed_offset *from, struct group_record *out)
+                            const struct offset_value *from, struct group_record *out)
 {
     struct offset_commit_value value;
     wire_defaults(&wire_offset_commit_value, &value);
@@ -124,8 +124,8 @@ static bool get_value(struct wire_in *in, const struct wire_message *message, vo
     return wire_decode(message, version, in, body, arena) == ERR_NONE;
 }
 
-static bool apply_offset(struct coordinator *at, struct wire_in *key, struct wire_in *value,
-                         struct arena *arena)
+static bool apply_offset(struct coordinator *at, int64_t txn_producer_id, struct wire_in *key,
+                         struct wire_in *value, struct arena *arena)
 {
     struct offset_commit_key k;
     if (wire_decode(&wire_offset_commit_key, 0, key, &k, arena) != ERR_NONE || k.group.size < 0 ||
@@ -149,10 +149,17 @@ static bool apply_offset(struct coordinator *at, struct wire_in *key, struct wir
     struct group *group = group_make(at, k.group.data, (size_t)k.group.size);
     struct committed_offset *offset =
         offset_make(group, k.topic.data, (size_t)k.topic.size, k.partition);
-    offset_set(offset, v.offset, v.leader_epoch, v.metadata.data,
-               v.metadata.size > 0 ? (size_t)v.metadata.size : 0, v.commit_timestamp);
-    offset->expires_ms = v.expire_timestamp > 0 ? v.expire_timestamp : 0;
-    offset->topic_id = v.topic_id;
+    struct offset_value commit = {.offset = v.offset,
+                                  .leader_epoch = v.leader_epoch,
+                                  .topic_id = v.topic_id,
+                                  .metadata = wire_str_dup(arena, v.metadata),
+                                  .commit_timestamp_ms = v.commit_timestamp,
+                                  .expires_ms = v.expire_timestamp > 0 ? v.expire_timestamp : 0};
+    if (txn_producer_id >= 0) {
+        txn_offsets_add(group, offset, txn_producer_id, &commit);
+    } else {
+        offset_set(offset, &commit);
+    }
     return true;
 }
 
@@ -214,6 +221,16 @@ static void load_group(struct group *group, const struct group_metadata_value *f
     }
 }
 
+/* Offsets have their own tombstones and outlive this one: Kafka also writes it when it converts a
+ * classic group to the consumer protocol (KIP-848). */
+static void apply_group_tombstone(struct group *group, struct arena *arena)
+{
+    struct group_metadata_value empty = {
+        .protocol = WIRE_STR_NULL, .leader = WIRE_STR_NULL, .current_state_timestamp = -1};
+    load_group(group, &empty, arena);
+    group_forget_if_void(group);
+}
+
 static bool apply_group(struct coordinator *at, struct wire_in *key, struct wire_in *value,
                         struct arena *arena)
 {
@@ -224,7 +241,7 @@ static bool apply_group(struct coordinator *at, struct wire_in *key, struct wire
     if (value == NULL) {
         struct group *group = group_find(at, k.group.data, (size_t)k.group.size);
         if (group != NULL) {
-            group_free(group);
+            apply_group_tombstone(group, arena);
         }
         return true;
     }
@@ -232,7 +249,7 @@ static bool apply_group(struct coordinator *at, struct wire_in *key, struct wire
     if (!get_value(value, &wire_group_metadata_value, &v, arena)) {
         return false;
     }
-    /* A group has members only with all that members need of it. */
+    /* A group with members needs a protocol and a leader. */
     if (v.members.count > 0 &&
         (v.protocol_type.size <= 0 || v.protocol.size < 0 || v.leader.size < 0)) {
         return false;
@@ -241,8 +258,8 @@ static bool apply_group(struct coordinator *at, struct wire_in *key, struct wire
     return true;
 }
 
-bool group_record_apply(struct coordinator *at, const uint8_t *key, int32_t key_size,
-                        const uint8_t *value, int32_t value_size)
+bool group_record_apply(struct coordinator *at, int64_t txn_producer_id, const uint8_t *key,
+                        int32_t key_size, const uint8_t *value, int32_t value_size)
 {
     if (key_size < 2) {
         return false;
@@ -252,9 +269,9 @@ bool group_record_apply(struct coordinator *at, const uint8_t *key, int32_t key_
     struct wire_in v = wire_in_of(value, value_size > 0 ? (size_t)value_size : 0);
     struct wire_in *v_or_null = value_size >= 0 ? &v : NULL;
     int16_t kind = wire_get_i16(&k);
-    bool ok = true; /* other kinds (consumer, share, streams groups) are not ours */
+    bool ok = true; /* consumer, share and streams group records are skipped */
     if (kind == KIND_OFFSET || kind == KIND_OFFSET_OLD) {
-        ok = apply_offset(at, &k, v_or_null, &arena);
+        ok = apply_offset(at, txn_producer_id, &k, v_or_null, &arena);
     } else if (kind == KIND_GROUP) {
         ok = apply_group(at, &k, v_or_null, &arena);
     }

@@ -7,3 +7,4 @@ unit_test(test_group_failover SOURCES test_group_failover.c ${house} USES ${uses
 unit_test(test_group_crowds SOURCES test_group_crowds.c ${house} USES ${uses})
 unit_test(test_group_rules SOURCES test_group_rules.c ${house} USES ${uses})
 unit_test(test_group_chaos SOURCES test_group_chaos.c ${house} USES ${uses})
+unit_test(test_group_txn_offsets SOURCES test_group_txn_offsets.c ${house} USES ${uses})
