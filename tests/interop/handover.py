@@ -6,10 +6,12 @@
 A combined node of ours writes a plain topic of several segments, by an idempotent producer, and a compacted one, compacts
 it and stops; Apache Kafka starts on its directories, metadata log included, serves every record, takes more from the same
 place on, transactions too, compacts, and is killed with -9; ours starts on that, and shows no record of a transaction that
-was aborted to who asks for committed ones. In the environment: as for three.py.
+was aborted to who asks for committed ones. Kafka also writes committed, aborted and open transactional offset commits,
+and both brokers must return the same offsets for them. In the environment: as for three.py.
 """
 import os
 import re
+import struct
 import subprocess
 import sys
 import time
@@ -18,6 +20,7 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 import three  # noqa: E402  (found through the line above)
+from admin import Conn, text  # noqa: E402
 from three import cluster, create  # noqa: E402
 
 KEYS = 60
@@ -26,6 +29,10 @@ COMMON = ('offsets.topic.num.partitions=1', 'log.cleaner.backoff.ms=500', 'log.f
           'log.initial.task.delay.ms=500')
 PLAIN = [('segment.bytes', '1048576')]
 COMPACT = [('cleanup.policy', 'compact'), ('min.cleanable.dirty.ratio', '0.01'), ('segment.bytes', '1048576')]
+OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, INIT_PRODUCER_ID, ADD_OFFSETS_TO_TXN, END_TXN = 8, 9, 10, 22, 25, 26
+TXN_OFFSET_COMMIT, DELETE_GROUPS = 28, 42
+RETRIABLE = 14, 15, 16, 51  # the coordinator is not ready; CONCURRENT_TRANSACTIONS
+UNSTABLE_OFFSET_COMMIT = 88
 
 
 class Kafka(three.Apache):
@@ -110,6 +117,70 @@ class Story:
         return count
 
 
+class TransactionalOffsets:
+    """Each group commits offset 5 of plain-0, then 99 in a transaction. The group id says what happens next."""
+
+    def __init__(self, broker):
+        self.broker, self.producers = broker, {}
+        self.expected = {'committed': 99, 'aborted': 5, 'overwritten': 7, 'deleted': -1, 'open': 5}
+
+    def call(self, key, version, body, error_at=-2):
+        """Retries until the error code at byte `error_at` of the response is 0, and returns the response."""
+        deadline = time.monotonic() + 60
+        while True:
+            with Conn(self.broker.address) as conn:
+                response = conn.ask(key, version, body).data[4:]
+            error, = struct.unpack_from('>h', response, error_at)
+            if error == 0:
+                return response
+            assert error in RETRIABLE and time.monotonic() < deadline, 'API %d: error %d' % (key, error)
+            time.sleep(0.1)
+
+    @staticmethod
+    def topics(offset):
+        return struct.pack('>i', 1) + text('plain') + struct.pack('>iiq', 1, 0, offset) + text('')
+
+    def commit(self, group, offset):
+        self.call(OFFSET_COMMIT, 2, text(group) + struct.pack('>ihq', -1, 0, -1) + self.topics(offset))
+
+    def end_transaction(self, group, commit):
+        self.call(END_TXN, 1, text(group) + self.producers.pop(group) + struct.pack('>?', commit))
+        deadline = time.monotonic() + 60
+        while self.fetch(group, True)[1] == UNSTABLE_OFFSET_COMMIT:  # Kafka writes the marker after it responds
+            assert time.monotonic() < deadline, 'no marker for group ' + group
+            time.sleep(0.1)
+
+    def fetch(self, group, require_stable):
+        """Returns the offset and the partition's error code. Version 7 uses compact lengths and tagged fields."""
+        body = bytes([0, len(group) + 1]) + group.encode() + b'\2\6plain\2' + struct.pack('>ix?x', 0, require_stable)
+        response = self.call(OFFSET_FETCH, 7, body, error_at=-3)
+        return struct.unpack_from('>q5xh', response, -20)
+
+    def write(self):
+        for group in self.expected:  # also used as the transactional id
+            for key_type in b'\0', b'\1':
+                self.call(FIND_COORDINATOR, 1, text(group) + key_type, error_at=4)
+            self.commit(group, 5)
+            id_and_epoch = self.call(INIT_PRODUCER_ID, 1, text(group) + struct.pack('>i', 900000), error_at=4)[6:]
+            self.producers[group] = id_and_epoch
+            self.call(ADD_OFFSETS_TO_TXN, 1, text(group) + id_and_epoch + text(group))
+            self.call(TXN_OFFSET_COMMIT, 1, text(group) + text(group) + id_and_epoch + self.topics(99))
+        self.commit('overwritten', 7)
+        self.call(DELETE_GROUPS, 1, struct.pack('>i', 1) + text('deleted'))
+        for group in 'deleted', 'committed', 'aborted', 'overwritten':
+            self.end_transaction(group, group != 'aborted')
+
+    def commit_open_transaction(self):
+        self.end_transaction('open', True)
+        self.expected['open'] = 99
+
+    def check(self):
+        for group, offset in self.expected.items():
+            stable = (-1, UNSTABLE_OFFSET_COMMIT) if group in self.producers else (offset, 0)
+            got = self.fetch(group, False), self.fetch(group, True)
+            assert got == ((offset, 0), stable), 'group %s: got %s, expected offset %d' % (group, got, offset)
+
+
 def size_of(broker, topic):
     path = os.path.join(broker.data, topic + '-0')
     return sum(os.path.getsize(os.path.join(path, name)) for name in os.listdir(path) if name.endswith('.log'))
@@ -135,10 +206,16 @@ def main():
     assert before < story.compacted // 2
     assert broker.stop() == 0, broker.log()
     kafka = Kafka(broker)
+    offsets = TransactionalOffsets(broker)
     for end in ('clean', 'killed'):
         kafka.start()
         assert story.read() == before
         story.write(2000, 20000)
+        if end == 'clean':
+            offsets.write()
+        else:
+            offsets.commit_open_transaction()
+        offsets.check()
         story.transact(50)
         story.read_transacted()
         compacted_below(broker, 2000000)
@@ -152,6 +229,8 @@ def main():
         wrong = [line for line in kafka.log().splitlines() if '] ERROR ' in line and not usual.search(line)]
         assert not wrong, '\n'.join(wrong[:20])
         broker.start()
+        offsets.check()
+        assert ('has an open transaction' in broker.log()) == (end == 'clean'), broker.log()
         assert story.read() == before
         story.read_transacted()
         if end == 'clean':

@@ -117,7 +117,7 @@ static struct buf *batch_of_commit(int64_t base_offset, int32_t epoch, int64_t v
 {
     struct group_record record = {0};
     char no_metadata[] = "";
-    struct committed_offset offset = {.metadata = no_metadata, .commit_timestamp_ms = 1000};
+    struct offset_value offset = {.metadata = no_metadata, .commit_timestamp_ms = 1000};
     struct batch_builder builder;
     struct bytes bytes = {0};
     offset.offset = value;

@@ -411,6 +411,28 @@ static void test_header_of_what_is_left(void **state)
     bytes_free(&bytes);
 }
 
+/* An aborted or open offset commit must not remove the last committed offset of its key. */
+static void test_uncommitted_records_supersede_nothing(void **state)
+{
+    (void)state;
+    struct rig *r = rules_rig(true);
+    int64_t now_ms = env_wall_ms(r->env);
+    assert_int_equal(put(r, "aab"), 0);
+    copy(r, &(struct shape){
+                .key = "a", .flags = BATCH_TRANSACTIONAL, .producer = 1, .timestamp = now_ms});
+    /* "x" ends the transaction without committing it. */
+    copy(r, &(struct shape){.key = "x",
+                            .flags = BATCH_TRANSACTIONAL | BATCH_CONTROL,
+                            .producer = 1,
+                            .timestamp = now_ms});
+    settle(r);
+    copy(r, &(struct shape){
+                .key = "b", .flags = BATCH_TRANSACTIONAL, .producer = 2, .timestamp = now_ms});
+    settle(r);
+    assert_string_equal(holds(r), "a1 b2 a3 x4 b5");
+    rig_free(r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -423,6 +445,7 @@ int main(void)
         cmocka_unit_test(test_unreadable_batch_keeps_tombstones),
         cmocka_unit_test(test_cut_makes_dirty),
         cmocka_unit_test(test_transactions_stay),
+        cmocka_unit_test(test_uncommitted_records_supersede_nothing),
         cmocka_unit_test(test_tombstone_of_a_transaction),
         cmocka_unit_test(test_overdue_is_rolled),
         cmocka_unit_test(test_largest_time_has_a_record),
