@@ -8,6 +8,7 @@
 #include "common/base/assert.h"
 #include "common/wire/table.h"
 #include "common/wire/string_codec.h"
+#include "common/base/utf8.h"
 
 struct decoder {
     struct wire_in *in;
@@ -88,16 +89,20 @@ static struct wire_str get_string(struct decoder *d, const struct wire_field *f)
 {
     struct wire_str raw;
     raw.data = (const char *)get_blob(d, f, 2, &raw.size);
-    struct wire_str s = wire_str_import(d->arena, raw);
-    if (s.data == raw.data) {
-        return s;
+    if (raw.size <= 0 || utf8_is_plain(raw.data, (size_t)raw.size)) {
+        return raw;
     }
-    /* Replacement characters can make a string too long to be echoed or stored. */
-    if ((size_t)s.size > d->budget_bytes || wire_str_encoded_size(s) > INT16_MAX) {
-        fail(d, ERR_TOO_LARGE);
+    size_t size = utf8_convert(UTF8_STANDARD, raw.data, (size_t)raw.size, UTF8_INTERNAL, NULL);
+    char *data = get_memory(d, size, 1);
+    if (data == NULL) {
         return wire_str("");
     }
-    d->budget_bytes -= (size_t)s.size;
+    utf8_convert(UTF8_STANDARD, raw.data, (size_t)raw.size, UTF8_INTERNAL, data);
+    struct wire_str s = {data, (int32_t)size};
+    /* Replacement characters can make a string too long to be echoed or stored. */
+    if (wire_str_encoded_size(s) > INT16_MAX) {
+        fail(d, ERR_TOO_LARGE);
+    }
     return s;
 }
 

@@ -209,6 +209,13 @@ class Operator(Fixture):
         self.call(DELETE_GROUPS, 0, array(string(group)))
         self.assertIn('group forged?1?2?3?4?5?6?\u00e9: deleted', self.broker.log())
 
+    def test_string_too_long_after_replacement_closes_the_connection(self):
+        longest = b'\xff' * 10922 + b'a'
+        self.assertEqual(self.fetch('any', longest), (-1, ''))
+        self.assertRaises(ConnectionError, self.fetch, 'any', longest + b'a')
+        self.assertRaises(ConnectionError, self.join, 'any', 'i', 'type', 'name', longest + b'a')
+        self.assertEqual(self.fetch('any'), (-1, ''))
+
     def test_console_distinguishes_groups(self):
         for group in 'c', 'c\0a', 'c\0b':
             self.assertEqual(self.commit(group, 0), 0)

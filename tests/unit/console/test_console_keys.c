@@ -432,10 +432,32 @@ static void test_every_completion_is_a_command(void **state)
     }
 }
 
+/* A truncated id could select a different group. */
+static void test_long_group_id_is_not_truncated(void **state)
+{
+    (void)state;
+    static char id[2000];
+    memset(id, 'a', sizeof id - 1);
+    struct model *renamed = model_copy(model);
+    renamed->groups[0].group = id;
+    model_freeze(renamed);
+    ui_show(&ui, renamed);
+    keys("5/aaaa\ng:reset-offsets latest\n");
+    assert_non_null(strstr(ui.message, "the group id exceeds 511 bytes"));
+    model_unref(renamed);
+
+    struct marks marks = {0};
+    marks_set(&marks, id, 0, true);
+    assert_true(marks_has(&marks, id, 0));
+    assert_false(marks_has(&marks, id + 1, 0));
+    marks_clear(&marks);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_marked_rows, start, stop),
+        cmocka_unit_test_setup_teardown(test_long_group_id_is_not_truncated, start, stop),
         cmocka_unit_test_setup_teardown(test_what_is_of_one_row_is_refused_while_several_are_marked,
                                         start, stop),
         cmocka_unit_test_setup_teardown(test_the_one_marked_row_is_meant, start, stop),

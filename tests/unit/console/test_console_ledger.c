@@ -18,6 +18,7 @@
 #include "console/recall.h"
 #include "tests/unit/console/acting.h"
 #include "tests/unit/console/stand.h"
+#include "common/base/utf8.h"
 
 static struct stand stand;
 static struct action action;
@@ -518,6 +519,19 @@ static void test_the_last_is_the_last_by_any_clock(void **state)
     }
 }
 
+/* Undo must find the same group again. */
+static void test_group_id_with_nul_round_trips(void **state)
+{
+    (void)state;
+    struct action_record *r = NULL;
+    evacuate();
+    snprintf(action.wish.group, sizeof action.wish.group, "a" UTF8_INTERNAL_NUL "b");
+    assert_int_equal(ledger_sending(ledger, &action, &why), ERR_NONE);
+    assert_int_equal(ledger_read(root, action.record_id, &r, &why), ERR_NONE);
+    assert_string_equal(r->group, action.wish.group);
+    record_free(r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -534,6 +548,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_move_called_off_stays_so, start, stop),
         cmocka_unit_test_setup_teardown(test_what_others_changed_is_theirs, start, stop),
         cmocka_unit_test_setup_teardown(test_files_that_are_not_whole, start, stop),
+        cmocka_unit_test_setup_teardown(test_group_id_with_nul_round_trips, start, stop),
         cmocka_unit_test_setup_teardown(test_a_torn_line_takes_no_other_with_it, start, stop),
         cmocka_unit_test_setup_teardown(test_the_last_is_the_last_by_any_clock, start, stop),
     };

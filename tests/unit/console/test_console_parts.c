@@ -482,7 +482,7 @@ static void test_json_holds_null_for_the_unknown(void **state)
     to = open_memstream(&text, &size);
     json_print(m, &(struct view_target){.id = VIEW_TOPICS, .broker = MODEL_NO_BROKER}, to);
     fclose(to);
-    assert_non_null(strstr(text, "evil?[2Jname?"));
+    assert_non_null(strstr(text, "evil\\u001B[2Jname\xef\xbf\xbd"));
     free(text);
     for (int id = 0; id < VIEW_NAMED_COUNT; id++) {
         to = open_memstream(&text, &size);

@@ -1,6 +1,7 @@
 /* What a controller listener serves: requests that brokers send in a client's stead are opened and
  * done, or refused when they are not to be handed on; and controllers say where they are. */
 #include "tests/unit/node/desk.h"
+#include "broker/api/api.h"
 
 static const char *const two_listeners[] = {
     "listeners=PLAINTEXT://10.0.0.1:9092,CONTROLLER://10.0.0.1:9093",
@@ -232,12 +233,31 @@ static void test_where_controllers_are(void **state)
     desk_free(d);
 }
 
+static void test_envelope_decode_limit(void **state)
+{
+    (void)state;
+    struct desk *d = desk_new(23, two_listeners);
+    struct line *l = line_new_at(d, 9093);
+    struct arena arena = {0};
+    struct letter letter;
+    struct create_topics_request *request = topic_of(&arena, "a");
+    __typeof__(&request->topics.items[0].configs) configs = &request->topics.items[0].configs;
+    configs->count = API_DECODED_MAX_BYTES / sizeof *configs->items + 1;
+    configs->items = arena_array(&arena, (size_t)configs->count, sizeof *configs->items);
+    letter_write(&letter, WIRE_CREATE_TOPICS, 7, request);
+    expect_refused(l, &letter, KAFKA_INVALID_REQUEST);
+    arena_free(&arena);
+    line_free(l);
+    desk_free(d);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_carried_out),     cmocka_unit_test(test_all_are_taken),
-        cmocka_unit_test(test_describe_quorum), cmocka_unit_test(test_refused),
-        cmocka_unit_test(test_not_for_clients), cmocka_unit_test(test_where_controllers_are),
+        cmocka_unit_test(test_carried_out),           cmocka_unit_test(test_all_are_taken),
+        cmocka_unit_test(test_describe_quorum),       cmocka_unit_test(test_refused),
+        cmocka_unit_test(test_envelope_decode_limit), cmocka_unit_test(test_not_for_clients),
+        cmocka_unit_test(test_where_controllers_are),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -267,6 +267,7 @@ static void test_compact_strings_have_a_limit(void **state)
     struct bytes bytes = hex_bytes("818002"); /* 32768 + 1 */
     uint8_t *rest = bytes_extend(&bytes, 33000);
     memset(rest, 0, 33000);
+    memset(rest, 'a', 32767);
     struct arena arena = {0};
     struct topic_record topic;
     struct wire_in in = wire_in_of(bytes.data, bytes.size);
