@@ -10,7 +10,7 @@ FILE_LINES = 600
 FUNCTION_LINES = 70
 COLUMNS = 100
 TOP_LEVEL = {"CMakeLists.txt", "CMakePresets.json", "README.md", "LICENSE",
-             "broker", "common", "conf", "console", "tests"}
+             "broker", "common", "conf", "console", "findings", "tests"}
 IGNORED_TOP_LEVEL = {"build", "barnabas-data"}
 
 # Where the world may be touched: everyone else asks broker/env.
