@@ -189,8 +189,8 @@ class Protocol(Fixture):
                 (DELETE_TOPICS, 1, array(string(name)) + pack('i', 30000), 'iis', UNKNOWN_TOPIC)):
             with self.subTest(key=key):
                 self.assertEqual(skip(self.call(key, version, body), before_error).take('h'), expected)
-        self.assertNotEqual(self.describe_config(name, 'retention.ms')[0], 0)
-        self.assertNotEqual(self.set_config(name, 'retention.ms', '1'), 0)
+        self.assertEqual(self.describe_config(name, 'retention.ms')[0], INVALID_TOPIC)
+        self.assertEqual(self.set_config(name, 'retention.ms', '1'), INVALID_TOPIC)
 
     def test_config_names_and_values(self):
         self.assertEqual(self.set_config('t', 'retention.ms\0x', '1'), INVALID_CONFIG)

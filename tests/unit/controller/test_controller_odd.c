@@ -47,7 +47,7 @@ static void a_resource_name_with_a_nul_is_no_resources(void **state)
         struct rig_call call;
         rig_exchange(&rig, &call, INCREMENTAL, 1, &request);
         assert_int_equal(call.response.configs.responses.items[0].error_code,
-                         asked[i].type == OF_TOPIC ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
+                         asked[i].type == OF_TOPIC ? KAFKA_INVALID_TOPIC_EXCEPTION
                                                    : KAFKA_INVALID_REQUEST);
         rig_call_free(&call);
     }
