@@ -217,7 +217,7 @@ static void on_remote(void *ctx, const struct client_answer *answer)
 {
     struct link *link = ctx;
     struct api_controller_call *outer = link->outer;
-    if (answer->error == ERR_UNSUPPORTED) {
+    if (answer->not_sent && answer->error == ERR_UNSUPPORTED) {
         trace_warn(env_trace(link->broker->env), "%s", answer->why);
         fail(link, KAFKA_UNSUPPORTED_VERSION, "the active controller does not know this request");
         return;

@@ -58,7 +58,8 @@ static void tell_all(struct node_link *link, struct list *list, enum err error, 
 {
     list_splice(&link->failed, list);
     while (!list_empty(&link->failed)) {
-        struct client_answer answer = {.error = error, .why = why};
+        struct client_answer answer = {
+            .error = error, .why = why, .not_sent = list == &link->waiting};
         tell(CONTAINER_OF(link->failed.next, struct link_request, node), &answer);
     }
 }
@@ -103,7 +104,7 @@ static void send_waiting(struct node_link *link)
         struct err_text text = {""};
         enum err error = client_conn_send(link->client, &asked, env_now_ms(link->env), &text);
         if (error != ERR_NONE) {
-            struct client_answer answer = {.error = error, .why = text.text};
+            struct client_answer answer = {.error = error, .why = text.text, .not_sent = true};
             tell(request, &answer);
         }
     }

@@ -133,13 +133,16 @@ void ask_fail(struct ask *ask, enum err error, int16_t kafka_error, const char *
     list_push(&ask->cluster->failed, &ask->node);
 }
 
+/* Only waiting requests reach `failed` (ask_unqueue asserts it), so none of them was sent. */
 static void tell_failed(struct cluster *c)
 {
     struct list *node;
     while ((node = list_pop(&c->failed)) != NULL) {
         struct ask *ask = CONTAINER_OF(node, struct ask, node);
-        struct client_answer answer = {
-            .error = ask->error, .why = ask->why, .kafka_error = ask->kafka_error};
+        struct client_answer answer = {.error = ask->error,
+                                       .why = ask->why,
+                                       .not_sent = true,
+                                       .kafka_error = ask->kafka_error};
         ask->request.done(ask->request.ctx, &answer);
         ask_free(ask);
     }

@@ -103,7 +103,7 @@ static inline struct cluster_target cluster_coordinator(const char *group)
  * `done`: ERR_TIMEOUT, ERR_UNSUPPORTED, ERR_NOT_FOUND (no such broker in the cluster), what the
  * transport said (ERR_REFUSED, ERR_UNREACHABLE, ERR_CLOSED, ...), ERR_CORRUPT (the broker does not
  * speak the protocol), ERR_BUSY with kafka_error (the coordinator is not available yet), ERR_ACCESS
- * likewise. */
+ * likewise. Only client_answer.not_sent shows that the request had no effect. */
 void cluster_send(struct cluster *c, struct cluster_target target,
                   const struct client_request *request, int64_t now_ms);
 /* Where the brokers are is asked anew before the next request that needs to know. */

@@ -29,8 +29,10 @@ struct client_sasl;
 enum { CLIENT_MUTE_MS = 3000 };
 
 struct client_answer {
-    enum err error;       /* ERR_NONE, or why there is no response */
-    const char *why;      /* reads on its own, names the broker; "" without an error */
+    enum err error;  /* ERR_NONE, or why there is no response */
+    const char *why; /* reads on its own, names the broker; "" without an error */
+    bool not_sent; /* the request failed before any byte was passed to the transport. Otherwise the
+                      broker may have executed it, whatever `error` is. */
     int16_t kafka_error;  /* the broker's code when `error` comes from one (a lookup it refused),
                              else 0 */
     int16_t version;      /* of the response */

@@ -297,12 +297,6 @@ int16_t action_code_of_coordinator(int16_t code)
     return code == KAFKA_COORDINATOR_NOT_AVAILABLE ? KAFKA_REQUEST_TIMED_OUT : code;
 }
 
-bool action_never_left(enum err error)
-{
-    return error == ERR_REFUSED || error == ERR_UNREACHABLE || error == ERR_NOT_FOUND ||
-           error == ERR_UNSUPPORTED;
-}
-
 /* It ends between its batches, or in the middle of one. */
 static void stopped(struct action *a, const char *why)
 {
@@ -401,29 +395,20 @@ bool action_answered(struct action *a, const struct action_answer *answer, int64
     ASSERT(a->state == ACTION_UNDER_WAY);
     a->answered_ms = now_ms;
     a->untold_ms = 0;
-    switch (answer->error) {
-    case ERR_NONE:
+    if (answer->error == ERR_NONE) {
         answered_code(a, answer);
-        break;
-    case ERR_REFUSED:
-    case ERR_UNREACHABLE:
-    case ERR_NOT_FOUND:
-    case ERR_UNSUPPORTED:
-        if (!is_first(a)) {
-            stage_cut(a, false);
-            stopped(a, answer->why);
-            break;
-        }
-        if (answer->error == ERR_UNSUPPORTED) {
-            text_add(advice, "This broker does not serve %s.", action_kind_of(a)->api);
-        } else {
-            text_add(advice, "The broker could not be reached. Nothing was changed.");
-        }
-        not_sent(a, answer->why, advice);
-        break;
-    default:
+    } else if (!answer->not_sent) {
         unknown(a, answer->why, 0);
-        break;
+    } else if (!is_first(a)) {
+        stage_cut(a, false);
+        stopped(a, answer->why);
+    } else if (answer->error == ERR_UNSUPPORTED) {
+        text_add(advice, "This broker does not serve %s.", action_kind_of(a)->api);
+        not_sent(a, answer->why, advice);
+    } else if (answer->error == ERR_ACCESS) {
+        not_sent(a, answer->why, "Access was denied. Nothing was changed.");
+    } else {
+        not_sent(a, answer->why, "The broker could not be reached. Nothing was changed.");
     }
     return close_hidden(a);
 }

@@ -261,6 +261,7 @@ int action_batch_find(const struct action_plan *plan, struct action_batch batch,
 struct action_answer {
     enum err error;      /* ERR_NONE: the cluster answered, and `code` is its word */
     const char *why;     /* of `error`; reads on its own */
+    bool not_sent;       /* with `error`: nothing was sent; otherwise the outcome is unknown */
     int16_t code;        /* Kafka's, of the whole request or of the first part that failed */
     const char *message; /* the cluster's own words, or NULL */
     int done;            /* parts of the request that were carried out though `code` is an error */
@@ -275,9 +276,6 @@ bool action_code_is_told(int16_t code, int16_t so_far);
 /* What a group's coordinator has answered to a change, for action_answer: it says that it is not
  * available, too, of what it wrote and did not see copied in time, which may count all the same. */
 int16_t action_code_of_coordinator(int16_t code);
-/* The request did not leave: nobody was there, or nobody there knows it. Of any other error nothing
- * follows. */
-bool action_never_left(enum err error);
 
 enum action_result {
     ACTION_DONE,

@@ -325,7 +325,7 @@ static const char *result_of(const struct action_answer *answer)
                : answer->done > 0                        ? "partly"
                                                          : "refused";
     }
-    return action_never_left(answer->error) ? "not sent" : "unknown";
+    return answer->not_sent ? "not sent" : "unknown";
 }
 
 void ledger_answered(struct ledger *l, const struct action *a, const struct action_answer *answer)

@@ -69,7 +69,8 @@ static void on_answer(void *ctx, const struct client_answer *from)
 {
     struct elect *e = ctx;
     struct err_text message;
-    struct action_answer answer = {.error = from->error, .why = from->why};
+    struct action_answer answer = {
+        .error = from->error, .why = from->why, .not_sent = from->not_sent};
     if (from->error == ERR_NONE) {
         answer = read_answer(e, from->response, &message);
     }

@@ -77,7 +77,8 @@ static void on_answer(void *ctx, const struct client_answer *from)
 {
     struct object *o = ctx;
     struct err_text message;
-    struct action_answer answer = {.error = from->error, .why = from->why};
+    struct action_answer answer = {
+        .error = from->error, .why = from->why, .not_sent = from->not_sent};
     if (from->error == ERR_NONE) {
         answer = read_answer(o, from->response, &message);
     } else if (from->kafka_error != KAFKA_NONE) { /* of the search for the coordinator */
@@ -178,17 +179,18 @@ struct part {
     int count; /* of resources */
 };
 
-/* All parts have been answered: the first failure is told. */
+/* Reports the combined result once every request has completed. */
 static void conclude(struct object *o)
 {
     struct action_answer answer = {.why = o->why.text, .message = o->why.text};
     answer.error = o->error;
+    answer.not_sent = !o->any_sent;
     answer.code = o->code;
     answer.done = o->code == KAFKA_NONE && o->error == ERR_NONE ? 0 : o->good;
-    if (o->error != ERR_NONE && o->good > 0) { /* one broker was not reached, others were */
+    /* One broker was not reached, but others responded. */
+    if (o->error != ERR_NONE && (o->good > 0 || (o->error_not_sent && o->any_sent))) {
         answer.error = ERR_NONE;
-        answer.code =
-            action_never_left(o->error) ? KAFKA_BROKER_NOT_AVAILABLE : KAFKA_REQUEST_TIMED_OUT;
+        answer.code = o->error_not_sent ? KAFKA_BROKER_NOT_AVAILABLE : KAFKA_REQUEST_TIMED_OUT;
     }
     object_free(o);
     o->done(o->ctx, &answer);
@@ -201,23 +203,26 @@ static void on_part(void *ctx, const struct client_answer *from)
     const struct incremental_alter_configs_response *r = from->response;
     bool fine = o->error == ERR_NONE && o->code == KAFKA_NONE;
     int good = 0;
-    /* What may have been done all the same counts more than what was not. */
-    bool open = from->error != ERR_NONE && !action_never_left(from->error);
-    if (from->error != ERR_NONE && (fine || open)) {
+    o->any_sent = o->any_sent || !from->not_sent;
+    /* The first failure is reported, but an unknown outcome replaces a definite one. */
+    if (from->error != ERR_NONE && (fine || !from->not_sent)) {
         o->error = from->error;
+        o->error_not_sent = from->not_sent;
         o->code = KAFKA_NONE;
         err_set(&o->why, "%s", from->why);
     }
     for (int32_t i = 0; from->error == ERR_NONE && i < r->responses.count; i++) {
         const struct incremental_alter_configs_response_response *one = &r->responses.items[i];
         good += one->error_code == KAFKA_NONE;
-        if (one->error_code != KAFKA_NONE && fine) {
+        if (one->error_code != KAFKA_NONE && (fine || action_code_tells_nothing(one->error_code))) {
             fine = false;
+            o->error = ERR_NONE;
             o->code = one->error_code;
             told(one->error_code, one->error_message, &o->why);
         }
     }
-    if (from->error == ERR_NONE && good < p->count && fine) {
+    if (from->error == ERR_NONE && r->responses.count < p->count) {
+        o->error = ERR_NONE;
         o->code = not_named(&o->why).code;
     }
     o->good += good;

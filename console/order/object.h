@@ -18,7 +18,9 @@ struct object {
     /* Of an action of several requests, as answered so far. */
     int pending;
     int good; /* resources */
+    bool any_sent;
     enum err error;
+    bool error_not_sent; /* the request that failed with `error` was not sent */
     int16_t code;
     struct err_text why;
     void (*done)(void *ctx, const struct action_answer *answer);

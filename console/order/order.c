@@ -65,7 +65,8 @@ static void on_whose(void *ctx, const struct client_answer *from)
     if (o->ended) {
         return;
     }
-    if (from->error == ERR_UNSUPPORTED || (from->error == ERR_NONE && !told) || /* as of old */
+    /* Old brokers cannot report a cluster id. */
+    if ((from->not_sent && from->error == ERR_UNSUPPORTED) || (from->error == ERR_NONE && !told) ||
         (told && (wanted[0] == '\0' || wire_str_is(r->cluster_id, wanted)))) {
         send(o);
         return;
@@ -75,7 +76,7 @@ static void on_whose(void *ctx, const struct client_answer *from)
     } else {
         text_add(why, "%s", from->why);
     }
-    on_answer(o, &(struct action_answer){.error = ERR_REFUSED, .why = why});
+    on_answer(o, &(struct action_answer){.error = ERR_REFUSED, .why = why, .not_sent = true});
 }
 
 static void ask_whose(struct order *o)

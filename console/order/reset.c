@@ -81,7 +81,8 @@ static void on_answer(void *ctx, const struct client_answer *from)
 {
     struct reset *r = ctx;
     struct err_text message;
-    struct action_answer answer = {.error = from->error, .why = from->why};
+    struct action_answer answer = {
+        .error = from->error, .why = from->why, .not_sent = from->not_sent};
     if (from->error == ERR_NONE && r->deletes) {
         answer = read_deleted(r, from->response, &message);
     } else if (from->error == ERR_NONE) {

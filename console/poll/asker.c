@@ -228,7 +228,8 @@ static void on_refusal(uv_timer_t *timer)
     LIST_FOREACH(node, &a->refused) {
         struct refused *r = CONTAINER_OF(node, struct refused, link);
         list_remove(&r->link);
-        r->done(r->ctx, &(struct client_answer){.error = ERR_ACCESS, .why = r->why});
+        r->done(r->ctx,
+                &(struct client_answer){.error = ERR_ACCESS, .why = r->why, .not_sent = true});
         mem_free(r);
     }
 }

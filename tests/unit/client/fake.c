@@ -100,6 +100,7 @@ void told_done(void *ctx, const struct client_answer *answer)
     t->order = ++told_total;
     t->error = answer->error;
     t->kafka_error = answer->kafka_error;
+    t->not_sent = answer->not_sent;
     t->version = answer->version;
     t->responded = answer->response != NULL;
     snprintf(t->why, sizeof t->why, "%s", answer->why);

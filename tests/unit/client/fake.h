@@ -48,6 +48,7 @@ struct told {
     int16_t kafka_error;
     int16_t version;
     bool responded;
+    bool not_sent;
     char why[512];
     bool describes;   /* the responses are DescribeCluster's */
     char cluster[64]; /* their cluster id */

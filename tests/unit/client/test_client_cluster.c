@@ -136,6 +136,27 @@ static void a_request_has_a_time_limit_while_nothing_answers(void **state)
     assert_told(&t, ERR_TIMEOUT, "DescribeCluster: no broker answers: a:1: no answer yet");
 }
 
+/* tcp(7): an established connection can also fail with EHOSTUNREACH, after retransmissions. */
+static void not_sent_does_not_depend_on_the_error(void **state)
+{
+    (void)state;
+    static const enum err errors[] = {ERR_UNREACHABLE, ERR_REFUSED, ERR_TIMEOUT, ERR_CLOSED};
+    for (size_t i = 0; i < sizeof errors / sizeof *errors; i++) {
+        for (int connected = 0; connected <= 1; connected++) {
+            struct world *w = world_new("a:1");
+            struct told t = {0};
+            world_ask(w, cluster_any(), &t, 5000);
+            if (connected) {
+                world_accept(w, "a:1");
+            }
+            world_end(w, "a:1", errors[i], "lost");
+            assert_told(&t, errors[i], "lost");
+            assert_int_equal(t.not_sent, !connected);
+            world_free(w);
+        }
+    }
+}
+
 static void the_time_limit_covers_dialling_and_the_answer(void **state)
 {
     struct world *w = *state;
@@ -360,6 +381,7 @@ static void bootstrap_lists_are_read_or_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(not_sent_does_not_depend_on_the_error),
         TEST(nothing_is_dialled_before_it_is_needed),
         TEST(a_request_to_any_goes_to_the_first_bootstrap_server),
         TEST(bootstrap_servers_are_tried_in_turn),

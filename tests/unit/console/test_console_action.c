@@ -448,6 +448,7 @@ static void test_unknown_outcomes_say_where_to_look(void **state)
     static const struct action_answer cases[] = {
         {.error = ERR_CLOSED, .why = "127.0.0.1:9092: closed"},
         {.error = ERR_TIMEOUT, .why = "127.0.0.1:9092: no answer"},
+        {.error = ERR_UNREACHABLE, .why = "127.0.0.1:9092: no route to host"},
         {.error = ERR_IO, .why = "127.0.0.1:9092: reset"},
         {.error = ERR_CORRUPT, .why = "127.0.0.1:9092: not the protocol"},
         {.why = "", .code = KAFKA_REQUEST_TIMED_OUT},
@@ -470,9 +471,11 @@ static void test_unknown_outcomes_say_where_to_look(void **state)
 static void test_what_never_left_is_not_unknown(void **state)
 {
     (void)state;
-    static const enum err errors[] = {ERR_REFUSED, ERR_UNREACHABLE, ERR_NOT_FOUND, ERR_UNSUPPORTED};
+    static const enum err errors[] = {ERR_REFUSED,     ERR_UNREACHABLE, ERR_NOT_FOUND,
+                                      ERR_UNSUPPORTED, ERR_TIMEOUT,     ERR_ACCESS};
     for (size_t i = 0; i < sizeof errors / sizeof *errors; i++) {
-        struct action a = answered((struct action_answer){.error = errors[i], .why = "so"});
+        struct action a =
+            answered((struct action_answer){.error = errors[i], .why = "so", .not_sent = true});
         assert_int_equal(a.result, ACTION_NOT_SENT);
         assert_true(says(&a, "Nothing was sent: so"));
         action_free(&a);

@@ -278,7 +278,8 @@ static void test_it_stops_when_it_is_refused(void **state)
     first_batch();
     stand_show(&stand, &action, LATER_MS);
     stand_obey(&stand, &action);
-    action_answered(&action, &(struct action_answer){.error = ERR_REFUSED, .why = "dial"},
+    action_answered(&action,
+                    &(struct action_answer){.error = ERR_REFUSED, .why = "dial", .not_sent = true},
                     LATER_MS);
     assert_true(says(&action, "Stopped: dial. 50 done, 0 failed, 10 not tried."));
 }

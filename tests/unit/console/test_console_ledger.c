@@ -195,6 +195,13 @@ static void test_what_is_not_known_is_no_refusal(void **state)
     json_t *line = line_of("audit.jsonl", true);
     assert_word(line, "result", "unknown");
     json_decref(line);
+    for (int not_sent = 0; not_sent <= 1; not_sent++) {
+        struct action_answer lost = {.error = ERR_UNREACHABLE, .why = "lost", .not_sent = not_sent};
+        ledger_answered(ledger, &action, &lost);
+        line = line_of("audit.jsonl", true);
+        assert_word(line, "result", not_sent ? "not sent" : "unknown");
+        json_decref(line);
+    }
 }
 
 /* Nothing is sent that is not written. */

@@ -454,6 +454,20 @@ static void test_who_is_down_keeps_his_throttle(void **state)
     assert_true(says(&action, "Brokers that are down keep their rate: 3,4."));
 }
 
+/* One of three requests is not sent and the others fail with `code`: something was sent. */
+static void check_unsent_part(int16_t code, int16_t expected)
+{
+    struct incremental_alter_configs_response_response failed = {.error_code = code};
+    object_send(&object, NULL, &action.wish, &action.plan, done, &got);
+    sent.done(sent.ctx,
+              &(struct client_answer){.error = ERR_REFUSED, .why = "down", .not_sent = true});
+    for (int i = 0; i < 2; i++) {
+        answer(&(struct incremental_alter_configs_response){.responses = {&failed, 1}});
+    }
+    assert_int_equal(got.error, ERR_NONE);
+    assert_int_equal(got.code, expected);
+}
+
 /* All that is asked at once is answered before the batch is; the first thing wrong counts. */
 static void test_throttles_are_sent_to_whom_they_are_for(void **state)
 {
@@ -488,7 +502,8 @@ static void test_throttles_are_sent_to_whom_they_are_for(void **state)
     for (int i = 0; i < 2; i++) {
         answer(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
     }
-    sent.done(sent.ctx, &(struct client_answer){.error = ERR_UNREACHABLE, .why = "far"});
+    sent.done(sent.ctx,
+              &(struct client_answer){.error = ERR_UNREACHABLE, .why = "far", .not_sent = true});
     assert_int_equal(got.error, ERR_NONE); /* something was done */
     assert_int_equal(got.code, KAFKA_BROKER_NOT_AVAILABLE);
     assert_int_equal(got.done, 2);
@@ -499,10 +514,13 @@ static void test_throttles_are_sent_to_whom_they_are_for(void **state)
     sent.done(sent.ctx, &(struct client_answer){.error = ERR_TIMEOUT, .why = "late"});
     assert_int_equal(got.code, KAFKA_REQUEST_TIMED_OUT); /* it may have done it all the same */
     object_send(&object, NULL, &action.wish, &action.plan, done, &got);
-    sent.done(sent.ctx, &(struct client_answer){.error = ERR_REFUSED, .why = "down"});
+    sent.done(sent.ctx,
+              &(struct client_answer){.error = ERR_REFUSED, .why = "down", .not_sent = true});
     answer(&(struct incremental_alter_configs_response){.responses = {&wrong, 1}});
     sent.done(sent.ctx, &(struct client_answer){.error = ERR_TIMEOUT, .why = "late"});
     assert_int_equal(got.error, ERR_TIMEOUT); /* whatever became of the others */
+    check_unsent_part(KAFKA_INVALID_CONFIG, KAFKA_BROKER_NOT_AVAILABLE);
+    check_unsent_part(KAFKA_REQUEST_TIMED_OUT, KAFKA_REQUEST_TIMED_OUT);
     object_send(&object, NULL, &action.wish, &action.plan, done, &got);
     for (int i = 0; i < 3; i++) {
         answer(&(struct incremental_alter_configs_response){.responses = {&good, i == 1 ? 0 : 1}});

@@ -89,7 +89,8 @@ static void replay(const char *id, bool back)
 /* Half of it is done, whatever becomes of the other half. */
 static void test_what_cannot_be_resumed_now_can_be_later(void **state)
 {
-    static const struct action_answer refused = {.error = ERR_REFUSED, .why = "refused"};
+    static const struct action_answer refused = {
+        .error = ERR_REFUSED, .why = "refused", .not_sent = true};
     (void)state;
     stand_make(&stand, 180);
     evacuate();
@@ -295,7 +296,8 @@ static void test_copies_are_resumed_a_few_at_a_time(void **state)
 /* So that whoever asks again, after `undo last` was refused, takes back the same. */
 static void test_the_last_change_is_one_that_was_made(void **state)
 {
-    static const struct action_answer refused = {.error = ERR_REFUSED, .why = "refused"};
+    static const struct action_answer refused = {
+        .error = ERR_REFUSED, .why = "refused", .not_sent = true};
     char id[ACTION_RECORD_ID_BYTES];
     struct action_record *r = NULL;
     (void)state;

@@ -314,7 +314,7 @@ static void test_outcomes(void **state)
          ACTION_UNKNOWN,
          "Unknown outcome: closed",
          "What counts is what the group has committed"},
-        {{.error = ERR_UNREACHABLE, .why = "no way"},
+        {{.error = ERR_UNREACHABLE, .why = "no way", .not_sent = true},
          ACTION_NOT_SENT,
          "Nothing was sent: no way",
          "Nothing was changed."},
