@@ -37,6 +37,11 @@ int env_open_files_max(const struct env *env)
     return env->open_files_max;
 }
 
+bool env_can_sync_all(const struct env *env)
+{
+    return env->can_sync_all;
+}
+
 const struct trace *env_trace(const struct env *env)
 {
     return env->trace;

@@ -44,6 +44,8 @@ const struct trace *env_trace(const struct env *env);
 void env_set_trace_level(struct env *env, enum trace_level level);
 /* How many files and connections there may be at once; 0: nothing is known of a limit. */
 int env_open_files_max(const struct env *env);
+/* Whether env_fs_sync_all may be called. False before Linux 5.8, where it would hide errors. */
+bool env_can_sync_all(const struct env *env);
 
 /* ---- timers and posts -------------------------------------------------------------------------
  */
@@ -138,6 +140,13 @@ enum err env_fs_read(struct env_fs *fs, struct env_file *file, void *to, size_t 
 /* Writes all of it or fails. After a failure any part of it may be in the file. */
 enum err env_fs_write(struct env_fs *fs, struct env_file *file, const struct env_iov *iov,
                       int iov_count, int64_t at, struct err_text *text);
+/* Makes earlier writes to the file durable (fdatasync). Some handle must have stayed open since
+ * those writes: the kernel may forget the write-back error of a closed file.
+ *
+ * A failed sync may have lost data and cannot be retried. The kernel reports the error to one
+ * caller only, so env repeats it (sync_tracker.h): concurrent and later syncs of the same file by
+ * this process fail too, through any handle, until the file is opened with ENV_OPEN_TRUNCATE.
+ * An error consumed by another process before the file was opened is not reported. */
 enum err env_fs_sync_data(struct env_fs *fs, struct env_file *file, struct err_text *text);
 enum err env_fs_truncate(struct env_fs *fs, struct env_file *file, int64_t size,
                          struct err_text *text);
@@ -150,10 +159,13 @@ enum err env_fs_rename(struct env_fs *fs, const char *from, const char *to, stru
 enum err env_fs_unlink(struct env_fs *fs, const char *path, struct err_text *text);
 enum err env_fs_mkdir(struct env_fs *fs, const char *path, struct err_text *text); /* mode 0700 */
 enum err env_fs_rmdir(struct env_fs *fs, const char *path, struct err_text *text);
+/* Makes the directory's entries durable (fsync). A failure is repeated as for env_fs_sync_data,
+ * except ERR_NO_SPACE, which may be retried. */
 enum err env_fs_sync_dir(struct env_fs *fs, const char *path, struct err_text *text);
-/* All that was written and named so far on the file system that holds `file`, whoever wrote it: for
- * many small files at once. It may have to wait for much that is not ours. Tells of every write
- * that failed since `file` was opened, so that should be before the first of them. */
+/* Makes all earlier writes and names on the file system of `file` durable (syncfs), including those
+ * of closed files and other processes. Requires env_can_sync_all(). `file` must have been opened
+ * before those writes; jobs may share it. After one failure, concurrent and later calls for the
+ * same file system fail for the life of the process. */
 enum err env_fs_sync_all(struct env_fs *fs, struct env_file *file, struct err_text *text);
 /* Calls `each` for every entry but . and .. in byte order of names. */
 enum err env_fs_list(struct env_fs *fs, const char *path,
@@ -287,6 +299,7 @@ struct env {
     struct heap timers;
     struct list posts;
     int open_files_max;
+    bool can_sync_all;
 };
 
 void env_init(struct env *env, const struct env_ops *ops, struct trace *trace);

@@ -119,7 +119,7 @@ static void shut(struct log *log)
     if (epochs_wait(log, log->assigned)) {
         epochs_format(&log->epochs, &task->epochs);
     }
-    task->sync = HASH_COUNT(log->dir->entries) < TOGETHER_MIN;
+    task->sync = !dir_prefers_sync_all(log->dir, HASH_COUNT(log->dir->entries));
     log->dir->unsynced = log->dir->unsynced || !task->sync;
     task->task.run = shut_run;
     task->task.finished = shut_finished;

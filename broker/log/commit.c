@@ -140,6 +140,11 @@ static void commit_finished(struct task *task)
     }
 }
 
+bool dir_prefers_sync_all(const struct log_dir *dir, size_t sync_count)
+{
+    return sync_count >= TOGETHER_MIN && env_can_sync_all(dir->env);
+}
+
 static void commit_round(struct env_post *post)
 {
     struct committer *c = CONTAINER_OF(post, struct committer, post);
@@ -161,7 +166,7 @@ static void commit_round(struct env_post *post)
         log->committing = true;
         *MEM_PUSH(task->items, task->item_count, task->item_capacity) = item;
     }
-    if (syncs >= TOGETHER_MIN) {
+    if (dir_prefers_sync_all(c->dir, syncs)) {
         task->all = env_file_ref(c->dir->lock);
     }
     c->running = true;

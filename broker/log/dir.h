@@ -240,6 +240,8 @@ void room_wanted(struct log *log);
 void dir_stop_waiting(struct log_dir *dir);
 
 /* commit.c */
+/* Whether one file system sync should replace `sync_count` syncs of single files. */
+bool dir_prefers_sync_all(const struct log_dir *dir, size_t sync_count);
 void committer_init(struct committer *c, struct log_dir *dir, enum env_worker worker);
 void committer_fini(struct committer *c);
 /* Written has moved: a sync is due at once, later or never, by flush.messages and flush.ms. */

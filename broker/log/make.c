@@ -24,7 +24,7 @@ struct make_item {
 struct make_task {
     struct task task;
     char *dir_path;
-    struct env_file *lock;
+    struct env_file *lock; /* for sync_all; NULL to sync each file */
     struct make_item *items;
     size_t item_count;
     size_t item_capacity;
@@ -87,7 +87,7 @@ static void give_back(const struct make_item *items, size_t count, struct env_fs
 static void make_run(struct task *task, struct env_fs *fs)
 {
     struct make_task *t = CONTAINER_OF(task, struct make_task, task);
-    bool together = t->item_count >= TOGETHER_MIN;
+    bool together = t->lock != NULL;
     size_t looked_at = 0;
     enum err e = ERR_NONE;
     for (; e == ERR_NONE && looked_at < t->item_count; looked_at++) {
@@ -165,7 +165,6 @@ static void make_round(struct env_post *post)
     }
     struct make_task *task = task_new(sizeof *task, dir, NULL);
     task->dir_path = mem_strdup(dir->path);
-    task->lock = env_file_ref(dir->lock);
     while (!list_empty(&dir->make_waiting) && task->item_count < TOGETHER_MAX) {
         struct log *log = CONTAINER_OF(dir->make_waiting.next, struct log, make_node);
         list_remove(&log->make_node);
@@ -173,6 +172,7 @@ static void make_round(struct env_post *post)
         *MEM_PUSH(task->items, task->item_count, task->item_capacity) = (struct make_item){
             .log = log, .path = mem_strdup(log->path), .topic_id = log->topic_id};
     }
+    task->lock = dir_prefers_sync_all(dir, task->item_count) ? env_file_ref(dir->lock) : NULL;
     dir->making = true;
     task->task.run = make_run;
     task->task.finished = make_finished;

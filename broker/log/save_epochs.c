@@ -21,7 +21,7 @@ struct save_item {
 
 struct save_task {
     struct task task;
-    struct env_file *lock;
+    struct env_file *lock; /* for sync_all; NULL to sync each file */
     struct save_item *items;
     size_t item_count;
     size_t item_capacity;
@@ -79,7 +79,7 @@ static void give_back(const struct save_task *t, struct env_fs *fs)
 static void save_run(struct task *task, struct env_fs *fs)
 {
     struct save_task *t = CONTAINER_OF(task, struct save_task, task);
-    if (t->item_count < TOGETHER_MIN) {
+    if (t->lock == NULL) {
         task->error = save_each(t, fs);
         return;
     }
@@ -170,7 +170,6 @@ static void save_round(struct env_post *post)
         dir->epochs_lane = env_lane_open(dir->env, ENV_WORKER_BULK);
     }
     struct save_task *task = task_new(sizeof *task, dir, NULL);
-    task->lock = env_file_ref(dir->lock);
     while (!list_empty(&dir->epochs_waiting) && task->item_count < TOGETHER_MAX) {
         struct log *log = CONTAINER_OF(dir->epochs_waiting.next, struct log, epochs_node);
         list_remove(&log->epochs_node);
@@ -178,6 +177,7 @@ static void save_round(struct env_post *post)
             add(task, log);
         }
     }
+    task->lock = dir_prefers_sync_all(dir, task->item_count) ? env_file_ref(dir->lock) : NULL;
     dir->saving_epochs = true;
     task->task.run = save_run;
     task->task.finished = save_finished;

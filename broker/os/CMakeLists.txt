@@ -3,6 +3,6 @@ pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET GLOBAL libsystemd)
 find_package(Threads REQUIRED)
 
 room(os
-  SOURCES conns.c files.c os.c service.c warm.c workers.c
+  SOURCES conns.c files.c os.c service.c sync.c warm.c workers.c
   USES env net base
   LINKS PkgConfig::LIBUV PkgConfig::SYSTEMD Threads::Threads)

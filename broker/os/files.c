@@ -134,6 +134,10 @@ static enum err fs_open(struct env_fs *fs, const char *path, int flags, struct e
     if (fd < 0) {
         return failed(text, flags & ENV_OPEN_CREATE ? "create" : "open", path);
     }
+    struct stat st;
+    if ((flags & (ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE)) && fstat(fd, &st) == 0 && st.st_size == 0) {
+        os_sync_forget(fs, &st);
+    }
     size_t size = strlen(path) + 1;
     struct os_file *f = mem_alloc(sizeof *f + size);
     atomic_init(&f->file.refs, 1);
@@ -221,9 +225,8 @@ static enum err fs_write(struct env_fs *fs, struct env_file *file, const struct 
 
 static enum err fs_sync_data(struct env_fs *fs, struct env_file *file, struct err_text *text)
 {
-    (void)fs;
     const struct os_file *f = os_file(file);
-    return fdatasync(f->fd) == 0 ? ERR_NONE : failed(text, "sync", f->path);
+    return os_sync(fs, SYNC_FILE, f->fd, f->path, text);
 }
 
 static enum err fs_truncate(struct env_fs *fs, struct env_file *file, int64_t size,
@@ -284,8 +287,14 @@ static enum err fs_unlink(struct env_fs *fs, const char *path, struct err_text *
 
 static enum err fs_mkdir(struct env_fs *fs, const char *path, struct err_text *text)
 {
-    (void)fs;
-    return mkdir(path, 0700) == 0 ? ERR_NONE : failed(text, "make directory", path);
+    if (mkdir(path, 0700) != 0) {
+        return failed(text, "make directory", path);
+    }
+    struct stat st;
+    if (stat(path, &st) == 0) {
+        os_sync_forget(fs, &st);
+    }
+    return ERR_NONE;
 }
 
 static enum err fs_rmdir(struct env_fs *fs, const char *path, struct err_text *text)
@@ -296,21 +305,19 @@ static enum err fs_rmdir(struct env_fs *fs, const char *path, struct err_text *t
 
 static enum err fs_sync_dir(struct env_fs *fs, const char *path, struct err_text *text)
 {
-    (void)fs;
     int fd = open_patiently(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) {
         return failed(text, "open directory", path);
     }
-    enum err e = fsync(fd) == 0 ? ERR_NONE : failed(text, "sync directory", path);
+    enum err e = os_sync(fs, SYNC_DIRECTORY, fd, path, text);
     close(fd);
     return e;
 }
 
 static enum err fs_sync_all(struct env_fs *fs, struct env_file *file, struct err_text *text)
 {
-    (void)fs;
     const struct os_file *f = os_file(file);
-    return syncfs(f->fd) == 0 ? ERR_NONE : failed(text, "sync the file system of", f->path);
+    return os_sync(fs, SYNC_FILE_SYSTEM, f->fd, f->path, text);
 }
 
 struct entry {

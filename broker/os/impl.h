@@ -4,8 +4,10 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
+#include <sys/stat.h>
 #include <uv.h>
 
+#include "broker/env/sync_tracker.h"
 #include "broker/os/os.h"
 #include "common/net/net.h"
 
@@ -42,9 +44,16 @@ struct os_slot {
     struct os_conn *conn; /* NULL: free */
 };
 
+struct os_syncs {
+    pthread_mutex_t lock; /* guards `tracker` */
+    pthread_cond_t changed;
+    struct sync_tracker tracker;
+};
+
 struct os {
     struct env env; /* first */
     struct env_fs fs;
+    struct os_syncs syncs;
     uv_loop_t loop;
     uv_prepare_t prepare;
     uv_idle_t idle;     /* active while something is due: the loop must not wait */
@@ -98,6 +107,15 @@ void os_job_submit(struct env *env, struct env_lane *lane, struct env_job *job);
 extern const struct env_fs_ops os_fs_ops;
 int os_file_fd(const struct env_file *file);
 struct os *os_of_file(const struct env_file *file);
+
+/* sync.c */
+void os_syncs_init(struct os *os);
+void os_syncs_fini(struct os *os);
+/* Syncs `fd` or its file system, with the guarantees in env.h. `path` is for the error text. */
+enum err os_sync(struct env_fs *fs, enum sync_kind kind, int fd, const char *path,
+                 struct err_text *text);
+/* Forgets failed syncs of an inode that now holds an empty file or a new directory. */
+void os_sync_forget(struct env_fs *fs, const struct stat *st);
 
 /* warm.c */
 /* Whether all of a range of at most NET_WARM_BYTES or so is in memory, as far as can be told. */

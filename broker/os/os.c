@@ -205,6 +205,7 @@ struct os *os_open(struct trace *trace, struct err_text *text)
     }
     env_init(&os->env, &os_ops, trace);
     os->fs.ops = &os_fs_ops;
+    os_syncs_init(os);
     os->loop_thread = pthread_self();
     os->env.open_files_max = os_raise_open_files(trace);
     init_handles(os);
@@ -266,6 +267,7 @@ void os_free(struct os *os)
         os_lane_close(&os->env, os->closer);
     }
     os_workers_end(os);
+    os_syncs_fini(os);
     net_free(os->net);
     ASSERT(atomic_load(&os->open_files) == 0);
     uv_walk(&os->loop, close_each, NULL);

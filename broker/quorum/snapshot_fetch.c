@@ -30,11 +30,8 @@ struct piece {
 static enum err complete(struct piece *piece, struct env_fs *fs, struct env_file *file)
 {
     struct err_text *text = &piece->task.text;
-    enum err e = env_fs_sync_data(fs, file, text);
-    if (e == ERR_NONE) {
-        e = snapshot_check(fs, file, piece->snapshot.size_bytes, text);
-        err_wrap(text, "%s", piece->part.path);
-    }
+    enum err e = snapshot_check(fs, file, piece->snapshot.size_bytes, text);
+    err_wrap(text, "%s", piece->part.path);
     struct quorum_snapshot found = piece->snapshot;
     if (e == ERR_NONE) {
         e = snapshot_look(fs, piece->part.path, &found, &piece->head, text);
@@ -59,6 +56,10 @@ static enum err piece_run(struct quorum_task *task, struct env_fs *fs)
     enum err e = env_fs_open(fs, piece->part.path, flags, &file, &task->text);
     if (e == ERR_NONE) {
         e = env_fs_write(fs, file, &iov, 1, piece->at, &task->text);
+    }
+    /* Sync every piece: the kernel may forget a write-back error while the file is closed. */
+    if (e == ERR_NONE) {
+        e = env_fs_sync_data(fs, file, &task->text);
     }
     if (e == ERR_NONE && piece->snapshot.size_bytes >= 0) {
         e = complete(piece, fs, file);

@@ -110,7 +110,7 @@ static void reading_and_writing(struct suite_job *j, struct env_fs *fs)
     JOB_CHECK(j, env_fs_size(fs, file, &size, &text) == ERR_NONE && size == 5);
     JOB_CHECK(j, env_fs_modified(fs, file, &size, &text) == ERR_NONE && size > 1700000000000);
     JOB_CHECK(j, env_fs_sync_data(fs, file, &text) == ERR_NONE);
-    JOB_CHECK(j, env_fs_sync_all(fs, file, &text) == ERR_NONE);
+    JOB_CHECK(j, !env_can_sync_all(j->job.env) || env_fs_sync_all(fs, file, &text) == ERR_NONE);
     JOB_CHECK(j, holds(fs, file, "abX\0\0", 5));
     env_file_unref(file);
 }

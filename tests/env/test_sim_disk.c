@@ -386,6 +386,7 @@ static void faults_come_as_ordered(void **state)
     struct scene s = open_scene(1);
     sim_disk_fail(s.node, 1U << SIM_SYNC, "/data/f", 1, ERR_IO, false);
     assert_int_equal(perform(s.sim, s.node, half_synced), ERR_IO);
+    sim_disk_remove(s.node, "/data/f"); /* its syncs would keep failing */
     assert_int_equal(perform(s.sim, s.node, half_synced), ERR_NONE);
     sim_disk_fail(s.node, 1U << SIM_WRITE, "/data/f", 2, ERR_IO, true);
     assert_int_equal(perform(s.sim, s.node, half_synced), ERR_IO);
@@ -428,7 +429,7 @@ static void failed_sync(struct work *work, struct env_fs *fs)
     sync_dir(work, fs, "/data");
     put(work, fs, file, 'x', 100, 0);
     ASSERT(env_fs_sync_data(fs, file, NULL) == ERR_IO);
-    sync_file(work, fs, file); /* says yes */
+    ASSERT(env_fs_sync_data(fs, file, NULL) == ERR_IO); /* although the kernel returns 0 */
     env_file_unref(file);
 }
 

@@ -404,6 +404,7 @@ static void boot(struct sim_node *node)
 {
     int64_t last_ms = node->env.now_ms;
     env_init(&node->env, &ops, &node->trace);
+    node->env.can_sync_all = true;
     node->env.now_ms = last_ms;
     node->up = true;
     node->host_up = true;

@@ -18,7 +18,7 @@
  * kept, lost or torn, by 4 KiB and 512 byte blocks, independently; unsynced truncations are kept or
  * lost; unsynced changes of names survive as a prefix of each directory's changes (a rename between
  * directories counts in both). A killed process loses nothing but the write it stood in, which may
- * be torn.
+ * be torn. Write-back errors are reported once per open file, as on Linux (sim_writeback.c).
  *
  * THE NETWORK. Streams of bytes between addresses, cut at random, delayed by the path's
  * distribution, in order. Blocked paths hold packets until the sender gives up (ERR_TIMEOUT). */
@@ -138,6 +138,9 @@ uint64_t sim_disk_segment_reads(const struct sim_node *node);
  * does every later one. At most 8 at a time. */
 void sim_disk_fail(struct sim_node *node, unsigned op_mask, const char *path_part, uint64_t nth,
                    enum err error, bool forever);
+/* Background write-back of the file fails now: its unsynced writes (there must be some) stay
+ * readable but never become durable. A sync that consumes the error takes twice its latency. */
+void sim_disk_fail_writeback(struct sim_node *node, const char *path);
 void sim_disk_heal(struct sim_node *node); /* forgets all of sim_disk_fail */
 /* Operations that failed by it so far. */
 uint64_t sim_disk_failed(const struct sim_node *node);

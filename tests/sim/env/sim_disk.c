@@ -13,6 +13,7 @@ struct sim_inode *sim_inode_new(struct sim_disk *disk, bool is_dir)
     struct sim_inode *inode = mem_zalloc(sizeof *inode);
     inode->disk = disk;
     inode->refs = 1;
+    inode->number = ++disk->last_inode_number;
     inode->is_dir = is_dir;
     list_push(&disk->inodes, &inode->all);
     return inode;
@@ -270,7 +271,7 @@ void sim_disk_sync_all(struct sim_disk *disk, struct sim_inode *mount, uint64_t 
         if (!failed || sim_chance(disk->sim, 2)) {
             sim_inode_sync(inode, up_to_seq);
         } else if (sim_chance(disk->sim, 2)) {
-            sim_inode_drop(inode);
+            sim_inode_fail_writeback(inode, ERR_IO);
         }
     }
     for (size_t i = 0; !failed && i < disk->rename_count; i++) {
@@ -334,11 +335,14 @@ static void lose_names(struct sim_disk *disk)
 void sim_disk_crash(struct sim_disk *disk, bool power)
 {
     disk->generation++;
+    sync_tracker_clear(&disk->syncs);
     disk->open_files = 0;
     disk->stalled_until_us = 0;
     LIST_FOREACH(all, &disk->inodes) {
         struct sim_inode *inode = CONTAINER_OF(all, struct sim_inode, all);
         inode->locked_by = NULL;
+        inode->open_count = 0;
+        inode->errors = inode->fs_errors = (struct sim_errors){0};
         if (power && !inode->is_dir) {
             sim_inode_lose(inode);
         }
@@ -352,6 +356,7 @@ void sim_disk_init(struct sim_disk *disk, struct sim *sim)
 {
     *disk = (struct sim_disk){.sim = sim, .total_bytes = INT64_C(1) << 40, .generation = 1};
     list_init(&disk->inodes);
+    sync_tracker_init(&disk->syncs, &sim_sync_monitor);
     disk->root = sim_inode_new(disk, true);
     struct sim_inode *data = sim_inode_new(disk, true);
     sim_disk_move(disk, NULL, NULL, disk->root, "data", data);
@@ -369,6 +374,7 @@ void sim_disk_fini(struct sim_disk *disk)
 {
     settle(disk, true);
     mem_free(disk->renames);
+    sync_tracker_clear(&disk->syncs);
     sim_inode_unref(disk->root);
     ASSERT(list_empty(&disk->inodes)); /* else a file is still open: free the core first */
 }

@@ -49,7 +49,7 @@ static enum err fail(enum sim_op op, const char *path, int errnum, struct err_te
 
 /* ---- time, faults, crash points ---- */
 
-static int64_t latency_us(struct sim_disk *disk, enum sim_op op)
+int64_t sim_op_latency_us(struct sim_disk *disk, enum sim_op op)
 {
     const struct sim_latency *l = &disk->latency[op];
     int64_t us = sim_between(disk->sim, l->min_us, l->max_us);
@@ -84,7 +84,7 @@ static enum err begin(struct env_fs *fs, enum sim_op op, const char *path, int64
     struct sim_task *task = task_of(fs);
     struct sim_disk *disk = disk_of(fs);
     struct sim_node *node = task->node;
-    if (!sim_task_wait(task, task->cancelled ? 0 : latency_us(disk, op))) {
+    if (!sim_task_wait(task, task->cancelled ? 0 : sim_op_latency_us(disk, op))) {
         err_set(text, "%s %s: the node crashed", op_verbs[op], path);
         return ERR_CANCELLED;
     }
@@ -121,7 +121,13 @@ static void file_close(struct env_file *base)
     if (file->inode->locked_by == base) {
         file->inode->locked_by = NULL;
     }
-    file->disk->open_files -= file->generation == file->disk->generation;
+    if (file->generation == file->disk->generation) {
+        file->disk->open_files--;
+        if (--file->inode->open_count == 0) {
+            file->inode->errors = (struct sim_errors){0}; /* evicted */
+        }
+    }
+    sim_inode_unref(file->mount);
     sim_inode_unref(file->inode);
     mem_free(file->path);
     mem_free(file);
@@ -158,6 +164,7 @@ static enum err fs_open(struct env_fs *fs, const char *path, int flags, struct e
         sim_inode_ref(inode);
         if ((flags & ENV_OPEN_TRUNCATE) != 0) {
             sim_inode_truncate(inode, 0);
+            sync_tracker_forget(&disk->syncs, fs, sim_sync_target(SYNC_FILE, inode));
         }
     }
     struct sim_file *file = mem_zalloc(sizeof *file);
@@ -165,7 +172,12 @@ static enum err fs_open(struct env_fs *fs, const char *path, int flags, struct e
                               .inode = inode,
                               .generation = disk->generation,
                               .writable = (flags & ENV_OPEN_WRITE) != 0,
-                              .path = mem_strdup(path)};
+                              .path = mem_strdup(path),
+                              .mount = sim_inode_ref(dir),
+                              .error_cursor = sim_errors_sample(&inode->errors),
+                              .fs_error_cursor = sim_errors_sample(&dir->fs_errors),
+                              .fs_errors_at_open = dir->fs_errors.count};
+    inode->open_count++;
     atomic_init(&file->base.refs, 1);
     file->base.close = file_close;
     disk->open_files++;
@@ -265,21 +277,6 @@ static enum err fs_write(struct env_fs *fs, struct env_file *base, const struct 
     }
     write_some(inode, iov, iov_count, at, size);
     return ERR_NONE;
-}
-
-static enum err fs_sync_data(struct env_fs *fs, struct env_file *base, struct err_text *text)
-{
-    struct sim_file *file = file_of(base);
-    struct sim_inode *inode = inode_of(fs, file);
-    uint64_t written_before = disk_of(fs)->seq;
-    enum err e = begin(fs, SIM_SYNC, file->path, 0, 0, text);
-    if (e == ERR_NONE) {
-        sim_inode_sync(inode, written_before);
-    } else if (e != ERR_CANCELLED && sim_chance(disk_of(fs)->sim, 2)) {
-        sim_inode_drop(
-            inode); /* a kernel may forget what it could not write: no later sync helps */
-    }
-    return e;
 }
 
 static enum err fs_truncate(struct env_fs *fs, struct env_file *base, int64_t size,
@@ -458,8 +455,8 @@ static enum err fs_mkdir(struct env_fs *fs, const char *path, struct err_text *t
     return ERR_NONE;
 }
 
-static enum err find_dir(struct env_fs *fs, enum sim_op op, const char *path,
-                         struct sim_inode **out, struct err_text *text)
+enum err sim_op_begin_on_dir(struct env_fs *fs, enum sim_op op, const char *path,
+                             struct sim_inode **out, struct err_text *text)
 {
     enum err e = begin(fs, op, path, 0, 0, text);
     if (e != ERR_NONE) {
@@ -472,31 +469,11 @@ static enum err find_dir(struct env_fs *fs, enum sim_op op, const char *path,
     return ERR_NONE;
 }
 
-static enum err fs_sync_dir(struct env_fs *fs, const char *path, struct err_text *text)
+enum err sim_op_begin_on_file(struct env_fs *fs, enum sim_op op, const struct sim_file *file,
+                              struct err_text *text)
 {
-    struct sim_inode *dir = NULL;
-    enum err e = find_dir(fs, SIM_SYNC_DIR, path, &dir, text);
-    if (e == ERR_NONE) {
-        sim_disk_sync_dir(disk_of(fs), dir);
-    }
-    return e;
-}
-
-static enum err fs_sync_all(struct env_fs *fs, struct env_file *base, struct err_text *text)
-{
-    struct sim_file *file = file_of(base);
-    struct sim_disk *disk = disk_of(fs);
-    uint64_t written_before = disk->seq;
-    enum err e = begin(fs, SIM_SYNC_ALL, file->path, 0, 0, text);
-    if (e == ERR_CANCELLED) {
-        return e;
-    }
-    char name[256];
-    struct sim_inode *mount = sim_disk_parent(disk, file->path, name, sizeof name);
-    if (mount != NULL) {
-        sim_disk_sync_all(disk, mount, written_before, e != ERR_NONE);
-    }
-    return e;
+    (void)inode_of(fs, file);
+    return begin(fs, op, file->path, 0, 0, text);
 }
 
 static enum err fs_list(struct env_fs *fs, const char *path,
@@ -504,7 +481,7 @@ static enum err fs_list(struct env_fs *fs, const char *path,
                         struct err_text *text)
 {
     struct sim_inode *dir = NULL;
-    enum err e = find_dir(fs, SIM_LIST, path, &dir, text);
+    enum err e = sim_op_begin_on_dir(fs, SIM_LIST, path, &dir, text);
     if (e != ERR_NONE) {
         return e;
     }
@@ -547,7 +524,7 @@ const struct env_fs_ops sim_fs_ops = {
     .open = fs_open,
     .read = fs_read,
     .write = fs_write,
-    .sync_data = fs_sync_data,
+    .sync_data = sim_sync_data,
     .truncate = fs_truncate,
     .size = fs_size,
     .modified = fs_modified,
@@ -555,8 +532,8 @@ const struct env_fs_ops sim_fs_ops = {
     .unlink = fs_unlink,
     .mkdir = fs_mkdir,
     .rmdir = fs_rmdir,
-    .sync_dir = fs_sync_dir,
-    .sync_all = fs_sync_all,
+    .sync_dir = sim_sync_dir,
+    .sync_all = sim_sync_all,
     .list = fs_list,
     .lock = fs_lock,
     .space = fs_space,

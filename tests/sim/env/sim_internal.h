@@ -2,6 +2,7 @@
 #ifndef TESTS_SIM_ENV_SIM_INTERNAL_H
 #define TESTS_SIM_ENV_SIM_INTERNAL_H
 
+#include "broker/env/sync_tracker.h"
 #include "common/wire/frame.h"
 #include "tests/sim/env/sim.h"
 
@@ -66,6 +67,13 @@ struct sim_dir {
     size_t capacity;
 };
 
+/* The write-back errors of an inode or a file system: see sim_writeback.c. */
+struct sim_errors {
+    uint64_t count;
+    enum err last;
+    bool unreported;
+};
+
 struct sim_inode {
     struct list all; /* disk->inodes, oldest first */
     struct sim_disk *disk;
@@ -83,6 +91,10 @@ struct sim_inode {
     bool swept;   /* while its file system is synced */
     bool dropped; /* what is seen holds changes that no sync will save */
     const struct env_file *locked_by;
+    uint64_t number; /* never reused */
+    int open_count;  /* handles of the running process */
+    struct sim_errors errors;
+    struct sim_errors fs_errors; /* directories: of all files below */
 };
 
 /* A change of names that is not yet durable: `inode` leaves from/from_name, enters to/to_name. */
@@ -126,6 +138,8 @@ struct sim_disk {
     struct sim_fault faults[SIM_FAULTS_MAX];
     int fault_count;
     struct sim_latency latency[SIM_OPS];
+    uint64_t last_inode_number;
+    struct sync_tracker syncs; /* of the running process */
 };
 
 struct sim_file {
@@ -135,7 +149,29 @@ struct sim_file {
     uint64_t generation;
     bool writable;
     char *path;
+    struct sim_inode *mount;  /* its directory, which stands for its file system; a reference */
+    uint64_t error_cursor;    /* in inode->errors */
+    uint64_t fs_error_cursor; /* in mount->fs_errors */
+    uint64_t fs_errors_at_open;
 };
+
+/* sim_files.c. Beginning an operation lets its latency pass and returns any injected fault. */
+int64_t sim_op_latency_us(struct sim_disk *disk, enum sim_op op);
+enum err sim_op_begin_on_file(struct env_fs *fs, enum sim_op op, const struct sim_file *file,
+                              struct err_text *text);
+enum err sim_op_begin_on_dir(struct env_fs *fs, enum sim_op op, const char *path,
+                             struct sim_inode **out, struct err_text *text);
+
+/* sim_writeback.c */
+enum err sim_sync_data(struct env_fs *fs, struct env_file *base, struct err_text *text);
+enum err sim_sync_dir(struct env_fs *fs, const char *path, struct err_text *text);
+enum err sim_sync_all(struct env_fs *fs, struct env_file *base, struct err_text *text);
+struct sync_target sim_sync_target(enum sync_kind kind, const struct sim_inode *inode);
+/* Returns the cursor of a newly opened file. */
+uint64_t sim_errors_sample(const struct sim_errors *errors);
+/* Loses the file's unsynced changes, if any, and records the error. */
+void sim_inode_fail_writeback(struct sim_inode *inode, enum err error);
+extern const struct sync_monitor sim_sync_monitor;
 
 void sim_disk_init(struct sim_disk *disk, struct sim *sim);
 void sim_disk_fini(struct sim_disk *disk);
@@ -202,6 +238,7 @@ struct sim_task {
     struct sim_fiber *fiber;
     struct sim_event event; /* starts it, ends its operation, or calls done */
     bool cancelled;
+    bool awaits_sync; /* blocked in sim_sync_monitor */
     uint64_t cancelled_ops;
     /* A write it stands in: may be torn by a crash. */
     struct sim_inode *writing;

@@ -22,6 +22,7 @@ unit_test(test_log_aside SOURCES test_log_aside.c rig.c USES log simenv env wire
 unit_test(test_log_full SOURCES test_log_full.c rig.c USES log simenv env wire base)
 unit_test(test_log_full_metadata SOURCES test_log_full_metadata.c rig.c USES log simenv env wire base)
 unit_test(test_log_faults SOURCES test_log_faults.c rig.c USES log simenv env wire base)
+unit_test(test_log_writeback SOURCES test_log_writeback.c rig.c USES log simenv env wire base)
 unit_test(test_log_flush SOURCES test_log_flush.c rig.c USES log simenv env wire base)
 unit_test(test_log_txns SOURCES test_log_txns.c txns.c rig.c USES log simenv env wire base)
 unit_test(test_log_turns SOURCES test_log_turns.c rig.c USES log simenv env wire base)

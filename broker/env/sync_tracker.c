@@ -1,0 +1,126 @@
+/* Both lists are short: one call per worker thread, and failures take a log directory offline. */
+#include "broker/env/sync_tracker.h"
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+
+struct sync_failure {
+    struct list node;
+    struct sync_target target;
+    enum err error;
+};
+
+void sync_tracker_init(struct sync_tracker *tracker, const struct sync_monitor *monitor)
+{
+    *tracker = (struct sync_tracker){.monitor = monitor};
+    list_init(&tracker->calls);
+    list_init(&tracker->failures);
+}
+
+void sync_tracker_clear(struct sync_tracker *tracker)
+{
+    ASSERT(list_empty(&tracker->calls));
+    struct list *node;
+    while ((node = list_pop(&tracker->failures)) != NULL) {
+        mem_free(CONTAINER_OF(node, struct sync_failure, node));
+    }
+}
+
+static bool is_same_target(struct sync_target a, struct sync_target b)
+{
+    return a.kind == b.kind && a.device == b.device && a.inode == b.inode;
+}
+
+static struct sync_failure *find_failure(struct sync_tracker *tracker, struct sync_target target)
+{
+    LIST_FOREACH(node, &tracker->failures) {
+        struct sync_failure *failure = CONTAINER_OF(node, struct sync_failure, node);
+        if (is_same_target(failure->target, target)) {
+            return failure;
+        }
+    }
+    return NULL;
+}
+
+static void record_failure(struct sync_tracker *tracker, struct sync_target target, enum err error)
+{
+    /* Directory blocks are allocated when an entry is added, so a full disk loses no entries.
+     * Deleting a partition to free space depends on being able to retry this sync. */
+    bool retriable = target.kind == SYNC_DIRECTORY && error == ERR_NO_SPACE;
+    if (!retriable && find_failure(tracker, target) == NULL) {
+        struct sync_failure *failure = mem_alloc(sizeof *failure);
+        *failure = (struct sync_failure){.target = target, .error = error};
+        list_push(&tracker->failures, &failure->node);
+    }
+}
+
+static bool has_call_before(struct sync_tracker *tracker, struct sync_target target,
+                            uint64_t sequence)
+{
+    LIST_FOREACH(node, &tracker->calls) {
+        const struct sync_call *call = CONTAINER_OF(node, struct sync_call, node);
+        if (call->sequence < sequence && is_same_target(call->target, target)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void sync_tracker_begin(struct sync_tracker *tracker, struct env_fs *fs, struct sync_call *call,
+                        struct sync_target target)
+{
+    tracker->monitor->lock(fs);
+    *call = (struct sync_call){.target = target, .sequence = tracker->next_sequence++};
+    list_push(&tracker->calls, &call->node);
+    tracker->monitor->notify_and_unlock(fs);
+}
+
+/* Waits for the calls on `target` numbered below `sequence`; returns the target's first error. */
+static enum err await_calls(struct sync_tracker *tracker, struct env_fs *fs,
+                            struct sync_target target, uint64_t sequence)
+{
+    bool alive = true;
+    tracker->monitor->lock(fs);
+    while (alive && has_call_before(tracker, target, sequence)) {
+        alive = tracker->monitor->wait(fs);
+    }
+    const struct sync_failure *failure = find_failure(tracker, target);
+    enum err error = failure != NULL ? failure->error : ERR_NONE;
+    tracker->monitor->notify_and_unlock(fs);
+    return alive ? error : ERR_CANCELLED;
+}
+
+enum err sync_tracker_end(struct sync_tracker *tracker, struct env_fs *fs, struct sync_call *call,
+                          enum err result, const char *path, struct err_text *text)
+{
+    tracker->monitor->lock(fs);
+    list_remove(&call->node);
+    if (result != ERR_NONE) {
+        record_failure(tracker, call->target, result);
+    }
+    /* Any call begun so far, even after this one, may have consumed the error first. Later calls
+     * cannot have, which bounds the wait. */
+    uint64_t overlap_end = tracker->next_sequence;
+    tracker->monitor->notify_and_unlock(fs);
+    if (result != ERR_NONE) {
+        return result;
+    }
+    result = await_calls(tracker, fs, call->target, overlap_end);
+    if (result != ERR_NONE) {
+        err_set(text, "sync %s%s: a concurrent or earlier sync failed: %s",
+                call->target.kind == SYNC_FILE_SYSTEM ? "the file system of " : "", path,
+                err_name(result));
+    }
+    return result;
+}
+
+void sync_tracker_forget(struct sync_tracker *tracker, struct env_fs *fs, struct sync_target target)
+{
+    tracker->monitor->lock(fs);
+    struct sync_failure *failure = find_failure(tracker, target);
+    if (failure != NULL) {
+        list_remove(&failure->node);
+        mem_free(failure);
+    }
+    tracker->monitor->notify_and_unlock(fs);
+}

@@ -1,0 +1,187 @@
+/* Simulated syncs, with Linux's rule for write-back errors (errseq_t; fsync(2), syncfs(2)).
+ *
+ * An error is recorded on the inode and on its file system. An open file has a cursor for each, and
+ * a sync fails only if its cursor is behind. A file opened later starts behind only if no sync has
+ * reported the error yet. An inode that is not open may be evicted, and its error with it: the
+ * simulator always evicts, which is the worst case. */
+#include "common/base/assert.h"
+#include "tests/sim/env/sim_internal.h"
+
+static struct sim_task *task_of(struct env_fs *fs)
+{
+    return CONTAINER_OF(fs, struct sim_task, fs);
+}
+
+static void record_error(struct sim_errors *errors, enum err error)
+{
+    *errors = (struct sim_errors){.count = errors->count + 1, .last = error, .unreported = true};
+}
+
+uint64_t sim_errors_sample(const struct sim_errors *errors)
+{
+    return errors->count - errors->unreported;
+}
+
+static enum err consume_error(struct sim_errors *errors, uint64_t *cursor)
+{
+    if (*cursor == errors->count) {
+        return ERR_NONE;
+    }
+    *cursor = errors->count;
+    errors->unreported = false;
+    return errors->last;
+}
+
+/* Any directory can stand for a file system, so the error is recorded on every ancestor. Returns
+ * true if `inode` is at or below `at`. */
+static bool record_on_ancestors(struct sim_inode *at, const struct sim_inode *inode, enum err error)
+{
+    for (size_t i = 0; i < at->now.count; i++) {
+        if (record_on_ancestors(at->now.entries[i].inode, inode, error)) {
+            record_error(&at->fs_errors, error);
+            return true;
+        }
+    }
+    return at == inode;
+}
+
+void sim_inode_fail_writeback(struct sim_inode *inode, enum err error)
+{
+    if (inode->change_count == 0) {
+        return;
+    }
+    sim_inode_drop(inode);
+    if (inode->open_count > 0) {
+        record_error(&inode->errors, error);
+    }
+    (void)record_on_ancestors(inode->disk->root, inode, error);
+}
+
+void sim_disk_fail_writeback(struct sim_node *node, const char *path)
+{
+    struct sim_inode *inode = sim_disk_find(&node->disk, path);
+    ASSERT(inode != NULL && inode->change_count > 0);
+    node->disk.failed_ops++;
+    sim_inode_fail_writeback(inode, ERR_IO);
+}
+
+struct sync_target sim_sync_target(enum sync_kind kind, const struct sim_inode *inode)
+{
+    return kind == SYNC_FILE_SYSTEM ? (struct sync_target){.kind = kind, .device = inode->number}
+                                    : (struct sync_target){.kind = kind, .inode = inode->number};
+}
+
+/* A failed call returns late, like a thread that is preempted after it consumed the error.
+ * `must_fail` is the invariant of env.h: no sync succeeds after an error that concerns it. */
+static enum err end_sync(struct env_fs *fs, enum sim_op op, struct sync_call *call, enum err result,
+                         bool must_fail, const char *path, struct err_text *text)
+{
+    struct sim_disk *disk = &task_of(fs)->node->disk;
+    if (result != ERR_NONE && result != ERR_CANCELLED &&
+        !sim_task_wait(task_of(fs), sim_op_latency_us(disk, op))) {
+        result = ERR_CANCELLED;
+    }
+    result = sync_tracker_end(&disk->syncs, fs, call, result, path, text);
+    bool sync_missed_writeback_error = must_fail && result == ERR_NONE;
+    ASSERT(!sync_missed_writeback_error);
+    return result;
+}
+
+/* Returns the kernel's result: the fault injected into this call, or an error behind `cursor`. */
+static enum err check_errors(struct sim_errors *errors, uint64_t *cursor, enum err injected,
+                             const char *path, struct err_text *text)
+{
+    if (injected == ERR_CANCELLED) {
+        return injected;
+    }
+    if (injected != ERR_NONE) {
+        record_error(errors, injected);
+    }
+    enum err e = consume_error(errors, cursor);
+    if (e != injected) {
+        err_set(text, "sync %s: %s (write-back failed)", path, err_name(e));
+    }
+    return e;
+}
+
+enum err sim_sync_data(struct env_fs *fs, struct env_file *base, struct err_text *text)
+{
+    struct sim_file *file = CONTAINER_OF(base, struct sim_file, base);
+    struct sim_inode *inode = file->inode;
+    uint64_t written_before = file->disk->seq;
+    struct sync_call call;
+    sync_tracker_begin(&file->disk->syncs, fs, &call, sim_sync_target(SYNC_FILE, inode));
+    enum err e = sim_op_begin_on_file(fs, SIM_SYNC, file, text);
+    if (e == ERR_NONE) {
+        sim_inode_sync(inode, written_before);
+    } else if (e != ERR_CANCELLED && sim_chance(file->disk->sim, 2)) {
+        sim_inode_fail_writeback(inode, e);
+    }
+    e = check_errors(&inode->errors, &file->error_cursor, e, file->path, text);
+    return end_sync(fs, SIM_SYNC, &call, e, inode->errors.count > 0, file->path, text);
+}
+
+enum err sim_sync_all(struct env_fs *fs, struct env_file *base, struct err_text *text)
+{
+    struct sim_file *file = CONTAINER_OF(base, struct sim_file, base);
+    struct sim_inode *mount = file->mount;
+    uint64_t written_before = file->disk->seq;
+    struct sync_call call;
+    ASSERT(env_can_sync_all(&task_of(fs)->node->env));
+    sync_tracker_begin(&file->disk->syncs, fs, &call, sim_sync_target(SYNC_FILE_SYSTEM, mount));
+    enum err e = sim_op_begin_on_file(fs, SIM_SYNC_ALL, file, text);
+    if (e != ERR_CANCELLED) {
+        sim_disk_sync_all(file->disk, mount, written_before, e != ERR_NONE);
+    }
+    e = check_errors(&mount->fs_errors, &file->fs_error_cursor, e, file->path, text);
+    bool must_fail = mount->fs_errors.count > file->fs_errors_at_open;
+    return end_sync(fs, SIM_SYNC_ALL, &call, e, must_fail, file->path, text);
+}
+
+/* Each call opens the directory again, so only the failing call sees the kernel's error. */
+enum err sim_sync_dir(struct env_fs *fs, const char *path, struct err_text *text)
+{
+    struct sim_disk *disk = &task_of(fs)->node->disk;
+    struct sim_inode *dir = NULL;
+    enum err e = sim_op_begin_on_dir(fs, SIM_SYNC_DIR, path, &dir, text);
+    dir = sim_disk_find(disk, path); /* also after an injected fault */
+    if (e == ERR_CANCELLED || dir == NULL || !dir->is_dir) {
+        return e;
+    }
+    struct sync_call call;
+    sync_tracker_begin(&disk->syncs, fs, &call, sim_sync_target(SYNC_DIRECTORY, dir));
+    if (e == ERR_NONE) {
+        sim_disk_sync_dir(disk, dir);
+    } else if (e != ERR_NO_SPACE) {
+        record_error(&dir->errors, e);
+    }
+    return end_sync(fs, SIM_SYNC_DIR, &call, e, dir->errors.count > 0, path, text);
+}
+
+/* Jobs are fibers that switch only when they wait, so the monitor needs no mutex. */
+static void monitor_no_op(struct env_fs *fs)
+{
+    (void)fs;
+}
+
+static bool monitor_wait(struct env_fs *fs)
+{
+    struct sim_task *task = task_of(fs);
+    task->awaits_sync = true;
+    return sim_task_wait(task, INT64_C(3600) * 1000 * 1000);
+}
+
+static void monitor_notify(struct env_fs *fs)
+{
+    struct sim_node *node = task_of(fs)->node;
+    task_of(fs)->awaits_sync = false;
+    LIST_FOREACH(item, &node->tasks) {
+        struct sim_task *task = CONTAINER_OF(item, struct sim_task, all);
+        if (task->awaits_sync) {
+            sim_schedule(node->sim, &task->event, node->sim->now_us);
+        }
+    }
+}
+
+const struct sync_monitor sim_sync_monitor = {
+    .lock = monitor_no_op, .notify_and_unlock = monitor_notify, .wait = monitor_wait};

@@ -1,0 +1,154 @@
+/* Records whose write-back failed never count as durable, whichever job consumes the error.
+ * Source: Linux reports the error once per open file; fsync(2), syncfs(2). */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "broker/log/log_internal.h"
+#include "tests/unit/log/rig.h"
+
+enum { LOGS = 3 * TOGETHER_MIN, SYNC_US = 100000 };
+
+struct fixture {
+    struct rig *r;
+    struct log *logs[LOGS];
+};
+
+static void on_opened(void *ctx, struct log *log, const struct log_opened *opened)
+{
+    (void)ctx;
+    (void)log;
+    assert_int_equal(opened->error, ERR_NONE);
+}
+
+static void on_closed(void *ctx, enum err error, const struct err_text *text)
+{
+    (void)ctx;
+    (void)text;
+    assert_int_equal(error, ERR_NONE);
+}
+
+static void open_logs(struct fixture *f, enum env_worker commit_worker)
+{
+    static const struct log_events no_events = {0};
+    assert_true(rig_open_dir(f->r));
+    for (int i = 0; i < LOGS; i++) {
+        f->logs[i] = log_open(f->r->dir, "t", i, &f->r->topic_id, &f->r->config, ENV_WORKER_APPEND,
+                              commit_worker, &no_events, on_opened, f);
+    }
+    assert_true(rig_run(f->r, 1000));
+}
+
+/* Appends one record to each log in [first, end), then lets `wait_ms` pass. */
+static void append(struct fixture *f, int first, int end, int64_t wait_ms)
+{
+    for (int i = first; i < end; i++) {
+        struct log_append_result result;
+        struct buf *buf = rig_build(f->r, 1, 100, -1, 1000);
+        log_append_as_leader(f->logs[i], buf, 0, buf->size, 0, &result);
+        assert_int_equal(result.error, 0);
+        buf_unref(buf);
+    }
+    assert_true(rig_run(f->r, wait_ms));
+}
+
+static void set_flush_messages(struct fixture *f, int64_t messages)
+{
+    f->r->config.flush_messages = messages;
+    for (int i = 0; i < LOGS; i++) {
+        log_configure(f->logs[i], &f->r->config);
+    }
+}
+
+static void cut_power(struct fixture *f)
+{
+    rig_crash(f->r, SIM_POWER);
+    for (int i = 0; i < LOGS; i++) {
+        log_free(f->logs[i]);
+    }
+}
+
+/* Gives `count` logs one durable and one unsynced record, and loses the latter in log 0. */
+static struct fixture lose_a_write(int count, enum env_worker commit_worker)
+{
+    struct fixture f = {.r = rig_new(1)};
+    open_logs(&f, commit_worker);
+    append(&f, 0, count, 1000);
+    set_flush_messages(&f, 100);
+    append(&f, 0, count, 20);
+    sim_disk_fail_writeback(f.r->node, "/data/logs/t-0/00000000000000000000.log");
+    sim_disk_latency(f.r->node, SIM_SYNC, (struct sim_latency){SYNC_US, SYNC_US, 0, 0});
+    sim_disk_latency(f.r->node, SIM_SYNC_ALL, (struct sim_latency){SYNC_US, SYNC_US, 0, 0});
+    return f;
+}
+
+/* Starts a commit round while another job's `op` is in progress. */
+static void check_commit_fails(struct fixture *f, enum sim_op op)
+{
+    uint64_t before = sim_disk_ops_of(f->r->node, op);
+    set_flush_messages(f, 1);
+    assert_true(rig_run(f->r, 1000));
+    assert_int_equal(log_durable_end(f->logs[0]), 1);
+    assert_true(log_failed(f->logs[0]));
+    assert_int_equal(sim_disk_ops_of(f->r->node, op), before + 2);
+    cut_power(f);
+    rig_free(f->r);
+}
+
+static void test_partition_creation_consumes_syncfs_error(void **state)
+{
+    (void)state;
+    struct fixture f = lose_a_write(TOGETHER_MIN, ENV_WORKER_COMMIT);
+    append(&f, TOGETHER_MIN, LOGS, 30);
+    check_commit_fails(&f, SIM_SYNC_ALL);
+}
+
+static void test_segment_roll_consumes_fdatasync_error(void **state)
+{
+    (void)state;
+    static const enum env_worker workers[] = {ENV_WORKER_COMMIT, ENV_WORKER_META};
+    for (size_t i = 0; i < sizeof workers / sizeof *workers; i++) {
+        struct fixture f = lose_a_write(1, workers[i]);
+        queue_roll(f.logs[0], 2);
+        queue_flush_soon(f.logs[0]);
+        assert_true(rig_run(f.r, 30));
+        check_commit_fails(&f, SIM_SYNC);
+    }
+}
+
+/* Covers partition creation, commits, epoch checkpoints and shutdown before Linux 5.8. */
+static void test_durable_without_syncfs(void **state)
+{
+    (void)state;
+    for (int clean_stop = 0; clean_stop <= 1; clean_stop++) {
+        struct fixture f = {.r = rig_new(1)};
+        f.r->env->can_sync_all = false;
+        open_logs(&f, ENV_WORKER_COMMIT);
+        append(&f, 0, LOGS, 1000);
+        for (int i = 0; clean_stop && i < LOGS; i++) {
+            log_close(f.logs[i], on_closed, NULL);
+        }
+        assert_true(!clean_stop || (rig_run(f.r, 1000) && rig_close_dir(f.r)));
+        assert_int_equal(sim_disk_ops_of(f.r->node, SIM_SYNC_ALL), 0);
+        cut_power(&f);
+        rig_restart(f.r);
+        open_logs(&f, ENV_WORKER_COMMIT);
+        for (int i = 0; i < LOGS; i++) {
+            assert_int_equal(log_end(f.logs[i]), 1);
+        }
+        cut_power(&f);
+        rig_free(f.r);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_partition_creation_consumes_syncfs_error),
+        cmocka_unit_test(test_segment_roll_consumes_fdatasync_error),
+        cmocka_unit_test(test_durable_without_syncfs),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
