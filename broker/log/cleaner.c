@@ -1,13 +1,15 @@
-/* Which log is compacted and when (Kafka's LogCleanerManager), and the core's side of it.
+/* Chooses the log to compact (Kafka's LogCleanerManager) and drives the work from the event loop.
  *
- * Once in log.cleaner.backoff.ms the dirtiest log of the directory that is dirty enough is taken;
- * one at a time. Its work (clean.c) is done in steps of a megabyte, so that it can be throttled,
- * and given up between any two: when the log is cut, closed, deleted or fails. Only the swap of a
- * group cannot be given up; it counts as `working`, which cuts and deletions wait for.
+ * Each log directory compacts one log at a time, the dirtiest eligible one first, and pauses for
+ * log.cleaner.backoff.ms when there is none. The work (clean.c) runs in steps of a megabyte, so it
+ * can be throttled, or cancelled when the log is truncated, closed, deleted or fails. The swap of a
+ * group cannot be cancelled; it counts as `working`, which truncation and deletion wait for.
  *
- * Never touched: the active segment, anything at or above the high watermark the owner noted, the
- * last stable offset, records younger than min.compaction.lag.ms; and nothing that the recovery
- * point on disk does not cover, so that above it a gap is a loss (recover.c). */
+ * Never compacted: the active segment, records at or above the high watermark or last stable
+ * offset, and records younger than min.compaction.lag.ms.
+ *
+ * Crash safety: recovery treats an offset gap above the checkpointed recovery point as lost data
+ * (recover.c). The cleaner therefore has that checkpoint written before it compacts past it. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -40,32 +42,45 @@ struct dirt {
     size_t segments;      /* that may be touched, from the first on */
     int64_t clean_bytes;
     int64_t dirty_bytes;
-    bool overdue; /* by max.compaction.lag.ms */
 };
 
-static struct dirt dirt_of(const struct log *log)
+/* Whether a dirty, rolled segment starts with a batch older than max.compaction.lag.ms (KIP-354).
+ * As in Kafka, that segment need not be cleanable itself. */
+static bool is_overdue(const struct log *log, int64_t dirty_offset)
+{
+    for (size_t i = 0; i + 1 < log->segment_count; i++) {
+        const struct segment *segment = log->segments[i];
+        int64_t oldest =
+            segment->first_timestamp >= 0 ? segment->first_timestamp : segment->created_ms;
+        if (segment->end_offset > dirty_offset &&
+            env_wall_ms(log->env) - oldest > log->config.max_compaction_lag_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Measures the cleanable segments that end at or below `recovery_point`. */
+static struct dirt dirt_of(const struct log *log, int64_t recovery_point)
 {
     struct dirt d = {.dirty_offset = log->entry->cleaned};
     int64_t limit = log_last_stable_offset(log, log->noted_high_watermark);
     int64_t now = env_wall_ms(log->env);
     int64_t min_lag_ms = log->config.min_compaction_lag_ms;
     if (d.dirty_offset < log->start || d.dirty_offset > log->assigned) {
-        d.dirty_offset = log->start; /* above the end: of a log that was lost */
+        d.dirty_offset = log->start; /* the cleaner checkpoint is stale */
     }
     for (size_t i = 0; i + 1 < log->segment_count; i++) {
         const struct segment *segment = log->segments[i];
         bool dirty = segment->end_offset > d.dirty_offset;
-        int64_t oldest =
-            segment->first_timestamp >= 0 ? segment->first_timestamp : segment->created_ms;
         if (!segment->settled || segment->working || segment->end_offset > limit ||
-            segment->end_offset > log->entry->kept_recovery_point ||
+            segment->end_offset > recovery_point ||
             (dirty && min_lag_ms > 0 && now - segment_age_from(segment) < min_lag_ms)) {
             break;
         }
         d.segments++;
         if (dirty) {
             d.dirty_bytes += segment->size;
-            d.overdue = d.overdue || now - oldest > log->config.max_compaction_lag_ms;
         } else {
             d.clean_bytes += segment->size;
         }
@@ -342,6 +357,10 @@ static void clean_finish(struct log *log)
     }
     log->entry->cleaned = c->map_end;
     dir_checkpoint(log->dir, CHECKPOINT_CLEANER);
+    /* Other logs may be due, so skip the backoff, unless this pass would only be repeated. */
+    if (c->map_end > c->dirty_offset && env_timer_armed(&log->dir->cleaner_timer)) {
+        env_timer_after(log->env, &log->dir->cleaner_timer, LEAST_PAUSE_MS);
+    }
     clean_end(log);
 }
 
@@ -441,28 +460,59 @@ static int64_t pause_ms(const struct log_dir *dir)
     return dir->cleaner.backoff_ms > LEAST_PAUSE_MS ? dir->cleaner.backoff_ms : LEAST_PAUSE_MS;
 }
 
+/* Returns the dirtiest log that is due, or NULL. Segments count up to the recovery point on disk if
+ * `checkpointed`, otherwise up to the one that a checkpoint would record now. */
+static struct log *select_log(struct log_dir *dir, bool checkpointed, struct dirt *best_dirt)
+{
+    struct log *best = NULL;
+    if (dir->cleaning != NULL || dir->full) {
+        return NULL;
+    }
+    for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
+        struct log *log = entry->log;
+        if (log == NULL || !may_be_cleaned(log)) {
+            continue;
+        }
+        dir_refresh(entry);
+        struct dirt d =
+            dirt_of(log, checkpointed ? entry->kept_recovery_point : entry->recovery_point);
+        bool due =
+            ratio_of(&d) > log->config.min_cleanable_dirty_ratio || is_overdue(log, d.dirty_offset);
+        if (d.dirty_bytes > 0 && due && (best == NULL || ratio_of(&d) > ratio_of(best_dirt))) {
+            best = log;
+            *best_dirt = d;
+        }
+    }
+    return best;
+}
+
 static void cleaner_due(struct env_timer *timer)
 {
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, cleaner_timer);
-    struct log *best = NULL;
-    struct dirt best_dirt = {0};
+    struct dirt d = {0};
     env_timer_after(dir->env, timer, pause_ms(dir));
-    if (dir->cleaning != NULL || dir->full) {
+    struct log *log = select_log(dir, false, &d);
+    if (log == NULL) {
         return;
     }
-    for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
-        if (entry->log == NULL || !may_be_cleaned(entry->log)) {
-            continue;
-        }
-        struct dirt d = dirt_of(entry->log);
-        bool due = d.overdue || ratio_of(&d) > entry->log->config.min_cleanable_dirty_ratio;
-        if (d.dirty_bytes > 0 && due && (best == NULL || ratio_of(&d) > ratio_of(&best_dirt))) {
-            best = entry->log;
-            best_dirt = d;
-        }
+    if (log->segments[d.segments - 1]->end_offset <= log->entry->kept_recovery_point) {
+        clean_begin(log, &d);
+    } else if (dir->cleaner_checkpoint == 0) {
+        dir->cleaner_checkpoint = dir_checkpoint(dir, CHECKPOINT_RECOVERY_POINT | CHECKPOINT_START);
     }
-    if (best != NULL) {
-        clean_begin(best, &best_dirt);
+}
+
+void cleaner_on_checkpoint(struct log_dir *dir)
+{
+    if (dir->cleaner_checkpoint == 0 || dir->checkpoint_done < dir->cleaner_checkpoint) {
+        return;
+    }
+    dir->cleaner_checkpoint = 0;
+    /* Segments rolled meanwhile are left for the next pass, or a busy log would never start. */
+    struct dirt d = {0};
+    struct log *log = env_timer_armed(&dir->cleaner_timer) ? select_log(dir, true, &d) : NULL;
+    if (log != NULL) {
+        clean_begin(log, &d);
     }
 }
 

@@ -117,7 +117,8 @@ struct log_dir {
     bool saving_epochs;
     struct list deletions; /* directories waiting for file.delete.delay.ms */
     struct log_cleaner cleaner;
-    struct env_timer cleaner_timer;
+    struct env_timer cleaner_timer; /* armed while the cleaner is enabled and not stopped */
+    uint64_t cleaner_checkpoint;    /* the checkpoint that the cleaner requested; 0 if none */
     struct env_timer clean_step_timer;
     struct env_lane *clean_lane; /* opened by the first compaction */
     struct log *cleaning;
@@ -184,6 +185,8 @@ void dir_hasten_deletions(struct log_dir *dir);
 void cleaner_init(struct log_dir *dir);
 void cleaner_start(struct log_dir *dir);
 void cleaner_stop(struct log_dir *dir);
+/* Called after each checkpoint. Starts the compaction that requested it, if any. */
+void cleaner_on_checkpoint(struct log_dir *dir);
 /* Gives up a compaction that is under way: now or after its step. */
 void clean_cancel(struct log *log);
 /* At once: the log's memory goes. */

@@ -1,6 +1,6 @@
 /* The checkpoint files of a log directory, written every 5 s (high watermarks) and 60 s (recovery
- * points, log starts), when something changed, and whenever a cut or deletion must not overtake
- * them.
+ * points, log starts), when something changed, and on demand before a truncation, deletion or
+ * compaction that depends on them.
  *
  * A recovery point or high watermark on disk is a promise that everything below it was synced:
  * recovery refuses to cut below. So both are written as at most the durable end, and lowered on
@@ -150,6 +150,7 @@ static void checkpoint_finished(struct task *task)
             queue_flush_soon(log);
         }
     }
+    cleaner_on_checkpoint(dir);
     if (dir->checkpoint_wanted != 0) {
         env_post(dir->env, &dir->checkpoint_post);
     }

@@ -8,6 +8,8 @@ unit_test(test_log_crash_points SOURCES test_log_crash_points.c rig.c files.c co
   USES log simenv env wire base)
 unit_test(test_log_compact SOURCES test_log_compact.c rig.c files.c compacted.c
   USES log simenv env wire base)
+unit_test(test_log_cleaner_schedule SOURCES test_log_cleaner_schedule.c rules.c rig.c
+  USES log simenv env wire base)
 unit_test(test_log_rules SOURCES test_log_rules.c rules.c rig.c USES log simenv env wire base)
 unit_test(test_log_epochs_kept SOURCES test_log_epochs_kept.c rules.c rig.c USES log simenv env wire base)
 unit_test(test_log_roomless SOURCES test_log_roomless.c rig.c USES log simenv env wire base)

@@ -172,30 +172,6 @@ static void test_bounds(void **state)
     rig_free(r);
 }
 
-/* What the recovery point on disk does not cover is left alone, for above it a crash takes every
- * gap between segments for a loss. */
-static void test_not_above_recovery_point(void **state)
-{
-    (void)state;
-    struct rig *r = compacted_rig(7);
-    struct log_cleaner cleaner = log_cleaner_default();
-    cleaner.backoff_ms = 100;
-    log_dir_configure_cleaner(r->dir, &cleaner);
-    fill(r, 300);
-    int64_t before = log_bytes(r->log);
-    assert_true(rig_run(r, 20000)); /* the recovery point goes to disk once a minute */
-    assert_int_equal(log_bytes(r->log), before);
-    assert_true(rig_run(r, 60000));
-    int64_t after = log_bytes(r->log);
-    assert_true(after < before);
-    fill(r, 300);
-    before = log_bytes(r->log);
-    assert_true(rig_run(r, 10000));
-    assert_int_equal(log_bytes(r->log), before);
-    rig_check_compacted(r);
-    rig_free(r);
-}
-
 /* A tombstone is there until delete.retention.ms after the compaction that first kept it. */
 static void test_tombstones(void **state)
 {
@@ -205,7 +181,7 @@ static void test_tombstones(void **state)
     int64_t end = log_end(r->log); /* what lies below is compacted as soon as more has come */
     r->keys = 3;
     fill(r, 100);
-    assert_true(rig_run(r, 80000)); /* the recovery point's checkpoint, then the cleaner */
+    assert_true(rig_run(r, 80000));
     rig_check_compacted(r);
     int kept = rig_tombstones(r, end);
     assert_true(kept > 0);
@@ -342,7 +318,7 @@ static void test_read_while_swapped(void **state)
         sim_disk_latency(r->node, SIM_RENAME, slow);
         sim_disk_latency(r->node, SIM_SYNC_DIR, slow);
         int64_t before = log_bytes(r->log);
-        assert_true(rig_run(r, 59000));
+        assert_true(rig_run(r, 14000));
         assert_int_equal(log_bytes(r->log), before);
         for (int64_t at = 0, next = 0; log_bytes(r->log) == before || at < log_end(r->log);) {
             struct buf *bytes = rig_read(r, at % log_end(r->log), 700, &next);
@@ -533,7 +509,6 @@ int main(void)
         cmocka_unit_test(test_latest_stays),
         cmocka_unit_test(test_more_keys_than_memory),
         cmocka_unit_test(test_bounds),
-        cmocka_unit_test(test_not_above_recovery_point),
         cmocka_unit_test(test_tombstones),
         cmocka_unit_test(test_snapshots_go_with_their_segments),
         cmocka_unit_test(test_producers),
