@@ -82,7 +82,7 @@ struct change {
     struct record_list *records;
     size_t before; /* records of other resources */
     struct err_text text;
-    struct name_set keys; /* named so far */
+    struct name_set keys; /* seen so far; with terminators, because a key may be empty */
 };
 
 static int16_t check_broker(struct change *change)
@@ -123,10 +123,7 @@ static int16_t check_resource(struct change *change, const struct name_set *repe
         return KAFKA_INVALID_REQUEST;
     }
     if (change->type == IMAGE_RESOURCE_TOPIC) {
-        if (!topic_name_valid(change->resource, &change->text)) {
-            return change->name[0] == '\0' ? KAFKA_INVALID_REQUEST : KAFKA_INVALID_TOPIC_EXCEPTION;
-        }
-        return 0;
+        return 0; /* see check_topic_name */
     }
     if (change->type == IMAGE_RESOURCE_BROKER) {
         return change->name[0] == '\0' ? 0 : check_broker(change);
@@ -195,7 +192,7 @@ static int16_t check_entry(struct change *change, struct wire_str key, enum oper
                            struct wire_str value)
 {
     const char *name = key.size > 0 ? wire_str_dup(change->call->arena, key) : "";
-    if (key.size > 0 && !name_set_add(&change->keys, key.data, (size_t)key.size)) {
+    if (!name_set_add(&change->keys, name, strlen(name) + 1)) {
         err_set(&change->text, "%s is named twice for one resource", name);
         return KAFKA_INVALID_REQUEST;
     }
@@ -222,10 +219,6 @@ static int16_t change_one(struct change *change, struct wire_str key, enum opera
     const char *name = wire_str_dup(arena, key);
     const char *wanted = operation == DELETE ? NULL : wire_str_dup(arena, value);
     if (operation == APPEND || operation == SUBTRACT) {
-        if (!is_list(change, name)) {
-            err_set(&change->text, "%s is not a list: it can be set or deleted only", name);
-            return KAFKA_INVALID_CONFIG;
-        }
         wanted = edit_list(arena, present_value(change, name), wanted, operation == APPEND);
     }
     error =
@@ -242,17 +235,64 @@ static int16_t change_one(struct change *change, struct wire_str key, enum opera
     return 0;
 }
 
+static int16_t check_topic_name(struct change *change)
+{
+    if (change->type != IMAGE_RESOURCE_TOPIC || topic_name_valid(change->resource, &change->text)) {
+        return 0;
+    }
+    return change->resource.size == 0 ? KAFKA_INVALID_REQUEST : KAFKA_INVALID_TOPIC_EXCEPTION;
+}
+
+struct entry {
+    struct wire_str key;
+    enum operation operation;
+    struct wire_str value;
+};
+
+static int16_t check_list_operation(struct change *change, const struct entry *entry)
+{
+    const char *name = entry->key.size > 0 ? wire_str_dup(change->call->arena, entry->key) : "";
+    if ((entry->operation == APPEND || entry->operation == SUBTRACT) && !is_list(change, name)) {
+        err_set(&change->text, "%s is not a list: it can be set or deleted only", name);
+        return KAFKA_INVALID_CONFIG;
+    }
+    return 0;
+}
+
+/* Each kind of check covers all entries before the next begins, so that a request with several
+ * mistakes gets the same error as from Kafka. */
+static int16_t change_all(struct change *change, const struct name_set *repeated,
+                          const struct entry *entries, int32_t count)
+{
+    int16_t error = check_resource(change, repeated);
+    for (int32_t i = 0; i < count && error == 0; i++) {
+        error = check_entry(change, entries[i].key, entries[i].operation, entries[i].value);
+    }
+    for (int32_t i = 0; i < count && error == 0; i++) {
+        error = check_list_operation(change, &entries[i]);
+    }
+    error = error != 0 ? error : check_topic_name(change);
+    for (int32_t i = 0; i < count && error == 0; i++) {
+        /* The empty name is never set, so deleting it changes nothing. */
+        if (entries[i].key.size > 0 || entries[i].operation != DELETE) {
+            error = change_one(change, entries[i].key, entries[i].operation, entries[i].value);
+        }
+    }
+    return error;
+}
+
 static int16_t check_together(struct change *change)
 {
     if (change->type != IMAGE_RESOURCE_TOPIC) {
         return 0;
     }
-    if (image_topic_by_name(change->controller->image, change->name) == NULL) {
+    int16_t error = configs_check_topic(change->controller, change->name, change->records,
+                                        change->before, &change->text);
+    if (error == 0 && image_topic_by_name(change->controller->image, change->name) == NULL) {
         err_set(&change->text, "topic %s does not exist", change->name);
         return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     }
-    return configs_check_topic(change->controller, change->name, change->records, change->before,
-                               &change->text);
+    return error;
 }
 
 static void note(const struct change *change, int16_t error, size_t changed, bool validate_only)
@@ -348,17 +388,14 @@ void incremental_alter_configs_handle(struct controller *controller, struct cont
         const incremental_resource *asked = &request->resources.items[i];
         struct change change =
             change_of(controller, call, asked->resource_type, asked->resource_name, records);
-        int16_t error = check_resource(&change, &repeated);
-        for (int32_t k = 0; k < asked->configs.count && error == 0; k++) {
-            error = check_entry(&change, asked->configs.items[k].name,
-                                (enum operation)asked->configs.items[k].config_operation,
-                                asked->configs.items[k].value);
+        struct entry *entries =
+            arena_array(call->arena, (size_t)asked->configs.count + 1, sizeof *entries);
+        for (int32_t k = 0; k < asked->configs.count; k++) {
+            entries[k] = (struct entry){asked->configs.items[k].name,
+                                        (enum operation)asked->configs.items[k].config_operation,
+                                        asked->configs.items[k].value};
         }
-        for (int32_t k = 0; k < asked->configs.count && error == 0; k++) {
-            error = change_one(&change, asked->configs.items[k].name,
-                               (enum operation)asked->configs.items[k].config_operation,
-                               asked->configs.items[k].value);
-        }
+        int16_t error = change_all(&change, &repeated, entries, asked->configs.count);
         error = error != 0 ? error : check_together(&change);
         response->responses.items[i].error_code = error;
         response->responses.items[i].error_message =
@@ -402,7 +439,7 @@ static int16_t unset_others(struct change *change)
         image_configs(change->controller->image, change->type, change->name);
     for (int32_t i = 0; now != NULL && i < now->count; i++) {
         const char *key = now->items[i].key;
-        if (name_set_has(&change->keys, key, strlen(key))) {
+        if (name_set_has(&change->keys, key, strlen(key) + 1)) {
             continue;
         }
         int16_t error = elr_setting_check(change->controller->image, change->type, change->name,
@@ -428,15 +465,13 @@ void alter_configs_handle(struct controller *controller, struct controller_call 
         const whole_resource *asked = &request->resources.items[i];
         struct change change =
             change_of(controller, call, asked->resource_type, asked->resource_name, records);
-        int16_t error = check_resource(&change, &repeated);
-        for (int32_t k = 0; k < asked->configs.count && error == 0; k++) {
-            error = check_entry(&change, asked->configs.items[k].name, SET,
-                                asked->configs.items[k].value);
+        struct entry *entries =
+            arena_array(call->arena, (size_t)asked->configs.count + 1, sizeof *entries);
+        for (int32_t k = 0; k < asked->configs.count; k++) {
+            entries[k] =
+                (struct entry){asked->configs.items[k].name, SET, asked->configs.items[k].value};
         }
-        for (int32_t k = 0; k < asked->configs.count && error == 0; k++) {
-            error = change_one(&change, asked->configs.items[k].name, SET,
-                               asked->configs.items[k].value);
-        }
+        int16_t error = change_all(&change, &repeated, entries, asked->configs.count);
         error = error != 0 ? error : unset_others(&change);
         error = error != 0 ? error : check_together(&change);
         response->responses.items[i].error_code = error;

@@ -124,8 +124,9 @@ static void test_controlled_shutdown_disabled(void **state)
     assert_int_equal(
         broker_settings_set(s->desk->settings, "controlled.shutdown.enable=false", NULL), ERR_NONE);
     broker_stop(s->desk->broker);
+    assert_int_equal(s->desk->broker->phase, BROKER_STOPPING); /* not BROKER_LEAVING */
     desk_run(s->desk, 500);
-    assert_true(s->desk->stopped); /* without waiting for the other broker's heartbeat */
+    assert_true(s->desk->stopped);
     second_free(s);
 }
 

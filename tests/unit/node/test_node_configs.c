@@ -205,6 +205,9 @@ void test_configs_refused(void **state)
     /* Apache Kafka 4.4.0 validates the value before it looks for the topic. */
     assert_int_equal(alter(l, TOPIC, "missing", "flush.ms", "x", "'x'"), KAFKA_INVALID_CONFIG);
     assert_int_equal(alter(l, TOPIC, "a b", "flush.ms", "1", ""), KAFKA_INVALID_TOPIC_EXCEPTION);
+    assert_int_equal(alter_by(l, TOPIC, "a b", "flush.ms", APPEND, "1", "not a list"),
+                     KAFKA_INVALID_CONFIG);
+    assert_int_equal(alter(l, TOPIC, "t", "", NULL, NULL), 0);
     assert_int_equal(alter(l, 16, "m", "interval.ms", "3", "no settings of client metrics"),
                      KAFKA_INVALID_REQUEST);
     assert_int_equal(alter(l, 32, "g", "consumer.session.timeout.ms", "3", "settings of groups"),
