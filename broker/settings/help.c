@@ -126,6 +126,7 @@ void broker_settings_man(const struct broker_settings *bs, struct bytes *to)
 {
     const struct output out = {.page = to};
     man_text(to, BROKER_INTRO);
+    bytes_printf(to, ".na\n"); /* lines filled by one Java class name cannot be justified */
     write_table(bs->broker_table, false, &out);
     man_heading(to, "TOPIC SETTINGS");
     man_text(to, TOPIC_INTRO);
