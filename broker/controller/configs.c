@@ -156,22 +156,30 @@ static bool list_holds(const char *list, const char *item, size_t size)
     return false;
 }
 
+/* Appends the non-empty items of `list` to `out`, except those in `excluded`. If `excluded` is
+ * NULL, skips the items that `out` already has. */
+static void copy_items(struct bytes *out, const char *list, const char *excluded)
+{
+    for (const char *at = list; *at != '\0';) {
+        size_t part = strcspn(at, ",");
+        const char *copied = out->size > 0 ? (const char *)out->data : "";
+        if (part > 0 && !list_holds(excluded != NULL ? excluded : copied, at, part)) {
+            bytes_printf(out, "%s%.*s", out->size > 0 ? "," : "", (int)part, at);
+        }
+        at += part + (at[part] == ',');
+    }
+}
+
 /* Returns the list `value` with each of `items` appended unless present, or with them removed. */
 static const char *edit_list(struct arena *arena, const char *value, const char *items, bool add)
 {
-    const char *from = add ? items : value;
     ASSERT(value != NULL && items != NULL);
     struct bytes out = {0};
-    if (add) {
-        bytes_printf(&out, "%s", value);
-    }
-    for (const char *at = from; *at != '\0';) {
-        size_t part = strcspn(at, ",");
-        const char *against = add ? (const char *)out.data : items;
-        if (part > 0 && !list_holds(against, at, part)) {
-            bytes_printf(&out, "%s%.*s", out.size > 0 ? "," : "", (int)part, at);
-        }
-        at += part + (at[part] == ',');
+    copy_items(&out, value, add ? "" : items);
+    if (add && items[0] == '\0' && out.size > 0) {
+        bytes_printf(&out, ","); /* as in Kafka, "" is an item, which most lists then reject */
+    } else if (add) {
+        copy_items(&out, items, NULL);
     }
     char *text = arena_alloc(arena, out.size + 1);
     if (out.size > 0) {

@@ -332,6 +332,7 @@ void test_configs_of_lists(void **state)
     shows(l, TOPIC, "t", key, "delete,compact@1 delete,compact@1 delete@5");
     assert_int_equal(alter_by(l, TOPIC, "t", key, SUBTRACT, "delete", NULL), 0);
     shows(l, TOPIC, "t", key, "compact@1 compact@1 delete@5");
+    assert_int_equal(alter_by(l, TOPIC, "t", key, APPEND, "", "valid item"), KAFKA_INVALID_CONFIG);
     assert_int_equal(alter_by(l, TOPIC, "t", key, APPEND, "burn", "'burn'"), KAFKA_INVALID_CONFIG);
     assert_int_equal(alter_by(l, TOPIC, "t", "flush.ms", APPEND, "5", "is not a list"),
                      KAFKA_INVALID_CONFIG);
