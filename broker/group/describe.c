@@ -10,12 +10,25 @@
 /* Of an id in a sentence: the two together must fit a string of the protocol. */
 enum { GROUP_ID_SHOWN_MAX = 1024 };
 
-/* Case-insensitive, as Kafka's filters are; an empty filter lets all pass. */
+static struct wire_str trim(struct wire_str text)
+{
+    while (text.size > 0 && (unsigned char)text.data[0] <= ' ') {
+        text.data++;
+        text.size--;
+    }
+    while (text.size > 0 && (unsigned char)text.data[text.size - 1] <= ' ') {
+        text.size--;
+    }
+    return text;
+}
+
+/* A filter ignores case and surrounding white space. An empty filter matches every value. */
 static bool passes(const struct wire_str *wanted, int32_t count, const char *value)
 {
     for (int32_t i = 0; i < count; i++) {
-        if (wanted[i].size == (int32_t)strlen(value) &&
-            strncasecmp(wanted[i].data, value, (size_t)wanted[i].size) == 0) {
+        struct wire_str entry = trim(wanted[i]);
+        if (entry.size == (int32_t)strlen(value) &&
+            strncasecmp(entry.data, value, (size_t)entry.size) == 0) {
             return true;
         }
     }
@@ -91,10 +104,8 @@ static void describe_members(const struct group *group, struct group_call *call,
             to->member_metadata =
                 copy_bytes(call->arena, protocol->metadata, protocol->metadata_size);
         }
-        if (group->state != GROUP_COMPLETING_REBALANCE) { /* else it may not be stored yet */
-            to->member_assignment =
-                copy_bytes(call->arena, member->assignment, member->assignment_size);
-        }
+        to->member_assignment =
+            copy_bytes(call->arena, member->assignment, member->assignment_size);
     }
 }
 
@@ -186,20 +197,45 @@ static void delete_group(struct group *group, struct group_removals *removals, i
     mem_free(records);
 }
 
+struct seen_id {
+    UT_hash_handle hh;
+};
+
+/* Adds `id` to the set, which borrows it. Returns false if it was already there. */
+static bool add_id(struct seen_id **set, struct wire_str id, struct arena *arena)
+{
+    const char *key = id.size > 0 ? id.data : "";
+    size_t size = id.size > 0 ? (size_t)id.size : 0;
+    struct seen_id *entry = NULL;
+    HASH_FIND(hh, *set, key, size, entry);
+    if (entry != NULL) {
+        return false;
+    }
+    entry = arena_alloc(arena, sizeof *entry);
+    HASH_ADD_KEYPTR(hh, *set, key, size, entry);
+    return true;
+}
+
+/* A repeated group gets one result. A second one would report the deleted group as not found. */
 void group_delete(struct groups *all, struct group_call *call)
 {
     const struct delete_groups_request *request = call->request;
     struct delete_groups_response *response = call->response;
     wire_defaults(&wire_delete_groups_response, response);
     int32_t count = request->groups_names.count > 0 ? request->groups_names.count : 0;
-    response->results.count = count;
+    struct seen_id *seen = NULL;
+    response->results.count = 0;
     response->results.items =
         arena_array(call->arena, (size_t)count, sizeof *response->results.items);
     struct group_removals *removals = group_removals_begin(call);
     for (int32_t i = 0; i < count; i++) {
         struct wire_str id = request->groups_names.items[i];
-        int16_t *error = &response->results.items[i].error_code;
-        response->results.items[i].group_id = id;
+        if (!add_id(&seen, id, call->arena)) {
+            continue;
+        }
+        int32_t n = response->results.count++;
+        int16_t *error = &response->results.items[n].error_code;
+        response->results.items[n].group_id = id;
         struct coordinator *at = groups_coordinator(all, id, error);
         struct group *group = at != NULL ? group_find(at, id.data, (size_t)id.size) : NULL;
         if (at == NULL) {
@@ -214,5 +250,6 @@ void group_delete(struct groups *all, struct group_call *call)
             delete_group(group, removals, error);
         }
     }
+    HASH_CLEAR(hh, seen);
     group_removals_end(removals);
 }

@@ -211,6 +211,10 @@ void group_load_cancel(struct coordinator *at);
  * COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE. */
 struct coordinator *groups_coordinator(struct groups *all, struct wire_str group_id,
                                        int16_t *error);
+/* Like groups_coordinator, but an empty id gives INVALID_GROUP_ID. Kafka accepts the empty id only
+ * to commit and fetch offsets and to describe and delete a group. */
+struct coordinator *groups_coordinator_strict(struct groups *all, struct wire_str group_id,
+                                              int16_t *error);
 struct group *group_find(struct coordinator *at, const char *id, size_t size);
 struct group *group_make(struct coordinator *at, const char *id, size_t size);
 void group_free(struct group *group);
@@ -247,9 +251,9 @@ bool member_is(const struct member *member, struct wire_str id);
 struct pending_member *pending_find(struct group *group, struct wire_str id);
 void pending_add(struct group *group, const char *id, int32_t timeout_ms);
 void pending_free(struct pending_member *pending);
-/* True when every protocol set shares a name with all members (or the group has none). */
-bool group_protocols_fit(const struct group *group, const struct join_group_request *request,
-                         const struct member *except);
+/* True if the request has the group's protocol type and a protocol that every member supports,
+ * including the sender as it last joined. Source: Kafka's ClassicGroup.supportsProtocols. */
+bool group_protocols_fit(const struct group *group, const struct join_group_request *request);
 /* The name most members put first among those all support. */
 const char *group_choose_protocol(const struct group *group);
 /* Kafka's code when `member_id`/`instance_id`/`generation` do not name a current member. */

@@ -199,6 +199,16 @@ struct coordinator *groups_coordinator(struct groups *all, struct wire_str group
     return *error == KAFKA_NONE ? at : NULL;
 }
 
+struct coordinator *groups_coordinator_strict(struct groups *all, struct wire_str group_id,
+                                              int16_t *error)
+{
+    if (group_id.size == 0) {
+        *error = KAFKA_INVALID_GROUP_ID;
+        return NULL;
+    }
+    return groups_coordinator(all, group_id, error);
+}
+
 void groups_submit(struct groups *groups, struct group_call *call)
 {
     static const struct {

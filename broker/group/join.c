@@ -97,7 +97,7 @@ void group_answer_join(struct member *member, int16_t error)
         return;
     }
     if (error != KAFKA_NONE) {
-        fill_join_error(call, error, member->id);
+        fill_join_error(call, error, error == KAFKA_UNKNOWN_MEMBER_ID ? "" : member->id);
         group_call_done(call);
         return;
     }
@@ -108,6 +108,7 @@ void group_answer_join(struct member *member, int16_t error)
 /* ---- the rebalance ---- */
 
 static void on_rebalance_timer(struct env_timer *timer);
+static void complete_join(struct group *group);
 
 static int32_t longest_rebalance_ms(const struct group *group)
 {
@@ -139,6 +140,9 @@ void group_rebalance(struct group *group, const char *why)
     group->storing_assignment = false;
     LIST_FOREACH(node, &group->members) {
         struct member *member = CONTAINER_OF(node, struct member, node);
+        if (group->state == GROUP_COMPLETING_REBALANCE) {
+            member_set_assignment(member, NULL, 0); /* It may never have been stored. */
+        }
         group_answer_sync(member, KAFKA_REBALANCE_IN_PROGRESS);
     }
     trace_info(env_trace(all->env), "group %s: rebalance of generation %d: %s", group->id,
@@ -151,6 +155,10 @@ void group_rebalance(struct group *group, const char *why)
         int32_t delay_ms = all->config.initial_rebalance_delay_ms;
         group->first_join_deadline_ms = env_now_ms(all->env) + longest_ms;
         arm_rebalance(group, delay_ms < longest_ms ? delay_ms : longest_ms);
+        return;
+    }
+    if (was_empty) {
+        complete_join(group); /* The first rebalance does not wait for pending members. */
         return;
     }
     arm_rebalance(group, longest_rebalance_ms(group));
@@ -207,8 +215,8 @@ static void complete_join(struct group *group)
     drop_absent(group);
     const struct member *leader = choose_leader(group);
     if (leader == NULL && group->member_count > 0) {
-        /* Static members, all of them away: we look again, but not all the time, however short a
-         * rebalance they wished. */
+        /* Only absent static members remain. The minimum delay prevents a busy loop when their
+         * rebalance timeouts are very short. */
         int32_t longest_ms = longest_rebalance_ms(group);
         arm_rebalance(group, longest_ms > ALL_AWAY_MIN_MS ? longest_ms : ALL_AWAY_MIN_MS);
         return;
@@ -231,11 +239,10 @@ static void complete_join(struct group *group)
         member->joining = false;
         member->synced = false;
         member->is_new = false;
-        member_set_assignment(member, NULL, 0);
         member_heard(member);
         group_answer_join(member, KAFKA_NONE);
     }
-    arm_rebalance(group, longest_rebalance_ms(group)); /* for those who do not sync */
+    arm_rebalance(group, longest_rebalance_ms(group)); /* the SyncGroup deadline */
 }
 
 void group_try_complete_join(struct group *group)
@@ -473,6 +480,20 @@ static int16_t check_join(struct groups *all, const struct join_group_request *r
     return KAFKA_NONE;
 }
 
+/* Withdraws the member id that the client may have been given, so that no rebalance waits for it.
+ */
+static void reject_from_full_group(struct group *group, struct group_call *call)
+{
+    const struct join_group_request *request = call->request;
+    struct pending_member *pending = pending_find(group, request->member_id);
+    if (pending != NULL) {
+        pending_free(pending);
+        group_try_complete_join(group);
+    }
+    fill_join_error(call, KAFKA_GROUP_MAX_SIZE_REACHED, "");
+    group_call_done(call);
+}
+
 void group_join(struct groups *all, struct group_call *call)
 {
     const struct join_group_request *request = call->request;
@@ -489,14 +510,14 @@ void group_join(struct groups *all, struct group_call *call)
         refuse_join(call, KAFKA_UNKNOWN_MEMBER_ID);
         return;
     }
-    struct member *self = group != NULL && !unknown ? member_find(group, request->member_id) : NULL;
-    if (request->protocol_type.size <= 0 || request->protocols.count <= 0 ||
-        (group != NULL && !group_protocols_fit(group, request, self))) {
-        refuse_join(call, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
+    if (group != NULL && group->member_count >= all->config.max_size &&
+        member_find(group, request->member_id) == NULL) {
+        reject_from_full_group(group, call);
         return;
     }
-    if (group != NULL && self == NULL && group->member_count >= all->config.max_size) {
-        refuse_join(call, KAFKA_GROUP_MAX_SIZE_REACHED);
+    if (request->protocol_type.size <= 0 || request->protocols.count <= 0 ||
+        (group != NULL && !group_protocols_fit(group, request))) {
+        refuse_join(call, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         return;
     }
     if (group == NULL) {

@@ -23,20 +23,32 @@ void group_store_metadata(struct group *group)
     group_record_free(&record);
 }
 
-void group_remove_member(struct group *group, struct member *member, const char *why)
+static void drop_member(struct group *group, struct member *member)
 {
     ASSERT(member->group == group);
     group_answer_join(member, KAFKA_UNKNOWN_MEMBER_ID);
     group_answer_sync(member, KAFKA_UNKNOWN_MEMBER_ID);
     if (group->leader_id != NULL && strcmp(group->leader_id, member->id) == 0) {
         mem_free(group->leader_id);
-        group->leader_id = NULL; /* the next complete join chooses */
+        group->leader_id = NULL; /* The next generation gets a new leader. */
     }
     member_free(member);
-    if (group->state == GROUP_STABLE || group->state == GROUP_COMPLETING_REBALANCE) {
-        group_rebalance(group, why);
-    } else if (group->state == GROUP_PREPARING_REBALANCE) {
-        group_try_complete_join(group);
+}
+
+void group_remove_member(struct group *group, struct member *member, const char *why)
+{
+    drop_member(group, member);
+    group_rebalance(group, why);
+}
+
+/* Runs once per request, so that no generation is formed with members that are about to leave. */
+static void finish_leave(struct group *group, bool any_left)
+{
+    if (any_left && group->state != GROUP_EMPTY) {
+        group_rebalance(group, "a member left");
+    }
+    if (group != NULL) {
+        group_forget_if_void(group);
     }
 }
 
@@ -46,10 +58,9 @@ static int16_t leave_one(struct group *group, struct wire_str member_id,
     if (group == NULL) {
         return KAFKA_UNKNOWN_MEMBER_ID;
     }
-    struct pending_member *pending = instance_id.size < 0 ? pending_find(group, member_id) : NULL;
+    struct pending_member *pending = pending_find(group, member_id);
     if (pending != NULL) {
         pending_free(pending);
-        group_try_complete_join(group);
         return KAFKA_NONE;
     }
     struct member *member = NULL;
@@ -65,7 +76,7 @@ static int16_t leave_one(struct group *group, struct wire_str member_id,
         return KAFKA_UNKNOWN_MEMBER_ID;
     }
     trace_info(env_trace(group->at->all->env), "group %s: member %s leaves", group->id, member->id);
-    group_remove_member(group, member, "a member left");
+    drop_member(group, member);
     return KAFKA_NONE;
 }
 
@@ -75,7 +86,7 @@ void group_leave(struct groups *all, struct group_call *call)
     struct leave_group_response *response = call->response;
     wire_defaults(&wire_leave_group_response, response);
     int16_t error = KAFKA_NONE;
-    struct coordinator *at = groups_coordinator(all, request->group_id, &error);
+    struct coordinator *at = groups_coordinator_strict(all, request->group_id, &error);
     if (at == NULL) {
         response->error_code = error;
         group_call_done(call);
@@ -84,30 +95,28 @@ void group_leave(struct groups *all, struct group_call *call)
     struct group *group = group_find(at, request->group_id.data, (size_t)request->group_id.size);
     if (call->api_version <= 2) {
         response->error_code = leave_one(group, request->member_id, WIRE_STR_NULL);
-        if (group != NULL) {
-            group_forget_if_void(group);
-        }
+        finish_leave(group, response->error_code == KAFKA_NONE);
         group_call_done(call);
         return;
     }
     int32_t count = request->members.count > 0 ? request->members.count : 0;
     if (count > LEAVING_SPARE + (group != NULL ? group->member_count : 0)) {
-        response->error_code = KAFKA_INVALID_REQUEST; /* each is looked for among the members */
+        response->error_code = KAFKA_INVALID_REQUEST; /* Bounds the work per request. */
         group_call_done(call);
         return;
     }
     response->members.count = count;
     response->members.items =
         arena_array(call->arena, (size_t)count, sizeof *response->members.items);
+    bool any_left = false;
     for (int32_t i = 0; i < count; i++) {
         struct wire_str member_id = request->members.items[i].member_id;
         struct wire_str instance_id = request->members.items[i].group_instance_id;
         response->members.items[i].member_id = member_id;
         response->members.items[i].group_instance_id = instance_id;
         response->members.items[i].error_code = leave_one(group, member_id, instance_id);
+        any_left = any_left || response->members.items[i].error_code == KAFKA_NONE;
     }
-    if (group != NULL) {
-        group_forget_if_void(group);
-    }
+    finish_leave(group, any_left);
     group_call_done(call);
 }

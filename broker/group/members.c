@@ -291,23 +291,20 @@ void pending_free(struct pending_member *pending)
 
 /* ---- protocols ---- */
 
-bool group_protocols_fit(const struct group *group, const struct join_group_request *request,
-                         const struct member *except)
+bool group_protocols_fit(const struct group *group, const struct join_group_request *request)
 {
-    if (group->member_count == 0) {
+    if (group->state == GROUP_EMPTY) {
         return true;
     }
     if (group->protocol_type == NULL || !same(group->protocol_type, request->protocol_type)) {
         return false;
     }
-    int32_t others = group->member_count - (except != NULL);
     for (int32_t i = 0; i < request->protocols.count; i++) {
         char *name = copy_str(request->protocols.items[i].name);
         const struct protocol_count *count = count_of(group, name, strlen(name));
         int32_t have = count != NULL ? count->members : 0;
-        have -= except != NULL && member_protocol(except, name) != NULL;
         mem_free(name);
-        if (have == others) {
+        if (have == group->member_count) {
             return true;
         }
     }

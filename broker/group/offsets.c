@@ -173,11 +173,14 @@ static void on_commit_stored(struct group_write *write, int16_t error)
 }
 
 /* Kafka's ClassicGroup.validateOffsetCommit. */
-static int16_t check_commit(struct group *group, const struct offset_commit_request *request)
+static int16_t check_commit(struct group *group, const struct group_call *call)
 {
+    const struct offset_commit_request *request = call->request;
     int32_t generation = request->generation_id_or_member_epoch;
     if (group == NULL) {
-        return generation < 0 ? KAFKA_NONE : KAFKA_ILLEGAL_GENERATION;
+        int16_t missing =
+            call->api_version >= 9 ? KAFKA_GROUP_ID_NOT_FOUND : KAFKA_ILLEGAL_GENERATION;
+        return generation < 0 ? KAFKA_NONE : missing;
     }
     if (generation < 0 && group->state == GROUP_EMPTY) {
         return KAFKA_NONE; /* a consumer that manages its own assignment */
@@ -279,6 +282,7 @@ static void add_entry(struct groups *all, struct commit *commit, const struct im
     entry->value.topic_id = topic->id;
 }
 
+/* Collects the offsets to store. An unknown partition is reported in place of a group error. */
 static struct commit *collect_commit(struct groups *all, struct group_call *call)
 {
     const struct offset_commit_request *request = call->request;
@@ -295,12 +299,12 @@ static struct commit *collect_commit(struct groups *all, struct group_call *call
             const struct offset_commit_request_partition *asked =
                 &request->topics.items[i].partitions.items[j];
             int16_t *error = &response->topics.items[i].partitions.items[j].error_code;
-            if (has_partition(topic, asked->partition_index)) {
-                add_entry(all, commit, topic, asked, request->retention_time_ms, error);
-            } else {
+            if (!has_partition(topic, asked->partition_index)) {
                 *error = topic == NULL && call->api_version >= 10
                              ? KAFKA_UNKNOWN_TOPIC_ID
                              : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+            } else if (*error == KAFKA_NONE) {
+                add_entry(all, commit, topic, asked, request->retention_time_ms, error);
             }
         }
     }
@@ -315,10 +319,10 @@ void group_offset_commit(struct groups *all, struct group_call *call)
     struct group *group =
         at != NULL ? group_find(at, request->group_id.data, (size_t)request->group_id.size) : NULL;
     if (at != NULL) {
-        error = check_commit(group, request);
+        error = check_commit(group, call);
     }
     fill_commit_response(call, error);
-    if (error != KAFKA_NONE) {
+    if (at == NULL) {
         group_call_done(call);
         return;
     }
@@ -400,7 +404,8 @@ void group_offset_delete(struct groups *all, struct group_call *call)
     const struct offset_delete_request *request = call->request;
     struct offset_delete_response *response = call->response;
     wire_defaults(&wire_offset_delete_response, response);
-    struct coordinator *at = groups_coordinator(all, request->group_id, &response->error_code);
+    struct coordinator *at =
+        groups_coordinator_strict(all, request->group_id, &response->error_code);
     struct group *group =
         at != NULL ? group_find(at, request->group_id.data, (size_t)request->group_id.size) : NULL;
     if (at != NULL && group == NULL) {
@@ -410,7 +415,7 @@ void group_offset_delete(struct groups *all, struct group_call *call)
         group_removals_end(removals);
         return;
     }
-    if (group != NULL && group->member_count > 0 &&
+    if (group != NULL && group->state != GROUP_EMPTY &&
         (group->protocol_type == NULL || strcmp(group->protocol_type, "consumer") != 0)) {
         response->error_code = KAFKA_NON_EMPTY_GROUP;
     }
@@ -443,9 +448,9 @@ void group_offset_delete(struct groups *all, struct group_call *call)
                 kept ? NULL : offset_find(group, topic.data, (size_t)topic.size, partition);
             bool is_there = offset != NULL || has_partition(known, partition);
             response->topics.items[i].partitions.items[j].error_code =
-                kept       ? KAFKA_GROUP_SUBSCRIBED_TO_TOPIC
-                : is_there ? KAFKA_NONE
-                           : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+                !is_there ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
+                : kept    ? KAFKA_GROUP_SUBSCRIBED_TO_TOPIC
+                          : KAFKA_NONE;
             if (offset != NULL && !offset_seen(offset, serial)) {
                 add_offset(&removal, group, offset);
             }

@@ -76,7 +76,6 @@ static void on_assignment_stored(struct group_write *write, int16_t error)
                kafka_error_name(error));
     LIST_FOREACH(node, &group->members) {
         struct member *member = CONTAINER_OF(node, struct member, node);
-        member_set_assignment(member, NULL, 0);
         group_answer_sync(member, group_store_error(error));
     }
     group_rebalance(group, "the assignment could not be stored");
@@ -126,8 +125,13 @@ static int16_t check_sync(struct group *group, const struct sync_group_request *
 void group_sync(struct groups *all, struct group_call *call)
 {
     const struct sync_group_request *request = call->request;
+    if (call->api_version >= 5 &&
+        (request->protocol_type.size < 0 || request->protocol_name.size < 0)) {
+        refuse_sync(call, KAFKA_INCONSISTENT_GROUP_PROTOCOL); /* KIP-559 requires both. */
+        return;
+    }
     int16_t error = KAFKA_NONE;
-    struct coordinator *at = groups_coordinator(all, request->group_id, &error);
+    struct coordinator *at = groups_coordinator_strict(all, request->group_id, &error);
     if (at == NULL) {
         /* Kafka answers a loading coordinator with REBALANCE_IN_PROGRESS: the member joins again.
          */
@@ -168,9 +172,9 @@ void group_heartbeat(struct groups *all, struct group_call *call)
     struct heartbeat_response *response = call->response;
     wire_defaults(&wire_heartbeat_response, response);
     int16_t error = KAFKA_NONE;
-    struct coordinator *at = groups_coordinator(all, request->group_id, &error);
+    struct coordinator *at = groups_coordinator_strict(all, request->group_id, &error);
     if (at == NULL) {
-        /* A loading coordinator does not know its members yet: nothing to complain of. */
+        /* A loading coordinator cannot check the member yet, so the heartbeat succeeds. */
         response->error_code = error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS ? KAFKA_NONE : error;
         group_call_done(call);
         return;

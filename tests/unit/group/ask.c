@@ -161,13 +161,11 @@ struct ask *join_fully(struct world *w, struct member_spec spec)
 struct ask *sync_group(struct world *w, const char *group, const char *member, int32_t generation,
                        const char *plan)
 {
-    struct ask *a = ask_new(w, WIRE_SYNC_GROUP, 5);
+    struct ask *a = ask_new(w, WIRE_SYNC_GROUP, 4); /* Version 5 must name the protocol. */
     struct sync_group_request *r = request_of(a);
     r->group_id = copied(a, group);
     r->member_id = copied(a, member);
     r->generation_id = generation;
-    r->protocol_type = wire_str("consumer");
-    r->protocol_name = WIRE_STR_NULL;
     r->assignments.items = arena_array(&a->arena, 8, sizeof *r->assignments.items);
     char *rest = arena_strdup(&a->arena, plan != NULL ? plan : "");
     for (char *part = strtok_r(rest, " ", &rest); part != NULL; part = strtok_r(NULL, " ", &rest)) {

@@ -178,10 +178,11 @@ static void test_refusals(void **state)
     assert_int_equal(((struct sync_group_response *)a->call.response)->error_code,
                      KAFKA_INVALID_REQUEST);
     ask_free(a);
-    a = join(w, (struct member_spec){.group = "g", .protocol = "roundrobin"});
+    a = join(w, (struct member_spec){.group = "g", .protocol = "roundrobin", .member = id});
     assert_int_equal(joined(a)->error_code, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
     ask_free(a);
-    a = join(w, (struct member_spec){.group = "g", .version = 3});
+    /* Kafka 4.4.0 checks the group's size before the protocol. */
+    a = join(w, (struct member_spec){.group = "g", .version = 3, .protocol = "roundrobin"});
     assert_int_equal(joined(a)->error_code, KAFKA_GROUP_MAX_SIZE_REACHED);
     ask_free(a);
     ask_free(one);

@@ -26,7 +26,10 @@ static void test_commit_and_fetch(void **state)
     assert_int_equal(error, 0);
     assert_int_equal(commit_error_of(commit(w, "g", "", NOBODY, "nowhere", 1)),
                      KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
-    assert_int_equal(commit_error_of(commit(w, "h", "", 5, "t", 1)), KAFKA_ILLEGAL_GENERATION);
+    /* Kafka 4.4.0, from version 9. An unknown topic takes precedence over the group's error. */
+    assert_int_equal(commit_error_of(commit(w, "h", "", 5, "t", 1)), KAFKA_GROUP_ID_NOT_FOUND);
+    assert_int_equal(commit_error_of(commit(w, "h", "", 5, "nowhere", 1)),
+                     KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     /* A cancelled commit is stored all the same. */
     a = commit(w, "g", "", NOBODY, "t", 18);
     ask_free(a);

@@ -38,7 +38,7 @@ static void test_leader_rejoins(void **state)
     world_free(w);
 }
 
-/* KIP-559: who was told another protocol must not take an assignment that was made by it. */
+/* KIP-559: SyncGroup v5 must name the group's protocol type and protocol. */
 static void test_sync_names_the_protocol(void **state)
 {
     (void)state;
@@ -47,12 +47,13 @@ static void test_sync_names_the_protocol(void **state)
         const char *name;
         int16_t error;
     } said[] = {{"consumer", "range", 0},
+                {"consumer", NULL, KAFKA_INCONSISTENT_GROUP_PROTOCOL},
                 {"consumer", "roundrobin", KAFKA_INCONSISTENT_GROUP_PROTOCOL},
                 {"connect", "range", KAFKA_INCONSISTENT_GROUP_PROTOCOL}};
     struct world *w = house_new(2, NULL);
     char id[ID_MAX];
     assert_int_equal(join_alone(w, (struct member_spec){.group = "g", .version = 3}, id), 1);
-    for (size_t i = 0; i < 3; i++) {
+    for (size_t i = 0; i < sizeof said / sizeof said[0]; i++) {
         struct ask *a = ask_new(w, WIRE_SYNC_GROUP, 5);
         struct sync_group_request *r = request_of(a);
         r->group_id = wire_str("g");
@@ -245,6 +246,32 @@ static void test_commits(void **state)
     }
 }
 
+/* Source: Kafka 4.4.0, observed by the differential test. */
+static void test_first_rebalance_ignores_pending_members(void **state)
+{
+    (void)state;
+    struct world *w = house_new(1, NULL);
+    struct ask *pending = join(w, (struct member_spec){.group = "g"});
+    assert_int_equal(joined(pending)->error_code, KAFKA_MEMBER_ID_REQUIRED);
+    struct ask *first = join(w, (struct member_spec){.group = "g", .version = 3});
+    assert_true(first->done);
+    assert_int_equal(joined(first)->generation_id, 1);
+    ask_free(first);
+    ask_free(pending);
+    world_free(w);
+}
+
+/* Source: Kafka 4.4.0, observed by the differential test. */
+static void test_empty_group_id(void **state)
+{
+    (void)state;
+    struct world *w = house_new(1, NULL);
+    assert_int_equal(commit_error_of(commit(w, "", "", -1, "t", 1)), KAFKA_NONE);
+    assert_int_equal(heartbeat(w, "", "member", 1), KAFKA_INVALID_GROUP_ID);
+    assert_int_equal(offset_deleted(delete_offset(w, "", "t")), KAFKA_INVALID_GROUP_ID);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -257,6 +284,8 @@ int main(void)
         cmocka_unit_test(test_last_ones_leave),
         cmocka_unit_test(test_static_member_drops_protocol),
         cmocka_unit_test(test_commits),
+        cmocka_unit_test(test_first_rebalance_ignores_pending_members),
+        cmocka_unit_test(test_empty_group_id),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
