@@ -1,5 +1,5 @@
-/* DeleteTopics, by name (v1-5) or by name or id (v6). What a request names twice is not deleted:
- * nobody knows what was meant. */
+/* DeleteTopics, by name (v1-5) or by name or id (v6). A topic that a request names more than once
+ * is not deleted and gets a single INVALID_REQUEST result, as in Kafka. */
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
@@ -56,39 +56,83 @@ void delete_topics_refuse(struct controller_call *call, int16_t error, const cha
     }
 }
 
-/* The topic that is meant; NULL: none, or it is named in both ways at once, or in none. */
-static const struct image_topic *meant(const struct controller *controller,
-                                       const struct asked_topic *asked)
+/* A valid entry has either a name or an id. */
+static bool is_valid(const struct asked_topic *asked)
 {
-    bool by_name = asked->name.size >= 0;
-    if (by_name != uuid_is_zero(&asked->id)) {
-        return NULL;
-    }
-    return by_name
+    return (asked->name.size >= 0) == uuid_is_zero(&asked->id);
+}
+
+static const struct image_topic *find_topic(const struct controller *controller,
+                                            const struct asked_topic *asked)
+{
+    return asked->name.size >= 0
                ? image_topic_by_text(controller->image, asked->name.data, (size_t)asked->name.size)
                : image_topic_by_id(controller->image, &asked->id);
 }
 
-static void delete_one(struct controller *controller, struct controller_call *call, int32_t index,
-                       const struct name_set *repeated, struct record_list *records)
+/* The names, or the ids, in one request. */
+struct references {
+    struct name_set seen;
+    struct name_set repeated;
+    struct name_set reported;
+};
+
+struct deletion {
+    struct references names;
+    struct references ids;
+};
+
+static void references_free(struct references *references)
 {
+    name_set_free(&references->seen);
+    name_set_free(&references->repeated);
+    name_set_free(&references->reported);
+}
+
+/* Returns the sets that a valid entry belongs to, and its key in them. */
+static struct references *references_of(struct deletion *deletion, const struct asked_topic *asked,
+                                        struct pmap_key *key)
+{
+    if (asked->name.size >= 0) {
+        *key = (struct pmap_key){asked->name.data, (size_t)asked->name.size};
+        return &deletion->names;
+    }
+    *key = (struct pmap_key){&asked->id, sizeof asked->id};
+    return &deletion->ids;
+}
+
+static void delete_one(struct controller *controller, struct controller_call *call, int32_t index,
+                       struct deletion *deletion, struct record_list *records)
+{
+    static const char repeated[] = "the request names the topic twice: it is not deleted";
     struct asked_topic asked = asked_at(call, index);
     bool by_name = asked.name.size >= 0;
-    if (by_name != uuid_is_zero(&asked.id)) {
+    if (!is_valid(&asked)) {
         add_result(call, asked.name, &asked.id, KAFKA_INVALID_REQUEST,
                    "a topic is named by its name or by its id");
         return;
     }
-    const struct image_topic *topic = meant(controller, &asked);
+    struct pmap_key key;
+    struct references *references = references_of(deletion, &asked, &key);
+    if (name_set_has(&references->repeated, key.data, key.size)) {
+        if (name_set_add(&references->reported, key.data, key.size)) {
+            add_result(call, asked.name, &asked.id, KAFKA_INVALID_REQUEST, repeated);
+        }
+        return;
+    }
+    const struct image_topic *topic = find_topic(controller, &asked);
     if (topic == NULL) {
         add_result(call, asked.name, &asked.id,
                    by_name ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_UNKNOWN_TOPIC_ID,
                    "the topic does not exist");
         return;
     }
-    if (name_set_has(repeated, topic->id.bytes, sizeof topic->id.bytes)) {
-        add_result(call, asked.name, &asked.id, KAFKA_INVALID_REQUEST,
-                   "the request names the topic twice: it is not deleted");
+    struct wire_str name = wire_str(arena_strdup(call->arena, topic->name));
+    if (name_set_has(&deletion->names.seen, name.data, (size_t)name.size) &&
+        name_set_has(&deletion->ids.seen, &topic->id, sizeof topic->id)) {
+        if (name_set_add(&deletion->ids.reported, &topic->id, sizeof topic->id)) {
+            add_result(call, name, &topic->id, KAFKA_INVALID_REQUEST, repeated);
+        }
         return;
     }
     struct remove_topic_record record;
@@ -99,7 +143,7 @@ static void delete_one(struct controller *controller, struct controller_call *ca
                "controller: deletes topic %s with %" PRId32 " partitions: %s asked for it",
                topic->name, topic->partition_count,
                call->principal == NULL ? "a client" : call->principal);
-    add_result(call, wire_str(arena_strdup(call->arena, topic->name)), &topic->id, 0, NULL);
+    add_result(call, name, &topic->id, 0, NULL);
 }
 
 void delete_topics_handle(struct controller *controller, struct controller_call *call,
@@ -112,18 +156,18 @@ void delete_topics_handle(struct controller *controller, struct controller_call 
         return;
     }
     make_room(call);
-    struct name_set seen = {0};
-    struct name_set repeated = {0};
+    struct deletion deletion = {0};
     for (int32_t i = 0; i < asked_count(call); i++) {
         struct asked_topic asked = asked_at(call, i);
-        const struct image_topic *topic = meant(controller, &asked);
-        if (topic != NULL) {
-            name_set_count(&seen, &repeated, topic->id.bytes, sizeof topic->id.bytes);
+        if (is_valid(&asked)) {
+            struct pmap_key key;
+            struct references *references = references_of(&deletion, &asked, &key);
+            name_set_count(&references->seen, &references->repeated, key.data, key.size);
         }
     }
     for (int32_t i = 0; i < asked_count(call); i++) {
-        delete_one(controller, call, i, &repeated, records);
+        delete_one(controller, call, i, &deletion, records);
     }
-    name_set_free(&seen);
-    name_set_free(&repeated);
+    references_free(&deletion.names);
+    references_free(&deletion.ids);
 }

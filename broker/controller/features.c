@@ -190,6 +190,21 @@ static void upgrade_quorum(struct update *update, bool validate_only)
     }
 }
 
+/* The features of Kafka 4.4.0. Those that this build lacks can still be set to level 0. */
+static bool is_kafka_feature(const char *name)
+{
+    static const char *const names[] = {
+        "metadata.version", "kraft.version",       "eligible.leader.replicas.version",
+        "group.version",    "transaction.version", "share.version",
+        "streams.version"};
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (strcmp(name, names[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void update_one(struct update *update)
 {
     const struct image *image = update->controller->image;
@@ -199,6 +214,8 @@ static void update_one(struct update *update)
         no(update, KAFKA_INVALID_UPDATE_VERSION, "an unknown type of upgrade");
     } else if (update->level < 0) {
         no(update, KAFKA_INVALID_UPDATE_VERSION, "a level is not below 0");
+    } else if (feature == NULL && now == 0 && !is_kafka_feature(update->name)) {
+        no(update, KAFKA_INVALID_UPDATE_VERSION, "there is no such feature; check its spelling");
     } else if (feature == NULL && update->level > 0) {
         no(update, KAFKA_INVALID_UPDATE_VERSION,
            "this version of Barnabas does not have the feature: name the others with --feature");
@@ -228,7 +245,7 @@ static void update_one(struct update *update)
         return;
     }
     if (is_quorums(update)) {
-        upgrade_quorum(update, true); /* it is done when nothing else is refused */
+        upgrade_quorum(update, true); /* Applied later, if every update is valid. */
         return;
     }
     struct feature_level_record record;

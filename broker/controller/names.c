@@ -89,7 +89,7 @@ static void member_free(struct pmap_value *value)
 
 bool name_set_add(struct name_set *set, const void *data, size_t size)
 {
-    ASSERT(data != NULL && size > 0);
+    ASSERT(data != NULL);
     struct pmap_key key = {data, size};
     if (pmap_get(&set->members, key) != NULL) {
         return false;

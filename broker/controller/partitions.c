@@ -207,9 +207,7 @@ static void find_repeated(const struct create_partitions_request *request,
     struct name_set seen = {0};
     for (int32_t i = 0; i < request->topics.count; i++) {
         struct wire_str name = request->topics.items[i].name;
-        if (name.size > 0) {
-            name_set_count(&seen, repeated, name.data, (size_t)name.size);
-        }
+        name_set_count(&seen, repeated, name.data, (size_t)name.size);
     }
     name_set_free(&seen);
 }
@@ -220,14 +218,17 @@ void create_partitions_handle(struct controller *controller, struct controller_c
     const struct create_partitions_request *request = call->request;
     make_room(call);
     struct name_set repeated = {0};
+    struct name_set reported = {0};
     find_repeated(request, &repeated);
     for (int32_t i = 0; i < request->topics.count; i++) {
         const struct create_partitions_request_topic *asked = &request->topics.items[i];
+        if (!name_set_add(&reported, asked->name.data, (size_t)asked->name.size)) {
+            continue;
+        }
         struct growth growth = {controller, call, records, {{0}}};
         size_t before = records->count;
         int16_t error = KAFKA_INVALID_REQUEST;
-        if (asked->name.size > 0 &&
-            name_set_has(&repeated, asked->name.data, (size_t)asked->name.size)) {
+        if (name_set_has(&repeated, asked->name.data, (size_t)asked->name.size)) {
             err_set(&growth.text, "the request names the topic twice");
         } else {
             error = grow(&growth, asked);
@@ -243,5 +244,6 @@ void create_partitions_handle(struct controller *controller, struct controller_c
                                             : "asked for");
         add_result(call->response, asked->name, error, arena_strdup(call->arena, growth.text.text));
     }
+    name_set_free(&reported);
     name_set_free(&repeated);
 }

@@ -52,7 +52,9 @@ static void answer(struct controller_call *call,
     struct alter_partition_reassignments_response *response = call->response;
     int32_t count = request->topics.count < 0 ? 0 : request->topics.count;
     response->error_message = WIRE_STR_NULL;
-    response->allow_replication_factor_change = request->allow_replication_factor_change;
+    /* Kafka answers an empty request with the default. */
+    response->allow_replication_factor_change =
+        count == 0 || request->allow_replication_factor_change;
     response->responses.items =
         arena_array(call->arena, (size_t)count + 1, sizeof *response->responses.items);
     response->responses.count = count;

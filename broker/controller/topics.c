@@ -300,7 +300,7 @@ static void create_one(struct creation *creation, const struct name_set *repeate
     creation->before = creation->records->count;
     struct wire_str name = creation->asked->name;
     int16_t error = KAFKA_INVALID_REQUEST;
-    if (name.size > 0 && name_set_has(repeated, name.data, (size_t)name.size)) {
+    if (name_set_has(repeated, name.data, (size_t)name.size)) {
         err_set(&creation->text, "the request names the topic twice");
     } else {
         error = create(creation);
@@ -338,21 +338,25 @@ void create_topics_handle(struct controller *controller, struct controller_call 
     struct name_set repeated = {0};
     for (int32_t i = 0; i < request->topics.count; i++) {
         struct wire_str name = request->topics.items[i].name;
-        if (name.size > 0) {
-            name_set_count(&seen, &repeated, name.data, (size_t)name.size);
-        }
+        name_set_count(&seen, &repeated, name.data, (size_t)name.size);
     }
+    struct name_set reported = {0};
     for (int32_t i = 0; i < request->topics.count; i++) {
+        struct wire_str name = request->topics.items[i].name;
+        if (!name_set_add(&reported, name.data, (size_t)name.size)) {
+            continue;
+        }
         struct creation creation = {
             .controller = controller,
             .call = call,
             .asked = &request->topics.items[i],
             .records = records,
-            .result = add_result(call, request->topics.items[i].name),
+            .result = add_result(call, name),
             .defaults = &defaults,
         };
         create_one(&creation, &repeated);
     }
+    name_set_free(&reported);
     name_set_free(&seen);
     name_set_free(&repeated);
 }

@@ -86,6 +86,8 @@ static void what_somebody_cannot_do_is_refused(void **state)
     assert_int_equal(ASK(&rig, .name = "group.version", .to = 1, .type = UP),
                      KAFKA_INVALID_UPDATE_VERSION);
     assert_int_equal(ASK(&rig, .name = "group.version", .to = 0, .type = DOWN), 0);
+    assert_int_equal(ASK(&rig, .name = "gruop.version", .to = 0, .type = DOWN),
+                     KAFKA_INVALID_UPDATE_VERSION); /* as Kafka 4.4.0 */
     assert_int_equal(ASK(&rig, .to = 21, .type = UP, .twice = true), KAFKA_INVALID_REQUEST);
     assert_int_equal(level(&rig, "metadata.version"), 20); /* the first of them neither */
     controller_deactivate(rig.controller);

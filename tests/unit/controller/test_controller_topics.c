@@ -225,7 +225,8 @@ static void validate_only_changes_nothing(void **state)
     rig_submit(&rig, &call, 19, 7, &request);
     rig_commit(&rig);
     assert_int_equal(rig.count, before);
-    for (int i = 0; i < 4; i++) {
+    assert_int_equal(call.response.create_topics.topics.count, 3); /* Kafka 4.4.0: "d" once */
+    for (int i = 0; i < 3; i++) {
         assert_int_equal(call.response.create_topics.topics.items[i].error_code, cases[i].error);
     }
     rig_call_free(&call);
@@ -266,9 +267,10 @@ static void topics_are_deleted_by_name_and_by_id(void **state)
                                      KAFKA_UNKNOWN_TOPIC_ID,
                                      KAFKA_INVALID_REQUEST,
                                      KAFKA_INVALID_REQUEST,
-                                     KAFKA_INVALID_REQUEST,
                                      KAFKA_INVALID_REQUEST};
-    for (int32_t i = 0; i < count; i++) {
+    /* Kafka 4.4.0 returns one result for the repeated topic. */
+    assert_int_equal(call.response.delete_topics.responses.count, count - 1);
+    for (int32_t i = 0; i < count - 1; i++) {
         assert_int_equal(call.response.delete_topics.responses.items[i].error_code, errors[i]);
     }
     assert_true(wire_str_is(call.response.delete_topics.responses.items[0].name, "a"));
