@@ -3,6 +3,8 @@
  * The one API that answers a version it does not know: in version 0, with UNSUPPORTED_VERSION and
  * its own range, so that a newer client can come down. A feature whose range begins at 0 is left
  * out for clients below version 4, which cannot read it (KAFKA-17011). */
+#include <ctype.h>
+
 #include "broker/api/handlers.h"
 #include "common/base/assert.h"
 
@@ -89,8 +91,22 @@ static void fill_features(struct request *request, struct api_versions_response 
     response->finalized_features_epoch = image_offset(request->api->image);
 }
 
+/* KIP-511: letters and digits, with '-' and '.' allowed between them. */
+static bool software_label_is_valid(struct wire_str label)
+{
+    for (int32_t i = 0; i < label.size; i++) {
+        unsigned char c = (unsigned char)label.data[i];
+        bool is_inner = i > 0 && i < label.size - 1;
+        if (!isalnum(c) && !(is_inner && (c == '-' || c == '.'))) {
+            return false;
+        }
+    }
+    return label.size > 0;
+}
+
 void api_api_versions(struct request *request)
 {
+    const struct api_versions_request *body = request->body;
     struct api_versions_response *response = api_response(request);
     if (request->unsupported_version) {
         const struct wire_api *api = wire_api_of(WIRE_API_VERSIONS);
@@ -99,6 +115,10 @@ void api_api_versions(struct request *request)
         response->api_keys.items[0].api_key = WIRE_API_VERSIONS;
         response->api_keys.items[0].min_version = wire_api_advertised_min(api);
         response->api_keys.items[0].max_version = wire_api_advertised_max(api);
+    } else if (request->header.api_version >= 3 &&
+               !(software_label_is_valid(body->client_software_name) &&
+                 software_label_is_valid(body->client_software_version))) {
+        response->error_code = KAFKA_INVALID_REQUEST;
     } else {
         fill_ranges(request, response);
         fill_features(request, response);

@@ -110,6 +110,19 @@ bool api_seen(struct request *request, struct api_seen **set, const void *what)
     return false;
 }
 
+bool api_seen_key(struct request *request, struct api_seen **set, const void *key, size_t size)
+{
+    struct api_seen *seen = NULL;
+    key = size > 0 ? key : "";
+    HASH_FIND(hh, *set, key, size, seen);
+    if (seen != NULL) {
+        return true;
+    }
+    seen = arena_alloc(&request->arena, sizeof *seen);
+    HASH_ADD_KEYPTR(hh, *set, key, size, seen);
+    return false;
+}
+
 void api_seen_free(struct api_seen **set)
 {
     HASH_CLEAR(hh, *set);

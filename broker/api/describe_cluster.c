@@ -55,7 +55,6 @@ void api_describe_cluster(struct request *request)
     int8_t wanted = request->header.api_version >= 1 ? body->endpoint_type : ENDPOINT_BROKERS;
     int8_t ours = request->listener == API_CONTROLLER ? ENDPOINT_CONTROLLERS : ENDPOINT_BROKERS;
     response->endpoint_type = ours;
-    response->cluster_id = wire_str(request->api->cluster_id);
     if (wanted != ours) {
         response->error_code = wanted == ENDPOINT_BROKERS || wanted == ENDPOINT_CONTROLLERS
                                    ? KAFKA_MISMATCHED_ENDPOINT_TYPE
@@ -63,6 +62,7 @@ void api_describe_cluster(struct request *request)
         request_respond(request, response);
         return;
     }
+    response->cluster_id = wire_str(request->api->cluster_id);
     response->cluster_authorized_operations =
         kafka_operations(body->include_cluster_authorized_operations, KAFKA_OF_CLUSTER);
     if (ours == ENDPOINT_BROKERS) {

@@ -39,8 +39,10 @@ void api_describe_producers(struct request *request)
                                                   &partition->error_code);
             if (replica != NULL) {
                 partition->error_code = replica_check(replica, -1, false);
+            } else if (!api_topic_name_valid(asked->name)) {
+                partition->error_code = KAFKA_INVALID_TOPIC_EXCEPTION;
             }
-            /* Named once more it has none: a small request is not to make a large answer. */
+            /* Producers are listed once, so repeating a partition cannot inflate the response. */
             if (partition->error_code == KAFKA_NONE && !api_seen(request, &seen, replica)) {
                 list_producers(request, replica_log(replica), partition);
             }

@@ -185,14 +185,16 @@ static bool names_cursor(const struct describe_topic_partitions_request *body)
     return body->topics.count == 0;
 }
 
-/* The answer has no error of the whole: every topic that was named carries it. */
+/* The response has no top-level error code, so each requested topic carries the error. */
 static void refuse_all(struct pages *pages, int16_t error)
 {
     const struct describe_topic_partitions_request *body = pages->request->body;
     API_ARRAY(pages->request, pages->response->topics, body->topics.count);
     pages->response->topics.count = 0;
     for (int32_t i = 0; i < body->topics.count; i++) {
-        add_told(pages, body->topics.items[i].name)->error_code = error;
+        told_topic *out = add_told(pages, body->topics.items[i].name);
+        out->error_code = error;
+        out->topic_authorized_operations = INT32_MIN;
     }
 }
 

@@ -77,9 +77,6 @@ bool fetch_reads_committed(const struct request *request)
     return body->isolation_level == 1 && fetch_replica_id(request) < 0;
 }
 
-/* ---- ending -----------------------------------------------------------------------------------
- */
-
 /* Leaves the set as the next request should find it: who was not served comes first. */
 static void detach(struct fetch *fetch)
 {
@@ -137,9 +134,6 @@ void fetch_abort(struct fetch *fetch, int16_t error)
     detach(fetch);
     refuse(request, error);
 }
-
-/* ---- the answer -------------------------------------------------------------------------------
- */
 
 static int32_t choose(struct fetch *fetch, struct fetch_part **chosen)
 {
@@ -244,9 +238,6 @@ static void respond(struct fetch *fetch)
     release(set);
 }
 
-/* ---- a look -----------------------------------------------------------------------------------
- */
-
 void fetch_tell_now(struct fetch_part *part)
 {
     part->set->fetch->urgent = true;
@@ -266,7 +257,7 @@ static void reset_out(struct fetch_part *part)
 {
     struct fetch_response_partition *out = &part->out;
     *out = (struct fetch_response_partition){.partition_index = part->asked.partition};
-    out->aborted_transactions.count = fetch_part_request(part)->header.api_version >= 4 ? 0 : -1;
+    out->aborted_transactions.count = fetch_reads_committed(fetch_part_request(part)) ? 0 : -1;
     out->preferred_read_replica = -1;
     out->diverging_epoch.epoch = -1;
     out->diverging_epoch.end_offset = -1;
@@ -323,9 +314,6 @@ static struct log *look_at(struct fetch *fetch, struct fetch_part *part)
                                                : fetch_look_consumer(part, replica);
     return more ? replica_log(replica) : NULL;
 }
-
-/* ---- a pass -----------------------------------------------------------------------------------
- */
 
 static void add_aborted(void *ctx, int64_t producer_id, int64_t first_offset)
 {
@@ -550,9 +538,6 @@ static void on_timer(struct env_timer *timer)
         run_pass(fetch);
     }
 }
-
-/* ---- the request ------------------------------------------------------------------------------
- */
 
 static struct fetch_set *set_of_its_own(const struct request *request)
 {

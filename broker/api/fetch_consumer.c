@@ -48,7 +48,8 @@ static int32_t preferred_replica(const struct fetch_part *part, const struct rep
     return best != NULL ? best->broker_id : -1;
 }
 
-/* What the consumer last read must be a prefix of what is here. */
+/* Returns true, with the result filled in, if the consumer's position is not in this log's history.
+ */
 static bool diverges(struct fetch_part *part, const struct log *log)
 {
     if (fetch_part_request(part)->header.api_version < 12 || part->asked.last_fetched_epoch < 0) {
@@ -94,9 +95,8 @@ bool fetch_look_consumer(struct fetch_part *part, struct replica *replica)
         fetch_tell_now(part);
         return false;
     }
-    /* A follower that has not come so far (one that has just been added may have nothing) knows
-     * nothing of the offset: the client looks for the leader, and does not begin again elsewhere.
-     */
+    /* A lagging follower cannot tell whether the offset exists. This error makes the consumer retry
+     * at the leader instead of resetting its position. */
     if (offset > log_end(log) && !leads) {
         fetch_error(part, KAFKA_OFFSET_NOT_AVAILABLE);
         return false;
@@ -106,7 +106,6 @@ bool fetch_look_consumer(struct fetch_part *part, struct replica *replica)
     }
     if (offset < log_start(log) || offset > log_end(log)) {
         fetch_error(part, KAFKA_OFFSET_OUT_OF_RANGE);
-        part->out.log_start_offset = log_start(log);
         return false;
     }
     return offset < part->limit_offset;

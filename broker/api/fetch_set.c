@@ -89,16 +89,20 @@ int32_t fetch_set_count(const struct fetch_set *set)
 
 static void name_part(struct fetch_part *part, const struct fetch_request_partition *asked)
 {
-    if (asked->current_leader_epoch != part->asked.current_leader_epoch) {
-        part->told_high_watermark = -1; /* what another epoch told need not have been heard */
+    /* Fetch, unlike other APIs, treats every negative epoch as absent. */
+    int32_t epoch = asked->current_leader_epoch < 0 ? -1 : asked->current_leader_epoch;
+    int32_t previous_epoch = part->asked.current_leader_epoch;
+    if (epoch >= 0 && previous_epoch >= 0 && epoch != previous_epoch) {
+        part->told_high_watermark = -1; /* The old epoch's response may have been discarded. */
         part->told_log_start = -1;
     }
     bool says = asked->high_watermark != INT64_MAX;
     if (says && asked->high_watermark < part->told_high_watermark) {
-        part->told_high_watermark = -1; /* told, and not kept: who asks has begun again since */
+        part->told_high_watermark = -1; /* The follower no longer has the value that was sent. */
         part->told_log_start = -1;
     }
     part->asked = *asked;
+    part->asked.current_leader_epoch = epoch;
     part->known_high_watermark =
         says || part->told_high_watermark < 0 ? asked->high_watermark : part->told_high_watermark;
     if (list_empty(&part->due)) {

@@ -59,6 +59,8 @@ bool api_topic_internal(const char *name);
 struct api_seen;
 bool api_seen(struct request *request, struct api_seen **set, const void *what);
 bool api_seen_has(struct api_seen *set, const void *what); /* only looks */
+/* Like api_seen, for a set of byte strings. The set borrows `key` until it is freed. */
+bool api_seen_key(struct request *request, struct api_seen **set, const void *key, size_t size);
 void api_seen_free(struct api_seen **set);
 
 /* The type of resource whose one setting is how much this node writes of what it does. */

@@ -5,6 +5,7 @@
  * own log end, which is how an operator's tool learns follower lag. */
 #include "broker/api/handlers.h"
 #include "broker/api/validation_job.h"
+#include "common/base/hash.h"
 #include "common/base/mem.h"
 
 enum {
@@ -36,7 +37,6 @@ struct list_offsets {
     struct lookup_part *parts; /* one for each partition asked for */
     int32_t part_count;        /* of them in use */
     int32_t waiting;
-    struct api_seen *seen; /* the replicas named so far, while the loop runs */
 };
 
 static void whole_free(struct list_offsets *whole)
@@ -175,10 +175,6 @@ static void answer_one(struct list_offsets *whole, const struct image_topic *top
 {
     struct request *request = whole->request;
     const struct list_offsets_request *body = request->body;
-    out->partition_index = asked->partition_index;
-    out->timestamp = -1;
-    out->offset = -1;
-    out->leader_epoch = -1;
     if (!time_known(asked->timestamp, request->header.api_version)) {
         out->error_code = KAFKA_UNSUPPORTED_VERSION;
         return;
@@ -186,10 +182,6 @@ static void answer_one(struct list_offsets *whole, const struct image_topic *top
     struct replica *replica =
         api_replica(request, topic, false, asked->partition_index, &out->error_code);
     if (replica == NULL) {
-        return;
-    }
-    if (api_seen(request, &whole->seen, replica)) {
-        out->error_code = KAFKA_INVALID_REQUEST;
         return;
     }
     out->error_code =
@@ -209,15 +201,58 @@ static void answer_one(struct list_offsets *whole, const struct image_topic *top
         return;
     case TIME_LATEST_TIERED:
     case TIME_EARLIEST_PENDING_UPLOAD:
-        return; /* nothing is tiered here: -1, as Kafka answers */
+        return; /* Without tiered storage the offset is -1. */
     default:
         break;
     }
     if (asked->timestamp == TIME_MAX && !end_known(request, replica)) {
-        out->error_code = not_known_yet(request); /* the latest may lie above it */
+        out->error_code = not_known_yet(request); /* The maximum may be above the limit. */
         return;
     }
     start_lookup(whole, out, replica, asked->timestamp);
+}
+
+/* A distinct partition of a request. */
+struct query {
+    struct {
+        const void
+            *topic; /* the topic in the image or, if it is unknown, its entry in the request */
+        intptr_t partition;
+    } key;
+    const struct image_topic *topic;
+    const struct list_offsets_request_partition *asked;
+    struct list_offsets_response_partition *out;
+    UT_hash_handle hh;
+};
+
+/* Adds the results of the request's topic `index` to the response. As in Kafka, a partition that is
+ * named more than once gets a single result, INVALID_REQUEST. */
+static void add_queries(struct list_offsets *whole, int32_t index, struct query **queries)
+{
+    struct request *request = whole->request;
+    const struct list_offsets_request *body = request->body;
+    __typeof__(&body->topics.items[0]) asked = &body->topics.items[index];
+    __typeof__(&whole->response->topics.items[0]) out = &whole->response->topics.items[index];
+    struct query next = {.topic = api_topic(request->api->image, asked->name, NULL)};
+    next.key.topic = next.topic != NULL ? (const void *)next.topic : asked;
+    out->name = asked->name;
+    API_ARRAY(request, out->partitions, asked->partitions.count);
+    out->partitions.count = 0;
+    for (int32_t i = 0; i < asked->partitions.count; i++) {
+        next.asked = &asked->partitions.items[i];
+        next.key.partition = next.asked->partition_index;
+        struct query *query = NULL;
+        HASH_FIND(hh, *queries, &next.key, sizeof next.key, query);
+        if (query != NULL) {
+            query->out->error_code = KAFKA_INVALID_REQUEST;
+            continue;
+        }
+        next.out = &out->partitions.items[out->partitions.count++];
+        wire_struct_defaults(&wire_struct_list_offsets_response_partition, next.out);
+        next.out->partition_index = next.asked->partition_index;
+        query = arena_dup(&request->arena, &next, sizeof next);
+        HASH_ADD(hh, *queries, key, sizeof query->key, query);
+    }
 }
 
 void api_list_offsets(struct request *request)
@@ -225,28 +260,23 @@ void api_list_offsets(struct request *request)
     const struct list_offsets_request *body = request->body;
     struct list_offsets *whole = mem_zalloc(sizeof *whole);
     list_init(&whole->orphan);
-    size_t total = 0;
-    for (int32_t i = 0; i < body->topics.count; i++) {
-        total += (size_t)body->topics.items[i].partitions.count;
-    }
-    whole->parts = mem_array(total, sizeof *whole->parts);
     whole->request = request;
     whole->response = api_response(request);
-    whole->waiting = 1; /* our own hold while the loop runs */
+    whole->waiting = 1; /* Keeps the request open until every lookup has started. */
     request->state = whole;
     request->cancel = on_cancel;
     API_ARRAY(request, whole->response->topics, body->topics.count);
+    struct query *queries = NULL;
     for (int32_t i = 0; i < body->topics.count; i++) {
-        __typeof__(&body->topics.items[0]) asked = &body->topics.items[i];
-        __typeof__(&whole->response->topics.items[0]) out = &whole->response->topics.items[i];
-        const struct image_topic *topic = api_topic(request->api->image, asked->name, NULL);
-        out->name = asked->name;
-        API_ARRAY(request, out->partitions, asked->partitions.count);
-        for (int32_t j = 0; j < asked->partitions.count; j++) {
-            answer_one(whole, topic, &asked->partitions.items[j], &out->partitions.items[j]);
+        add_queries(whole, i, &queries);
+    }
+    whole->parts = mem_array(HASH_COUNT(queries), sizeof *whole->parts);
+    for (struct query *query = queries; query != NULL; query = query->hh.next) {
+        if (query->out->error_code == KAFKA_NONE) {
+            answer_one(whole, query->topic, query->asked, query->out);
         }
     }
-    api_seen_free(&whole->seen);
+    HASH_CLEAR(hh, queries);
     if (--whole->waiting == 0) {
         const struct list_offsets_response *response = whole->response;
         whole_free(whole);

@@ -87,19 +87,11 @@ static bool add_topic(void *ctx, const struct image_topic *topic)
     return true;
 }
 
-/* One asked topic that the image does not have. */
+/* Describes a topic name that is not in the image, and starts its creation if `may_create`. */
 static void fill_unknown(struct request *request, struct metadata_response_topic *out,
                          const struct metadata_request_topic *asked, bool may_create)
 {
-    bool by_id = asked->name.size < 0;
     out->name = asked->name;
-    out->topic_id = asked->topic_id;
-    out->topic_authorized_operations = INT32_MIN;
-    if (by_id) {
-        out->error_code = KAFKA_UNKNOWN_TOPIC_ID;
-        return; /* version 12 and later: see fill_asked */
-    }
-    out->topic_id = uuid_zero();
     out->topic_authorized_operations = topic_operations(request);
     if (!api_topic_name_valid(asked->name)) {
         out->error_code = KAFKA_INVALID_TOPIC_EXCEPTION;
@@ -113,42 +105,79 @@ static void fill_unknown(struct request *request, struct metadata_response_topic
     }
 }
 
-/* Versions 10 and 11 have ids in the request, but no way to answer them (KAFKA-14189). */
-static void refuse_id(struct metadata_response_topic *out,
-                      const struct metadata_request_topic *asked)
+/* The Java client sends an empty name beside a topic id; other clients send null. */
+static bool is_by_id(const struct metadata_request_topic *topic)
 {
-    out->name = asked->name.size < 0 ? wire_str("") : asked->name;
-    out->topic_id = asked->topic_id;
-    out->topic_authorized_operations = INT32_MIN;
-    out->error_code = KAFKA_INVALID_REQUEST;
+    return topic->name.size < 0 || !uuid_is_zero(&topic->topic_id);
 }
 
+/* Versions 10 and 11 have a topic id field, but lookups by id begin with version 12. */
+static bool has_unsupported_id(const struct request *request)
+{
+    const struct metadata_request *body = request->body;
+    for (int32_t i = 0; request->header.api_version < 12 && i < body->topics.count; i++) {
+        if (is_by_id(&body->topics.items[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void fill_error(struct metadata_response_topic *out, struct wire_str name,
+                       const struct uuid *id, int16_t error)
+{
+    out->name = name;
+    out->topic_id = *id;
+    out->topic_authorized_operations = INT32_MIN;
+    out->error_code = error;
+}
+
+static void reject_request(struct request *request, struct metadata_response *response)
+{
+    const struct metadata_request *body = request->body;
+    API_ARRAY(request, response->topics, body->topics.count);
+    for (int32_t i = 0; i < body->topics.count; i++) {
+        const struct metadata_request_topic *topic = &body->topics.items[i];
+        fill_error(&response->topics.items[i], topic->name.size < 0 ? wire_str("") : topic->name,
+                   &topic->topic_id, KAFKA_INVALID_REQUEST);
+    }
+    request_respond(request, response);
+}
+
+/* Describes each requested topic once, however often the request names it. */
 static void fill_asked(struct request *request, struct metadata_response *response)
 {
     const struct metadata_request *body = request->body;
     bool may_create = request->api->auto_create_topics &&
                       (request->header.api_version < 4 || body->allow_auto_topic_creation);
-    struct api_seen *seen = NULL;
+    struct api_seen *ids = NULL;
+    struct api_seen *unknown_names = NULL;
     API_ARRAY(request, response->topics, body->topics.count);
     response->topics.count = 0;
     for (int32_t i = 0; i < body->topics.count; i++) {
         const struct metadata_request_topic *asked = &body->topics.items[i];
-        struct metadata_response_topic *out = &response->topics.items[response->topics.count];
+        bool by_id = is_by_id(asked);
         const struct image_topic *topic =
-            api_topic(request->api->image, asked->name, &asked->topic_id);
-        if (request->header.api_version < 12 &&
-            (asked->name.size < 0 || !uuid_is_zero(&asked->topic_id))) {
-            refuse_id(out, asked);
-        } else if (topic == NULL) {
-            fill_unknown(request, out, asked, may_create);
-        } else if (!api_seen(request, &seen, topic)) {
-            fill_topic(request, out, topic);
-        } else {
-            continue; /* a topic named twice is told of once */
+            api_topic(request->api->image, by_id ? WIRE_STR_NULL : asked->name, &asked->topic_id);
+        const struct uuid *id = topic != NULL ? &topic->id : &asked->topic_id;
+        bool is_repeated =
+            topic != NULL || by_id
+                ? api_seen_key(request, &ids, id, sizeof *id)
+                : api_seen_key(request, &unknown_names, asked->name.data, (size_t)asked->name.size);
+        if (is_repeated) {
+            continue;
         }
-        response->topics.count++;
+        struct metadata_response_topic *out = &response->topics.items[response->topics.count++];
+        if (topic != NULL) {
+            fill_topic(request, out, topic);
+        } else if (by_id) {
+            fill_error(out, WIRE_STR_NULL, id, KAFKA_UNKNOWN_TOPIC_ID);
+        } else {
+            fill_unknown(request, out, asked, may_create);
+        }
     }
-    api_seen_free(&seen);
+    api_seen_free(&ids);
+    api_seen_free(&unknown_names);
 }
 
 void api_metadata(struct request *request)
@@ -156,6 +185,10 @@ void api_metadata(struct request *request)
     const struct metadata_request *body = request->body;
     const struct image *image = request->api->image;
     struct metadata_response *response = api_response(request);
+    if (has_unsupported_id(request)) {
+        reject_request(request, response);
+        return;
+    }
     struct fill fill = {request, response};
     API_ARRAY(request, response->brokers, image_broker_count(image));
     response->brokers.count = 0;

@@ -232,7 +232,7 @@ int16_t replica_check(const struct replica *replica, int32_t current_leader_epoc
     if (replica->state != REPLICA_ONLINE) {
         return KAFKA_NOT_LEADER_OR_FOLLOWER;
     }
-    if (current_leader_epoch >= 0) {
+    if (current_leader_epoch != -1) {
         if (current_leader_epoch < replica->leader_epoch) {
             return KAFKA_FENCED_LEADER_EPOCH;
         }

@@ -82,7 +82,7 @@ static void test_read_committed(void **state)
     const struct fetch_response_partition *p = fetch(l, 0, 0, &arena);
     assert_int_equal(end_of(p), 5);
     assert_int_equal(p->last_stable_offset, 3);
-    assert_int_equal(p->aborted_transactions.count, 0); /* nobody asked */
+    assert_int_equal(p->aborted_transactions.count, -1); /* Kafka 4.4.0: null if uncommitted */
     p = fetch(l, 0, 1, &arena);
     assert_int_equal(end_of(p), 3);
     assert_int_equal(p->high_watermark, 5);

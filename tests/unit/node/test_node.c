@@ -104,7 +104,7 @@ static void test_metadata(void **state)
     r->topics.items[0].topic_id = d->topic_id;
     r->topics.items[0].name = WIRE_STR_NULL;
     r->topics.items[1].topic_id = uuid_from_number(9);
-    r->topics.items[1].name = WIRE_STR_NULL;
+    r->topics.items[1].name = wire_str(""); /* as the Java client sends a topic id */
     r->topics.items[2].name = wire_str("t");
     r->topics.items[3].name = wire_str("a b");
     r->topics.items[4].name = wire_str("absent");

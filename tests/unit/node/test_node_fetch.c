@@ -502,7 +502,8 @@ void test_list_offsets(void **state)
     twice->topics.items[0].partitions.items = same;
     twice->topics.items[0].partitions.count = 2;
     const struct list_offsets_response *out = line_ask(l, WIRE_LIST_OFFSETS, 7, twice, &arena);
-    assert_int_equal(out->topics.items[0].partitions.items[1].error_code, KAFKA_INVALID_REQUEST);
+    assert_int_equal(out->topics.items[0].partitions.count, 1);
+    assert_int_equal(out->topics.items[0].partitions.items[0].error_code, KAFKA_INVALID_REQUEST);
     arena_free(&arena);
     line_free(l);
     desk_free(d);

@@ -43,7 +43,7 @@ static void test_consumer_protocol(void **state)
         assert_non_null(strstr(wire_str_dup(&arena, out->error_message), "group.protocol=classic"));
     }
     const struct api_versions_response *told =
-        line_ask(l, WIRE_API_VERSIONS, 3, request_new(WIRE_API_VERSIONS, &arena), &arena);
+        line_ask(l, WIRE_API_VERSIONS, 2, request_new(WIRE_API_VERSIONS, &arena), &arena);
     bool advertised = false;
     for (int32_t i = 0; i < told->api_keys.count; i++) {
         advertised |= told->api_keys.items[i].api_key == WIRE_CONSUMER_GROUP_HEARTBEAT;
