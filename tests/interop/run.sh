@@ -130,7 +130,7 @@ JAVA_HERE=
 java_client() {
     if ! have java || ! have javac || ! have mvn; then
         skip kafka-tools "java, javac and mvn are needed"
-        for name in java-client kafka-dump-log schemas three-tools four-moves three-throttled three-apache-kafka apache-kafka-and-one console-shown console-reach handover; do skip $name 'the same'; done
+        for name in java-client kafka-dump-log schemas differential three-tools four-moves three-throttled three-apache-kafka apache-kafka-and-one console-shown console-reach handover; do skip $name 'the same'; done
         return
     fi
     java_jars || { FAILED=$((FAILED + 1)); return; }
@@ -143,6 +143,12 @@ java_client() {
     try java-client "${JAVA[@]}" Interop "$ADDRESS"
     try settings-table "${JAVA[@]}" SettingsTable "$BARNABASD"
     [ ! -f $HERE/schemas.py ] || try schemas python3 -B $HERE/schemas.py "$CACHE"/java/jars/kafka-*.jar
+}
+
+# A short run of the differential test (differential/README.md).
+differential() {
+    "$CACHE/python/bin/pip" install -q -r $HERE/differential/requirements.txt &&
+        timeout 300 "$CACHE/python/bin/python" -B -m tests.interop.differential --requests 2500
 }
 
 # With a cluster of three.
@@ -248,6 +254,7 @@ else
     grep -A 20 'ERROR\|runtime error' "$WORK/broker.log" | head -n 40
 fi
 [ -z "$JAVA_HERE" ] || try kafka-dump-log dump_logs
+[ -z "$JAVA_HERE" ] || try differential differential
 three
 if [ "${#SKIPPED[@]}" -gt 0 ]; then
     printf 'skipped: %s\n' "${SKIPPED[*]}"

@@ -60,6 +60,8 @@ class Aliases:
         return self.aliases[kind, value]
 
     def _normalize_field(self, api, struct, name, value):
+        if name == 'AbortedTransactions' and not struct['Records']:
+            value = value or None  # Without records, null and empty mean the same, and Kafka sends either.
         if value is None:
             return None
         if name == 'Records':

@@ -19,10 +19,12 @@ CLUSTER_ID = apache.CLUSTER_ID
 NODE_ID = 1
 TIMEOUT_S = 30
 TIMEOUT_MS = TIMEOUT_S * 1000
+GROUP_MAX_SIZE = 4
 BARRIER = 'barrier'  # The topic and the group that the barriers write to.
 NEVER_MS = 10 ** 9
 SETTINGS = [
-    'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=1', 'group.initial.rebalance.delay.ms=0', 'group.max.size=4',
+    'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=1', 'group.initial.rebalance.delay.ms=0',
+    'group.max.size=%d' % GROUP_MAX_SIZE,
     'max.incremental.fetch.session.cache.slots=100000', 'offsets.commit.timeout.ms=%d' % TIMEOUT_MS,
     # Timers must not change what a response shows: no segment roll, retention, expiry or fencing.
     'log.roll.ms=%d' % 10 ** 15, 'log.retention.check.interval.ms=%d' % NEVER_MS, 'offsets.retention.check.interval.ms=%d' % NEVER_MS,

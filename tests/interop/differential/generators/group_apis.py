@@ -4,8 +4,9 @@ Session and rebalance timeouts are far longer than a scenario, so only requests 
 """
 import struct
 
+from ..nodes import GROUP_MAX_SIZE
 from ..scenario import Changes, family, generator
-from .values import INT64_MAX, create_topic, maybe_repeat, pick_partitions, pick_topics
+from .values import INT64_MAX, create_topic, maybe_repeat, pick_partitions, pick_topics, repetition
 
 MAX_SESSION_TIMEOUT_MS = 1800000
 
@@ -13,7 +14,7 @@ MAX_SESSION_TIMEOUT_MS = 1800000
 class Member:
     def __init__(self, member_id='', instance_id=None):
         self.id, self.instance_id = member_id, instance_id
-        self.protocols = None
+        self.protocols = self.client_id = None
         self.is_waiting = False  # for a JoinGroup or SyncGroup response
 
 
@@ -56,8 +57,19 @@ def pick_generation(s, group):
     return s.usually(group.generation, group.generation - 1, group.generation + 1, -1)
 
 
+def discard_unused_group(s, group):
+    """Kafka keeps a group that has no offsets and never had a member; Barnabas does not. Deletes Kafka's to keep the two in step."""
+    kafka, barnabas = s.nodes
+    if barnabas.call('DescribeGroups', 0, Groups=[group.id])['Groups'][0]['GroupState'] == 'Dead':
+        described = kafka.call('DescribeGroups', 0, Groups=[group.id])['Groups'][0]
+        if (described['GroupState'], described['ProtocolType']) == ('Empty', '') and not kafka.call(
+                'OffsetFetch', 2, GroupId=group.id, Topics=None)['Topics']:
+            kafka.call('DeleteGroups', 0, GroupsNames=[group.id])
+
+
 def refresh(s, group, joining=None):
     """Updates `group` from the brokers. A member id that was not in the group before belongs to `joining`."""
+    discard_unused_group(s, group)
     described = s.probe('DescribeGroups', Groups=[group.id])['Groups'][0]
     group.state = described['GroupState']
     current = {member['MemberId']: member['GroupInstanceId'] for member in described['Members']}
@@ -84,16 +96,23 @@ def join(s, group, member):
         member.is_waiting = False
         if response['ErrorCode'] == 'MEMBER_ID_REQUIRED':
             group.pending.append(Member(response['MemberId']))
+        elif response['ErrorCode'] in ('UNKNOWN_MEMBER_ID', 'GROUP_MAX_SIZE_REACHED') and member in group.pending:
+            group.pending.remove(member)
         elif response['ErrorCode'] == 'NONE':
             group.generation, group.protocol = response['GenerationId'], response['ProtocolName']
 
+    if group.state == 'PreparingRebalance' and len(group.members) >= GROUP_MAX_SIZE and member not in group.members:
+        group = Group('')  # The brokers would admit different members (see the compatibility table).
     if not member.protocols or s.chance(0.2):
         member.protocols = pick_protocols(s)
     body = dict(identify(s, group, member), SessionTimeoutMs=MAX_SESSION_TIMEOUT_MS, RebalanceTimeoutMs=MAX_SESSION_TIMEOUT_MS,
                 ProtocolType=group.protocol_type, Protocols=member.protocols, Reason=s.pick(None, 'test'))
     body.update(s.usually({}, dict(SessionTimeoutMs=s.pick(5999, MAX_SESSION_TIMEOUT_MS + 1)), dict(ProtocolType=s.pick('', 'other'))))
+    if member not in group.members:
+        replaces = body['GroupInstanceId'] and any(other.instance_id == body['GroupInstanceId'] for other in group.members)
+        member.client_id = 'restarted' if replaces else s.usually('client', '', 'a\0b')
     member.is_waiting = True
-    s.send_delayed(on_response, client_id=s.usually('client', '', 'other', 'a\0b'), **body)
+    s.send_delayed(on_response, client_id=member.client_id, **body)
     refresh(s, group, member)
 
 
@@ -137,9 +156,10 @@ def heartbeat(s):
 def leave_group(s):
     group = pick_group(s)
     members = s.some(lambda: s.usually(pick_member(s, group), Member('stranger'), *group.members), key=lambda member: member.id)
-    if len(group.members) > 2:  # The leader stays, because Kafka picks its successor by the hash of random member ids.
-        leader = group.members[0]
-        members = [member for member in members if member is not leader and (not member.instance_id or member.instance_id != leader.instance_id)]
+    # The leader of a larger group stays, because Kafka picks its successor by the hash of random member ids.
+    staying = group.members[:1] if len(group.members) > 2 else []
+    staying += [member for member in group.members if member.is_waiting and group.state == 'CompletingRebalance']
+    members = [member for member in members if all((member.instance_id or member.id) != (other.instance_id or other.id) for other in staying)]
     s.send(GroupId=group.id, MemberId=members[0].id if members else 'stranger', Members=[
         dict(MemberId=s.usually(member.id, '', 'stranger'), GroupInstanceId=s.usually(member.instance_id, None, 'unknown'),
              Reason=s.pick(None, 'test')) for member in maybe_repeat(s, members)])
@@ -158,6 +178,7 @@ def offset_commit(s):
         committer = dict(identify(s, group, pick_member(s, group)), GenerationIdOrMemberEpoch=pick_generation(s, group))
     s.send(**committer, RetentionTimeMs=s.pick(-1, 86400000), Topics=[
         dict(Name=topic.name, TopicId=topic.id, Partitions=[partition(i) for i in pick_partitions(s, topic)]) for topic in pick_topics(s)])
+    discard_unused_group(s, group)
 
 
 @generator('OffsetFetch', groups=5)
@@ -171,20 +192,24 @@ def offset_fetch(s):
     if s.version < 8:
         s.send(GroupId=pick_group(s).id, Topics=topics(False), RequireStable=s.chance(0.5))
     else:
-        s.send(RequireStable=s.chance(0.5), Groups=[
+        group_ids = pick_group_ids(s)
+        s.send(repetition(group_ids), RequireStable=s.chance(0.5), Groups=[
             dict(GroupId=group_id, MemberId=s.usually(None, 'stranger'), MemberEpoch=s.usually(-1, 3), Topics=topics(True))
-            for group_id in pick_group_ids(s)])
+            for group_id in group_ids])
 
 
 @generator('OffsetDelete', Changes.GROUPS, groups=2)
 def offset_delete(s):
-    s.send(GroupId=pick_group(s).id, Topics=[
+    group = pick_group(s)
+    changed = group.state == 'PreparingRebalance' or any(member.client_id == 'restarted' for member in group.members)
+    s.send('members changed' if changed else None, GroupId=group.id, Topics=[
         dict(Name=topic.name, Partitions=[dict(PartitionIndex=i) for i in pick_partitions(s, topic)]) for topic in pick_topics(s)])
 
 
 @generator('DescribeGroups', groups=2)
 def describe_groups(s):
-    s.send(Groups=pick_group_ids(s), IncludeAuthorizedOperations=s.chance(0.5))
+    group_ids = pick_group_ids(s)
+    s.send(repetition(group_ids), Groups=group_ids, IncludeAuthorizedOperations=s.chance(0.5))
 
 
 @generator('ListGroups', groups=1.5)

@@ -8,6 +8,7 @@ from .values import (HOUR_MS, INT32_MAX, INT64_MAX, create_topic, maybe_repeat, 
                      topic_partitions)
 
 FETCH_TOPIC_IDS_SINCE = 13
+LATEST, EARLIEST, MAX_TIMESTAMP = -1, -2, -3
 
 
 class LogState:
@@ -15,6 +16,8 @@ class LogState:
         self.compressed = compressed
         self.codecs = range(batches.ZSTD + 1) if compressed else [batches.NONE]
         self.end_offsets = collections.Counter()  # by (topic id, partition)
+        self.misnumbered = set()  # partitions that accepted a wrong offset delta
+        self.trimmed = set()  # partitions named in DeleteRecords
         self.producers = []
         self.sessions = {}  # whether the session uses topic ids: (session id, next epoch)
 
@@ -46,9 +49,12 @@ def pick_leader_epoch(s):
     return s.usually(s.pick(-1, 0), 1, -2)
 
 
-def fetch_partition(s, topic, partition):
+def fetch_partition(s, topic, partition, in_session):
+    # Only the first partition served may exceed its limit (KIP-74), and the order of service within a session is unspecified.
+    limit = 1 << 20 if in_session else s.usually(1 << 20, 0, 1, INT32_MAX)
     # The size of a recompressed batch depends on the library, so limits between batches are used only without compression.
-    limit = s.usually(1 << 20, 0, 1, INT32_MAX) if s.state.compressed or s.chance(0.5) else s.randrange(600)
+    if not in_session and not s.state.compressed and s.chance(0.6):
+        limit = s.randrange(600)
     return dict(Partition=partition, FetchOffset=pick_offset(s, topic, partition), CurrentLeaderEpoch=pick_leader_epoch(s),
                 LastFetchedEpoch=s.usually(-1, 0, 1), PartitionMaxBytes=limit)
 
@@ -63,9 +69,10 @@ def fetch(s):
     topics = [] if epoch > 0 and s.chance(0.4) else pick_topics(s)
     forgotten = pick_topics(s) if epoch > 0 and s.chance(0.2) else []
     response = s.send(
-        MaxWaitMs=s.usually(0, 5, -1), MinBytes=s.usually(1, 0, INT32_MAX), MaxBytes=s.usually(INT32_MAX, 0, 1), IsolationLevel=s.pick(0, 1),
-        SessionId=session, SessionEpoch=epoch, RackId=s.usually('', 'rack'),
-        Topics=[dict(Topic=topic.name, TopicId=topic.id, Partitions=[fetch_partition(s, topic, i) for i in pick_partitions(s, topic)])
+        'topic deleted' if epoch > 0 and s.deleted_topics else 'wrong offset delta' if s.state.misnumbered else None,
+        MaxWaitMs=s.usually(0, 5, -1), MinBytes=s.usually(1, 0, INT32_MAX), MaxBytes=INT32_MAX if epoch > 0 else s.usually(INT32_MAX, 0, 1),
+        IsolationLevel=s.pick(0, 1), SessionId=session, SessionEpoch=epoch, RackId=s.usually('', 'rack'),
+        Topics=[dict(Topic=topic.name, TopicId=topic.id, Partitions=[fetch_partition(s, topic, i, epoch >= 0) for i in pick_partitions(s, topic)])
                 for topic in topics],
         ForgottenTopicsData=[dict(Topic=topic.name, TopicId=topic.id, Partitions=pick_partitions(s, topic)) for topic in forgotten])
     if response.get('SessionId'):
@@ -77,18 +84,28 @@ def fetch(s):
 @generator('ListOffsets', logs=6)
 def list_offsets(s):
     def partition(index):
-        timestamp = s.usually(s.pick(-1, -2, -3, past_timestamp(s), past_timestamp(s)), -4, -5, -6, -7, 0, INT64_MAX)
+        timestamp = s.usually(s.pick(LATEST, EARLIEST, MAX_TIMESTAMP, past_timestamp(s), past_timestamp(s)), -4, -5, -6, -7, 0, INT64_MAX)
         return dict(PartitionIndex=index, CurrentLeaderEpoch=pick_leader_epoch(s), Timestamp=timestamp)
 
-    s.send(ReplicaId=s.usually(-1, -2), IsolationLevel=s.pick(0, 1), TimeoutMs=TIMEOUT_MS, Topics=[
-        dict(Name=topic.name, Partitions=[partition(i) for i in maybe_repeat(s, pick_partitions(s, topic))]) for topic in pick_topics(s)])
+    queries = {topic: [partition(i) for i in maybe_repeat(s, pick_partitions(s, topic))] for topic in pick_topics(s)}
+    timestamps = {(topic.id, query['PartitionIndex']): query['Timestamp'] for topic in queries for query in queries[topic]}
+    case = None
+    if any(timestamps.get(key) == MAX_TIMESTAMP for key in s.state.trimmed):
+        case = 'max timestamp after DeleteRecords'
+    elif s.state.misnumbered & timestamps.keys():
+        case = 'wrong offset delta'
+    s.send(case, ReplicaId=s.usually(-1, -2), IsolationLevel=s.pick(0, 1), TimeoutMs=TIMEOUT_MS,
+           Topics=[dict(Name=topic.name, Partitions=partitions) for topic, partitions in queries.items()])
 
 
 @generator('DeleteRecords', Changes.LOGS, logs=1)
 def delete_records(s):
+    def partition(topic, index):
+        s.state.trimmed.add((topic.id, index))
+        return dict(PartitionIndex=index, Offset=pick_offset(s, topic, index))
+
     s.send(TimeoutMs=TIMEOUT_MS, Topics=[
-        dict(Name=topic.name, Partitions=[dict(PartitionIndex=i, Offset=pick_offset(s, topic, i)) for i in pick_partitions(s, topic)])
-        for topic in pick_topics(s)])
+        dict(Name=topic.name, Partitions=[partition(topic, i) for i in pick_partitions(s, topic)]) for topic in pick_topics(s)])
 
 
 @generator('OffsetForLeaderEpoch', logs=1)

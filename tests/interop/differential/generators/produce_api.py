@@ -10,17 +10,20 @@ from .values import HOUR_MS, INT32_MAX, START_MS, past_timestamp, pick_partition
 MISTAKES = {
     'unset max timestamp': lambda s, batch: batch.update(MaxTimestamp=-1),
     'wrong max timestamp': lambda s, batch: batch.update(MaxTimestamp=past_timestamp(s) + s.pick(-100, 100)),
-    'wrong record count': lambda s, batch: batch.update(RecordCount=s.pick(0, -1, batch['RecordCount'] + 1)),
-    'wrong last offset delta': lambda s, batch: batch.update(LastOffsetDelta=batch['LastOffsetDelta'] + s.pick(-1, 1)),
+    'wrong record count': lambda s, batch: batch.update(RecordCount=batch['RecordCount'] + s.pick(-1, 1)),
+    'negative field': lambda s, batch: batch.update({s.pick('BaseOffset', 'RecordCount', 'LastOffsetDelta'): -1}),
+    'wrong last offset delta': lambda s, batch: batch.update(LastOffsetDelta=s.pick(0, batch['RecordCount'])),
     'missing record': lambda s, batch: batch['Entries'].pop(),
     'extra record': lambda s, batch: batch['Entries'].append(dict(batch['Entries'][-1], OffsetDelta=batch['RecordCount'])),
     'wrong offset delta': lambda s, batch: batch['Entries'][-1].update(OffsetDelta=s.pick(0, batch['RecordCount'])),
-    'base offset': lambda s, batch: batch.update(BaseOffset=s.pick(5, -1)),
+    'base offset': lambda s, batch: batch.update(BaseOffset=5),
     'leader epoch': lambda s, batch: batch.update(PartitionLeaderEpoch=s.pick(0, 5)),
     'wrong checksum': lambda s, batch: batch.update(CrcValid=False),
     'undecodable': lambda s, batch: batch.update(Payload=b'\x02plain text instead of records'),
     'control batch': lambda s, batch: batch.update(Attributes=batch['Attributes'] | batches.CONTROL),
-    'log append time flag': lambda s, batch: batch.update(Attributes=batch['Attributes'] | batches.LOG_APPEND_TIME),
+    'log append time flag': lambda s, batch: batch.update(
+        Attributes=batch['Attributes'] | batches.LOG_APPEND_TIME, BaseTimestamp=batch['MaxTimestamp'],
+        Entries=[dict(record, Timestamp=batch['MaxTimestamp']) for record in batch['Entries']]),
     'no sequence': lambda s, batch: batch.update(BaseSequence=-1),
 }
 
@@ -56,9 +59,9 @@ def new_batch(s, topic, partition, producer):
     return batch
 
 
-def pick_batches(s, producer):
+def pick_batches(s, producer, may_err):
     """Returns the name of the mistake, if any, and {topic: {partition: batches}}."""
-    if s.chance(0.75):
+    if not may_err or s.chance(0.75):
         return None, {topic: {i: [new_batch(s, topic, i, producer)] for i in pick_partitions(s, topic)} for topic in pick_topics(s)}
     topic = pick_topic(s)
     partition = pick_partition(s, topic)
@@ -74,6 +77,9 @@ def record_result(s, producer, topic, records, result):
     key = topic.id, result['Index']
     if result['ErrorCode'] == 'NONE' and result['BaseOffset'] >= s.state.end_offsets[key]:
         s.state.end_offsets[key] = result['BaseOffset'] + records[0]['RecordCount']
+        if records[0]['Entries'][-1]['OffsetDelta'] != records[0]['LastOffsetDelta']:
+            s.state.misnumbered.add(key)
+            records[0]['Entries'][-1] = dict(records[0]['Entries'][-1], OffsetDelta=records[0]['LastOffsetDelta'])  # for retries
         if producer:
             producer.accepted.setdefault(key, []).append(records[0])
 
@@ -84,7 +90,7 @@ def produce(s):
     producer = s.choice(s.state.producers) if acks != 0 and s.state.producers and s.chance(0.5) else None
     if producer and s.chance(0.05):
         producer.epoch += 1
-    case, data = pick_batches(s, producer)
+    case, data = pick_batches(s, producer, may_err=acks != 0 and not s.is_sweep)
     body = dict(Acks=acks, TimeoutMs=TIMEOUT_MS, TopicData=[
         dict(Name=topic.name, TopicId=topic.id, PartitionData=[dict(Index=i, Records=records) for i, records in partitions.items()])
         for topic, partitions in data.items()])

@@ -76,7 +76,8 @@ def metadata(s):
 def describe_topic_partitions(s):
     topics = s.pick([], pick_topics(s), maybe_repeat(s, pick_topics(s)))
     first = s.usually(s.choice(topics), pick_topic(s)) if topics else pick_topic(s)
-    s.send(Topics=[dict(Name=topic.name) for topic in topics], ResponsePartitionLimit=s.usually(s.pick(1, 2, 3, 2000), 0, -1, INT32_MAX),
+    s.send(None if all(topic.name for topic in topics) else 'empty name',
+           Topics=[dict(Name=topic.name) for topic in topics], ResponsePartitionLimit=s.usually(s.pick(1, 2, 3, 2000), 0, -1, INT32_MAX),
            Cursor=s.pick(None, dict(TopicName=first.name, PartitionIndex=s.usually(s.pick(0, 1), -1, 100))))
 
 

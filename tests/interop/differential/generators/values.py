@@ -49,5 +49,10 @@ def maybe_repeat(s, items):
     return items + items[:1] if s.chance(0.04) else items
 
 
+def repetition(items):
+    """Returns the case name for a request that names an item twice."""
+    return 'repeated' if len(set(items)) < len(items) else None
+
+
 def past_timestamp(s):
     return START_MS - 2 * HOUR_MS + s.randrange(20)
