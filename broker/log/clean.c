@@ -61,20 +61,21 @@ static bool plain(const struct batch *batch)
     return (batch->attributes & (BATCH_CONTROL | BATCH_TRANSACTIONAL)) == 0;
 }
 
-static void begin_walk(struct record_walk *walk, const struct clean *c, const struct scanned *found)
+/* max.decompressed.message.bytes does not apply: values are streamed, and a batch that was skipped
+ * under one limit would be missing from the key map when a higher limit made it readable. */
+static void begin_walk(struct record_walk *walk, const struct scanned *found)
 {
-    record_walk_stream(
-        walk, found->bytes, &found->batch,
-        (struct record_stream_options){.max_record_bytes = c->max_record_bytes, .keys = true});
+    record_walk_stream(walk, found->bytes, &found->batch,
+                       (struct record_stream_options){.keys = true});
 }
 
 /* Batches that were stored before produce validated records may be malformed. Their keys must not
  * replace records that consumers can read. */
-static bool is_readable(const struct clean *c, const struct scanned *found)
+static bool is_readable(const struct scanned *found)
 {
     struct record_walk walk;
     struct record record;
-    begin_walk(&walk, c, found);
+    begin_walk(&walk, found);
     while (record_walk_next(&walk, &record)) {
     }
     record_walk_free(&walk);
@@ -131,10 +132,10 @@ static enum err map_batch(struct clean *c, struct env_fs *fs, const struct scann
         return ERR_NONE;
     }
     enum err e = ERR_NONE;
-    if (!is_readable(c, found)) {
+    if (!is_readable(found)) {
         return ERR_NONE;
     }
-    begin_walk(&walk, c, found);
+    begin_walk(&walk, found);
     bool first = found->batch.base_offset <= c->dirty_offset;
     while (e == ERR_NONE && record_walk_next(&walk, &record)) {
         if (first && c->map.used == c->map.most) {
@@ -229,7 +230,7 @@ static bool judge(struct judged *j, const struct scanned *found)
     struct record_walk walk;
     struct record record;
     struct judged counted = *j;
-    begin_walk(&walk, j->clean, found);
+    begin_walk(&walk, found);
     while (record_walk_next(&walk, &record)) {
         (void)keep_record(&counted, &record);
     }

@@ -30,7 +30,6 @@ struct clean {
     int64_t segment_bytes;
     int32_t segment_index_bytes;
     int32_t index_interval_bytes;
-    int32_t max_record_bytes;     /* max.decompressed.message.bytes */
     struct clean_source *sources; /* all settled segments below the limit */
     size_t source_count;
     size_t source_capacity;

@@ -239,7 +239,6 @@ static void clean_begin(struct log *log, const struct dirt *d)
     c->map_end = d->dirty_offset;
     c->now_ms = env_wall_ms(log->env);
     c->delete_retention_ms = log->config.delete_retention_ms;
-    c->max_record_bytes = log->config.max_decompressed_message_bytes;
     c->segment_bytes = log->config.segment_bytes;
     c->segment_index_bytes = log->config.segment_index_bytes;
     c->index_interval_bytes = log->config.index_interval_bytes;
@@ -352,7 +351,8 @@ static void clean_finish(struct log *log)
         trace_warn(
             env_trace(log->env),
             "compaction of %s kept %lld batches unchanged, and all later tombstones, because "
-            "their records are malformed or too large; check max.decompressed.message.bytes",
+            "their records are malformed or have keys above 64 MiB; consumers may fail to read "
+            "them too",
             log->name, (long long)c->skipped_batches);
     }
     log->entry->cleaned = c->map_end;

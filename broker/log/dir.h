@@ -70,6 +70,7 @@ struct log_dir {
     enum err error;
     struct err_text text;
     bool clean;                /* .kafka_cleanshutdown was found */
+    bool old_time_indexes;     /* they may omit batches with an unset maximum timestamp */
     bool doubt;                /* DIR_DOUBT_FILE was */
     struct dir_entry *entries; /* uthash by name */
     struct list tasks;

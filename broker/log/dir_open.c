@@ -26,6 +26,7 @@ struct open_task {
     struct log_dir_found found;
     struct checkpoint checkpoints[CHECKPOINTS];
     bool doubt;
+    bool old_time_indexes;
     struct bytes content; /* of the file being read */
     struct open_entry *entries;
     size_t entry_count;
@@ -229,6 +230,7 @@ static void read_known(struct open_task *t, struct env_fs *fs)
     char *path = path_join(t->path, DIR_KNOWN_FILE);
     if (t->entry_count > 0 &&
         env_fs_slurp(fs, path, CHECKPOINT_LIMIT_BYTES, &text, NULL) == ERR_NONE) {
+        t->old_time_indexes = manifest_is_version_1(&text);
         known_each(&text, t->found.clean_shutdown_broker_epoch, on_known, t);
     }
     mem_free(path);
@@ -414,6 +416,7 @@ static void open_finished(struct task *task)
         dir->lock = t->lock;
         t->lock = NULL;
         dir->clean = t->found.clean_shutdown;
+        dir->old_time_indexes = t->old_time_indexes;
         dir->doubt = t->doubt;
         if (t->doubt) {
             trace_warn(env_trace(dir->env),

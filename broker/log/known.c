@@ -131,6 +131,12 @@ static bool is_whole(const char *text, size_t size, int64_t broker_epoch)
     return memcmp(text + size - TAIL_BYTES, tail, TAIL_BYTES) == 0;
 }
 
+bool manifest_is_version_1(const struct bytes *text)
+{
+    static const char header[] = "segments at the stop of ";
+    return text->size >= strlen(header) && memcmp(text->data, header, strlen(header)) == 0;
+}
+
 void known_each(struct bytes *text, int64_t broker_epoch,
                 void (*each)(void *ctx, const char *name, const struct uuid *topic_id,
                              const struct known_segment *segment),

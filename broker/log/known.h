@@ -26,6 +26,8 @@ void known_keep(struct dir_entry *entry, const struct log *log);
 void known_drop(struct dir_entry *entry);
 /* The file's text. */
 void known_format(const struct log_dir *dir, int64_t broker_epoch, struct bytes *out);
+/* True if the file was written by a version of Barnabas that did not validate produced records. */
+bool manifest_is_version_1(const struct bytes *text);
 /* On a worker: every segment in the text, those of a log one after the other; none unless it is
  * whole and of that epoch. A byte is added to the text. */
 void known_each(struct bytes *text, int64_t broker_epoch,

@@ -15,8 +15,9 @@ struct load {
     struct uuid topic_id;
     bool fresh; /* there is no directory yet, and none is made */
     bool clean;
-    bool doubt;  /* what is read may not be on the disk: DIR_DOUBT_FILE */
-    bool verify; /* all of it */
+    bool old_time_indexes; /* see struct log_dir */
+    bool doubt;            /* what is read may not be on the disk: DIR_DOUBT_FILE */
+    bool verify;           /* all of it */
     bool compacted;
     int32_t index_interval_bytes;
     int64_t recovery_point; /* -1 unknown */

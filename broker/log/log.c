@@ -163,6 +163,7 @@ static void take_entry(struct load *load, const struct log *log)
     struct dir_entry *entry = log->entry;
     load->fresh = !entry->on_disk && log->append_worker != ENV_WORKER_META;
     load->clean = entry->clean;
+    load->old_time_indexes = log->dir->old_time_indexes;
     load->doubt = log->dir->doubt;
     load->known = entry->known;
     load->known_count = entry->known_count;

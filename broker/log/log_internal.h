@@ -22,8 +22,9 @@
 struct scan {
     struct env_fs *fs;
     struct env_file *file;
-    int64_t at;   /* of the next batch */
-    int64_t size; /* of the file */
+    int64_t at;            /* of the next batch */
+    int64_t size;          /* of the file */
+    bool exact_timestamps; /* derive an unset maximum timestamp from the records */
     uint8_t *chunk;
     size_t chunk_capacity;
     int64_t chunk_at;
@@ -31,7 +32,7 @@ struct scan {
 };
 
 struct scanned {
-    struct batch batch; /* the header; an unset maximum timestamp is derived from the records */
+    struct batch batch; /* header fields */
     int64_t position;
     const uint8_t
         *bytes; /* the whole batch when asked for, else the header only; until the next call */

@@ -21,7 +21,6 @@ struct lookup_task {
     uint32_t generation;
     uint32_t layout;
     int64_t timestamp_ms;
-    struct record_stream_options limits;
     bool largest;
     bool guess; /* the segment that should have it: the others come after it */
     int64_t start_offset;
@@ -39,8 +38,8 @@ static void lookup_release(struct task *task)
     mem_free(t->path);
 }
 
-/* A batch that cannot be parsed (stored before produce validated records, or above a lowered
- * max.decompressed.message.bytes) matches from its first offset, so that no record is skipped. */
+/* A malformed batch, stored before produce validated records, matches from its first offset, so
+ * that no record is skipped. */
 static void take_batch(struct lookup_task *t, const struct batch *batch)
 {
     t->offset = batch->base_offset > t->start_offset ? batch->base_offset : t->start_offset;
@@ -53,7 +52,7 @@ static void look_in_batch(struct lookup_task *t, const struct scanned *found, in
 {
     struct record_walk walk;
     struct record record;
-    record_walk_stream(&walk, found->bytes, &found->batch, t->limits);
+    record_walk_stream(&walk, found->bytes, &found->batch, (struct record_stream_options){0});
     while (record_walk_next(&walk, &record)) {
         if (record.timestamp >= timestamp_ms && record.offset >= t->start_offset &&
             record.offset < t->limit_offset) {
@@ -95,6 +94,7 @@ static enum err look_first(struct lookup_task *t, struct env_fs *fs)
     struct scanned found;
     int64_t next = t->base_offset;
     scan_init(&scan, fs, t->file, t->from, t->file_size);
+    scan.exact_timestamps = true;
     enum err e = ERR_NONE;
     while (t->offset < 0 && (e = next_batch(t, &scan, &next, &found)) == ERR_NONE) {
         if (found.batch.max_timestamp < t->timestamp_ms) {
@@ -116,7 +116,7 @@ static int64_t largest_left(const struct lookup_task *t, const struct scanned *f
     struct record_walk walk;
     struct record record;
     int64_t largest = -1;
-    record_walk_stream(&walk, found->bytes, &found->batch, t->limits);
+    record_walk_stream(&walk, found->bytes, &found->batch, (struct record_stream_options){0});
     while (record_walk_next(&walk, &record)) {
         if (record.offset >= t->start_offset && record.offset < t->limit_offset &&
             record.timestamp > largest) {
@@ -167,6 +167,7 @@ static enum err look_largest(struct lookup_task *t, struct env_fs *fs)
     int64_t largest = -1;
     int64_t hollow = -1;
     scan_init(&scan, fs, t->file, t->from, t->file_size);
+    scan.exact_timestamps = true;
     enum err e = scan_largest(t, &scan, &best, &largest, &hollow);
     if (e == ERR_NONE && hollow > largest && t->from > 0) {
         scan.at = 0; /* the index led to a batch that has none: it may be in one before */
@@ -354,7 +355,6 @@ static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_ba
     task->layout = log->layout;
     task->timestamp_ms = lookup->timestamp_ms;
     task->largest = lookup->timestamp_ms == LOG_MAX_TIMESTAMP;
-    task->limits.max_record_bytes = log->config.max_decompressed_message_bytes;
     task->start_offset = log->start;
     task->limit_offset = limit;
     task->base_offset = -1;

@@ -133,8 +133,10 @@ static enum err trust_segment(struct load *load, struct env_fs *fs, struct env_f
         facts->max_timestamp = time->timestamp;
         facts->max_timestamp_offset = base + time->relative_offset;
     }
-    int64_t from = index_floor(&facts->index, base, facts->max_timestamp_offset);
+    int64_t from =
+        load->old_time_indexes ? 0 : index_floor(&facts->index, base, facts->max_timestamp_offset);
     scan_init(&scan, fs, file, 0, size);
+    scan.exact_timestamps = true;
     enum err e = scan_next(&scan, false, &found, &load->task.text);
     if (e == ERR_NONE) {
         facts->first_timestamp = found.batch.max_timestamp;

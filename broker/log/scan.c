@@ -71,15 +71,17 @@ enum err scan_next(struct scan *s, bool whole, struct scanned *out, struct err_t
         err_set(text, "no sane batch at position %lld: %s", (long long)s->at, why.text);
         return ERR_CORRUPT;
     }
-    if (whole || batch_max_timestamp_is_unset(&out->batch)) {
+    bool derive = s->exact_timestamps && batch_max_timestamp_is_unset(&out->batch);
+    if (whole || derive) {
         e = fill(s, out->batch.size, text);
         if (e != ERR_NONE) {
             return e;
         }
         head = s->chunk + (s->at - s->chunk_at);
-        if (batch_crc_ok(head, &out->batch)) {
+        bool intact = batch_crc_ok(head, &out->batch);
+        if (intact && derive) {
             (void)batch_derive_max_timestamp(head, &out->batch, 0);
-        } else if (whole) {
+        } else if (!intact && whole) {
             err_set(text, "the batch at position %lld (offset %lld) does not match its CRC",
                     (long long)s->at, (long long)out->batch.base_offset);
             return ERR_CORRUPT;

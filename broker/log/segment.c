@@ -140,6 +140,7 @@ enum err segment_walk(struct env_fs *fs, struct env_file *file, int64_t size, in
     struct scan scan;
     struct scanned found;
     scan_init(&scan, fs, file, 0, size);
+    scan.exact_timestamps = true;
     enum err e = ERR_NONE;
     while ((e = scan_next(&scan, check_crc, &found, text)) == ERR_NONE) {
         int64_t last_offset = batch_last_offset(&found.batch);

@@ -13,10 +13,13 @@
 /* Rough costs relative to decompressing one byte. */
 enum { UNCOMPRESSED_BYTES_PER_COST = 16, DECOMPRESSOR_SETUP_COST = 2048 };
 
+/* No uncompressed batch can be larger. The limit bounds how long one batch occupies a worker. */
+enum { DECOMPRESSED_BYTES_MAX = INT32_MAX };
+
 struct record_summary {
     int64_t max_timestamp;
     size_t decompressed_bytes;
-    bool needs_renumbering;
+    bool needs_rewrite;
 };
 
 static void reject(struct validation_result *result, int16_t error, const char *message)
@@ -96,14 +99,20 @@ static enum err check_records(const uint8_t *data, const struct batch *batch,
         if (config->compacted && record.key.size < 0) {
             reject_record(result, index, KAFKA_INVALID_RECORD,
                           "a record of a compacted topic must have a key");
+        } else if (config->compacted && record.key.size > RECORD_KEY_BYTES_MAX) {
+            reject_record(result, index, KAFKA_INVALID_RECORD,
+                          "a key in a compacted topic must not exceed 64 MiB");
         } else if (problem != NULL) {
             reject_record(result, index, KAFKA_INVALID_TIMESTAMP, problem);
         }
         if (record.timestamp > summary->max_timestamp) {
             summary->max_timestamp = record.timestamp;
         }
-        summary->needs_renumbering |= record.offset != index;
+        summary->needs_rewrite |= record.offset != index;
     }
+    /* Rewriting also clears the base timestamp of a batch whose records have none. Otherwise the
+     * batch would look as if its maximum were unset, and be decompressed whenever it is indexed. */
+    summary->needs_rewrite |= summary->max_timestamp < 0 && batch->base_timestamp >= 0;
     summary->decompressed_bytes = (size_t)walk.decompressed_bytes;
     record_walk_free(&walk);
     return walk.in.error;
@@ -112,6 +121,9 @@ static enum err check_records(const uint8_t *data, const struct batch *batch,
 /* Returns NULL if every consumer can decode the batch. */
 static const char *encoding_problem(const uint8_t *data, const struct batch *batch, enum err parsed)
 {
+    if (parsed == ERR_BUSY) {
+        return "the batch is larger than 2 GiB after decompression; send smaller batches";
+    }
     if (parsed == ERR_TOO_LARGE) {
         return "a record is larger after decompression than the topic's "
                "max.decompressed.message.bytes; send smaller records or raise the limit";
@@ -177,8 +189,9 @@ bool validate_batch(uint8_t *data, size_t size, const struct log_config *config,
         return true;
     }
     struct record_summary summary = {.max_timestamp = -1};
-    error = check_records(data, &batch, config, now_ms, budget - cost, &summary, result);
-    if (error == ERR_BUSY || (summary.needs_renumbering && !may_rewrite)) {
+    error = check_records(data, &batch, config, now_ms,
+                          may_rewrite ? DECOMPRESSED_BYTES_MAX : budget - cost, &summary, result);
+    if (!may_rewrite && (error == ERR_BUSY || summary.needs_rewrite)) {
         validation_result_free(result);
         return false;
     }
@@ -194,7 +207,7 @@ bool validate_batch(uint8_t *data, size_t size, const struct log_config *config,
     struct batch corrected = batch;
     corrected.attributes &= (uint16_t)~BATCH_LOG_APPEND_TIME;
     corrected.max_timestamp = summary.max_timestamp;
-    if (recompress || summary.needs_renumbering) {
+    if (recompress || summary.needs_rewrite) {
         rewrite(data, &corrected, config, &summary, result);
     } else if (corrected.attributes != batch.attributes ||
                corrected.max_timestamp != batch.max_timestamp) {

@@ -13,6 +13,7 @@ struct buf *build(struct rig *r, const struct shape *s)
     struct batch_builder b;
     struct bytes out = {0};
     batch_builder_init(&b);
+    b.codec = s->codec;
     b.flags = s->flags;
     if (s->producer >= 0) {
         b.producer_id = 1000 + s->producer;

@@ -11,6 +11,7 @@ struct shape {
     const char *key; /* one character a record; - is none */
     bool tombstones;
     uint16_t flags;
+    enum batch_codec codec;
     int producer; /* -1 none */
     int64_t timestamp;
 };

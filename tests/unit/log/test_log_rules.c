@@ -193,6 +193,23 @@ static void test_unreadable_batch_keeps_tombstones(void **state)
     rig_free(r);
 }
 
+/* Skipping the batch would leave its keys out of the key map for good. */
+static void test_compaction_ignores_decompressed_limit(void **state)
+{
+    (void)state;
+    struct rig *r = rules_rig(true);
+    struct log_append_result result;
+    r->config.max_decompressed_message_bytes = 1;
+    log_configure(r->log, &r->config);
+    assert_int_equal(put(r, "a"), 0);
+    struct buf *buf = build(r, &(struct shape){.key = "a", .producer = -1, .codec = BATCH_GZIP});
+    log_append_as_leader(r->log, buf, 0, buf->size, 1, &result);
+    buf_unref(buf);
+    settle(r);
+    assert_string_equal(holds(r), "a1");
+    rig_free(r);
+}
+
 /* LogCleanerManager.maybeTruncateCheckpoint: what comes after a cut is dirty. */
 static void test_cut_makes_dirty(void **state)
 {
@@ -452,6 +469,7 @@ int main(void)
         cmocka_unit_test(test_jitter_leaves_some_time),
         cmocka_unit_test(test_emptied_segments),
         cmocka_unit_test(test_header_of_what_is_left),
+        cmocka_unit_test(test_compaction_ignores_decompressed_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

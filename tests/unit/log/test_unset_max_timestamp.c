@@ -83,9 +83,12 @@ static void test_stored_batch_is_indexed_on_load(void **state)
     for (int i = 0; i < 200; i++) {
         append_unset(r, now + i);
     }
+    for (int i = 0; i < 200; i++) {
+        assert_int_equal(put_at(r, "o", now - 1000 + i), 0);
+    }
     assert_true(rig_close(r));
-    /* The segment manifest of an earlier version is ignored, like a missing one. */
-    sim_disk_remove(r->node, "/data/logs/.barnabas-segments");
+    static const char old_manifest[] = "segments at the stop of broker epoch 1\n";
+    sim_disk_put(r->node, "/data/logs/.barnabas-segments", old_manifest, sizeof old_manifest - 1);
     assert_true(rig_open(r));
     assert_int_equal(offset_for_time(r, now + 150), 150);
     assert_int_equal(offset_for_time(r, LOG_MAX_TIMESTAMP), 199);

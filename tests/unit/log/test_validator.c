@@ -258,6 +258,35 @@ static void test_large_record_is_streamed(void **state)
     }
 }
 
+/* The limits below are Barnabas's own. */
+static void test_batch_above_2_gib(void **state)
+{
+    (void)state;
+    enum { COPIES = INT32_MAX / VALUE_BYTES_MAX + 1 };
+    struct fixture one = fixture_new(BATCH_ZSTD, 1, VALUE_BYTES_MAX);
+    struct fixture f = fixture_new(BATCH_ZSTD, COPIES, 0);
+    f.bytes.size = BATCH_HEADER_BYTES;
+    for (int i = 0; i < COPIES; i++) {
+        bytes_append(&f.bytes, one.bytes.data + BATCH_HEADER_BYTES,
+                     one.bytes.size - BATCH_HEADER_BYTES);
+    }
+    assert_int_equal(validate(&f), KAFKA_INVALID_RECORD);
+    assert_non_null(strstr(f.result.message, "2 GiB"));
+    fixture_free(&one);
+    fixture_free(&f);
+}
+
+static void test_stored_maximum_never_looks_unset(void **state)
+{
+    (void)state;
+    struct fixture f = fixture_new(BATCH_NONE, 1, 10);
+    f.header.base_timestamp = 0;
+    f.bytes.data[BATCH_HEADER_BYTES + 2] = 1; /* a timestamp delta of -1 */
+    assert_int_equal(validate(&f), KAFKA_NONE);
+    assert_false(batch_max_timestamp_is_unset(&f.header));
+    fixture_free(&f);
+}
+
 int main(void)
 {
     for (size_t i = 0; i < 1000; i++) {
@@ -274,6 +303,8 @@ int main(void)
         cmocka_unit_test(test_compression_levels),
         cmocka_unit_test(test_size_limits),
         cmocka_unit_test(test_large_record_is_streamed),
+        cmocka_unit_test(test_batch_above_2_gib),
+        cmocka_unit_test(test_stored_maximum_never_looks_unset),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
