@@ -246,8 +246,8 @@ enum err env_listen(struct env *env, struct env_listener *listener, const char *
 /* No more accepts; connections live on. Harmless when not listening. */
 void env_unlisten(struct env *env, struct env_listener *listener);
 
-/* Always answers by `connected` or `closed`, in a later turn. ERR_REFUSED tells a dead process from
- * an unreachable one. */
+/* Calls `connected` or `closed` in a later turn. ERR_REFUSED means that nothing listens at this
+ * address; it shows that a process has died only if the address is known to have reached it. */
 env_conn env_dial(struct env *env, const char *host, uint16_t port, uint32_t max_frame_bytes,
                   const struct env_conn_events *events, void *ctx);
 

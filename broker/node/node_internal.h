@@ -181,6 +181,7 @@ struct broker {
     struct node_peers *peers; /* its way to the other voters */
     struct controller *controller;
     struct list vigils;                      /* dials to brokers that may have died */
+    struct endpoint_check *endpoint_checks;  /* uthash by broker id; endpoint_verifier.c */
     struct controller_way *controller_links; /* made when needed, kept while it runs */
     size_t controller_link_count;
     size_t controller_link_capacity;

@@ -1,5 +1,6 @@
 /* Stopping: what came last goes first. Every step waits for the one before; a step that has nothing
  * to stop passes on at once, so that a start that failed half way ends by the same road. */
+#include "broker/node/endpoint_verifier.h"
 #include "broker/node/node_internal.h"
 #include "broker/node/peers.h"
 #include "broker/node/replica_link.h"
@@ -118,6 +119,7 @@ void node_stop_begin(struct broker *broker)
     }
     node_conns_close(broker);
     node_vigil_end(broker);
+    endpoint_verifier_stop(broker);
     node_registration_stop(broker);
     node_assignments_stop(broker);
     node_register_controller_stop(broker);

@@ -4,6 +4,7 @@
  * reached, everything is published at once and from then on batch by batch. */
 #include <string.h>
 
+#include "broker/node/endpoint_verifier.h"
 #include "broker/node/node_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -58,6 +59,7 @@ void node_image_changed(struct broker *broker, const struct image_delta *delta)
         publish(broker, delta);
     }
     if (broker->phase < BROKER_STOPPING) {
+        endpoint_verifier_update(broker, delta);
         node_registration_image_changed(broker);
         node_register_controller(broker);
     }

@@ -1,19 +1,18 @@
-/* Whether a broker's process has died.
+/* The liveness probe: detects a crashed broker before its session expires.
  *
- * Happy path: a broker's connection with its heartbeats ends -> we, the active controller, dial the
- * listener it advertises -> nothing listens there any more: the system refuses -> it is fenced now,
- * and its partitions have new leaders long before its session would have ended. A controller that
- * has just become active has no such connections: it dials every unfenced broker once, and tells
- * the controller since when those that are voters have been silent.
+ * Happy path: the connection that carried a broker's heartbeats closes -> the active controller
+ * connects to the endpoint at which it has reached that broker before (endpoint_verifier.h) -> the
+ * connection is refused -> the broker is fenced at once. A newly active controller has no heartbeat
+ * connections yet, so it probes every unfenced broker once, and shortens the sessions of voters
+ * that the quorum has not heard from.
  *
- * Failure modes: the listener answers and keeps the connection for VIGIL_PROOF_MS (the other one
- * alone was lost, or the broker is back already), nobody answers at all, the address cannot be
- * found: its session decides, unless its next life registers from the same place. A dying process
- * may still be accepted for: a connection that ends so soon is dialled again. A refusal that comes
- * after the broker was heard of again, or registered anew, counts for nothing. A live broker whose
- * listener refuses us is fenced once, and unfenced by its next heartbeat. */
+ * Failure modes: the session timeout decides if there is no verified endpoint, if the attempt times
+ * out, or if the connection stays open for VIGIL_PROOF_MS. The kernel may still accept for a dying
+ * process, so a connection that closes sooner is retried. A refusal is ignored if the broker has
+ * sent a heartbeat or registered again since the probe began. */
 #include <inttypes.h>
 
+#include "broker/node/endpoint_verifier.h"
 #include "broker/node/node_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -147,12 +146,8 @@ static void begin_again(struct vigil *vigil)
 
 static void look(struct broker *broker, const struct image_broker *peer)
 {
-    const struct image_endpoint *endpoint =
-        image_broker_endpoint(peer, broker->settings->inter_broker_listener);
-    if (endpoint == NULL && peer->endpoint_count > 0) {
-        endpoint = &peer->endpoints[0];
-    }
     ASSERT(!peer->fenced && peer->id != broker->node_id);
+    const struct image_endpoint *endpoint = endpoint_verifier_lookup(broker, peer);
     if (endpoint == NULL) {
         return;
     }

@@ -224,8 +224,10 @@ void quorum_change_failed(struct quorum *quorum, struct quorum_peer *peer, enum 
 {
     if (quorum->change.ask && quorum->change.voter.id == peer->voter.id) {
         quorum_change_end(quorum, KAFKA_REQUEST_TIMED_OUT,
-                          error == ERR_REFUSED ? "the new voter's process is not there"
-                                               : "the new voter does not answer");
+                          error == ERR_REFUSED
+                              ? "the new voter refused the connection; check that it "
+                                "is running and that its endpoint is correct"
+                              : "the new voter does not answer");
     }
 }
 

@@ -281,7 +281,8 @@ void quorum_follow_failed(struct quorum *quorum, struct quorum_peer *peer, enum 
                 quorum->now.leader_id == peer->voter.id;
     if (gone && quorum_may_stand(quorum) && !quorum->hurried) {
         trace_info(env_trace(quorum->env),
-                   "quorum: node %" PRId32 " finds its leader, node %" PRId32 ", gone",
+                   "quorum: node %" PRId32 " requests pre-votes: leader %" PRId32
+                   " refused the connection",
                    quorum->config.node_id, peer->voter.id);
         quorum->hurried = true; /* once; then the fetch timeout decides */
         quorum_become_prospective(quorum);

@@ -242,7 +242,8 @@ void quorum_snapshot(struct quorum *quorum, const struct quorum_snapshot_source 
  */
 
 /* `response` (struct NAME_response of the request sent) is read during the call; NULL with an
- * error. ERR_REFUSED says that the voter's process is gone: a follower of it stands at once.
+ * error. After ERR_REFUSED from its leader a follower requests pre-votes at once. That is harmless
+ * if only the address is wrong: voters that still reach the leader reject them (KIP-996).
  * ERR_UNSUPPORTED says that there is no common version. Not from within quorum_peers.send. */
 void quorum_answered(struct quorum *quorum, uint64_t token, enum err error, const void *response);
 

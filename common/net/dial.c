@@ -24,7 +24,8 @@ struct net_dial {
     struct addrinfo *next;
     struct lookup *lookup;
     uint16_t port;
-    enum err reason; /* of the failures so far; a refusal outweighs others */
+    enum err reason; /* the highest-ranked failure so far */
+    int reason_rank; /* see note() */
     char why[96];
     char host[];
 };
@@ -69,11 +70,16 @@ static void give_up(struct net_conn *c, enum err reason, const char *why)
     net_conn_fail(c, reason, text);
 }
 
+/* Records the failure of one address of a host name. A host that did not respond outranks a
+ * refusal at another address, because the process may be alive behind the silent one. A refusal
+ * outranks local errors, such as a missing IPv6 route. */
 static void note(struct net_dial *d, int errnum)
 {
-    if (d->reason == ERR_REFUSED) {
+    int rank = errnum == ETIMEDOUT || errnum == EHOSTUNREACH ? 2 : errnum == ECONNREFUSED ? 1 : 0;
+    if (rank < d->reason_rank) {
         return;
     }
+    d->reason_rank = rank;
     d->reason = errnum == ETIMEDOUT ? ERR_TIMEOUT : err_from_errno(errnum);
     snprintf(d->why, sizeof d->why, "%s", strerror(errnum));
 }

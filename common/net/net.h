@@ -36,7 +36,7 @@ struct net_conn_events {
     /* Queued output fell to zero after it had been above NET_QUEUE_HIGH. May be NULL. */
     void (*drained)(void *ctx, struct net_conn *conn);
     /* Ended by the peer, an error or a bad frame. The last event; `conn` must not be used any more,
-     * not even in here. `why` reads on its own. A dial refused everywhere it was answered is
+     * not even in here. `why` reads on its own. If one address refused and none was silent:
      * ERR_REFUSED. */
     void (*closed)(void *ctx, struct net_conn *conn, enum err reason, const char *why);
 };

@@ -21,6 +21,17 @@ def read(path):
         return file.read()
 
 
+def wait_for(description, condition, seconds=60):
+    """Polls until the condition returns a true value, and returns that value."""
+    end = time.monotonic() + seconds
+    while not (result := condition()):
+        if time.monotonic() > end:
+            logs = ''.join('\nnode %d:\n%s' % (node.node_id, node.log()[-2000:]) for node in LIVE if node.starts > 0)
+            raise AssertionError('not within %d s: %s%s' % (seconds, description, logs))
+        time.sleep(0.02)
+    return result
+
+
 class Count:
     """How many whole lines of a growing file begin with a word; reads what is new since it was asked last."""
 
@@ -95,6 +106,9 @@ class Broker:
 
     def log(self):
         return read(self.log_path)
+
+    def wait_log(self, text):
+        wait_for('node %d logs "%s"' % (self.node_id, text), lambda: text in self.log())
 
     def out(self):
         return read(self.out_path)

@@ -29,6 +29,20 @@ static void set_number(struct server *server, const char *key, int64_t value)
 
 /* ---- its settings ---- */
 
+/* Puts a listener before `others` whose advertised address refuses connections from every server,
+ * like a container port that is published on the operator's machine. */
+static void add_mapped_listener(struct server *server, const char *others)
+{
+    char text[200];
+    snprintf(text, sizeof text, "EXTERNAL://%s:9094,%s", server->host, others);
+    set(server, "listeners", text);
+    snprintf(text, sizeof text, "EXTERNAL://localhost:%d,PLAINTEXT://%s:9092", 19090 + server->id,
+             server->host);
+    set(server, "advertised.listeners", text);
+    set(server, "listener.security.protocol.map",
+        "EXTERNAL:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT");
+}
+
 static void set_quorum(struct server *server, const char *voters)
 {
     const struct universe_pace *pace = &server->universe->pace;
@@ -50,7 +64,11 @@ static void set_quorum(struct server *server, const char *voters)
         size_t used = strlen(text);
         snprintf(text + used, sizeof text - used, "CONTROLLER://%s:9093", server->host);
     }
-    set(server, "listeners", text);
+    if (server->serves_clients && universe_chance(server->universe, 50)) {
+        add_mapped_listener(server, text);
+    } else {
+        set(server, "listeners", text);
+    }
     set_number(server, "controller.quorum.election.timeout.ms", pace->election_ms);
     set_number(server, "controller.quorum.fetch.timeout.ms", pace->quorum_fetch_ms);
     set_number(server, "controller.quorum.election.backoff.max.ms", pace->election_ms);

@@ -260,6 +260,7 @@ static bool watch(void *ctx)
     struct universe *u = ctx;
     witness_step(u->witness);
     voters_step(u);
+    fencing_checker_step(u);
     faults_disk_watch(u);
     return failed(u);
 }

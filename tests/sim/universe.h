@@ -56,6 +56,8 @@ struct server {
     int64_t stop_us;  /* when that order was given */
     enum fault at_op; /* why it crashes at a file operation, when it does */
     struct disk_trouble trouble;
+    /* As active controller, after the previous event: the epoch of each unfenced broker, or -1. */
+    int64_t unfenced_epochs[SERVERS_MAX];
 };
 
 void server_init(struct server *server, struct universe *u, int32_t id, bool serves_clients,
@@ -240,6 +242,9 @@ void universe_run(const struct universe_options *options, struct tally *tally,
 const struct topic_plan *universe_topic_of(const struct universe *u, int part, int32_t *partition);
 int64_t universe_below(struct universe *u, int64_t bound); /* chance in [0, bound) */
 bool universe_chance(struct universe *u, int percent);
+
+/* Fails the run if the last event fenced a running broker early. Call after every event. */
+void fencing_checker_step(struct universe *u);
 
 /* ---- phases (phase.c) ---- */
 

@@ -1,6 +1,7 @@
 /* A broker that has died is fenced at once, one that has not is not. Broker 2 is played by the
  * client's node: its heartbeats come over connections of the test, and its listener is there when
  * the test says so. */
+#include "broker/node/endpoint_verifier.h"
 #include "broker/node/node_internal.h"
 #include "common/base/mem.h"
 #include "tests/unit/node/desk.h"
@@ -17,6 +18,8 @@ struct watch {
     int64_t epoch; /* of broker 2 */
     struct env_listener listener;
     bool listening;
+    bool wrong_cluster; /* the listener responds as a broker of another cluster */
+    bool wrong_broker;  /* the listener responds as another broker of this cluster */
     int accepted;
     env_conn conn; /* the last one accepted */
     bool lost;     /* it was closed from the other side */
@@ -24,10 +27,34 @@ struct watch {
 
 /* ---- broker 2's listener ---- */
 
+/* Responds to the requests of the endpoint verifier. */
 static void on_accepted_frame(void *ctx, env_conn conn, struct buf *frame)
 {
-    (void)ctx;
-    (void)conn;
+    struct watch *w = ctx;
+    struct wire_request_header header;
+    struct wire_in in = wire_in_of(frame->data, frame->size);
+    assert_int_equal(wire_get_request_header(&in, &header), ERR_NONE);
+    struct api_versions_response_api_key keys[] = {{WIRE_DESCRIBE_CLUSTER, 0, 2},
+                                                   {WIRE_DESCRIBE_CONFIGS, 1, 4}};
+    struct api_versions_response versions = {.api_keys = {keys, 2}};
+    struct describe_cluster_response cluster = {
+        .cluster_id = wire_str(w->wrong_cluster ? "other" : broker_cluster_id(w->desk->broker))};
+    struct describe_configs_response_result result = {
+        .error_code = w->wrong_broker ? KAFKA_INVALID_REQUEST : KAFKA_NONE};
+    struct describe_configs_response configs = {.results = {&result, 1}};
+    int16_t key = header.api_key;
+    const void *response = key == WIRE_API_VERSIONS       ? (void *)&versions
+                           : key == WIRE_DESCRIBE_CLUSTER ? (void *)&cluster
+                                                          : (void *)&configs;
+    struct wire_out out = {0};
+    wire_put_i32(&out, 0);
+    wire_put_response_header(&out, key, header.api_version, header.correlation_id);
+    assert_int_equal(wire_encode(wire_api_of(key)->response, header.api_version, response, &out),
+                     ERR_NONE);
+    wire_patch_i32(&out, 0, (int32_t)out.bytes.size - 4);
+    struct env_piece piece = {.bytes = {.data = out.bytes.data, .size = out.bytes.size}};
+    env_send(sim_node_env(w->desk->client), conn, &piece, 1);
+    wire_out_free(&out);
     buf_unref(frame);
 }
 
@@ -94,7 +121,8 @@ static void heartbeat(struct watch *w, struct line *l, bool want_fence)
     assert_int_equal(second(w)->fenced, want_fence);
 }
 
-/* A new life, unfenced over `l`. */
+/* Registers and unfences broker 2 over `l`. Its listener is open until the controller has tried to
+ * verify it. */
 static void begin_life(struct watch *w, struct line *l)
 {
     struct broker_registration_request *r = request_new(WIRE_BROKER_REGISTRATION, &w->arena);
@@ -122,7 +150,17 @@ static void begin_life(struct watch *w, struct line *l)
         line_ask(l, WIRE_BROKER_REGISTRATION, 4, r, &w->arena);
     assert_int_equal(out->error_code, KAFKA_NONE);
     w->epoch = out->broker_epoch;
+    bool was_listening = w->listening;
+    if (!was_listening) {
+        listen(w);
+    }
     heartbeat(w, l, false);
+    desk_run(w->desk, 100);
+    if (!was_listening) {
+        unlisten(w);
+    }
+    w->accepted = 0;
+    w->lost = false;
 }
 
 static struct watch *watch_new(uint64_t seed, struct line **l)
@@ -360,7 +398,7 @@ static void restart(struct watch *w)
     assert_true(sim_run_until(d->sim, active, w, 60000, 0));
 }
 
-static void a_controller_newly_active_looks_after_every_broker(void **state)
+static void a_restarted_controller_ignores_refusals_at_unverified_endpoints(void **state)
 {
     (void)state;
     for (int alive = 0; alive < 2; alive++) {
@@ -370,7 +408,7 @@ static void a_controller_newly_active_looks_after_every_broker(void **state)
             listen(w);
         }
         restart(w);
-        assert_int_equal(fenced_soon(w), !alive);
+        assert_false(fenced_soon(w));
         assert_int_equal(w->accepted, alive);
         assert_false(image_broker(controller_image(w->desk->broker->controller), 1)->fenced);
         line_free(l);
@@ -400,6 +438,41 @@ static void a_quick_restart_registers_at_once(void **state)
         line_free(l);
         watch_free(w);
     }
+}
+
+static void an_endpoint_that_reached_another_broker_is_not_probed(void **state)
+{
+    (void)state;
+    for (int wrong_cluster = 0; wrong_cluster < 2; wrong_cluster++) {
+        struct line *l = NULL;
+        struct watch *w = watch_new(16, &l);
+        heartbeat(w, l, true);
+        w->wrong_cluster = wrong_cluster;
+        w->wrong_broker = !wrong_cluster;
+        begin_life(w, l);
+        line_free(l);
+        assert_false(fenced_soon(w));
+        watch_free(w);
+    }
+}
+
+static void verification_follows_a_port_mapping_that_closes_and_reopens(void **state)
+{
+    (void)state;
+    struct line *l = NULL;
+    struct watch *w = watch_new(17, &l);
+    for (int reopened = 0; reopened < 2; reopened++) {
+        if (reopened) {
+            listen(w);
+        }
+        for (int i = 0; i < 15; i++) {
+            desk_run(w->desk, 2000);
+            heartbeat(w, l, false);
+        }
+        assert_int_equal(endpoint_verifier_lookup(w->desk->broker, second(w)) != NULL, reopened);
+    }
+    line_free(l);
+    watch_free(w);
 }
 
 static void a_fenced_broker_is_left_alone(void **state)
@@ -470,8 +543,10 @@ int main(void)
         cmocka_unit_test(a_dying_process_may_still_be_accepted_for),
         cmocka_unit_test(a_dial_that_is_reset_is_made_again),
         cmocka_unit_test(a_listener_that_hangs_up_is_not_dialled_for_ever),
-        cmocka_unit_test(a_controller_newly_active_looks_after_every_broker),
+        cmocka_unit_test(a_restarted_controller_ignores_refusals_at_unverified_endpoints),
         cmocka_unit_test(a_quick_restart_registers_at_once),
+        cmocka_unit_test(an_endpoint_that_reached_another_broker_is_not_probed),
+        cmocka_unit_test(verification_follows_a_port_mapping_that_closes_and_reopens),
         cmocka_unit_test(a_fenced_broker_is_left_alone),
         cmocka_unit_test(one_that_decides_no_more_gives_up_its_dials),
         cmocka_unit_test(a_stop_leaves_no_dial_behind),
