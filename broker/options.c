@@ -166,7 +166,8 @@ static const struct exit_row {
     {"0", "stopped cleanly"},
     {"1", "failed while running"},
     {"2", "arguments or settings are wrong"},
-    {"3", "refused to start (port, directory, lock, data of another cluster or node)"},
+    {"3", "refused to start (port, directory, lock, data of another cluster or node), "
+          "or found unsupported metadata"},
 };
 
 static const char what[] = "a message broker that speaks the Apache Kafka protocol";

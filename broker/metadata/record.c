@@ -31,6 +31,22 @@ static const struct record_type types[RECORD_KEYS] = {
     ROW(RECORD_CLEAR_ELR, "ClearElrRecord", clear_elr_record),
 };
 
+/* Names the other record types of Kafka 4.4.0, for error messages. */
+static const char *unsupported_type_name(uint64_t key)
+{
+    static const char *const names[] = {
+        [10] = "DelegationTokenRecord",
+        [11] = "UserScramCredentialRecord",
+        [14] = "ClientQuotaRecord",
+        [18] = "AccessControlEntryRecord",
+        [19] = "RemoveAccessControlEntryRecord",
+        [22] = "RemoveUserScramCredentialRecord",
+        [26] = "RemoveDelegationTokenRecord",
+        [29] = "UnregisterControllerRecord",
+    };
+    return key < sizeof names / sizeof names[0] && names[key] != NULL ? names[key] : "unknown";
+}
+
 const struct record_type *record_type_of(uint64_t key)
 {
     return key < RECORD_KEYS && types[key].message != NULL ? &types[key] : NULL;
@@ -88,7 +104,8 @@ enum err record_get_frame(struct wire_in *in, const struct record_type **type, i
     }
     *type = record_type_of(key);
     if (*type == NULL) {
-        err_set(text, "record type %" PRIu64 " is not known to this build", key);
+        err_set(text, "record type %" PRIu64 " (%s) is not implemented", key,
+                unsupported_type_name(key));
         return ERR_UNSUPPORTED;
     }
     int16_t min = wire_message_min((*type)->message);

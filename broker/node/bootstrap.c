@@ -1,148 +1,75 @@
-/* bootstrap.checkpoint in the directory of the metadata log: the features a new cluster begins with
- * (Kafka's BootstrapDirectory; `kafka-storage format` writes it). It is read at every start and
- * counts only where the metadata log is still empty. A file that cannot be read, or asks for what
- * this build does not implement, stops the start: a cluster must not begin with less than was
- * ordered. */
+#include "broker/node/bootstrap.h"
+
 #include <string.h>
 
+#include "broker/node/metadata_support.h"
 #include "broker/node/node_internal.h"
 #include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum { FILE_BYTES_MAX = 1 << 20 };
 
-struct node_bootstrap {
-    struct env_job job;
-    struct broker *broker;
-    struct env_lane *lane;
-    char path[1100];
-    struct bytes content;
-    enum err error;
-    struct err_text text;
-    void (*then)(struct broker *broker);
-    void (*after)(struct broker *broker); /* a stop waits for us */
-};
-
-static void read_file(struct env_job *job, struct env_fs *fs)
+static void read_file(struct env_fs *fs, const char *dir, const char *name,
+                      struct bootstrap_records *out)
 {
-    struct node_bootstrap *b = CONTAINER_OF(job, struct node_bootstrap, job);
-    b->error = env_fs_slurp(fs, b->path, FILE_BYTES_MAX, &b->content, &b->text);
+    struct bytes content = {0};
+    snprintf(out->path, sizeof out->path, "%s/%s", dir, name);
+    image_free(out->image);
+    out->image = image_new();
+    out->error = env_fs_slurp(fs, out->path, FILE_BYTES_MAX, &content, &out->text);
+    if (out->error == ERR_NONE) {
+        out->error = image_apply_batches(out->image, NULL, content.data, content.size, &out->text);
+    }
+    bytes_free(&content);
 }
 
-struct ordering {
-    struct node_bootstrap *bootstrap;
-    bool ok;
-};
-
-static bool each_feature(void *ctx, const struct image_feature *feature)
+static bool lacks_metadata_version(const struct bootstrap_records *records)
 {
-    struct ordering *ordering = ctx;
-    struct broker *broker = ordering->bootstrap->broker;
+    return records->error == ERR_NONE &&
+           image_feature_level(records->image, "metadata.version") == 0;
+}
+
+void bootstrap_read(struct env_fs *fs, const char *dir, struct bootstrap_records *out)
+{
+    read_file(fs, dir, QUORUM_TOPIC "-0/00000000000000000000-0000000000.checkpoint", out);
+    /* The snapshot may hold nothing but the initial voters (KIP-853). */
+    if (out->error == ERR_NOT_FOUND || lacks_metadata_version(out)) {
+        read_file(fs, dir, "bootstrap.checkpoint", out);
+    }
+    if (lacks_metadata_version(out)) {
+        out->error = ERR_INVALID;
+        err_set(&out->text, "the file sets no metadata.version; format the directory again");
+    }
+}
+
+bool bootstrap_apply(struct broker *broker, const struct bootstrap_records *records,
+                     bool superseded)
+{
+    const struct controller_feature *defaults = controller_default_features(&broker->feature_count);
+    ASSERT(broker->feature_count <= NODE_FEATURES_MAX);
+    memcpy(broker->features, defaults, broker->feature_count * sizeof *defaults);
+
+    struct err_text cause = records->text;
+    enum err error = records->error;
+    if (error == ERR_NONE && !metadata_supports_features(records->image, &cause)) {
+        error = ERR_UNSUPPORTED;
+    }
+    if (error == ERR_NOT_FOUND || (error == ERR_UNSUPPORTED && superseded)) {
+        return true;
+    }
+    if (error == ERR_UNSUPPORTED) {
+        node_fail(broker, BROKER_EXIT_REFUSED,
+                  "%s would create a cluster with unsupported metadata: %s. Format an empty "
+                  "directory with `barnabasd format --cluster-id ID` and use that instead",
+                  records->path, cause.text);
+        return false;
+    }
+    if (error != ERR_NONE) {
+        node_fail(broker, BROKER_EXIT_REFUSED, "cannot read %s: %s", records->path, cause.text);
+        return false;
+    }
     for (size_t i = 0; i < broker->feature_count; i++) {
-        struct controller_feature *known = &broker->features[i];
-        if (strcmp(known->name, feature->name) != 0) {
-            continue;
-        }
-        if (feature->level >= known->min && feature->level <= known->max) {
-            known->bootstrap_level = feature->level;
-            return true;
-        }
-        node_fail(broker, BROKER_EXIT_REFUSED,
-                  "%s begins the cluster with %s at %d, this build does %d to %d: format the "
-                  "directory anew",
-                  ordering->bootstrap->path, feature->name, feature->level, known->min, known->max);
-        ordering->ok = false;
-        return false;
+        struct controller_feature *feature = &broker->features[i];
+        feature->bootstrap_level = image_feature_level(records->image, feature->name);
     }
-    node_fail(broker, BROKER_EXIT_REFUSED,
-              "%s begins the cluster with the feature %s, which this build does not have: format "
-              "the directory anew without it",
-              ordering->bootstrap->path, feature->name);
-    ordering->ok = false;
-    return false;
-}
-
-/* False after a failure. */
-static bool take_features(struct node_bootstrap *b)
-{
-    struct broker *broker = b->broker;
-    struct image *image = image_new();
-    struct ordering ordering = {b, true};
-    if (image_apply_batches(image, NULL, b->content.data, b->content.size, &b->text) != ERR_NONE) {
-        node_fail(broker, BROKER_EXIT_REFUSED, "read %s: %s", b->path, b->text.text);
-        ordering.ok = false;
-    } else if (image_feature_level(image, "metadata.version") == 0) {
-        node_fail(broker, BROKER_EXIT_REFUSED,
-                  "%s does not say at which metadata.version the cluster begins: format the "
-                  "directory anew",
-                  b->path);
-        ordering.ok = false;
-    } else {
-        for (size_t i = 0; i < broker->feature_count; i++) {
-            broker->features[i].bootstrap_level = 0;
-        }
-        image_each_feature(image, each_feature, &ordering);
-    }
-    image_free(image);
-    return ordering.ok;
-}
-
-static void done(struct env_job *job)
-{
-    struct node_bootstrap *b = CONTAINER_OF(job, struct node_bootstrap, job);
-    struct broker *broker = b->broker;
-    void (*then)(struct broker *) = b->then;
-    void (*after)(struct broker *) = b->after;
-    bool go_on = broker->phase == BROKER_STARTING;
-    env_lane_close(broker->env, b->lane);
-    if (go_on && b->error != ERR_NONE && b->error != ERR_NOT_FOUND) {
-        node_fail(broker, BROKER_EXIT_REFUSED, "read %s: %s", b->path, b->text.text);
-        go_on = false;
-    } else if (go_on && b->error == ERR_NONE) {
-        go_on = take_features(b);
-    }
-    node_bootstrap_free(broker);
-    if (after != NULL) {
-        after(broker);
-    } else if (go_on) {
-        then(broker);
-    }
-}
-
-bool node_bootstrap_wait(struct broker *broker, void (*after)(struct broker *broker))
-{
-    if (broker->bootstrap == NULL) {
-        return false;
-    }
-    broker->bootstrap->after = after;
     return true;
-}
-
-void node_bootstrap_free(struct broker *broker)
-{
-    if (broker->bootstrap != NULL) {
-        bytes_free(&broker->bootstrap->content);
-        mem_free(broker->bootstrap);
-        broker->bootstrap = NULL;
-    }
-}
-
-void node_bootstrap_read(struct broker *broker, const struct log_dir *dir,
-                         void (*then)(struct broker *broker))
-{
-    ASSERT(broker->bootstrap == NULL);
-    size_t count = 0;
-    const struct controller_feature *known = controller_default_features(&count);
-    ASSERT(count <= NODE_FEATURES_MAX);
-    memcpy(broker->features, known, count * sizeof *known);
-    broker->feature_count = count;
-    struct node_bootstrap *b = mem_zalloc(sizeof *b);
-    broker->bootstrap = b;
-    b->broker = broker;
-    b->then = then;
-    snprintf(b->path, sizeof b->path, "%s/bootstrap.checkpoint", log_dir_path(dir));
-    b->job.run = read_file;
-    b->job.done = done;
-    b->lane = env_lane_open(broker->env, ENV_WORKER_META);
-    env_job_submit(broker->env, b->lane, &b->job);
 }

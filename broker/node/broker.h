@@ -1,10 +1,10 @@
 /* node: one broker, wired: rooms, connections, start and stop.
  *
- * Start: open and lock the log directories -> learn or decide the cluster id -> bind the listeners
- * (so that a taken port is said at once) -> the quorum replays its log and elects -> the broker
- * registers with the active controller -> its partitions open -> it is unfenced -> connections that
- * waited are served -> `ready`. Stop: controlled shutdown -> no new requests -> logs closed,
- * checkpoints, clean shutdown file -> `stopped`.
+ * Start: check that the metadata is supported -> open and lock the log directories -> learn or
+ * decide the cluster id -> bind the listeners (so that a taken port is said at once) -> the quorum
+ * replays its log and elects -> the broker registers with the active controller -> its partitions
+ * open -> it is unfenced -> connections that waited are served -> `ready`. Stop: controlled
+ * shutdown -> no new requests -> logs closed, checkpoints, clean shutdown file -> `stopped`.
  *
  * Failure modes: whatever keeps it from starting is one sentence in `stopped` with a non-zero code;
  * nothing on disk has been changed by then except an empty directory that was formatted. */
@@ -23,8 +23,8 @@ enum broker_exit {
     BROKER_EXIT_OK = 0,
     BROKER_EXIT_FAILED = 1, /* the disk or the system failed while running */
     BROKER_EXIT_USAGE = 2,  /* arguments or settings */
-    BROKER_EXIT_REFUSED =
-        3, /* could not start: port, directory, lock, another cluster's or node's data */
+    /* port, directory, lock, another cluster's or node's data, unsupported metadata */
+    BROKER_EXIT_REFUSED = 3,
 };
 
 struct broker_news {

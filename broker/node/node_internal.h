@@ -174,7 +174,7 @@ struct broker {
     struct env_timer idle_conns;
     bool serving;
 
-    struct node_bootstrap *bootstrap; /* while bootstrap.checkpoint is read */
+    struct node_preflight *preflight; /* while the metadata on disk is checked */
     struct controller_feature features[NODE_FEATURES_MAX];
     size_t feature_count;
     struct quorum *quorum;
@@ -203,7 +203,7 @@ struct broker {
     struct env_post step; /* start and stop go on in a turn of their own */
     void (*next_step)(struct broker *broker);
     enum broker_exit exit_code;
-    char why[768];
+    char why[1024];
 };
 
 /* broker.c */
@@ -252,13 +252,13 @@ struct controller_writer node_controller_writer(struct broker *broker);
 /* The image is current: everything in it goes to the rooms, from here on every change does. */
 void node_publish_all(struct broker *broker);
 
-/* bootstrap.c: what a new cluster begins with, into broker->features; unless that fails `then` is
- * run. */
-void node_bootstrap_read(struct broker *broker, const struct log_dir *dir,
-                         void (*then)(struct broker *broker));
-/* True when the file is being read: `after` is run when that is done. */
-bool node_bootstrap_wait(struct broker *broker, void (*after)(struct broker *broker));
-void node_bootstrap_free(struct broker *broker); /* memory only */
+/* preflight.c */
+/* Checks the metadata in log directory `dir` without writing, fills broker->features and runs
+ * `then` in a later turn. Stops the node instead if the metadata is unsupported. */
+void node_preflight(struct broker *broker, const char *dir, void (*then)(struct broker *broker));
+/* Returns true if a job is still reading; `on_stop` then runs when it has finished. */
+bool node_preflight_cancel(struct broker *broker, void (*on_stop)(struct broker *broker));
+void node_preflight_free(struct broker *broker); /* memory only */
 
 /* snapshot.c: the image into a metadata snapshot and out of it */
 void node_take_snapshot(void *ctx, const struct quorum_snapshot_part *part);

@@ -15,6 +15,7 @@
  * the active controller's own node goes after those that leave at the same time. A controller that
  * is silent for LEAVE_SILENCE_MS, or takes longer than LEAVE_MAX_MS, is not waited for: then the
  * others find out by themselves. */
+#include "broker/node/metadata_support.h"
 #include "broker/node/node_internal.h"
 #include "common/base/assert.h"
 
@@ -88,7 +89,12 @@ static void on_registered(struct api_controller_call *call)
         return;
     }
     self->phase = REGISTRATION_NONE;
-    if (error == KAFKA_INCONSISTENT_CLUSTER_ID || error == KAFKA_UNSUPPORTED_VERSION ||
+    /* The response does not name the unsupported feature, so retry until the metadata log does. */
+    bool unsupported = error == KAFKA_UNSUPPORTED_VERSION && quorum_caught_up(broker->quorum);
+    if (unsupported && !metadata_require_features(broker, broker->image, "the cluster")) {
+        return;
+    }
+    if (unsupported || error == KAFKA_INCONSISTENT_CLUSTER_ID ||
         error == KAFKA_INVALID_REGISTRATION) {
         node_fail(broker, BROKER_EXIT_REFUSED, "the controller refuses to register broker %d: %s%s",
                   broker->node_id, kafka_error_name(error), hint_of(error));

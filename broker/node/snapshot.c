@@ -1,4 +1,5 @@
 /* Between the image and the quorum's snapshots. */
+#include "broker/node/metadata_support.h"
 #include "broker/node/node_internal.h"
 #include "common/base/assert.h"
 
@@ -27,8 +28,13 @@ void node_take_snapshot(void *ctx, const struct quorum_snapshot_part *part)
         broker->loading = image_new();
     }
     ASSERT(broker->loading != NULL);
-    if (image_apply_batches(broker->loading, NULL, part->batches, part->size_bytes, &text) !=
-        ERR_NONE) {
+    enum err error =
+        image_apply_batches(broker->loading, NULL, part->batches, part->size_bytes, &text);
+    if (error == ERR_UNSUPPORTED) {
+        metadata_reject_record(broker, "the cluster's metadata snapshot", text.text);
+        return;
+    }
+    if (error != ERR_NONE) {
         node_fail(broker, BROKER_EXIT_FAILED, "the metadata snapshot up to offset %lld: %s",
                   (long long)part->last_offset, text.text);
         return;
@@ -56,8 +62,10 @@ static void release_image(void *state)
 void node_give_snapshot(void *ctx)
 {
     struct broker *broker = ctx;
-    if (image_in_transaction(broker->image) || broker->exit_code != BROKER_EXIT_OK) {
-        return; /* half of it is no state, nor may what made this node fail become one */
+    /* In these cases a snapshot of the image could lack something that the log holds. */
+    if (image_in_transaction(broker->image) || broker->exit_code != BROKER_EXIT_OK ||
+        !metadata_supports_features(broker->image, NULL)) {
+        return;
     }
     ASSERT(image_offset(broker->image) + 1 == quorum_delivered(broker->quorum));
     struct quorum_snapshot_source source = {

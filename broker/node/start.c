@@ -9,14 +9,25 @@ static void open_quorum(struct broker *broker);
 
 /* ---- directories ---- */
 
-struct log_dir *node_metadata_dir(const struct broker *broker)
+static size_t metadata_dir_index(const struct broker_settings *settings)
 {
-    for (int i = 0; i < broker->dir_count; i++) {
-        if (strcmp(log_dir_path(broker->dirs[i]), broker->settings->metadata_log_dir) == 0) {
-            return broker->dirs[i];
+    for (size_t i = 0; i < settings->log_dirs.count; i++) {
+        const char *path = settings->log_dirs.items[i];
+        size_t length = strlen(path);
+        while (length > 1 && path[length - 1] == '/') {
+            length--;
+        }
+        if (strlen(settings->metadata_log_dir) == length &&
+            memcmp(path, settings->metadata_log_dir, length) == 0) {
+            return i;
         }
     }
-    return broker->dirs[0];
+    return 0;
+}
+
+struct log_dir *node_metadata_dir(const struct broker *broker)
+{
+    return broker->dirs[metadata_dir_index(broker->settings)];
 }
 
 /* The cluster id that a directory, or else a setting, names; "" when none does. False after a
@@ -201,17 +212,9 @@ static void on_dir_opened(void *ctx, struct log_dir *dir, const struct log_dir_f
     }
 }
 
-void node_start_dirs(struct broker *broker)
+static void open_dirs(struct broker *broker)
 {
-    if (broker->phase != BROKER_STARTING) {
-        return;
-    }
     struct setting_list paths = broker->settings->log_dirs;
-    if (paths.count == 0 || paths.count > NODE_DIRS_MAX) {
-        node_fail(broker, BROKER_EXIT_USAGE, "log.dirs: %zu directories (expected 1..%d)",
-                  paths.count, NODE_DIRS_MAX);
-        return;
-    }
     broker->dir_count = (int)paths.count;
     broker->dirs_waiting = broker->dir_count;
     for (int i = 0; i < broker->dir_count; i++) {
@@ -224,6 +227,24 @@ void node_start_dirs(struct broker *broker)
         struct log_cleaner cleaner = node_cleaner_settings(broker);
         log_dir_configure_cleaner(broker->dirs[i], &cleaner);
         configure_checkpoints(broker, broker->dirs[i]);
+    }
+}
+
+void node_start_dirs(struct broker *broker)
+{
+    if (broker->phase != BROKER_STARTING) {
+        return;
+    }
+    struct setting_list paths = broker->settings->log_dirs;
+    if (paths.count == 0 || paths.count > NODE_DIRS_MAX) {
+        node_fail(broker, BROKER_EXIT_USAGE, "log.dirs: %zu directories (expected 1..%d)",
+                  paths.count, NODE_DIRS_MAX);
+        return;
+    }
+    if (broker->format_only) {
+        open_dirs(broker);
+    } else {
+        node_preflight(broker, paths.items[metadata_dir_index(broker->settings)], open_dirs);
     }
 }
 
@@ -295,7 +316,7 @@ static void dirs_formatted(struct broker *broker)
         node_then(broker, node_stop_begin);
         return;
     }
-    node_bootstrap_read(broker, node_metadata_dir(broker), listen_and_open);
+    listen_and_open(broker);
 }
 
 /* ---- rooms ---- */

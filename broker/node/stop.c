@@ -90,7 +90,7 @@ static void on_quorum_closed(void *ctx)
 static void close_quorum(struct broker *broker)
 {
     if (broker->quorum == NULL) {
-        if (!node_bootstrap_wait(broker, node_close_dirs) &&
+        if (!node_preflight_cancel(broker, node_close_dirs) &&
             !node_format_wait(broker, node_close_dirs)) {
             node_close_dirs(broker);
         }

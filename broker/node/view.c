@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "broker/node/endpoint_verifier.h"
+#include "broker/node/metadata_support.h"
 #include "broker/node/node_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -54,6 +55,11 @@ static void on_opened(void *ctx, enum err error, const struct err_text *text)
 
 void node_image_changed(struct broker *broker, const struct image_delta *delta)
 {
+    /* While the node catches up, a later record may still disable an unsupported feature. */
+    if (quorum_caught_up(broker->quorum) &&
+        !metadata_require_features(broker, broker->image, "the cluster")) {
+        return;
+    }
     node_apply_dynamic_settings(broker, delta);
     if (broker->publishing && broker->phase < BROKER_STOPPING) {
         publish(broker, delta);
@@ -76,13 +82,14 @@ static void on_committed(void *ctx, const struct quorum_committed *committed)
         error = image_apply_batches(broker->image, &delta, committed->batches,
                                     committed->size_bytes, &text);
     }
-    if (error != ERR_NONE) {
-        image_delta_clear(&delta);
+    if (error == ERR_UNSUPPORTED) {
+        metadata_reject_record(broker, "the cluster's metadata log", text.text);
+    } else if (error != ERR_NONE) {
         node_fail(broker, BROKER_EXIT_FAILED, "metadata records %lld to %lld: %s",
                   (long long)committed->base_offset, (long long)committed->last_offset, text.text);
-        return;
+    } else {
+        node_image_changed(broker, &delta);
     }
-    node_image_changed(broker, &delta);
     image_delta_clear(&delta);
 }
 
@@ -108,6 +115,10 @@ static void on_leader_changed(void *ctx, int32_t leader_id, int32_t epoch)
 static void on_activated(void *ctx, int32_t epoch)
 {
     struct broker *broker = ctx;
+    if (broker->exit_code != BROKER_EXIT_OK ||
+        !metadata_require_features(broker, broker->image, "the cluster")) {
+        return; /* the controller must not append to metadata that it does not understand */
+    }
     controller_activate(broker->controller, epoch);
     node_vigil_begin(broker);
     if (broker->settings->roles & BROKER_ROLE_BROKER) {
@@ -125,7 +136,8 @@ static void on_deactivated(void *ctx, int32_t epoch)
 
 static void on_failed(void *ctx, enum err error, const struct err_text *text)
 {
-    node_fail(ctx, BROKER_EXIT_FAILED, "metadata log: %s (%s)", text->text, err_name(error));
+    node_fail(ctx, error == ERR_UNSUPPORTED ? BROKER_EXIT_REFUSED : BROKER_EXIT_FAILED,
+              "metadata log: %s (%s)", text->text, err_name(error));
 }
 
 const struct quorum_events *node_quorum_events(void)

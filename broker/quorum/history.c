@@ -111,24 +111,34 @@ int16_t quorum_history_version_at(const struct quorum_history *history, int64_t 
  *
  * Who says two things of one offset, which no sound peer does, means the latter. */
 
-static enum err read_version(struct quorum *quorum, struct wire_bytes value, int64_t offset,
-                             struct err_text *text)
+enum err quorum_parse_version(struct wire_bytes value, int16_t *level, struct err_text *text)
 {
     struct arena arena = {0};
     struct k_raft_version_record record;
     struct wire_in in = wire_in_of(value.data, value.size > 0 ? (size_t)value.size : 0);
     enum err error = wire_decode(&wire_k_raft_version_record, 0, &in, &record, &arena);
     arena_free(&arena);
-    if (error != ERR_NONE || record.k_raft_version < QUORUM_KRAFT_VERSION_MIN ||
-        record.k_raft_version > QUORUM_KRAFT_VERSION_MAX) {
-        err_set(text, "the log says kraft.version %d, this build does %d to %d",
-                error == ERR_NONE ? record.k_raft_version : -1, QUORUM_KRAFT_VERSION_MIN,
-                QUORUM_KRAFT_VERSION_MAX);
+    *level = error == ERR_NONE ? record.k_raft_version : -1;
+    if (*level < QUORUM_KRAFT_VERSION_MIN || *level > QUORUM_KRAFT_VERSION_MAX) {
+        err_set(text,
+                "unsupported feature level kraft.version=%d (supported: %d to %d); run this node "
+                "with a release that supports it",
+                *level, QUORUM_KRAFT_VERSION_MIN, QUORUM_KRAFT_VERSION_MAX);
         return ERR_UNSUPPORTED;
     }
-    cut_versions(&quorum->history, offset);
-    quorum_history_add_version(&quorum->history, offset, record.k_raft_version);
     return ERR_NONE;
+}
+
+static enum err read_version(struct quorum *quorum, struct wire_bytes value, int64_t offset,
+                             struct err_text *text)
+{
+    int16_t level = 0;
+    enum err error = quorum_parse_version(value, &level, text);
+    if (error == ERR_NONE) {
+        cut_versions(&quorum->history, offset);
+        quorum_history_add_version(&quorum->history, offset, level);
+    }
+    return error;
 }
 
 static enum err read_voters(struct quorum *quorum, struct wire_bytes value, int64_t offset,

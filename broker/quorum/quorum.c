@@ -265,6 +265,12 @@ int64_t quorum_delivered(const struct quorum *quorum)
     return quorum->delivered;
 }
 
+bool quorum_caught_up(const struct quorum *quorum)
+{
+    bool leads = quorum->role == QUORUM_LEADER;
+    return quorum->delivered == (leads ? quorum_lead_watermark(quorum) : quorum->leader_watermark);
+}
+
 struct log *quorum_log(const struct quorum *quorum)
 {
     return quorum->log_ready ? quorum->log : NULL;

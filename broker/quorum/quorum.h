@@ -202,6 +202,16 @@ void quorum_close(struct quorum *quorum, void (*done)(void *ctx), void *ctx);
 /* Memory only: after close, after a failed opening, or in a crash. */
 void quorum_free(struct quorum *quorum);
 
+/* `record` is a framed metadata record, valid until the call returns. The records of a snapshot all
+ * have the last offset that the snapshot covers. */
+typedef void quorum_inspect_fn(void *ctx, const void *record, size_t size_bytes, int64_t offset);
+/* Visits the records of the newest snapshot (except the bootstrap snapshot at offset 0) in log
+ * directory `dir`, then those of the log after it, committed or not. Writes nothing. For jobs,
+ * before quorum_open(). Errors: ERR_NOT_FOUND without a metadata log, ERR_UNSUPPORTED for its
+ * kraft.version, ERR_CORRUPT for a damaged snapshot, and those of the file system. */
+enum err quorum_inspect(struct env_fs *fs, const char *dir, quorum_inspect_fn *visit, void *ctx,
+                        struct err_text *text);
+
 /* ---- leading ----------------------------------------------------------------------------------
  */
 
@@ -289,6 +299,9 @@ int32_t quorum_epoch(const struct quorum *quorum);
 int32_t quorum_leader(const struct quorum *quorum);         /* -1: none known */
 int64_t quorum_high_watermark(const struct quorum *quorum); /* -1: not known yet */
 int64_t quorum_delivered(const struct quorum *quorum);      /* one past the last delivered offset */
+/* True if the delivered records end at the leader's high watermark as last reported, so that they
+ * describe the current state of the cluster and not a point in its history. */
+bool quorum_caught_up(const struct quorum *quorum);
 /* Its disk is full, and records or an epoch could not be written: nothing new is delivered. */
 bool quorum_lacks_room(const struct quorum *quorum);
 struct log *quorum_log(const struct quorum *quorum); /* NULL while opening */

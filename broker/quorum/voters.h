@@ -98,4 +98,7 @@ void quorum_join_failed(struct quorum *quorum, struct quorum_peer *peer, enum er
 void quorum_upgrade_begin(struct quorum *quorum); /* this node leads */
 void quorum_upgrade_end(struct quorum *quorum);   /* no more */
 
+/* Decodes a KRaftVersionRecord. Returns ERR_UNSUPPORTED for a level that this build lacks. */
+enum err quorum_parse_version(struct wire_bytes value, int16_t *level, struct err_text *text);
+
 #endif

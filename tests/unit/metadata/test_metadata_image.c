@@ -157,8 +157,8 @@ static void what_is_wrong_is_said(void **state)
     static const uint8_t unknown[] = {1, 99, 0};
     assert_int_equal(image_apply_record(image, NULL, unknown, sizeof unknown, 40, 1, 0, &text),
                      ERR_UNSUPPORTED);
-    assert_string_equal(text.text,
-                        "metadata record at offset 40: record type 99 is not known to this build");
+    assert_string_equal(
+        text.text, "metadata record at offset 40: record type 99 (unknown) is not implemented");
     static const uint8_t version[] = {1, 2, 9};
     assert_int_equal(image_apply_record(image, NULL, version, sizeof version, 40, 1, 0, &text),
                      ERR_UNSUPPORTED);

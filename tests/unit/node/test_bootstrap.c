@@ -147,10 +147,10 @@ static void what_cannot_be_done_is_refused(void **state)
 {
     (void)state;
     struct bytes file = file_of("metadata.version", 31);
-    refuse(file.data, file.size, "metadata.version at 31");
+    refuse(file.data, file.size, "metadata.version=31");
     bytes_free(&file);
     file = file_of("metadata.version", 16);
-    refuse(file.data, file.size, "metadata.version at 16");
+    refuse(file.data, file.size, "metadata.version=16");
     refuse(file.data, file.size - 1, "cut off");
     file.data[file.size - 1] ^= 1;
     refuse(file.data, file.size, "corrupt");

@@ -299,8 +299,7 @@ static void test_former_life_counts(void **state)
 static void test_refused(void **state)
 {
     (void)state;
-    static const int16_t errors[] = {KAFKA_INCONSISTENT_CLUSTER_ID, KAFKA_UNSUPPORTED_VERSION,
-                                     KAFKA_INVALID_REGISTRATION};
+    static const int16_t errors[] = {KAFKA_INCONSISTENT_CLUSTER_ID, KAFKA_INVALID_REGISTRATION};
     for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++) {
         struct troupe *t = troupe_of_one_that_registers(5);
         answer_registration(t, errors[i]);

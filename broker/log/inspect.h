@@ -1,0 +1,21 @@
+/* Reads the batches of a log that is not open, without locking or changing anything. For jobs. */
+#ifndef BROKER_LOG_INSPECT_H
+#define BROKER_LOG_INSPECT_H
+
+#include "broker/env/env.h"
+#include "common/wire/batch.h"
+
+/* `data` holds the whole batch, with a valid CRC, until the call returns. */
+typedef void log_inspect_fn(void *ctx, const struct batch *batch, const uint8_t *data);
+
+/* Visits the batches of one file that start at or after `from_offset`. Returns ERR_CORRUPT at the
+ * first invalid batch, or the file system's error. */
+enum err log_inspect_file(struct env_fs *fs, const char *path, int64_t from_offset,
+                          log_inspect_fn *visit, void *ctx, struct err_text *text);
+
+/* Does the same for all segments in a partition directory, in offset order. An invalid batch is not
+ * an error here: it ends the log, as a torn write does in recovery. */
+enum err log_inspect_segments(struct env_fs *fs, const char *dir, int64_t from_offset,
+                              log_inspect_fn *visit, void *ctx, struct err_text *text);
+
+#endif

@@ -1,0 +1,82 @@
+/* Reads the records that a start would replay, without opening the metadata log. */
+#include "broker/log/inspect.h"
+
+#include <stdio.h>
+
+#include "broker/quorum/snapshot.h"
+
+struct inspection {
+    quorum_inspect_fn *visit;
+    void *ctx;
+    struct snapshot_path dir;
+    char snapshot_name[64]; /* of the newest snapshot; "" if there is none */
+    int64_t snapshot_end;
+    bool in_snapshot;
+    enum err error; /* the first problem with the content of a batch */
+    struct err_text text;
+};
+
+/* Names are listed in order and offsets are zero-padded, so the last match is the newest. */
+static void find_snapshot(void *ctx, const char *name, bool is_dir)
+{
+    struct inspection *inspection = ctx;
+    struct quorum_snapshot_id id;
+    bool partial = false;
+    if (!is_dir && snapshot_name_parse(name, &id, &partial) && !partial) {
+        snprintf(inspection->snapshot_name, sizeof inspection->snapshot_name, "%s", name);
+        inspection->snapshot_end = id.end_offset;
+    }
+}
+
+static void visit_batch(void *ctx, const struct batch *batch, const uint8_t *data)
+{
+    struct inspection *inspection = ctx;
+    struct record_walk walk;
+    struct record record;
+    if (inspection->error == ERR_NONE) {
+        inspection->error =
+            record_walk_init(&walk, data, batch->size, batch->size, &inspection->text);
+    }
+    if (inspection->error != ERR_NONE) {
+        return;
+    }
+    while (inspection->error == ERR_NONE && record_walk_next(&walk, &record)) {
+        int64_t offset = inspection->in_snapshot ? inspection->snapshot_end - 1 : record.offset;
+        bool control = (batch->attributes & BATCH_CONTROL) != 0;
+        if (control && record_control_type(record.key) == CONTROL_KRAFT_VERSION) {
+            int16_t level = 0;
+            inspection->error = quorum_parse_version(record.value, &level, &inspection->text);
+        } else if (!control && offset >= 0 && record.value.size > 0) {
+            inspection->visit(inspection->ctx, record.value.data, (size_t)record.value.size,
+                              offset);
+        }
+    }
+    record_walk_free(&walk);
+}
+
+enum err quorum_inspect(struct env_fs *fs, const char *dir, quorum_inspect_fn *visit, void *ctx,
+                        struct err_text *text)
+{
+    struct inspection inspection = {.visit = visit, .ctx = ctx};
+    snprintf(inspection.dir.path, sizeof inspection.dir.path, "%s/%s-0", dir, QUORUM_TOPIC);
+    enum err error = env_fs_list(fs, inspection.dir.path, find_snapshot, &inspection, text);
+    if (error == ERR_NONE && inspection.snapshot_name[0] != '\0') {
+        char path[sizeof inspection.dir.path + sizeof inspection.snapshot_name];
+        snprintf(path, sizeof path, "%s/%s", inspection.dir.path, inspection.snapshot_name);
+        inspection.in_snapshot = true;
+        error = log_inspect_file(fs, path, 0, visit_batch, &inspection, text);
+        inspection.in_snapshot = false;
+        if (error == ERR_CORRUPT) {
+            err_wrap(text, "%s", path);
+        }
+    }
+    if (error == ERR_NONE) {
+        error = log_inspect_segments(fs, inspection.dir.path, inspection.snapshot_end, visit_batch,
+                                     &inspection, text);
+    }
+    if (error == ERR_NONE && inspection.error != ERR_NONE) {
+        err_set(text, "%s", inspection.text.text);
+        error = inspection.error;
+    }
+    return error;
+}
