@@ -45,6 +45,24 @@ static bool add_controller(void *ctx, const struct image_controller *controller)
     return true;
 }
 
+/* A voter without a cluster id returns its own node id and its configured voters with the error, so
+ * that the voters of a new cluster can check that they agree (node/cluster_id.c). */
+static void describe_unformatted(struct fill *fill)
+{
+    const struct voter_list *voters = &fill->request->api->settings->voters;
+    struct describe_cluster_response *response = fill->response;
+    response->error_code = KAFKA_BROKER_NOT_AVAILABLE;
+    response->error_message = wire_str("this node is waiting for the cluster id");
+    response->controller_id = fill->request->api->broker_id;
+    API_ARRAY(fill->request, response->brokers, voters->count);
+    response->brokers.count = 0;
+    for (size_t i = 0; i < voters->count; i++) {
+        const struct voter *voter = &voters->items[i];
+        struct image_endpoint endpoint = {.host = voter->host, .port = voter->port};
+        add(fill, voter->id, &endpoint, NULL, false);
+    }
+}
+
 void api_describe_cluster(struct request *request)
 {
     const struct describe_cluster_request *body = request->body;
@@ -65,7 +83,9 @@ void api_describe_cluster(struct request *request)
     response->cluster_id = wire_str(request->api->cluster_id);
     response->cluster_authorized_operations =
         kafka_operations(body->include_cluster_authorized_operations, KAFKA_OF_CLUSTER);
-    if (ours == ENDPOINT_BROKERS) {
+    if (request->api->cluster_id[0] == '\0') {
+        describe_unformatted(&fill);
+    } else if (ours == ENDPOINT_BROKERS) {
         API_ARRAY(request, response->brokers, image_broker_count(image));
         response->brokers.count = 0;
         image_each_broker(image, add_broker, &fill);

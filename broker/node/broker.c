@@ -1,6 +1,7 @@
 /* The broker as a whole: made, told to stop, freed; and the way a failure becomes an exit. */
 #include <stdarg.h>
 
+#include "broker/node/cluster_id.h"
 #include "broker/node/endpoint_verifier.h"
 #include "broker/node/node_internal.h"
 #include "broker/node/peers.h"
@@ -83,6 +84,7 @@ void broker_stop(struct broker *broker)
 void broker_free(struct broker *broker)
 {
     node_conns_free(broker);
+    cluster_id_cancel(broker);
     node_vigil_end(broker);
     endpoint_verifier_stop(broker);
     node_registration_stop(broker);

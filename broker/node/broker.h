@@ -1,10 +1,10 @@
 /* node: one broker, wired: rooms, connections, start and stop.
  *
- * Start: check that the metadata is supported -> open and lock the log directories -> learn or
- * decide the cluster id -> bind the listeners (so that a taken port is said at once) -> the quorum
- * replays its log and elects -> the broker registers with the active controller -> its partitions
- * open -> it is unfenced -> connections that waited are served -> `ready`. Stop: controlled
- * shutdown -> no new requests -> logs closed, checkpoints, clean shutdown file -> `stopped`.
+ * Start: check that the metadata is supported -> open and lock the log directories -> determine
+ * the cluster id, format empty directories and bind the listeners -> the quorum replays its log
+ * and elects a leader -> the broker registers with the active controller -> its partitions open ->
+ * it is unfenced -> waiting connections are served -> `ready`. Stop: controlled shutdown -> no new
+ * requests -> logs closed, checkpoints, clean shutdown file -> `stopped`.
  *
  * Failure modes: whatever keeps it from starting is one sentence in `stopped` with a non-zero code;
  * nothing on disk has been changed by then except an empty directory that was formatted. */

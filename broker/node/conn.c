@@ -18,10 +18,12 @@ enum { CONN_REQUESTS_MAX = 64, CONN_INPUT_MAX = 128 << 20, CONN_OUTPUT_MAX = 16 
 
 static void conn_free(struct conn *conn);
 
+/* Before the quorum is open, other voters are disconnected many times a second; that is normal. */
 static void say_closed(const struct conn *conn, const char *why)
 {
-    trace_info(env_trace(conn->broker->env), "connection from %s:%u closed: %s", conn->peer.host,
-               conn->peer.port, why);
+    trace_line(env_trace(conn->broker->env),
+               conn->broker->quorum != NULL ? TRACE_INFO : TRACE_DEBUG,
+               "connection from %s:%u closed: %s", conn->peer.host, conn->peer.port, why);
 }
 
 static void drop_request(struct request *request)
@@ -196,6 +198,11 @@ static const char *parse(struct conn *conn, struct request *request, char *why, 
         return why;
     }
     const struct wire_api *api = wire_api_of(key);
+    if (conn->broker->quorum == NULL && key != WIRE_API_VERSIONS && key != WIRE_DESCRIBE_CLUSTER) {
+        snprintf(why, why_size, "%s is not served until the log directories are formatted",
+                 api->name);
+        return why;
+    }
     request->encode_version = version;
     request->body = arena_alloc(&request->arena, wire_message_size(api->request));
     if (version < wire_message_min(api->request) || version > wire_message_max(api->request)) {

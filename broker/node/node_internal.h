@@ -157,6 +157,7 @@ struct broker {
     enum broker_phase phase;
     int32_t node_id;
     char cluster_id[64];
+    struct cluster_id_resolver *cluster_id_resolver; /* while the voters are queried for the id */
 
     struct log_dir *dirs[NODE_DIRS_MAX];
     struct log_dir_found found[NODE_DIRS_MAX];

@@ -1,10 +1,13 @@
 /* Starting: directories, identity, listeners, quorum; the rest follows from the quorum's news. */
 #include <string.h>
 
+#include "broker/node/cluster_id.h"
 #include "broker/node/node_internal.h"
 #include "broker/node/peers.h"
 #include "broker/node/replica_link.h"
 
+static bool listen_all(struct broker *broker);
+static void init_api(struct broker *broker);
 static void open_quorum(struct broker *broker);
 
 /* ---- directories ---- */
@@ -60,37 +63,6 @@ static bool known_cluster_id(struct broker *broker)
         from = path;
     }
     return true;
-}
-
-/* Nodes that start from nothing must agree without talking: the same voter set gives the same id. A
- * lone node has nobody to agree with. */
-static struct uuid id_of_voters(const struct voter_list *voters)
-{
-    uint64_t hash[2] = {0xCBF29CE484222325ULL, 0x9AE16A3B2F90404FULL};
-    for (size_t i = 0; i < voters->count; i++) {
-        char text[320];
-        int n = snprintf(text, sizeof text, "%d@%s:%u,", voters->items[i].id, voters->items[i].host,
-                         voters->items[i].port);
-        for (int j = 0; j < n && j < (int)sizeof text; j++) {
-            hash[0] = (hash[0] ^ (uint8_t)text[j]) * 0x100000001B3ULL;
-            hash[1] = (hash[1] ^ (uint8_t)text[j]) * 0x100000001B3ULL + 1;
-        }
-    }
-    return uuid_from_random(hash[0], hash[1]);
-}
-
-static void decide_cluster_id(struct broker *broker)
-{
-    if (broker->cluster_id[0] != '\0') {
-        return;
-    }
-    char text[UUID_TEXT_BYTES];
-    unsigned both = BROKER_ROLE_BROKER | BROKER_ROLE_CONTROLLER;
-    bool alone =
-        (broker->settings->voters.count <= 1 && (broker->settings->roles & both) == both) ||
-        broker->format_options.voters == BROKER_FORMAT_STANDALONE;
-    struct uuid id = alone ? env_random_uuid(broker->env) : id_of_voters(&broker->settings->voters);
-    snprintf(broker->cluster_id, sizeof broker->cluster_id, "%s", uuid_format(&id, text));
 }
 
 static void dirs_formatted(struct broker *broker);
@@ -174,6 +146,11 @@ static bool may_go_without(struct broker *broker, int i)
     return true;
 }
 
+static void on_cluster_id_known(struct broker *broker)
+{
+    node_format_voters(broker, format_dirs);
+}
+
 static void all_dirs_open(struct broker *broker)
 {
     for (int i = 0; i < broker->dir_count; i++) {
@@ -181,9 +158,14 @@ static void all_dirs_open(struct broker *broker)
             return;
         }
     }
-    if (may_format(broker) && known_cluster_id(broker) && node_format_plan(broker)) {
-        decide_cluster_id(broker);
-        node_format_voters(broker, format_dirs);
+    if (!may_format(broker) || !known_cluster_id(broker) || !node_format_plan(broker)) {
+        return;
+    }
+    init_api(broker);
+    /* Listen early only if necessary: a random id must be durable before other nodes see it. */
+    bool listen_now = !broker->format_only && cluster_id_needs_voters(broker);
+    if (!listen_now || listen_all(broker)) {
+        cluster_id_resolve(broker, on_cluster_id_known);
     }
 }
 
@@ -299,13 +281,6 @@ static bool listen_all(struct broker *broker)
     return true;
 }
 
-static void listen_and_open(struct broker *broker)
-{
-    if (listen_all(broker)) {
-        open_quorum(broker);
-    }
-}
-
 static void dirs_formatted(struct broker *broker)
 {
     for (int i = 0; i < broker->dir_count; i++) {
@@ -316,7 +291,9 @@ static void dirs_formatted(struct broker *broker)
         node_then(broker, node_stop_begin);
         return;
     }
-    listen_and_open(broker);
+    if (broker->listener_count > 0 || listen_all(broker)) {
+        open_quorum(broker);
+    }
 }
 
 /* ---- rooms ---- */
@@ -351,13 +328,13 @@ static void on_misplaced(void *ctx)
 static int32_t quorum_leader_of(void *ctx)
 {
     const struct broker *broker = ctx;
-    return quorum_leader(broker->quorum);
+    return broker->quorum != NULL ? quorum_leader(broker->quorum) : -1;
 }
 
 static int16_t kraft_version_of(void *ctx)
 {
     const struct broker *broker = ctx;
-    return quorum_kraft_version(broker->quorum);
+    return broker->quorum != NULL ? quorum_kraft_version(broker->quorum) : 0;
 }
 
 static void describe_quorum(void *ctx, int16_t version, struct describe_quorum_response *response,
@@ -367,7 +344,8 @@ static void describe_quorum(void *ctx, int16_t version, struct describe_quorum_r
     quorum_describe(broker->quorum, version, response, arena);
 }
 
-static void fill_api(struct broker *broker)
+/* Runs before the modules exist; open_quorum() adds the replicas and the groups. */
+static void init_api(struct broker *broker)
 {
     const struct settings *values = broker->settings->values;
     broker->api = (struct api_context){
@@ -378,8 +356,6 @@ static void fill_api(struct broker *broker)
         .auto_create_topics = settings_bool(values, "auto.create.topics.enable"),
         .fetch_max_bytes = settings_int(values, "fetch.max.bytes"),
         .image = broker->image,
-        .replicas = broker->replicas,
-        .groups = broker->groups,
         .dirs = broker->dirs,
         .dir_count = broker->dir_count,
         .controller_submit = node_controller_submit,
@@ -511,12 +487,13 @@ static void open_quorum(struct broker *broker)
     broker->replicas = replicas_new(broker->env, broker->dirs, broker->dir_count, &replicas);
     broker->groups = groups_new(broker->env, &groups);
     broker->controller = controller_new(broker->env, &controller, &writer);
-    broker->peers = node_peers_new(broker->env);
+    broker->peers = node_peers_new(broker->env, broker->cluster_id);
     quorum.peers = node_peers_sender(broker->peers);
     broker->quorum =
         quorum_open(broker->env, node_metadata_dir(broker), &quorum, node_quorum_events(), broker);
     node_peers_attach(broker->peers, broker->quorum);
-    fill_api(broker);
+    broker->api.replicas = broker->replicas;
+    broker->api.groups = broker->groups;
 }
 
 void node_ready(struct broker *broker)

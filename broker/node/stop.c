@@ -1,5 +1,6 @@
 /* Stopping: what came last goes first. Every step waits for the one before; a step that has nothing
  * to stop passes on at once, so that a start that failed half way ends by the same road. */
+#include "broker/node/cluster_id.h"
 #include "broker/node/endpoint_verifier.h"
 #include "broker/node/node_internal.h"
 #include "broker/node/peers.h"
@@ -118,6 +119,7 @@ void node_stop_begin(struct broker *broker)
         }
     }
     node_conns_close(broker);
+    cluster_id_cancel(broker);
     node_vigil_end(broker);
     endpoint_verifier_stop(broker);
     node_registration_stop(broker);

@@ -147,8 +147,10 @@ void quorum_vote_answered(struct quorum *quorum, struct quorum_peer *peer, const
         return;
     }
     if (error != 0) {
-        trace_warn(env_trace(quorum->env), "quorum: node %" PRId32 " answered Vote with %s",
-                   peer->voter.id, kafka_error_name(error));
+        if (error != KAFKA_INCONSISTENT_CLUSTER_ID) { /* logged by the transport */
+            trace_warn(env_trace(quorum->env), "quorum: node %" PRId32 " answered Vote with %s",
+                       peer->voter.id, kafka_error_name(error));
+        }
         peer->retry_at_ms = env_now_ms(quorum->env) + quorum->config.request_timeout_ms;
         return;
     }

@@ -242,8 +242,10 @@ void quorum_follow_answered(struct quorum *quorum, struct quorum_peer *peer, con
     const struct fetch_response *fetch = response;
     if (fetch->error_code != 0 || fetch->responses.count != 1 ||
         fetch->responses.items[0].partitions.count != 1) {
-        trace_warn(env_trace(quorum->env), "quorum: node %" PRId32 " answered Fetch with %s",
-                   peer->voter.id, kafka_error_name(fetch->error_code));
+        if (fetch->error_code != KAFKA_INCONSISTENT_CLUSTER_ID) { /* logged by the transport */
+            trace_warn(env_trace(quorum->env), "quorum: node %" PRId32 " answered Fetch with %s",
+                       peer->voter.id, kafka_error_name(fetch->error_code));
+        }
         look_later(quorum, peer);
         return;
     }

@@ -19,7 +19,7 @@ const struct setting_def table_cluster[] = {
     NUMBER("broker.session.timeout.ms", INT, "9000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The active controller fences a broker after this time without a heartbeat."),
     TEXT("cluster.id", STRING, NULL, IMPLEMENTED, OURS | UNLISTED,
-         "Cluster id for formatting an empty data directory. If unset, it is derived from the "
+         "Cluster id for formatting an empty data directory. If unset, it is obtained from the "
          "voters, or random on a single node."),
     TEXT("controlled.shutdown.enable", BOOL, "true", IMPLEMENTED, 0,
          "Whether a broker has its partition leaderships moved to other brokers before it stops."),

@@ -48,6 +48,14 @@ class Format(unittest.TestCase):
         self.assertEqual(code, 0, err)
         self.assertRegex(out, r'^formatted for cluster [A-Za-z0-9_-]{22}: ')
 
+    def test_a_node_of_a_larger_cluster_needs_the_cluster_id(self):
+        code, _, err = run('format', '--data-dir', self.data, '--set', 'process.roles=broker',
+                           '--set', 'listeners=PLAINTEXT://localhost:9092', '--set',
+                           'controller.listener.names=CONTROLLER', '--set', 'controller.quorum.voters=2@localhost:1')
+        self.assertEqual(code, 2)
+        self.assertIn('add --cluster-id ID', err)
+        self.assertFalse(os.path.exists(os.path.join(self.data, 'meta.properties')))
+
     def test_what_is_wrong_is_said(self):
         code, _, err = run('format', '--cluster-id', 'two words', '--data-dir', self.data)
         self.assertEqual(code, 2)

@@ -20,6 +20,8 @@ unit_test(test_bootstrap SOURCES test_bootstrap.c
   USES node api group replica controller quorum log metadata settings simenv env wire base)
 unit_test(test_unsupported_metadata SOURCES test_unsupported_metadata.c trio.c desk.c
   USES node api group replica controller quorum log metadata settings simenv env wire base)
+unit_test(test_cluster_id SOURCES test_cluster_id.c
+  USES node api group replica controller quorum log metadata settings simenv env wire base)
 unit_test(test_assignments SOURCES test_assignments.c troupe.c desk.c
   USES node api group replica controller quorum log metadata settings simenv env wire base)
 unit_test(test_damage SOURCES test_damage.c trio.c desk.c

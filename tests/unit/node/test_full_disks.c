@@ -148,7 +148,7 @@ static void who_lacks_records_does_not_inherit(void **state)
 static void two_led_in_second(struct trio *t, char led[2][3])
 {
     int count = 0;
-    for (char letter = 'a'; letter < 'n' && count < 2; letter++) {
+    for (char letter = 'a'; letter <= 'z' && count < 2; letter++) {
         led[count][0] = 't';
         led[count][1] = letter;
         led[count][2] = '\0';
