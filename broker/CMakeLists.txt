@@ -1,6 +1,6 @@
 # From the bottom up; an arrow goes down only.
-foreach(dir env settings metadata log quorum controller replica group api node os)
+foreach(dir env config metadata log quorum controller replica coordinator api server os)
   add_subdirectory(${dir})
 endforeach()
-program(barnabasd SOURCES main.c options.c USES os node settings)
+program(barnabasd SOURCES main.c options.c USES os server config)
 install(TARGETS barnabasd RUNTIME DESTINATION bin)

@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/node/broker.h"
+#include "broker/server/broker.h"
 #include "broker/options.h"
 #include "broker/os/os.h"
-#include "broker/settings/broker_settings.h"
+#include "broker/config/broker_config.h"
 
 struct program {
     struct os *os;

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/base/man.h"
+#include "common/base/manpage.h"
 
 enum option_id {
     OPT_FORMAT,

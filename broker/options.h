@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-#include "broker/node/broker.h"
+#include "broker/server/broker.h"
 #include "common/base/buf.h"
 #include "common/base/err.h"
 

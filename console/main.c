@@ -6,14 +6,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "console/app.h"
-#include "console/check.h"
-#include "console/once.h"
-#include "console/options.h"
-#include "console/perform.h"
-#include "console/reach/context.h"
-#include "console/reach/way.h"
-#include "console/screen/text.h"
+#include "console/app/app.h"
+#include "console/app/health_check.h"
+#include "console/app/print_snapshot.h"
+#include "console/app/options.h"
+#include "console/app/run_action.h"
+#include "console/cluster/config/context.h"
+#include "console/cluster/config/connection_options.h"
+#include "console/term/text.h"
 
 static int help(const struct options *o)
 {

@@ -1,13 +1,34 @@
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 
-# unit_test(NAME SOURCES ... USES ...): a cmocka program, run by ctest.
+# unit_test(NAME SOURCES ... USES ... LINKS ...) declares a cmocka program and registers it with ctest.
+# A source whose name does not start with test_ is a fixture, and is compiled once for all the tests that list it.
 function(unit_test name)
   cmake_parse_arguments(T "" "" "SOURCES;USES;LINKS" ${ARGN})
-  program(${name} SOURCES ${T_SOURCES} USES ${T_USES} LINKS ${T_LINKS} PkgConfig::CMOCKA)
+  set(sources)
+  foreach(source ${T_SOURCES})
+    if(source MATCHES "^test_")
+      list(APPEND sources ${source})
+      continue()
+    endif()
+    get_filename_component(path ${source} ABSOLUTE)
+    file(RELATIVE_PATH fixture ${PROJECT_SOURCE_DIR} ${path})
+    string(MAKE_C_IDENTIFIER ${fixture} fixture)
+    if(NOT TARGET ${fixture})
+      add_library(${fixture} OBJECT ${path})
+      target_link_libraries(${fixture} PRIVATE barnabas_flags ${T_USES} PkgConfig::CMOCKA)
+    endif()
+    list(APPEND sources $<TARGET_OBJECTS:${fixture}>)
+  endforeach()
+  program(${name} SOURCES ${sources} USES ${T_USES} LINKS ${T_LINKS} PkgConfig::CMOCKA)
   add_test(NAME ${name} COMMAND ${name})
   set_tests_properties(${name} PROPERTIES TIMEOUT 300)
 endfunction()
 
-foreach(dir lib unit env sim fuzz bench/log bench/failover integration console service tidy)
+# Each test is labelled with the name of its folder, for ctest -L.
+foreach(dir support unit broker env_contract sim fuzz bench/log bench/failover integration console service lint)
   add_subdirectory(${dir})
+  set_property(DIRECTORY ${dir} PROPERTY LABELS ${dir})
 endforeach()
+
+add_test(NAME mutants_apply COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mutants/run.py --check)
+set_tests_properties(mutants_apply PROPERTIES LABELS lint)

@@ -82,7 +82,7 @@ run_ctest "$@"
 if [ $# -eq 0 ]; then
     # The release and the clang build; the console without the broker; 600 simulated worlds; three services on a
     # system of their own; traffic and stop under tsan; without a leak; the demo.
-    for stage in tidy/warnings tidy/alone sim/seeds service/nspawn integration/tsan integration/leaks integration/demo; do
+    for stage in lint/warnings lint/console_only_build sim/seeds service/nspawn integration/tsan integration/leaks integration/demo; do
         run_stage "tests/$stage.sh"
     done
 fi

@@ -12,12 +12,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "broker/api/fetch_sessions.h"
+#include "broker/api/fetch_session.h"
 #include "broker/env/env.h"
-#include "broker/group/group.h"
+#include "broker/coordinator/group.h"
 #include "broker/metadata/image.h"
 #include "broker/replica/replica.h"
-#include "broker/settings/broker_settings.h"
+#include "broker/config/broker_config.h"
 #include "common/base/arena.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
@@ -50,7 +50,7 @@ struct api_controller_call {
 };
 
 /* What handlers may ask. Pointers are set once, at start. */
-/* refused.c: first batches of producers that were refused with an error that invites to repeat. */
+/* sequence_guard.c: first batches of producers that were refused with an error that invites to repeat. */
 enum { REFUSED_MAX = 256 };
 
 struct refused_key {

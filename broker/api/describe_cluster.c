@@ -1,7 +1,7 @@
 /* DescribeCluster (KIP-700, KIP-919, KIP-1073): brokers on the broker listener, controllers on the
  * other. */
 #include "broker/api/handlers.h"
-#include "common/wire/operations.h"
+#include "common/wire/acl_operations.h"
 
 enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2, CONTROLLERS_MAX = 64 };
 
@@ -46,7 +46,7 @@ static bool add_controller(void *ctx, const struct image_controller *controller)
 }
 
 /* A voter without a cluster id returns its own node id and its configured voters with the error, so
- * that the voters of a new cluster can check that they agree (node/cluster_id.c). */
+ * that the voters of a new cluster can check that they agree (server/cluster_id.c). */
 static void describe_unformatted(struct fill *fill)
 {
     const struct voter_list *voters = &fill->request->api->settings->voters;

@@ -5,7 +5,7 @@
 
 #include "broker/api/handlers.h"
 #include "common/base/assert.h"
-#include "common/wire/operations.h"
+#include "common/wire/acl_operations.h"
 
 typedef struct describe_topic_partitions_response_topic told_topic;
 typedef struct describe_topic_partitions_response_partition told_partition;

@@ -7,7 +7,7 @@
  * taken, or in a state that the next request must see again. All others are quiet: nothing to send,
  * nothing to tell. So a request of an idle session costs nothing for them.
  *
- * fetch_set.c keeps sets, fetch_session.c sessions; fetch_consumer.c and fetch_follower.c know what
+ * fetch_partitions.c keeps sets, fetch_session.c sessions; fetch_consumer.c and fetch_follower.c know what
  * each may see of a partition. */
 #ifndef BROKER_API_FETCH_H
 #define BROKER_API_FETCH_H
@@ -20,7 +20,7 @@ struct fetch;
 struct fetch_session;
 struct fetch_set;
 
-/* ---- fetch_set.c ------------------------------------------------------------------------------
+/* ---- fetch_partitions.c ------------------------------------------------------------------------------
  */
 
 struct fetch_part {

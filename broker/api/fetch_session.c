@@ -14,7 +14,7 @@
  * A session is bound to no connection. One that is given up while a request of it is parked answers
  * that request with the error the next one would get; with nothing, when the client ended it. */
 #include "broker/api/fetch.h"
-#include "broker/api/fetch_sessions.h"
+#include "broker/api/fetch_session.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 

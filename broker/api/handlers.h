@@ -1,4 +1,4 @@
-/* The room's own: what its files share, and the handlers that table.c lists. */
+/* The room's own: what its files share, and the handlers that api_table.c lists. */
 #ifndef BROKER_API_HANDLERS_H
 #define BROKER_API_HANDLERS_H
 
@@ -17,7 +17,7 @@ void *api_response(struct request *request);
  * (unknown). */
 struct replica *api_replica(struct request *request, const struct image_topic *topic, bool by_id,
                             int32_t partition, int16_t *error);
-/* refused.c, for batches of idempotent producers. Times are of the monotonic clock. */
+/* sequence_guard.c, for batches of idempotent producers. Times are of the monotonic clock. */
 uint64_t refused_topic(struct wire_str name, const struct uuid *id);
 void refused_note(struct refused *refused, const struct refused_key *key, int32_t sequence,
                   int64_t now_ms);

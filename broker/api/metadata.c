@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "broker/api/handlers.h"
-#include "common/wire/operations.h"
+#include "common/wire/acl_operations.h"
 
 struct fill {
     struct request *request;

@@ -300,7 +300,7 @@ static bool reports_log_start(int16_t error)
 }
 
 /* Appends or rejects the next part. `result` is NULL if the part failed before validation. A log
- * accepts any sequence from an unknown producer, so refused.c enforces that producer's order. */
+ * accepts any sequence from an unknown producer, so sequence_guard.c enforces that producer's order. */
 static void complete_next_part(struct produce *produce, const struct validation_result *result)
 {
     struct produce_part *part = &produce->parts[produce->next_part];

@@ -61,7 +61,7 @@ static void put_directory(struct assignment *assignment, const struct image_topi
     arena_free(&arena);
 }
 
-/* Nobody else has what was in the directory, and it has not either: see change.c. A broker that
+/* Nobody else has what was in the directory, and it has not either: see partition_change.c. A broker that
  * said itself that it could not read its replica is believed when it says that it can. */
 static bool lost(const struct assignment *assignment, const struct image_partition *partition,
                  int32_t place)

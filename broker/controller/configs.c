@@ -15,7 +15,7 @@ enum { VALUE_BYTES_MAX = INT16_MAX }; /* as Kafka has it: it must fit into every
 
 enum operation { SET = 0, DELETE = 1, APPEND = 2, SUBTRACT = 3 };
 
-/* ---- shared with topics.c ---------------------------------------------------------------------
+/* ---- shared with create_topics.c ---------------------------------------------------------------------
  */
 
 void add_config_record(struct record_list *records, enum image_resource type, struct wire_str name,

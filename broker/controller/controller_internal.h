@@ -1,17 +1,17 @@
 /* Inside room controller.
  *
- * Files: controller.c (life, news from the quorum), call.c (requests in, answers out, appending),
- * bootstrap.c, brokers.c (registration), heartbeat.c (sessions, fencing), change.c (one partition's
- * leader and ISR), elr.c (who else may lead), leaders.c (those of a broker that comes or goes),
- * alter_partition.c, assign_directories.c, elect_leaders.c, reassign.c and reassignments.c (other
- * replicas for a partition), balance.c, features.c, placement.c, topics.c, delete_topics.c,
- * partitions.c, names.c, configs.c, producer_ids.c. */
+ * Files: controller.c (life, news from the quorum), dispatch.c (requests in, answers out, appending),
+ * bootstrap.c, registration.c (registration), heartbeat.c (sessions, fencing), partition_change.c (one partition's
+ * leader and ISR), eligible_leaders.c (who else may lead), broker_failover.c (those of a broker that comes or goes),
+ * alter_partition.c, assign_directories.c, elect_leaders.c, reassignment_state.c and reassignment_api.c (other
+ * replicas for a partition), leader_rebalance.c, features.c, placement.c, create_topics.c, delete_topics.c,
+ * create_partitions.c, topic_names.c, configs.c, producer_ids.c. */
 #ifndef BROKER_CONTROLLER_CONTROLLER_INTERNAL_H
 #define BROKER_CONTROLLER_CONTROLLER_INTERNAL_H
 
 #include "broker/controller/controller.h"
 #include "common/base/hash.h"
-#include "broker/metadata/pmap.h"
+#include "broker/metadata/persistent_map.h"
 #include "broker/metadata/record.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -91,7 +91,7 @@ struct controller_api {
     void (*refuse)(struct controller_call *call, int16_t error, const char *message);
 };
 
-/* call.c */
+/* dispatch.c */
 void calls_committed(struct controller *controller, int64_t last_offset);
 void calls_refuse_waiting(struct controller *controller);
 /* Applies the records to our image and appends them, in one batch when `atomic`, else in as many as
@@ -121,7 +121,7 @@ void sessions_begin(
     struct controller *controller); /* on activation: every unfenced broker gets one */
 void sessions_end(struct controller *controller);
 
-/* change.c */
+/* partition_change.c */
 enum election {
     ELECT_ONLINE,    /* somebody in the ISR or eligible; who leads stays if it may */
     ELECT_PREFERRED, /* the first replica, if it may; else as above */
@@ -143,7 +143,7 @@ struct partition_change {
     struct image_ids removing;    /* wanted: of these, those that go when it is complete */
     int32_t unclean;      /* not eligible from now on: it may have lost what it had; or NOBODY */
     int32_t min_isr;      /* min.insync.replicas of the topic */
-    struct image_ids elr; /* those eligible once the ISR is as wanted: elr.c fills it */
+    struct image_ids elr; /* those eligible once the ISR is as wanted: eligible_leaders.c fills it */
     struct arena *arena;  /* for what it makes */
 };
 /* Nothing wanted yet. `arena` lasts as long as the change and what it says of the partition. */
@@ -175,7 +175,7 @@ bool uuids_hold(const struct uuid *ids, int32_t count, const struct uuid *id);
 /* KIP-858: a broker's only usable directory, or "unassigned", which the broker then resolves. */
 struct uuid directory_of(const struct image *image, int32_t broker_id);
 
-/* elr.c */
+/* eligible_leaders.c */
 bool elr_enabled(const struct image *image);
 /* min.insync.replicas of a topic, as `image` has it. */
 int32_t elr_min_isr(const struct controller *controller, const struct image *image,
@@ -195,7 +195,7 @@ void elr_add_safe_settings(struct controller *controller, struct record_list *re
 int16_t elr_setting_check(const struct image *image, enum image_resource type, const char *name,
                           const char *key, const char *value, struct err_text *text);
 
-/* reassign.c */
+/* reassignment_state.c */
 bool reassigning(const struct image_partition *partition);
 /* Makes `change` want the end of its reassignment, when the ISR it wants allows that. */
 void reassign_complete(struct partition_change *change);
@@ -208,11 +208,11 @@ bool reassign_revert(struct partition_change *change);
 /* How many replicas the partition has when its reassignment is done. */
 int32_t reassign_target_count(const struct image_partition *partition);
 
-/* balance.c: while active */
+/* leader_rebalance.c: while active */
 void balance_begin(struct controller *controller);
 void balance_end(struct controller *controller);
 
-/* leaders.c */
+/* broker_failover.c */
 /* Adds changes for every partition that has `broker_id` in its ISR, as if it were gone. Returns how
  * many. */
 size_t leaders_leave(struct controller *controller, int32_t broker_id, struct record_list *records);
@@ -241,7 +241,7 @@ bool placement_make(struct controller *controller, const struct image_topic *top
                     struct placement *out, struct err_text *text);
 void shares_end(struct controller *controller);
 
-/* partitions.c: what topics.c needs of it */
+/* create_partitions.c: what create_topics.c needs of it */
 struct manual_check {
     int16_t error; /* 0 or Kafka's code */
     struct err_text text;
@@ -255,7 +255,7 @@ bool add_partition_record(struct controller *controller, const struct uuid *topi
                           int32_t partition, const int32_t *replicas, int32_t count,
                           struct arena *arena, struct record_list *records);
 
-/* names.c */
+/* topic_names.c */
 bool topic_name_valid(struct wire_str name, struct err_text *text);
 /* True when a topic exists whose name differs in '.' and '_' only, or not at all; `name` is then
  * that name. */

@@ -1,1 +1,1 @@
-room(env SOURCES env.c fs.c sync_tracker.c USES base)
+module(env USES base)

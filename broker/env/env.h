@@ -21,9 +21,9 @@
 
 #include "common/base/buf.h"
 #include "common/base/err.h"
-#include "common/base/heap.h"
+#include "common/base/min_heap.h"
 #include "common/base/list.h"
-#include "common/base/trace.h"
+#include "common/base/logger.h"
 #include "common/base/uuid.h"
 
 struct env;

@@ -1,6 +1,6 @@
 /* The end of an open log: closing it, so that the next opening need look at nothing, or deleting
  * it. Both wait until nothing of it is under way. */
-#include "broker/log/known.h"
+#include "broker/log/dir/segment_manifest.h"
 #include "common/base/assert.h"
 
 /* ---- closing ------------------------------------------------------------------------------------
@@ -259,7 +259,7 @@ static void delete_finished(struct task *task)
         dir_entry_drop(dir, entry);
         dir_tidy_checkpoints(dir);
     }
-    /* The task hangs on the log no more (task.c), so that the log may go before it. */
+    /* The task hangs on the log no more (io_job.c), so that the log may go before it. */
     log_drop_memory(log);
     deleted(ctx, task->error);
 }

@@ -95,7 +95,7 @@ static enum err list_names(struct load *load, struct env_fs *fs)
     return e;
 }
 
-/* Either make.c made the directory and its partition.metadata and ended before they were synced, or
+/* Either partition_create.c made the directory and its partition.metadata and ended before they were synced, or
  * found_directory did. */
 static enum err write_metadata(struct load *load, struct env_fs *fs)
 {
@@ -217,7 +217,7 @@ static enum err finish_swap(struct load *load, struct env_fs *fs, const char *na
         }
     }
     if (e == ERR_NONE) {
-        e = env_fs_sync_dir(fs, load->path, &load->task.text); /* as in clean.c */
+        e = env_fs_sync_dir(fs, load->path, &load->task.text); /* as in compact.c */
     }
     if (e == ERR_NONE) {
         e = env_fs_rename(fs, from, to, &load->task.text);

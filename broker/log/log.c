@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "broker/log/known.h"
+#include "broker/log/dir/segment_manifest.h"
 #include "broker/log/load.h"
 #include "common/base/assert.h"
 

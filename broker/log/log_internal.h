@@ -11,10 +11,10 @@
 #ifndef BROKER_LOG_LOG_INTERNAL_H
 #define BROKER_LOG_LOG_INTERNAL_H
 
-#include "broker/log/dir.h"
-#include "broker/log/log_parts.h"
+#include "broker/log/dir/dir.h"
+#include "broker/log/format/format.h"
 
-/* ---- scan.c: batches of a file, one after the other
+/* ---- batch_scanner.c: batches of a file, one after the other
  * ---------------------------------------------- */
 
 /* On a worker. Reads ahead in chunks, so that walking small batches costs few reads and walking
@@ -44,7 +44,7 @@ void scan_free(struct scan *s);
  * With `whole` the CRC is checked too. After success s->at is behind the batch. */
 enum err scan_next(struct scan *s, bool whole, struct scanned *out, struct err_text *text);
 
-/* ---- task.c: jobs with an owner
+/* ---- io_job.c: jobs with an owner
  * ------------------------------------------------------------------ */
 
 struct task {
@@ -313,7 +313,7 @@ bool log_is_cut(const struct log *log, enum err error);
 void log_wait_for_cut(struct log *log, struct task *task);
 void log_drop_memory(struct log *log);
 
-/* queue.c: the disk queue */
+/* write_queue.c: the disk queue */
 void queue_add(struct log *log, struct buf *buf, size_t at, const struct batch *batch);
 void queue_flush_soon(struct log *log);
 /* Drops what is queued from `offset` on. */
@@ -330,7 +330,7 @@ void queue_undefer(struct log *log);
 /* roll.c */
 void roll_submit(struct log *log, struct segment *segment);
 
-/* save_epochs.c */
+/* epoch_checkpoint.c */
 /* Writes the epoch cache when it changed and holds something the log shows already. */
 void epochs_save(struct log *log);
 /* Whether an epoch that began below `offset` is not in the file yet. */
@@ -341,13 +341,13 @@ void epochs_cut(struct log *log, int64_t offset);
 void save_epochs_init(struct log_dir *dir);
 void save_epochs_fini(struct log_dir *dir);
 
-/* cut.c */
+/* truncate.c */
 /* Submits the wanted cut when nothing stands in its way. True while one is wanted or under way. */
 bool cut_step(struct log *log);
 /* The durable end, or less: as far as the next opening will find the log to go. */
 int64_t log_shown_end(const struct log *log);
 
-/* recents.c */
+/* batch_position_cache.c */
 void recents_push(struct recents *r, const struct recent *recent);
 /* The first batch whose last offset is at or past `offset`, NULL when that may be an older one. */
 const struct recent *recents_find(const struct recents *r, int64_t offset, size_t *slot);

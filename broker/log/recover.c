@@ -1,7 +1,7 @@
 /* What the segments hold: indexes trusted after a clean stop, batches checked one by one after a
  * crash.
  *
- * Happy path, clean: the segments are as the stop says it left them (known.h); else indexes are
+ * Happy path, clean: the segments are as the stop says it left them (segment_manifest.h); else indexes are
  * loaded and the tail behind the last entry of each is walked. No segment is written. After a
  * crash: segments wholly below the recovery point are taken as after a clean stop; every other is
  * read whole, each CRC checked, its index made anew. The first batch that is not whole and right
@@ -262,8 +262,8 @@ static enum err remove_after(struct load *load, struct env_fs *fs, size_t keep)
 
 /* A segment that begins past the end of the one before it: with nothing promised in between, the
  * tail of that one was lost and what follows cannot stand. Compaction leaves such gaps by right,
- * but only below the recovery point on disk (cleaner.c), and a copy of a compacted log names its
- * segments so that none is between two, but where it is wider than a segment (queue.c). Below the
+ * but only below the recovery point on disk (manager.c), and a copy of a compacted log names its
+ * segments so that none is between two, but where it is wider than a segment (write_queue.c). Below the
  * start any may be gone. */
 static bool torn_between(const struct load *load, size_t i)
 {

@@ -104,7 +104,7 @@ static void drop_finished(struct task *task)
         memmove(log->segments, log->segments + 1, log->segment_count * sizeof *log->segments);
     }
     txns_keep(&log->producers.aborted, log->segments[0]->base_offset, INT64_MAX);
-    if (log->segments[0]->base_offset == t->active_base) { /* else nothing came into it (queue.c) */
+    if (log->segments[0]->base_offset == t->active_base) { /* else nothing came into it (write_queue.c) */
         log->segments[0]->exists = true;
     }
     queue_flush_soon(log);

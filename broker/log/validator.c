@@ -5,7 +5,7 @@
  * error; a missing key or a timestamp out of range is also reported for each record. */
 #include "broker/log/validator.h"
 
-#include "broker/log/batch_rewrite.h"
+#include "broker/log/format/batch_rewrite.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"

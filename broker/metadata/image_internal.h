@@ -7,7 +7,7 @@
 #define BROKER_METADATA_IMAGE_INTERNAL_H
 
 #include "broker/metadata/image.h"
-#include "broker/metadata/pmap.h"
+#include "broker/metadata/persistent_map.h"
 #include "common/base/arena.h"
 #include "common/base/assert.h"
 #include "common/base/buf.h"
@@ -65,7 +65,7 @@ struct image {
     struct pmap controllers;
     struct pmap configs;
     struct pmap features;
-    struct pmap members; /* members.c */
+    struct pmap members; /* broker_index.c */
     int64_t next_producer_id;
     size_t partition_count;
     int64_t offset;
@@ -114,7 +114,7 @@ struct topic_node *topic_own(struct image *image, const struct uuid *id);
 void topic_set_partition(struct image *image, struct topic_node *topic,
                          const struct image_partition *partition);
 
-/* members.c: a partition was created (`before` NULL), changed, or is about to go (`after` NULL). */
+/* broker_index.c: a partition was created (`before` NULL), changed, or is about to go (`after` NULL). */
 void members_changed(struct image *image, const struct uuid *topic_id,
                      const struct image_partition *before, const struct image_partition *after);
 

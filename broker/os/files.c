@@ -21,7 +21,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "broker/os/impl.h"
+#include "broker/os/os_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 

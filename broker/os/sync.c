@@ -6,7 +6,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-#include "broker/os/impl.h"
+#include "broker/os/os_internal.h"
 #include "common/base/assert.h"
 
 static struct os_syncs *syncs_of(struct env_fs *fs)

@@ -1,15 +1,15 @@
 /* Inside room quorum: the state machine's data.
  *
- * Files: quorum.c (life and looking), state.c (roles and what moves between them), step.c (what is
- * due now, and the timer), elect.c (votes asked for), vote.c (Vote, BeginQuorumEpoch,
- * EndQuorumEpoch served), lead.c (appending, high watermark, duties of a leader), serve.c (Fetch
- * served), follow.c (Fetch asked), send.c (requests out, answers in), calls.c (requests in, answers
- * out), deliver.c (news upward), store.c (the quorum-state file), batch.c (record batches),
- * observers.c (who fetches), describe.c, task.c (jobs), snapshots.c (which there are),
- * snapshot_write.c, snapshot_load.c (told upward), snapshot_serve.c, snapshot_fetch.c,
- * snapshot_file.c, voters.c (sets of voters, their records), history.c (which set holds, by
- * offset), scan.c (the log is looked through for them), roster.c (whom we speak to), change.c (Add,
- * Remove and UpdateRaftVoter served), join.c (asked), upgrade.c (kraft.version 0 to 1), format.c.
+ * Files: quorum.c (life and looking), role.c (roles and what moves between them), tick.c (what is
+ * due now, and the timer), candidate.c (votes asked for), handle_vote.c (Vote, BeginQuorumEpoch,
+ * EndQuorumEpoch served), leader.c (appending, high watermark, duties of a leader), handle_fetch.c (Fetch
+ * served), follower.c (Fetch asked), outbound.c (requests out, answers in), dispatch.c (requests in, answers
+ * out), listener.c (news upward), state_file.c (the quorum-state file), batch.c (record batches),
+ * observers.c (who fetches), describe.c, snapshot_job.c (jobs), snapshot_retention.c (which there are),
+ * snapshot_write.c, snapshot_load.c (told upward), handle_fetch_snapshot.c, snapshot_fetch.c,
+ * snapshot_file.c, voters.c (sets of voters, their records), voter_history.c (which set holds, by
+ * offset), voter_recovery.c (the log is looked through for them), peer_table.c (whom we speak to), handle_voter_change.c (Add,
+ * Remove and UpdateRaftVoter served), auto_join.c (asked), kraft_version.c (kraft.version 0 to 1), format.c.
  */
 #ifndef BROKER_QUORUM_QUORUM_INTERNAL_H
 #define BROKER_QUORUM_QUORUM_INTERNAL_H
@@ -318,7 +318,7 @@ struct quorum {
 /* quorum.c */
 void quorum_close_step(struct quorum *quorum); /* something a close waited for is done */
 
-/* state.c */
+/* role.c */
 void quorum_state_ready(struct quorum *quorum);
 void quorum_state_stored(struct quorum *quorum);
 void quorum_fail(struct quorum *quorum, enum err error, const struct err_text *text);
@@ -343,21 +343,21 @@ void quorum_state_revote(struct quorum *quorum, bool voted_before);
 void quorum_prove(struct quorum *quorum, const char *why);
 int64_t quorum_random_ms(struct quorum *quorum, int64_t at_least, int64_t below);
 
-/* step.c */
+/* tick.c */
 void quorum_step(struct quorum *quorum);
 
-/* elect.c */
+/* candidate.c */
 void quorum_elect_start(struct quorum *quorum);
 void quorum_elect_ask(struct quorum *quorum);
 void quorum_elect_count(struct quorum *quorum);
 void quorum_vote_answered(struct quorum *quorum, struct quorum_peer *peer, const void *response);
 
-/* vote.c */
+/* handle_vote.c */
 void quorum_serve_vote(struct quorum *quorum, struct quorum_waiting *waiting);
 void quorum_serve_begin(struct quorum *quorum, struct quorum_waiting *waiting);
 void quorum_serve_end(struct quorum *quorum, struct quorum_waiting *waiting);
 
-/* serve.c */
+/* handle_fetch.c */
 void quorum_serve_fetch(struct quorum *quorum, struct quorum_waiting *waiting);
 /* Something moved: answers the parked fetches it concerns. */
 void quorum_serve_parked(struct quorum *quorum);
@@ -368,7 +368,7 @@ int16_t quorum_judge_fetch(const struct quorum *quorum, int32_t epoch);
 /* The high watermark as a leader may give it out: -1 before it covers an entry of its own epoch. */
 int64_t quorum_lead_watermark(const struct quorum *quorum);
 
-/* follow.c */
+/* follower.c */
 void quorum_follow_fetch(struct quorum *quorum, struct quorum_peer *peer);
 void quorum_follow_answered(struct quorum *quorum, struct quorum_peer *peer, const void *response);
 void quorum_follow_failed(struct quorum *quorum, struct quorum_peer *peer, enum err error);
@@ -377,7 +377,7 @@ void quorum_follow_ask_epochs(struct quorum *quorum);
 /* The log became durable, or the leader spoke: moves the high watermark. */
 void quorum_follow_advance(struct quorum *quorum);
 
-/* send.c */
+/* outbound.c */
 bool quorum_may_send(const struct quorum *quorum, const struct quorum_peer *peer);
 void quorum_send(struct quorum *quorum, struct quorum_peer *peer, int16_t api_key,
                  int16_t min_version, int16_t max_version, const void *body);
@@ -412,7 +412,7 @@ bool quorum_answer_common(struct quorum *quorum, int16_t kafka_error, int32_t le
 /* False when there is no such address. */
 bool quorum_endpoint_take(struct wire_str host, int32_t port, struct quorum_endpoint *out);
 
-/* calls.c */
+/* dispatch.c */
 void quorum_calls_init(struct quorum *quorum);
 void quorum_calls_free(struct quorum *quorum);
 /* The response is filled: `done` in a later turn. */
@@ -424,7 +424,7 @@ void quorum_calls_refuse(struct quorum *quorum);
 bool quorum_our_cluster(const struct quorum *quorum, struct wire_str cluster_id);
 bool quorum_calls_busy(const struct quorum *quorum);
 
-/* lead.c */
+/* leader.c */
 bool quorum_lead_recorded(const struct quorum *quorum); /* that we do is on our disk */
 bool quorum_lead_start(struct quorum *quorum);          /* appends the LeaderChange record */
 /* Appends the voters, which hold from here on. False: the log failed. `version` 0: not written. */
@@ -456,14 +456,14 @@ void quorum_observer_forget(struct quorum *quorum, const struct quorum_observer 
 const struct quorum_observer *quorum_observer_of(const struct quorum *quorum, int32_t id,
                                                  const struct uuid *directory_id);
 
-/* task.c: `size` is of a struct that begins with quorum_task and is freed when its news is in. */
+/* snapshot_job.c: `size` is of a struct that begins with quorum_task and is freed when its news is in. */
 void *quorum_task_new(struct quorum *quorum, size_t size);
 void quorum_task_submit(struct quorum_task *task, enum env_worker worker);
 bool quorum_tasks_busy(const struct quorum *quorum);
 void quorum_tasks_close(struct quorum *quorum);
 void quorum_tasks_free(struct quorum *quorum);
 
-/* snapshots.c */
+/* snapshot_retention.c */
 void quorum_snapshots_open(struct quorum *quorum); /* then quorum-state is read */
 void quorum_snapshots_tend(struct quorum *quorum); /* from time to time from now on */
 const struct quorum_snapshot *quorum_snapshot_newest(const struct quorum *quorum); /* or NULL */
@@ -496,7 +496,7 @@ void quorum_load_begin(struct quorum *quorum, const struct quorum_snapshot *snap
 void quorum_load_drop(struct quorum *quorum);
 bool quorum_tell_snapshot(struct quorum *quorum); /* true when something was told */
 
-/* snapshot_serve.c */
+/* handle_fetch_snapshot.c */
 void quorum_serve_snapshot(struct quorum *quorum, struct quorum_waiting *waiting);
 void quorum_serve_snapshot_cancel(struct quorum_waiting *waiting);
 
@@ -507,12 +507,12 @@ void quorum_download_ask(struct quorum *quorum, struct quorum_peer *peer);
 void quorum_download_answered(struct quorum *quorum, struct quorum_peer *peer,
                               const void *response);
 
-/* deliver.c */
+/* listener.c */
 void quorum_deliver_init(struct quorum *quorum);
 void quorum_deliver_wake(struct quorum *quorum);
 void quorum_own_clear(struct quorum *quorum);
 
-/* store.c */
+/* state_file.c */
 void quorum_store_open(struct quorum *quorum);
 void quorum_store_write(struct quorum *quorum); /* makes quorum->now durable */
 void quorum_store_close(struct quorum *quorum);

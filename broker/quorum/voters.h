@@ -33,7 +33,7 @@ bool quorum_voter_listener(struct quorum_voter *voter, const char *listener, str
 enum err quorum_take_voters(const char *listener, struct wire_bytes value,
                             struct quorum_voter_set *out, struct err_text *text);
 
-/* history.c */
+/* voter_history.c */
 void quorum_history_free(struct quorum_history *history);
 void quorum_history_clear(struct quorum_history *history);
 void quorum_history_trim(struct quorum_history *history, int64_t start_offset);
@@ -52,10 +52,10 @@ enum err quorum_history_read(struct quorum *quorum, const uint8_t *data, size_t 
 void quorum_history_apply(struct quorum *quorum);
 void quorum_history_cut_log(struct quorum *quorum, int64_t end_offset);
 
-/* scan.c */
+/* voter_recovery.c */
 void quorum_scan_begin(struct quorum *quorum, int64_t from_offset); /* then quorum-state is read */
 
-/* roster.c */
+/* peer_table.c */
 #define FOR_EACH_VOTER(quorum, i)                                                                  \
     for (int32_t i = quorum_next_voter(quorum, -1); i >= 0; i = quorum_next_voter(quorum, i))
 #define FOR_EACH_PEER(quorum, i)                                                                   \
@@ -78,7 +78,7 @@ void quorum_roster_set(struct quorum *quorum, const struct quorum_voter_set *set
 struct quorum_peer *quorum_roster_meet(struct quorum *quorum, int32_t id,
                                        const struct quorum_endpoint *at);
 
-/* change.c */
+/* handle_voter_change.c */
 void quorum_serve_add(struct quorum *quorum, struct quorum_waiting *waiting);
 void quorum_serve_remove(struct quorum *quorum, struct quorum_waiting *waiting);
 void quorum_serve_update(struct quorum *quorum, struct quorum_waiting *waiting);
@@ -88,13 +88,13 @@ void quorum_change_end(struct quorum *quorum, int16_t error, const char *why);
 void quorum_change_asked(struct quorum *quorum, struct quorum_peer *peer, const void *response);
 void quorum_change_failed(struct quorum *quorum, struct quorum_peer *peer, enum err error);
 
-/* join.c */
+/* auto_join.c */
 /* True when something was sent. */
 bool quorum_join_ask(struct quorum *quorum, struct quorum_peer *leader);
 void quorum_join_answered(struct quorum *quorum, struct quorum_peer *peer, const void *response);
 void quorum_join_failed(struct quorum *quorum, struct quorum_peer *peer, enum err error);
 
-/* upgrade.c */
+/* kraft_version.c */
 void quorum_upgrade_begin(struct quorum *quorum); /* this node leads */
 void quorum_upgrade_end(struct quorum *quorum);   /* no more */
 

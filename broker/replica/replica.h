@@ -21,7 +21,7 @@
 #include "broker/env/env.h"
 #include "broker/log/log.h"
 #include "broker/metadata/image.h"
-#include "broker/replica/links.h"
+#include "broker/replica/transport.h"
 #include "common/base/uuid.h"
 
 struct replicas; /* every partition held by this broker */
@@ -142,7 +142,7 @@ void replicas_stand(struct replicas *all, int64_t since_ms, int64_t session_ms);
  * led, until a new epoch says otherwise. */
 void replicas_lead_no_more(struct replicas *all);
 /* This broker leads the partition as far as its metadata tells, but another may by now, or does:
- * acks=all is refused (standing.c). */
+ * acks=all is refused (leader_isolation.c). */
 bool replicas_doubt(struct replicas *all, const struct uuid *topic_id, int32_t partition);
 /* That was noticed just now, or is certain, and clients are sent away. */
 bool replicas_send_away(struct replicas *all, const struct uuid *topic_id, int32_t partition);

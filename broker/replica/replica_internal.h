@@ -31,7 +31,7 @@ struct replica_throttle {
     int64_t bytes[THROTTLE_SAMPLES];
 };
 
-/* What the controller has last said of this broker: standing.c */
+/* What the controller has last said of this broker: leader_isolation.c */
 struct standing {
     int64_t until_ms; /* it counts us among the living at least so long */
     int64_t session_ms;
@@ -72,7 +72,7 @@ struct replica {
     /* as leader */
     bool leading;    /* the epoch has begun in the log */
     bool deposed;    /* another leads: who, is in metadata that has yet to come */
-    bool wants_heir; /* records were refused for want of room: heirs.c */
+    bool wants_heir; /* records were refused for want of room: disk_full_handoff.c */
     int64_t epoch_start;
     struct followers followers;
     /* as follower */
@@ -121,7 +121,7 @@ struct replicas {
     struct env_post closed_post;
 };
 
-/* replicas.c */
+/* replica_manager.c */
 /* Its directory must be known and its name free. */
 void replica_open_log(struct replica *replica);
 /* An opening has come to its end, whatever that was. */
@@ -131,7 +131,7 @@ void replica_gone(struct replica *replica);
 /* Tells who is above that this broker no longer leads it, or not in that epoch. */
 void replica_tell_lost(const struct replica *replica);
 
-/* settings.c */
+/* config.c */
 /* Partitions of one topic, which come one after the other, have the same settings. */
 struct shared_settings {
     const char *topic; /* NULL: none yet */
@@ -142,7 +142,7 @@ void settings_take(struct replica *replica, const char *topic, struct shared_set
 void settings_renew(struct replicas *all, const struct image_topic *topic);
 void settings_set_defaults(struct replication_settings *settings);
 
-/* place.c */
+/* dir_assignment.c */
 void places_init(struct replicas *all);
 /* Finds its directory and opens it there, or leaves it FAILED. `anew`: it may begin with nothing.
  */
@@ -173,14 +173,14 @@ bool throttle_exceeded(struct replica_throttle *throttle, int64_t now_ms);
 void throttle_take_settings(struct replica *replica);
 void throttle_take_rates(struct replicas *all);
 
-/* standing.c */
+/* leader_isolation.c */
 void standing_init(struct replicas *all);
 /* Others may lead it by now, and we would not know. */
 bool standing_doubtful(const struct replica *replica);
 /* Clients are to look for them. */
 bool standing_declines(const struct replica *replica);
 
-/* names.c */
+/* dir_name_reuse.c */
 /* Whether one that is going still has the directory of that name. */
 bool replica_name_taken(const struct replica *replica);
 void replica_await_name(struct replica *replica);

@@ -1,6 +1,6 @@
 /* Shared by the room's files only: leading with followers, and following.
  *
- * As leader (followers.c, isr.c): what each follower has, and the in-sync set with the one change
+ * As leader (follower_tracking.c, isr.c): what each follower has, and the in-sync set with the one change
  * under way. As follower (follower.c): one partition's truncation, appends and marks. fetcher.c
  * groups the followed partitions by source broker and speaks for them. */
 #ifndef BROKER_REPLICA_REPLICATION_H
@@ -11,7 +11,7 @@
 
 #include "broker/env/env.h"
 #include "broker/metadata/image.h"
-#include "broker/replica/links.h"
+#include "broker/replica/transport.h"
 #include "common/base/arena.h"
 #include "common/base/list.h"
 #include "common/wire/messages.h"
@@ -20,7 +20,7 @@ struct replica;
 struct replicas;
 struct fetcher;
 
-/* ---- leader: followers.c ----------------------------------------------------------------------
+/* ---- leader: follower_tracking.c ----------------------------------------------------------------------
  */
 
 enum { EPOCH_UNSEEN = -2 }; /* no fetch yet; -1: a fetch that did not name one */
@@ -108,7 +108,7 @@ void isr_hand_over(struct replica *replica, int32_t heir);
 void isr_sender_init(struct replicas *all);
 void isr_sender_stop(struct replicas *all);
 
-/* ---- leader: heirs.c --------------------------------------------------------------------------
+/* ---- leader: disk_full_handoff.c --------------------------------------------------------------------------
  */
 
 /* Who else could lead what a full disk takes no records for. */

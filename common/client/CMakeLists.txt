@@ -1,6 +1,6 @@
-room(client
-  SOURCES bootstrap.c cluster.c conn.c links.c lookup.c shake.c
+module(client
+  SOURCES bootstrap.c cluster.c conn.c connection_pool.c discovery.c handshake.c
   USES wire base)
 
 # Who has a password to show links this too.
-room(client_login SOURCES login.c scram.c USES ossl base)
+module(client_login SOURCES sasl_client.c scram.c USES ossl base)

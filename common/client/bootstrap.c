@@ -4,7 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "common/client/impl.h"
+#include "common/client/cluster_internal.h"
 
 enum { DEFAULT_PORT = 9092 };
 

@@ -1,7 +1,7 @@
 /* Requests on their way to a broker.
  *
  * Happy path: cluster_send puts an ask into `waiting`; the next tick finds its broker's link
- * (lookup.c), dials it when it is idle (links.c), and hands the request to the connection once that
+ * (discovery.c), dials it when it is idle (connection_pool.c), and hands the request to the connection once that
  * is ready; the answer tells `done` and the ask is gone.
  *
  * Failure modes: an ask fails where it waits (out of time, its link or lookup failed, no common
@@ -14,7 +14,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "common/client/impl.h"
+#include "common/client/cluster_internal.h"
 
 struct cluster_options cluster_options_default(void)
 {

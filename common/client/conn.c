@@ -1,4 +1,4 @@
-/* One connection's client side, once it is ready: shake.c gets it there.
+/* One connection's client side, once it is ready: handshake.c gets it there.
  *
  * Happy path: each request becomes a call at the end of `calls`; each frame answers the first call,
  * whose `done` gets the decoded response.
@@ -14,8 +14,8 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "common/client/conn_impl.h"
-#include "common/client/impl.h"
+#include "common/client/conn_internal.h"
+#include "common/client/cluster_internal.h"
 
 struct client_request client_request_of(int16_t api_key, const void *body, int64_t timeout_ms,
                                         void (*done)(void *ctx, const struct client_answer *answer),

@@ -1,4 +1,4 @@
-/* sasl: what a connection wants of a SASL mechanism (RFC 4422). login.h has the mechanisms. */
+/* sasl: what a connection wants of a SASL mechanism (RFC 4422). sasl_client.h has the mechanisms. */
 #ifndef COMMON_CLIENT_SASL_H
 #define COMMON_CLIENT_SASL_H
 

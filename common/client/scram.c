@@ -13,7 +13,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "common/client/login_impl.h"
+#include "common/client/sasl_client_internal.h"
 #include "common/ossl/ossl.h"
 
 enum {

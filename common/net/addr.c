@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "common/net/impl.h"
+#include "common/net/net_internal.h"
 
 bool net_addr_parse(const char *host, uint16_t port, struct net_addr *out)
 {

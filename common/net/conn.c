@@ -17,7 +17,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "common/net/impl.h"
+#include "common/net/net_internal.h"
 
 static void late(struct net_deadline *deadline);
 

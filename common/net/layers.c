@@ -4,7 +4,7 @@
 #include <sys/uio.h>
 
 #include "common/base/assert.h"
-#include "common/net/impl.h"
+#include "common/net/net_internal.h"
 
 void net_conn_layer(struct net_conn *c, struct net_layer *layer)
 {

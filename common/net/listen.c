@@ -11,7 +11,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "common/net/impl.h"
+#include "common/net/net_internal.h"
 
 struct net_listener {
     struct list node; /* net.listeners */

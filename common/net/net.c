@@ -6,7 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "common/net/impl.h"
+#include "common/net/net_internal.h"
 
 /* ---- the ready list ---- */
 

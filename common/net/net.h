@@ -16,7 +16,7 @@
 
 #include "common/base/buf.h"
 #include "common/base/err.h"
-#include "common/base/trace.h"
+#include "common/base/logger.h"
 
 struct uv_loop_s;
 struct net;

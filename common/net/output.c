@@ -11,7 +11,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "common/net/impl.h"
+#include "common/net/net_internal.h"
 
 enum { IOVS = 64, KEEP_RING = 64, STREAM_BYTES = 16 * 1024 };
 

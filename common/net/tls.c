@@ -12,7 +12,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "common/net/tls_impl.h"
+#include "common/net/tls_internal.h"
 
 struct net_tls {
     SSL_CTX *ctx;

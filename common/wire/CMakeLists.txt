@@ -13,7 +13,7 @@ add_custom_command(
   VERBATIM)
 
 file(GLOB sources CONFIGURE_DEPENDS *.c)
-room(wire
+module(wire
   SOURCES ${sources} ${generated}/messages.c ${generated}/messages.h
   USES base
   LINKS PkgConfig::ZLIB PkgConfig::SNAPPY PkgConfig::LZ4 PkgConfig::ZSTD)

@@ -4,7 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "common/wire/table.h"
+#include "common/wire/codec_table.h"
 #include "common/base/utf8.h"
 
 struct encoder {

@@ -143,7 +143,7 @@ def emit_head(messages, apis, records):
 
 def emit_body(messages, apis, records):
     out = ['/* Made by common/wire/generate.py from common/wire/schema. */',
-           '#include "common/wire/messages.h"\n', '#include "common/wire/table.h"\n']
+           '#include "common/wire/messages.h"\n', '#include "common/wire/codec_table.h"\n']
     for m in messages:
         emit_tables(out, m)
     out.append('const struct wire_message *const wire_messages[] = {')

@@ -3,7 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/wire/messages.h"
-#include "common/wire/table.h"
+#include "common/wire/codec_table.h"
 
 size_t wire_element_size(const struct wire_field *field)
 {

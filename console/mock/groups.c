@@ -1,5 +1,5 @@
 /* What a mock says of its groups. */
-#include "console/mock/answers.h"
+#include "console/mock/handlers.h"
 
 #include <string.h>
 

@@ -12,7 +12,7 @@
 #include "common/base/list.h"
 #include "common/base/mem.h"
 #include "common/net/net.h"
-#include "console/mock/answers.h"
+#include "console/mock/handlers.h"
 #include "console/model/clock.h"
 
 enum { MAX_FRAME_BYTES = 16 << 20, MAX_API = 128 };

@@ -3,7 +3,7 @@
 
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
-#include "console/mock/answers.h"
+#include "console/mock/handlers.h"
 
 enum {
     A_BATCH = 100,

@@ -6,12 +6,12 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "console/screen/text.h"
-#include "console/ui/change.h"
-#include "console/ui/command.h"
-#include "console/ui/screens.h"
-#include "console/ui/take.h"
-#include "console/ui/time.h"
+#include "console/term/text.h"
+#include "console/ui/action_dialog.h"
+#include "console/ui/command_line.h"
+#include "console/ui/view_stack.h"
+#include "console/ui/export_keys.h"
+#include "console/ui/time_controls.h"
 
 enum { UNSEEN_MS = 5000 };
 

@@ -9,12 +9,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "console/action/action.h"
+#include "console/actions/action.h"
 #include "console/model/model.h"
-#include "console/screen/keys.h"
-#include "console/screen/prompt.h"
-#include "console/screen/theme.h"
-#include "console/view/view.h"
+#include "console/term/key_table.h"
+#include "console/term/prompt.h"
+#include "console/term/theme.h"
+#include "console/ui/views/view.h"
 
 struct screen;
 

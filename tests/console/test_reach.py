@@ -1,7 +1,7 @@
 """The console on a broker that is not simply there: TLS, certificates, logins, a proxy, other addresses; and what it says
 when something of that is wrong. One broker of Apache Kafka (apache.py) with a listener for each.
 
-APACHE_KAFKA_JARS and TLS_FILES (tests/lib/tls_files) must be named."""
+APACHE_KAFKA_JARS and TLS_FILES (tests/support/tls_files) must be named."""
 import itertools
 import json
 import os

@@ -2,7 +2,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "broker/settings/broker_settings.h"
+#include "broker/config/broker_config.h"
 #include "common/base/assert.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

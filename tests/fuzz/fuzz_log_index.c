@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "broker/log/log_parts.h"
+#include "broker/log/format/format.h"
 #include "common/base/assert.h"
 
 enum { HEAD_BYTES = 4, BASE_OFFSET = 1000 };

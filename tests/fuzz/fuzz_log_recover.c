@@ -14,7 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/log/log_parts.h"
+#include "broker/log/format/format.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "tests/sim/env/sim.h"

@@ -8,7 +8,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "broker/log/log_parts.h"
+#include "broker/log/format/format.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 

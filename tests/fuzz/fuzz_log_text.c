@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "broker/log/log_parts.h"
+#include "broker/log/format/format.h"
 #include "common/base/assert.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

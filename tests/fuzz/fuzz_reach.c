@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "common/client/login.h"
-#include "console/reach/jaas.h"
-#include "console/reach/properties.h"
+#include "common/client/sasl_client.h"
+#include "console/cluster/config/jaas.h"
+#include "console/cluster/config/properties.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

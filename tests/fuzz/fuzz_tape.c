@@ -6,7 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/buf.h"
-#include "console/tape/codec.h"
+#include "console/model/recording/codec.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -231,7 +231,7 @@ if [ -n "$PRESET" ]; then
     [ -f "$BUILD/build.ninja" ] || cmake --preset "$PRESET" >"$WORK/configure.out" 2>&1 || { cat "$WORK/configure.out"; exit 1; }
     cmake --build --preset "$PRESET" --target barnabasd barnabas numbers log_export log_import tls_files >"$WORK/build.out" 2>&1 || { tail -n 30 "$WORK/build.out"; exit 1; }
 fi
-export TLS_FILES=$BUILD/tests/lib/tls_files BARNABASD=$BUILD/broker/barnabasd BARNABAS=$BUILD/console/barnabas NUMBERS=$BUILD/tests/integration/numbers LOG_IMPORT=$BUILD/tests/unit/log/log_import
+export TLS_FILES=$BUILD/tests/support/tls_files BARNABASD=$BUILD/broker/barnabasd BARNABAS=$BUILD/console/barnabas NUMBERS=$BUILD/tests/integration/numbers LOG_IMPORT=$BUILD/tests/unit/log/log_import
 export CACHE JARS=$CACHE/java/jars CLASSES=$WORK/classes
 mkdir -p "$CACHE"
 start_broker

@@ -45,7 +45,7 @@ start_all() {
     say 'three are one cluster'
 }
 
-# Which pages of a file are in memory: without that the broker would wait for the disk where it must not (broker/os/warm.c).
+# Which pages of a file are in memory: without that the broker would wait for the disk where it must not (broker/os/prefetch.c).
 may_see_pages() {
     local number=27
     [ "$(uname -m)" = x86_64 ] || number=232

@@ -1,10 +1,10 @@
 add_subdirectory(env)
 
-# The whole node, simulated.
+# The whole server, simulated.
 program(sim
-  SOURCES main.c universe.c server.c faults.c faults_cluster.c faults_disk.c faults_flip.c faults_restarts.c phase.c verdict.c ledger.c ledger_commits.c
-    fencing_checker.c witness.c witness_trail.c witness_metadata.c witness_sync.c caller.c actor.c admin.c elector.c mover.c tuner.c gambler.c voters.c producer.c reader.c member.c
-  USES node settings client simenv wire env base)
+  SOURCES main.c simulation.c server.c faults/faults.c faults/cluster.c faults/disk.c faults/bit_flip.c faults/restarts.c faults/phase.c result.c checkers/client_history.c checkers/offset_commits.c
+    fencing_checker.c checkers/replica_state.c checkers/log_agreement.c checkers/metadata.c checkers/isr.c workloads/client.c workloads/actor.c workloads/admin.c workloads/preferred_election.c workloads/reassignment.c workloads/min_isr.c workloads/unclean_election.c workloads/voter_change.c workloads/producer.c workloads/consumer.c workloads/group_member.c
+  USES server config client simenv wire env base)
 
 add_test(NAME sim_seeds COMMAND sim --seed 1 --count 80)
 add_test(NAME sim_quorum COMMAND sim --quorum --seed 1 --count 250)

@@ -1,8 +1,8 @@
 /* Invariant: a controller fences a running broker only if the broker's session has expired or the
  * broker requested it in a heartbeat (KIP-631). Fencing earlier is reserved for dead processes. */
 #include "broker/controller/controller_internal.h"
-#include "broker/node/node_internal.h"
-#include "tests/sim/universe.h"
+#include "broker/server/server_internal.h"
+#include "tests/sim/simulation.h"
 
 static void check_fencing(const struct server *active, const struct server *fenced, int64_t epoch)
 {

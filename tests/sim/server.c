@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "tests/sim/universe.h"
+#include "tests/sim/simulation.h"
 
 enum { DOWN_MAX_MS = 3000, START_OPS = 250, STOP_MAX_MS = 45000 };
 /* In a cluster long enough, at times, for the others to go on without it. */

@@ -23,7 +23,7 @@
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
-#include "console/poll/asker.h"
+#include "console/cluster/admin_client.h"
 
 enum { LINGER_MS = 5, BACKOFF_MS = 100, BACKOFF_LIMIT_MS = 1000, REQUEST_MS = 30000, BATCH = 1000 };
 

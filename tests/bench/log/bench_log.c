@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 
 #include "broker/log/log.h"
-#include "broker/os/impl.h"
+#include "broker/os/os_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/base/rng.h"

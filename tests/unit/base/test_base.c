@@ -12,10 +12,10 @@
 #include "common/base/buf.h"
 #include "common/base/crc32c.h"
 #include "common/base/err.h"
-#include "common/base/heap.h"
+#include "common/base/min_heap.h"
 #include "common/base/list.h"
 #include "common/base/rng.h"
-#include "common/base/trace.h"
+#include "common/base/logger.h"
 #include "common/base/uuid.h"
 
 static void arena_gives_zeroed_aligned_memory(void **state)

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "common/base/man.h"
+#include "common/base/manpage.h"
 
 static void assert_page(struct bytes *page, const char *expected)
 {

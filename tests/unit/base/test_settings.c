@@ -1,4 +1,4 @@
-#include "common/base/settings.h"
+#include "common/base/config.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

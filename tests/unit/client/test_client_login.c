@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "common/client/login.h"
+#include "common/client/sasl_client.h"
 
 /* In base64 the nonce of RFC 7677's example: rOprNGfwEbeRWgbNEkqO. */
 static void not_random(uint8_t *to, size_t size)

@@ -1,17 +1,18 @@
+add_compile_definitions(GOLDEN_DIR="${CMAKE_CURRENT_SOURCE_DIR}/golden")
+
 unit_test(test_console_parts
   SOURCES test_console_parts.c fixture.c
-  USES console_json console_ui console_view console_screen console_model base)
+  USES console_app console_ui console_views console_term console_model base)
 
 foreach(test test_console_screens test_console_peeking test_console_stopping)
   unit_test(${test}
     SOURCES ${test}.c drawing.c fixture.c
-    USES console_ui console_view console_screen console_model base)
-  target_compile_definitions(${test} PRIVATE GOLDEN_DIR="${CMAKE_CURRENT_SOURCE_DIR}/golden")
+    USES console_ui console_views console_term console_model base)
 endforeach()
 
 unit_test(test_console_layout
   SOURCES test_console_layout.c
-  USES console_screen console_model base)
+  USES console_term console_model base)
 
 unit_test(test_console_messages
   SOURCES test_console_messages.c
@@ -19,71 +20,71 @@ unit_test(test_console_messages
 
 unit_test(test_console_keys
   SOURCES test_console_keys.c fixture.c
-  USES console_ui console_view console_screen console_model base)
+  USES console_ui console_views console_term console_model base)
 
 unit_test(test_console_context
   SOURCES test_console_context.c
-  USES console_reach base)
+  USES console_config base)
 
 foreach(test test_console_learn test_console_quorum test_console_settings)
   unit_test(${test}
     SOURCES ${test}.c
-    USES console_learn console_model wire base)
+    USES console_responses console_model wire base)
 endforeach()
 
 unit_test(test_console_poll
   SOURCES test_console_poll.c played.c
-  USES console_poll console_model client wire base
+  USES console_cluster console_model client wire base
   LINKS PkgConfig::LIBUV)
 unit_test(test_console_asker
   SOURCES test_console_asker.c
-  USES console_mock console_poll client wire base
+  USES console_mock console_cluster client wire base
   LINKS PkgConfig::LIBUV)
 unit_test(test_console_way
   SOURCES test_console_way.c
-  USES console_way console_reach client net base
+  USES console_config client net base
   LINKS PkgConfig::LIBUV)
 # The test is the asker.
 unit_test(test_console_action
   SOURCES test_console_action.c acting.c
-  USES console_order console_ledger console_ui console_model client wire base)
+  USES console_requests console_actions console_ui console_model client wire base)
 unit_test(test_console_elect_many
   SOURCES test_console_elect_many.c acting.c
-  USES console_order console_ledger console_ui console_model client wire base)
+  USES console_requests console_actions console_ui console_model client wire base)
 unit_test(test_console_move
   SOURCES test_console_move.c acting.c
-  USES console_order console_ledger console_ui console_learn console_model client wire base)
+  USES console_requests console_actions console_ui console_responses console_model client wire base)
 unit_test(test_console_object
   SOURCES test_console_object.c acting.c
-  USES console_order console_ledger console_ui console_model client wire base)
+  USES console_requests console_actions console_ui console_model client wire base)
 unit_test(test_console_place
   SOURCES test_console_place.c acting.c stand.c
-  USES console_order console_ledger console_ui console_model client wire base)
+  USES console_requests console_actions console_ui console_model client wire base)
 unit_test(test_console_evacuate
   SOURCES test_console_evacuate.c acting.c stand.c
-  USES console_order console_ledger console_ui console_model client wire base)
+  USES console_requests console_actions console_ui console_model client wire base)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET GLOBAL jansson)
 unit_test(test_console_ledger
-  SOURCES test_console_ledger.c acting.c stand.c ${PROJECT_SOURCE_DIR}/console/recall.c
-  USES console_ledger console_ui console_model client wire base
+  SOURCES test_console_ledger.c acting.c stand.c
+  USES console_app console_actions console_ui console_model client wire base
   LINKS PkgConfig::JANSSON)
 unit_test(test_console_recall
-  SOURCES test_console_recall.c acting.c stand.c ${PROJECT_SOURCE_DIR}/console/recall.c
-  USES console_ledger console_ui console_model client wire base)
+  SOURCES test_console_recall.c acting.c stand.c
+  USES console_app console_actions console_ui console_model client wire base)
 unit_test(test_console_reset
   SOURCES test_console_reset.c acting.c readers.c
-  USES console_order console_ledger console_ui console_model client wire base)
+  USES console_requests console_actions console_ui console_model client wire base)
 unit_test(test_console_reset_to
   SOURCES test_console_reset_to.c acting.c readers.c
-  USES console_order console_ledger console_ui console_model client wire base)
+  USES console_requests console_actions console_ui console_model client wire base)
 unit_test(test_console_rewind
   SOURCES test_console_rewind.c fixture.c
-  USES console_rewind console_tape console_ui console_model base)
+  USES console_app console_recording console_ui console_model base)
 
 unit_test(test_console_history
   SOURCES test_console_history.c
-  USES console_history console_model base)
+  USES console_model base)
 
 unit_test(test_console_tape
   SOURCES test_console_tape.c fixture.c
-  USES console_tape console_json console_ui console_view console_screen console_model base)
+  USES console_recording console_app console_ui console_views console_term console_model base)

@@ -2,8 +2,8 @@
 #ifndef TESTS_UNIT_CONSOLE_ACTING_H
 #define TESTS_UNIT_CONSOLE_ACTING_H
 
-#include "console/action/action.h"
-#include "console/poll/asker.h"
+#include "console/actions/action.h"
+#include "console/cluster/admin_client.h"
 
 /* When snapshots were read and things were done, in this order. */
 enum { BEFORE_MS = 1000, AGREED_MS = 2000, AFTER_MS = 3000, ANSWERED_MS = 4000, LATER_MS = 5000 };

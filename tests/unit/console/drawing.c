@@ -10,8 +10,8 @@
 #include <time.h>
 #include <cmocka.h>
 
-#include "console/screen/screen.h"
-#include "console/screen/text.h"
+#include "console/term/screen.h"
+#include "console/term/text.h"
 #include "tests/unit/console/fixture.h"
 
 struct screen *screen;

@@ -5,7 +5,7 @@
 
 #include <uv.h>
 
-#include "console/poll/asker.h"
+#include "console/cluster/admin_client.h"
 
 enum { LEADER = 1, FOLLOWER = 2, MAX_ASKED = 400 };
 

@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_CONSOLE_STAND_H
 #define TESTS_UNIT_CONSOLE_STAND_H
 
-#include "console/action/action.h"
+#include "console/actions/action.h"
 
 enum { STAND_MAX = 200, STAND_BROKERS = 4 };
 

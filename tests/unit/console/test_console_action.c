@@ -7,8 +7,8 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/order/elect.h"
-#include "console/screen/keys.h"
+#include "console/actions/requests/elect_leaders.h"
+#include "console/term/key_table.h"
 #include "tests/unit/console/acting.h"
 
 /* ---- a cluster of three: orders-1 with replicas 2, 3, 1, led by 3 ------------------------------

@@ -12,7 +12,7 @@
 
 #include "common/wire/messages.h"
 #include "console/mock/mock.h"
-#include "console/poll/asker.h"
+#include "console/cluster/admin_client.h"
 
 static uv_loop_t loop;
 static struct asker *asker;

@@ -6,8 +6,8 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/action/record.h"
-#include "console/order/elect.h"
+#include "console/actions/journal_entry.h"
+#include "console/actions/requests/elect_leaders.h"
 #include "tests/unit/console/acting.h"
 
 /* ---- topics a and b of three partitions each, preferred leaders 1, 2, 3 ------------------------

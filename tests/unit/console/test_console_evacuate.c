@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/order/order.h"
+#include "console/actions/requests/executor.h"
 #include "console/ui/ui.h"
 #include "tests/unit/console/acting.h"
 #include "tests/unit/console/stand.h"

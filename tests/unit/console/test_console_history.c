@@ -6,8 +6,8 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/history/history.h"
-#include "console/history/trail.h"
+#include "console/model/trends.h"
+#include "console/model/time_series.h"
 #include "tests/unit/console/fixture.h"
 
 enum { TICK_MS = 2000 };

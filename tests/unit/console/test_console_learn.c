@@ -6,8 +6,8 @@
 
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
-#include "console/learn/batch.h"
-#include "console/learn/learn.h"
+#include "console/cluster/responses/list_offsets_builder.h"
+#include "console/cluster/responses/responses.h"
 
 static int32_t replicas[] = {1, 2, 9};
 static int32_t isr[] = {1, 2};

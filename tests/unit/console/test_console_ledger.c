@@ -12,10 +12,10 @@
 #include <jansson.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/ledger/files.h"
-#include "console/ledger/ledger.h"
+#include "console/actions/journal_files.h"
+#include "console/actions/journal.h"
 #include "console/model/clock.h"
-#include "console/recall.h"
+#include "console/app/journal_lookup.h"
 #include "tests/unit/console/acting.h"
 #include "tests/unit/console/stand.h"
 #include "common/base/utf8.h"

@@ -9,8 +9,8 @@
 
 #include "common/wire/batch.h"
 #include "console/model/model.h"
-#include "console/peek/messages.h"
-#include "console/screen/moment.h"
+#include "console/cluster/record_page.h"
+#include "console/term/time_format.h"
 
 static struct wire_bytes bytes_of(const char *text)
 {

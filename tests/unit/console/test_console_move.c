@@ -7,8 +7,8 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/learn/learn.h"
-#include "console/order/move.h"
+#include "console/cluster/responses/responses.h"
+#include "console/actions/requests/alter_reassignments.h"
 #include "tests/unit/console/acting.h"
 
 /* ---- orders-1 with replicas 2, 3, 1, led by 3; brokers 1 to 4, and 5, which is down ------------

@@ -8,8 +8,8 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
-#include "console/action/record.h"
-#include "console/order/object.h"
+#include "console/actions/journal_entry.h"
+#include "console/actions/requests/resource.h"
 #include "tests/unit/console/acting.h"
 
 /* ---- brokers 1 to 3, the last one down; topic orders; group readers ----------------------------

@@ -6,11 +6,11 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/screen/keys.h"
-#include "console/screen/prompt.h"
-#include "console/screen/text.h"
-#include "console/ui/json.h"
-#include "console/view/view.h"
+#include "console/term/key_table.h"
+#include "console/term/prompt.h"
+#include "console/term/text.h"
+#include "console/app/json_output.h"
+#include "console/ui/views/view.h"
 #include "tests/unit/console/fixture.h"
 
 static void test_model_order_and_search(void **state)

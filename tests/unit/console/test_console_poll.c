@@ -9,8 +9,8 @@
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
-#include "console/poll/impl.h"
-#include "console/poll/poll.h"
+#include "console/cluster/poller_internal.h"
+#include "console/cluster/poller.h"
 #include "tests/unit/console/played.h"
 
 struct run {

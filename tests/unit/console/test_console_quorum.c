@@ -5,7 +5,7 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/learn/learn.h"
+#include "console/cluster/responses/responses.h"
 
 /* What a leader tells of three voters: `heard_ms` of each, -1 never. */
 static void tell_quorum(struct model *m, int32_t leader, const int64_t heard_ms[3], int64_t now_ms)

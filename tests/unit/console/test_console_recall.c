@@ -8,8 +8,8 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/ledger/ledger.h"
-#include "console/recall.h"
+#include "console/actions/journal.h"
+#include "console/app/journal_lookup.h"
 #include "tests/unit/console/acting.h"
 #include "tests/unit/console/stand.h"
 

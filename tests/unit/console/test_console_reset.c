@@ -6,8 +6,8 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/order/reset.h"
-#include "console/screen/keys.h"
+#include "console/actions/requests/offset_commit.h"
+#include "console/term/key_table.h"
 #include "tests/unit/console/readers.h"
 
 /* ---- what is typed -----------------------------------------------------------------------------

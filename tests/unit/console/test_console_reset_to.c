@@ -10,9 +10,9 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
-#include "console/action/record.h"
-#include "console/action/reset_file.h"
-#include "console/order/reset.h"
+#include "console/actions/journal_entry.h"
+#include "console/actions/offsets_csv.h"
+#include "console/actions/requests/offset_commit.h"
 #include "tests/unit/console/readers.h"
 
 /* The offsets have to be asked for first; the preview waits for them, and `y` does not. */

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/rewind/rewind.h"
+#include "console/app/playback.h"
 #include "tests/unit/console/fixture.h"
 
 enum { EVERY_MS = 10000, RECORDED = 30 }; /* five minutes */

@@ -7,9 +7,9 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/action/record.h"
-#include "console/screen/screen.h"
-#include "console/screen/text.h"
+#include "console/actions/journal_entry.h"
+#include "console/term/screen.h"
+#include "console/term/text.h"
 #include "tests/unit/console/drawing.h"
 #include "tests/unit/console/fixture.h"
 

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/learn/learn.h"
+#include "console/cluster/responses/responses.h"
 
 static void tell_topic(struct model *m, uint64_t id, int64_t now_ms)
 {

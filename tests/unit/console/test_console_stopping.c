@@ -5,7 +5,7 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-#include "console/screen/screen.h"
+#include "console/term/screen.h"
 #include "tests/unit/console/drawing.h"
 #include "tests/unit/console/fixture.h"
 

@@ -12,12 +12,12 @@
 #include <cmocka.h>
 
 #include "common/base/buf.h"
-#include "console/tape/codec.h"
-#include "console/tape/format.h"
-#include "console/tape/redact.h"
-#include "console/tape/tape.h"
-#include "console/ui/json.h"
-#include "console/view/view.h"
+#include "console/model/recording/codec.h"
+#include "console/model/recording/format.h"
+#include "console/model/recording/redact.h"
+#include "console/model/recording/recording.h"
+#include "console/app/json_output.h"
+#include "console/ui/views/view.h"
 #include "tests/unit/console/fixture.h"
 
 static char folder[64];

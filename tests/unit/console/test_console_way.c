@@ -10,11 +10,11 @@
 #include <cmocka.h>
 #include <uv.h>
 
-#include "console/reach/context.h"
-#include "console/reach/jaas.h"
-#include "console/reach/properties.h"
-#include "console/reach/settings.h"
-#include "console/reach/way.h"
+#include "console/cluster/config/context.h"
+#include "console/cluster/config/jaas.h"
+#include "console/cluster/config/properties.h"
+#include "console/cluster/config/client_config.h"
+#include "console/cluster/config/connection_options.h"
 
 static char folder[64];
 static struct err_text why;

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "broker/log/clean.h"
+#include "broker/log/cleaner/compact.h"
 #include "common/wire/kafka_error.h"
 #include "tests/unit/log/rig.h"
 

@@ -4,7 +4,7 @@
  * but a sync.
  *
  * To the log EIO, EMFILE and ENOMEM are one error (common/base/err.c), EROFS another, ENOSPC a
- * third. Short writes and EINTR end in broker/os: tests/env/test_real_faults.c. */
+ * third. Short writes and EINTR end in broker/os: tests/env_contract/test_real_faults.c. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>

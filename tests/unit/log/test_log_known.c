@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "broker/log/known.h"
+#include "broker/log/dir/segment_manifest.h"
 #include "tests/unit/log/rig.h"
 
 #define ROOT      "/data/logs/"

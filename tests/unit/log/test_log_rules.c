@@ -7,8 +7,8 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
-#include "broker/log/batch_rewrite.h"
-#include "broker/log/clean.h"
+#include "broker/log/format/batch_rewrite.h"
+#include "broker/log/cleaner/compact.h"
 #include "tests/unit/log/rules.h"
 
 /* ---- compaction ---- */

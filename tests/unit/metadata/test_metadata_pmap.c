@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "broker/metadata/pmap.h"
+#include "broker/metadata/persistent_map.h"
 #include "common/base/mem.h"
 #include "common/base/rng.h"
 

@@ -6,7 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "common/net/impl.h"
+#include "common/net/net_internal.h"
 #include "tests/unit/net/fixture.h"
 
 enum { DESCRIPTORS = 1024, WAITING = 8 };

@@ -1,5 +1,5 @@
 /* SOCKS 5 as a layer, by way of a small proxy in a thread; alone, and with TLS behind it. */
-#include "tests/lib/certs.h"
+#include "tests/support/certs.h"
 #include "tests/unit/net/fixture.h"
 
 #include <arpa/inet.h>

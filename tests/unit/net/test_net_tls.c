@@ -1,5 +1,5 @@
 /* TLS as a layer, against a server of OpenSSL's own. */
-#include "tests/lib/certs.h"
+#include "tests/support/certs.h"
 #include "tests/unit/net/fixture.h"
 
 #include <string.h>

@@ -15,7 +15,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "broker/os/impl.h"
+#include "broker/os/os_internal.h"
 #include "broker/os/os.h"
 #include "common/base/mem.h"
 

@@ -1,10 +1,10 @@
 unit_test(test_quorum_life
   SOURCES test_quorum_life.c house.c
   USES quorum controller metadata log simenv env wire base)
-# The crew's requests go through the node's own links.
+# The crew's requests go through the server's own links.
 set(crew crew.c crew_net.c crew_snapshot.c crew_voters.c
-  ${PROJECT_SOURCE_DIR}/broker/node/peers.c
-  ${PROJECT_SOURCE_DIR}/broker/node/link.c)
+  ${PROJECT_SOURCE_DIR}/broker/server/quorum_client.c
+  ${PROJECT_SOURCE_DIR}/broker/server/node_client.c)
 unit_test(test_quorum_three
   SOURCES test_quorum_three.c ${crew}
   USES quorum client log simenv env wire base)

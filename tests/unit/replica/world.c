@@ -1,6 +1,6 @@
 #include "tests/unit/replica/world.h"
 
-#include "broker/group/group.h"
+#include "broker/coordinator/group.h"
 #include "common/base/mem.h"
 
 void world_run(struct world *w, int64_t for_ms)

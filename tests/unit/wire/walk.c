@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "common/wire/table.h"
+#include "common/wire/codec_table.h"
 #include "common/wire/string_codec.h"
 
 struct filler {

@@ -1,0 +1,85 @@
+#include "broker/config/broker_config.h"
+
+#include <string.h>
+
+#include "broker/config/config_internal.h"
+#include "broker/config/tables.h"
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+
+static const struct setting_def *const BROKER_PARTS[] = {
+    table_cluster, table_group, table_log, table_remote, table_security, table_server,
+};
+static const struct setting_def *const TOPIC_PARTS[] = {table_topic};
+
+struct broker_settings *broker_settings_new(void)
+{
+    struct broker_settings *bs = mem_zalloc(sizeof *bs);
+    bs->broker_table =
+        settings_table_new(BROKER_PARTS, sizeof BROKER_PARTS / sizeof BROKER_PARTS[0]);
+    settings_table_scope(bs->broker_table, "listener.name.");
+    bs->topic_table = settings_table_new(TOPIC_PARTS, sizeof TOPIC_PARTS / sizeof TOPIC_PARTS[0]);
+    bs->values = settings_new(bs->broker_table);
+    bs->inter_broker_listener = "";
+    bs->metadata_log_dir = "";
+    bs->cluster_id = "";
+    broker_settings_refresh(bs);
+    return bs;
+}
+
+void broker_settings_free(struct broker_settings *bs)
+{
+    if (bs == NULL) {
+        return;
+    }
+    topic_defaults_free(bs);
+    endpoints_free(&bs->listeners);
+    endpoints_free(&bs->advertised);
+    endpoints_free(&bs->advertised_controllers);
+    voters_free(&bs->voters);
+    endpoints_free(&bs->bootstrap_servers);
+    settings_free(bs->values);
+    settings_table_free(bs->topic_table);
+    settings_table_free(bs->broker_table);
+    mem_free(bs);
+}
+
+enum err broker_settings_set(struct broker_settings *bs, const char *assignment,
+                             struct err_text *text)
+{
+    const char *equals = strchr(assignment, '=');
+    if (equals == NULL || equals == assignment) {
+        err_set(text, "--set %.100s: expected KEY=VALUE", assignment);
+        return ERR_INVALID;
+    }
+    char *key = mem_dup(assignment, (size_t)(equals - assignment) + 1);
+    key[equals - assignment] = '\0';
+    enum err error =
+        settings_set(bs->values, key, equals + 1, SETTING_FROM_ARGUMENT, "--set", text);
+    mem_free(key);
+    return error;
+}
+
+void broker_settings_forget(struct broker_settings *bs)
+{
+    for (enum setting_layer layer = 0; layer < SETTING_LAYERS; layer++) {
+        for (size_t i = settings_count(bs->values); i-- > 0;) {
+            enum err error =
+                settings_override(bs->values, settings_info(bs->values, i).name, layer, NULL, NULL);
+            ASSERT(error == ERR_NONE);
+        }
+    }
+    broker_settings_refresh(bs);
+}
+
+size_t broker_settings_list_ignored(const struct broker_settings *bs, struct bytes *names)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < settings_count(bs->values); i++) {
+        struct setting_info info = settings_info(bs->values, i);
+        if (info.source != SETTING_FROM_DEFAULT && info.def->effect != EFFECT_IMPLEMENTED) {
+            bytes_printf(names, "%s%s", count++ > 0 ? ", " : "", info.name);
+        }
+    }
+    return count;
+}

@@ -1,0 +1,201 @@
+/* Broker and topic settings, with the names, types and defaults of Apache Kafka 4.4.0.
+ *
+ * One table holds every key of Kafka's KafkaConfig and another every key of its LogConfig. Each
+ * setting is implemented, ignored or unsupported; table_macros.h defines these classes.
+ *
+ * Call broker_settings_new, settings_load, broker_settings_set and broker_settings_check in that
+ * order. Read values that have no parsed field with the getters of common/base/config.h. */
+#ifndef BROKER_CONFIG_BROKER_CONFIG_H
+#define BROKER_CONFIG_BROKER_CONFIG_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "broker/config/endpoints.h"
+#include "common/base/arena.h"
+#include "common/base/err.h"
+#include "common/base/buf.h"
+#include "common/base/config.h"
+
+/* Maximum lengths of `listeners`, and of the voter and bootstrap server lists. */
+enum { BROKER_LISTENERS_MAX = 8, BROKER_VOTERS_MAX = 15 };
+
+enum broker_role { BROKER_ROLE_BROKER = 1 << 0, BROKER_ROLE_CONTROLLER = 1 << 1 };
+
+struct broker_settings {
+    struct settings *values;
+    /* Valid after broker_settings_check. */
+    int32_t node_id;
+    unsigned roles; /* enum broker_role */
+    /* Bind addresses; the host "" means every interface. */
+    struct endpoint_list listeners;
+    /* Advertised broker listeners. Port 0 means the port that was bound. */
+    struct endpoint_list advertised;
+    struct endpoint_list advertised_controllers;
+    /* Empty only if bootstrap servers are set. Without either setting, a controller is the only
+     * voter, with host "" and port 0 if it has no controller listener. */
+    struct voter_list voters;
+    bool voters_given;                      /* controller.quorum.voters */
+    struct endpoint_list bootstrap_servers; /* controller.quorum.bootstrap.servers, nameless */
+    const char *inter_broker_listener;      /* a name in `advertised`; "" without the broker role */
+    /* Names of controller listeners. Empty for a single combined node that has none. */
+    struct setting_list controller_listeners;
+    struct setting_list log_dirs;
+    const char *metadata_log_dir; /* metadata.log.dir, else the first of log_dirs */
+    const char *cluster_id;       /* cluster.id; "" if unset */
+    /* Internal. */
+    struct settings_table *broker_table;
+    struct settings_table *topic_table;
+    char **topic_defaults; /* by index of topic_table: the value without a topic override */
+};
+
+/* Whether a listener of that name carries the quorum. Valid after broker_settings_check. */
+bool broker_settings_is_controller_listener(const struct broker_settings *bs, const char *name);
+
+struct broker_settings *broker_settings_new(void);
+void broker_settings_free(struct broker_settings *bs);
+
+/* Applies "KEY=VALUE" from --set, replacing any value that was loaded from a file. */
+enum err broker_settings_set(struct broker_settings *bs, const char *assignment,
+                             struct err_text *text);
+/* Validates the static configuration and fills the parsed fields. May be called repeatedly. Returns
+ * ERR_UNSUPPORTED for a non-default value of an unsupported setting and ERR_INVALID for other
+ * mistakes; `text` gives the origin, the setting, the cause and the remedy. */
+enum err broker_settings_check(struct broker_settings *bs, struct err_text *text);
+/* Appends the comma-separated names of the static settings that are set but have no effect, and
+ * returns their number. */
+size_t broker_settings_list_ignored(const struct broker_settings *bs, struct bytes *names);
+
+/* Recomputes the topic defaults. Call it after dynamic changes (KIP-226) by settings_override. */
+void broker_settings_refresh(struct broker_settings *bs);
+/* Removes all dynamic values. */
+void broker_settings_forget(struct broker_settings *bs);
+/* Validates a dynamic value; `name` may have a listener prefix. Returns the errors of
+ * topic_setting_check, and ERR_INVALID if the setting cannot be changed in `layer`. */
+enum err broker_settings_override_check(const struct broker_settings *bs, const char *name,
+                                        enum setting_layer layer, const char *value,
+                                        struct err_text *text);
+
+/* Kafka's ConfigSource codes (KIP-226), in order of precedence. */
+enum config_source {
+    CONFIG_SOURCE_UNKNOWN = 0,
+    CONFIG_SOURCE_TOPIC = 1,
+    CONFIG_SOURCE_DYNAMIC_BROKER = 2,
+    CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER = 3,
+    CONFIG_SOURCE_STATIC_BROKER = 4,
+    CONFIG_SOURCE_DEFAULT = 5,
+};
+
+enum { CONFIG_SYNONYMS_MAX = 12 };
+
+struct config_synonym {
+    const char *name;
+    const char *value; /* NULL when there is none or it is sensitive */
+    enum config_source source;
+};
+
+/* Strings are valid until the settings change or the visitor's arena is freed. */
+struct config_view {
+    const struct setting_def *def;
+    const char *name;
+    const char *value; /* NULL when there is none or it is sensitive */
+    enum config_source source;
+    bool read_only;
+    bool sensitive;
+    /* 1 boolean, 2 string, 3 int, 4 short, 5 long, 6 double, 7 list, 8 class, 9 password */
+    int8_t type;
+    /* The values from all sources, in order of precedence. */
+    struct config_synonym synonyms[CONFIG_SYNONYMS_MAX];
+    int synonym_count;
+};
+
+struct config_visitor {
+    void (*visit)(void *ctx, const struct config_view *view);
+    void *ctx;
+    struct arena *arena; /* holds values that had to be reformatted */
+};
+
+/* Returns a topic's override of `name`, or NULL. A NULL callback means no overrides. */
+typedef const char *(*config_override_of)(void *ctx, const char *name);
+
+/* These visit the entries of a DescribeConfigs result for this broker, for the cluster-wide dynamic
+ * defaults and for a topic. Internal settings appear only when set. Source: Kafka's ConfigHelper.
+ */
+void broker_configs_describe(const struct broker_settings *bs,
+                             const struct config_visitor *visitor);
+void cluster_configs_describe(const struct broker_settings *bs,
+                              const struct config_visitor *visitor);
+void topic_configs_describe(const struct broker_settings *bs, config_override_of override_of,
+                            void *ctx, const struct config_visitor *visitor);
+/* The public topic settings in name order, as CreateTopics reports them for a topic without
+ * overrides. Returns false past the last one. */
+bool topic_config_default_at(const struct broker_settings *bs, size_t index,
+                             struct config_view *out);
+
+/* The description, with a note if the setting is not implemented. Valid as long as `arena`. */
+const char *setting_documentation(const struct setting_def *def, struct arena *arena);
+/* Emits the text of --help=settings line by line, without newlines. */
+void broker_settings_help(const struct broker_settings *bs,
+                          void (*line)(void *ctx, const char *line), void *ctx);
+/* Appends the same content to a manual page (common/base/manpage.h). */
+void broker_settings_man(const struct broker_settings *bs, struct bytes *to);
+
+/* compression.type. Values from 0 up are the codec ids in a record batch's attributes. */
+enum topic_compression {
+    TOPIC_COMPRESSION_PRODUCER = -1, /* keep the producer's codec */
+    TOPIC_COMPRESSION_NONE = 0,
+    TOPIC_COMPRESSION_GZIP = 1,
+    TOPIC_COMPRESSION_SNAPPY = 2,
+    TOPIC_COMPRESSION_LZ4 = 3,
+    TOPIC_COMPRESSION_ZSTD = 4,
+};
+
+/* A topic's effective settings. Fields are named after Kafka's topic settings. */
+struct topic_settings {
+    bool cleanup_delete; /* cleanup.policy */
+    bool cleanup_compact;
+    enum topic_compression compression_type;
+    int32_t compression_gzip_level; /* -1 is zlib's default */
+    int32_t compression_lz4_level;
+    int32_t compression_zstd_level;
+    int64_t delete_retention_ms;
+    int64_t file_delete_delay_ms;
+    int64_t flush_messages; /* defaults to 1; Apache Kafka's default is 9223372036854775807 */
+    int64_t flush_ms;
+    int32_t index_interval_bytes;
+    int64_t max_compaction_lag_ms;
+    int32_t max_decompressed_message_bytes; /* of one record */
+    int32_t max_message_bytes;
+    int64_t message_timestamp_after_max_ms;
+    int64_t message_timestamp_before_max_ms;
+    bool log_append_time; /* message.timestamp.type */
+    double min_cleanable_dirty_ratio;
+    int64_t min_compaction_lag_ms;
+    int32_t min_insync_replicas;
+    int64_t retention_bytes; /* -1: no limit */
+    int64_t retention_ms;    /* -1: no limit */
+    int32_t segment_bytes;
+    int32_t segment_index_bytes;
+    int64_t segment_jitter_ms;
+    int64_t segment_ms;
+};
+
+/* An override that does not parse (written by another version) is treated as unset. */
+struct topic_settings topic_settings_resolve(const struct broker_settings *bs,
+                                             config_override_of override_of, void *ctx);
+/* Validates a topic override. Returns ERR_NOT_FOUND for an unknown name, ERR_INVALID for a
+ * malformed or out-of-range value, and ERR_UNSUPPORTED for a non-default value of an unsupported
+ * setting. `text` never contains a password. */
+enum err topic_setting_check(const struct broker_settings *bs, const char *name, const char *value,
+                             struct err_text *text);
+/* Checks the constraints between one topic's settings (LogConfig.validate). */
+enum err topic_settings_check(const struct topic_settings *settings, struct err_text *text);
+/* The value for a topic without an override; NULL if the name is unknown or has no value. Valid
+ * until the next check or refresh of `bs`. */
+const char *topic_setting_default(const struct broker_settings *bs, const char *name);
+bool topic_setting_is_list(const struct broker_settings *bs, const char *name);
+bool topic_setting_is_ignored(const struct broker_settings *bs, const char *name);
+bool broker_setting_is_list(const struct broker_settings *bs, const char *name);
+
+#endif

@@ -1,0 +1,75 @@
+/* The canonical text of a value: what Kafka reports after parsing and printing it again. */
+#include <inttypes.h>
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/config/config_internal.h"
+
+/* The format of Java's Double.toString: the fewest digits that identify the value, at least one
+ * decimal, and an exponent outside [0.001, 10000000). */
+static const char *format_double(double value, struct arena *arena)
+{
+    char text[32];
+    int decimals = 0;
+    do {
+        snprintf(text, sizeof text, "%.*e", decimals, value);
+    } while (islessgreater(strtod(text, NULL), value) && ++decimals <= 16);
+    int mantissa_size = (int)strcspn(text, "e");
+    int exponent = (int)strtol(text + mantissa_size + 1, NULL, 10);
+    if (exponent >= -3 && exponent < 7) {
+        return arena_printf(arena, "%.*f", decimals > exponent ? decimals - exponent : 1, value);
+    }
+    return arena_printf(arena, "%.*s%sE%d", mantissa_size, text, decimals == 0 ? ".0" : "",
+                        exponent);
+}
+
+/* A list of choices is a set, so repeated items are dropped from it. */
+static const char *format_list(struct setting_list list, bool is_set, struct arena *arena)
+{
+    struct bytes joined = {0};
+    for (size_t i = 0; i < list.count; i++) {
+        bool repeated = false;
+        for (size_t k = i; is_set && !repeated && k > 0; k--) {
+            repeated = strcmp(list.items[k - 1], list.items[i]) == 0;
+        }
+        if (!repeated) {
+            bytes_printf(&joined, "%s%s", i > 0 ? "," : "", list.items[i]);
+        }
+    }
+    const char *text = joined.size > 0 ? arena_strdup(arena, (const char *)joined.data) : "";
+    bytes_free(&joined);
+    return text;
+}
+
+const char *setting_canonical(const struct setting_def *def, const char *text, struct arena *arena)
+{
+    struct setting_value value;
+    if (setting_parse(def, text, &value, NULL) != ERR_NONE) {
+        return text;
+    }
+    switch (def->type) {
+    case SETTING_BOOL:
+        text = value.flag ? "true" : "false";
+        break;
+    case SETTING_SHORT:
+    case SETTING_INT:
+    case SETTING_LONG:
+        text = arena_printf(arena, "%" PRId64, value.number);
+        break;
+    case SETTING_DOUBLE:
+        text = format_double(value.real, arena);
+        break;
+    case SETTING_LIST:
+        text = format_list(value.list, def->choices != NULL, arena);
+        break;
+    case SETTING_STRING:
+    case SETTING_CLASS:
+    case SETTING_PASSWORD:
+        text = arena_strdup(arena, value.string);
+        break;
+    }
+    setting_value_free(&value);
+    return text;
+}

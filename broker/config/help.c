@@ -1,0 +1,134 @@
+/* Generates --help=settings and the settings sections of the manual page from the tables. */
+#include "broker/config/broker_config.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/manpage.h"
+
+enum { HELP_COLUMNS = 96, HELP_INDENT = 4 };
+
+/* Emits `text` indented and wrapped at spaces. */
+static void wrap(const char *text, void (*line)(void *ctx, const char *line), void *ctx)
+{
+    char out[HELP_COLUMNS + 1];
+    while (*text != '\0') {
+        size_t width = HELP_COLUMNS - HELP_INDENT;
+        size_t size = strlen(text);
+        if (size > width) {
+            size = width;
+            while (size > 0 && text[size] != ' ') {
+                size--;
+            }
+            size = size > 0 ? size : width;
+        }
+        snprintf(out, sizeof out, "%*s%.*s", HELP_INDENT, "", (int)size, text);
+        line(ctx, out);
+        text += size;
+        text += strspn(text, " ");
+    }
+}
+
+/* "log.dirs = ./data  (list: directories)" */
+static void head_of(const struct setting_def *def, char *out, size_t size)
+{
+    char expected[128];
+    const char *shown = def->default_text != NULL ? def->default_text : "";
+    setting_expected(def, expected, sizeof expected);
+    snprintf(out, size, "%s = %s%s(%s: %s)", def->name, shown, shown[0] != '\0' ? "  " : " ",
+             setting_type_name(def->type), expected);
+}
+
+const char *setting_documentation(const struct setting_def *def, struct arena *arena)
+{
+    if (def->effect == EFFECT_UNSUPPORTED) {
+        return arena_printf(arena, "%s Barnabas accepts only the default: %s.", def->doc,
+                            def->unsupported_reason);
+    }
+    return def->effect == EFFECT_IGNORED
+               ? arena_printf(arena, "%s Barnabas ignores this setting.", def->doc)
+               : def->doc;
+}
+
+/* "[CLASS, UPDATE MODE] Description." */
+static const char *body_of(const struct setting_def *def, bool of_topic, struct arena *arena)
+{
+    static const char *const CLASSES[] = {[EFFECT_IMPLEMENTED] = "implemented",
+                                          [EFFECT_IGNORED] = "ignored",
+                                          [EFFECT_UNSUPPORTED] = "unsupported"};
+    const char *mode = of_topic                               ? "per-topic"
+                       : def->flags & SETTING_DYNAMIC_CLUSTER ? "cluster-wide"
+                       : def->flags & SETTING_DYNAMIC_BROKER  ? "per-broker"
+                                                              : "read-only";
+    return arena_printf(arena, "[%s, %s%s] %s", CLASSES[def->effect], mode,
+                        def->flags & SETTING_INTERNAL ? ", internal" : "",
+                        def->effect == EFFECT_IGNORED ? def->doc
+                                                      : setting_documentation(def, arena));
+}
+
+/* Output goes to `page` if it is set, and to `line` otherwise. */
+struct output {
+    struct bytes *page;
+    void (*line)(void *ctx, const char *line);
+    void *ctx;
+};
+
+static void write_table(const struct settings_table *table, bool of_topic, const struct output *out)
+{
+    static const enum setting_effect ORDER[] = {EFFECT_IMPLEMENTED, EFFECT_UNSUPPORTED,
+                                                EFFECT_IGNORED};
+    struct arena arena = {0};
+    for (size_t k = 0; k < sizeof ORDER / sizeof ORDER[0]; k++) {
+        for (size_t i = 0; i < settings_table_count(table); i++) {
+            const struct setting_def *def = settings_table_at(table, i);
+            if (def->effect != ORDER[k]) {
+                continue;
+            }
+            char head[512];
+            head_of(def, head, sizeof head);
+            if (out->page != NULL) {
+                man_term(out->page, head, body_of(def, of_topic, &arena));
+            } else {
+                out->line(out->ctx, head);
+                wrap(body_of(def, of_topic, &arena), out->line, out->ctx);
+            }
+        }
+    }
+    arena_free(&arena);
+}
+
+static const char BROKER_INTRO[] =
+    "Settings are listed by class. Implemented settings take effect. Unsupported settings ask for "
+    "security, a policy, a limit or a data guarantee that Barnabas does not provide, so a value "
+    "other than the default is an error. Ignored settings tune Kafka's internals or features that "
+    "Barnabas does not offer; they are accepted and listed in one log line at startup. Read-only "
+    "settings need a restart; kafka-configs can change the others per broker or cluster-wide.";
+static const char TOPIC_INTRO[] =
+    "Set these when creating a topic, or later with kafka-configs. A topic without its own value "
+    "uses the corresponding broker setting.";
+
+void broker_settings_help(const struct broker_settings *bs,
+                          void (*line)(void *ctx, const char *line), void *ctx)
+{
+    const struct output out = {.line = line, .ctx = ctx};
+    line(ctx, "BROKER SETTINGS");
+    wrap(BROKER_INTRO, line, ctx);
+    line(ctx, "");
+    write_table(bs->broker_table, false, &out);
+    line(ctx, "");
+    line(ctx, "TOPIC SETTINGS");
+    wrap(TOPIC_INTRO, line, ctx);
+    line(ctx, "");
+    write_table(bs->topic_table, true, &out);
+}
+
+void broker_settings_man(const struct broker_settings *bs, struct bytes *to)
+{
+    const struct output out = {.page = to};
+    man_text(to, BROKER_INTRO);
+    bytes_printf(to, ".na\n"); /* lines filled by one Java class name cannot be justified */
+    write_table(bs->broker_table, false, &out);
+    man_heading(to, "TOPIC SETTINGS");
+    man_text(to, TOPIC_INTRO);
+    write_table(bs->topic_table, true, &out);
+}

@@ -1,0 +1,63 @@
+/* Macros for the rows of table_*.c. The range 0, 0 means the full range of the type.
+ *
+ * Every row is in one of three classes:
+ *   IMPLEMENTED          The broker acts on the value.
+ *   IGNORED              The value tunes Kafka's internals, or a feature that cannot be used here
+ *                        (clients get an error, or the setting that enables it is unsupported).
+ *                        Reclassify a feature's rows when implementing the feature.
+ *   UNSUPPORTED(reason)  A value other than the default asks for security, a policy, a limit or a
+ *                        data guarantee that the broker would not provide, and is rejected. */
+#ifndef BROKER_CONFIG_TABLE_MACROS_H
+#define BROKER_CONFIG_TABLE_MACROS_H
+
+#include "common/base/config.h"
+
+enum {
+    PER_BROKER = SETTING_DYNAMIC_BROKER,
+    LISTENER = SETTING_SCOPED, /* also accepted as listener.name.LISTENER[.MECHANISM].NAME */
+    CLUSTER = SETTING_DYNAMIC_BROKER | SETTING_DYNAMIC_CLUSTER,
+    HIDDEN = SETTING_INTERNAL,
+    ANY_CASE = SETTING_ANY_CASE,
+    OURS = SETTING_OURS,
+    UNLISTED = SETTING_UNLISTED,
+};
+
+#define NO_AUTHENTICATION    "clients are not authenticated"
+#define NO_AUTHORIZER        "there is no authorizer, so every client has full access"
+#define NO_CONNECTION_QUOTAS "the only configurable connection limit is max.connections.per.ip"
+#define NO_PLUGINS           "Java plug-ins cannot be loaded"
+#define NO_TIERED_STORAGE    "there is no tiered storage, so only local segments are served"
+#define NO_TLS               "connections do not use TLS"
+
+#define ROW_IMPLEMENTED         .effect = EFFECT_IMPLEMENTED
+#define ROW_IGNORED             .effect = EFFECT_IGNORED
+#define ROW_UNSUPPORTED(reason) .effect = EFFECT_UNSUPPORTED, .unsupported_reason = (reason)
+
+#define ROW(name_, type_, default_, effect_, flags_, doc_)                                         \
+    .name = (name_), .type = SETTING_##type_, .default_text = (default_), ROW_##effect_,           \
+    .flags = (flags_), .doc = (doc_)
+
+#define TEXT(name, type, default_text, effect, flags, doc)                                         \
+    {                                                                                              \
+        ROW(name, type, default_text, effect, flags, doc), .unit = ""                              \
+    }
+#define CHOICE(name, type, default_text, choices_, effect, flags, doc)                             \
+    {                                                                                              \
+        ROW(name, type, default_text, effect, flags, doc), .unit = "", .choices = (choices_)       \
+    }
+#define NUMBER(name, type, default_text, min_, max_, unit_, effect, flags, doc)                    \
+    {                                                                                              \
+        ROW(name, type, default_text, effect, flags, doc), .unit = (unit_), .min = (min_),         \
+                                                           .max = (max_)                           \
+    }
+#define REAL(name, default_text, min_, max_, unit_, effect, flags, doc)                            \
+    {                                                                                              \
+        ROW(name, DOUBLE, default_text, effect, flags, doc),                                       \
+            .unit = (unit_), .double_min = (min_), .double_max = (max_)                            \
+    }
+#define END_OF_TABLE                                                                               \
+    {                                                                                              \
+        .name = NULL                                                                               \
+    }
+
+#endif

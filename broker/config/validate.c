@@ -1,0 +1,167 @@
+/* Validation of single values, including the rule that an unsupported setting keeps its default.
+ * Naming a setting here does not implement it, so the lint does not count this file as a reader. */
+#include "broker/config/broker_config.h"
+
+#include <string.h>
+
+#include "broker/config/config_internal.h"
+#include "common/base/assert.h"
+
+/* "PARTITION:BROKER" */
+static bool is_replica(const char *item)
+{
+    size_t partition = strspn(item, "0123456789");
+    const char *broker = item + partition + (item[partition] == ':');
+    size_t size = strspn(broker, "0123456789");
+    return partition > 0 && broker > item + partition && size > 0 && broker[size] == '\0';
+}
+
+static bool is_replica_list(const struct setting_value *value)
+{
+    for (size_t i = 0; i < value->list.count; i++) {
+        const char *item = value->list.items[i];
+        if (item[0] != '\0' && !is_replica(item)) {
+            return value->list.count == 1 && strcmp(item, "*") == 0;
+        }
+    }
+    return true;
+}
+
+static bool includes_classic(const struct setting_value *value)
+{
+    for (size_t i = 0; i < value->list.count; i++) {
+        if (strcmp(value->list.items[i], "classic") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_nonzero(const struct setting_value *value)
+{
+    return value->number != 0;
+}
+
+static bool is_positive_real(const struct setting_value *value)
+{
+    return value->real > 0;
+}
+
+static bool is_plaintext(const struct setting_value *value)
+{
+    return strcmp(value->string, "PLAINTEXT") == 0;
+}
+
+/* Constraints that a row's type, range and choices cannot express. */
+static const struct {
+    const char *name;
+    bool (*is_valid)(const struct setting_value *value);
+    const char *expected;
+} CONSTRAINTS[] = {
+    {"follower.replication.throttled.replicas", is_replica_list, "PARTITION:BROKER,... or *"},
+    {"group.coordinator.rebalance.protocols", includes_classic, "a list that includes classic"},
+    {"leader.replication.throttled.replicas", is_replica_list, "PARTITION:BROKER,... or *"},
+    {"log.cleaner.io.max.bytes.per.second", is_positive_real, "a rate above 0"},
+    {"log.retention.hours", is_nonzero, "1 or more, or -1 for no limit"},
+    {"log.retention.minutes", is_nonzero, "1 or more, or -1 for no limit"},
+    {"log.retention.ms", is_nonzero, "1 or more, or -1 for no limit"},
+    {"security.inter.broker.protocol", is_plaintext, "PLAINTEXT: TLS and SASL are not implemented"},
+};
+
+/* An empty value requests nothing either, and configuration templates often produce one. */
+static bool is_default_or_empty(const struct setting_def *def, const char *value)
+{
+    struct arena arena = {0};
+    const char *canonical = setting_canonical(def, value, &arena);
+    bool result = canonical[0] == '\0' ||
+                  (def->default_text != NULL && strcmp(canonical, def->default_text) == 0);
+    arena_free(&arena);
+    return result;
+}
+
+/* `name` is the name as the user wrote it, which may have a listener prefix. */
+static enum err check_value(const struct setting_def *def, const char *name, const char *value,
+                            struct err_text *text)
+{
+    struct setting_value parsed;
+    enum err error = setting_parse(def, value, &parsed, text);
+    for (size_t i = 0; i < sizeof CONSTRAINTS / sizeof CONSTRAINTS[0] && error == ERR_NONE; i++) {
+        if (strcmp(CONSTRAINTS[i].name, def->name) == 0 && !CONSTRAINTS[i].is_valid(&parsed)) {
+            err_set(text, "%s: '%.100s' is not valid (expected %s)", name, value,
+                    CONSTRAINTS[i].expected);
+            error = ERR_INVALID;
+        }
+    }
+    setting_value_free(&parsed);
+    if (error == ERR_NONE && def->effect == EFFECT_UNSUPPORTED &&
+        !is_default_or_empty(def, value)) {
+        err_set(text,
+                "%.150s is not supported by this version of Barnabas: %s; remove the setting to "
+                "run without it",
+                name, def->unsupported_reason);
+        return ERR_UNSUPPORTED;
+    }
+    return error;
+}
+
+static enum err check_in_table(const struct settings_table *table, const char *kind,
+                               const char *name, const char *value, struct err_text *text)
+{
+    const struct setting_def *def = settings_table_resolve(table, name);
+    if (def != NULL) {
+        return check_value(def, name, value, text);
+    }
+    const char *nearest = settings_table_nearest(table, name);
+    if (nearest != NULL) {
+        err_set(text, "unknown %s setting '%.100s': did you mean '%s'?", kind, name, nearest);
+    } else {
+        err_set(text, "unknown %s setting '%.100s'", kind, name);
+    }
+    return ERR_NOT_FOUND;
+}
+
+enum err topic_setting_check(const struct broker_settings *bs, const char *name, const char *value,
+                             struct err_text *text)
+{
+    return check_in_table(bs->topic_table, "topic", name, value, text);
+}
+
+enum err broker_settings_override_check(const struct broker_settings *bs, const char *name,
+                                        enum setting_layer layer, const char *value,
+                                        struct err_text *text)
+{
+    enum err error = check_in_table(bs->broker_table, "broker", name, value, text);
+    if (error != ERR_NONE) {
+        return error;
+    }
+    const struct setting_def *def = settings_table_resolve(bs->broker_table, name);
+    ASSERT(def != NULL && layer < SETTING_LAYERS);
+    if (!(def->flags & SETTING_DYNAMIC_BROKER)) {
+        err_set(text,
+                "%.150s cannot be changed dynamically: change it in the broker's configuration "
+                "file and restart it",
+                name);
+        return ERR_INVALID;
+    }
+    if (layer == SETTING_LAYER_CLUSTER && !(def->flags & SETTING_DYNAMIC_CLUSTER)) {
+        err_set(text, "%.150s cannot be set cluster-wide: specify a broker id", name);
+        return ERR_INVALID;
+    }
+    return ERR_NONE;
+}
+
+enum err broker_settings_check_values(const struct broker_settings *bs, struct err_text *text)
+{
+    for (size_t i = 0; i < settings_count(bs->values); i++) {
+        struct setting_info info = settings_info(bs->values, i);
+        if (info.source == SETTING_FROM_DEFAULT) {
+            continue;
+        }
+        enum err error = check_value(info.def, info.name, info.text, text);
+        if (error != ERR_NONE) {
+            err_wrap(text, "%s", info.origin);
+            return error;
+        }
+    }
+    return ERR_NONE;
+}

@@ -1,0 +1,421 @@
+/* One partition's change: who leads it, who is in its ISR and who holds it, as one record.
+ *
+ * Happy path: somebody wants another ISR or other replicas, or a broker comes or goes -> a
+ * reassignment that this completes is completed -> the leader is elected from the ISR that is
+ * wanted -> one PartitionChangeRecord says what differs, and nothing is written when nothing does.
+ *
+ * The leader stays if it may (in a preferred election: unless the first replica may lead); else the
+ * first replica, in the order of assignment, that is in the ISR and may lead; else, where the ISR
+ * is to be empty, the first that is eligible (KIP-966: see eligible_leaders.c) and may lead, alone in the ISR;
+ * else, where nobody is eligible either, who led last; else, in an unclean election, the first
+ * replica that is alive at all, with its directory if there is one, and not one that is only being
+ * added if there is another; else nobody. The last two are alone in the ISR and recovering. Kafka's
+ * PartitionChangeBuilder has the same rules, but for newcomers: they come first in the assignment,
+ * and it takes them with the little they have copied. Without the feature of KIP-966 the last
+ * member of an ISR stays in it. When a replica leaves the assignment the leader epoch rises even if
+ * the leader stays: whatever that replica still sends is of another time.
+ *
+ * DIRECTORIES (KIP-858). A replica may lead while its broker has the directory that metadata says
+ * holds it: a broker that comes back with an empty disk does not lead what it has lost, while
+ * others may have more, nor does it join an ISR before it has said where its replica is now.
+ * Whoever is elected unclean begins with what it has: metadata is then brought in line with the
+ * directories the broker has. Where nobody else has a replica its broker may say that another
+ * directory holds it now (assign_directories.c). */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "broker/controller/controller_internal.h"
+#include "common/base/config.h"
+#include "common/wire/messages.h"
+
+bool broker_active(const struct image *image, int32_t broker_id)
+{
+    const struct image_broker *broker = image_broker(image, broker_id);
+    return broker != NULL && !broker->fenced && !broker->in_controlled_shutdown;
+}
+
+struct ids_text ids_text(struct image_ids ids)
+{
+    struct ids_text out = {"nobody"};
+    size_t used = 0;
+    for (int32_t i = 0; i < ids.count && used < sizeof out.text; i++) {
+        used += (size_t)snprintf(out.text + used, sizeof out.text - used, "%s%" PRId32,
+                                 i == 0 ? "" : ",", ids.ids[i]);
+    }
+    return out;
+}
+
+bool ids_hold_all(struct image_ids ids, struct image_ids of)
+{
+    for (int32_t i = 0; i < of.count; i++) {
+        if (!ids_hold(ids, of.ids[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+struct image_ids ids_without(struct arena *arena, struct image_ids ids, struct image_ids those)
+{
+    int32_t *left = arena_array(arena, (size_t)ids.count + 1, sizeof *left);
+    int32_t count = 0;
+    for (int32_t i = 0; i < ids.count; i++) {
+        if (!ids_hold(those, ids.ids[i])) {
+            left[count++] = ids.ids[i];
+        }
+    }
+    ASSERT(count <= ids.count);
+    return (struct image_ids){left, count};
+}
+
+bool unclean_allowed(const struct controller *controller, const struct image_topic *topic)
+{
+    static const char key[] = "unclean.leader.election.enable";
+    const struct controller_settings_hooks *hooks = &controller->config.settings;
+    const struct image *image = controller->image;
+    ASSERT(image != NULL && topic != NULL);
+    const char *value = image_config_value(image, IMAGE_RESOURCE_TOPIC, topic->name, key);
+    if (value == NULL) {
+        value = image_config_value(image, IMAGE_RESOURCE_BROKER, "", key);
+    }
+    if (value == NULL && hooks->default_value != NULL) {
+        value = hooks->default_value(hooks->ctx, IMAGE_RESOURCE_TOPIC, key);
+    }
+    static const struct setting_def def = {.name = key, .type = SETTING_BOOL};
+    struct setting_value parsed;
+    return value != NULL && setting_parse(&def, value, &parsed, NULL) == ERR_NONE && parsed.flag;
+}
+
+struct partition_change partition_change_of(struct controller *controller,
+                                            const struct image_topic *topic,
+                                            const struct image_partition *partition,
+                                            struct arena *arena)
+{
+    ASSERT(topic != NULL && partition != NULL && arena != NULL);
+    return (struct partition_change){
+        .controller = controller,
+        .topic = topic,
+        .partition = partition,
+        .election = ELECT_ONLINE,
+        .leaving = NOBODY,
+        .returning = NOBODY,
+        .heir = NOBODY,
+        .isr = partition->isr,
+        .recovery = partition->recovery,
+        .replicas = partition->replicas,
+        .adding = partition->adding,
+        .removing = partition->removing,
+        .unclean = NOBODY,
+        .min_isr = elr_min_isr(controller, controller->image, topic->name),
+        .elr = partition->elr,
+        .arena = arena,
+    };
+}
+
+/* ---- directories ---- */
+
+struct uuid directory_of(const struct image *image, int32_t broker_id)
+{
+    const struct image_broker *broker = image_broker(image, broker_id);
+    ASSERT(broker != NULL);
+    bool one = broker->log_dir_count == 1 && broker->cordoned_log_dir_count == 0;
+    return one ? broker->log_dirs[0] : uuid_from_number(DIRECTORY_UNASSIGNED);
+}
+
+bool uuids_hold(const struct uuid *ids, int32_t count, const struct uuid *id)
+{
+    for (int32_t i = 0; i < count; i++) {
+        if (uuid_equal(&ids[i], id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int32_t place_of(struct image_ids ids, int32_t id)
+{
+    for (int32_t i = 0; i < ids.count; i++) {
+        if (ids.ids[i] == id) {
+            return i;
+        }
+    }
+    return -1;
+}
+
+/* Whether the broker has the directory that holds its replica, or nobody knows better. */
+static bool has_directory(const struct partition_change *change, int32_t id)
+{
+    int32_t place = place_of(change->partition->replicas, id);
+    const struct image_broker *broker = image_broker(change->controller->image, id);
+    return place >= 0 && broker != NULL &&
+           image_has_directory(broker, &change->partition->directories[place]);
+}
+
+/* ---- election ---- */
+
+static bool may_lead(const struct partition_change *change, int32_t id)
+{
+    return id != NOBODY && id != change->leaving &&
+           (id == change->returning || broker_active(change->controller->image, id));
+}
+
+static bool may_lead_with_its_own(const struct partition_change *change, int32_t id)
+{
+    return may_lead(change, id) && has_directory(change, id);
+}
+
+/* Once the feature is no longer wanted nobody notes who loses what it had, nor does the high
+ * watermark wait for that: who was eligible then counts where the ISR was empty already only. */
+static bool may_lead_clean(const struct partition_change *change, int32_t id)
+{
+    bool eligible = change->isr.count == 0 &&
+                    (change->partition->isr.count == 0 || elr_enabled(change->controller->image));
+    return ids_hold(eligible ? change->elr : change->isr, id) && may_lead_with_its_own(change, id);
+}
+
+/* Who is being added has what it has copied so far, perhaps nothing. */
+static bool may_lead_unless_new(const struct partition_change *change, int32_t id)
+{
+    return may_lead_with_its_own(change, id) && !ids_hold(change->adding, id);
+}
+
+static bool may_lead_as_last_known(const struct partition_change *change, int32_t id)
+{
+    struct image_ids last = change->partition->last_known_elr;
+    return last.count == 1 && last.ids[0] == id && change->isr.count == 0 &&
+           change->elr.count == 0 && elr_enabled(change->controller->image) &&
+           may_lead_with_its_own(change, id);
+}
+
+static int32_t first_that(const struct partition_change *change,
+                          bool (*may)(const struct partition_change *change, int32_t id))
+{
+    for (int32_t i = 0; i < change->replicas.count; i++) {
+        if (may(change, change->replicas.ids[i])) {
+            return change->replicas.ids[i];
+        }
+    }
+    return NOBODY;
+}
+
+bool partition_change_begins_empty(const struct partition_change *change,
+                                   const struct image_partition *after)
+{
+    return after->leader != NOBODY && !has_directory(change, after->leader);
+}
+
+bool partition_change_starved(const struct partition_change *change,
+                              const struct image_partition *after)
+{
+    bool starved = false;
+    for (int32_t i = 0; i < after->replicas.count && after->leader == NOBODY; i++) {
+        int32_t id = after->replicas.ids[i];
+        bool held = ids_hold(after->isr, id) || ids_hold(after->elr, id) ||
+                    ids_hold(after->last_known_elr, id);
+        starved = starved || (held && may_lead(change, id) && !has_directory(change, id));
+    }
+    return starved;
+}
+
+static void begin_alone(struct partition_change *change, struct image_partition *after)
+{
+    ASSERT(after->leader != NOBODY);
+    after->isr.ids = arena_dup(change->arena, &after->leader, sizeof after->leader);
+    after->isr.count = 1;
+}
+
+/* Fills leader, ISR, ELR and recovery of `after`. */
+static void elect(struct partition_change *change, struct image_partition *after)
+{
+    int32_t preferred = change->replicas.ids[0];
+    if (may_lead_clean(change, change->heir)) {
+        after->leader = change->heir;
+    } else if (change->election == ELECT_PREFERRED && may_lead_clean(change, preferred)) {
+        after->leader = preferred;
+    } else if (!may_lead_clean(change, after->leader)) {
+        after->leader = first_that(change, may_lead_clean);
+    }
+    if (after->leader != NOBODY && change->isr.count == 0) {
+        begin_alone(change, after);
+        after->elr = ids_without(change->arena, change->elr, after->isr);
+    }
+    if (after->leader == NOBODY) {
+        after->leader = first_that(change, may_lead_as_last_known);
+        if (after->leader == NOBODY && change->election == ELECT_UNCLEAN) {
+            after->leader = first_that(change, may_lead_unless_new);
+        }
+        if (after->leader == NOBODY && change->election == ELECT_UNCLEAN) {
+            after->leader = first_that(change, may_lead_with_its_own);
+        }
+        if (after->leader == NOBODY && change->election == ELECT_UNCLEAN) {
+            after->leader = first_that(change, may_lead);
+        }
+        if (after->leader != NOBODY) {
+            begin_alone(change, after);
+            after->elr.count = 0; /* what they hold may be another history now */
+            after->recovery = IMAGE_RECOVERING;
+        }
+    }
+    ASSERT(after->leader == NOBODY || may_lead(change, after->leader));
+    ASSERT(after->leader == NOBODY || ids_hold(after->isr, after->leader));
+}
+
+/* Whoever is elected alone may be all that a reassignment waited for: if the others never come back
+ * nobody asks for another ISR, and it would not end. */
+static void complete_when_elected(struct partition_change *change, struct image_partition *after)
+{
+    if (after->leader == NOBODY || !reassigning(after)) {
+        return;
+    }
+    change->isr = after->isr;
+    reassign_complete(change);
+    if (change->adding.count == 0 && change->removing.count == 0) {
+        after->elr = ids_without(change->arena, after->elr, after->removing);
+        after->isr = change->isr;
+        after->replicas = change->replicas;
+        after->adding.count = 0;
+        after->removing.count = 0;
+    }
+    ASSERT(ids_hold(after->isr, after->leader));
+}
+
+/* ---- the record ---- */
+
+/* True when metadata is to name other directories than it does, or those of other replicas: `to`
+ * gets all of them as they are. */
+static bool directories_differ(const struct partition_change *change,
+                               const struct image_partition *after, struct uuid *to)
+{
+    const struct image_partition *before = change->partition;
+    bool differ = !ids_equal(before->replicas, after->replicas);
+    ASSERT(before->directories != NULL);
+    for (int32_t i = 0; i < after->replicas.count; i++) {
+        int32_t id = after->replicas.ids[i];
+        int32_t place = place_of(before->replicas, id);
+        bool begins = id == after->leader && id != before->leader;
+        if (place < 0 || (begins && !has_directory(change, id))) {
+            to[i] = directory_of(change->controller->image, id);
+            differ = true;
+        } else {
+            to[i] = before->directories[place];
+        }
+    }
+    return differ;
+}
+
+static int32_t *copy_of(struct arena *arena, struct image_ids ids)
+{
+    int32_t *copy = arena_array(arena, (size_t)ids.count + 1, sizeof *copy);
+    for (int32_t i = 0; i < ids.count; i++) {
+        copy[i] = ids.ids[i];
+    }
+    return copy;
+}
+
+/* An array field names these ids when they differ from those before. */
+#define PUT_IDS(field, now, before)                                                                \
+    if (!ids_equal(now, before)) {                                                                 \
+        (field).items = copy_of(change->arena, now);                                               \
+        (field).count = (now).count;                                                               \
+    }
+
+static void put_record(const struct partition_change *change, const struct image_partition *after,
+                       struct record_list *records)
+{
+    const struct image_partition *before = change->partition;
+    int16_t version = partition_version(change->controller->image);
+    struct partition_change_record record;
+    wire_defaults(&wire_partition_change_record, &record);
+    record.partition_id = before->partition;
+    record.topic_id = change->topic->id;
+    if (after->leader_epoch != before->leader_epoch) {
+        record.leader = after->leader;
+    }
+    PUT_IDS(record.isr, after->isr, before->isr)
+    PUT_IDS(record.replicas, after->replicas, before->replicas)
+    PUT_IDS(record.adding_replicas, after->adding, before->adding)
+    PUT_IDS(record.removing_replicas, after->removing, before->removing)
+    if (after->recovery != before->recovery) {
+        record.leader_recovery_state = (int8_t)after->recovery;
+    }
+    struct uuid *directories =
+        arena_array(change->arena, (size_t)after->replicas.count, sizeof *directories);
+    if (version >= PARTITION_VERSION_DIRECTORIES &&
+        directories_differ(change, after, directories)) {
+        record.directories.items = directories;
+        record.directories.count = after->replicas.count;
+    }
+    if (version >= PARTITION_VERSION_ELR) {
+        PUT_IDS(record.eligible_leader_replicas, after->elr, before->elr)
+        PUT_IDS(record.last_known_elr, after->last_known_elr, before->last_known_elr)
+    }
+    record_list_add(records, RECORD_PARTITION_CHANGE, version, &record);
+}
+
+static void note(const struct partition_change *change, const struct image_partition *after)
+{
+    const struct image_partition *before = change->partition;
+    const struct trace *trace = controller_trace(change->controller);
+    if (reassigning(before) && !reassigning(after)) {
+        bool adds = ids_hold_all(after->replicas, before->adding);
+        trace_info(trace,
+                   "controller: %s-%" PRId32 ": its reassignment ends with %" PRId32
+                   " replicas, %" PRId32 " are dropped: %s",
+                   change->topic->name, before->partition, after->replicas.count,
+                   before->replicas.count - after->replicas.count,
+                   adds ? "all that were added are in the ISR" : "those that were added go again");
+    }
+    trace_debug(trace,
+                "controller: %s-%" PRId32 ": leader %" PRId32 " -> %" PRId32
+                ", ISR %s -> %s, ELR %s -> %s%s",
+                change->topic->name, before->partition, before->leader, after->leader,
+                ids_text(before->isr).text, ids_text(after->isr).text, ids_text(before->elr).text,
+                ids_text(after->elr).text,
+                after->recovery == IMAGE_RECOVERING && before->recovery != IMAGE_RECOVERING
+                    ? ", unclean"
+                    : "");
+}
+
+static bool same(const struct image_partition *a, const struct image_partition *b)
+{
+    return a->leader == b->leader && a->recovery == b->recovery && ids_equal(a->isr, b->isr) &&
+           ids_equal(a->replicas, b->replicas) && ids_equal(a->adding, b->adding) &&
+           ids_equal(a->removing, b->removing) && ids_equal(a->elr, b->elr) &&
+           ids_equal(a->last_known_elr, b->last_known_elr);
+}
+
+bool partition_change_add(struct partition_change *change, struct record_list *records,
+                          struct image_partition *after)
+{
+    const struct image_partition *before = change->partition;
+    ASSERT(before->replicas.count > 0);
+    ASSERT(change->leaving == NOBODY || change->leaving != change->returning);
+    reassign_complete(change);
+    *after = *before;
+    after->directories = NULL;
+    after->recovery = change->recovery;
+    after->replicas = change->replicas;
+    after->adding = change->adding;
+    after->removing = change->removing;
+    bool enabled = elr_enabled(change->controller->image);
+    if (enabled || change->isr.count > 0) {
+        after->isr = change->isr;
+    }
+    elr_before_election(change, after);
+    elect(change, after);
+    complete_when_elected(change, after);
+    elr_after_election(change, after);
+    if (same(before, after)) {
+        return false;
+    }
+    bool dropped = !ids_hold_all(after->replicas, before->replicas);
+    after->partition_epoch++;
+    after->leader_epoch += dropped || after->leader != before->leader;
+    put_record(change, after, records);
+    ASSERT(enabled || after->isr.count > 0 || before->isr.count == 0);
+    ASSERT(after->replicas.count > 0 && (after->leader == NOBODY || after->isr.count > 0));
+    note(change, after);
+    return true;
+}

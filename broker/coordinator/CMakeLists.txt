@@ -1,0 +1,1 @@
+module(coordinator USES replica log metadata env wire base)

@@ -1,0 +1,377 @@
+/* Members of a group: what they said of themselves, and who is who. */
+#include <string.h>
+
+#include "broker/coordinator/group_internal.h"
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+
+static bool same(const char *a, struct wire_str b)
+{
+    return b.size >= 0 && strlen(a) == (size_t)b.size && memcmp(a, b.data, (size_t)b.size) == 0;
+}
+
+static char *copy_str(struct wire_str s)
+{
+    size_t size = s.size > 0 ? (size_t)s.size : 0;
+    char *copy = mem_alloc(size + 1);
+    if (size > 0) {
+        memcpy(copy, s.data, size);
+    }
+    copy[size] = '\0';
+    return copy;
+}
+
+bool member_is(const struct member *member, struct wire_str id)
+{
+    return same(member->id, id);
+}
+
+struct member *member_find(struct group *group, struct wire_str id)
+{
+    struct member *member = NULL;
+    if (id.size >= 0) {
+        HASH_FIND(hh, group->members_by_id, id.data, (unsigned)id.size, member);
+    }
+    return member;
+}
+
+static void set_id(struct member *member, const char *id)
+{
+    member->id = mem_strdup(id);
+    HASH_ADD_KEYPTR(hh, member->group->members_by_id, member->id, (unsigned)strlen(member->id),
+                    member);
+}
+
+static void unset_id(struct member *member)
+{
+    HASH_DELETE(hh, member->group->members_by_id, member);
+    mem_free(member->id);
+}
+
+void member_rename(struct member *member, const char *id)
+{
+    unset_id(member);
+    set_id(member, id);
+}
+
+struct member *member_find_instance(struct group *group, struct wire_str instance_id)
+{
+    struct member *member = NULL;
+    if (instance_id.size >= 0) {
+        HASH_FIND(hh_instance, group->members_by_instance, instance_id.data,
+                  (unsigned)instance_id.size, member);
+    }
+    return member;
+}
+
+static void on_session_end(struct env_timer *timer)
+{
+    struct member *member = CONTAINER_OF(timer, struct member, session);
+    struct group *group = member->group;
+    if ((member->join != NULL && !member->is_new) || member->sync != NULL) {
+        member_heard(member); /* it waits for us, not we for it */
+        return;
+    }
+    trace_info(env_trace(group->at->all->env), "group %s: member %s sent no heartbeat for %d ms",
+               group->id, member->id, member->session_timeout_ms);
+    group_remove_member(group, member, "a member's session ended");
+}
+
+struct member *member_add(struct group *group, const char *id, const char *instance_id)
+{
+    struct member *member = mem_zalloc(sizeof *member);
+    member->group = group;
+    set_id(member, id);
+    if (instance_id != NULL) {
+        member->instance_id = mem_strdup(instance_id);
+        HASH_ADD_KEYPTR(hh_instance, group->members_by_instance, member->instance_id,
+                        (unsigned)strlen(instance_id), member);
+    }
+    member->client_id = mem_strdup("");
+    member->client_host = mem_strdup("");
+    member->is_new = true;
+    member->session.fire = on_session_end;
+    list_push(&group->members, &member->node);
+    group->member_count++;
+    return member;
+}
+
+/* A protocol that members of the group have, and how many: asking each member for each name would
+ * hold everybody up in a group of thousands. */
+struct protocol_count {
+    char *name;
+    int32_t members;
+    int32_t votes;
+    UT_hash_handle hh;
+};
+
+static struct protocol_count *count_of(const struct group *group, const char *name, size_t size)
+{
+    struct protocol_count *count = NULL;
+    HASH_FIND(hh, group->protocols, name, (unsigned)size, count);
+    return count;
+}
+
+/* False for a name that the member's list has had before. */
+static bool first_of_name(const struct member *member, int32_t i)
+{
+    return member_protocol(member, member->protocols[i].name) == &member->protocols[i];
+}
+
+static void count_protocols(struct member *member)
+{
+    struct group *group = member->group;
+    for (int32_t i = 0; i < member->protocol_count; i++) {
+        const char *name = member->protocols[i].name;
+        struct protocol_count *count = count_of(group, name, strlen(name));
+        if (!first_of_name(member, i)) {
+            continue;
+        }
+        if (count == NULL) {
+            count = mem_zalloc(sizeof *count);
+            count->name = mem_strdup(name);
+            HASH_ADD_KEYPTR(hh, group->protocols, count->name, (unsigned)strlen(name), count);
+        }
+        count->members++;
+    }
+}
+
+static void discount_protocols(const struct member *member)
+{
+    struct group *group = member->group;
+    for (int32_t i = 0; i < member->protocol_count; i++) {
+        const char *name = member->protocols[i].name;
+        struct protocol_count *count = count_of(group, name, strlen(name));
+        if (first_of_name(member, i) && --count->members == 0) {
+            HASH_DEL(group->protocols, count);
+            mem_free(count->name);
+            mem_free(count);
+        }
+    }
+}
+
+static void free_protocols(struct member *member)
+{
+    discount_protocols(member);
+    for (int32_t i = 0; i < member->protocol_count; i++) {
+        mem_free(member->protocols[i].name);
+        mem_free(member->protocols[i].metadata);
+    }
+    mem_free(member->protocols);
+    member->protocols = NULL;
+    member->protocol_count = 0;
+}
+
+void member_free(struct member *member)
+{
+    ASSERT(member->join == NULL && member->sync == NULL);
+    list_remove(&member->node);
+    member->group->member_count--;
+    env_timer_cancel(member->group->at->all->env, &member->session);
+    free_protocols(member);
+    mem_free(member->assignment);
+    mem_free(member->client_host);
+    mem_free(member->client_id);
+    if (member->instance_id != NULL) {
+        HASH_DELETE(hh_instance, member->group->members_by_instance, member);
+        mem_free(member->instance_id);
+    }
+    unset_id(member);
+    mem_free(member);
+}
+
+void member_set_protocols(struct member *member, const struct join_group_request *request)
+{
+    free_protocols(member);
+    int32_t count = request->protocols.count > 0 ? request->protocols.count : 0;
+    member->protocols = mem_array((size_t)count, sizeof *member->protocols);
+    member->protocol_count = count;
+    for (int32_t i = 0; i < count; i++) {
+        struct wire_bytes metadata = request->protocols.items[i].metadata;
+        int32_t size = metadata.size > 0 ? metadata.size : 0;
+        member->protocols[i].name = copy_str(request->protocols.items[i].name);
+        member->protocols[i].metadata = mem_dup(metadata.data, (size_t)size);
+        member->protocols[i].metadata_size = size;
+    }
+    count_protocols(member);
+}
+
+void member_set_protocol(struct member *member, const char *name, const uint8_t *metadata,
+                         int32_t size)
+{
+    free_protocols(member);
+    member->protocols = mem_array(1, sizeof *member->protocols);
+    member->protocol_count = 1;
+    member->protocols[0].name = mem_strdup(name);
+    member->protocols[0].metadata = mem_dup(metadata, (size_t)size);
+    member->protocols[0].metadata_size = size;
+    count_protocols(member);
+}
+
+bool member_protocols_equal(const struct member *member, const struct join_group_request *request)
+{
+    if (request->protocols.count != member->protocol_count) {
+        return false;
+    }
+    for (int32_t i = 0; i < member->protocol_count; i++) {
+        const struct member_protocol *mine = &member->protocols[i];
+        struct wire_bytes theirs = request->protocols.items[i].metadata;
+        if (!same(mine->name, request->protocols.items[i].name) ||
+            theirs.size != mine->metadata_size ||
+            (theirs.size > 0 && memcmp(theirs.data, mine->metadata, (size_t)theirs.size) != 0)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+const struct member_protocol *member_protocol(const struct member *member, const char *name)
+{
+    for (int32_t i = 0; i < member->protocol_count; i++) {
+        if (strcmp(member->protocols[i].name, name) == 0) {
+            return &member->protocols[i];
+        }
+    }
+    return NULL;
+}
+
+void member_set_assignment(struct member *member, const uint8_t *data, int32_t size)
+{
+    mem_free(member->assignment);
+    member->assignment_size = size > 0 ? size : 0;
+    member->assignment = mem_dup(data, (size_t)member->assignment_size);
+}
+
+void member_heard(struct member *member)
+{
+    struct env *env = member->group->at->all->env;
+    env_timer_after(env, &member->session, member->session_timeout_ms);
+}
+
+/* ---- ids handed out, not joined yet ---- */
+
+struct pending_member *pending_find(struct group *group, struct wire_str id)
+{
+    LIST_FOREACH(node, &group->pending_members) {
+        struct pending_member *pending = CONTAINER_OF(node, struct pending_member, node);
+        if (same(pending->id, id)) {
+            return pending;
+        }
+    }
+    return NULL;
+}
+
+static void on_pending_expired(struct env_timer *timer)
+{
+    struct pending_member *pending = CONTAINER_OF(timer, struct pending_member, expiry);
+    struct group *group = pending->group;
+    pending_free(pending);
+    group_try_complete_join(group);
+    group_forget_if_void(group);
+}
+
+void pending_add(struct group *group, const char *id, int32_t timeout_ms)
+{
+    struct pending_member *pending = mem_zalloc(sizeof *pending);
+    pending->group = group;
+    pending->id = mem_strdup(id);
+    pending->expiry.fire = on_pending_expired;
+    list_push(&group->pending_members, &pending->node);
+    struct env *env = group->at->all->env;
+    env_timer_after(env, &pending->expiry, timeout_ms);
+}
+
+void pending_free(struct pending_member *pending)
+{
+    list_remove(&pending->node);
+    env_timer_cancel(pending->group->at->all->env, &pending->expiry);
+    mem_free(pending->id);
+    mem_free(pending);
+}
+
+/* ---- protocols ---- */
+
+bool group_protocols_fit(const struct group *group, const struct join_group_request *request)
+{
+    if (group->state == GROUP_EMPTY) {
+        return true;
+    }
+    if (group->protocol_type == NULL || !same(group->protocol_type, request->protocol_type)) {
+        return false;
+    }
+    for (int32_t i = 0; i < request->protocols.count; i++) {
+        char *name = copy_str(request->protocols.items[i].name);
+        const struct protocol_count *count = count_of(group, name, strlen(name));
+        int32_t have = count != NULL ? count->members : 0;
+        mem_free(name);
+        if (have == group->member_count) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The first of the member's protocols that everyone has. */
+static struct protocol_count *vote_of(const struct group *group, const struct member *member)
+{
+    for (int32_t i = 0; i < member->protocol_count; i++) {
+        const char *name = member->protocols[i].name;
+        struct protocol_count *count = count_of(group, name, strlen(name));
+        if (count->members == group->member_count) {
+            return count;
+        }
+    }
+    UNREACHABLE("joining refused what would leave none");
+}
+
+const char *group_choose_protocol(const struct group *group)
+{
+    ASSERT(group->member_count > 0);
+    /* Most votes win, what the first member has earliest on a tie. */
+    const struct member *first = CONTAINER_OF(group->members.next, struct member, node);
+    struct protocol_count *best = NULL;
+    struct protocol_count *count;
+    struct protocol_count *next;
+    HASH_ITER(hh, group->protocols, count, next)
+    {
+        count->votes = 0;
+    }
+    LIST_FOREACH(node, &group->members) {
+        vote_of(group, CONTAINER_OF(node, struct member, node))->votes++;
+    }
+    for (int32_t i = 0; i < first->protocol_count; i++) {
+        const char *name = first->protocols[i].name;
+        count = count_of(group, name, strlen(name));
+        best = best == NULL || count->votes > best->votes ? count : best;
+    }
+    ASSERT(best != NULL && best->votes > 0);
+    return best->name;
+}
+
+int16_t group_check_member(struct group *group, struct wire_str member_id,
+                           struct wire_str instance_id, int32_t generation, struct member **out)
+{
+    struct member *member = NULL;
+    if (instance_id.size >= 0) {
+        member = member_find_instance(group, instance_id);
+        if (member == NULL) {
+            return KAFKA_UNKNOWN_MEMBER_ID;
+        }
+        if (!same(member->id, member_id)) {
+            /* Which is the newer is not known of one that was loaded: an id that was given in a
+             * rebalance is not in the log before its end. It joins anew, and is the newer then. */
+            return member->unheard ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_FENCED_INSTANCE_ID;
+        }
+    } else {
+        member = member_find(group, member_id);
+    }
+    if (member == NULL) {
+        return KAFKA_UNKNOWN_MEMBER_ID;
+    }
+    member->unheard = false;
+    if (generation != group->generation) {
+        return KAFKA_ILLEGAL_GENERATION;
+    }
+    *out = member;
+    return KAFKA_NONE;
+}

@@ -1,0 +1,595 @@
+/* Committed offsets: OffsetCommit, OffsetDelete, expiry.
+ *
+ * Happy path: the commit is checked against the group, appended, and becomes visible to OffsetFetch
+ * when its record is below the high watermark. Failure modes: per-partition errors for what is
+ * refused; when the store fails the old offsets stand. Rules: Kafka's OffsetMetadataManager; expiry
+ * KIP-211. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/coordinator/group_internal.h"
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "common/base/utf8.h"
+
+static unsigned make_key(char *to, const char *topic, size_t topic_size, int32_t partition)
+{
+    memcpy(to, topic, topic_size);
+    to[topic_size] = '\0';
+    memcpy(to + topic_size + 1, &partition, sizeof partition);
+    return (unsigned)(topic_size + 1 + sizeof partition);
+}
+
+struct committed_offset *offset_find(struct group *group, const char *topic, size_t topic_size,
+                                     int32_t partition)
+{
+    char small[300];
+    char *key = topic_size + 8 <= sizeof small ? small : mem_alloc(topic_size + 8);
+    unsigned size = make_key(key, topic, topic_size, partition);
+    struct committed_offset *offset = NULL;
+    HASH_FIND(hh, group->offsets, key, size, offset);
+    if (key != small) {
+        mem_free(key);
+    }
+    return offset;
+}
+
+struct committed_offset *offset_make(struct group *group, const char *topic, size_t topic_size,
+                                     int32_t partition)
+{
+    struct committed_offset *offset = offset_find(group, topic, topic_size, partition);
+    if (offset != NULL) {
+        return offset;
+    }
+    offset = mem_zalloc(sizeof *offset);
+    offset->key = mem_alloc(topic_size + 8);
+    offset->key_size = make_key(offset->key, topic, topic_size, partition);
+    offset->topic = offset->key;
+    offset->partition = partition;
+    offset->value.offset = -1;
+    offset->value.leader_epoch = -1;
+    offset->value.metadata = mem_strdup("");
+    list_init(&offset->txn_commits);
+    offset->serial = ++group->at->all->last_serial;
+    HASH_ADD_KEYPTR(hh, group->offsets, offset->key, offset->key_size, offset);
+    return offset;
+}
+
+bool offset_seen(struct committed_offset *offset, uint64_t serial)
+{
+    bool before = offset->seen_in == serial;
+    offset->seen_in = serial;
+    return before;
+}
+
+void offset_free(struct group *group, struct committed_offset *offset)
+{
+    txn_offsets_discard(offset);
+    HASH_DEL(group->offsets, offset);
+    mem_free(offset->value.metadata);
+    mem_free(offset->key);
+    mem_free(offset);
+}
+
+bool offset_is_unstable(const struct committed_offset *offset)
+{
+    return offset->pending > 0 || !list_empty(&offset->txn_commits);
+}
+
+void offset_free_if_unused(struct group *group, struct committed_offset *offset)
+{
+    if (!offset->has_value && !offset->in_doubt && !offset_is_unstable(offset)) {
+        offset_free(group, offset);
+    }
+}
+
+void offset_value_copy(struct offset_value *to, const struct offset_value *from)
+{
+    mem_free(to->metadata);
+    *to = *from;
+    to->metadata = mem_strdup(from->metadata);
+}
+
+void offset_set(struct committed_offset *offset, const struct offset_value *value)
+{
+    txn_offsets_discard(offset);
+    offset_value_copy(&offset->value, value);
+    offset->has_value = true;
+}
+
+/* ---- OffsetCommit ---- */
+
+/* One partition of a commit on its way to the log. */
+struct commit_entry {
+    char *topic;
+    int32_t partition;
+    struct offset_value value;
+    uint64_t serial; /* of the offset it is pending on */
+    int16_t *error;  /* in the response; meaningless once the call is gone */
+};
+
+struct commit {
+    struct group_call *call; /* NULL when the client went away */
+    struct commit_entry *entries;
+    int count;
+};
+
+static void commit_free(void *extra)
+{
+    struct commit *commit = extra;
+    for (int i = 0; i < commit->count; i++) {
+        mem_free(commit->entries[i].topic);
+        mem_free(commit->entries[i].value.metadata);
+    }
+    mem_free(commit->entries);
+    mem_free(commit);
+}
+
+/* What the client hears when a store fails: as Kafka maps append errors for commits. */
+static int16_t commit_error(int16_t error)
+{
+    switch (error) {
+    case KAFKA_MESSAGE_TOO_LARGE:
+    case KAFKA_RECORD_LIST_TOO_LARGE:
+    case KAFKA_INVALID_FETCH_SIZE:
+        return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
+    default:
+        return group_store_error(error);
+    }
+}
+
+static void on_commit_stored(struct group_write *write, int16_t error)
+{
+    struct commit *commit = write->extra;
+    struct group *group = group_find(write->at, write->group_id, strlen(write->group_id));
+    for (int i = 0; i < commit->count; i++) {
+        struct commit_entry *entry = &commit->entries[i];
+        if (commit->call != NULL) {
+            *entry->error = commit_error(error);
+        }
+        if (group == NULL) {
+            continue; /* deleted meanwhile: its tombstones come after this record */
+        }
+        struct committed_offset *offset =
+            offset_find(group, entry->topic, strlen(entry->topic), entry->partition);
+        if (offset == NULL || offset->serial != entry->serial) {
+            continue; /* removed meanwhile, by a record after this one, and perhaps made again */
+        }
+        ASSERT(offset->pending > 0);
+        offset->pending--;
+        if (error == KAFKA_NONE) {
+            offset_set(offset, &entry->value);
+            continue;
+        }
+        offset->in_doubt = offset->in_doubt || !write->refused;
+        offset_free_if_unused(group, offset);
+    }
+    if (group != NULL) {
+        group_forget_if_void(group);
+    }
+    if (commit->call != NULL) {
+        group_call_done(commit->call);
+    }
+}
+
+/* Kafka's ClassicGroup.validateOffsetCommit. */
+static int16_t check_commit(struct group *group, const struct group_call *call)
+{
+    const struct offset_commit_request *request = call->request;
+    int32_t generation = request->generation_id_or_member_epoch;
+    if (group == NULL) {
+        int16_t missing =
+            call->api_version >= 9 ? KAFKA_GROUP_ID_NOT_FOUND : KAFKA_ILLEGAL_GENERATION;
+        return generation < 0 ? KAFKA_NONE : missing;
+    }
+    if (generation < 0 && group->state == GROUP_EMPTY) {
+        return KAFKA_NONE; /* a consumer that manages its own assignment */
+    }
+    if (generation < 0 && request->member_id.size <= 0 && request->group_instance_id.size < 0) {
+        return KAFKA_UNKNOWN_MEMBER_ID;
+    }
+    struct member *member = NULL;
+    int16_t error = group_check_member(group, request->member_id, request->group_instance_id,
+                                       generation, &member);
+    if (error != KAFKA_NONE) {
+        return error;
+    }
+    if (group->state == GROUP_COMPLETING_REBALANCE) {
+        return KAFKA_REBALANCE_IN_PROGRESS;
+    }
+    member_heard(member);
+    return KAFKA_NONE;
+}
+
+/* Lays out the response with every partition's error set to `error`. */
+static void fill_commit_response(struct group_call *call, int16_t error)
+{
+    const struct offset_commit_request *request = call->request;
+    struct offset_commit_response *response = call->response;
+    wire_defaults(&wire_offset_commit_response, response);
+    int32_t topics = request->topics.count > 0 ? request->topics.count : 0;
+    response->topics.count = topics;
+    response->topics.items =
+        arena_array(call->arena, (size_t)topics, sizeof *response->topics.items);
+    for (int32_t i = 0; i < topics; i++) {
+        int32_t count = request->topics.items[i].partitions.count;
+        count = count > 0 ? count : 0;
+        response->topics.items[i].name = request->topics.items[i].name;
+        response->topics.items[i].topic_id = request->topics.items[i].topic_id;
+        response->topics.items[i].partitions.count = count;
+        response->topics.items[i].partitions.items = arena_array(
+            call->arena, (size_t)count, sizeof *response->topics.items[i].partitions.items);
+        for (int32_t j = 0; j < count; j++) {
+            response->topics.items[i].partitions.items[j].partition_index =
+                request->topics.items[i].partitions.items[j].partition_index;
+            response->topics.items[i].partitions.items[j].error_code = error;
+        }
+    }
+}
+
+static bool has_partition(const struct image_topic *topic, int32_t partition)
+{
+    return topic != NULL && partition >= 0 && partition < topic->partition_count;
+}
+
+static const struct image_topic *topic_named(const struct groups *all, struct wire_str name)
+{
+    return all->image != NULL && name.size > 0
+               ? image_topic_by_text(all->image, name.data, (size_t)name.size)
+               : NULL;
+}
+
+/* By id from version 10 on. NULL when there is no such topic: offsets of topics that do not exist
+ * would stay for ever. */
+static const struct image_topic *commit_topic(struct groups *all, struct group_call *call,
+                                              int32_t topic)
+{
+    const struct offset_commit_request *request = call->request;
+    if (all->image != NULL && call->api_version >= 10) {
+        return image_topic_by_id(all->image, &request->topics.items[topic].topic_id);
+    }
+    return topic_named(all, request->topics.items[topic].name);
+}
+
+static void add_entry(struct groups *all, struct commit *commit, const struct image_topic *topic,
+                      const struct offset_commit_request_partition *asked, int64_t keep_ms,
+                      int16_t *error)
+{
+    int32_t metadata_size = asked->committed_metadata.size > 0 ? asked->committed_metadata.size : 0;
+    /* Despite its name, Kafka applies offset.metadata.max.bytes to UTF-16 code units. */
+    int32_t length =
+        (int32_t)utf8_utf16_length(asked->committed_metadata.data, (size_t)metadata_size);
+    if (length > all->config.offset_metadata_max_bytes) {
+        *error = KAFKA_OFFSET_METADATA_TOO_LARGE;
+        return;
+    }
+    struct commit_entry *entry = &commit->entries[commit->count++];
+    entry->topic = mem_strdup(topic->name);
+    entry->partition = asked->partition_index;
+    entry->error = error;
+    entry->value = (struct offset_value){.offset = asked->committed_offset,
+                                         .leader_epoch = asked->committed_leader_epoch,
+                                         .metadata = mem_zalloc((size_t)metadata_size + 1),
+                                         .commit_timestamp_ms = env_wall_ms(all->env)};
+    if (metadata_size > 0) {
+        memcpy(entry->value.metadata, asked->committed_metadata.data, (size_t)metadata_size);
+    }
+    int64_t most_ms = INT64_MAX - entry->value.commit_timestamp_ms;
+    if (keep_ms >= 0) {
+        entry->value.expires_ms =
+            entry->value.commit_timestamp_ms + (keep_ms < most_ms ? keep_ms : most_ms);
+    }
+    entry->value.topic_id = topic->id;
+}
+
+/* Collects the offsets to store. An unknown partition is reported in place of a group error. */
+static struct commit *collect_commit(struct groups *all, struct group_call *call)
+{
+    const struct offset_commit_request *request = call->request;
+    struct offset_commit_response *response = call->response;
+    size_t total = 0;
+    for (int32_t i = 0; i < response->topics.count; i++) {
+        total += (size_t)response->topics.items[i].partitions.count;
+    }
+    struct commit *commit = mem_zalloc(sizeof *commit);
+    commit->entries = mem_array(total, sizeof *commit->entries);
+    for (int32_t i = 0; i < response->topics.count; i++) {
+        const struct image_topic *topic = commit_topic(all, call, i);
+        for (int32_t j = 0; j < response->topics.items[i].partitions.count; j++) {
+            const struct offset_commit_request_partition *asked =
+                &request->topics.items[i].partitions.items[j];
+            int16_t *error = &response->topics.items[i].partitions.items[j].error_code;
+            if (!has_partition(topic, asked->partition_index)) {
+                *error = topic == NULL && call->api_version >= 10
+                             ? KAFKA_UNKNOWN_TOPIC_ID
+                             : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+            } else if (*error == KAFKA_NONE) {
+                add_entry(all, commit, topic, asked, request->retention_time_ms, error);
+            }
+        }
+    }
+    return commit;
+}
+
+void group_offset_commit(struct groups *all, struct group_call *call)
+{
+    const struct offset_commit_request *request = call->request;
+    int16_t error = KAFKA_NONE;
+    struct coordinator *at = groups_coordinator(all, request->group_id, &error);
+    struct group *group =
+        at != NULL ? group_find(at, request->group_id.data, (size_t)request->group_id.size) : NULL;
+    if (at != NULL) {
+        error = check_commit(group, call);
+    }
+    fill_commit_response(call, error);
+    if (at == NULL) {
+        group_call_done(call);
+        return;
+    }
+    struct commit *commit = collect_commit(all, call);
+    if (commit->count == 0) {
+        commit_free(commit);
+        group_call_done(call);
+        return;
+    }
+    if (group == NULL) {
+        group = group_make(at, request->group_id.data, (size_t)request->group_id.size);
+    }
+    struct group_record *records = mem_array((size_t)commit->count, sizeof *records);
+    for (int i = 0; i < commit->count; i++) {
+        struct commit_entry *entry = &commit->entries[i];
+        struct committed_offset *offset =
+            offset_make(group, entry->topic, strlen(entry->topic), entry->partition);
+        offset->pending++;
+        entry->serial = offset->serial;
+        group_record_of_offset(group->id, entry->topic, entry->partition, &entry->value,
+                               &records[i]);
+    }
+    int count = commit->count;
+    group_call_park(call, &commit->call);
+    group_store(at, group->id, records, count, on_commit_stored, NULL, commit, commit_free);
+    for (int i = 0; i < count; i++) {
+        group_record_free(&records[i]);
+    }
+    mem_free(records);
+}
+
+/* ---- OffsetDelete and expiry ---- */
+
+/* Offsets of a group to be removed, each with its tombstone; perhaps the group's own as the last.
+ */
+struct removal {
+    struct group_record *records;
+    size_t count;
+    size_t capacity;
+    struct committed_offset **offsets;
+    size_t offset_count;
+    size_t offset_capacity;
+};
+
+static struct group_record *add_record(struct removal *removal)
+{
+    struct group_record *record = MEM_PUSH(removal->records, removal->count, removal->capacity);
+    *record = (struct group_record){0};
+    return record;
+}
+
+static void add_offset(struct removal *removal, const struct group *group,
+                       struct committed_offset *offset)
+{
+    group_record_offset_tombstone(group->id, offset->topic, offset->partition, add_record(removal));
+    *MEM_PUSH(removal->offsets, removal->offset_count, removal->offset_capacity) = offset;
+}
+
+/* Forgets the offsets unless the log still has them; `even_so` where they must not be told of again
+ * in any case. False when they were refused. */
+static bool remove_all(struct removal *removal, struct group *group, bool even_so,
+                       struct group_removals *removals, int16_t *error)
+{
+    bool stored = group_store_removal(group->at, group->id, removal->records, removal->count,
+                                      removals, error);
+    for (size_t i = 0; i < removal->offset_count && (stored || even_so); i++) {
+        offset_free(group, removal->offsets[i]);
+    }
+    for (size_t i = 0; i < removal->count; i++) {
+        group_record_free(&removal->records[i]);
+    }
+    mem_free(removal->records);
+    mem_free(removal->offsets);
+    return stored;
+}
+
+void group_offset_delete(struct groups *all, struct group_call *call)
+{
+    const struct offset_delete_request *request = call->request;
+    struct offset_delete_response *response = call->response;
+    wire_defaults(&wire_offset_delete_response, response);
+    struct coordinator *at =
+        groups_coordinator_strict(all, request->group_id, &response->error_code);
+    struct group *group =
+        at != NULL ? group_find(at, request->group_id.data, (size_t)request->group_id.size) : NULL;
+    if (at != NULL && group == NULL) {
+        response->error_code = KAFKA_GROUP_ID_NOT_FOUND;
+        struct group_removals *removals = group_removals_begin(call);
+        group_store_settled(at, removals, &response->error_code);
+        group_removals_end(removals);
+        return;
+    }
+    if (group != NULL && group->state != GROUP_EMPTY &&
+        (group->protocol_type == NULL || strcmp(group->protocol_type, "consumer") != 0)) {
+        response->error_code = KAFKA_NON_EMPTY_GROUP;
+    }
+    if (response->error_code != KAFKA_NONE) {
+        group_call_done(call);
+        return;
+    }
+    struct removal removal = {0};
+    struct subscriptions subscribed = {0};
+    uint64_t serial = ++all->last_serial;
+    int32_t topics = request->topics.count > 0 ? request->topics.count : 0;
+    response->topics.count = topics;
+    response->topics.items =
+        arena_array(call->arena, (size_t)topics, sizeof *response->topics.items);
+    for (int32_t i = 0; i < topics; i++) {
+        struct wire_str topic = request->topics.items[i].name;
+        bool kept = subscriptions_may_have(&subscribed, group, topic.data,
+                                           topic.size > 0 ? (size_t)topic.size : 0);
+        const struct image_topic *known = topic_named(all, topic);
+        int32_t count = request->topics.items[i].partitions.count;
+        count = count > 0 ? count : 0;
+        response->topics.items[i].name = topic;
+        response->topics.items[i].partitions.count = count;
+        response->topics.items[i].partitions.items = arena_array(
+            call->arena, (size_t)count, sizeof *response->topics.items[i].partitions.items);
+        for (int32_t j = 0; j < count; j++) {
+            int32_t partition = request->topics.items[i].partitions.items[j].partition_index;
+            response->topics.items[i].partitions.items[j].partition_index = partition;
+            struct committed_offset *offset =
+                kept ? NULL : offset_find(group, topic.data, (size_t)topic.size, partition);
+            bool is_there = offset != NULL || has_partition(known, partition);
+            response->topics.items[i].partitions.items[j].error_code =
+                !is_there ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
+                : kept    ? KAFKA_GROUP_SUBSCRIBED_TO_TOPIC
+                          : KAFKA_NONE;
+            if (offset != NULL && !offset_seen(offset, serial)) {
+                add_offset(&removal, group, offset);
+            }
+        }
+    }
+    subscriptions_free(&subscribed);
+    struct group_removals *removals = group_removals_begin(call);
+    if (removal.count == 0) {
+        group_store_settled(at, removals, &response->error_code);
+    }
+    remove_all(&removal, group, false, removals, &response->error_code);
+    group_removals_end(removals);
+}
+
+/* Deletes offsets past their retention: any offset of an empty group, and those of a stable group's
+ * unsubscribed topics. An empty group is deleted with its last offset. */
+static void expire_group(struct group *group)
+{
+    struct groups *all = group->at->all;
+    int64_t now_ms = env_wall_ms(all->env);
+    int64_t horizon_ms = now_ms - all->config.offsets_retention_ms;
+    bool empty = group->state == GROUP_EMPTY;
+    bool had_members = group->protocol_type != NULL;
+    bool rests = !empty || !had_members || group->state_timestamp_ms <= horizon_ms;
+    if (!empty && group->state != GROUP_STABLE) {
+        return;
+    }
+    struct removal removal = {0};
+    struct subscriptions subscribed = {0};
+    struct committed_offset *offset;
+    struct committed_offset *next;
+    HASH_ITER(hh, group->offsets, offset, next)
+    {
+        bool expired = offset->value.expires_ms > 0
+                           ? offset->value.expires_ms <= now_ms
+                           : rests && offset->value.commit_timestamp_ms <= horizon_ms;
+        if (expired && !offset_is_unstable(offset) &&
+            !subscriptions_may_have(&subscribed, group, offset->topic, strlen(offset->topic))) {
+            add_offset(&removal, group, offset);
+        }
+    }
+    subscriptions_free(&subscribed);
+    bool gone = empty && removal.offset_count == HASH_COUNT(group->offsets) &&
+                list_empty(&group->pending_members);
+    if (gone) {
+        group_record_tombstone(group->id, add_record(&removal));
+    }
+    if (removal.count > 0) {
+        trace_info(env_trace(all->env), "group %s: %zu records expired", group->id, removal.count);
+    }
+    if (remove_all(&removal, group, false, NULL, NULL) && gone) {
+        group_free(group);
+    }
+}
+
+void groups_expire(struct groups *all)
+{
+    struct coordinator *at;
+    struct coordinator *next_at;
+    HASH_ITER(hh, all->coordinators, at, next_at)
+    {
+        struct group *group;
+        struct group *next;
+        HASH_ITER(hh, at->groups, group, next)
+        {
+            if (at->state == COORDINATOR_ACTIVE) {
+                expire_group(group);
+            }
+        }
+    }
+}
+
+static int by_text(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* `topics` are in order. */
+static void remove_topics(struct group *group, const char *const *topics, int count)
+{
+    struct removal removal = {0};
+    struct committed_offset *offset;
+    struct committed_offset *next;
+    HASH_ITER(hh, group->offsets, offset, next)
+    {
+        const char *topic = offset->topic;
+        if (bsearch(&topic, topics, (size_t)count, sizeof *topics, by_text) != NULL) {
+            add_offset(&removal, group, offset);
+        }
+    }
+    remove_all(&removal, group, true, NULL, NULL);
+}
+
+void groups_topics_deleted(struct groups *groups, const char *const *topics, int count)
+{
+    const char **sorted = mem_dup(topics, (size_t)count * sizeof *sorted);
+    qsort(sorted, (size_t)count, sizeof *sorted, by_text);
+    struct coordinator *at;
+    struct coordinator *next_at;
+    HASH_ITER(hh, groups->coordinators, at, next_at)
+    {
+        struct group *group;
+        struct group *next_group;
+        HASH_ITER(hh, at->groups, group, next_group)
+        {
+            if (at->state == COORDINATOR_ACTIVE) {
+                remove_topics(group, sorted, count);
+            }
+        }
+    }
+    mem_free(sorted);
+}
+
+/* Deletes the offsets of deleted or recreated topics. The image made this broker the leader, so it
+ * is newer than every loaded commit. */
+static void remove_unknown(struct group *group)
+{
+    const struct image *image = group->at->all->image;
+    struct removal removal = {0};
+    struct committed_offset *offset;
+    struct committed_offset *next;
+    HASH_ITER(hh, group->offsets, offset, next)
+    {
+        const struct image_topic *topic = image_topic_by_name(image, offset->topic);
+        bool same = topic != NULL && (uuid_is_zero(&offset->value.topic_id) ||
+                                      uuid_equal(&offset->value.topic_id, &topic->id));
+        if (!same) {
+            add_offset(&removal, group, offset);
+        }
+    }
+    remove_all(&removal, group, true, NULL, NULL);
+}
+
+void group_offsets_loaded(struct coordinator *at)
+{
+    struct group *group;
+    struct group *next;
+    HASH_ITER(hh, at->groups, group, next)
+    {
+        remove_unknown(group);
+    }
+}

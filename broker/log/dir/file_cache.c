@@ -1,0 +1,258 @@
+/* The open files of segments, within a bound for the whole directory: there may be more partitions
+ * than the process may have files open.
+ *
+ * Happy path: a write opens its segment's file and keeps it open. Once all that was written to it
+ * is synced the file rests: it may be closed, the one that rested longest first, when another is to
+ * be opened. A write that finds the bound reached and nothing at rest waits until a sync lets
+ * something rest; while one waits, every write is synced at once, whatever flush.messages says, and
+ * it is looked every few milliseconds whether readers have let go of something, which nobody tells.
+ * What has rested for a minute is closed without need: nobody wants it, and a segment that was
+ * deleted while a receiver held its file keeps its room on the disk until that is closed here.
+ *
+ * A file with unsynced writes is never closed: a failed write-back would be told to nobody. Ranges
+ * on their way to a socket hold files open too, within the same bound (file_pins.c). Reads, rolls and
+ * cuts have references of their own while they run and may go a little above it. */
+#include "broker/log/log_internal.h"
+#include "common/base/assert.h"
+
+enum { LOOK_EVERY_MS = 60 * 1000, LINE_EVERY_MS = 20 };
+
+static bool may_rest(const struct log *log, const struct segment *segment)
+{
+    return segment->settled || (!segment->dirty && !log->writing && log->durable >= log->written);
+}
+
+static void take_out(struct segment *segment)
+{
+    if (!list_empty(&segment->lru)) {
+        list_remove(&segment->lru);
+        segment->files_of->resting_files--;
+    }
+}
+
+/* Open, about to be, or closed by us and still held by a receiver. */
+static int held(const struct log_dir *dir)
+{
+    return dir->open_file_count + dir->files_reserved + (int)dir->lingering_count;
+}
+
+/* As many go on as can be let in. */
+static void wake(struct log_dir *dir)
+{
+    int room = dir->open_files_max - held(dir);
+    room = (room > 0 ? room : 0) + dir->resting_files;
+    for (; room > 0 && !list_empty(&dir->files_waiting); room--) {
+        struct log *log = CONTAINER_OF(dir->files_waiting.next, struct log, files_node);
+        list_remove(&log->files_node);
+        log->file_granted = true;
+        queue_flush_soon(log);
+    }
+}
+
+void log_drop_file(struct segment *segment)
+{
+    struct log_dir *dir = segment->files_of;
+    if (segment->file == NULL) {
+        return;
+    }
+    take_out(segment);
+    ASSERT(dir->open_file_count > 0);
+    dir->open_file_count--;
+    lend_forget(dir, segment);
+    segment->files_of = NULL;
+    env_file_unref(segment->file);
+    segment->file = NULL;
+    wake(dir);
+}
+
+/* False when none can be: a file that a job or a receiver holds too would stay open. */
+static bool close_oldest(struct log_dir *dir)
+{
+    LIST_FOREACH(node, &dir->open_files) {
+        struct segment *segment = CONTAINER_OF(node, struct segment, lru);
+        if (!env_file_shared(segment->file)) {
+            log_drop_file(segment);
+            return true;
+        }
+    }
+    return false;
+}
+
+static void rest(struct log_dir *dir, struct segment *segment)
+{
+    if (!list_empty(&segment->lent)) {
+        return; /* closing it would close nothing */
+    }
+    take_out(segment);
+    list_push(&dir->open_files, &segment->lru);
+    segment->idle = false;
+    dir->resting_files++;
+}
+
+void log_keep_file(struct log *log, struct segment *segment, struct env_file *file)
+{
+    struct log_dir *dir = log->dir;
+    if (segment->file == file) {
+        env_file_unref(file);
+    } else {
+        log_drop_file(segment);
+        segment->file = file;
+        segment->files_of = dir;
+        dir->open_file_count++;
+    }
+    files_may_rest(log, segment);
+    while (held(dir) > dir->open_files_max && close_oldest(dir)) {
+    }
+}
+
+void files_may_rest(struct log *log, struct segment *segment)
+{
+    if (may_rest(log, segment)) {
+        rest(log->dir, segment);
+    }
+}
+
+bool files_room(struct log_dir *dir)
+{
+    return held(dir) < dir->open_files_max || close_oldest(dir);
+}
+
+void files_rest(struct log *log)
+{
+    for (size_t i = log_first_unsettled(log); i < log->segment_count; i++) {
+        struct segment *segment = log->segments[i];
+        if (segment->file != NULL && list_empty(&segment->lru) && may_rest(log, segment)) {
+            rest(log->dir, segment);
+        }
+    }
+    wake(log->dir);
+}
+
+void files_busy(struct segment *segment)
+{
+    take_out(segment);
+}
+
+/* Whether a file must be opened for what is queued. */
+static bool opens_one(const struct log *log)
+{
+    LIST_FOREACH(node, &log->queue) {
+        const struct pending *pending = CONTAINER_OF(node, struct pending, node);
+        if (pending->segment->file == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Those who are not synced with every write hold files open that could rest. */
+static void sync_all_logs(struct log_dir *dir)
+{
+    for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
+        if (entry->log != NULL) {
+            commit_consider(entry->log);
+        }
+    }
+}
+
+static bool wait_in_line(struct log *log)
+{
+    struct log_dir *dir = log->dir;
+    bool first = list_empty(&dir->files_waiting);
+    list_remove(&log->files_node);
+    list_push(&dir->files_waiting, &log->files_node);
+    if (first) {
+        sync_all_logs(dir);
+        env_timer_after(dir->env, &dir->line_timer, LINE_EVERY_MS);
+    }
+    commit_consider(log);
+    wake(dir);
+    return false;
+}
+
+bool files_admit(struct log *log)
+{
+    struct log_dir *dir = log->dir;
+    ASSERT(!log->file_reserved);
+    bool granted = log->file_granted;
+    log->file_granted = false;
+    bool opens = opens_one(log);
+    /* While others wait, who has a file open lets it rest between two writes. (A log that is being
+     * closed is not synced before its last write.) */
+    if (!granted && log->state == LOG_OPEN && !list_empty(&dir->files_waiting)) {
+        return wait_in_line(log);
+    }
+    if (!opens) {
+        return true;
+    }
+    if (held(dir) >= dir->open_files_max) {
+        lend_sweep(dir);
+        if (dir->resting_files == 0) {
+            return wait_in_line(log);
+        }
+        if (!files_room(dir)) {
+            log_drop_file(CONTAINER_OF(dir->open_files.next, struct segment, lru));
+        }
+    }
+    log->file_reserved = true;
+    dir->files_reserved++;
+    return true;
+}
+
+void files_release(struct log *log)
+{
+    if (log->file_reserved) {
+        log->file_reserved = false;
+        ASSERT(log->dir->files_reserved > 0);
+        log->dir->files_reserved--;
+    }
+}
+
+void log_dir_limit_open_files(struct log_dir *dir, int files)
+{
+    dir->open_files_max = files > OPEN_FILES_MIN ? files : OPEN_FILES_MIN;
+    while (held(dir) > dir->open_files_max && close_oldest(dir)) {
+    }
+}
+
+/* ---- those that nobody wants --------------------------------------------------------------------
+ */
+
+/* What was at rest at the last look and was not touched since. */
+static void look_due(struct env_timer *timer)
+{
+    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, files_timer);
+    lend_sweep(dir);
+    LIST_FOREACH(node, &dir->open_files) {
+        struct segment *segment = CONTAINER_OF(node, struct segment, lru);
+        if (segment->idle) {
+            log_drop_file(segment);
+        } else {
+            segment->idle = true;
+        }
+    }
+    env_timer_after(dir->env, timer, LOOK_EVERY_MS);
+}
+
+static void line_due(struct env_timer *timer)
+{
+    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, line_timer);
+    lend_sweep(dir);
+    wake(dir);
+    if (!list_empty(&dir->files_waiting)) {
+        env_timer_after(dir->env, timer, LINE_EVERY_MS);
+    }
+}
+
+void files_start(struct log_dir *dir)
+{
+    dir->line_timer.fire = line_due;
+    dir->files_timer.fire = look_due;
+    env_timer_after(dir->env, &dir->files_timer, LOOK_EVERY_MS);
+}
+
+void files_stop(struct log_dir *dir)
+{
+    env_timer_cancel(dir->env, &dir->files_timer);
+    env_timer_cancel(dir->env, &dir->line_timer);
+}

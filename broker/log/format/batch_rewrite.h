@@ -1,0 +1,26 @@
+/* Re-encodes a record batch, for recompression on produce and for compaction. Any thread. */
+#ifndef BROKER_LOG_FORMAT_BATCH_REWRITE_H
+#define BROKER_LOG_FORMAT_BATCH_REWRITE_H
+
+#include "common/wire/batch.h"
+
+struct batch_rewrite {
+    enum batch_codec codec;
+    int level;                 /* as for compressor_new */
+    size_t size_hint;          /* likewise */
+    int64_t delete_horizon_ms; /* Unix time to store in the header (KIP-534), or -1 */
+    bool renumber;             /* give the records consecutive offsets */
+    int32_t max_bytes;         /* limit on the size of the new batch */
+    /* Selects the records to keep; NULL keeps all. The record has no value bytes or headers. */
+    bool (*keep)(void *ctx, const struct record *record);
+    void *ctx;
+};
+
+/* Appends the new batch to `out`. `data` holds the whole batch, whose records the caller has
+ * already parsed without error. The offset range, producer and sequence are preserved, even if no
+ * record is left. Values are streamed, so memory use does not depend on their decompressed size.
+ * Returns false, and appends nothing, if the result would exceed max_bytes. */
+bool batch_rewrite(const uint8_t *data, const struct batch *batch, const struct batch_rewrite *how,
+                   struct bytes *out);
+
+#endif

@@ -1,0 +1,154 @@
+/* Transactions that were aborted: Kafka's .txnindex files (TransactionIndex, AbortedTxn). Nobody
+ * begins a transaction here yet, but Apache Kafka may have written the log.
+ *
+ * In memory those of a whole log, for there are few; on disk by segment, that of the marker. Who
+ * finds a producer snapshot finds everything below its offset in these files: they are synced
+ * before it is written. What comes after it is learned from the markers (producer_recovery.c). */
+#include <endian.h>
+#include <string.h>
+
+#include "broker/log/log_internal.h"
+#include "common/base/assert.h"
+
+enum { VERSION = 0, ENTRY_BYTES = 34, LIMIT_BYTES = 256 << 20 };
+
+void txns_free(struct txns *t)
+{
+    mem_free(t->items);
+    *t = (struct txns){0};
+}
+
+void txns_add(struct txns *t, const struct txn *txn)
+{
+    size_t at = t->count;
+    ASSERT(txn->first_offset <= txn->last_offset);
+    while (at > 0 && t->items[at - 1].last_offset > txn->last_offset) {
+        at--;
+    }
+    if (at > 0 && t->items[at - 1].last_offset == txn->last_offset) {
+        return;
+    }
+    (void)MEM_PUSH(t->items, t->count, t->capacity);
+    memmove(t->items + at + 1, t->items + at, (t->count - 1 - at) * sizeof *t->items);
+    t->items[at] = *txn;
+}
+
+void txns_keep(struct txns *t, int64_t from, int64_t to)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < t->count; i++) {
+        if (t->items[i].last_offset >= from && t->items[i].last_offset < to) {
+            t->items[kept++] = t->items[i];
+        }
+    }
+    t->count = kept;
+}
+
+static void put(struct bytes *out, int64_t value)
+{
+    uint64_t be = htobe64((uint64_t)value);
+    bytes_append(out, &be, sizeof be);
+}
+
+static int64_t get(const uint8_t *at)
+{
+    uint64_t be = 0;
+    memcpy(&be, at, sizeof be);
+    return (int64_t)be64toh(be);
+}
+
+void txns_encode(const struct txns *t, int64_t from, int64_t to, struct bytes *out)
+{
+    static const uint8_t version[2] = {0, VERSION};
+    for (size_t i = 0; i < t->count; i++) {
+        const struct txn *txn = &t->items[i];
+        if (txn->last_offset >= from && txn->last_offset < to) {
+            bytes_append(out, version, sizeof version);
+            put(out, txn->producer_id);
+            put(out, txn->first_offset);
+            put(out, txn->last_offset);
+            put(out, txn->stable_offset);
+        }
+    }
+}
+
+enum err txns_decode(const uint8_t *data, size_t size, int64_t below, struct txns *out,
+                     struct err_text *text)
+{
+    if (size % ENTRY_BYTES != 0) {
+        err_set(text, "%zu bytes do not hold whole entries", size);
+        return ERR_CORRUPT;
+    }
+    for (size_t at = 0; at < size; at += ENTRY_BYTES) {
+        const uint8_t *entry = data + at;
+        struct txn txn = {get(entry + 2), get(entry + 10), get(entry + 18), get(entry + 26)};
+        bool sane = entry[0] == 0 && entry[1] == VERSION && txn.producer_id >= 0 &&
+                    txn.first_offset >= 0 && txn.last_offset >= txn.first_offset;
+        if (!sane) {
+            err_set(text, "entry %zu is of no transaction", at / ENTRY_BYTES);
+            return ERR_CORRUPT;
+        }
+        if (txn.last_offset < below) {
+            txns_add(out, &txn);
+        }
+    }
+    return ERR_NONE;
+}
+
+enum err txns_read(struct env_fs *fs, const char *log_path, int64_t base_offset, int64_t below,
+                   struct txns *out, struct err_text *text)
+{
+    struct bytes content = {0};
+    char *path = segment_path(log_path, base_offset, ".txnindex");
+    enum err e = env_fs_slurp(fs, path, LIMIT_BYTES, &content, text);
+    if (e == ERR_NONE) {
+        e = txns_decode(content.data, content.size, below, out, text);
+    }
+    bytes_free(&content);
+    mem_free(path);
+    return e == ERR_NOT_FOUND ? ERR_NONE : e;
+}
+
+enum err txns_write(struct env_fs *fs, const char *log_path, int64_t base_offset,
+                    const struct bytes *content, struct err_text *text)
+{
+    if (content->size == 0) {
+        return ERR_NONE;
+    }
+    char *path = segment_path(log_path, base_offset, ".txnindex");
+    enum err e = env_fs_replace(fs, path, content->data, content->size, text);
+    mem_free(path);
+    return e;
+}
+
+/* ---- what a reader of committed records may see ------------------------------------------------
+ */
+
+int64_t log_last_stable_offset(const struct log *log, int64_t high_watermark)
+{
+    int64_t stable =
+        log->producers_known ? producers_stable_offset(&log->producers, high_watermark) : 0;
+    return stable > log->start ? stable : log->start;
+}
+
+bool log_last_stable_known(const struct log *log)
+{
+    return log->producers_known;
+}
+
+size_t log_aborted(const struct log *log, int64_t from, int64_t to,
+                   void (*each)(void *ctx, int64_t producer_id, int64_t first_offset), void *ctx)
+{
+    const struct txns *aborted = &log->producers.aborted;
+    size_t count = 0;
+    for (size_t i = aborted->count; i > 0 && aborted->items[i - 1].last_offset >= from; i--) {
+        const struct txn *txn = &aborted->items[i - 1];
+        if (txn->first_offset < to) {
+            count++;
+            if (each != NULL) {
+                each(ctx, txn->producer_id, txn->first_offset);
+            }
+        }
+    }
+    return count;
+}

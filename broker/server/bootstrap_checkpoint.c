@@ -1,0 +1,75 @@
+#include "broker/server/bootstrap_checkpoint.h"
+
+#include <string.h>
+
+#include "broker/server/metadata_support.h"
+#include "broker/server/server_internal.h"
+#include "common/base/assert.h"
+
+enum { FILE_BYTES_MAX = 1 << 20 };
+
+static void read_file(struct env_fs *fs, const char *dir, const char *name,
+                      struct bootstrap_records *out)
+{
+    struct bytes content = {0};
+    snprintf(out->path, sizeof out->path, "%s/%s", dir, name);
+    image_free(out->image);
+    out->image = image_new();
+    out->error = env_fs_slurp(fs, out->path, FILE_BYTES_MAX, &content, &out->text);
+    if (out->error == ERR_NONE) {
+        out->error = image_apply_batches(out->image, NULL, content.data, content.size, &out->text);
+    }
+    bytes_free(&content);
+}
+
+static bool lacks_metadata_version(const struct bootstrap_records *records)
+{
+    return records->error == ERR_NONE &&
+           image_feature_level(records->image, "metadata.version") == 0;
+}
+
+void bootstrap_read(struct env_fs *fs, const char *dir, struct bootstrap_records *out)
+{
+    read_file(fs, dir, QUORUM_TOPIC "-0/00000000000000000000-0000000000.checkpoint", out);
+    /* The snapshot may hold nothing but the initial voters (KIP-853). */
+    if (out->error == ERR_NOT_FOUND || lacks_metadata_version(out)) {
+        read_file(fs, dir, "bootstrap.checkpoint", out);
+    }
+    if (lacks_metadata_version(out)) {
+        out->error = ERR_INVALID;
+        err_set(&out->text, "the file sets no metadata.version; format the directory again");
+    }
+}
+
+bool bootstrap_apply(struct broker *broker, const struct bootstrap_records *records,
+                     bool superseded)
+{
+    const struct controller_feature *defaults = controller_default_features(&broker->feature_count);
+    ASSERT(broker->feature_count <= NODE_FEATURES_MAX);
+    memcpy(broker->features, defaults, broker->feature_count * sizeof *defaults);
+
+    struct err_text cause = records->text;
+    enum err error = records->error;
+    if (error == ERR_NONE && !metadata_supports_features(records->image, &cause)) {
+        error = ERR_UNSUPPORTED;
+    }
+    if (error == ERR_NOT_FOUND || (error == ERR_UNSUPPORTED && superseded)) {
+        return true;
+    }
+    if (error == ERR_UNSUPPORTED) {
+        node_fail(broker, BROKER_EXIT_REFUSED,
+                  "%s would create a cluster with unsupported metadata: %s. Format an empty "
+                  "directory with `barnabasd format --cluster-id ID` and use that instead",
+                  records->path, cause.text);
+        return false;
+    }
+    if (error != ERR_NONE) {
+        node_fail(broker, BROKER_EXIT_REFUSED, "cannot read %s: %s", records->path, cause.text);
+        return false;
+    }
+    for (size_t i = 0; i < broker->feature_count; i++) {
+        struct controller_feature *feature = &broker->features[i];
+        feature->bootstrap_level = image_feature_level(records->image, feature->name);
+    }
+    return true;
+}

@@ -1,0 +1,26 @@
+/* The feature levels that `kafka-storage.sh format` chose for a new cluster. Kafka 4.4.0 writes
+ * them to the metadata snapshot at offset 0; earlier releases write bootstrap.checkpoint. */
+#ifndef BROKER_SERVER_BOOTSTRAP_CHECKPOINT_H
+#define BROKER_SERVER_BOOTSTRAP_CHECKPOINT_H
+
+#include "broker/env/env.h"
+#include "broker/metadata/image.h"
+
+struct broker;
+
+struct bootstrap_records {
+    char path[1100];
+    struct image *image; /* the caller frees it */
+    enum err error;      /* ERR_NOT_FOUND if the directory has no bootstrap records */
+    struct err_text text;
+};
+
+/* Reads the records of log directory `dir` into the zero-initialized `out`. For jobs. */
+void bootstrap_read(struct env_fs *fs, const char *dir, struct bootstrap_records *out);
+
+/* Fills broker->features, with the defaults if there are no records. Stops the node and returns
+ * false if the records are unreadable, or unsupported and not `superseded` by the metadata log. */
+bool bootstrap_apply(struct broker *broker, const struct bootstrap_records *records,
+                     bool superseded);
+
+#endif

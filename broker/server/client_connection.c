@@ -1,0 +1,414 @@
+/* Connections: frames in, requests to handlers, answers out in order.
+ *
+ * Happy path: a frame -> header -> the API's row -> body decoded into the request's arena ->
+ * handler -> request_respond encodes it -> it leaves when every earlier request of the connection
+ * has been answered. Failure modes: a frame that does not decode, an API that is not served here or
+ * a version out of range closes the connection with one trace line naming peer and reason
+ * (ApiVersions alone answers an unknown version: KIP-511). At most CONN_REQUESTS_MAX unanswered
+ * requests and CONN_INPUT_MAX bytes of them per connection, then reading stops; likewise while more
+ * than CONN_OUTPUT_MAX bytes wait for the peer, or for the answer to an older request. */
+#include <string.h>
+
+#include "broker/server/server_internal.h"
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "common/wire/string_codec.h"
+
+enum { CONN_REQUESTS_MAX = 64, CONN_INPUT_MAX = 128 << 20, CONN_OUTPUT_MAX = 16 << 20 };
+
+static void conn_free(struct conn *conn);
+
+/* Before the quorum is open, other voters are disconnected many times a second; that is normal. */
+static void say_closed(const struct conn *conn, const char *why)
+{
+    trace_line(env_trace(conn->broker->env),
+               conn->broker->quorum != NULL ? TRACE_INFO : TRACE_DEBUG,
+               "connection from %s:%u closed: %s", conn->peer.host, conn->peer.port, why);
+}
+
+static void drop_request(struct request *request)
+{
+    if (!request->answered) {
+        ASSERT(request->cancel != NULL);
+        request->cancel(request);
+    }
+    request_free(request);
+}
+
+/* Ends every request; the handlers of parked ones withdraw first. One whose handler is at work (it
+ * answered an older request, and the connection ended with that) is left to on_frame. */
+static void drop_requests(struct conn *conn)
+{
+    struct list *node;
+    while ((node = list_pop(&conn->requests)) != NULL) {
+        struct request *request = CONTAINER_OF(node, struct request, node);
+        if (request == conn->handling && !request->answered) {
+            conn->survivor = request;
+        } else {
+            drop_request(request);
+        }
+    }
+    conn->request_count = 0;
+    conn->request_bytes = 0;
+    conn->answer_bytes = 0;
+}
+
+/* `flush`: what was sent still arrives. */
+static void conn_end(struct conn *conn, const char *why, bool flush)
+{
+    if (conn->closed) {
+        return;
+    }
+    say_closed(conn, why);
+    conn->closed = true;
+    env_close(conn->broker->env, conn->id, flush);
+    drop_requests(conn);
+    if (conn->depth == 0) {
+        conn_free(conn);
+    }
+}
+
+static void conn_close(struct conn *conn, const char *why)
+{
+    conn_end(conn, why, false);
+}
+
+static void note_use(struct conn *conn)
+{
+    conn->used_ms = env_now_ms(conn->broker->env);
+    list_remove(&conn->node);
+    list_push(&conn->broker->conns, &conn->node);
+}
+
+static void update_pause(struct conn *conn)
+{
+    /* Voters must be heard while this broker cannot serve clients yet. */
+    bool early = !conn->broker->serving && conn->listener->kind == API_BROKER;
+    bool pause = early || conn->held || conn->request_count >= CONN_REQUESTS_MAX ||
+                 conn->request_bytes >= CONN_INPUT_MAX || conn->answer_bytes > CONN_OUTPUT_MAX ||
+                 env_conn_queued(conn->broker->env, conn->id) > CONN_OUTPUT_MAX;
+    if (pause != conn->paused) {
+        conn->paused = pause;
+        env_conn_pause(conn->broker->env, conn->id, pause);
+    }
+}
+
+static size_t answer_size(const struct request *request)
+{
+    size_t size = 0;
+    for (int i = 0; i < request->piece_count; i++) {
+        const struct env_piece *piece = &request->pieces[i];
+        size += piece->file != NULL ? piece->size : piece->bytes.size;
+    }
+    return size;
+}
+
+/* Sends the answers at the head of the order. */
+static void flush_answers(struct conn *conn)
+{
+    while (!list_empty(&conn->requests)) {
+        struct request *request = CONTAINER_OF(conn->requests.next, struct request, node);
+        if (!request->answered) {
+            break;
+        }
+        list_remove(&request->node);
+        conn->request_count--;
+        conn->request_bytes -= request->frame->size;
+        conn->answer_bytes -= answer_size(request);
+        if (request->piece_count > 0) {
+            env_send(conn->broker->env, conn->id, request->pieces, request->piece_count);
+            request->piece_count = 0; /* the references went with it */
+            note_use(conn);
+        }
+        bool farewell = request->farewell;
+        request_free(request);
+        if (farewell) {
+            conn_end(conn, "others may lead by now: its client is to ask them", true);
+            return;
+        }
+    }
+    update_pause(conn);
+}
+
+/* What api/request.c tells of an encoded answer. */
+void node_answered(void *ctx, struct request *request)
+{
+    struct conn *conn = request->conn;
+    (void)ctx;
+    if (!conn->closed) {
+        conn->answer_bytes += answer_size(request);
+        flush_answers(conn);
+    }
+}
+
+void node_hold_connection(void *ctx, struct request *request, bool held)
+{
+    struct conn *conn = request->conn;
+    (void)ctx;
+    conn->held = held;
+    if (!conn->closed) {
+        update_pause(conn);
+    }
+}
+
+void node_drop_connection(void *ctx, struct request *request, const char *why)
+{
+    (void)ctx;
+    conn_close(request->conn, why);
+}
+
+/* ---- frames in ---- */
+
+static struct request *request_new(struct conn *conn, struct buf *frame)
+{
+    struct request *request = mem_zalloc(sizeof *request);
+    request->api = &conn->broker->api;
+    request->listener = conn->listener->kind;
+    request->listener_name = conn->listener->name;
+    request->peer = conn->peer;
+    request->frame = frame;
+    request->arrived_ms = env_now_ms(conn->broker->env);
+    request->conn = conn;
+    list_init(&request->node);
+    return request;
+}
+
+/* Decodes header and body. Returns NULL, or why the connection must close. */
+static const char *parse(struct conn *conn, struct request *request, char *why, size_t why_size)
+{
+    struct wire_in in = wire_in_of(request->frame->data, request->frame->size);
+    enum err error = wire_get_request_header(&in, &request->header);
+    int16_t key = request->header.api_key;
+    int16_t version = request->header.api_version;
+    request->row = api_row_of(key);
+    if (error != ERR_NONE && !(error == ERR_UNSUPPORTED && key == WIRE_API_VERSIONS)) {
+        snprintf(why, why_size, "request header of API key %d version %d: %s", key, version,
+                 err_name(error));
+        return why;
+    }
+    if (request->row == NULL || !(request->row->listeners & (int)conn->listener->kind)) {
+        snprintf(why, why_size, "API key %d is not served on listener %s", key,
+                 conn->listener->name);
+        return why;
+    }
+    request->header.client_id = wire_str_import(&request->arena, request->header.client_id);
+    if (wire_str_encoded_size(request->header.client_id) > INT16_MAX) {
+        snprintf(why, why_size, "the client id exceeds %d bytes after replacing malformed UTF-8",
+                 INT16_MAX);
+        return why;
+    }
+    const struct wire_api *api = wire_api_of(key);
+    if (conn->broker->quorum == NULL && key != WIRE_API_VERSIONS && key != WIRE_DESCRIBE_CLUSTER) {
+        snprintf(why, why_size, "%s is not served until the log directories are formatted",
+                 api->name);
+        return why;
+    }
+    request->encode_version = version;
+    request->body = arena_alloc(&request->arena, wire_message_size(api->request));
+    if (version < wire_message_min(api->request) || version > wire_message_max(api->request)) {
+        if (key != WIRE_API_VERSIONS) {
+            snprintf(why, why_size, "%s version %d is not supported (%d to %d are)", api->name,
+                     version, wire_message_min(api->request), wire_message_max(api->request));
+            return why;
+        }
+        request->unsupported_version = true; /* KIP-511: answered in version 0 */
+        request->encode_version = 0;
+        wire_defaults(api->request, request->body);
+        return NULL;
+    }
+    error = wire_decode_within(api->request, version, &in, request->body, &request->arena,
+                               API_DECODED_MAX_BYTES);
+    if (error != ERR_NONE) {
+        snprintf(why, why_size, "%s request version %d does not decode: %s", api->name, version,
+                 err_name(error));
+        return why;
+    }
+    return NULL;
+}
+
+/* A broker that we can hear no more may have died: liveness_probe.c */
+static void note_heartbeat(struct conn *conn, const struct request *request)
+{
+    if (request->header.api_key == WIRE_BROKER_HEARTBEAT &&
+        conn->listener->kind == API_CONTROLLER) {
+        const struct broker_heartbeat_request *heartbeat = request->body;
+        conn->heartbeat_of = heartbeat->broker_id;
+        conn->heartbeat_epoch = heartbeat->broker_epoch;
+    }
+}
+
+static void on_frame(void *ctx, env_conn id, struct buf *frame)
+{
+    struct conn *conn = ctx;
+    ASSERT(env_conn_equal(conn->id, id));
+    struct request *request = request_new(conn, frame);
+    char why[200];
+    conn->depth++;
+    note_use(conn);
+    if (parse(conn, request, why, sizeof why) != NULL) {
+        request_free(request);
+        conn_close(conn, why);
+    } else {
+        list_push(&conn->requests, &request->node);
+        conn->request_count++;
+        conn->request_bytes += frame->size;
+        conn->handling = request;
+        note_heartbeat(conn, request);
+        request->row->handle(request);
+        conn->handling = NULL;
+        if (conn->survivor != NULL) {
+            drop_request(conn->survivor);
+            conn->survivor = NULL;
+        }
+    }
+    conn->depth--;
+    if (conn->closed) {
+        if (conn->depth == 0) {
+            conn_free(conn);
+        }
+        return;
+    }
+    update_pause(conn);
+}
+
+static void on_drained(void *ctx, env_conn id)
+{
+    (void)id;
+    update_pause(ctx);
+}
+
+static void on_closed(void *ctx, env_conn id, enum err reason, const char *why)
+{
+    struct conn *conn = ctx;
+    (void)id;
+    conn->closed = true;
+    if (reason != ERR_CLOSED) {
+        say_closed(conn, why);
+    }
+    drop_requests(conn);
+    if (conn->heartbeat_of >= 0) {
+        node_vigil_connection_lost(conn->broker, conn->heartbeat_of, conn->heartbeat_epoch);
+    }
+    conn_free(conn);
+}
+
+static const struct env_conn_events conn_events = {
+    .frame = on_frame, .drained = on_drained, .closed = on_closed};
+
+/* Broker and controller listeners are counted separately, as in Kafka, so that clients cannot use
+ * up the quorum's connections. */
+static bool is_address_at_limit(const struct node_listener *listener, const struct env_peer *peer)
+{
+    int32_t remaining = settings_int(listener->broker->settings->values, "max.connections.per.ip");
+    if (remaining == INT32_MAX) {
+        return false;
+    }
+    LIST_FOREACH(node, &listener->broker->conns) {
+        const struct conn *conn = CONTAINER_OF(node, struct conn, node);
+        remaining -=
+            conn->listener->kind == listener->kind && strcmp(conn->peer.host, peer->host) == 0;
+    }
+    return remaining <= 0;
+}
+
+static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer *peer)
+{
+    struct node_listener *listener = listener_ctx;
+    if (is_address_at_limit(listener, peer)) {
+        trace_warn(env_trace(listener->broker->env),
+                   "connection from %s:%u rejected: the address has reached max.connections.per.ip",
+                   peer->host, peer->port);
+        env_close(listener->broker->env, id, false);
+        return NULL;
+    }
+    struct conn *conn = mem_zalloc(sizeof *conn);
+    conn->broker = listener->broker;
+    conn->listener = listener;
+    conn->id = id;
+    conn->peer = *peer;
+    conn->heartbeat_of = -1;
+    list_init(&conn->requests);
+    list_init(&conn->node);
+    note_use(conn);
+    update_pause(conn);
+    return conn;
+}
+
+static void conn_free(struct conn *conn)
+{
+    ASSERT(list_empty(&conn->requests) && conn->depth == 0);
+    list_remove(&conn->node);
+    mem_free(conn);
+}
+
+enum err node_listen(struct node_listener *listener, uint32_t max_frame_bytes,
+                     struct err_text *text)
+{
+    listener->env.events = &conn_events;
+    listener->env.accepted = on_accepted;
+    listener->env.listener_ctx = listener;
+    listener->env.max_frame_bytes = max_frame_bytes;
+    return env_listen(listener->broker->env, &listener->env, listener->host, listener->port, text);
+}
+
+/* Clients that forget connections would leave no room for others. One that waits for an answer, or
+ * takes it slowly, is in use. */
+static void close_idle(struct env_timer *timer)
+{
+    struct broker *broker = CONTAINER_OF(timer, struct broker, idle_conns);
+    int64_t now_ms = env_now_ms(broker->env);
+    int64_t most_ms = settings_long(broker->settings->values, "connections.max.idle.ms");
+    if (most_ms <= 0) {
+        return; /* they may be unused for ever */
+    }
+    int64_t next_ms = env_later_ms(now_ms, most_ms);
+    LIST_FOREACH(node, &broker->conns) {
+        struct conn *conn = CONTAINER_OF(node, struct conn, node);
+        if (now_ms - conn->used_ms < most_ms) {
+            next_ms = env_later_ms(conn->used_ms, most_ms);
+            break;
+        }
+        if (!list_empty(&conn->requests) || env_conn_queued(broker->env, conn->id) > 0) {
+            note_use(conn);
+        } else {
+            conn_end(conn, "unused for connections.max.idle.ms", true);
+        }
+    }
+    env_timer_set(broker->env, timer, next_ms);
+}
+
+void node_conns_serve(struct broker *broker)
+{
+    broker->serving = true;
+    broker->idle_conns.fire = close_idle;
+    close_idle(&broker->idle_conns);
+    LIST_FOREACH(node, &broker->conns) {
+        update_pause(CONTAINER_OF(node, struct conn, node));
+    }
+}
+
+void node_conns_close(struct broker *broker)
+{
+    env_timer_cancel(broker->env, &broker->idle_conns);
+    LIST_FOREACH(node, &broker->conns) {
+        struct conn *conn = CONTAINER_OF(node, struct conn, node);
+        ASSERT(conn->depth == 0);
+        conn->closed = true;
+        drop_requests(conn);
+        env_close(broker->env, conn->id, true);
+        conn_free(conn);
+    }
+}
+
+void node_conns_free(struct broker *broker)
+{
+    env_timer_cancel(broker->env, &broker->idle_conns);
+    LIST_FOREACH(node, &broker->conns) {
+        struct conn *conn = CONTAINER_OF(node, struct conn, node);
+        conn->closed = true;
+        drop_requests(conn);
+        conn_free(conn);
+    }
+    fetch_sessions_free(broker->api.fetch_sessions); /* which outlive their connections */
+    broker->api.fetch_sessions = NULL;
+}

@@ -1,0 +1,123 @@
+/* Applies dynamic broker settings (KIP-226) from the metadata image, before other modules see the
+ * change. Cluster-wide values have the resource name "", and per-broker values the broker's id.
+ *
+ * Failure modes: the log may hold values that this version would reject, written by Apache Kafka or
+ * by another version. They are logged and have no effect. The node keeps running, because only a
+ * running cluster can delete them. DescribeConfigs shows unsupported values so that tools can. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "broker/server/server_internal.h"
+#include "common/base/assert.h"
+
+static void warn_not_applied(const struct broker *broker, const struct image_configs *configs,
+                             const char *key, const struct err_text *text)
+{
+    trace_warn(env_trace(broker->env),
+               "settings: a value in the cluster metadata is not applied: %s (kafka-configs "
+               "--alter --entity-type %s --entity-%s%s --delete-config %s)",
+               text->text, configs->type == IMAGE_RESOURCE_TOPIC ? "topics" : "brokers",
+               configs->name[0] == '\0' ? "default" : "name ", configs->name, key);
+}
+
+static void check_topic_overrides(const struct broker *broker, const char *topic)
+{
+    const struct image_configs *configs = image_configs(broker->image, IMAGE_RESOURCE_TOPIC, topic);
+    for (int32_t i = 0; configs != NULL && i < configs->count; i++) {
+        const struct image_config *config = &configs->items[i];
+        struct err_text text = {""};
+        if (topic_setting_check(broker->settings, config->key, config->value, &text) != ERR_NONE) {
+            warn_not_applied(broker, configs, config->key, &text);
+        }
+    }
+}
+
+static const char *layer_name(enum setting_layer layer)
+{
+    return layer == SETTING_LAYER_CLUSTER ? "all brokers" : "this broker";
+}
+
+/* Removes the values that the image has deleted or replaced. */
+static void remove_stale_values(struct broker *broker, const char *resource,
+                                enum setting_layer layer)
+{
+    struct settings *values = broker->settings->values;
+    for (size_t i = settings_count(values); i-- > 0;) {
+        struct setting_info info = settings_info(values, i);
+        const char *stored =
+            image_config_value(broker->image, IMAGE_RESOURCE_BROKER, resource, info.name);
+        if (info.layers[layer] == NULL ||
+            (stored != NULL && strcmp(stored, info.layers[layer]) == 0)) {
+            continue;
+        }
+        if (stored == NULL) {
+            trace_info(env_trace(broker->env), "settings: dynamic value of %s deleted for %s",
+                       info.name, layer_name(layer));
+        }
+        enum err error = settings_override(values, info.name, layer, NULL, NULL);
+        ASSERT(error == ERR_NONE);
+    }
+}
+
+static enum err apply_value(struct broker *broker, const struct image_config *config,
+                            enum setting_layer layer, struct err_text *text)
+{
+    struct settings *values = broker->settings->values;
+    struct setting_info info;
+    if (settings_info_of(values, config->key, &info) && info.layers[layer] != NULL) {
+        return ERR_NONE; /* unchanged */
+    }
+    enum err error =
+        broker_settings_override_check(broker->settings, config->key, layer, config->value, text);
+    if (error == ERR_NONE || error == ERR_UNSUPPORTED) {
+        enum err store_error = settings_override(values, config->key, layer, config->value, text);
+        error = store_error != ERR_NONE ? store_error : error;
+    }
+    if (error == ERR_NONE && settings_info_of(values, config->key, &info)) {
+        trace_info(env_trace(broker->env), "settings: %s set dynamically to %s for %s%s", info.name,
+                   info.def->type == SETTING_PASSWORD ? "(hidden)" : config->value,
+                   layer_name(layer),
+                   info.def->effect == EFFECT_IMPLEMENTED ? "" : " (ignored by Barnabas)");
+    }
+    return error;
+}
+
+static void apply_layer(struct broker *broker, const char *resource, enum setting_layer layer)
+{
+    remove_stale_values(broker, resource, layer);
+    const struct image_configs *configs =
+        image_configs(broker->image, IMAGE_RESOURCE_BROKER, resource);
+    for (int32_t i = 0; configs != NULL && i < configs->count; i++) {
+        struct err_text text = {""};
+        if (apply_value(broker, &configs->items[i], layer, &text) != ERR_NONE) {
+            warn_not_applied(broker, configs, configs->items[i].key, &text);
+        }
+    }
+}
+
+void node_apply_dynamic_settings(struct broker *broker, const struct image_delta *delta)
+{
+    char id[16];
+    bool changed = false;
+    ASSERT(broker->image != NULL);
+    snprintf(id, sizeof id, "%" PRId32, broker->node_id);
+    for (size_t i = 0; i < delta->configs_count; i++) {
+        const char *name = delta->configs[i]->name;
+        enum image_resource type = delta->configs[i]->type;
+        if (type == IMAGE_RESOURCE_TOPIC) {
+            check_topic_overrides(broker, name);
+        } else if (type == IMAGE_RESOURCE_BROKER && (name[0] == '\0' || strcmp(name, id) == 0)) {
+            apply_layer(broker, name,
+                        name[0] == '\0' ? SETTING_LAYER_CLUSTER : SETTING_LAYER_BROKER);
+            changed = true;
+        }
+    }
+    if (changed) {
+        broker_settings_refresh(broker->settings);
+        struct log_cleaner cleaner = node_cleaner_settings(broker);
+        for (int i = 0; i < broker->dir_count; i++) {
+            log_dir_configure_cleaner(broker->dirs[i], &cleaner);
+        }
+    }
+}

@@ -1,0 +1,224 @@
+/* Happy path: a broker is unfenced -> connect to one of its plaintext endpoints -> DescribeCluster
+ * returns our cluster id -> DescribeConfigs for the broker's id succeeds, which in Apache Kafka and
+ * here it does only on that broker -> disconnect, and repeat every RECHECK_MS.
+ *
+ * Failure modes: after a failed attempt the next endpoint is tried, with a growing pause between
+ * rounds. A verified endpoint survives one failed attempt, because the broker may have just died
+ * and the result is needed exactly then. */
+#include "broker/server/endpoint_verifier.h"
+
+#include "broker/server/node_client.h"
+#include "broker/server/server_internal.h"
+#include "common/base/mem.h"
+
+enum { ATTEMPT_TIMEOUT_MS = 3000, BACKOFF_MIN_MS = 100, RECHECK_MS = 10000 };
+enum { PROTOCOL_PLAINTEXT = 0, RESOURCE_BROKER = 4 };
+
+struct endpoint_check {
+    UT_hash_handle hh; /* in broker->endpoint_checks */
+    int32_t broker_id;
+    int64_t broker_epoch;
+    struct broker *broker;
+    int32_t endpoint_index; /* in the registration */
+    bool verified;
+    int32_t failures; /* consecutive, in this round */
+    int64_t backoff_ms;
+    struct env_timer timer; /* ends the current attempt, or starts the next */
+
+    struct node_link *link; /* NULL between attempts */
+    bool identified;        /* result of the current attempt */
+    struct arena arena;     /* its requests */
+};
+
+static struct endpoint_check *find_check(const struct broker *broker, int32_t broker_id)
+{
+    struct endpoint_check *check = NULL;
+    HASH_FIND(hh, broker->endpoint_checks, &broker_id, sizeof broker_id, check);
+    return check;
+}
+
+static void disconnect(struct endpoint_check *check)
+{
+    node_link_free(check->link);
+    check->link = NULL;
+    arena_free(&check->arena);
+}
+
+static void free_check(struct endpoint_check *check)
+{
+    disconnect(check);
+    env_timer_cancel(check->broker->env, &check->timer);
+    HASH_DEL(check->broker->endpoint_checks, check);
+    mem_free(check);
+}
+
+/* The timer ends the attempt, because a link cannot be freed from its own callback. */
+static void set_result(struct endpoint_check *check, bool identified)
+{
+    check->identified = identified;
+    env_timer_after(check->broker->env, &check->timer, 0);
+}
+
+static void on_configs_response(void *ctx, const struct client_answer *answer)
+{
+    const struct describe_configs_response *response = answer->response;
+    set_result(ctx, response != NULL && response->results.count == 1 &&
+                        response->results.items[0].error_code == KAFKA_NONE);
+}
+
+static void on_cluster_response(void *ctx, const struct client_answer *answer)
+{
+    struct endpoint_check *check = ctx;
+    const struct describe_cluster_response *response = answer->response;
+    if (response == NULL || response->error_code != KAFKA_NONE ||
+        !wire_str_is(response->cluster_id, check->broker->cluster_id)) {
+        set_result(check, false);
+        return;
+    }
+    struct arena *arena = &check->arena;
+    struct wire_str *key = arena_alloc(arena, sizeof *key);
+    struct describe_configs_request_resource *resource = arena_alloc(arena, sizeof *resource);
+    struct describe_configs_request *body = arena_alloc(arena, sizeof *body);
+    *key = wire_str("node.id");
+    *resource = (struct describe_configs_request_resource){
+        .resource_type = RESOURCE_BROKER,
+        .resource_name = wire_str(arena_printf(arena, "%d", check->broker_id)),
+        .configuration_keys = {key, 1}};
+    *body = (struct describe_configs_request){.resources = {resource, 1}};
+    struct client_request request = client_request_of(
+        WIRE_DESCRIBE_CONFIGS, body, ATTEMPT_TIMEOUT_MS, on_configs_response, check);
+    node_link_send(check->link, &request);
+}
+
+static void begin_attempt(struct endpoint_check *check, const struct image_endpoint *endpoint)
+{
+    struct env *env = check->broker->env;
+    struct describe_cluster_request *body = arena_alloc(&check->arena, sizeof *body);
+    wire_defaults(&wire_describe_cluster_request, body);
+    struct client_request request = client_request_of(
+        WIRE_DESCRIBE_CLUSTER, body, ATTEMPT_TIMEOUT_MS, on_cluster_response, check);
+    check->identified = false;
+    check->link = node_link_new(env, endpoint->host, endpoint->host, endpoint->port, NULL, NULL);
+    node_link_send(check->link, &request);
+    env_timer_after(env, &check->timer, ATTEMPT_TIMEOUT_MS);
+}
+
+static void record_success(struct endpoint_check *check, const struct image_endpoint *endpoint)
+{
+    if (!check->verified) {
+        trace_info(env_trace(check->broker->env), "broker %d is reachable at %s:%u (listener %s)",
+                   check->broker_id, endpoint->host, endpoint->port, endpoint->listener);
+    }
+    check->verified = true;
+    check->failures = 0;
+    check->backoff_ms = BACKOFF_MIN_MS;
+}
+
+/* Returns the delay before the next attempt, in milliseconds. */
+static int64_t record_failure(struct endpoint_check *check, int32_t endpoint_count)
+{
+    check->failures++;
+    if (check->verified && check->failures == 1) {
+        return RECHECK_MS;
+    }
+    check->verified = false;
+    check->endpoint_index = (check->endpoint_index + 1) % endpoint_count;
+    if (check->failures < endpoint_count) {
+        return 0;
+    }
+    check->failures = 0;
+    if (check->backoff_ms < RECHECK_MS) {
+        check->backoff_ms *= 2;
+        if (check->backoff_ms >= RECHECK_MS) {
+            trace_warn(env_trace(check->broker->env),
+                       "this controller cannot reach broker %d at any of its plaintext "
+                       "advertised.listeners, so it needs broker.session.timeout.ms to detect a "
+                       "crash; advertise a reachable listener for faster failover",
+                       check->broker_id);
+        }
+    }
+    return check->backoff_ms;
+}
+
+static void on_timer(struct env_timer *timer)
+{
+    struct endpoint_check *check = CONTAINER_OF(timer, struct endpoint_check, timer);
+    if (check->broker->phase >= BROKER_STOPPING) {
+        return; /* the checks no longer follow the image */
+    }
+    const struct image_broker *peer = image_broker(check->broker->image, check->broker_id);
+    const struct image_endpoint *endpoint = &peer->endpoints[check->endpoint_index];
+    if (check->link == NULL && endpoint->security_protocol == PROTOCOL_PLAINTEXT) {
+        begin_attempt(check, endpoint);
+        return;
+    }
+    int64_t delay_ms = RECHECK_MS;
+    if (check->identified) {
+        record_success(check, endpoint);
+    } else {
+        delay_ms = record_failure(check, peer->endpoint_count);
+    }
+    disconnect(check);
+    env_timer_after(check->broker->env, timer, delay_ms);
+}
+
+static void add_check(struct broker *broker, const struct image_broker *peer)
+{
+    const struct image_endpoint *preferred =
+        image_broker_endpoint(peer, broker->settings->inter_broker_listener);
+    struct endpoint_check *check = mem_zalloc(sizeof *check);
+    check->broker = broker;
+    check->broker_id = peer->id;
+    check->broker_epoch = peer->epoch;
+    check->endpoint_index = preferred != NULL ? (int32_t)(preferred - peer->endpoints) : 0;
+    check->backoff_ms = BACKOFF_MIN_MS;
+    check->timer.fire = on_timer;
+    HASH_ADD(hh, broker->endpoint_checks, broker_id, sizeof check->broker_id, check);
+    env_timer_after(broker->env, &check->timer, 0);
+}
+
+/* A broker may register again with other endpoints and keep its epoch. */
+static bool check_applies(const struct endpoint_check *check, const struct image_broker *peer)
+{
+    return check->broker_epoch == peer->epoch && check->endpoint_index < peer->endpoint_count;
+}
+
+void endpoint_verifier_update(struct broker *broker, const struct image_delta *delta)
+{
+    if (!(broker->settings->roles & BROKER_ROLE_CONTROLLER)) {
+        return;
+    }
+    for (size_t i = 0; i < delta->broker_count; i++) {
+        const struct image_broker *peer = image_broker(broker->image, delta->brokers[i]);
+        struct endpoint_check *check = find_check(broker, delta->brokers[i]);
+        bool needed = peer != NULL && !peer->fenced && peer->id != broker->node_id &&
+                      peer->endpoint_count > 0;
+        if (check != NULL && !(needed && check_applies(check, peer))) {
+            free_check(check);
+            check = NULL;
+        }
+        if (check == NULL && needed) {
+            add_check(broker, peer);
+        }
+    }
+}
+
+const struct image_endpoint *endpoint_verifier_lookup(const struct broker *broker,
+                                                      const struct image_broker *peer)
+{
+    const struct endpoint_check *check = find_check(broker, peer->id);
+    if (check == NULL || !check->verified || !check_applies(check, peer)) {
+        return NULL;
+    }
+    return &peer->endpoints[check->endpoint_index];
+}
+
+void endpoint_verifier_stop(struct broker *broker)
+{
+    struct endpoint_check *check = NULL;
+    struct endpoint_check *next = NULL;
+    HASH_ITER(hh, broker->endpoint_checks, check, next)
+    {
+        free_check(check);
+    }
+}

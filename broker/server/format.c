@@ -1,0 +1,251 @@
+/* `barnabasd format` that says who votes (KIP-853, as kafka-storage format does): the voters go
+ * into a bootstrap snapshot in the metadata directory, before meta.properties make the directory
+ * this node's. Without any of its options, and at a first start, the configuration names the
+ * voters, or, where that names bootstrap servers only, the log will. */
+#include <string.h>
+
+#include "broker/server/server_internal.h"
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+
+struct node_format {
+    struct env_job job;
+    struct broker *broker;
+    struct env_lane *lane;
+    char dir[1100];
+    struct quorum_voter_set voters; /* none: nothing is written */
+    struct uuid directory_id;       /* of the metadata directory; zero: any */
+    int64_t now_ms;
+    bool busy;
+    enum err error;
+    struct err_text text;
+    void (*then)(struct broker *broker);
+    void (*after)(struct broker *broker); /* a stop waits for us */
+};
+
+static bool refuse(struct broker *broker, const char *why)
+{
+    node_fail(broker, BROKER_EXIT_USAGE, "format: %s", why);
+    return false;
+}
+
+static const char *listener_name(const struct broker *broker)
+{
+    const struct broker_settings *settings = broker->settings;
+    return settings->controller_listeners.count > 0 ? settings->controller_listeners.items[0]
+                                                    : "CONTROLLER";
+}
+
+static bool add_voter(struct node_format *format, int32_t id, const char *host, uint16_t port,
+                      struct uuid directory_id)
+{
+    struct quorum_voter_set *set = &format->voters;
+    for (int32_t i = 0; i < set->count; i++) {
+        if (set->voters[i].id == id) {
+            return false;
+        }
+    }
+    if (set->count == QUORUM_VOTERS_MAX) {
+        return false;
+    }
+    int32_t at = set->count++;
+    for (; at > 0 && set->voters[at - 1].id > id; at--) {
+        set->voters[at] = set->voters[at - 1];
+    }
+    struct quorum_voter *voter = &set->voters[at];
+    *voter = (struct quorum_voter){.id = id,
+                                   .directory_id = directory_id,
+                                   .port = port,
+                                   .endpoint_count = 1,
+                                   .min_version = QUORUM_KRAFT_VERSION_MIN,
+                                   .max_version = QUORUM_KRAFT_VERSION_MAX};
+    snprintf(voter->host, sizeof voter->host, "%s", host);
+    struct quorum_endpoint *endpoint = &voter->endpoints[0];
+    endpoint->port = port;
+    snprintf(endpoint->host, sizeof endpoint->host, "%s", host);
+    snprintf(endpoint->name, sizeof endpoint->name, "%s", listener_name(format->broker));
+    for (char *c = endpoint->name; *c != '\0'; c++) {
+        *c = (char)(*c >= 'a' && *c <= 'z' ? *c - 'a' + 'A' : *c);
+    }
+    return true;
+}
+
+/* ID@HOST:PORT:DIRECTORY-ID (Kafka's DynamicVoter). */
+static bool parse_voter(struct node_format *format, char *item)
+{
+    char *directory = strrchr(item, ':');
+    char *at = strchr(item, '@');
+    char host[ENDPOINT_HOST_BYTES];
+    struct uuid id;
+    uint16_t port = 0;
+    char *end = NULL;
+    if (directory == NULL || at == NULL || at == item || directory < at) {
+        return false;
+    }
+    *directory = '\0';
+    long number = strtol(item, &end, 10);
+    return end == at && number >= 0 && number <= INT32_MAX && uuid_parse(directory + 1, &id) &&
+           !uuid_is_zero(&id) && host_port_parse(at + 1, host, &port) && host[0] != '\0' &&
+           port != 0 && add_voter(format, (int32_t)number, host, port, id);
+}
+
+static bool parse_voters(struct node_format *format, const char *text)
+{
+    char *copy = mem_strdup(text);
+    char *rest = copy;
+    bool good = true;
+    while (good && rest != NULL) {
+        char *item = rest;
+        rest = strchr(rest, ',');
+        if (rest != NULL) {
+            *rest++ = '\0';
+        }
+        char shown[200];
+        snprintf(shown, sizeof shown, "%s", item);
+        good = parse_voter(format, item);
+        if (!good) {
+            node_fail(
+                format->broker, BROKER_EXIT_USAGE,
+                "format: --initial-controllers: '%s' is not ID@HOST:PORT:DIRECTORY-ID, or its "
+                "id is there twice",
+                shown);
+        }
+    }
+    mem_free(copy);
+    return good;
+}
+
+static bool plan_standalone(struct node_format *format)
+{
+    struct broker *broker = format->broker;
+    const struct endpoint_list *own = &broker->settings->advertised_controllers;
+    if ((broker->settings->roles & BROKER_ROLE_CONTROLLER) == 0) {
+        return refuse(broker, "--standalone is for a controller: add it to process.roles");
+    }
+    if (own->count == 0 || own->items[0].port == 0) {
+        return refuse(broker, "--standalone: others will have to find this controller: add "
+                              "CONTROLLER://HOST:PORT to listeners");
+    }
+    format->directory_id = env_random_uuid(broker->env);
+    return add_voter(format, broker->node_id, own->items[0].host, own->items[0].port,
+                     format->directory_id);
+}
+
+static bool plan_initial(struct node_format *format)
+{
+    struct broker *broker = format->broker;
+    if (broker->cluster_id[0] == '\0') {
+        return refuse(broker, "--initial-controllers: every node must be told the same cluster: "
+                              "add --cluster-id ID");
+    }
+    if (!parse_voters(format, broker->format_options.initial_controllers)) {
+        return false;
+    }
+    for (int32_t i = 0; i < format->voters.count; i++) {
+        if (format->voters.voters[i].id == broker->node_id) {
+            format->directory_id = format->voters.voters[i].directory_id;
+        }
+    }
+    return true;
+}
+
+/* A cluster that names no voters in its configuration is joined, not begun by accident. */
+static bool plan_start(struct broker *broker)
+{
+    bool joins = broker->settings->voters.count == 0;
+    for (int i = 0; joins && broker->cluster_id[0] == '\0' && i < broker->dir_count; i++) {
+        node_fail(broker, BROKER_EXIT_REFUSED,
+                  "%s is empty and controller.quorum.voters is not set: say which cluster it is to "
+                  "belong to, with barnabasd format --cluster-id ID and --standalone, "
+                  "--initial-controllers or --no-initial-controllers",
+                  log_dir_path(broker->dirs[i]));
+        return false;
+    }
+    return true;
+}
+
+bool node_format_plan(struct broker *broker)
+{
+    enum broker_format_voters how = broker->format_options.voters;
+    const struct broker_settings *settings = broker->settings;
+    if (how == BROKER_FORMAT_AS_SET) {
+        return plan_start(broker);
+    }
+    if (settings->voters_given) {
+        return refuse(broker, "controller.quorum.voters names the voters: remove it, and set "
+                              "controller.quorum.bootstrap.servers instead");
+    }
+    if (how == BROKER_FORMAT_NO_INITIAL) {
+        if (settings->bootstrap_servers.count == 0) {
+            return refuse(broker, "--no-initial-controllers: this node must find the others: set "
+                                  "controller.quorum.bootstrap.servers=HOST:PORT,...");
+        }
+        return broker->cluster_id[0] != '\0' ||
+               refuse(broker, "--no-initial-controllers: add --cluster-id ID of the cluster");
+    }
+    struct node_format *format = mem_zalloc(sizeof *format);
+    broker->format = format;
+    format->broker = broker;
+    return how == BROKER_FORMAT_STANDALONE ? plan_standalone(format) : plan_initial(format);
+}
+
+struct uuid node_format_directory(const struct broker *broker)
+{
+    return broker->format != NULL ? broker->format->directory_id : uuid_zero();
+}
+
+/* ---- writing ---- */
+
+static void write_voters(struct env_job *job, struct env_fs *fs)
+{
+    struct node_format *format = CONTAINER_OF(job, struct node_format, job);
+    format->error = quorum_format(fs, format->dir, &format->voters, format->now_ms, &format->text);
+}
+
+static void written(struct env_job *job)
+{
+    struct node_format *format = CONTAINER_OF(job, struct node_format, job);
+    struct broker *broker = format->broker;
+    env_lane_close(broker->env, format->lane);
+    format->busy = false;
+    if (format->after != NULL) {
+        format->after(broker);
+    } else if (format->error != ERR_NONE) {
+        node_fail(broker, BROKER_EXIT_REFUSED, "write the voters: %s", format->text.text);
+    } else if (broker->phase == BROKER_STARTING) {
+        format->then(broker);
+    }
+}
+
+void node_format_voters(struct broker *broker, void (*then)(struct broker *broker))
+{
+    struct node_format *format = broker->format;
+    if (format == NULL) {
+        then(broker);
+        return;
+    }
+    ASSERT(!format->busy && format->voters.count > 0);
+    snprintf(format->dir, sizeof format->dir, "%s", log_dir_path(node_metadata_dir(broker)));
+    format->then = then;
+    format->busy = true;
+    format->now_ms = env_wall_ms(broker->env);
+    format->job.run = write_voters;
+    format->job.done = written;
+    format->lane = env_lane_open(broker->env, ENV_WORKER_META);
+    env_job_submit(broker->env, format->lane, &format->job);
+}
+
+bool node_format_wait(struct broker *broker, void (*after)(struct broker *broker))
+{
+    if (broker->format == NULL || !broker->format->busy) {
+        return false;
+    }
+    broker->format->after = after;
+    return true;
+}
+
+void node_format_free(struct broker *broker)
+{
+    mem_free(broker->format);
+    broker->format = NULL;
+}

@@ -1,0 +1,77 @@
+#include "broker/server/metadata_support.h"
+
+#include <string.h>
+
+#include "broker/server/server_internal.h"
+
+/* An unknown feature is supported at level 0 only, which means disabled (KIP-584). */
+static struct controller_feature supported_range(struct wire_str name)
+{
+    size_t count = 0;
+    const struct controller_feature *features = controller_default_features(&count);
+    for (size_t i = 0; i < count; i++) {
+        if (wire_str_is(name, features[i].name)) {
+            return features[i];
+        }
+    }
+    return (struct controller_feature){0};
+}
+
+bool metadata_supports_feature(struct wire_str name, int16_t level)
+{
+    struct controller_feature range = supported_range(name);
+    return level >= range.min && level <= range.max;
+}
+
+static bool list_if_unsupported(void *ctx, const struct image_feature *feature)
+{
+    struct err_text *list = ctx;
+    if (!metadata_supports_feature(wire_str(feature->name), feature->level)) {
+        struct controller_feature range = supported_range(wire_str(feature->name));
+        char levels[24] = "0";
+        if (range.max > 0) {
+            snprintf(levels, sizeof levels, "%d to %d", range.min, range.max);
+        }
+        size_t used = strlen(list->text);
+        snprintf(list->text + used, sizeof list->text - used, "%s%s=%d (supported: %s)",
+                 used > 0 ? ", " : "", feature->name, feature->level, levels);
+    }
+    return true;
+}
+
+bool metadata_supports_features(const struct image *image, struct err_text *list)
+{
+    struct err_text found = {""};
+    image_each_feature(image, list_if_unsupported, &found);
+    if (list != NULL) {
+        *list = found;
+    }
+    return found.text[0] == '\0';
+}
+
+bool metadata_require_features(struct broker *broker, const struct image *image, const char *source)
+{
+    struct err_text list;
+    if (metadata_supports_features(image, &list)) {
+        return true;
+    }
+    node_fail(broker, BROKER_EXIT_REFUSED,
+              "%s has unsupported feature levels: %s. With Apache Kafka running, set supported "
+              "levels (kafka-features.sh disable, downgrade or upgrade), then start this node "
+              "again%s. If Kafka rejects the change, copy the topics to a new cluster instead",
+              source, list.text,
+              broker->settings->voters.count == 1 &&
+                      (broker->settings->roles & BROKER_ROLE_CONTROLLER)
+                  ? ""
+                  : " while the controllers are reachable");
+    return false;
+}
+
+void metadata_reject_record(struct broker *broker, const char *source, const char *cause)
+{
+    node_fail(broker, BROKER_EXIT_REFUSED,
+              "%s has an unsupported record: %s. Run this node with Apache Kafka, delete what the "
+              "record describes, and let the node write a new metadata snapshot (lower "
+              "metadata.log.max.snapshot.interval.ms); then start barnabasd again",
+              source, cause);
+}

@@ -1,0 +1,22 @@
+/* Decides whether this build supports a cluster's metadata, and stops the node with exit code 3 and
+ * a remedy if it does not. `source` is the subject of the message, such as "the cluster". */
+#ifndef BROKER_SERVER_METADATA_SUPPORT_H
+#define BROKER_SERVER_METADATA_SUPPORT_H
+
+#include "broker/metadata/image.h"
+#include "common/wire/wire.h"
+
+struct broker;
+
+bool metadata_supports_feature(struct wire_str name, int16_t level);
+/* Returns true if every finalized feature of `image` is supported. Otherwise `list` (may be NULL)
+ * names the others with their levels and the supported ranges. */
+bool metadata_supports_features(const struct image *image, struct err_text *list);
+
+/* Returns true if the features of `image` are supported, and stops the node otherwise. */
+bool metadata_require_features(struct broker *broker, const struct image *image,
+                               const char *source);
+/* Stops the node. `cause` names the record type or version, as record_get_frame() does. */
+void metadata_reject_record(struct broker *broker, const char *source, const char *cause);
+
+#endif

@@ -1,0 +1,208 @@
+/* From settings and topic overrides to what the rooms want to know. */
+#include <string.h>
+
+#include "broker/server/server_internal.h"
+
+struct override {
+    const struct image *image;
+    const char *topic;
+};
+
+static const char *override_of(void *ctx, const char *name)
+{
+    const struct override *from = ctx;
+    return image_config_value(from->image, IMAGE_RESOURCE_TOPIC, from->topic, name);
+}
+
+static void set_compression(const struct topic_settings *topic, struct log_config *log)
+{
+    const int levels[] = {[BATCH_GZIP] = topic->compression_gzip_level,
+                          [BATCH_LZ4] = topic->compression_lz4_level,
+                          [BATCH_ZSTD] = topic->compression_zstd_level};
+    log->max_decompressed_message_bytes = topic->max_decompressed_message_bytes;
+    log->recompress = topic->compression_type != TOPIC_COMPRESSION_PRODUCER;
+    if (log->recompress) {
+        log->codec = (enum batch_codec)topic->compression_type;
+        log->compression_level = levels[log->codec];
+    }
+}
+
+void node_topic_settings(void *ctx, const char *topic, struct replica_settings *out)
+{
+    struct broker *broker = ctx;
+    struct override from = {broker->image, topic};
+    struct topic_settings topic_settings =
+        topic_settings_resolve(broker->settings, override_of, &from);
+    out->min_insync_replicas = topic_settings.min_insync_replicas;
+    out->leader_throttled = override_of(&from, "leader.replication.throttled.replicas");
+    out->follower_throttled = override_of(&from, "follower.replication.throttled.replicas");
+    out->log = log_config_default();
+    set_compression(&topic_settings, &out->log);
+    out->log.segment_bytes = topic_settings.segment_bytes;
+    out->log.segment_ms = topic_settings.segment_ms;
+    out->log.segment_jitter_ms = topic_settings.segment_jitter_ms;
+    out->log.index_interval_bytes = topic_settings.index_interval_bytes;
+    out->log.segment_index_bytes = topic_settings.segment_index_bytes;
+    out->log.max_message_bytes = topic_settings.max_message_bytes;
+    out->log.flush_messages = node_flush_messages(broker, topic_settings.flush_messages);
+    out->log.flush_ms = topic_settings.flush_ms;
+    out->log.retention_ms = topic_settings.retention_ms;
+    out->log.retention_bytes = topic_settings.retention_bytes;
+    out->log.file_delete_delay_ms = topic_settings.file_delete_delay_ms;
+    out->log.cleanup_delete = topic_settings.cleanup_delete;
+    out->log.compacted = topic_settings.cleanup_compact;
+    out->log.log_append_time = topic_settings.log_append_time;
+    out->log.timestamp_before_max_ms = topic_settings.message_timestamp_before_max_ms;
+    out->log.timestamp_after_max_ms = topic_settings.message_timestamp_after_max_ms;
+    out->log.min_cleanable_dirty_ratio = topic_settings.min_cleanable_dirty_ratio;
+    out->log.min_compaction_lag_ms = topic_settings.min_compaction_lag_ms;
+    out->log.max_compaction_lag_ms = topic_settings.max_compaction_lag_ms;
+    out->log.delete_retention_ms = topic_settings.delete_retention_ms;
+    out->log.producer_id_expiration_ms =
+        settings_int(broker->settings->values, "producer.id.expiration.ms");
+}
+
+void node_throttle_rates(void *ctx, int64_t *leader, int64_t *follower)
+{
+    const struct broker *broker = ctx;
+    const struct settings *values = broker->settings->values;
+    *leader = settings_long(values, "leader.replication.throttled.rate");
+    *follower = settings_long(values, "follower.replication.throttled.rate");
+}
+
+struct log_cleaner node_cleaner_settings(const struct broker *broker)
+{
+    const struct settings *values = broker->settings->values;
+    return (struct log_cleaner){
+        .enabled = settings_bool(values, "log.cleaner.enable"),
+        .dedupe_buffer_bytes = settings_long(values, "log.cleaner.dedupe.buffer.size"),
+        .io_max_bytes_per_second = settings_double(values, "log.cleaner.io.max.bytes.per.second"),
+        .backoff_ms = settings_long(values, "log.cleaner.backoff.ms"),
+    };
+}
+
+int32_t node_setting_at_least_one(const struct settings *values, const char *name)
+{
+    int32_t value = settings_int(values, name);
+    return value > 0 ? value : 1;
+}
+
+struct replication_settings node_replication_settings(const struct broker *broker)
+{
+    const struct settings *values = broker->settings->values;
+    return (struct replication_settings){
+        .lag_time_max_ms = settings_long(values, "replica.lag.time.max.ms"),
+        .fetch_wait_max_ms = node_setting_at_least_one(values, "replica.fetch.wait.max.ms"),
+        .fetch_min_bytes = node_setting_at_least_one(values, "replica.fetch.min.bytes"),
+        .fetch_max_bytes = node_setting_at_least_one(values, "replica.fetch.max.bytes"),
+        .fetch_response_max_bytes =
+            node_setting_at_least_one(values, "replica.fetch.response.max.bytes"),
+        .fetch_backoff_ms = node_setting_at_least_one(values, "replica.fetch.backoff.ms"),
+        .socket_timeout_ms = settings_int(values, "replica.socket.timeout.ms"),
+    };
+}
+
+struct groups_config node_groups_config(const struct broker *broker)
+{
+    const struct settings *values = broker->settings->values;
+    struct groups_config config = groups_config_default();
+    config.min_session_timeout_ms = settings_int(values, "group.min.session.timeout.ms");
+    config.max_session_timeout_ms = settings_int(values, "group.max.session.timeout.ms");
+    config.initial_rebalance_delay_ms = settings_int(values, "group.initial.rebalance.delay.ms");
+    config.max_size = settings_int(values, "group.max.size");
+    config.offset_metadata_max_bytes = settings_int(values, "offset.metadata.max.bytes");
+    config.offsets_retention_ms =
+        INT64_C(60000) * settings_int(values, "offsets.retention.minutes");
+    config.offsets_check_interval_ms = settings_long(values, "offsets.retention.check.interval.ms");
+    config.commit_timeout_ms = settings_int(values, "offsets.commit.timeout.ms");
+    config.load_buffer_bytes = settings_int(values, "offsets.load.buffer.size");
+    return config;
+}
+
+/* ---- the controller's questions about settings ---- */
+
+static int16_t check(void *ctx, enum image_resource type, const char *name, const char *key,
+                     const char *value, struct err_text *text)
+{
+    const struct broker *broker = ctx;
+    if (value == NULL) {
+        return KAFKA_NONE;
+    }
+    if (type == IMAGE_RESOURCE_BROKER) {
+        enum setting_layer layer = name[0] == '\0' ? SETTING_LAYER_CLUSTER : SETTING_LAYER_BROKER;
+        return broker_settings_override_check(broker->settings, key, layer, value, text) == ERR_NONE
+                   ? KAFKA_NONE
+                   : KAFKA_INVALID_REQUEST;
+    }
+    if (topic_setting_check(broker->settings, key, value, text) != ERR_NONE) {
+        return KAFKA_INVALID_CONFIG;
+    }
+    if (topic_setting_is_ignored(broker->settings, key)) {
+        trace_info(env_trace(broker->env), "settings: topic %s: %s is ignored by Barnabas", name,
+                   key);
+    }
+    return KAFKA_NONE;
+}
+
+static int16_t check_topic(void *ctx, const struct image *image, const char *topic,
+                           struct err_text *text)
+{
+    const struct broker *broker = ctx;
+    struct override from = {image, topic};
+    struct topic_settings together = topic_settings_resolve(broker->settings, override_of, &from);
+    return topic_settings_check(&together, text) == ERR_NONE ? KAFKA_NONE : KAFKA_INVALID_CONFIG;
+}
+
+static bool is_list(void *ctx, enum image_resource type, const char *key)
+{
+    const struct broker *broker = ctx;
+    return type == IMAGE_RESOURCE_TOPIC ? topic_setting_is_list(broker->settings, key)
+                                        : broker_setting_is_list(broker->settings, key);
+}
+
+static const char *default_value(void *ctx, enum image_resource type, const char *key)
+{
+    const struct broker *broker = ctx;
+    struct setting_info info;
+    if (type == IMAGE_RESOURCE_TOPIC) {
+        return topic_setting_default(broker->settings, key);
+    }
+    return settings_info_of(broker->settings->values, key, &info) ? info.holds : NULL;
+}
+
+static bool topic_default_at(void *ctx, size_t index, struct controller_topic_default *out)
+{
+    const struct broker *broker = ctx;
+    struct config_view view;
+    if (!topic_config_default_at(broker->settings, index, &view)) {
+        return false;
+    }
+    *out = (struct controller_topic_default){view.name, view.value, (int8_t)view.source};
+    return true;
+}
+
+struct controller_config node_controller_config(struct broker *broker)
+{
+    const struct settings *values = broker->settings->values;
+    struct controller_config config = controller_config_default();
+    config.node_id = broker->node_id;
+    config.incarnation_id = broker->registration.incarnation_id;
+    snprintf(config.cluster_id, sizeof config.cluster_id, "%s", broker->cluster_id);
+    config.num_partitions = settings_int(values, "num.partitions");
+    config.default_replication_factor = settings_int(values, "default.replication.factor");
+    config.min_insync_replicas = settings_int(values, "min.insync.replicas");
+    config.session_timeout_ms = settings_int(values, "broker.session.timeout.ms");
+    config.delete_topic_enable = settings_bool(values, "delete.topic.enable");
+    int64_t balance_s = settings_long(values, "leader.imbalance.check.interval.seconds");
+    bool balances = settings_bool(values, "auto.leader.rebalance.enable");
+    config.balance_interval_ms = !balances                      ? 0
+                                 : balance_s < INT64_MAX / 1000 ? 1000 * balance_s
+                                                                : INT64_MAX / 2;
+    config.settings = (struct controller_settings_hooks){.check = check,
+                                                         .check_topic = check_topic,
+                                                         .is_list = is_list,
+                                                         .default_value = default_value,
+                                                         .topic_default_at = topic_default_at,
+                                                         .ctx = broker};
+    return config;
+}

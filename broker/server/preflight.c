@@ -1,0 +1,177 @@
+/* Checks that this build supports the metadata on disk. This precedes opening the log directories,
+ * which already writes (lock file, clean shutdown marker, recovery), so a rejected directory stays
+ * byte for byte as it was.
+ *
+ * Happy path: a job reads the newest snapshot, the log after it and the bootstrap records -> every
+ * record type is known and the final feature levels are supported -> the start continues.
+ *
+ * Failure modes: unsupported or unreadable metadata stops the node with exit code 3. The local log
+ * may be stale, so unsupported feature levels are accepted if another controller reports newer,
+ * supported ones; metadata_publisher.c checks again once the node has caught up. */
+#include "broker/metadata/record.h"
+#include "broker/server/bootstrap_checkpoint.h"
+#include "broker/server/metadata_support.h"
+#include "broker/server/server_internal.h"
+#include "broker/server/voter_query.h"
+#include "common/base/mem.h"
+
+struct node_preflight {
+    struct broker *broker;
+    void (*then)(struct broker *broker);
+    void (*on_stop)(struct broker *broker); /* set if a stop waits for the job */
+    char *dir;
+
+    struct env_job job;
+    struct env_lane *lane;
+    enum err error;
+    struct err_text text;
+    struct image *features;      /* holds feature levels only */
+    int64_t last_feature_offset; /* of the last FeatureLevelRecord */
+    struct err_text unsupported; /* the first unsupported record; "" if there is none */
+    struct bootstrap_records bootstrap;
+
+    struct voter_query *query; /* NULL while the job runs */
+    struct api_versions_request request;
+    bool features_superseded;
+};
+
+/* Applies feature and transaction records only; a full image would double the time of a start. */
+static void inspect_record(void *ctx, const void *data, size_t size_bytes, int64_t offset)
+{
+    struct node_preflight *check = ctx;
+    struct wire_in in = wire_in_of(data, size_bytes);
+    const struct record_type *type = NULL;
+    int16_t version = 0;
+    struct err_text text;
+    enum err error = record_get_frame(&in, &type, &version, &text);
+    if (error == ERR_NONE && type->key == RECORD_FEATURE_LEVEL) {
+        check->last_feature_offset = offset;
+    }
+    if (error == ERR_NONE &&
+        (type->key == RECORD_FEATURE_LEVEL || type->key == RECORD_BEGIN_TRANSACTION ||
+         type->key == RECORD_END_TRANSACTION || type->key == RECORD_ABORT_TRANSACTION)) {
+        error = image_apply_record(check->features, NULL, data, size_bytes, offset, 0, 0, &text);
+    }
+    /* A malformed record is reported by the replay, if it turns out to be committed. */
+    if (error == ERR_UNSUPPORTED && check->unsupported.text[0] == '\0') {
+        check->unsupported = text;
+    }
+}
+
+static void read_directory(struct env_job *job, struct env_fs *fs)
+{
+    struct node_preflight *check = CONTAINER_OF(job, struct node_preflight, job);
+    check->error = quorum_inspect(fs, check->dir, inspect_record, check, &check->text);
+    bootstrap_read(fs, check->dir, &check->bootstrap);
+}
+
+/* Returns false after stopping the node. */
+static bool evaluate(struct node_preflight *check)
+{
+    struct broker *broker = check->broker;
+    struct err_text source;
+    err_set(&source, "the metadata in %s", check->dir);
+    if (check->error != ERR_NONE && check->error != ERR_NOT_FOUND) {
+        node_fail(broker, BROKER_EXIT_REFUSED, "cannot read %s: %s", source.text, check->text.text);
+        return false;
+    }
+    if (!check->features_superseded &&
+        !metadata_require_features(broker, check->features, source.text)) {
+        return false;
+    }
+    if (check->unsupported.text[0] != '\0') {
+        metadata_reject_record(broker, source.text, check->unsupported.text);
+        return false;
+    }
+    bool log_has_features = image_feature_level(check->features, "metadata.version") > 0;
+    return bootstrap_apply(broker, &check->bootstrap, log_has_features);
+}
+
+static void finish(void *ctx)
+{
+    struct node_preflight *check = ctx;
+    struct broker *broker = check->broker;
+    bool passed = broker->phase == BROKER_STARTING && evaluate(check);
+    void (*next)(struct broker *) = passed ? check->then : check->on_stop;
+    node_preflight_free(broker);
+    if (next != NULL) {
+        next(broker);
+    }
+}
+
+/* The epoch of the finalized features is the metadata offset that the controller has applied. */
+static bool on_features(void *ctx, const struct voter *voter, const struct client_answer *answer)
+{
+    struct node_preflight *check = ctx;
+    const struct api_versions_response *response = answer->response;
+    if (response == NULL) {
+        trace_warn(env_trace(check->broker->env),
+                   "cannot get the current feature levels from the controller at %s:%u: %s",
+                   voter->host, voter->port, answer->why);
+        return false;
+    }
+    bool superseded = response->error_code == KAFKA_NONE &&
+                      response->finalized_features.count > 0 &&
+                      response->finalized_features_epoch >= check->last_feature_offset;
+    for (int32_t i = 0; superseded && i < response->finalized_features.count; i++) {
+        const struct api_versions_response_finalized_feature *feature =
+            &response->finalized_features.items[i];
+        superseded = metadata_supports_feature(feature->name, feature->max_version_level);
+    }
+    check->features_superseded = superseded;
+    return superseded;
+}
+
+static void on_directory_read(struct env_job *job)
+{
+    static const struct voter_query_events events = {.response = on_features, .done = finish};
+    struct node_preflight *check = CONTAINER_OF(job, struct node_preflight, job);
+    struct broker *broker = check->broker;
+    env_lane_close(broker->env, check->lane);
+    if (broker->phase != BROKER_STARTING || metadata_supports_features(check->features, NULL)) {
+        finish(check);
+        return;
+    }
+    wire_defaults(&wire_api_versions_request, &check->request);
+    check->request.client_software_name = wire_str("barnabasd");
+    check->request.client_software_version = wire_str(BARNABAS_VERSION);
+    check->query = voter_query_new(broker->env, broker->settings, WIRE_API_VERSIONS,
+                                   &check->request, &events, check);
+}
+
+void node_preflight(struct broker *broker, const char *dir, void (*then)(struct broker *broker))
+{
+    struct node_preflight *check = mem_zalloc(sizeof *check);
+    broker->preflight = check;
+    check->broker = broker;
+    check->then = then;
+    check->dir = mem_strdup(dir);
+    check->features = image_new();
+    check->job.run = read_directory;
+    check->job.done = on_directory_read;
+    check->lane = env_lane_open(broker->env, ENV_WORKER_META);
+    env_job_submit(broker->env, check->lane, &check->job);
+}
+
+bool node_preflight_cancel(struct broker *broker, void (*on_stop)(struct broker *broker))
+{
+    if (broker->preflight != NULL && broker->preflight->query == NULL) {
+        broker->preflight->on_stop = on_stop;
+        return true;
+    }
+    node_preflight_free(broker);
+    return false;
+}
+
+void node_preflight_free(struct broker *broker)
+{
+    struct node_preflight *check = broker->preflight;
+    if (check != NULL) {
+        voter_query_free(check->query);
+        image_free(check->features);
+        image_free(check->bootstrap.image);
+        mem_free(check->dir);
+        mem_free(check);
+        broker->preflight = NULL;
+    }
+}

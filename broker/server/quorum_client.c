@@ -1,0 +1,289 @@
+/* A request's body is the quorum's for the length of the call only, while a link keeps it until it
+ * is connected: it is held encoded and decoded again when it leaves. A newer request to the same
+ * voter takes the place of an older one, whose answer nobody waits for any more. */
+#include "broker/server/quorum_client.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "broker/server/node_client.h"
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
+
+/* Voters come and go: a place goes to whoever was not spoken to for longest, if it is full. */
+enum { PEERS_MAX = 64 };
+
+enum { ENDPOINT_CONTROLLERS = 2, DESCRIBE_TIMEOUT_MS = 5000 };
+
+struct peer {
+    struct node_peers *peers;
+    int32_t id;
+    char host[256];
+    uint16_t port;
+    struct node_link *link; /* NULL: the place is free */
+    uint64_t used;
+    int64_t next_unreachable_warning_ms;
+    int64_t next_mismatch_error_ms;
+    struct describe_cluster_request
+        describe; /* sent after a mismatch; also the ctx of that request */
+    /* The request under way. */
+    uint64_t token; /* 0 none */
+    int16_t api_key;
+    struct wire_out encoded;
+    struct arena arena;
+    void *body;
+};
+
+struct node_peers {
+    struct env *env;
+    const char *cluster_id;
+    struct quorum *quorum;
+    uint64_t clock;             /* counts what was sent */
+    struct node_link **retired; /* freed in a later turn: we may be in a callback of theirs */
+    size_t retired_count;
+    size_t retired_capacity;
+    struct env_post bury;
+    struct peer peers[PEERS_MAX];
+};
+
+static void clear(struct peer *peer)
+{
+    peer->token = 0;
+    wire_out_free(&peer->encoded);
+    arena_free(&peer->arena);
+    mem_free(peer->body);
+    peer->body = NULL;
+}
+
+static struct err_text name_of(int32_t id, const char *host, uint16_t port)
+{
+    struct err_text name;
+    err_set(&name, "%s %" PRId32 " at %s:%u", id >= 0 ? "voter" : "bootstrap server",
+            id >= 0 ? id : -1 - id, host, (unsigned)port);
+    return name;
+}
+
+static const char *setting_of(int32_t id)
+{
+    return id >= 0 ? "controller.quorum.voters" : "controller.quorum.bootstrap.servers";
+}
+
+static bool may_log(struct env *env, int64_t *next_ms)
+{
+    if (env_now_ms(env) < *next_ms) {
+        return false;
+    }
+    *next_ms = env_now_ms(env) + PEERS_WARNING_INTERVAL_MS;
+    return true;
+}
+
+void node_peers_warn_unreachable(struct env *env, int64_t *next_warning_ms, int32_t id,
+                                 const char *host, uint16_t port, const char *cause)
+{
+    if (may_log(env, next_warning_ms)) {
+        struct err_text name = name_of(id, host, port);
+        size_t length = strlen(name.text);
+        if (strncmp(cause, name.text, length) == 0 && strncmp(cause + length, ": ", 2) == 0) {
+            cause += length + 2; /* errors of an established link already start with the name */
+        }
+        trace_warn(env_trace(env),
+                   "cannot reach %s: %s. Retrying; if that node is running, check %s", name.text,
+                   cause, setting_of(id));
+    }
+}
+
+static void log_mismatch(void *ctx, const struct client_answer *answer)
+{
+    struct peer *peer = CONTAINER_OF(ctx, struct peer, describe);
+    const struct describe_cluster_response *response = answer->response;
+    bool known = response != NULL && response->cluster_id.size > 0;
+    struct wire_str theirs = known ? response->cluster_id : wire_str("(id not available)");
+    struct err_text name = name_of(peer->id, peer->host, peer->port);
+    trace_error(env_trace(peer->peers->env),
+                "INCONSISTENT_CLUSTER_ID: %s belongs to cluster %.*s, but this node belongs to "
+                "cluster %s (meta.properties). If the address is wrong, correct %s. Otherwise "
+                "restart the node that has the wrong id with new log.dirs, and with cluster.id "
+                "corrected or unset",
+                name.text, (int)theirs.size, theirs.data, peer->peers->cluster_id,
+                setting_of(peer->id));
+}
+
+/* Covers the requests with which a node makes first contact. */
+static bool is_mismatch(int16_t api_key, const void *response)
+{
+    int16_t error = KAFKA_NONE;
+    if (api_key == WIRE_FETCH) {
+        error = ((const struct fetch_response *)response)->error_code;
+    } else if (api_key == WIRE_VOTE) {
+        error = ((const struct vote_response *)response)->error_code;
+    } else if (api_key == WIRE_BEGIN_QUORUM_EPOCH) {
+        error = ((const struct begin_quorum_epoch_response *)response)->error_code;
+    }
+    return error == KAFKA_INCONSISTENT_CLUSTER_ID;
+}
+
+static void log_failure(struct peer *peer, const struct client_answer *answer)
+{
+    struct env *env = peer->peers->env;
+    /* A voter older than KIP-996 has no pre-vote, which the quorum handles. */
+    if (answer->error == ERR_UNSUPPORTED && peer->api_key == WIRE_VOTE) {
+        return;
+    }
+    if (answer->error != ERR_NONE) {
+        node_peers_warn_unreachable(env, &peer->next_unreachable_warning_ms, peer->id, peer->host,
+                                    peer->port, answer->why);
+    } else if (is_mismatch(peer->api_key, answer->response) &&
+               may_log(env, &peer->next_mismatch_error_ms)) {
+        /* The error response does not contain the other node's cluster id. */
+        peer->describe.endpoint_type = ENDPOINT_CONTROLLERS;
+        struct client_request request =
+            client_request_of(WIRE_DESCRIBE_CLUSTER, &peer->describe, DESCRIBE_TIMEOUT_MS,
+                              log_mismatch, &peer->describe);
+        node_link_send(peer->link, &request);
+    }
+}
+
+static void answered(void *ctx, const struct client_answer *answer)
+{
+    struct peer *peer = ctx;
+    ASSERT(peer->token != 0);
+    uint64_t token = peer->token;
+    clear(peer);
+    log_failure(peer, answer);
+    if (peer->peers->quorum != NULL) {
+        quorum_answered(peer->peers->quorum, token, answer->error, answer->response);
+    }
+}
+
+/* Makes `peer->body` a copy of what is sent. False when it cannot be encoded. */
+static bool keep(struct peer *peer, const struct quorum_send *send)
+{
+    const struct wire_message *message = wire_api_of(send->api_key)->request;
+    if (wire_encode(message, send->max_version, send->body, &peer->encoded) != ERR_NONE) {
+        return false;
+    }
+    peer->body = mem_zalloc(wire_message_size(message));
+    struct wire_in in = wire_in_of(peer->encoded.bytes.data, peer->encoded.bytes.size);
+    return wire_decode(message, send->max_version, &in, peer->body, &peer->arena) == ERR_NONE;
+}
+
+static void hang_up(struct peer *peer)
+{
+    if (peer->link != NULL) {
+        if (peer->token != 0) {
+            node_link_cancel(peer->link, peer);
+        }
+        node_link_cancel(peer->link, &peer->describe);
+        struct node_peers *peers = peer->peers;
+        *MEM_PUSH(peers->retired, peers->retired_count, peers->retired_capacity) = peer->link;
+        env_post(peers->env, &peers->bury);
+        peer->link = NULL;
+    }
+    clear(peer);
+}
+
+static void free_retired(struct node_peers *peers)
+{
+    while (peers->retired_count > 0) {
+        node_link_free(peers->retired[--peers->retired_count]);
+    }
+}
+
+static void bury(struct env_post *post)
+{
+    free_retired(CONTAINER_OF(post, struct node_peers, bury));
+}
+
+static struct peer *place_of(struct node_peers *peers, int32_t id)
+{
+    struct peer *place = &peers->peers[0];
+    for (int32_t i = 0; i < PEERS_MAX; i++) {
+        struct peer *peer = &peers->peers[i];
+        if (peer->link != NULL && peer->id == id) {
+            return peer;
+        }
+        if (place->link != NULL && (peer->link == NULL || peer->used < place->used)) {
+            place = peer;
+        }
+    }
+    return place;
+}
+
+static struct peer *dial(struct node_peers *peers, const struct quorum_send *send)
+{
+    struct peer *peer = place_of(peers, send->to);
+    bool there = peer->link != NULL && peer->id == send->to && peer->port == send->port &&
+                 strcmp(peer->host, send->host) == 0;
+    if (!there) {
+        struct err_text name = name_of(send->to, send->host, send->port);
+        hang_up(peer);
+        peer->next_unreachable_warning_ms = 0;
+        peer->next_mismatch_error_ms = 0;
+        snprintf(peer->host, sizeof peer->host, "%s", send->host);
+        peer->peers = peers;
+        peer->id = send->to;
+        peer->port = send->port;
+        peer->link = node_link_new(peers->env, name.text, send->host, send->port, NULL, NULL);
+    }
+    peer->used = ++peers->clock;
+    return peer;
+}
+
+static void send_to(void *ctx, const struct quorum_send *send)
+{
+    struct node_peers *peers = ctx;
+    struct peer *peer = dial(peers, send);
+    ASSERT(send->token != 0);
+    if (peer->token != 0) {
+        node_link_cancel(peer->link, peer);
+        clear(peer);
+    }
+    bool kept = keep(peer, send);
+    ASSERT(kept);
+    peer->token = send->token;
+    peer->api_key = send->api_key;
+    struct client_request request =
+        client_request_of(send->api_key, peer->body, send->timeout_ms, answered, peer);
+    request.min_version = send->min_version;
+    request.max_version = send->max_version;
+    node_link_send(peer->link, &request);
+}
+
+struct node_peers *node_peers_new(struct env *env, const char *cluster_id)
+{
+    struct node_peers *peers = mem_zalloc(sizeof *peers);
+    peers->env = env;
+    peers->cluster_id = cluster_id;
+    env_post_init(&peers->bury, bury);
+    return peers;
+}
+
+struct quorum_peers node_peers_sender(struct node_peers *peers)
+{
+    return (struct quorum_peers){.send = send_to, .ctx = peers};
+}
+
+void node_peers_attach(struct node_peers *peers, struct quorum *quorum)
+{
+    peers->quorum = quorum;
+}
+
+void node_peers_free(struct node_peers *peers)
+{
+    if (peers == NULL) {
+        return;
+    }
+    for (int32_t i = 0; i < PEERS_MAX; i++) {
+        if (peers->peers[i].link != NULL) {
+            node_link_free(peers->peers[i].link);
+        }
+        clear(&peers->peers[i]);
+    }
+    free_retired(peers);
+    env_post_cancel(peers->env, &peers->bury);
+    mem_free(peers->retired);
+    mem_free(peers);
+}

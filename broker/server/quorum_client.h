@@ -1,0 +1,25 @@
+/* peers: the quorum's way to other nodes' controller listeners, one link each. */
+#ifndef BROKER_SERVER_QUORUM_CLIENT_H
+#define BROKER_SERVER_QUORUM_CLIENT_H
+
+#include "broker/quorum/quorum.h"
+
+struct node_peers;
+
+enum { PEERS_WARNING_INTERVAL_MS = 30000 };
+
+/* Connects to a node when the quorum first sends to it, or when its address changes. Logs
+ * unreachable nodes and cluster id mismatches. `cluster_id` must outlive the result. */
+struct node_peers *node_peers_new(struct env *env, const char *cluster_id);
+/* Logs a warning unless *next_warning_ms (env_now_ms; initially 0) is in the future, and advances
+ * that time. A negative `id` denotes a bootstrap server. */
+void node_peers_warn_unreachable(struct env *env, int64_t *next_warning_ms, int32_t id,
+                                 const char *host, uint16_t port, const char *cause);
+/* What goes into quorum_config.peers. */
+struct quorum_peers node_peers_sender(struct node_peers *peers);
+/* Whom the answers go to; NULL: they are dropped. */
+void node_peers_attach(struct node_peers *peers, struct quorum *quorum);
+/* What is under way is dropped. NULL is allowed. Not from inside quorum_answered. */
+void node_peers_free(struct node_peers *peers);
+
+#endif

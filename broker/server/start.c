@@ -1,0 +1,509 @@
+/* Starting: directories, identity, listeners, quorum; the rest follows from the quorum's news. */
+#include <string.h>
+
+#include "broker/server/cluster_id.h"
+#include "broker/server/server_internal.h"
+#include "broker/server/quorum_client.h"
+#include "broker/server/replica_client.h"
+
+static bool listen_all(struct broker *broker);
+static void init_api(struct broker *broker);
+static void open_quorum(struct broker *broker);
+
+/* ---- directories ---- */
+
+static size_t metadata_dir_index(const struct broker_settings *settings)
+{
+    for (size_t i = 0; i < settings->log_dirs.count; i++) {
+        const char *path = settings->log_dirs.items[i];
+        size_t length = strlen(path);
+        while (length > 1 && path[length - 1] == '/') {
+            length--;
+        }
+        if (strlen(settings->metadata_log_dir) == length &&
+            memcmp(path, settings->metadata_log_dir, length) == 0) {
+            return i;
+        }
+    }
+    return 0;
+}
+
+struct log_dir *node_metadata_dir(const struct broker *broker)
+{
+    return broker->dirs[metadata_dir_index(broker->settings)];
+}
+
+/* The cluster id that a directory, or else a setting, names; "" when none does. False after a
+ * conflict. */
+static bool known_cluster_id(struct broker *broker)
+{
+    snprintf(broker->cluster_id, sizeof broker->cluster_id, "%s", broker->settings->cluster_id);
+    const char *from = "the setting cluster.id";
+    for (int i = 0; i < broker->dir_count; i++) {
+        const struct log_dir_meta *meta = &broker->found[i].meta;
+        if (!broker->found[i].formatted) {
+            continue;
+        }
+        const char *path = log_dir_path(broker->dirs[i]);
+        if (meta->node_id != broker->node_id) {
+            node_fail(broker, BROKER_EXIT_REFUSED,
+                      "%s holds the data of node %d, and this is node %d: set node.id=%d or name "
+                      "another directory",
+                      path, meta->node_id, broker->node_id, meta->node_id);
+            return false;
+        }
+        if (broker->cluster_id[0] != '\0' && strcmp(broker->cluster_id, meta->cluster_id) != 0) {
+            node_fail(
+                broker, BROKER_EXIT_REFUSED,
+                "%s belongs to cluster %s, but %s says %s: name the directory of this cluster",
+                path, meta->cluster_id, from, broker->cluster_id);
+            return false;
+        }
+        snprintf(broker->cluster_id, sizeof broker->cluster_id, "%s", meta->cluster_id);
+        from = path;
+    }
+    return true;
+}
+
+static void dirs_formatted(struct broker *broker);
+
+/* One more is open, or formatted. True when the start goes on: it was the last. */
+static bool was_last(struct broker *broker)
+{
+    if (--broker->dirs_waiting > 0) {
+        return false;
+    }
+    if (broker->stop_waits) {
+        node_then(broker, node_close_dirs);
+    }
+    return broker->phase == BROKER_STARTING;
+}
+
+static void on_formatted(void *ctx, enum err error, const struct err_text *text)
+{
+    struct broker *broker = ctx;
+    if (error != ERR_NONE) {
+        node_fail(broker, BROKER_EXIT_REFUSED, "format a data directory: %s", text->text);
+    }
+    if (was_last(broker)) {
+        dirs_formatted(broker);
+    }
+}
+
+static void format_dirs(struct broker *broker)
+{
+    broker->dirs_waiting = 0;
+    for (int i = 0; i < broker->dir_count; i++) {
+        if (broker->found[i].formatted || broker->found[i].error != ERR_NONE) {
+            continue;
+        }
+        struct log_dir_meta meta = {.node_id = broker->node_id,
+                                    .directory_id = node_format_directory(broker)};
+        if (broker->dirs[i] != node_metadata_dir(broker) || uuid_is_zero(&meta.directory_id)) {
+            meta.directory_id = env_random_uuid(broker->env);
+        }
+        snprintf(meta.cluster_id, sizeof meta.cluster_id, "%s", broker->cluster_id);
+        broker->dirs_waiting++;
+        trace_info(env_trace(broker->env), "format %s for node %d of cluster %s",
+                   log_dir_path(broker->dirs[i]), broker->node_id, broker->cluster_id);
+        log_dir_format(broker->dirs[i], &meta, on_formatted, broker);
+    }
+    if (broker->dirs_waiting == 0) {
+        dirs_formatted(broker);
+    }
+}
+
+/* Who asks for it by name means directories that are nobody's. */
+static bool may_format(struct broker *broker)
+{
+    for (int i = 0; broker->format_only && i < broker->dir_count; i++) {
+        const struct log_dir_meta *meta = &broker->found[i].meta;
+        if (broker->found[i].formatted) {
+            node_fail(broker, BROKER_EXIT_REFUSED,
+                      "%s is formatted already, for node %d of cluster %s: nothing was changed; "
+                      "name another directory, or start without `format`",
+                      log_dir_path(broker->dirs[i]), meta->node_id, meta->cluster_id);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* As in Kafka a directory that cannot be read stays offline, as one that fails later does: unless
+ * the metadata log lies in it, or it is another process's. */
+static bool may_go_without(struct broker *broker, int i)
+{
+    const struct log_dir_found *found = &broker->found[i];
+    bool needed = broker->format_only || broker->dirs[i] == node_metadata_dir(broker);
+    if (needed || found->error == ERR_IN_USE) {
+        node_fail(broker, BROKER_EXIT_REFUSED, "%s", found->text.text);
+        return false;
+    }
+    trace_error(env_trace(broker->env),
+                "log directory %s is offline, and so is what it holds; the others are served: "
+                "repair it and restart, or take it out of log.dirs (%s)",
+                log_dir_path(broker->dirs[i]), found->text.text);
+    return true;
+}
+
+static void on_cluster_id_known(struct broker *broker)
+{
+    node_format_voters(broker, format_dirs);
+}
+
+static void all_dirs_open(struct broker *broker)
+{
+    for (int i = 0; i < broker->dir_count; i++) {
+        if (broker->found[i].error != ERR_NONE && !may_go_without(broker, i)) {
+            return;
+        }
+    }
+    if (!may_format(broker) || !known_cluster_id(broker) || !node_format_plan(broker)) {
+        return;
+    }
+    init_api(broker);
+    /* Listen early only if necessary: a random id must be durable before other nodes see it. */
+    bool listen_now = !broker->format_only && cluster_id_needs_voters(broker);
+    if (!listen_now || listen_all(broker)) {
+        cluster_id_resolve(broker, on_cluster_id_known);
+    }
+}
+
+/* Recovery points and log starts are written together, so by the shorter of their two intervals. */
+static void configure_checkpoints(const struct broker *broker, struct log_dir *dir)
+{
+    const struct settings *values = broker->settings->values;
+    int64_t points_ms = settings_int(values, "log.flush.offset.checkpoint.interval.ms");
+    int64_t starts_ms = settings_int(values, "log.flush.start.offset.checkpoint.interval.ms");
+    int64_t recovery_ms = points_ms < starts_ms ? points_ms : starts_ms;
+    log_dir_configure_checkpoints(
+        dir, settings_long(values, "replica.high.watermark.checkpoint.interval.ms"),
+        recovery_ms > 0 ? recovery_ms : 1);
+}
+
+static void on_dir_opened(void *ctx, struct log_dir *dir, const struct log_dir_found *found)
+{
+    struct broker *broker = ctx;
+    for (int i = 0; i < broker->dir_count; i++) {
+        if (broker->dirs[i] == dir) {
+            broker->found[i] = *found;
+        }
+    }
+    if (was_last(broker)) {
+        all_dirs_open(broker);
+    }
+}
+
+static void open_dirs(struct broker *broker)
+{
+    struct setting_list paths = broker->settings->log_dirs;
+    broker->dir_count = (int)paths.count;
+    broker->dirs_waiting = broker->dir_count;
+    for (int i = 0; i < broker->dir_count; i++) {
+        broker->dirs[i] = log_dir_open(broker->env, paths.items[i], on_dir_opened, broker);
+        if (env_open_files_max(broker->env) > 0) {
+            /* The other half is for connections, and for ranges that are on their way. */
+            log_dir_limit_open_files(broker->dirs[i],
+                                     env_open_files_max(broker->env) / 2 / broker->dir_count);
+        }
+        struct log_cleaner cleaner = node_cleaner_settings(broker);
+        log_dir_configure_cleaner(broker->dirs[i], &cleaner);
+        configure_checkpoints(broker, broker->dirs[i]);
+    }
+}
+
+void node_start_dirs(struct broker *broker)
+{
+    if (broker->phase != BROKER_STARTING) {
+        return;
+    }
+    struct setting_list paths = broker->settings->log_dirs;
+    if (paths.count == 0 || paths.count > NODE_DIRS_MAX) {
+        node_fail(broker, BROKER_EXIT_USAGE, "log.dirs: %zu directories (expected 1..%d)",
+                  paths.count, NODE_DIRS_MAX);
+        return;
+    }
+    if (broker->format_only) {
+        open_dirs(broker);
+    } else {
+        node_preflight(broker, paths.items[metadata_dir_index(broker->settings)], open_dirs);
+    }
+}
+
+/* ---- listeners ---- */
+
+static void set_advertised(struct broker *broker, struct node_listener *listener)
+{
+    const struct endpoint *told = endpoints_find(&broker->settings->advertised, listener->name);
+    const char *host = told != NULL && told->host[0] != '\0' ? told->host : listener->host;
+    bool everywhere = host[0] == '\0' || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
+    snprintf(listener->advertised_host, sizeof listener->advertised_host, "%s",
+             everywhere ? "localhost" : host);
+    listener->advertised_port =
+        told != NULL && told->port != 0 ? told->port : listener->env.bound_port;
+}
+
+static const char *advice_of(enum err error)
+{
+    return error == ERR_IN_USE ? ": stop what listens there, or name another port in listeners"
+           : error == ERR_UNREACHABLE
+               ? ": this machine has no such address; without one (PLAINTEXT://:9092) it listens "
+                 "on all it has"
+           : error == ERR_ACCESS ? ": name a port above 1023 in listeners"
+                                 : "";
+}
+
+static bool listen_all(struct broker *broker)
+{
+    const struct endpoint_list *asked = &broker->settings->listeners;
+    uint32_t max_frame_bytes =
+        (uint32_t)settings_int(broker->settings->values, "socket.request.max.bytes");
+    for (size_t i = 0; i < asked->count && broker->listener_count < NODE_LISTENERS_MAX; i++) {
+        struct node_listener *listener = &broker->listeners[broker->listener_count++];
+        struct err_text text = {""};
+        listener->broker = broker;
+        listener->kind =
+            broker_settings_is_controller_listener(broker->settings, asked->items[i].name)
+                ? API_CONTROLLER
+                : API_BROKER;
+        snprintf(listener->name, sizeof listener->name, "%s", asked->items[i].name);
+        snprintf(listener->host, sizeof listener->host, "%s", asked->items[i].host);
+        listener->port = asked->items[i].port;
+        enum err error = node_listen(listener, max_frame_bytes, &text);
+        if (error != ERR_NONE) {
+            node_fail(broker, BROKER_EXIT_REFUSED, "listener %s: %s%s", listener->name, text.text,
+                      advice_of(error));
+            return false;
+        }
+        listener->listening = true;
+        set_advertised(broker, listener);
+    }
+    return true;
+}
+
+static void dirs_formatted(struct broker *broker)
+{
+    for (int i = 0; i < broker->dir_count; i++) {
+        broker->found[i].formatted = broker->found[i].error == ERR_NONE;
+    }
+    if (broker->format_only) {
+        broker->phase = BROKER_STOPPING;
+        node_then(broker, node_stop_begin);
+        return;
+    }
+    if (broker->listener_count > 0 || listen_all(broker)) {
+        open_quorum(broker);
+    }
+}
+
+/* ---- rooms ---- */
+
+static void on_became_leader(void *ctx, struct replica *replica)
+{
+    struct broker *broker = ctx;
+    if (strcmp(replica_topic(replica), "__consumer_offsets") == 0) {
+        groups_lead(broker->groups, replica);
+    }
+}
+
+static void on_lost_leadership(void *ctx, const char *topic, int32_t partition)
+{
+    struct broker *broker = ctx;
+    if (strcmp(topic, "__consumer_offsets") == 0) {
+        groups_resign(broker->groups, partition);
+    }
+}
+
+static void on_settled(void *ctx)
+{
+    node_registration_settled(ctx);
+}
+
+static void on_misplaced(void *ctx)
+{
+    node_assign_directories(ctx);
+    node_registration_directories(ctx);
+}
+
+static int32_t quorum_leader_of(void *ctx)
+{
+    const struct broker *broker = ctx;
+    return broker->quorum != NULL ? quorum_leader(broker->quorum) : -1;
+}
+
+static int16_t kraft_version_of(void *ctx)
+{
+    const struct broker *broker = ctx;
+    return broker->quorum != NULL ? quorum_kraft_version(broker->quorum) : 0;
+}
+
+static void describe_quorum(void *ctx, int16_t version, struct describe_quorum_response *response,
+                            struct arena *arena)
+{
+    const struct broker *broker = ctx;
+    quorum_describe(broker->quorum, version, response, arena);
+}
+
+/* Runs before the modules exist; open_quorum() adds the replicas and the groups. */
+static void init_api(struct broker *broker)
+{
+    const struct settings *values = broker->settings->values;
+    broker->api = (struct api_context){
+        .env = broker->env,
+        .settings = broker->settings,
+        .broker_id = broker->node_id,
+        .cluster_id = broker->cluster_id,
+        .auto_create_topics = settings_bool(values, "auto.create.topics.enable"),
+        .fetch_max_bytes = settings_int(values, "fetch.max.bytes"),
+        .image = broker->image,
+        .dirs = broker->dirs,
+        .dir_count = broker->dir_count,
+        .controller_submit = node_controller_submit,
+        .controller_cancel = node_controller_cancel,
+        .quorum_submit = node_quorum_submit,
+        .quorum_cancel = node_quorum_cancel,
+        .quorum_leader = quorum_leader_of,
+        .features = broker->supported,
+        .feature_count = (int32_t)broker->feature_count,
+        .kraft_version = kraft_version_of,
+        .describe_quorum = describe_quorum,
+        .auto_create = node_auto_create,
+        .next_producer_id = node_next_producer_id,
+        .wait_producer_ids = node_wait_producer_ids,
+        .answered = node_answered,
+        .hold_connection = node_hold_connection,
+        .drop_connection = node_drop_connection,
+        .ctx = broker,
+    };
+    for (size_t i = 0; i < broker->feature_count; i++) {
+        const struct controller_feature *known = &broker->features[i];
+        broker->supported[i] = (struct image_feature_range){known->name, known->min, known->max};
+    }
+    list_init(&broker->api.orphans);
+    list_init(&broker->api.validations);
+    const char *selector = settings_string(values, "replica.selector.class");
+    broker->api.rack_aware = selector != NULL && strstr(selector, ".RackAware") != NULL;
+    broker->api.fetch_sessions = fetch_sessions_new(
+        broker->env, settings_int(values, "max.incremental.fetch.session.cache.slots"));
+}
+
+static void add_log_settings(struct quorum_config *config, const struct settings *values)
+{
+    static const char test_bytes[] = "internal.metadata.log.segment.bytes";
+    config->fetch_bytes = settings_int(values, "controller.quorum.fetch.max.bytes");
+    config->fetch_snapshot_bytes =
+        settings_int(values, "controller.quorum.fetch.snapshot.max.bytes");
+    config->snapshot_bytes =
+        settings_long(values, "metadata.log.max.record.bytes.between.snapshots");
+    config->snapshot_interval_ms = settings_long(values, "metadata.log.max.snapshot.interval.ms");
+    config->retention_bytes = settings_long(values, "metadata.max.retention.bytes");
+    config->retention_ms = settings_long(values, "metadata.max.retention.ms");
+    config->segment_ms = settings_long(values, "metadata.log.segment.ms");
+    config->segment_bytes = settings_int(
+        values, settings_has_value(values, test_bytes) ? test_bytes : "metadata.log.segment.bytes");
+}
+
+/* Our controller listeners as others reach them. At most `most`. */
+static int32_t controller_endpoints(const struct broker *broker, struct quorum_endpoint *out,
+                                    int32_t most)
+{
+    const struct broker_settings *settings = broker->settings;
+    int32_t count = 0;
+    for (size_t i = 0; i < settings->controller_listeners.count && count < most; i++) {
+        const char *name = settings->controller_listeners.items[i];
+        const struct endpoint *told = endpoints_find(&settings->advertised_controllers, name);
+        for (int k = 0; told != NULL && k < broker->listener_count; k++) {
+            if (strcasecmp(broker->listeners[k].name, name) == 0) {
+                out[count].port =
+                    told->port != 0 ? told->port : broker->listeners[k].env.bound_port;
+                snprintf(out[count].name, sizeof out[count].name, "%s", told->name);
+                snprintf(out[count++].host, sizeof out[0].host, "%s", told->host);
+                break;
+            }
+        }
+    }
+    return count;
+}
+
+static struct quorum_config quorum_config_of(struct broker *broker)
+{
+    const struct broker_settings *settings = broker->settings;
+    struct quorum_config config = {.node_id = broker->node_id};
+    config.directory_id = *log_dir_id(node_metadata_dir(broker));
+    snprintf(config.cluster_id, sizeof config.cluster_id, "%s", broker->cluster_id);
+    if (settings->controller_listeners.count > 0) {
+        snprintf(config.listener, sizeof config.listener, "%s",
+                 settings->controller_listeners.items[0]);
+    }
+    for (size_t i = 0; i < settings->voters.count && i < QUORUM_VOTERS_MAX; i++) {
+        struct quorum_voter *voter = &config.voters[config.voter_count++];
+        voter->id = settings->voters.items[i].id;
+        voter->port = settings->voters.items[i].port;
+        snprintf(voter->host, sizeof voter->host, "%s", settings->voters.items[i].host);
+    }
+    for (size_t i = 0; i < settings->bootstrap_servers.count && i < QUORUM_VOTERS_MAX; i++) {
+        struct quorum_endpoint *server = &config.bootstrap[config.bootstrap_count++];
+        server->port = settings->bootstrap_servers.items[i].port;
+        snprintf(server->host, sizeof server->host, "%s",
+                 settings->bootstrap_servers.items[i].host);
+    }
+    config.endpoint_count = controller_endpoints(broker, config.endpoints, QUORUM_ENDPOINTS_MAX);
+    config.may_vote = (settings->roles & BROKER_ROLE_CONTROLLER) != 0;
+    config.auto_join = settings_bool(settings->values, "controller.quorum.auto.join.enable");
+    config.election_timeout_ms =
+        settings_int(settings->values, "controller.quorum.election.timeout.ms");
+    config.fetch_timeout_ms = settings_int(settings->values, "controller.quorum.fetch.timeout.ms");
+    config.election_backoff_max_ms =
+        settings_int(settings->values, "controller.quorum.election.backoff.max.ms");
+    config.request_timeout_ms =
+        settings_int(settings->values, "controller.quorum.request.timeout.ms");
+    config.retry_backoff_ms =
+        node_setting_at_least_one(settings->values, "controller.quorum.retry.backoff.ms");
+    add_log_settings(&config, settings->values);
+    return config;
+}
+
+static void open_quorum(struct broker *broker)
+{
+    struct replicas_config replicas = {.broker_id = broker->node_id,
+                                       .topic_settings = node_topic_settings,
+                                       .throttle_rates = node_throttle_rates,
+                                       .became_leader = on_became_leader,
+                                       .lost_leadership = on_lost_leadership,
+                                       .settled = on_settled,
+                                       .misplaced = on_misplaced,
+                                       .ctx = broker,
+                                       .replication = node_replication_settings(broker)};
+    replicas.retention_check_ms =
+        settings_long(broker->settings->values, "log.retention.check.interval.ms");
+    struct groups_config groups = node_groups_config(broker);
+    struct controller_config controller = node_controller_config(broker);
+    controller.features = broker->features;
+    controller.feature_count = broker->feature_count;
+    struct controller_writer writer = node_controller_writer(broker);
+    struct quorum_config quorum = quorum_config_of(broker);
+    broker->replica_links = node_replica_links_new(broker);
+    replicas.links = node_replica_links_vtable(broker->replica_links);
+    broker->replicas = replicas_new(broker->env, broker->dirs, broker->dir_count, &replicas);
+    broker->groups = groups_new(broker->env, &groups);
+    broker->controller = controller_new(broker->env, &controller, &writer);
+    broker->peers = node_peers_new(broker->env, broker->cluster_id);
+    quorum.peers = node_peers_sender(broker->peers);
+    broker->quorum =
+        quorum_open(broker->env, node_metadata_dir(broker), &quorum, node_quorum_events(), broker);
+    node_peers_attach(broker->peers, broker->quorum);
+    broker->api.replicas = broker->replicas;
+    broker->api.groups = broker->groups;
+}
+
+void node_ready(struct broker *broker)
+{
+    if (broker->phase != BROKER_STARTING) {
+        return;
+    }
+    broker->phase = BROKER_RUNNING;
+    node_conns_serve(broker);
+    if (broker->news.ready != NULL) {
+        broker->news.ready(broker->news.ctx, broker);
+    }
+}

@@ -1,0 +1,320 @@
+#include "common/base/config.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/base/ini.h"
+#include "common/base/mem.h"
+
+enum { SCOPED_MAX = 1024 }; /* scoped names are searched linearly */
+
+struct layer {
+    char *text; /* NULL: none */
+    struct setting_value value;
+};
+
+struct slot {
+    const struct setting_def *def;
+    char *scoped_name; /* NULL for a table row */
+    char *text;        /* what was set; NULL: the row's default holds */
+    char *origin;      /* NULL: "default" */
+    enum setting_source source;
+    uint32_t load; /* the settings_load that set it; 0 for none */
+    bool has_value;
+    struct setting_value value;
+    struct layer layers[SETTING_LAYERS];
+};
+
+struct settings {
+    const struct settings_table *table;
+    struct slot *slots; /* the table's rows, then scoped names */
+    size_t count;
+    size_t capacity;
+    uint32_t loads;
+};
+
+struct settings *settings_new(const struct settings_table *table)
+{
+    struct settings *s = mem_zalloc(sizeof *s);
+    s->table = table;
+    s->count = s->capacity = settings_table_count(table);
+    s->slots = mem_array(s->count, sizeof *s->slots);
+    for (size_t i = 0; i < s->count; i++) {
+        const struct setting_def *def = settings_table_at(table, i);
+        s->slots[i].def = def;
+        if (def->default_text != NULL) {
+            enum err error = setting_parse(def, def->default_text, &s->slots[i].value, NULL);
+            ASSERT(error == ERR_NONE);
+            s->slots[i].has_value = true;
+        }
+    }
+    return s;
+}
+
+void settings_free(struct settings *s)
+{
+    if (s == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < s->count; i++) {
+        setting_value_free(&s->slots[i].value);
+        mem_free(s->slots[i].text);
+        mem_free(s->slots[i].origin);
+        mem_free(s->slots[i].scoped_name);
+        for (size_t k = 0; k < SETTING_LAYERS; k++) {
+            setting_value_free(&s->slots[i].layers[k].value);
+            mem_free(s->slots[i].layers[k].text);
+        }
+    }
+    mem_free(s->slots);
+    mem_free(s);
+}
+
+const struct settings_table *settings_table_of(const struct settings *s)
+{
+    return s->table;
+}
+
+static bool find_slot(const struct settings *s, const char *name, size_t *index)
+{
+    if (settings_table_index_of(s->table, name, index)) {
+        return true;
+    }
+    for (*index = settings_table_count(s->table); *index < s->count; ++*index) {
+        if (strcmp(s->slots[*index].scoped_name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Finds the slot of `name`, adding one for a new scoped name, and parses `value` unless it is NULL.
+ * Changes nothing on error. */
+static enum err prepare_slot(struct settings *s, const char *name, const char *value, size_t *index,
+                             struct setting_value *parsed, struct err_text *text)
+{
+    const struct setting_def *def = settings_table_resolve(s->table, name);
+    if (def == NULL) {
+        const char *nearest = settings_table_nearest(s->table, name);
+        if (nearest != NULL) {
+            err_set(text, "unknown setting '%.100s': did you mean '%s'?", name, nearest);
+        } else {
+            err_set(text, "unknown setting '%.100s': no setting has a name like it", name);
+        }
+        return ERR_NOT_FOUND;
+    }
+    bool exists = find_slot(s, name, index);
+    if (!exists && s->count - settings_table_count(s->table) >= SCOPED_MAX) {
+        err_set(text, "%.100s: more than %d settings have a prefix: remove some", name, SCOPED_MAX);
+        return ERR_INVALID;
+    }
+    enum err error = value != NULL ? setting_parse(def, value, parsed, text) : ERR_NONE;
+    if (error == ERR_NONE && !exists) {
+        *index = s->count;
+        *MEM_PUSH(s->slots, s->count, s->capacity) =
+            (struct slot){.def = def, .scoped_name = mem_strdup(name)};
+    }
+    return error;
+}
+
+enum err settings_set(struct settings *s, const char *name, const char *value,
+                      enum setting_source source, const char *origin, struct err_text *text)
+{
+    size_t index;
+    struct setting_value parsed = {0};
+    enum err error = prepare_slot(s, name, value, &index, &parsed, text);
+    if (error != ERR_NONE) {
+        err_wrap(text, "%s", origin);
+        return error;
+    }
+    struct slot *slot = &s->slots[index];
+    setting_value_free(&slot->value);
+    mem_free(slot->text);
+    mem_free(slot->origin);
+    slot->text = mem_strdup(value);
+    slot->origin = mem_strdup(origin);
+    slot->source = source;
+    slot->load = 0;
+    slot->has_value = true;
+    slot->value = parsed;
+    return ERR_NONE;
+}
+
+/* The layer in effect; NULL if the static value or the default applies. */
+static const struct layer *top_layer(const struct slot *slot)
+{
+    for (int i = SETTING_LAYERS - 1; i >= 0; i--) {
+        if (slot->layers[i].text != NULL) {
+            return &slot->layers[i];
+        }
+    }
+    return NULL;
+}
+
+enum err settings_override(struct settings *s, const char *name, enum setting_layer layer,
+                           const char *value, struct err_text *text)
+{
+    ASSERT(layer < SETTING_LAYERS);
+    size_t index;
+    struct layer next = {0};
+    enum err error = prepare_slot(s, name, value, &index, &next.value, text);
+    if (error != ERR_NONE) {
+        return error;
+    }
+    next.text = value != NULL ? mem_strdup(value) : NULL;
+    struct slot *slot = &s->slots[index];
+    setting_value_free(&slot->layers[layer].value);
+    mem_free(slot->layers[layer].text);
+    slot->layers[layer] = next;
+    if (slot->scoped_name != NULL && slot->text == NULL && top_layer(slot) == NULL) {
+        mem_free(slot->scoped_name);
+        *slot = s->slots[--s->count];
+    }
+    return ERR_NONE;
+}
+
+static bool is_list(void *ctx, const char *key)
+{
+    const struct settings *s = ctx;
+    const struct setting_def *def = settings_table_find(s->table, key);
+    return def == NULL || def->type == SETTING_LIST; /* an unknown key gets its own message */
+}
+
+static enum err load_entry(void *ctx, const struct ini_entry *entry, struct err_text *text)
+{
+    struct settings *s = ctx;
+    char origin[256];
+    snprintf(origin, sizeof origin, "%.200s:%d", entry->file, entry->line);
+    size_t index;
+    if (find_slot(s, entry->key, &index) && s->slots[index].load == s->loads) {
+        err_set(text, "%s: %s is given twice (first at %s): keep one", origin, entry->key,
+                s->slots[index].origin);
+        return ERR_DUPLICATE;
+    }
+    enum err error = settings_set(s, entry->key, entry->value, SETTING_FROM_FILE, origin, text);
+    if (error == ERR_NONE && find_slot(s, entry->key, &index)) {
+        s->slots[index].load = s->loads;
+    }
+    return error;
+}
+
+enum err settings_load(struct settings *s, const char *file, const char *data, size_t size,
+                       struct err_text *text)
+{
+    s->loads++;
+    const struct ini_visitor visitor = {.is_list = is_list, .entry = load_entry, .ctx = s};
+    return ini_read(file, data, size, &visitor, text);
+}
+
+static const struct slot *slot_of(const struct settings *s, const char *name, unsigned types)
+{
+    size_t index;
+    bool known = settings_table_index_of(s->table, name, &index);
+    ASSERT(known);
+    ASSERT((types >> settings_table_at(s->table, index)->type) & 1U);
+    return &s->slots[index];
+}
+
+/* What holds; NULL when there is no value. */
+static const struct setting_value *value_of(const struct settings *s, const char *name,
+                                            unsigned types)
+{
+    const struct slot *slot = slot_of(s, name, types);
+    const struct layer *layer = top_layer(slot);
+    return layer != NULL ? &layer->value : slot->has_value ? &slot->value : NULL;
+}
+
+#define TYPE(t) (1U << (t))
+
+bool settings_bool(const struct settings *s, const char *name)
+{
+    const struct setting_value *value = value_of(s, name, TYPE(SETTING_BOOL));
+    ASSERT(value != NULL);
+    return value->flag;
+}
+
+int32_t settings_int(const struct settings *s, const char *name)
+{
+    const struct setting_value *value = value_of(s, name, TYPE(SETTING_INT) | TYPE(SETTING_SHORT));
+    ASSERT(value != NULL);
+    return (int32_t)value->number;
+}
+
+int64_t settings_long(const struct settings *s, const char *name)
+{
+    const struct setting_value *value =
+        value_of(s, name, TYPE(SETTING_INT) | TYPE(SETTING_SHORT) | TYPE(SETTING_LONG));
+    ASSERT(value != NULL);
+    return value->number;
+}
+
+double settings_double(const struct settings *s, const char *name)
+{
+    const struct setting_value *value = value_of(s, name, TYPE(SETTING_DOUBLE));
+    ASSERT(value != NULL);
+    return value->real;
+}
+
+const char *settings_string(const struct settings *s, const char *name)
+{
+    const struct setting_value *value =
+        value_of(s, name, TYPE(SETTING_STRING) | TYPE(SETTING_CLASS) | TYPE(SETTING_PASSWORD));
+    return value != NULL ? value->string : NULL;
+}
+
+struct setting_list settings_list(const struct settings *s, const char *name)
+{
+    const struct setting_value *value = value_of(s, name, TYPE(SETTING_LIST));
+    return value != NULL ? value->list : (struct setting_list){0};
+}
+
+bool settings_has_value(const struct settings *s, const char *name)
+{
+    return value_of(s, name, ~0U) != NULL;
+}
+
+bool settings_is_set(const struct settings *s, const char *name)
+{
+    return slot_of(s, name, ~0U)->source != SETTING_FROM_DEFAULT;
+}
+
+const char *settings_origin(const struct settings *s, const char *name)
+{
+    const struct slot *slot = slot_of(s, name, ~0U);
+    return slot->origin != NULL ? slot->origin : "default";
+}
+
+size_t settings_count(const struct settings *s)
+{
+    return s->count;
+}
+
+struct setting_info settings_info(const struct settings *s, size_t index)
+{
+    ASSERT(index < s->count);
+    const struct slot *slot = &s->slots[index];
+    const struct setting_def *def = slot->def;
+    const char *text = slot->text != NULL ? slot->text : def->default_text;
+    const struct layer *layer = top_layer(slot);
+    return (struct setting_info){
+        .name = slot->scoped_name != NULL ? slot->scoped_name : def->name,
+        .def = def,
+        .text = text,
+        .layers = {slot->layers[SETTING_LAYER_CLUSTER].text,
+                   slot->layers[SETTING_LAYER_BROKER].text},
+        .holds = layer != NULL ? layer->text : text,
+        .source = slot->source,
+        .origin = slot->origin != NULL ? slot->origin : "default",
+    };
+}
+
+bool settings_info_of(const struct settings *s, const char *name, struct setting_info *out)
+{
+    size_t index;
+    if (!find_slot(s, name, &index)) {
+        return false;
+    }
+    *out = settings_info(s, index);
+    return true;
+}

@@ -1,0 +1,53 @@
+#include "common/base/logger.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/utf8.h"
+
+/* True for characters that could start a new line, control a terminal or reverse the text. */
+static bool is_unsafe(uint32_t code)
+{
+    return code < 0x20 || (code >= 0x7F && code <= 0x9F) || (code >= 0x2028 && code <= 0x202E) ||
+           (code >= 0x2066 && code <= 0x2069) || code == UTF8_MALFORMED;
+}
+
+/* Log lines quote strings that clients choose. */
+static void sanitize(char *line)
+{
+    char *out = line;
+    size_t size = strlen(line);
+    for (size_t at = 0; at < size;) {
+        uint32_t code;
+        size_t length = utf8_next(UTF8_INTERNAL, line + at, size - at, &code);
+        if (is_unsafe(code)) {
+            *out++ = '?';
+        } else {
+            memmove(out, line + at, length);
+            out += length;
+        }
+        at += length;
+    }
+    *out = '\0';
+}
+
+void trace_line(const struct trace *t, enum trace_level level, const char *fmt, ...)
+{
+    if (t == NULL || level > t->level) {
+        return;
+    }
+    char line[1024];
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(line, sizeof line, fmt, args);
+    va_end(args);
+    sanitize(line);
+    t->sink(t->ctx, level, line);
+}
+
+const char *trace_level_name(enum trace_level level)
+{
+    static const char *const names[] = {"ERROR", "WARN", "INFO", "DEBUG"};
+    return names[level];
+}

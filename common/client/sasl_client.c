@@ -1,0 +1,108 @@
+#include "common/client/sasl_client.h"
+
+#include <stdbool.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "common/client/sasl_client_internal.h"
+#include "common/ossl/ossl.h"
+
+/* ---- PLAIN --------------------------------------------------------------------------------- */
+
+struct plain {
+    struct client_sasl sasl;
+    const struct client_login *login;
+    bool sent;
+};
+
+static enum client_sasl_step plain_step(struct client_sasl *s, struct slice challenge,
+                                        struct bytes *answer, struct err_text *why)
+{
+    struct plain *p = CONTAINER_OF(s, struct plain, sasl);
+    (void)challenge;
+    (void)why;
+    if (p->sent) {
+        return CLIENT_SASL_DONE;
+    }
+    bytes_append(answer, "", 1); /* acts for himself */
+    bytes_append(answer, p->login->user, strlen(p->login->user) + 1);
+    bytes_append(answer, p->login->password, strlen(p->login->password));
+    p->sent = true;
+    return CLIENT_SASL_SEND;
+}
+
+static void plain_free(struct client_sasl *s)
+{
+    mem_free(CONTAINER_OF(s, struct plain, sasl));
+}
+
+static struct client_sasl *plain_start(struct client_login *l, const char *mechanism, int hash)
+{
+    struct plain *p = mem_zalloc(sizeof *p);
+    (void)hash;
+    p->sasl = (struct client_sasl){mechanism, l->user, plain_step, plain_free};
+    p->login = l;
+    return &p->sasl;
+}
+
+/* ---- logins -------------------------------------------------------------------------------- */
+
+struct client_mechanism {
+    const char *name;
+    struct client_sasl *(*start)(struct client_login *l, const char *mechanism, int hash);
+    int hash;
+};
+
+static const struct client_mechanism mechanisms[] = {
+    {"PLAIN", plain_start, 0},
+    {"SCRAM-SHA-256", client_scram_start, 256},
+    {"SCRAM-SHA-512", client_scram_start, 512},
+};
+
+enum err client_login_new(const struct client_login_options *o, struct client_login **out,
+                          struct err_text *text)
+{
+    const struct client_mechanism *mechanism = NULL;
+    for (size_t i = 0; i < sizeof mechanisms / sizeof *mechanisms; i++) {
+        if (strcmp(mechanisms[i].name, o->mechanism) == 0) {
+            mechanism = &mechanisms[i];
+        }
+    }
+    if (mechanism == NULL) {
+        err_set(text,
+                "sasl.mechanism %s is not supported: PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512 are",
+                o->mechanism);
+        return ERR_INVALID;
+    }
+    if (o->user[0] == '\0' || o->password[0] == '\0') {
+        err_set(text, "%s wants a user and a password that are not empty", mechanism->name);
+        return ERR_INVALID;
+    }
+    enum err e = mechanism->hash != 0 ? ossl_load(text) : ERR_NONE;
+    if (e != ERR_NONE) {
+        return e;
+    }
+    struct client_login *l = mem_zalloc(sizeof *l);
+    l->mechanism = mechanism;
+    l->user = mem_strdup(o->user);
+    l->password = mem_strdup(o->password);
+    l->random = o->random;
+    *out = l;
+    return ERR_NONE;
+}
+
+void client_login_free(struct client_login *l)
+{
+    if (l != NULL) {
+        explicit_bzero(l->password, strlen(l->password));
+        mem_free(l->password);
+        mem_free(l->user);
+        explicit_bzero(l, sizeof *l);
+        mem_free(l);
+    }
+}
+
+struct client_sasl *client_login_start(struct client_login *l)
+{
+    return l->mechanism->start(l, l->mechanism->name, l->mechanism->hash);
+}

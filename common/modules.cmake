@@ -1,0 +1,61 @@
+# Compiler flags, and the functions that declare modules and programs.
+set(BARNABAS_WARNINGS
+  -Wall -Wextra -Wshadow -Wconversion -Wsign-conversion -Wcast-align -Wcast-qual
+  -Wformat=2 -Wmissing-prototypes -Wstrict-prototypes -Wold-style-definition
+  -Wpointer-arith -Wundef -Wwrite-strings -Wvla -Wimplicit-fallthrough
+  -Wredundant-decls -Wnull-dereference -Wdouble-promotion)
+if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
+  list(APPEND BARNABAS_WARNINGS -Wlogical-op -Wduplicated-cond -Wduplicated-branches)
+endif()
+
+add_library(barnabas_flags INTERFACE)
+target_compile_options(barnabas_flags INTERFACE ${BARNABAS_WARNINGS} -fno-strict-aliasing)
+target_compile_definitions(barnabas_flags INTERFACE _GNU_SOURCE BARNABAS_VERSION="${PROJECT_VERSION}")
+target_include_directories(barnabas_flags INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/generated)
+if(BARNABAS_WERROR)
+  target_compile_options(barnabas_flags INTERFACE -Werror)
+endif()
+if(BARNABAS_SANITIZE)
+  target_compile_options(barnabas_flags INTERFACE -fsanitize=${BARNABAS_SANITIZE} -fno-omit-frame-pointer)
+  target_link_options(barnabas_flags INTERFACE -fsanitize=${BARNABAS_SANITIZE})
+  if(BARNABAS_SANITIZE MATCHES "undefined")
+    target_compile_options(barnabas_flags INTERFACE -fno-sanitize-recover=undefined)
+  endif()
+endif()
+
+# module(NAME [FOLDERS ...] [SOURCES ...] [USES ...] [LINKS ...])
+#
+# Declares a static library. Without SOURCES it consists of the C files in FOLDERS, by default the current folder.
+# USES names the modules that it depends on, and LINKS the external libraries. tests/lint checks includes and symbols
+# against USES.
+function(module name)
+  cmake_parse_arguments(M "" "" "FOLDERS;SOURCES;USES;LINKS" ${ARGN})
+  if(NOT M_FOLDERS)
+    set(M_FOLDERS .)
+  endif()
+  if(NOT M_SOURCES)
+    list(TRANSFORM M_FOLDERS APPEND /*.c OUTPUT_VARIABLE patterns)
+    file(GLOB M_SOURCES CONFIGURE_DEPENDS ${patterns})
+  endif()
+  add_library(${name} STATIC ${M_SOURCES})
+  target_link_libraries(${name} PUBLIC barnabas_flags ${M_USES} PRIVATE ${M_LINKS})
+  list(GET M_FOLDERS 0 folder)
+  get_filename_component(folder ${folder} ABSOLUTE)
+  file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${folder})
+  string(REPLACE ";" " " uses "${M_USES}")
+  set_property(GLOBAL APPEND PROPERTY BARNABAS_MODULES "${name}|${folder}|${uses}|$<TARGET_FILE:${name}>")
+endfunction()
+
+# program(NAME SOURCES ... USES ... LINKS ...): an executable that sees the same flags.
+function(program name)
+  cmake_parse_arguments(P "" "" "SOURCES;USES;LINKS" ${ARGN})
+  add_executable(${name} ${P_SOURCES})
+  target_link_libraries(${name} PRIVATE barnabas_flags ${P_USES} ${P_LINKS})
+endfunction()
+
+# modules.txt: name|folder|uses|archive, read by tests/lint.
+function(write_module_table)
+  get_property(modules GLOBAL PROPERTY BARNABAS_MODULES)
+  string(REPLACE ";" "\n" text "${modules}")
+  file(GENERATE OUTPUT ${PROJECT_BINARY_DIR}/modules.txt CONTENT "${text}\n")
+endfunction()

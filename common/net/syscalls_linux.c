@@ -1,0 +1,31 @@
+/* What net asks of the system, as Linux does it best: syscalls_posix.c says the same elsewhere. */
+#include <netinet/tcp.h>
+#include <sys/sendfile.h>
+
+#include "common/net/net_internal.h"
+
+int net_call_socket(int family)
+{
+    return socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+}
+
+int net_call_accept(int fd, struct sockaddr *from, socklen_t *size)
+{
+    return accept4(fd, from, size, SOCK_NONBLOCK | SOCK_CLOEXEC);
+}
+
+void net_call_give_up_after(int fd, unsigned unacked_ms)
+{
+    setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &unacked_ms, sizeof unacked_ms);
+}
+
+ssize_t net_call_send(int fd, const struct msghdr *msg, bool more)
+{
+    return sendmsg(fd, msg, MSG_NOSIGNAL | MSG_DONTWAIT | (more ? MSG_MORE : 0));
+}
+
+ssize_t net_call_send_range(int fd, int file, int64_t at, size_t size)
+{
+    off_t from = at;
+    return sendfile(fd, file, &from, size);
+}

@@ -1,0 +1,34 @@
+/* What a client may do, one bit an operation, as an answer tells who asks for it (KIP-430). Nobody
+ * is refused anything here: all that there is of the resource. */
+#ifndef COMMON_WIRE_ACL_OPERATIONS_H
+#define COMMON_WIRE_ACL_OPERATIONS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum kafka_operation {
+    KAFKA_READ = 1 << 3,
+    KAFKA_WRITE = 1 << 4,
+    KAFKA_CREATE = 1 << 5,
+    KAFKA_DELETE = 1 << 6,
+    KAFKA_ALTER = 1 << 7,
+    KAFKA_DESCRIBE = 1 << 8,
+    KAFKA_CLUSTER_ACTION = 1 << 9,
+    KAFKA_DESCRIBE_CONFIGS = 1 << 10,
+    KAFKA_ALTER_CONFIGS = 1 << 11,
+    KAFKA_IDEMPOTENT_WRITE = 1 << 12,
+    KAFKA_OF_TOPIC = KAFKA_READ | KAFKA_WRITE | KAFKA_CREATE | KAFKA_DELETE | KAFKA_ALTER |
+                     KAFKA_DESCRIBE | KAFKA_DESCRIBE_CONFIGS | KAFKA_ALTER_CONFIGS,
+    KAFKA_OF_GROUP =
+        KAFKA_READ | KAFKA_DELETE | KAFKA_DESCRIBE | KAFKA_DESCRIBE_CONFIGS | KAFKA_ALTER_CONFIGS,
+    KAFKA_OF_CLUSTER = KAFKA_CREATE | KAFKA_ALTER | KAFKA_DESCRIBE | KAFKA_CLUSTER_ACTION |
+                       KAFKA_DESCRIBE_CONFIGS | KAFKA_ALTER_CONFIGS | KAFKA_IDEMPOTENT_WRITE,
+};
+
+/* The field of the answer. */
+static inline int32_t kafka_operations(bool asked, int32_t all)
+{
+    return asked ? all : INT32_MIN;
+}
+
+#endif

@@ -1,0 +1,539 @@
+/* What every change goes through.
+ *
+ * Happy path: PREVIEW -y-> CHECKING -a newer snapshot says the same-> READY -> UNDER_WAY -the
+ * answer-> OUTCOME -a snapshot shows what was asked for-> the same, with how it stands -any key->
+ * CLOSED.
+ *
+ * Failure modes: the snapshot says something else (a new PREVIEW); what it is about is gone, or the
+ * cluster cannot be asked (OUTCOME: nothing was sent); the cluster refuses (OUTCOME with Kafka's
+ * name for it and what to do); no answer, the connection ends, or nobody tells how it stands
+ * (OUTCOME: unknown, and where to look). */
+#include "console/actions/action.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/wire/kafka_error.h"
+#include "console/actions/action_ops.h"
+#include "console/actions/journal_entry.h"
+
+const struct action_kind *action_kind_of(const struct action *a)
+{
+    switch (a->wish.id) {
+    case ACTION_ELECT:
+        return &action_elect;
+    case ACTION_ELECT_MANY:
+        return &action_elect_many;
+    case ACTION_MOVE:
+        return &action_move;
+    case ACTION_RESET:
+        return &action_reset;
+    case ACTION_EVACUATE:
+        return &action_evacuate;
+    case ACTION_REPLAY:
+        return &action_replay;
+    case ACTION_LEAD:
+        return &action_lead;
+    case ACTION_TOPIC_CREATE:
+        return &action_topic_create;
+    case ACTION_TOPIC_GROW:
+        return &action_topic_grow;
+    case ACTION_TOPIC_DELETE:
+        return &action_topic_delete;
+    case ACTION_CONFIG:
+        return &action_config;
+    case ACTION_GROUP_DELETE:
+        return &action_group_delete;
+    case ACTION_UNREGISTER:
+        return &action_unregister;
+    case ACTION_DRAIN:
+        return &action_drain;
+    case ACTION_SPREAD:
+        return &action_spread;
+    case ACTION_BALANCE_LEADERS:
+        return &action_balance_leaders;
+    case ACTION_BALANCE_BYTES:
+        return &action_balance_bytes;
+    case ACTION_TOPIC_REPLICAS:
+        return &action_topic_replicas;
+    case ACTION_UNCLEAN:
+        return &action_unclean;
+    case ACTION_THROTTLE:
+        return &action_throttle;
+    }
+    UNREACHABLE("no such kind of action");
+}
+
+/* ---- the plan --------------------------------------------------------------------------------
+ */
+
+static bool same_text(const char *a, const char *b)
+{
+    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
+}
+
+static bool same_rows(const struct action_plan *a, const struct action_plan *b)
+{
+    bool same = a->row_count == b->row_count;
+    for (int i = 0; same && i < a->row_count; i++) {
+        const struct action_row *x = &a->rows[i];
+        const struct action_row *y = &b->rows[i];
+        same = strcmp(x->topic, y->topic) == 0 && x->partition == y->partition &&
+               x->before == y->before && x->after == y->after &&
+               uuid_equal(&x->topic_id, &y->topic_id) && same_text(x->from_text, y->from_text) &&
+               same_text(x->to_text, y->to_text) && same_text(x->from_else, y->from_else) &&
+               same_text(x->to_else, y->to_else) &&
+               action_brokers_equal(x->replicas, y->replicas) &&
+               action_brokers_equal(x->to_replicas, y->to_replicas) && x->moving == y->moving &&
+               (x->note == NULL) == (y->note == NULL);
+    }
+    return same;
+}
+
+static bool same_plan(const struct action_plan *a, const struct action_plan *b)
+{
+    bool same = a->possible == b->possible && strcmp(a->type_name, b->type_name) == 0 &&
+                a->object_count == b->object_count && strcmp(a->title, b->title) == 0 &&
+                strcmp(a->premises, b->premises) == 0 && strcmp(a->verdict, b->verdict) == 0 &&
+                a->to == b->to;
+    for (int i = 0; same && i < a->object_count; i++) {
+        same = strcmp(a->objects[i].text, b->objects[i].text) == 0;
+    }
+    return same && same_rows(a, b);
+}
+
+const char *action_name(const struct action *a)
+{
+    return action_kind_of(a)->name;
+}
+
+bool action_reversible(const struct action *a)
+{
+    /* Where a move that was called off went to is not known any more. */
+    bool calls_off = a->wish.id == ACTION_MOVE && a->wish.replica_count == 0;
+    return action_kind_of(a)->reversible && !calls_off;
+}
+
+/* The active controller alone knows of moves, and is asked in every round. Without one, brokers
+ * name leaders and replicas as they were. Older clusters (an error, and nothing read) do not know
+ * the question, and some users may not ask it. */
+static bool controller_told(const struct model *m)
+{
+    enum { LATE_MS = 10000 }; /* it is asked in every round that reads the cluster */
+    const struct model_part *moves = &m->parts[MODEL_MOVES];
+    if (moves->state == MODEL_READ) {
+        return m->parts[MODEL_CLUSTER].read_ms - moves->read_ms < LATE_MS;
+    }
+    return moves->state == MODEL_REFUSED || (moves->state == MODEL_UNREAD && moves->error != NULL);
+}
+
+static const char *cluster_id_of(const struct model *m)
+{
+    return m->cluster_id == NULL ? "" : m->cluster_id;
+}
+
+/* With the cluster and where it is asked, which every preview names. */
+static bool make_plan(const struct action *a, struct action_plan *plan, const struct model *m,
+                      const struct action_plan *said, struct err_text *text)
+{
+    char safe[TEXT_MAX];
+    char where[TEXT_MAX];
+    const struct action_record *record = a->wish.record;
+    memset(plan, 0, sizeof *plan);
+    /* Groups and topics are called the same on many of them. */
+    if (record != NULL && strcmp(record->cluster_id, cluster_id_of(m)) != 0) {
+        err_set(text, "%s was done on another cluster, %s", record->id, record->cluster_id);
+        return false;
+    }
+    if (record != NULL && a->wish.id != ACTION_REPLAY && record_is_of_other_topic(record, m)) {
+        err_set(text, "%s was done to a topic that was deleted and made anew since", record->id);
+        return false;
+    }
+    text_add(action_add_object(plan, "cluster"), "%s, asked at %s",
+             m->cluster_id == NULL ? "of no name" : text_safe(m->cluster_id, safe),
+             text_safe(a->where, where));
+    plan->objects[0].one_line = true;
+    bool there = action_kind_of(a)->plan(plan, &a->wish, m, said, text);
+    if (there && plan->already && a->wish.group[0] == '\0' && !controller_told(m)) {
+        plan->already = false;
+        plan->pending = true;
+        plan->verdict[0] = '\0';
+        text_add(plan->verdict, "Waiting for an active controller: without one, brokers name "
+                                "leaders and replicas as they were.");
+    }
+    return there;
+}
+
+/* Takes over what the plan holds. */
+static void open_preview(struct action *a, const struct action_plan *plan)
+{
+    arena_free(&a->plan.arena);
+    a->state = ACTION_PREVIEW;
+    a->plan = *plan;
+    a->drawn = false;
+    a->outdated = false;
+    a->row_top = 0;
+    a->rows_seen = 0;
+    a->early = false;
+}
+
+enum err action_open(struct action *a, const struct model *m, const char *where,
+                     const struct action_wish *wish, struct err_text *text)
+{
+    struct action next = {.where = where, .wish = *wish};
+    struct action_plan plan;
+    if (a->state != ACTION_CLOSED) {
+        err_set(text, "still under way: %s", a->plan.title);
+        return ERR_BUSY;
+    }
+    if (!make_plan(&next, &plan, m, NULL, text)) {
+        arena_free(&plan.arena);
+        return ERR_NOT_FOUND;
+    }
+    snprintf(next.cluster_id, sizeof next.cluster_id, "%s", cluster_id_of(m));
+    action_free(a);
+    *a = next;
+    open_preview(a, &plan);
+    return ERR_NONE;
+}
+
+void action_offer(struct action *a, struct action_record *record)
+{
+    char safe[TEXT_MAX];
+    if (a->state != ACTION_CLOSED) {
+        record_free(record);
+        return;
+    }
+    action_free(a);
+    a->state = ACTION_OFFER;
+    a->wish.record = record;
+    text_add(a->plan.title, "Not finished: %s", text_safe(record->title, safe));
+    text_add(action_add_object(&a->plan, "written"), "%s, by %s", record->id,
+             text_safe(record->user, safe));
+    text_add(action_add_object(&a->plan, "partitions"), "%d", record->row_count);
+}
+
+enum action_choice action_choose(struct action *a, int key, struct action_record **record)
+{
+    ASSERT(a->state == ACTION_OFFER);
+    bool back = a->wish.record->reversible;
+    enum action_choice choice = !a->drawn            ? ACTION_LATER
+                                : key == 'r'         ? ACTION_GO_ON
+                                : key == 'b' && back ? ACTION_TAKE_BACK
+                                : key == 'c'         ? ACTION_GIVE_UP
+                                                     : ACTION_LATER;
+    *record = a->wish.record;
+    a->wish.record = NULL;
+    action_free(a);
+    return choice;
+}
+
+void action_free(struct action *a)
+{
+    record_free(a->wish.record);
+    record_free(a->wish.chosen);
+    arena_free(&a->plan.arena);
+    memset(a, 0, sizeof *a);
+}
+
+bool action_is_open(const struct action *a)
+{
+    return a->state != ACTION_CLOSED && !a->hidden;
+}
+
+bool action_wants_snapshot(const struct action *a, int64_t now_ms)
+{
+    if (a->state == ACTION_OUTCOME) {
+        return !a->seen && now_ms - a->answered_ms < ACTION_WATCH_MS &&
+               (a->result == ACTION_DONE || a->result == ACTION_PARTLY ||
+                a->result == ACTION_UNKNOWN);
+    }
+    return a->state == ACTION_CHECKING || a->state == ACTION_SETTLING;
+}
+
+/* ---- outcomes --------------------------------------------------------------------------------
+ */
+
+static void conclude(struct action *a, enum action_result result)
+{
+    a->state = ACTION_OUTCOME;
+    a->result = result;
+    a->headline[0] = '\0';
+    a->advice[0] = '\0';
+    a->now[0] = '\0';
+    a->seen = false;
+}
+
+/* Nothing was sent before the batch and phase under way. */
+static bool is_first(const struct action *a)
+{
+    return a->sent_count <= 1;
+}
+
+static void not_sent(struct action *a, const char *why, const char *advice)
+{
+    char safe[TEXT_MAX];
+    conclude(a, ACTION_NOT_SENT);
+    text_add(a->headline, "Nothing was sent: %s", text_safe(why, safe));
+    text_add(a->advice, "%s", advice);
+}
+
+bool action_code_tells_nothing(int16_t code)
+{
+    return code == KAFKA_REQUEST_TIMED_OUT || code == KAFKA_UNKNOWN_SERVER_ERROR ||
+           code == KAFKA_NETWORK_EXCEPTION;
+}
+
+bool action_code_is_told(int16_t code, int16_t so_far)
+{
+    return so_far == KAFKA_NONE
+               ? code != KAFKA_NONE
+               : action_code_tells_nothing(code) && !action_code_tells_nothing(so_far);
+}
+
+int16_t action_code_of_coordinator(int16_t code)
+{
+    return code == KAFKA_COORDINATOR_NOT_AVAILABLE ? KAFKA_REQUEST_TIMED_OUT : code;
+}
+
+/* It ends between its batches, or in the middle of one. */
+static void stopped(struct action *a, const char *why)
+{
+    char safe[TEXT_MAX];
+    struct action_tally t = action_tally(a);
+    conclude(a, a->touched ? ACTION_PARTLY : ACTION_REFUSED);
+    text_add(a->headline, "Stopped: %s. %d done, %d failed, %d not tried.", text_safe(why, safe),
+             t.done, t.failed, t.left);
+    text_add(a->advice, "It was written down: it can be resumed or taken back.");
+}
+
+/* `done`: parts of the request of which it is known. */
+static void unknown(struct action *a, const char *why, int done)
+{
+    char safe[TEXT_MAX];
+    struct action_tally t = action_tally(a);
+    conclude(a, ACTION_UNKNOWN);
+    text_add(a->headline, "Unknown outcome: %s", text_safe(why, safe));
+    if (done > 0) {
+        text_add(a->headline, "; %d others were done", done);
+    }
+    if (t.done > 0) {
+        text_add(a->headline, "; %d done before that", t.done);
+    }
+    action_kind_of(a)->unknown(a, a->advice);
+}
+
+static void answered_code(struct action *a, const struct action_answer *answer)
+{
+    char safe[TEXT_MAX];
+    char why[TEXT_MAX] = "";
+    text_add(why, "%s", kafka_error_name(answer->code));
+    if (answer->message != NULL && answer->message[0] != '\0') {
+        text_add(why, ": %s", text_safe(answer->message, safe));
+    }
+    a->touched = a->touched || answer->code == KAFKA_NONE || answer->done > 0;
+    if (answer->failed != NULL && !action_code_tells_nothing(answer->code)) {
+        stage_mark_answered(a, answer->failed);
+    }
+    if (answer->code == KAFKA_NONE && (a->plan.follows || !stage_is_last(a))) {
+        a->state = ACTION_SETTLING;
+    } else if (answer->code == KAFKA_NONE) {
+        stage_mark(a, ACTION_ROW_DONE);
+        conclude(a, ACTION_DONE);
+        action_kind_of(a)->done(a, a->headline);
+    } else if (!action_code_tells_nothing(answer->code) &&
+               (!is_first(a) || (answer->done > 0 && !stage_is_last(a)))) {
+        stage_cut(a, answer->done > 0);
+        stopped(a, why);
+    } else if (action_code_tells_nothing(answer->code)) {
+        unknown(a, why, answer->done);
+    } else if (answer->done > 0) {
+        conclude(a, ACTION_PARTLY);
+        text_add(a->headline, "Only %d of %d done: %s", answer->done, a->plan.change_count, why);
+        text_add(a->advice, "The rest was not changed. Ask again for what is left.");
+    } else {
+        conclude(a, ACTION_REFUSED);
+        text_add(a->headline, "%s: %s", action_kind_of(a)->failed, why);
+        text_add(a->advice, "%s", action_kind_of(a)->advice(answer->code));
+    }
+}
+
+void action_sent(struct action *a)
+{
+    ASSERT(a->state == ACTION_READY);
+    a->state = ACTION_UNDER_WAY;
+    a->sent_count++;
+}
+
+void action_refuse(struct action *a, const char *why)
+{
+    ASSERT(a->state == ACTION_READY);
+    if (!a->touched) {
+        not_sent(a, why, "Nothing was changed.");
+    } else {
+        stage_cut(a, false);
+        stopped(a, why);
+    }
+}
+
+/* It has ended while the user was elsewhere: nothing is left to be shown. True: it goes on, or is
+ * on the screen. */
+static bool close_hidden(struct action *a)
+{
+    bool ended = a->hidden && a->state == ACTION_OUTCOME;
+    if (ended) {
+        a->hidden = false;
+        a->state = ACTION_CLOSED;
+    }
+    return !ended;
+}
+
+bool action_answered(struct action *a, const struct action_answer *answer, int64_t now_ms)
+{
+    char advice[TEXT_MAX] = "";
+    ASSERT(a->state == ACTION_UNDER_WAY);
+    a->answered_ms = now_ms;
+    a->untold_ms = 0;
+    if (answer->error == ERR_NONE) {
+        answered_code(a, answer);
+    } else if (!answer->not_sent) {
+        unknown(a, answer->why, 0);
+    } else if (!is_first(a)) {
+        stage_cut(a, false);
+        stopped(a, answer->why);
+    } else if (answer->error == ERR_UNSUPPORTED) {
+        text_add(advice, "This broker does not serve %s.", action_kind_of(a)->api);
+        not_sent(a, answer->why, advice);
+    } else if (answer->error == ERR_ACCESS) {
+        not_sent(a, answer->why, "Access was denied. Nothing was changed.");
+    } else {
+        not_sent(a, answer->why, "The broker could not be reached. Nothing was changed.");
+    }
+    return close_hidden(a);
+}
+
+/* ---- snapshots -------------------------------------------------------------------------------
+ */
+
+static void check(struct action *a, const struct model *m, const struct action_plan *now)
+{
+    struct action_plan anew;
+    struct err_text why;
+    if (same_plan(&a->plan, now)) {
+        stage_begin(a, m);
+    } else if (make_plan(a, &anew, m, NULL, &why)) {
+        snprintf(a->cluster_id, sizeof a->cluster_id, "%s", cluster_id_of(m));
+        open_preview(a, &anew);
+        a->anew = true;
+    }
+}
+
+/* A controller or a whole cluster may go away for good, and other changes wait for the end. */
+static void miss(struct action *a, const char *why, int64_t now_ms)
+{
+    char words[TEXT_MAX] = "";
+    a->untold_ms = a->untold_ms == 0 ? now_ms : a->untold_ms;
+    if (now_ms - a->untold_ms > ACTION_SETTLE_MS) {
+        text_add(words, "waited %d s for %s to tell how it stands%s%s", ACTION_SETTLE_MS / 1000,
+                 action_asked(a), why[0] == '\0' ? "" : ": ", why);
+        unknown(a, words, 0);
+    }
+}
+
+static void settle(struct action *a, const struct model *m)
+{
+    char why[TEXT_MAX] = "";
+    if (!action_kind_of(a)->fresh(&a->wish, m, a->answered_ms, why)) {
+        miss(a, why, m->taken_ms);
+        return;
+    }
+    a->untold_ms = 0;
+    why[0] = '\0';
+    switch (stage_follow(a, m, why)) {
+    case STAGE_WAIT:
+        break;
+    case STAGE_SEND:
+        a->state = ACTION_READY;
+        break;
+    case STAGE_STOP:
+        stopped(a, why);
+        break;
+    case STAGE_END:
+        conclude(a, ACTION_DONE);
+        action_kind_of(a)->done(a, a->headline);
+        a->seen = action_kind_of(a)->look(a, m, a->now);
+        break;
+    }
+}
+
+/* What cannot be done stands still for whoever reads why: only another reason is news, or none. */
+static bool is_outdated(const struct action_plan *shown, const struct action_plan *now)
+{
+    return shown->possible || now->possible ? !same_plan(shown, now)
+                                            : strcmp(shown->verdict, now->verdict) != 0;
+}
+
+static void not_checked(struct action *a, const char *why)
+{
+    not_sent(a, why, "What the preview said could not be checked, so nothing was changed.");
+}
+
+static void show(struct action *a, const struct model *m)
+{
+    struct action_plan now;
+    struct err_text gone;
+    char why[TEXT_MAX] = "";
+    if (a->state == ACTION_OUTCOME) {
+        if (action_kind_of(a)->fresh(&a->wish, m, a->answered_ms, why)) {
+            a->now[0] = '\0';
+            a->seen = action_kind_of(a)->look(a, m, a->now);
+        }
+        return;
+    }
+    if (a->state != ACTION_PREVIEW && a->state != ACTION_TYPING && a->state != ACTION_CHECKING) {
+        return;
+    }
+    bool there = make_plan(a, &now, m, &a->plan, &gone);
+    if (a->state != ACTION_CHECKING) {
+        a->outdated = !there || (!a->plan.pending && is_outdated(&a->plan, &now));
+        if (there && a->plan.pending && !now.pending) { /* what it waited for has come */
+            struct action_plan whole;
+            arena_free(&now.arena);
+            memset(&now, 0, sizeof now);
+            if (make_plan(a, &whole, m, NULL, &gone)) {
+                open_preview(a, &whole);
+            }
+        }
+    } else if (!action_kind_of(a)->fresh(&a->wish, m, a->agreed_ms, why)) {
+        a->late = m->parts[MODEL_CLUSTER].read_ms - a->agreed_ms >= ACTION_LATE_MS;
+        if (why[0] != '\0') {
+            not_checked(a, why);
+        }
+    } else if (!there) {
+        not_sent(a, gone.text, "It is gone. Nothing was changed.");
+    } else {
+        check(a, m, &now);
+    }
+    arena_free(&now.arena);
+}
+
+bool action_show(struct action *a, const struct model *m)
+{
+    if (a->state == ACTION_SETTLING) {
+        settle(a, m);
+        return close_hidden(a);
+    }
+    show(a, m);
+    return true;
+}
+
+bool action_trouble(struct action *a, const char *why, int64_t now_ms)
+{
+    if (a->state == ACTION_CHECKING) {
+        not_checked(a, why);
+    } else if (a->state == ACTION_SETTLING) {
+        miss(a, why, now_ms);
+    }
+    return close_hidden(a);
+}

@@ -1,0 +1,436 @@
+/* Many changes, batch by batch.
+ *
+ * Happy path: the first batch's first phase is READY -> sent -> answered -> SETTLING -a snapshot
+ * read after that shows it-> the next phase, or the next batch -> ... -> OUTCOME. Failure modes,
+ * each of which ends it where it is: the cluster refuses a part; no answer; a batch does not come
+ * to stand as it was to in time; the verdict on the cluster is worse than at the beginning, and
+ * there is more to do; a row of the next batch is no longer as it was previewed; the operator says
+ * stop. */
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/wire/wire.h"
+#include "console/actions/action_ops.h"
+
+bool action_brokers_equal(struct action_brokers a, struct action_brokers b)
+{
+    bool same = a.count == b.count;
+    for (int i = 0; same && i < a.count; i++) {
+        same = a.ids[i] == b.ids[i];
+    }
+    return same;
+}
+
+bool action_row_needs(const struct action_plan *plan, const struct action_row *row,
+                      enum action_phase phase)
+{
+    if (row->note != NULL || (plan->phases >> phase & 1) == 0) {
+        return false;
+    }
+    if (phase == ACTION_PHASE_OBJECT) {
+        return true;
+    }
+    return phase == ACTION_PHASE_REPLICAS ? !action_brokers_equal(row->replicas, row->to_replicas)
+                                          : row->before != row->after;
+}
+
+bool action_row_changes(const struct action_plan *plan, const struct action_row *row)
+{
+    bool any = false;
+    for (int phase = 0; phase < ACTION_PHASE_COUNT; phase++) {
+        any = any || action_row_needs(plan, row, (enum action_phase)phase);
+    }
+    return any;
+}
+
+int action_batch_find(const struct action_plan *plan, struct action_batch batch,
+                      struct wire_str topic, int32_t partition)
+{
+    for (int i = batch.from; i < batch.to; i++) {
+        const struct action_row *row = &plan->rows[i];
+        if (row->partition == partition && wire_str_is(topic, row->topic) &&
+            action_row_needs(plan, row, batch.phase)) {
+            return i;
+        }
+    }
+    return -1;
+}
+
+struct action_tally action_tally(const struct action *a)
+{
+    struct action_tally t = {0};
+    for (int i = 0; i < a->plan.row_count; i++) {
+        const struct action_row *row = &a->plan.rows[i];
+        if (action_row_changes(&a->plan, row)) {
+            t.done += row->state == ACTION_ROW_DONE;
+            t.failed += row->state == ACTION_ROW_FAILED;
+            t.left += row->state == ACTION_ROW_WAITS;
+        }
+    }
+    return t;
+}
+
+bool action_has_more(const struct action *a)
+{
+    return a->state == ACTION_READY || (a->state == ACTION_UNDER_WAY && !stage_is_last(a)) ||
+           (a->state == ACTION_SETTLING && !stage_is_last(a));
+}
+
+/* ---- what comes next ---------------------------------------------------------------------------
+ */
+
+static bool batch_needs(const struct action *a, int phase)
+{
+    for (int i = a->batch.from; i < a->batch.to; i++) {
+        if (action_row_needs(&a->plan, &a->plan.rows[i], (enum action_phase)phase)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The first phase from `phase` on that the batch needs; ACTION_PHASE_COUNT: none. */
+static int phase_from(const struct action *a, int phase)
+{
+    while (phase < ACTION_PHASE_COUNT && !batch_needs(a, phase)) {
+        phase++;
+    }
+    return phase;
+}
+
+/* The rows after the batch under way. False: there are none that change. */
+static bool next_batch(struct action *a)
+{
+    const struct action_plan *plan = &a->plan;
+    /* One request of one group or object. */
+    bool whole = (plan->phases & (1u << ACTION_PHASE_OFFSETS | 1u << ACTION_PHASE_OBJECT)) != 0;
+    int most = plan->batch_rows > 0 ? plan->batch_rows : ACTION_BATCH_ROWS;
+    int changes = 0;
+    a->batch.from = a->batch.to;
+    while (a->batch.to < plan->row_count && (whole || changes < most)) {
+        changes += action_row_changes(plan, &plan->rows[a->batch.to++]);
+    }
+    return changes > 0;
+}
+
+void stage_begin(struct action *a, const struct model *m)
+{
+    a->health = model_count(m);
+    a->verdict = model_judge(m);
+    a->batch = (struct action_batch){0};
+    bool any = next_batch(a);
+    ASSERT(any);
+    a->batch.phase = (enum action_phase)phase_from(a, 0);
+    ASSERT(a->batch.phase < ACTION_PHASE_COUNT);
+    a->state = ACTION_READY;
+}
+
+/* The request is to be sent again, for what is wanted. */
+static bool calls_off(const struct action *a)
+{
+    bool any = false;
+    for (int i = a->batch.from; i < a->batch.to && a->batch.phase == ACTION_PHASE_REPLICAS; i++) {
+        const struct action_row *row = &a->plan.rows[i];
+        any = any || (row->moving && action_row_needs(&a->plan, row, a->batch.phase));
+    }
+    return any;
+}
+
+bool stage_is_last(const struct action *a)
+{
+    if (calls_off(a) || phase_from(a, (int)a->batch.phase + 1) < ACTION_PHASE_COUNT) {
+        return false;
+    }
+    for (int i = a->batch.to; i < a->plan.row_count; i++) {
+        if (action_row_changes(&a->plan, &a->plan.rows[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void stage_mark(struct action *a, enum action_row_state state)
+{
+    for (int i = a->batch.from; i < a->batch.to; i++) {
+        struct action_row *row = &a->plan.rows[i];
+        if (row->state == ACTION_ROW_WAITS && action_row_changes(&a->plan, row)) {
+            row->state = state;
+        }
+    }
+}
+
+void stage_mark_answered(struct action *a, const bool *failed)
+{
+    for (int i = a->batch.from; i < a->batch.to; i++) {
+        struct action_row *row = &a->plan.rows[i];
+        if (!action_row_needs(&a->plan, row, a->batch.phase)) {
+            continue;
+        }
+        bool whole = !row->moving; /* nothing more was to come for it */
+        for (int phase = (int)a->batch.phase + 1; phase < ACTION_PHASE_COUNT; phase++) {
+            whole = whole && !action_row_needs(&a->plan, row, (enum action_phase)phase);
+        }
+        if (failed[i]) {
+            row->state = ACTION_ROW_FAILED;
+        } else if (whole) {
+            row->state = ACTION_ROW_DONE;
+        }
+    }
+}
+
+void stage_cut(struct action *a, bool touched)
+{
+    touched = touched || phase_from(a, 0) < (int)a->batch.phase;
+    if (touched) {
+        stage_mark(a, ACTION_ROW_FAILED); /* half done is not done */
+    }
+}
+
+/* ---- how it stands -----------------------------------------------------------------------------
+ */
+
+static bool order_is(const struct model_partition *p, struct action_brokers want)
+{
+    return !model_is_moving(p) && action_heads_for(p, want);
+}
+
+/* NULL: it was deleted, and may have been made anew. */
+static const struct model_partition *partition_of(const struct action_row *row,
+                                                  const struct model *m)
+{
+    const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
+    return p != NULL && uuid_equal(&p->topic->id, &row->topic_id) ? p : NULL;
+}
+
+/* Data is still on its way. */
+static bool copying(const struct action *a, const struct model *m)
+{
+    for (int i = a->batch.from; i < a->batch.to; i++) {
+        const struct model_partition *p = partition_of(&a->plan.rows[i], m);
+        if (p != NULL && model_is_moving(p)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The batch stands as its phase was to make it. */
+static bool settled(const struct action *a, const struct model *m)
+{
+    for (int i = a->batch.from; i < a->batch.to; i++) {
+        const struct action_row *row = &a->plan.rows[i];
+        const struct model_partition *p = partition_of(row, m);
+        if (!action_row_needs(&a->plan, row, a->batch.phase)) {
+            continue;
+        }
+        if (p == NULL || (a->batch.phase == ACTION_PHASE_LEADERS && p->leader != row->after) ||
+            (a->batch.phase == ACTION_PHASE_REPLICAS && !order_is(p, row->to_replicas))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The batch was cut short: each row is done if it stands as it was to, else failed. */
+static void mark_seen(struct action *a, const struct model *m)
+{
+    for (int i = a->batch.from; i < a->batch.to; i++) {
+        struct action_row *row = &a->plan.rows[i];
+        const struct model_partition *p = partition_of(row, m);
+        if (row->state == ACTION_ROW_WAITS && action_row_changes(&a->plan, row)) {
+            bool led = row->before == row->after || (p != NULL && p->leader == row->after);
+            bool there =
+                p != NULL && led && (row->replicas.count == 0 || order_is(p, row->to_replicas));
+            row->state = there ? ACTION_ROW_DONE : ACTION_ROW_FAILED;
+        }
+    }
+}
+
+bool stage_loses_the_better(const struct action_row *row, const struct model_partition *p)
+{
+    bool in_sync_goes = false;
+    bool leader_goes = false;
+    bool behind_stays = false;
+    for (int i = 0; i < p->replica_count; i++) {
+        const struct model_replica *r = &p->replicas[i];
+        bool stays = false;
+        for (int k = 0; k < row->to_replicas.count; k++) {
+            stays = stays || row->to_replicas.ids[k] == r->broker;
+        }
+        in_sync_goes = in_sync_goes || (!stays && r->in_sync);
+        leader_goes = leader_goes || (!stays && r->broker == p->leader);
+        behind_stays = behind_stays || (stays && !r->in_sync);
+    }
+    return row->to_replicas.count < row->replicas.count &&
+           (leader_goes || (in_sync_goes && behind_stays));
+}
+
+/* As it was when it was previewed. */
+static bool holds(const struct action_row *row, const struct model *m)
+{
+    const struct model_partition *p = partition_of(row, m);
+    if (p == NULL) {
+        return false;
+    }
+    int64_t leader = p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader;
+    if ((row->before != row->after && leader != row->before) ||
+        (row->replicas.count > 0 &&
+         (row->moving != model_is_moving(p) || !action_heads_for(p, row->replicas))) ||
+        stage_loses_the_better(row, p)) {
+        return false;
+    }
+    const struct model_replica *to = model_find_replica(p, (int32_t)row->after);
+    return row->before == row->after || row->to_replicas.count == 0 || (to != NULL && to->in_sync);
+}
+
+/* The first row of the batch that is no longer as it was previewed; -1: none. */
+static int changed_row(const struct action *a, const struct model *m)
+{
+    for (int i = a->batch.from; i < a->batch.to; i++) {
+        if (action_row_changes(&a->plan, &a->plan.rows[i]) && !holds(&a->plan.rows[i], m)) {
+            return i;
+        }
+    }
+    return -1;
+}
+
+static bool more(int64_t now, int64_t before)
+{
+    return model_known(now) && model_known(before) && now > before;
+}
+
+/* How many of the batch are under min ISR for no other reason than that they are being copied. */
+static int64_t blocked_by_copies(const struct action *a, const struct model *m)
+{
+    int64_t count = 0;
+    for (int i = a->batch.from; i < a->batch.to && a->plan.copies; i++) {
+        const struct model_partition *p = partition_of(&a->plan.rows[i], m);
+        int adding = 0;
+        for (int k = 0; p != NULL && k < p->replica_count; k++) {
+            adding += p->replicas[k].adding && !p->replicas[k].in_sync;
+        }
+        count += adding > 0 && model_partition_fault(p) == MODEL_UNDER_MIN_ISR &&
+                 model_in_sync_count(p) + adding == p->replica_count;
+    }
+    return count;
+}
+
+static bool worse(const struct action *a, const struct model *m, char why[TEXT_MAX])
+{
+    struct model_counts now = model_count(m);
+    int64_t blocked = blocked_by_copies(a, m); /* the preview said so */
+    enum model_verdict verdict = model_judge(m);
+    if (more(now.offline, a->health.offline)) {
+        text_add(why, "%lld partitions more have no leader",
+                 (long long)(now.offline - a->health.offline));
+    } else if (more(now.under_min_isr - blocked, a->health.under_min_isr)) {
+        text_add(why, "%lld partitions more are under min ISR",
+                 (long long)(now.under_min_isr - blocked - a->health.under_min_isr));
+    } else if (verdict > a->verdict && a->verdict != MODEL_VERDICT_UNKNOWN && blocked == 0) {
+        struct model_reason reasons[MODEL_MAX_REASONS];
+        char text[TEXT_MAX];
+        int count = model_reasons(m, reasons); /* the worst first */
+        text_add(why, "the verdict on the cluster is %s, and was %s%s%s",
+                 model_verdict_name(verdict), model_verdict_name(a->verdict),
+                 count == 0 ? "" : ": ",
+                 count == 0 ? "" : model_reason_text(&reasons[0], text, sizeof text));
+    }
+    return why[0] != '\0';
+}
+
+/* What was on its way is back, but perhaps in another order: now it can be asked for what is
+ * wanted.
+ */
+static bool called_off(const struct action *a, const struct model *m)
+{
+    bool any = false;
+    for (int i = a->batch.from; i < a->batch.to; i++) {
+        struct action_row *row = &a->plan.rows[i];
+        const struct model_partition *p = partition_of(row, m);
+        if (row->moving && p != NULL && !model_is_moving(p)) {
+            row->moving = false;
+            any = true;
+        }
+    }
+    return any;
+}
+
+/* The first row whose move was to be called off, and where somebody began another; -1: none is. */
+static int taken_row(const struct action *a, const struct model *m)
+{
+    for (int i = a->batch.from; i < a->batch.to; i++) {
+        const struct action_row *row = &a->plan.rows[i];
+        const struct model_partition *p = partition_of(row, m);
+        if (row->moving && action_row_needs(&a->plan, row, a->batch.phase) && p != NULL &&
+            model_is_moving(p) && !action_heads_for(p, row->replicas)) {
+            return i;
+        }
+    }
+    return -1;
+}
+
+static enum stage_step stop_at(struct action *a, int index, char why[TEXT_MAX])
+{
+    char safe[TEXT_MAX];
+    struct action_row *row = &a->plan.rows[index];
+    row->state = ACTION_ROW_FAILED;
+    text_add(why, "%s-%d changed after it was previewed", text_safe(row->topic, safe),
+             (int)row->partition);
+    return STAGE_STOP;
+}
+
+enum stage_step stage_follow(struct action *a, const struct model *m, char why[TEXT_MAX])
+{
+    ASSERT(a->state == ACTION_SETTLING);
+    bool back = called_off(a, m);
+    bool there = settled(a, m);
+    if (there && stage_is_last(a)) {
+        stage_mark(a, ACTION_ROW_DONE);
+        (void)next_batch(a);
+        return STAGE_END;
+    }
+    if (!stage_is_last(a) && worse(a, m, why)) {
+        mark_seen(a, m);
+        return STAGE_STOP;
+    }
+    int taken = taken_row(a, m);
+    if (taken >= 0) {
+        mark_seen(a, m);
+        return stop_at(a, taken, why);
+    }
+    if (!there && back) {
+        return STAGE_SEND;
+    }
+    if (!there) {
+        if (a->plan.copies && copying(a, m)) {
+            a->copied_ms = m->taken_ms;
+        }
+        int64_t since_ms = a->copied_ms > a->answered_ms ? a->copied_ms : a->answered_ms;
+        if (m->taken_ms - since_ms > ACTION_SETTLE_MS) {
+            text_add(why, "%d s after %s it still shows something else", ACTION_SETTLE_MS / 1000,
+                     since_ms == a->answered_ms ? "the cluster agreed" : "the last copy");
+            mark_seen(a, m);
+            return STAGE_STOP;
+        }
+        return STAGE_WAIT;
+    }
+    int phase = phase_from(a, (int)a->batch.phase + 1);
+    if (phase < ACTION_PHASE_COUNT) {
+        a->batch.phase = (enum action_phase)phase;
+        return STAGE_SEND;
+    }
+    stage_mark(a, ACTION_ROW_DONE);
+    bool any = next_batch(a);
+    ASSERT(any);
+    if (a->stop) {
+        text_add(why, "as you asked");
+        return STAGE_STOP;
+    }
+    int row = changed_row(a, m);
+    if (row >= 0) {
+        return stop_at(a, row, why);
+    }
+    a->batch.phase = (enum action_phase)phase_from(a, 0);
+    ASSERT(a->batch.phase < ACTION_PHASE_COUNT);
+    return STAGE_SEND;
+}

@@ -1,0 +1,269 @@
+/* Changes of the settings of a topic or a broker. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "console/actions/action_ops.h"
+#include "console/actions/journal_entry.h"
+
+enum err action_wish_config_back(struct action_wish *w, const struct action_record *record,
+                                 struct err_text *text)
+{
+    *w = (struct action_wish){.id = ACTION_CONFIG, .partition = -1, .broker = record->broker};
+    snprintf(w->topic, sizeof w->topic, "%s", record->topic);
+    for (int i = 0; i < record->row_count; i++) {
+        const struct action_row *row = &record->rows[i];
+        size_t used = strlen(w->words);
+        if (row->note != NULL) {
+            continue; /* it was so already, and may be somebody else's by now */
+        }
+        int size = snprintf(w->words + used, sizeof w->words - used, "%s%s%s%s",
+                            used == 0 ? "" : "\n", row->topic, row->from_text == NULL ? "" : "=",
+                            row->from_text == NULL ? "" : row->from_text);
+        if (size >= (int)(sizeof w->words - used)) {
+            err_set(text, "%s has more values than can be taken back at once", record->id);
+            return ERR_TOO_LARGE;
+        }
+    }
+    return ERR_NONE;
+}
+
+/* How much is kept, for a setting that bounds it. */
+static int64_t kept(const char *value)
+{
+    int64_t n = strtoll(value, NULL, 10);
+    return n < 0 ? INT64_MAX : n;
+}
+
+static bool gains(const char *from, const char *to, const char *policy)
+{
+    return strstr(from, policy) == NULL && strstr(to, policy) != NULL;
+}
+
+/* Records that are kept now would not be then. A value that is not known might be any. */
+static bool deletes(const char *key, const char *from, const char *to)
+{
+    static const char *const bounds[] = {"retention.ms", "retention.bytes", "retention.minutes",
+                                         "retention.hours"};
+    key += strncmp(key, "log.", 4) == 0 ? 4 : 0; /* as a broker calls them */
+    if (strcmp(key, "cleanup.policy") == 0) {
+        from = from == NULL ? "" : from;
+        to = to == NULL ? "compact,delete" : to;
+        return gains(from, to, "compact") || gains(from, to, "delete");
+    }
+    for (size_t i = 0; i < sizeof bounds / sizeof *bounds; i++) {
+        if (strcmp(key, bounds[i]) == 0) {
+            return kept(to == NULL ? "0" : to) < kept(from == NULL ? "-1" : from);
+        }
+    }
+    return false;
+}
+
+/* What counts where nothing is set: "604800000 (default)". */
+static const char *inherited(struct action_plan *plan, const char *value, const char *source)
+{
+    return value == NULL ? NULL : arena_printf(&plan->arena, "%s (%s)", value, source);
+}
+
+/* What is set on the topic or the broker itself, which is what a change replaces and its inverse
+ * brings back; NULL: nothing. A broker has the value of its file, or of all brokers, without it. */
+static const char *own_value(const struct model_settings *s, const struct model_setting *now)
+{
+    bool elsewhere = s->topic == NULL && now != NULL && now->source != NULL &&
+                     strcmp(now->source, "broker") != 0;
+    return now != NULL && now->set && !elsewhere ? now->value : NULL;
+}
+
+/* Why it cannot be set, or NULL. */
+static const char *add_setting(struct action_plan *plan, const struct model_settings *s,
+                               const char *word, bool *loses)
+{
+    char key[TEXT_MAX];
+    size_t size = strcspn(word, "=");
+    snprintf(key, sizeof key, "%.*s", (int)size, word);
+    const struct model_setting *now = model_find_setting(s, key);
+    const char *from = own_value(s, now);
+    const char *to = word[size] == '=' ? word + size + 1 : NULL;
+    struct action_row *row = action_object_row(plan, key, from, to);
+    if (now == NULL) {
+        return "there is no such setting";
+    }
+    if (now->sensitive) {
+        return "its value is a secret, which is not to be written down";
+    }
+    if (from == NULL) {
+        row->from_else =
+            inherited(plan, now->value, now->source == NULL ? "not set here" : now->source);
+    }
+    if (to == NULL) {
+        row->to_else = inherited(plan, from != NULL ? now->fallback : now->value, "not set here");
+    }
+    if ((from == NULL) == (to == NULL) && (from == NULL || strcmp(from, to) == 0)) {
+        row->note = "it is so already";
+        plan->change_count--;
+    } else {
+        *loses = *loses || deletes(key, now->value, to == NULL ? now->fallback : to);
+    }
+    return now->read_only ? "only a restart with another file changes it" : NULL;
+}
+
+void action_await_settings(struct action_plan *plan, const struct model_settings *s,
+                           const char *whose)
+{
+    char safe[TEXT_MAX];
+    plan->pending = s == NULL || s->error == NULL;
+    if (plan->pending) {
+        text_add(plan->verdict, "Waiting for the settings %s.", whose);
+    } else {
+        text_add(plan->verdict, "It cannot be changed: the settings %s could not be read: %s.",
+                 whose, text_safe(s->error, safe));
+    }
+}
+
+static bool plan_config(struct action_plan *plan, const struct action_wish *w,
+                        const struct model *m, const struct action_plan *said,
+                        struct err_text *text)
+{
+    char safe[TEXT_MAX];
+    char words[sizeof w->words];
+    char *rest = NULL;
+    const char *why = NULL;
+    bool loses = false;
+    bool topic = w->topic[0] != '\0';
+    const struct model_settings *s =
+        model_find_settings(m, topic ? w->topic : NULL, topic ? MODEL_NO_BROKER : w->broker);
+    (void)said;
+    const struct model_topic *t = topic ? model_find_topic(m, w->topic) : NULL;
+    const struct uuid of = t == NULL ? (struct uuid){0} : t->id;
+    if (topic ? t == NULL : model_find_broker(m, w->broker) == NULL) {
+        err_set(text, "the cluster lists no such %s", topic ? "topic" : "broker");
+        return false;
+    }
+    action_object_begin(plan, (int)sizeof words);
+    text_add(plan->title, "Change settings of %s ", topic ? "topic" : "broker");
+    if (topic) {
+        text_add(plan->title, "%s", text_safe(w->topic, safe));
+    } else {
+        text_add(plan->title, "%d", (int)w->broker);
+    }
+    if (s == NULL || s->read_ms == 0) {
+        action_await_settings(plan, s, "as they are now");
+        return true;
+    }
+    snprintf(words, sizeof words, "%s", w->words);
+    for (char *word = strtok_r(words, "\n", &rest); word != NULL;
+         word = strtok_r(NULL, "\n", &rest)) {
+        const char *obstacle = add_setting(plan, s, word, &loses);
+        plan->rows[plan->row_count - 1].topic_id = of;
+        if (obstacle != NULL) {
+            plan->rows[plan->row_count - 1].note = obstacle;
+            why = obstacle;
+        }
+    }
+    if (why != NULL) {
+        text_add(plan->verdict, "It cannot be changed: %s.", why);
+    } else if (plan->change_count == 0) {
+        text_add(plan->verdict, "Nothing to do: all is so already.");
+        plan->already = true;
+    } else {
+        plan->possible = true;
+    }
+    if (plan->possible && loses) {
+        text_add(plan->verdict, "Records that are kept now may be deleted then, for good.");
+        if (topic) {
+            snprintf(plan->type_name, sizeof plan->type_name, "%s", w->topic);
+        } else {
+            snprintf(plan->type_name, sizeof plan->type_name, "%d", (int)w->broker);
+        }
+    }
+    return true;
+}
+
+static bool config_fresh(const struct action_wish *w, const struct model *m, int64_t since_ms,
+                         char why[TEXT_MAX])
+{
+    bool topic = w->topic[0] != '\0';
+    const struct model_settings *s =
+        model_find_settings(m, topic ? w->topic : NULL, topic ? MODEL_NO_BROKER : w->broker);
+    if (!action_cluster_fresh(w, m, since_ms, why)) {
+        return false;
+    }
+    if (s != NULL && s->error != NULL) {
+        text_add(why, "%s", s->error);
+    }
+    return s != NULL && s->read_ms >= since_ms;
+}
+
+/* " = 7d": nobody counts the noughts of 604800000 at night. */
+static void add_meaning(char out[TEXT_MAX], const char *key, const char *value)
+{
+    static const struct {
+        const char *end; /* of the key */
+        int64_t size;
+        const char *name;
+    } units[] = {{".ms", 86400000, "d"},      {".ms", 3600000, "h"},
+                 {".ms", 60000, "m"},         {".ms", 1000, "s"},
+                 {".bytes", 1 << 30, " GiB"}, {".bytes", 1 << 20, " MiB"},
+                 {".bytes", 1 << 10, " KiB"}};
+    char *rest = NULL;
+    int64_t n = strtoll(value, &rest, 10);
+    for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
+        size_t size = strlen(units[i].end);
+        bool fits = strlen(key) > size && strcmp(key + strlen(key) - size, units[i].end) == 0;
+        if (fits && n > 0 && n % units[i].size == 0 && (*rest == '\0' || *rest == ' ')) {
+            text_add(out, " = %lld%s", (long long)(n / units[i].size), units[i].name);
+            return;
+        }
+    }
+}
+
+static void add_value(char out[TEXT_MAX], const char *key, const char *value, const char *otherwise)
+{
+    char safe[TEXT_MAX];
+    value = value == NULL ? otherwise : value;
+    text_add(out, "%s", value == NULL ? "not set" : text_safe(value, safe));
+    add_meaning(out, key, value == NULL ? "" : value);
+}
+
+static void config_row(const struct action_row *r, char out[TEXT_MAX])
+{
+    add_value(out, r->topic, r->from_text, r->from_else);
+    text_add(out, ", then ");
+    add_value(out, r->topic, r->to_text, r->to_else);
+    text_add(out, "%s%s", r->note == NULL ? "" : ": ", r->note == NULL ? "" : r->note);
+}
+
+static bool look_config(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    char safe[TEXT_MAX];
+    bool topic = a->wish.topic[0] != '\0';
+    const struct model_settings *s = model_find_settings(m, topic ? a->wish.topic : NULL,
+                                                         topic ? MODEL_NO_BROKER : a->wish.broker);
+    int there = 0;
+    for (int i = 0; s != NULL && i < a->plan.row_count; i++) {
+        const struct action_row *row = &a->plan.rows[i];
+        const struct model_setting *is = model_find_setting(s, row->topic);
+        const char *value = own_value(s, is);
+        text_add(now, "%s%s = %s", i == 0 ? "" : ", ", row->topic,
+                 value == NULL ? "not set" : text_safe(value, safe));
+        there += (value == NULL) == (row->to_text == NULL) &&
+                 (value == NULL || strcmp(value, row->to_text) == 0);
+    }
+    return there == a->plan.row_count;
+}
+
+const struct action_kind action_config = {
+    .name = "config",
+    .reversible = true,
+    .plan = plan_config,
+    .fresh = config_fresh,
+    .agree = "y changes them",
+    .failed = "Not changed",
+    .api = "IncrementalAlterConfigs",
+    .watch = "settings",
+    .row = config_row,
+    .look = look_config,
+    .done = action_object_done,
+    .unknown = action_object_unknown,
+    .advice = action_object_advice,
+};

@@ -1,0 +1,101 @@
+/* Electing a leader that was not in the ISR, for a partition that has none: what only the lost
+ * replicas had is lost for good, and so is the agreement on offsets. The last resort. */
+#include <stdio.h>
+#include <string.h>
+
+#include "console/actions/action_ops.h"
+
+enum err action_wish_unclean(struct action_wish *w, const char *topic, int32_t partition,
+                             struct err_text *text)
+{
+    enum err e = action_wish_elect(w, topic, partition, text);
+    w->id = ACTION_UNCLEAN;
+    return e;
+}
+
+/* Those that are up, "2,3". */
+static int add_alive(char text[TEXT_MAX], const struct model *m, const struct model_partition *p)
+{
+    int count = 0;
+    for (int i = 0; i < p->replica_count; i++) {
+        const struct model_broker *b = model_find_broker(m, p->replicas[i].broker);
+        if (b != NULL && b->alive) {
+            text_add(text, "%s%d", count++ == 0 ? "" : ",", (int)p->replicas[i].broker);
+        }
+    }
+    text_add(text, "%s", count == 0 ? "none" : "");
+    return count;
+}
+
+static bool plan_unclean(struct action_plan *plan, const struct action_wish *w,
+                         const struct model *m, const struct action_plan *said,
+                         struct err_text *text)
+{
+    char safe[TEXT_MAX];
+    const struct model_partition *p = model_find_partition(m, w->topic, w->partition);
+    (void)said;
+    text_add(plan->title, "Elect a leader of %s-%d that was not in the ISR",
+             text_safe(w->topic, safe), (int)w->partition);
+    if (p == NULL) {
+        err_set(text, "the cluster lists no partition %.249s-%d", safe, (int)w->partition);
+        return false;
+    }
+    plan->phases = 1u << ACTION_PHASE_LEADERS;
+    plan->unclean = true;
+    char *replicas = action_add_object(plan, "replicas");
+    action_brokers_list(replicas, action_replicas_of(plan, p));
+    text_add(replicas, ", of them up: ");
+    int up = add_alive(replicas, m, p);
+    if (p->leader != MODEL_NO_BROKER) {
+        text_add(plan->verdict, "It cannot be done: the partition has a leader, %d.",
+                 (int)p->leader);
+    } else if (up == 0) {
+        text_add(plan->verdict, "It cannot be done: none of its brokers is up.");
+    } else {
+        plan->possible = true;
+        text_add(plan->verdict,
+                 "What only the others have is lost for good. Start them instead, if "
+                 "there is a way.");
+        snprintf(plan->type_name, sizeof plan->type_name, "%s-%d", w->topic, (int)w->partition);
+    }
+    action_only_row(plan, p, MODEL_UNKNOWN); /* the controller chooses */
+    return true;
+}
+
+static void done(const struct action *a, char headline[TEXT_MAX])
+{
+    char safe[TEXT_MAX];
+    text_add(headline, "Elected: %s-%d has a leader.", text_safe(a->wish.topic, safe),
+             (int)a->wish.partition);
+}
+
+static void unknown(const struct action *a, char advice[TEXT_MAX])
+{
+    (void)a;
+    text_add(advice, "The cluster may have elected one or not, and nothing is sent again. What "
+                     "counts is the leader that the cluster shows, below and in the row.");
+}
+
+static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    const struct model_partition *p = model_find_partition(m, a->wish.topic, a->wish.partition);
+    if (p == NULL) {
+        return false;
+    }
+    action_leader_text(m, p, now);
+    return p->leader != MODEL_NO_BROKER;
+}
+
+const struct action_kind action_unclean = {
+    .name = "unclean-elect",
+    .plan = plan_unclean,
+    .fresh = action_cluster_fresh,
+    .agree = "y elects",
+    .failed = "Not elected",
+    .api = "ElectLeaders of version 1",
+    .watch = "leader",
+    .done = done,
+    .unknown = unknown,
+    .advice = action_elect_advice,
+    .look = look,
+};

@@ -1,0 +1,252 @@
+/* Taking the leaders away from a broker before maintenance. No data moves: the replicas of a
+ * partition stay where they are, in another order, with an in-sync one first, which is then
+ * elected; the broker goes to the end of the list, so that nobody gives it its leaders back before
+ * it is asked for (ACTION_REPLAY, backwards).
+ *
+ * The new leaders are spread: each partition goes to the replica whose broker leads the fewest so
+ * far, of those equal to the one that comes first. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "console/actions/action_ops.h"
+
+void action_wish_evacuate(struct action_wish *w, int32_t broker)
+{
+    *w = (struct action_wish){.id = ACTION_EVACUATE, .partition = -1, .broker = broker};
+}
+
+/* ---- who is to lead ----------------------------------------------------------------------------
+ */
+
+struct spread {
+    const struct model *m;
+    int64_t
+        *leaders; /* by index of the model's brokers: how many it leads, with what was planned */
+};
+
+static int64_t *leaders_of(struct spread *s, int32_t broker)
+{
+    const struct model_broker *b = model_find_broker(s->m, broker);
+    ASSERT(b != NULL); /* can_lead has seen it */
+    return &s->leaders[b - s->m->brokers];
+}
+
+static bool can_lead(const struct model *m, const struct model_replica *r)
+{
+    const struct model_broker *b = model_find_broker(m, r->broker);
+    return r->in_sync && !r->adding && !r->removing && !r->offline && b != NULL && b->alive;
+}
+
+/* Who hangs is in the ISR until the cluster notices, and would lead nobody. */
+static bool is_silent(const struct model *m, const struct model_replica *r)
+{
+    return model_find_broker(m, r->broker)->silent_ms != 0;
+}
+
+/* `a` is to lead rather than `b`. */
+static bool is_better(struct spread *s, const struct model_replica *a,
+                      const struct model_replica *b)
+{
+    bool silent = is_silent(s->m, a);
+    return silent != is_silent(s->m, b) ? !silent
+                                        : *leaders_of(s, a->broker) < *leaders_of(s, b->broker);
+}
+
+/* NULL: nobody else can. Who leads already goes on. */
+static const struct model_replica *successor(struct spread *s, const struct model_partition *p,
+                                             int32_t away_from)
+{
+    const struct model_replica *best = NULL;
+    for (int i = 0; i < p->replica_count; i++) {
+        const struct model_replica *r = &p->replicas[i];
+        if (r->broker == away_from || !can_lead(s->m, r)) {
+            continue;
+        }
+        if (r->broker == p->leader) {
+            return r;
+        }
+        best = best == NULL || is_better(s, r, best) ? r : best;
+    }
+    return best;
+}
+
+/* ---- the plan ----------------------------------------------------------------------------------
+ */
+
+static bool meant(const struct model_partition *p, int32_t broker)
+{
+    return p->replica_count > 0 && (p->leader == broker || p->replicas[0].broker == broker);
+}
+
+static void add_row(struct action_plan *plan, struct spread *s, const struct model_partition *p,
+                    int32_t broker)
+{
+    const struct model_replica *to = successor(s, p, broker);
+    struct action_row *row = &plan->rows[plan->row_count++];
+    *row = (struct action_row){
+        .topic = arena_strdup(&plan->arena, p->topic->name),
+        .topic_id = p->topic->id,
+        .partition = p->partition,
+        .before = p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader,
+        .replicas = action_replicas_of(plan, p),
+    };
+    row->after = row->before;
+    row->to_replicas = row->replicas;
+    if (model_is_moving(p)) {
+        row->note = "its replicas are on their way to other brokers";
+    } else if (p->replica_count == 1) {
+        row->note = "it has no other replica";
+    } else if (to == NULL) {
+        row->note = "no other replica is in sync";
+    } else {
+        row->after = to->broker;
+        row->to_replicas = action_reordered(plan, p, to->broker, broker);
+        plan->change_count++;
+        if (row->before != row->after) {
+            (*leaders_of(s, to->broker))++;
+        }
+    }
+}
+
+static void add_rows(struct action_plan *plan, const struct model *m, int32_t broker)
+{
+    struct spread s = {m, mem_array((size_t)m->broker_count, sizeof *s.leaders)};
+    size_t most = 0;
+    for (int i = 0; i < m->broker_count; i++) {
+        s.leaders[i] = m->brokers[i].leaders;
+    }
+    for (int i = 0; i < m->topic_count; i++) {
+        most += (size_t)m->topics[i].partition_count;
+    }
+    plan->rows = arena_array(&plan->arena, most + 1, sizeof *plan->rows);
+    for (int i = 0; i < m->topic_count; i++) {
+        for (int j = 0; j < m->topics[i].partition_count; j++) {
+            if (meant(&m->topics[i].partitions[j], broker)) {
+                add_row(plan, &s, &m->topics[i].partitions[j], broker);
+            }
+        }
+    }
+    mem_free(s.leaders);
+}
+
+/* "2 gets 40, 3 gets 41" */
+static void add_shares(struct action_plan *plan, const struct model *m)
+{
+    char *text = action_add_object(plan, "to");
+    int named = 0;
+    for (int i = 0; i < m->broker_count; i++) {
+        int count = 0;
+        for (int j = 0; j < plan->row_count; j++) {
+            const struct action_row *row = &plan->rows[j];
+            count += row->before != row->after && row->after == m->brokers[i].id;
+        }
+        if (count > 0) {
+            text_add(text, "%sbroker %d gets %d", named++ == 0 ? "" : ", ", (int)m->brokers[i].id,
+                     count);
+        }
+    }
+    text_add(text, "%s", named == 0 ? "nobody: no leader changes" : "");
+}
+
+static void add_work(struct action_plan *plan)
+{
+    int led = 0;
+    int ordered = 0;
+    for (int i = 0; i < plan->row_count; i++) {
+        led += plan->rows[i].before != plan->rows[i].after;
+        ordered += action_row_needs(plan, &plan->rows[i], ACTION_PHASE_REPLICAS);
+    }
+    text_add(action_add_object(plan, "partitions"),
+             "%d get another order of replicas, %d another leader, %d stay; no data moves", ordered,
+             led, plan->row_count - plan->change_count);
+}
+
+static bool plan_evacuation(struct action_plan *plan, const struct action_wish *wish,
+                            const struct model *m, const struct action_plan *said,
+                            struct err_text *text)
+{
+    char word[TEXT_MAX];
+    (void)said;
+    text_add(plan->title, "Evacuate the leaders of broker %d", (int)wish->broker);
+    if (model_find_broker(m, wish->broker) == NULL) {
+        err_set(text, "the cluster lists no broker %d", (int)wish->broker);
+        return false;
+    }
+    plan->phases = 1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS;
+    plan->follows = true;
+    action_broker_text(m, wish->broker, word);
+    text_add(action_add_object(plan, "from"), "%s", word);
+    add_rows(plan, m, wish->broker);
+    add_shares(plan, m);
+    add_work(plan);
+    plan->possible = plan->change_count > 0;
+    if (plan->row_count == 0) {
+        text_add(plan->verdict, "Nothing to do: it leads nothing, and is to lead nothing.");
+        plan->already = true;
+    } else if (plan->change_count == 0) {
+        text_add(plan->verdict, "None can be taken from it: the rows say why.");
+    } else if (plan->change_count < plan->row_count) {
+        text_add(plan->verdict, "%d stay with it: the rows say why.",
+                 plan->row_count - plan->change_count);
+    }
+    return true;
+}
+
+static void row_text(const struct action_row *r, char out[TEXT_MAX])
+{
+    char number[TEXT_MAX];
+    text_add(out, "led by %s", text_number(r->before, number));
+    if (r->note != NULL) {
+        text_add(out, ", as it is: %s", r->note);
+        return;
+    }
+    if (r->before != r->after) {
+        text_add(out, ", then by %d", (int)r->after);
+    }
+    text_add(out, "; replicas ");
+    action_brokers_list(out, r->replicas);
+    text_add(out, ", then ");
+    action_brokers_list(out, r->to_replicas);
+}
+
+/* ---- outcomes ----------------------------------------------------------------------------------
+ */
+
+static void done(const struct action *a, char headline[TEXT_MAX])
+{
+    text_add(headline, "Evacuated: %d partitions. When broker %d is back: barnabas restore %d",
+             action_tally(a).done, (int)a->wish.broker, (int)a->wish.broker);
+}
+
+static void unknown(const struct action *a, char advice[TEXT_MAX])
+{
+    (void)a;
+    text_add(advice, "The cluster may have begun the batch or not, and nothing is sent again. "
+                     "Resume it: what is done already is found so and left alone.");
+}
+
+static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    const struct model_broker *b = model_find_broker(m, a->wish.broker);
+    int64_t leads = b == NULL ? 0 : b->leaders;
+    text_add(now, "broker %d leads %" PRId64 " partitions", (int)a->wish.broker, leads);
+    return leads == a->plan.row_count - a->plan.change_count;
+}
+
+const struct action_kind action_evacuate = {
+    .name = "evacuate",
+    .reversible = true,
+    .plan = plan_evacuation,
+    .fresh = action_moves_fresh,
+    .agree = "y evacuates",
+    .failed = "Not evacuated",
+    .api = "AlterPartitionReassignments",
+    .watch = "leaders",
+    .row = row_text,
+    .done = done,
+    .unknown = unknown,
+    .advice = action_move_advice,
+    .look = look,
+};

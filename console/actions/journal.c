@@ -1,0 +1,568 @@
+/* What is written down, and when.
+ *
+ * Happy path: sending (the first time: the plan, synced; each time: an audit line, synced) -> the
+ * request -> answered (an audit line, a line in the plan) -> ... -> the end. Failure modes: nothing
+ * can be written before (nothing is sent); nothing can be written after (the change is made all the
+ * same, and said on syslog, which has it too); cut off in between (the plan has no end, its lock is
+ * gone with the process). */
+#include "console/actions/journal.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <syslog.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
+#include "console/actions/journal_files.h"
+#include "console/model/clock.h"
+#include "console/model/json_text.h"
+
+enum { NEWEST = 100, NAME_BYTES = 64 };
+
+struct ledger {
+    int plan_fd; /* of the action under way, locked; -1: none is */
+    char id[ACTION_RECORD_ID_BYTES];
+    char undoes[ACTION_RECORD_ID_BYTES];  /* "" unless it takes another back */
+    char settled[ACTION_RECORD_ID_BYTES]; /* of which nothing was left to do, last */
+    char root[LEDGER_PATH_BYTES];
+};
+
+struct ledger *ledger_new(void)
+{
+    struct ledger *l = mem_zalloc(sizeof *l);
+    l->plan_fd = -1;
+    openlog("barnabas", LOG_PID, LOG_USER);
+    return l;
+}
+
+static void let_go(struct ledger *l)
+{
+    if (l->plan_fd >= 0) {
+        close(l->plan_fd);
+    }
+    l->plan_fd = -1;
+}
+
+void ledger_free(struct ledger *l)
+{
+    if (l != NULL) {
+        let_go(l);
+        mem_free(l);
+    }
+}
+
+/* ---- who and when ------------------------------------------------------------------------------
+ */
+
+static const char *user_name(char out[NAME_BYTES])
+{
+    const struct passwd *entry = getpwuid(getuid());
+    if (entry != NULL) {
+        snprintf(out, NAME_BYTES, "%s", entry->pw_name);
+    } else {
+        snprintf(out, NAME_BYTES, "uid %u", (unsigned)getuid());
+    }
+    return out;
+}
+
+/* A line that says when and who. */
+static json_t *line_of_now(const char *what, const char *id)
+{
+    char text[NAME_BYTES];
+    struct tm utc;
+    int64_t ms = clock_ms();
+    time_t seconds = (time_t)(ms / 1000);
+    json_t *o = json_object();
+    gmtime_r(&seconds, &utc);
+    strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &utc);
+    ledger_set(o, what, json_text_encode(id));
+    ledger_set(o, "time", json_text_encode(text));
+    ledger_set(o, "time_ms", json_integer(ms));
+    ledger_set(o, "user", json_text_encode(user_name(text)));
+    ledger_set(o, "sudo_user", json_text_encode(getenv("SUDO_USER")));
+    ledger_set(o, "ssh_connection", json_text_encode(getenv("SSH_CONNECTION")));
+    return o;
+}
+
+/* ---- the plan ----------------------------------------------------------------------------------
+ */
+
+/* The action takes back what was written down under this id; NULL: it does not. */
+static const char *undoes(const struct action *a)
+{
+    return a->wish.record != NULL && a->wish.back ? a->wish.record->id : NULL;
+}
+
+/* It goes on with what was written down, in the same file. */
+static bool resumes(const struct action *a)
+{
+    return a->wish.record != NULL && !a->wish.back;
+}
+
+static json_t *head_of(const struct ledger *l, const struct action *a)
+{
+    json_t *o = line_of_now("plan", l->id);
+    json_t *changes = json_array();
+    const struct action_record *from = a->wish.record;
+    for (int phase = 0; phase < ACTION_PHASE_COUNT; phase++) {
+        if ((a->plan.phases >> phase & 1) != 0) {
+            json_array_append_new(changes,
+                                  json_string(ledger_phase_name((enum action_phase)phase)));
+        }
+    }
+    ledger_set(o, "cluster_id", json_text_encode(a->cluster_id));
+    ledger_set(o, "asked_at", json_text_encode(a->where));
+    ledger_set(o, "action", json_text_encode(action_name(a)));
+    ledger_set(o, "what", json_text_encode(a->plan.title));
+    ledger_set(o, "changes", changes);
+    ledger_set(o, "reversible", json_boolean(action_reversible(a)));
+    ledger_set(o, "undoes", json_text_encode(undoes(a)));
+    ledger_set(o, "broker", json_integer(from != NULL ? from->broker : a->wish.broker));
+    ledger_set(o, "group", json_text_encode(a->wish.group));
+    ledger_set(o, "topic", json_text_encode(a->wish.topic));
+    ledger_set(o, "rows", json_integer(a->plan.row_count));
+    return o;
+}
+
+static json_t *row_of(const struct action *a, int i)
+{
+    const struct action_row *row = &a->plan.rows[i];
+    char id[UUID_TEXT_BYTES];
+    json_t *o = json_object();
+    ledger_set(o, "row", json_integer(i));
+    ledger_set(o, "topic", json_text_encode(row->topic));
+    ledger_set(o, "topic_id", json_text_encode(uuid_format(&row->topic_id, id)));
+    ledger_set(o, "partition", json_integer(row->partition));
+    ledger_set(o, "before", ledger_number(row->before));
+    ledger_set(o, "after", ledger_number(row->after));
+    if ((a->plan.phases >> ACTION_PHASE_OBJECT & 1) != 0) {
+        ledger_set(o, "from", json_text_encode(row->from_text));
+        ledger_set(o, "to", json_text_encode(row->to_text));
+    }
+    if ((a->plan.phases >> ACTION_PHASE_REPLICAS & 1) != 0) {
+        ledger_set(o, "replicas_before", ledger_brokers(row->replicas));
+        ledger_set(o, "replicas_after", ledger_brokers(row->to_replicas));
+    }
+    if (row->note != NULL) {
+        ledger_set(o, "stays", json_text_encode(row->note));
+    }
+    return o;
+}
+
+static enum err write_plan(struct ledger *l, const struct action *a, struct err_text *text)
+{
+    enum err e = ledger_create(l->root, l->id, &l->plan_fd, text);
+    if (e == ERR_NONE) {
+        e = ledger_append_unsynced(l->plan_fd, head_of(l, a), l->id, text);
+    }
+    for (int i = 0; e == ERR_NONE && i < a->plan.row_count; i++) {
+        e = ledger_append_unsynced(l->plan_fd, row_of(a, i), l->id, text);
+    }
+    if (e == ERR_NONE) {
+        json_t *o = json_object();
+        ledger_set(o, "planned", json_integer(a->plan.row_count));
+        e = ledger_append(l->plan_fd, o, l->id, text);
+    }
+    return e;
+}
+
+static enum err go_on_with(struct ledger *l, const char *id, struct err_text *text)
+{
+    enum err e = ledger_reopen(l->root, id, &l->plan_fd, text);
+    if (e == ERR_NONE) {
+        snprintf(l->id, sizeof l->id, "%s", id);
+        json_t *o = line_of_now("resumed", id);
+        ledger_set(o, "resumed_ms", json_integer(clock_ms()));
+        e = ledger_append(l->plan_fd, o, id, text);
+    }
+    return e;
+}
+
+static enum err begin(struct ledger *l, struct action *a, struct err_text *text)
+{
+    enum err e = ledger_root(l->root, text);
+    if (e == ERR_NONE) {
+        e = ledger_make_folders(l->root, text);
+    }
+    if (e != ERR_NONE) {
+        return e;
+    }
+    l->undoes[0] = '\0';
+    if (undoes(a) != NULL && ledger_is_locked(l->root, undoes(a))) {
+        err_set(text, "%s is being carried out by another barnabas", undoes(a));
+        return ERR_BUSY;
+    }
+    if (resumes(a)) {
+        e = go_on_with(l, a->wish.record->id, text);
+    } else {
+        snprintf(l->undoes, sizeof l->undoes, "%s", undoes(a) == NULL ? "" : undoes(a));
+        e = write_plan(l, a, text);
+    }
+    if (e == ERR_NONE) {
+        snprintf(a->record_id, sizeof a->record_id, "%s", l->id);
+    } else {
+        let_go(l);
+    }
+    return e;
+}
+
+/* What is open is about this action, not one before it. */
+static bool is_written(const struct ledger *l, const struct action *a)
+{
+    return l->plan_fd >= 0 && strcmp(a->record_id, l->id) == 0;
+}
+
+/* ---- the audit ---------------------------------------------------------------------------------
+ */
+
+static json_t *change_of(const struct action *a, const struct action_row *row)
+{
+    bool replicas = a->batch.phase == ACTION_PHASE_REPLICAS;
+    json_t *o = json_object();
+    if (a->batch.phase == ACTION_PHASE_OBJECT) {
+        ledger_set(o, "name", json_text_encode(row->topic));
+        ledger_set(o, "old", json_text_encode(row->from_text));
+        ledger_set(o, "new", json_text_encode(row->to_text));
+        return o;
+    }
+    ledger_set(o, "topic", json_text_encode(row->topic));
+    ledger_set(o, "partition", json_integer(row->partition));
+    ledger_set(o, "old", replicas ? ledger_brokers(row->replicas) : ledger_number(row->before));
+    ledger_set(o, "new", replicas ? ledger_brokers(row->to_replicas) : ledger_number(row->after));
+    return o;
+}
+
+static json_t *changes_of(const struct action *a, const bool *failed)
+{
+    json_t *list = json_array();
+    for (int i = a->batch.from; i < a->batch.to; i++) {
+        if (action_row_needs(&a->plan, &a->plan.rows[i], a->batch.phase)) {
+            json_t *o = change_of(a, &a->plan.rows[i]);
+            if (failed != NULL) {
+                ledger_set(o, "failed", json_boolean(failed[i]));
+            }
+            json_array_append_new(list, o);
+        }
+    }
+    return list;
+}
+
+static json_t *audit_line(const struct ledger *l, const struct action *a, const char *event,
+                          const bool *failed)
+{
+    char inverse[NAME_BYTES];
+    snprintf(inverse, sizeof inverse, "barnabas undo %s", l->id);
+    json_t *o = line_of_now("id", l->id);
+    ledger_set(o, "event", json_text_encode(event));
+    ledger_set(o, "cluster_id", json_text_encode(a->cluster_id));
+    ledger_set(o, "asked_at", json_text_encode(a->where));
+    ledger_set(o, "action", json_text_encode(action_name(a)));
+    ledger_set(o, "what", json_text_encode(a->plan.title));
+    ledger_set(o, "group",
+               a->wish.group[0] == '\0' ? json_null() : json_text_encode(a->wish.group));
+    ledger_set(o, "changes_what", json_text_encode(ledger_phase_name(a->batch.phase)));
+    ledger_set(o, "changes", changes_of(a, failed));
+    ledger_set(o, "inverse", action_reversible(a) ? json_text_encode(inverse) : json_null());
+    return o;
+}
+
+static enum err append_audit(const struct ledger *l, json_t *line, struct err_text *text)
+{
+    char path[LEDGER_PATH_BYTES];
+    snprintf(path, sizeof path, "%.4000s/audit.jsonl", l->root);
+    int fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        enum err e = err_from_errno(errno);
+        err_set(text, "it cannot be written down: open %.300s: %s", path, strerror(errno));
+        json_decref(line);
+        return e;
+    }
+    enum err e = ledger_append(fd, line, path, text);
+    close(fd);
+    return e;
+}
+
+static void tell_syslog(const struct ledger *l, const struct action *a, int level,
+                        const char *event)
+{
+    char name[NAME_BYTES];
+    const char *ssh = getenv("SSH_CONNECTION");
+    char safe[TEXT_MAX];
+    syslog(level, "%s: %s (%s, rows %d to %d of %d) of cluster %s by %s%s%s: %s", l->id,
+           a->plan.title, ledger_phase_name(a->batch.phase), a->batch.from + 1, a->batch.to,
+           a->plan.row_count, text_safe(a->cluster_id, safe), user_name(name),
+           ssh == NULL ? "" : " from ", ssh == NULL ? "" : ssh, event);
+}
+
+enum err ledger_sending(struct ledger *l, struct action *a, struct err_text *text)
+{
+    ASSERT(a->state == ACTION_READY);
+    if (!is_written(l, a)) {
+        let_go(l);
+        enum err e = begin(l, a, text);
+        if (e != ERR_NONE) {
+            return e;
+        }
+    }
+    enum err e = append_audit(l, audit_line(l, a, "sending", NULL), text);
+    if (e == ERR_NONE) {
+        tell_syslog(l, a, LOG_NOTICE, "sending");
+    }
+    return e;
+}
+
+static const char *result_of(const struct action_answer *answer)
+{
+    if (answer->error == ERR_NONE) {
+        return answer->code == KAFKA_NONE                ? "done"
+               : action_code_tells_nothing(answer->code) ? "unknown"
+               : answer->done > 0                        ? "partly"
+                                                         : "refused";
+    }
+    return answer->not_sent ? "not sent" : "unknown";
+}
+
+void ledger_answered(struct ledger *l, const struct action *a, const struct action_answer *answer)
+{
+    struct err_text text;
+    ASSERT(l->plan_fd >= 0);
+    const char *result = result_of(answer);
+    json_t *o = audit_line(l, a, "answered", answer->failed);
+    const char *why = answer->error != ERR_NONE    ? answer->why
+                      : answer->code != KAFKA_NONE ? kafka_error_name(answer->code)
+                                                   : NULL;
+    ledger_set(o, "result", json_text_encode(result));
+    ledger_set(o, "error", json_text_encode(why));
+    ledger_set(o, "message", json_text_encode(answer->message));
+    if (append_audit(l, o, &text) != ERR_NONE) {
+        tell_syslog(l, a, LOG_ERR, text.text);
+    }
+    tell_syslog(l, a, LOG_NOTICE, result);
+    json_t *line = line_of_now("answered", l->id);
+    ledger_set(line, "changes", json_text_encode(ledger_phase_name(a->batch.phase)));
+    ledger_set(line, "from", json_integer(a->batch.from));
+    ledger_set(line, "to", json_integer(a->batch.to));
+    ledger_set(line, "result", json_text_encode(result));
+    ledger_set(line, "error", json_text_encode(why));
+    if (ledger_append(l->plan_fd, line, l->id, &text) != ERR_NONE) {
+        tell_syslog(l, a, LOG_ERR, text.text);
+    }
+}
+
+/* ---- the end -----------------------------------------------------------------------------------
+ */
+
+static void write_end(const struct ledger *l, const struct action *a, const char *ending)
+{
+    struct err_text text;
+    struct action_tally t = action_tally(a);
+    json_t *o = line_of_now("ended", l->id);
+    ledger_set(o, "end", json_text_encode(ending));
+    ledger_set(o, "done", json_integer(t.done));
+    ledger_set(o, "failed", json_integer(t.failed));
+    ledger_set(o, "not_tried", json_integer(t.left));
+    if (ledger_append(l->plan_fd, o, l->id, &text) != ERR_NONE) {
+        tell_syslog(l, a, LOG_ERR, text.text);
+    }
+}
+
+/* In the file of an earlier one. `undone_by` may be NULL. */
+static void end_earlier(struct ledger *l, const struct action *a, const char *id,
+                        const char *ending, const char *undone_by)
+{
+    struct err_text text;
+    int fd = -1;
+    enum err e = ledger_reopen(l->root, id, &fd, &text);
+    if (e == ERR_NONE) {
+        json_t *end = line_of_now("ended", id);
+        ledger_set(end, "end", json_text_encode(ending));
+        e = ledger_append_unsynced(fd, end, id, &text);
+    }
+    if (e == ERR_NONE && undone_by != NULL) {
+        json_t *o = line_of_now("taken_back", id);
+        ledger_set(o, "undone_by", json_text_encode(undone_by));
+        e = ledger_append(fd, o, id, &text);
+    }
+    if (fd >= 0) {
+        close(fd);
+    }
+    if (e != ERR_NONE) {
+        tell_syslog(l, a, LOG_ERR, text.text);
+    }
+}
+
+void ledger_follow(struct ledger *l, const struct action *a)
+{
+    bool ended = a->state == ACTION_OUTCOME || a->state == ACTION_CLOSED;
+    const struct action_record *from = a->wish.record;
+    if (a->state == ACTION_PREVIEW && a->plan.already && from != NULL &&
+        from->undone_by[0] == '\0' && (undoes(a) != NULL || from->ending[0] == '\0') &&
+        strcmp(l->settled, from->id) != 0) {
+        snprintf(l->settled, sizeof l->settled, "%s", from->id);
+        end_earlier(l, a, from->id, undoes(a) != NULL ? "taken back" : "done",
+                    undoes(a) != NULL ? "what was found so" : NULL);
+    }
+    if (!ended || !is_written(l, a)) {
+        return;
+    }
+    switch (a->result) {
+    case ACTION_DONE:
+        write_end(l, a, "done");
+        if (l->undoes[0] != '\0') {
+            end_earlier(l, a, l->undoes, "taken back", l->id);
+        }
+        break;
+    case ACTION_NOT_SENT:
+    case ACTION_REFUSED:
+        if (!resumes(a)) { /* else a part was changed before, and is unfinished still */
+            write_end(l, a, RECORD_CHANGED_NOTHING);
+        }
+        break;
+    case ACTION_PARTLY:
+    case ACTION_UNKNOWN:
+        if (!a->plan.follows) { /* else it can be resumed */
+            write_end(l, a, a->result == ACTION_PARTLY ? "done in part" : "unknown");
+        }
+        break;
+    }
+    let_go(l);
+}
+
+/* ---- what was written earlier ------------------------------------------------------------------
+ */
+
+/* The newest for which `fits`; of those cut off before they were whole nothing was sent. */
+static struct action_record *newest(struct ledger *l, const char *cluster_id,
+                                    bool (*fits)(const struct ledger *l,
+                                                 const struct action_record *r, int32_t broker),
+                                    int32_t broker)
+{
+    struct action_record *found = NULL;
+    char **ids = NULL;
+    struct err_text text;
+    int count = ledger_root(l->root, &text) == ERR_NONE ? ledger_list(l->root, &ids) : 0;
+    for (int i = 0; i < count; i++) {
+        struct action_record *r = NULL;
+        if (found == NULL && i < NEWEST && ledger_read(l->root, ids[i], &r, &text) == ERR_NONE) {
+            if (strcmp(r->cluster_id, cluster_id) == 0 && fits(l, r, broker)) {
+                found = r;
+            } else {
+                record_free(r);
+            }
+        }
+        mem_free(ids[i]);
+    }
+    mem_free(ids);
+    return found;
+}
+
+static bool is_cut_off(const struct ledger *l, const struct action_record *r, int32_t broker)
+{
+    (void)broker;
+    return r->ending[0] == '\0' && !ledger_is_locked(l->root, r->id);
+}
+
+static bool is_evacuation(const struct ledger *l, const struct action_record *r, int32_t broker)
+{
+    return strcmp(r->kind, "evacuate") == 0 && r->broker == broker && r->undone_by[0] == '\0' &&
+           strcmp(r->ending, RECORD_CHANGED_NOTHING) != 0 && !ledger_is_locked(l->root, r->id);
+}
+
+struct action_record *ledger_unfinished(struct ledger *l, const char *cluster_id)
+{
+    return newest(l, cluster_id, is_cut_off, MODEL_NO_BROKER);
+}
+
+struct action_record *ledger_evacuation(struct ledger *l, const char *cluster_id, int32_t broker)
+{
+    return newest(l, cluster_id, is_evacuation, broker);
+}
+
+/* The name of the newest that may have changed something; "last" when there is none. */
+static void find_last(const struct ledger *l, char id[ACTION_RECORD_ID_BYTES])
+{
+    char **ids = NULL;
+    bool found = false;
+    int count = ledger_list(l->root, &ids);
+    for (int i = 0; i < count; i++) {
+        struct action_record *r = NULL;
+        if (!found && ledger_read(l->root, ids[i], &r, NULL) == ERR_NONE) {
+            found = strcmp(r->ending, RECORD_CHANGED_NOTHING) != 0;
+            snprintf(id, ACTION_RECORD_ID_BYTES, "%s", found ? r->id : "last");
+            record_free(r);
+        }
+        mem_free(ids[i]);
+    }
+    mem_free(ids);
+}
+
+enum err ledger_load(struct ledger *l, const char *id, struct action_record **out,
+                     struct err_text *text)
+{
+    char name[ACTION_RECORD_ID_BYTES];
+    enum err e = ledger_root(l->root, text);
+    if (e != ERR_NONE) {
+        return e;
+    }
+    snprintf(name, sizeof name, "%.*s", (int)sizeof name - 1, id);
+    if (strcmp(id, "last") == 0) {
+        find_last(l, name);
+    }
+    return ledger_read(l->root, name, out, text);
+}
+
+enum err ledger_forget(struct ledger *l, const char *id, struct err_text *text)
+{
+    struct action_record *r = NULL;
+    int fd = -1;
+    enum err e = ledger_load(l, id, &r, text);
+    if (e != ERR_NONE) {
+        return e;
+    }
+    e = ledger_reopen(l->root, r->id, &fd, text);
+    if (e == ERR_NONE && r->ending[0] == '\0') {
+        json_t *o = line_of_now("ended", r->id);
+        ledger_set(o, "end", json_text_encode("given up"));
+        e = ledger_append(fd, o, r->id, text);
+    }
+    if (fd >= 0) {
+        close(fd);
+    }
+    record_free(r);
+    return e;
+}
+
+static void print_one(const struct ledger *l, const struct action_record *r, FILE *to)
+{
+    char title[TEXT_MAX];
+    char user[TEXT_MAX];
+    const char *ending = r->undone_by[0] != '\0' ? r->undone_by : r->ending;
+    if (r->ending[0] == '\0') {
+        ending =
+            ledger_is_locked(l->root, r->id) ? "under way" : "cut off: resume, undo or forget it";
+    }
+    fprintf(to, "%s  %s, by %s: %s%s\n", r->id, text_safe(r->title, title),
+            text_safe(r->user, user), r->undone_by[0] != '\0' ? "taken back by " : "", ending);
+}
+
+void ledger_print(struct ledger *l, FILE *to)
+{
+    char **ids = NULL;
+    struct err_text text;
+    int count = ledger_root(l->root, &text) == ERR_NONE ? ledger_list(l->root, &ids) : 0;
+    for (int i = 0; i < count; i++) {
+        struct action_record *r = NULL;
+        if (i < NEWEST && ledger_read(l->root, ids[i], &r, &text) == ERR_NONE) {
+            print_one(l, r, to);
+            record_free(r);
+        }
+        mem_free(ids[i]);
+    }
+    mem_free(ids);
+}

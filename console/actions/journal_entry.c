@@ -1,0 +1,34 @@
+#include "console/actions/journal_entry.h"
+
+#include "common/base/mem.h"
+
+struct action_record *record_new(void)
+{
+    struct action_record *r = mem_zalloc(sizeof *r);
+    r->kind = r->title = r->cluster_id = r->user = r->group = r->topic = r->ending = r->undone_by =
+        "";
+    r->broker = MODEL_NO_BROKER;
+    return r;
+}
+
+void record_free(struct action_record *r)
+{
+    if (r != NULL) {
+        arena_free(&r->arena);
+        mem_free(r);
+    }
+}
+
+bool record_is_of_other_topic(const struct action_record *r, const struct model *m)
+{
+    for (int i = 0; i < r->row_count; i++) {
+        const struct action_row *row = &r->rows[i]; /* of settings its name is the setting's */
+        const struct model_topic *t =
+            model_find_topic(m, r->topic[0] != '\0' ? r->topic : row->topic);
+        if (t != NULL && !uuid_is_zero(&t->id) && !uuid_is_zero(&row->topic_id) &&
+            !uuid_equal(&t->id, &row->topic_id)) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,426 @@
+#include "console/actions/journal_files.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "console/model/clock.h"
+#include "console/model/json_text.h"
+
+enum { MAX_FILE_BYTES = 256 << 20, TRIES = 100 };
+
+/* ---- JSON --------------------------------------------------------------------------------------
+ */
+
+void ledger_set(json_t *o, const char *name, json_t *value)
+{
+    int failed = json_object_set_new(o, name, value);
+    ASSERT(failed == 0);
+}
+
+json_t *ledger_number(int64_t n)
+{
+    return model_known(n) ? json_integer(n) : json_null();
+}
+
+json_t *ledger_brokers(struct action_brokers b)
+{
+    json_t *list = json_array();
+    for (int i = 0; i < b.count; i++) {
+        json_array_append_new(list, json_integer(b.ids[i]));
+    }
+    return list;
+}
+
+const char *ledger_phase_name(enum action_phase phase)
+{
+    static const char *const names[ACTION_PHASE_COUNT] = {
+        [ACTION_PHASE_REPLICAS] = "replicas",
+        [ACTION_PHASE_LEADERS] = "leader",
+        [ACTION_PHASE_OFFSETS] = "committed",
+        [ACTION_PHASE_OBJECT] = "object",
+    };
+    ASSERT(phase < ACTION_PHASE_COUNT);
+    return names[phase];
+}
+
+/* ---- folders -----------------------------------------------------------------------------------
+ */
+
+static enum err fail(struct err_text *text, const char *what, const char *path)
+{
+    enum err e = err_from_errno(errno);
+    err_set(text,
+            "it cannot be written down: %s %.300s: %s. XDG_STATE_HOME may name another folder",
+            what, path, strerror(errno));
+    return e;
+}
+
+enum err ledger_root(char out[LEDGER_PATH_BYTES], struct err_text *text)
+{
+    const char *state = getenv("XDG_STATE_HOME");
+    const char *home = getenv("HOME");
+    int size = -1;
+    out[0] = '\0';
+    if (state != NULL && state[0] == '/') {
+        size = snprintf(out, LEDGER_PATH_BYTES, "%s/barnabas", state);
+    } else if (home != NULL && home[0] == '/') {
+        size = snprintf(out, LEDGER_PATH_BYTES, "%s/.local/state/barnabas", home);
+    }
+    if (size < 0 || size + 64 > LEDGER_PATH_BYTES) {
+        out[0] = '\0';
+        err_set(text, "it cannot be written down: neither XDG_STATE_HOME nor HOME names a folder");
+        return ERR_NOT_FOUND;
+    }
+    return ERR_NONE;
+}
+
+enum err ledger_make_folders(const char *root, struct err_text *text)
+{
+    char path[LEDGER_PATH_BYTES];
+    snprintf(path, sizeof path, "%s/plans", root);
+    for (char *slash = strchr(path + 1, '/');; slash = strchr(slash + 1, '/')) {
+        if (slash != NULL) {
+            *slash = '\0';
+        }
+        if (mkdir(path, 0700) != 0 && errno != EEXIST) {
+            return fail(text, "make the folder", path);
+        }
+        if (slash == NULL) {
+            return ERR_NONE;
+        }
+        *slash = '/';
+    }
+}
+
+static void plan_path(const char *root, const char *id, char out[LEDGER_PATH_BYTES])
+{
+    snprintf(out, LEDGER_PATH_BYTES, "%.4000s/plans/%s.jsonl", root, id);
+}
+
+/* ---- writing -----------------------------------------------------------------------------------
+ */
+
+/* The line before was cut off, as when the disk was full. */
+static bool is_torn(int fd)
+{
+    char last = '\n';
+    off_t end = lseek(fd, 0, SEEK_END);
+    return end > 0 && pread(fd, &last, 1, end - 1) == 1 && last != '\n';
+}
+
+enum err ledger_append_unsynced(int fd, json_t *line, const char *path, struct err_text *text)
+{
+    char *words = json_dumps(line, JSON_COMPACT);
+    ASSERT(words != NULL);
+    size_t size = strlen(words);
+    words[size++] = '\n'; /* in place of the end: it is written by its size */
+    size_t written = 0;
+    enum err e = is_torn(fd) && write(fd, "\n", 1) != 1 ? fail(text, "write", path) : ERR_NONE;
+    while (e == ERR_NONE && written < size) {
+        ssize_t got = write(fd, words + written, size - written);
+        if (got < 0 && errno != EINTR) {
+            e = fail(text, "write", path);
+        }
+        written += got > 0 ? (size_t)got : 0;
+    }
+    free(words);
+    json_decref(line);
+    return e;
+}
+
+enum err ledger_append(int fd, json_t *line, const char *path, struct err_text *text)
+{
+    enum err e = ledger_append_unsynced(fd, line, path, text);
+    if (e == ERR_NONE && fsync(fd) != 0 && errno != EINVAL && errno != EROFS) {
+        e = fail(text, "sync", path);
+    }
+    return e;
+}
+
+/* Now, but later than the newest plan if the clock was set back: the last one by name is to be the
+ * last one made. */
+static time_t next_time(const char *newest)
+{
+    struct tm utc = {0};
+    time_t now = (time_t)(clock_ms() / 1000);
+    time_t last = strptime(newest, "%Y%m%d-%H%M%S", &utc) == NULL ? 0 : timegm(&utc);
+    return last > now ? last + 1 : now;
+}
+
+/* Takes the ids over. */
+static void prune(const char *root, char **ids, int count)
+{
+    char path[LEDGER_PATH_BYTES];
+    for (int i = 0; i < count; i++) {
+        if (i >= LEDGER_MAX_PLANS && !ledger_is_locked(root, ids[i])) {
+            plan_path(root, ids[i], path);
+            unlink(path);
+        }
+        mem_free(ids[i]);
+    }
+    mem_free(ids);
+}
+
+static enum err sync_folder(const char *root, struct err_text *text)
+{
+    char path[LEDGER_PATH_BYTES];
+    snprintf(path, sizeof path, "%.4000s/plans", root);
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    enum err e =
+        fd < 0 || (fsync(fd) != 0 && errno != EINVAL) ? fail(text, "sync", path) : ERR_NONE;
+    if (fd >= 0) {
+        close(fd);
+    }
+    return e;
+}
+
+enum err ledger_create(const char *root, char id[ACTION_RECORD_ID_BYTES], int *fd,
+                       struct err_text *text)
+{
+    char path[LEDGER_PATH_BYTES];
+    char **ids = NULL;
+    int count = ledger_list(root, &ids);
+    time_t seconds = next_time(count == 0 ? "" : ids[0]);
+    struct tm utc;
+    gmtime_r(&seconds, &utc);
+    prune(root, ids, count);
+    for (int i = 0; i < TRIES; i++) {
+        size_t size = strftime(id, ACTION_RECORD_ID_BYTES, "%Y%m%d-%H%M%S", &utc);
+        snprintf(id + size, ACTION_RECORD_ID_BYTES - size, "-%02d", i);
+        plan_path(root, id, path);
+        *fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        if (*fd >= 0) {
+            flock(*fd, LOCK_EX | LOCK_NB); /* nobody else knows of it yet */
+            return sync_folder(root, text);
+        }
+        if (errno != EEXIST) {
+            break;
+        }
+    }
+    return fail(text, "make", path);
+}
+
+enum err ledger_reopen(const char *root, const char *id, int *fd, struct err_text *text)
+{
+    char path[LEDGER_PATH_BYTES];
+    plan_path(root, id, path);
+    *fd = open(path, O_RDWR | O_APPEND | O_CLOEXEC);
+    if (*fd < 0) {
+        return fail(text, "open", path);
+    }
+    if (flock(*fd, LOCK_EX | LOCK_NB) != 0) {
+        close(*fd);
+        *fd = -1;
+        err_set(text, "%s is being carried out by another barnabas", id);
+        return ERR_BUSY;
+    }
+    return ERR_NONE;
+}
+
+bool ledger_is_locked(const char *root, const char *id)
+{
+    char path[LEDGER_PATH_BYTES];
+    plan_path(root, id, path);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    bool locked = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0;
+    if (fd >= 0) {
+        close(fd);
+    }
+    return locked;
+}
+
+/* ---- reading -----------------------------------------------------------------------------------
+ */
+
+static int newest_first(const void *a, const void *b)
+{
+    const char *const *x = a;
+    const char *const *y = b;
+    return strcmp(*y, *x);
+}
+
+int ledger_list(const char *root, char ***ids)
+{
+    char path[LEDGER_PATH_BYTES];
+    size_t count = 0;
+    size_t capacity = 0;
+    *ids = NULL;
+    snprintf(path, sizeof path, "%.4000s/plans", root);
+    DIR *folder = opendir(path);
+    struct dirent *entry;
+    while (folder != NULL && (entry = readdir(folder)) != NULL) {
+        size_t size = strlen(entry->d_name);
+        if (size > 6 && size < ACTION_RECORD_ID_BYTES + 6 &&
+            strcmp(entry->d_name + size - 6, ".jsonl") == 0) {
+            char *id = mem_strdup(entry->d_name);
+            id[size - 6] = '\0';
+            *MEM_PUSH(*ids, count, capacity) = id;
+        }
+    }
+    if (folder != NULL) {
+        closedir(folder);
+    }
+    if (count > 1) {
+        qsort(*ids, count, sizeof **ids, newest_first);
+    }
+    return (int)count;
+}
+
+static char *slurp(const char *path, size_t *size, struct err_text *text)
+{
+    FILE *in = fopen(path, "re");
+    struct stat st;
+    if (in == NULL || fstat(fileno(in), &st) != 0 || st.st_size > MAX_FILE_BYTES) {
+        err_set(text, "read %.300s: %s", path, in == NULL ? strerror(errno) : "too large");
+        if (in != NULL) {
+            fclose(in);
+        }
+        return NULL;
+    }
+    char *data = mem_alloc((size_t)st.st_size + 1);
+    *size = fread(data, 1, (size_t)st.st_size, in);
+    data[*size] = '\0';
+    fclose(in);
+    return data;
+}
+
+static const char *text_or_null(struct arena *a, const json_t *o, const char *name)
+{
+    return json_text_decode(a, json_object_get(o, name));
+}
+
+static const char *string_of(struct arena *a, const json_t *o, const char *name)
+{
+    const char *s = text_or_null(a, o, name);
+    return s == NULL ? "" : s;
+}
+
+static int64_t number_of(const json_t *o, const char *name)
+{
+    const json_t *n = json_object_get(o, name);
+    return json_is_integer(n) ? json_integer_value(n) : MODEL_NONE;
+}
+
+static int32_t id_of(int64_t n)
+{
+    return n >= 0 && n <= INT32_MAX ? (int32_t)n : MODEL_NO_BROKER;
+}
+
+static struct action_brokers brokers_of(struct arena *a, const json_t *o, const char *name)
+{
+    const json_t *list = json_object_get(o, name);
+    size_t count = json_array_size(list);
+    count = count > ACTION_MAX_REPLICAS ? ACTION_MAX_REPLICAS : count;
+    int32_t *ids = arena_array(a, count + 1, sizeof *ids);
+    for (size_t i = 0; i < count; i++) {
+        ids[i] = id_of(json_integer_value(json_array_get(list, i)));
+    }
+    return (struct action_brokers){ids, (int)count};
+}
+
+static void read_row(struct action_record *r, const json_t *o)
+{
+    struct action_row *row = &r->rows[r->row_count++];
+    *row = (struct action_row){
+        .topic = string_of(&r->arena, o, "topic"),
+        .partition = (int32_t)number_of(o, "partition"),
+        .before = number_of(o, "before"),
+        .after = number_of(o, "after"),
+        .from_text = text_or_null(&r->arena, o, "from"),
+        .to_text = text_or_null(&r->arena, o, "to"),
+        .note = text_or_null(&r->arena, o, "stays"),
+        .replicas = brokers_of(&r->arena, o, "replicas_before"),
+        .to_replicas = brokers_of(&r->arena, o, "replicas_after"),
+    };
+    const char *id = json_string_value(json_object_get(o, "topic_id"));
+    if (id != NULL && !uuid_parse(id, &row->topic_id)) {
+        row->topic_id = (struct uuid){0};
+    }
+}
+
+static void read_head(struct action_record *r, const json_t *o)
+{
+    r->kind = string_of(&r->arena, o, "action");
+    r->title = string_of(&r->arena, o, "what");
+    r->cluster_id = string_of(&r->arena, o, "cluster_id");
+    r->user = string_of(&r->arena, o, "user");
+    r->group = string_of(&r->arena, o, "group");
+    r->topic = string_of(&r->arena, o, "topic");
+    r->broker = id_of(number_of(o, "broker"));
+    r->began_ms = number_of(o, "time_ms");
+    r->reversible = json_is_true(json_object_get(o, "reversible"));
+    const json_t *changes = json_object_get(o, "changes");
+    for (size_t i = 0; i < json_array_size(changes); i++) {
+        const char *name = json_string_value(json_array_get(changes, i));
+        for (int phase = 0; name != NULL && phase < ACTION_PHASE_COUNT; phase++) {
+            r->phases |=
+                strcmp(name, ledger_phase_name((enum action_phase)phase)) == 0 ? 1u << phase : 0;
+        }
+    }
+    int64_t rows = number_of(o, "rows");
+    rows = rows < 0 || rows > 10000000 ? 0 : rows;
+    r->rows = arena_array(&r->arena, (size_t)rows + 1, sizeof *r->rows);
+}
+
+static void read_line(struct action_record *r, const json_t *o, int64_t *promised, bool *planned)
+{
+    const json_t *end = json_object_get(o, "end");
+    const json_t *by = json_object_get(o, "undone_by");
+    if (json_object_get(o, "plan") != NULL && r->rows == NULL) {
+        read_head(r, o);
+        *promised = number_of(o, "rows");
+    } else if (json_object_get(o, "row") != NULL && r->row_count < *promised) {
+        read_row(r, o);
+    } else if (json_object_get(o, "planned") != NULL) {
+        *planned = true;
+    } else if (json_is_string(end)) {
+        r->ending = string_of(&r->arena, o, "end");
+    } else if (json_object_get(o, "resumed_ms") != NULL) {
+        r->ending = r->undone_by = ""; /* it is done again, whoever took it back */
+    } else if (json_is_string(by)) {
+        r->undone_by = string_of(&r->arena, o, "undone_by");
+    }
+}
+
+enum err ledger_read(const char *root, const char *id, struct action_record **out,
+                     struct err_text *text)
+{
+    char path[LEDGER_PATH_BYTES];
+    size_t size = 0;
+    int64_t promised = 0;
+    bool planned = false;
+    plan_path(root, id, path);
+    char *data = strchr(id, '/') != NULL || strlen(id) >= ACTION_RECORD_ID_BYTES
+                     ? NULL
+                     : slurp(path, &size, text);
+    if (data == NULL) {
+        err_set(text, "no change named %.60s was written down; `barnabas plans` lists them", id);
+        return ERR_NOT_FOUND;
+    }
+    struct action_record *r = record_new();
+    snprintf(r->id, sizeof r->id, "%s", id);
+    for (char *line = data, *next; (next = strchr(line, '\n')) != NULL; line = next + 1) {
+        json_t *o = json_loadb(line, (size_t)(next - line), JSON_ALLOW_NUL, NULL);
+        if (o != NULL) {
+            read_line(r, o, &promised, &planned);
+            json_decref(o);
+        }
+    }
+    mem_free(data);
+    if (r->rows == NULL || !planned || r->row_count != promised) {
+        err_set(text, "%s was cut off before it was written whole: nothing was sent", id);
+        record_free(r);
+        return ERR_CORRUPT;
+    }
+    *out = r;
+    return ERR_NONE;
+}

@@ -1,0 +1,245 @@
+/* The command line of Apache Kafka that does the same, for those who know it, and for notes. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "console/actions/action_ops.h"
+#include "console/term/time_format.h"
+
+/* One word to a shell, whatever is in it: a group may be called anything. */
+static void add_word(char out[TEXT_MAX], const char *word)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:,/=@%+";
+    char safe[TEXT_MAX];
+    text_safe(word, safe);
+    if (safe[strspn(safe, plain)] == '\0' && safe[0] != '\0') {
+        text_add(out, "%s", safe);
+        return;
+    }
+    text_add(out, "'");
+    for (const char *c = safe; *c != '\0'; c++) {
+        text_add(out, "%s", *c == '\'' ? "'\\''" : (char[]){*c, '\0'});
+    }
+    text_add(out, "'");
+}
+
+/* Where the cluster is, and how to get in. */
+static const char *server(const struct action *a, char out[TEXT_MAX])
+{
+    out[0] = '\0';
+    text_add(out, "--bootstrap-server ");
+    add_word(out, a->where);
+    if (a->command_config != NULL) {
+        text_add(out, " --command-config ");
+        add_word(out, a->command_config);
+    }
+    return out;
+}
+
+static void add_reassignment(char out[TEXT_MAX], const struct action *a)
+{
+    char safe[TEXT_MAX];
+    const struct action_row *row = a->plan.row_count == 1 ? &a->plan.rows[0] : NULL;
+    text_add(out,
+             "kafka-reassign-partitions.sh %s --execute "
+             "--reassignment-json-file ",
+             server(a, safe));
+    if (row == NULL) {
+        text_add(out, "FILE with the rows' replicas");
+        return;
+    }
+    text_add(out,
+             "<(echo '{\"version\":1,\"partitions\":[{\"topic\":\"%s\",\"partition\":%d,"
+             "\"replicas\":[",
+             text_safe(row->topic, safe), (int)row->partition);
+    action_brokers_list(out, row->to_replicas);
+    text_add(out, "]}]}')");
+}
+
+static void add_election(char out[TEXT_MAX], const struct action *a)
+{
+    char safe[TEXT_MAX];
+    text_add(out, "kafka-leader-election.sh %s --election-type %s ", server(a, safe),
+             a->plan.unclean ? "unclean" : "preferred");
+    if (a->plan.row_count == 1) {
+        text_add(out, "--topic %s --partition %d", text_safe(a->plan.rows[0].topic, safe),
+                 (int)a->plan.rows[0].partition);
+    } else if (a->wish.id == ACTION_ELECT_MANY && a->wish.topic[0] == '\0' &&
+               a->wish.broker == MODEL_NO_BROKER && a->wish.chosen == NULL) {
+        text_add(out, "--all-topic-partitions");
+    } else {
+        text_add(out, "--path-to-json-file FILE with the rows");
+    }
+}
+
+static void add_reset(char out[TEXT_MAX], const struct action *a)
+{
+    const struct action_wish *w = &a->wish;
+    char safe[TEXT_MAX];
+    text_add(out, "kafka-consumer-groups.sh %s --group ", server(a, safe));
+    add_word(out, w->group);
+    text_add(out, "%s", w->to == ACTION_TO_NOTHING ? " --delete-offsets" : " --reset-offsets ");
+    switch (w->to) {
+    case ACTION_TO_NOTHING:
+        break;
+    case ACTION_TO_EARLIEST:
+        text_add(out, "--to-earliest");
+        break;
+    case ACTION_TO_LATEST:
+        text_add(out, "--to-latest");
+        break;
+    case ACTION_TO_OFFSET:
+        text_add(out, "--to-offset %" PRId64, w->offset);
+        break;
+    case ACTION_TO_SHIFT:
+        text_add(out, "--shift-by %" PRId64, w->offset);
+        break;
+    case ACTION_TO_TIME:
+        text_add(out, "--to-datetime %s", moment_utc(w->offset, safe));
+        break;
+    case ACTION_TO_FILE:
+    case ACTION_TO_RECORD:
+        text_add(out, "--from-file FILE with the rows");
+        break;
+    }
+    if (w->to != ACTION_TO_FILE && w->chosen != NULL) {
+        text_add(out, " --topic TOPIC:PARTITION of each row");
+    } else if (w->topic[0] == '\0') {
+        text_add(out, " --all-topics");
+    } else {
+        text_add(out, " --topic %s", text_safe(w->topic, safe));
+    }
+    if (w->partition >= 0) {
+        text_add(out, ":%d", (int)w->partition);
+    }
+    text_add(out, "%s", w->to == ACTION_TO_NOTHING ? "" : " --execute");
+}
+
+static void add_topic(char out[TEXT_MAX], const struct action *a)
+{
+    char safe[TEXT_MAX];
+    const char *verb = a->wish.id == ACTION_TOPIC_CREATE ? "--create"
+                       : a->wish.id == ACTION_TOPIC_GROW ? "--alter"
+                                                         : "--delete";
+    text_add(out, "kafka-topics.sh %s ", server(a, safe));
+    text_add(out, "%s --topic %s", verb, text_safe(a->wish.topic, safe));
+    if (a->wish.id != ACTION_TOPIC_DELETE) {
+        text_add(out, " --partitions %d", (int)a->wish.count);
+    }
+    if (a->wish.id == ACTION_TOPIC_CREATE && a->wish.factor > 0) {
+        text_add(out, " --replication-factor %d", (int)a->wish.factor);
+    }
+}
+
+/* The rows that are to be set, or not; with commas between. */
+static void add_settings(char out[TEXT_MAX], const struct action *a, bool set, const char *option)
+{
+    char all[TEXT_MAX] = "";
+    for (int i = 0; i < a->plan.row_count; i++) {
+        const struct action_row *row = &a->plan.rows[i];
+        if (row->note == NULL && (row->to_text != NULL) == set) {
+            bool list = set && strchr(row->to_text, ',') != NULL;
+            text_add(all, "%s%s", all[0] == '\0' ? "" : ",", row->topic);
+            text_add(all, "%s%s%s%s", set ? "=" : "", list ? "[" : "", set ? row->to_text : "",
+                     list ? "]" : "");
+        }
+    }
+    if (all[0] != '\0') {
+        text_add(out, "%s", option);
+        add_word(out, all);
+    }
+}
+
+static void add_config(char out[TEXT_MAX], const struct action *a)
+{
+    char safe[TEXT_MAX];
+    text_add(out, "kafka-configs.sh %s --alter --entity-type ", server(a, safe));
+    if (a->wish.topic[0] != '\0') {
+        text_add(out, "topics --entity-name %s", text_safe(a->wish.topic, safe));
+    } else {
+        text_add(out, "brokers --entity-name %d", (int)a->wish.broker);
+    }
+    add_settings(out, a, true, " --add-config ");
+    add_settings(out, a, false, " --delete-config ");
+}
+
+static void add_group(char out[TEXT_MAX], const struct action *a)
+{
+    char safe[TEXT_MAX];
+    text_add(out, "kafka-consumer-groups.sh %s --delete --group ", server(a, safe));
+    add_word(out, a->wish.group);
+}
+
+static void add_unregister(char out[TEXT_MAX], const struct action *a)
+{
+    char safe[TEXT_MAX];
+    text_add(out, "kafka-cluster.sh unregister %s --id %d", server(a, safe), (int)a->wish.broker);
+}
+
+static void add_command(char out[TEXT_MAX], const struct action *a)
+{
+    switch (a->wish.id) {
+    case ACTION_ELECT:
+    case ACTION_ELECT_MANY:
+    case ACTION_UNCLEAN:
+        add_election(out, a);
+        break;
+    case ACTION_RESET:
+        add_reset(out, a);
+        break;
+    case ACTION_MOVE:
+        if (a->wish.replica_count == 0) {
+            text_add(out, "kafka-reassign-partitions.sh --cancel, with the file it was begun with");
+        } else {
+            add_reassignment(out, a);
+        }
+        break;
+    case ACTION_DRAIN:
+    case ACTION_SPREAD:
+    case ACTION_BALANCE_BYTES:
+    case ACTION_TOPIC_REPLICAS:
+        add_reassignment(out, a);
+        break;
+    case ACTION_BALANCE_LEADERS:
+    case ACTION_EVACUATE:
+    case ACTION_REPLAY:
+    case ACTION_LEAD:
+        add_reassignment(out, a);
+        if ((a->plan.phases >> ACTION_PHASE_LEADERS & 1) != 0) {
+            text_add(out, "; then ");
+            add_election(out, a);
+        }
+        break;
+    case ACTION_TOPIC_CREATE:
+    case ACTION_TOPIC_GROW:
+    case ACTION_TOPIC_DELETE:
+        add_topic(out, a);
+        break;
+    case ACTION_CONFIG:
+        add_config(out, a);
+        break;
+    case ACTION_GROUP_DELETE:
+        add_group(out, a);
+        break;
+    case ACTION_THROTTLE:
+        text_add(out, "kafka-reassign-partitions.sh with --throttle, and --verify to take it "
+                      "away; or kafka-configs.sh for each row");
+        break;
+    case ACTION_UNREGISTER:
+        add_unregister(out, a);
+        break;
+    }
+}
+
+/* Half a command would do something else. */
+void action_kafka(const struct action *a, char out[TEXT_MAX])
+{
+    enum { WIDEST = 4 }; /* bytes of a character that may have had no room */
+    out[0] = '\0';
+    add_command(out, a);
+    if (strlen(out) >= TEXT_MAX - WIDEST) {
+        out[0] = '\0';
+        text_add(out, "a command too long to be shown");
+    }
+}

@@ -1,0 +1,82 @@
+/* What a command asks for, typed on a screen or in a shell. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "console/actions/action_ops.h"
+
+static enum err read_broker(const char *word, int32_t *out, struct err_text *text)
+{
+    char *end = NULL;
+    long long id = strtoll(word, &end, 10);
+    if (word[0] < '0' || word[0] > '9' || *end != '\0' || id > INT32_MAX) {
+        err_set(text, "%.300s: expected a broker's id", word);
+        return ERR_INVALID;
+    }
+    *out = (int32_t)id;
+    return ERR_NONE;
+}
+
+/* `more` is the word after the partition, or "". */
+static enum err wish_of_partition(struct action_wish *w, enum command_id id, const char *name,
+                                  const char *more, struct err_text *text)
+{
+    char topic[ACTION_TOPIC_BYTES];
+    int32_t partition = 0;
+    int32_t broker = 0;
+    if (!text_partition(name, topic, sizeof topic, &partition)) {
+        err_set(text, "%.300s: expected TOPIC:PARTITION", name);
+        return ERR_INVALID;
+    }
+    switch ((int)id) {
+    case COMMAND_ELECT:
+        return action_wish_elect(w, topic, partition, text);
+    case COMMAND_UNCLEAN:
+        return action_wish_unclean(w, topic, partition, text);
+    case COMMAND_REASSIGN:
+        return action_wish_move(w, topic, partition, more, text);
+    case COMMAND_LEAD:
+        return read_broker(more, &broker, text) != ERR_NONE
+                   ? ERR_INVALID
+                   : action_wish_lead(w, topic, partition, broker, text);
+    default:
+        UNREACHABLE("not of a partition");
+    }
+}
+
+enum err action_wish_command(struct action_wish *w, const struct command *c,
+                             const char *const words[], int count, int64_t now_ms,
+                             struct err_text *text)
+{
+    const char *first = count > 1 ? words[1] : "";
+    const char *second = count > 2 ? words[2] : "";
+    char rest[640];
+    int32_t broker = 0;
+    if (count - 1 < c->least || count - 1 > c->most) {
+        commands_usage(words[0], first, text);
+        return ERR_INVALID;
+    }
+    switch ((int)c->id) {
+    case COMMAND_RESET:
+        snprintf(rest, sizeof rest, "%.300s %.300s", second, count > 3 ? words[3] : "");
+        return action_wish_reset(w, first, rest, now_ms, text);
+    case COMMAND_EVACUATE:
+    case COMMAND_RESTORE:
+        if (read_broker(first, &broker, text) != ERR_NONE) {
+            return ERR_INVALID;
+        }
+        action_wish_evacuate(w, broker);
+        return ERR_NONE;
+    case COMMAND_THROTTLE:
+        return action_wish_throttle(w, first, text);
+    case COMMAND_PLACE:
+        return action_wish_place(w, words, count, text);
+    case COMMAND_OBJECT:
+        return action_wish_object(w, words, count, text);
+    default:
+        return c->id == COMMAND_ELECT && strchr(first, ':') == NULL
+                   ? action_wish_elect_many(w, first, MODEL_NO_BROKER, text)
+                   : wish_of_partition(w, c->id, first, second, text);
+    }
+}

@@ -1,0 +1,155 @@
+/* What the kinds of actions have in common. */
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/wire/kafka_error.h"
+#include "console/actions/action_ops.h"
+
+char *action_add_object(struct action_plan *plan, const char *label)
+{
+    ASSERT(plan->object_count < ACTION_MAX_OBJECTS);
+    struct action_line *line = &plan->objects[plan->object_count++];
+    line->label = label;
+    line->style = STYLE_NORMAL;
+    return line->text;
+}
+
+void action_broker_text(const struct model *m, int32_t id, char out[TEXT_MAX])
+{
+    char safe[TEXT_MAX];
+    const struct model_broker *b = model_find_broker(m, id);
+    out[0] = '\0';
+    if (b == NULL || b->host == NULL) {
+        text_add(out, "%d, whose address the cluster does not tell", (int)id);
+    } else {
+        text_add(out, "%d@%s:%d", (int)id, text_safe(b->host, safe), (int)b->port);
+    }
+}
+
+void action_leader_text(const struct model *m, const struct model_partition *p, char out[TEXT_MAX])
+{
+    char word[TEXT_MAX];
+    action_broker_text(m, p->leader, word);
+    text_add(out, "%s", p->leader == MODEL_NO_BROKER ? "none: the partition is offline" : word);
+}
+
+struct action_row *action_only_row(struct action_plan *plan, const struct model_partition *p,
+                                   int64_t after)
+{
+    ASSERT(plan->row_count == 0);
+    plan->rows = arena_array(&plan->arena, 1, sizeof *plan->rows);
+    plan->rows[plan->row_count++] = (struct action_row){
+        .topic = arena_strdup(&plan->arena, p->topic->name),
+        .topic_id = p->topic->id,
+        .partition = p->partition,
+        .before = p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader,
+        .after = after,
+        .note = plan->possible ? NULL : "as said below",
+    };
+    plan->change_count = plan->possible;
+    return plan->rows;
+}
+
+bool action_cluster_fresh(const struct action_wish *wish, const struct model *m, int64_t since_ms,
+                          char why[TEXT_MAX])
+{
+    (void)wish;
+    (void)why;
+    return m->parts[MODEL_CLUSTER].state == MODEL_READ &&
+           m->parts[MODEL_CLUSTER].read_ms >= since_ms;
+}
+
+bool action_moves_fresh(const struct action_wish *wish, const struct model *m, int64_t since_ms,
+                        char why[TEXT_MAX])
+{
+    const struct model_part *moves = &m->parts[MODEL_MOVES];
+    if (m->parts[MODEL_CLUSTER].read_ms >= since_ms && moves->state == MODEL_REFUSED) {
+        text_add(why, "%s", moves->error);
+    }
+    return action_cluster_fresh(wish, m, since_ms, why) && moves->state == MODEL_READ &&
+           moves->read_ms >= since_ms;
+}
+
+struct action_brokers action_replicas_of(struct action_plan *plan, const struct model_partition *p)
+{
+    int32_t *ids = arena_array(&plan->arena, (size_t)p->replica_count + 1, sizeof *ids);
+    for (int i = 0; i < p->replica_count; i++) {
+        ids[i] = p->replicas[i].broker;
+    }
+    return (struct action_brokers){ids, p->replica_count};
+}
+
+struct action_brokers action_replicas_to_be(struct action_plan *plan,
+                                            const struct model_partition *p)
+{
+    int32_t *ids = arena_array(&plan->arena, (size_t)p->replica_count + 1, sizeof *ids);
+    int count = 0;
+    for (int i = 0; i < p->replica_count; i++) {
+        if (!p->replicas[i].removing) {
+            ids[count++] = p->replicas[i].broker;
+        }
+    }
+    return (struct action_brokers){ids, count};
+}
+
+bool action_heads_for(const struct model_partition *p, struct action_brokers order)
+{
+    int count = 0;
+    bool same = true;
+    for (int i = 0; i < p->replica_count; i++) {
+        if (!p->replicas[i].removing) {
+            same = same && count < order.count && p->replicas[i].broker == order.ids[count];
+            count++;
+        }
+    }
+    return same && count == order.count;
+}
+
+bool action_lacks_room(const struct model_broker *b, int64_t bytes)
+{
+    return model_known(b->usable_bytes) && model_known(bytes) && bytes > b->usable_bytes;
+}
+
+void action_brokers_list(char text[TEXT_MAX], struct action_brokers b)
+{
+    for (int i = 0; i < b.count; i++) {
+        text_add(text, "%s%d", i == 0 ? "" : ",", (int)b.ids[i]);
+    }
+}
+
+const char *action_common_advice(int16_t code)
+{
+    if (code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
+        return "The topic was deleted meanwhile.";
+    }
+    return kafka_error_retriable(code) ? "Nothing was changed. Try again in a few seconds."
+                                       : "Nothing was changed.";
+}
+
+int action_rows_of_topic(const struct action_plan *plan, int first)
+{
+    int count = 0;
+    while (first + count < plan->row_count &&
+           strcmp(plan->rows[first + count].topic, plan->rows[first].topic) == 0) {
+        count++;
+    }
+    return count;
+}
+
+struct action_brokers action_reordered(struct action_plan *plan, const struct model_partition *p,
+                                       int32_t first, int32_t last)
+{
+    int32_t *ids = arena_array(&plan->arena, (size_t)p->replica_count + 1, sizeof *ids);
+    int count = 0;
+    ids[count++] = first;
+    for (int i = 0; i < p->replica_count; i++) {
+        if (p->replicas[i].broker != first && p->replicas[i].broker != last) {
+            ids[count++] = p->replicas[i].broker;
+        }
+    }
+    if (model_find_replica(p, last) != NULL) {
+        ids[count++] = last;
+    }
+    ASSERT(count == p->replica_count);
+    return (struct action_brokers){ids, count};
+}

@@ -1,0 +1,427 @@
+/* Changes of one object as a whole, each a single request: a topic made, grown or deleted, settings
+ * of a topic or a broker (config.c), a group deleted, a broker unregistered. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/wire/kafka_error.h"
+#include "console/actions/action_ops.h"
+#include "console/actions/journal_entry.h"
+
+/* ---- the wish ----------------------------------------------------------------------------------
+ */
+
+static bool number_of(const char *word, int64_t max, int32_t *out)
+{
+    char *end = NULL;
+    long long n = strtoll(word, &end, 10);
+    if (word[0] < '0' || word[0] > '9' || *end != '\0' || n > max) {
+        return false;
+    }
+    *out = (int32_t)n;
+    return true;
+}
+
+static bool take_name(char *to, size_t size, const char *word)
+{
+    return word != NULL && word[0] != '\0' && snprintf(to, size, "%s", word) < (int)size;
+}
+
+static bool wish_topic(struct action_wish *w, const char *const words[], int count)
+{
+    if (count < 3 || !take_name(w->topic, sizeof w->topic, words[2])) {
+        return false;
+    }
+    w->factor = -1;
+    if (strcmp(words[1], "delete") == 0) {
+        w->id = ACTION_TOPIC_DELETE;
+        return count == 3;
+    }
+    if (strcmp(words[1], "grow") == 0) {
+        w->id = ACTION_TOPIC_GROW;
+        return count == 4 && number_of(words[3], 1000000, &w->count) && w->count > 0;
+    }
+    if (strcmp(words[1], "replicas") == 0) {
+        w->id = ACTION_TOPIC_REPLICAS;
+        return count == 4 && number_of(words[3], ACTION_MAX_REPLICAS, &w->count) && w->count > 0;
+    }
+    w->id = ACTION_TOPIC_CREATE;
+    return strcmp(words[1], "create") == 0 && (count == 4 || count == 5) &&
+           number_of(words[3], 1000000, &w->count) && w->count > 0 &&
+           (count == 4 || (number_of(words[4], 100, &w->factor) && w->factor > 0));
+}
+
+static bool wish_config(struct action_wish *w, const char *const words[], int count)
+{
+    w->id = ACTION_CONFIG;
+    if (count < 4) {
+        return false;
+    }
+    for (int i = 3; i < count; i++) {
+        size_t used = strlen(w->words);
+        int size = snprintf(w->words + used, sizeof w->words - used, "%s%s", used == 0 ? "" : "\n",
+                            words[i]);
+        if (words[i][0] == '\0' || words[i][0] == '=' || size >= (int)(sizeof w->words - used)) {
+            return false;
+        }
+    }
+    if (strcmp(words[1], "broker") == 0) {
+        return number_of(words[2], INT32_MAX, &w->broker);
+    }
+    return strcmp(words[1], "topic") == 0 && take_name(w->topic, sizeof w->topic, words[2]);
+}
+
+enum err action_wish_object(struct action_wish *w, const char *const words[], int count,
+                            struct err_text *text)
+{
+    bool good = false;
+    *w = (struct action_wish){.partition = -1, .broker = MODEL_NO_BROKER};
+    if (strcmp(words[0], "topic") == 0) {
+        good = wish_topic(w, words, count);
+    } else if (strcmp(words[0], "config") == 0) {
+        good = wish_config(w, words, count);
+    } else if (strcmp(words[0], "group") == 0) {
+        w->id = ACTION_GROUP_DELETE;
+        good = count == 3 && strcmp(words[1], "delete") == 0 &&
+               take_name(w->group, sizeof w->group, words[2]);
+    } else {
+        w->id = ACTION_UNREGISTER;
+        good = count == 2 && number_of(words[1], INT32_MAX, &w->broker);
+    }
+    if (!good) {
+        commands_usage(words[0], count > 1 ? words[1] : "", text);
+        return ERR_INVALID;
+    }
+    return ERR_NONE;
+}
+
+/* ---- plans -------------------------------------------------------------------------------------
+ */
+
+struct action_row *action_object_row(struct action_plan *plan, const char *name, const char *from,
+                                     const char *to)
+{
+    struct action_row *row = &plan->rows[plan->row_count++];
+    *row = (struct action_row){
+        .topic = arena_strdup(&plan->arena, name),
+        .partition = -1,
+        .before = MODEL_NONE,
+        .after = MODEL_NONE,
+        .from_text = from == NULL ? NULL : arena_strdup(&plan->arena, from),
+        .to_text = to == NULL ? NULL : arena_strdup(&plan->arena, to),
+    };
+    plan->change_count++;
+    return row;
+}
+
+void action_object_begin(struct action_plan *plan, int rows)
+{
+    plan->phases = 1u << ACTION_PHASE_OBJECT;
+    plan->rows = arena_array(&plan->arena, (size_t)rows, sizeof *plan->rows);
+}
+
+static bool is_legal(const char *topic)
+{
+    static const char letters[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+    return topic[strspn(topic, letters)] == '\0' && strcmp(topic, ".") != 0 &&
+           strcmp(topic, "..") != 0;
+}
+
+static int alive(const struct model *m)
+{
+    int count = 0;
+    for (int i = 0; i < m->broker_count; i++) {
+        count += m->brokers[i].alive;
+    }
+    return count;
+}
+
+static bool plan_create(struct action_plan *plan, const struct action_wish *w,
+                        const struct model *m, const struct action_plan *said,
+                        struct err_text *text)
+{
+    char safe[TEXT_MAX];
+    char after[64];
+    (void)said;
+    (void)text;
+    action_object_begin(plan, 1);
+    text_add(plan->title, "Create topic %s", text_safe(w->topic, safe));
+    text_add(action_add_object(plan, "partitions"), "%d", (int)w->count);
+    char *replicas = action_add_object(plan, "replicas");
+    if (w->factor > 0) {
+        text_add(replicas, "%d of each", (int)w->factor);
+    } else {
+        text_add(replicas, "as many as the cluster's default");
+    }
+    snprintf(after, sizeof after, "%d partitions", (int)w->count);
+    action_object_row(plan, w->topic, NULL, after);
+    if (!is_legal(w->topic)) {
+        text_add(plan->verdict, "It cannot be created: letters, digits, '.', '_' and '-' make a "
+                                "topic's name.");
+    } else if (model_find_topic(m, w->topic) != NULL) {
+        text_add(plan->verdict, "It cannot be created: there is a topic of that name.");
+    } else if (w->factor > alive(m)) {
+        text_add(plan->verdict, "It cannot be created: only %d brokers are up.", alive(m));
+    } else {
+        plan->possible = true;
+    }
+    return true;
+}
+
+static const struct model_topic *topic_of(const struct action_wish *w, const struct model *m,
+                                          struct action_plan *plan, struct err_text *text)
+{
+    char id[UUID_TEXT_BYTES];
+    const struct model_topic *t = model_find_topic(m, w->topic);
+    if (t == NULL) {
+        err_set(text, "the cluster lists no topic %.249s", w->topic);
+    } else {
+        text_add(plan->premises, "%s %d", uuid_format(&t->id, id), t->partition_count);
+    }
+    return t;
+}
+
+static bool plan_grow(struct action_plan *plan, const struct action_wish *w, const struct model *m,
+                      const struct action_plan *said, struct err_text *text)
+{
+    char safe[TEXT_MAX];
+    char before[64];
+    char after[64];
+    const struct model_topic *t = topic_of(w, m, plan, text);
+    (void)said;
+    if (t == NULL) {
+        return false;
+    }
+    action_object_begin(plan, 1);
+    snprintf(before, sizeof before, "%d partitions", t->partition_count);
+    snprintf(after, sizeof after, "%d partitions", (int)w->count);
+    action_object_row(plan, t->name, before, after)->topic_id = t->id;
+    text_add(plan->title, "Grow topic %s", text_safe(w->topic, safe));
+    text_add(action_add_object(plan, "from"), "%s", before);
+    text_add(action_add_object(plan, "to"), "%s", after);
+    plan->already = w->count == t->partition_count;
+    plan->possible = w->count > t->partition_count;
+    text_add(plan->verdict, "%s",
+             plan->already    ? "Nothing to do: it has as many."
+             : plan->possible ? "Keys go to other partitions from then on, and it cannot be made "
+                                "smaller again."
+                              : "A topic cannot be made smaller.");
+    snprintf(plan->type_name, sizeof plan->type_name, "%s", plan->possible ? w->topic : "");
+    return true;
+}
+
+static bool plan_delete(struct action_plan *plan, const struct action_wish *w,
+                        const struct model *m, const struct action_plan *said,
+                        struct err_text *text)
+{
+    char safe[TEXT_MAX];
+    char before[64];
+    const struct model_topic *t = topic_of(w, m, plan, text);
+    (void)said;
+    if (t == NULL) {
+        return false;
+    }
+    action_object_begin(plan, 1);
+    snprintf(before, sizeof before, "%d partitions", t->partition_count);
+    action_object_row(plan, t->name, before, NULL)->topic_id = t->id;
+    text_add(plan->title, "Delete topic %s", text_safe(w->topic, safe));
+    text_add(action_add_object(plan, "with"), "%s, and every record in them", before);
+    plan->possible = !t->internal;
+    text_add(plan->verdict, "%s",
+             plan->possible ? "Its records are lost for good."
+                            : "It cannot be deleted: the cluster itself lives on it.");
+    snprintf(plan->type_name, sizeof plan->type_name, "%s", plan->possible ? w->topic : "");
+    return true;
+}
+
+static bool plan_group(struct action_plan *plan, const struct action_wish *w, const struct model *m,
+                       const struct action_plan *said, struct err_text *text)
+{
+    char safe[TEXT_MAX];
+    char before[64];
+    const struct model_group *g = model_find_group(m, w->group);
+    (void)said;
+    if (g == NULL) {
+        action_no_group(m, w->group, text);
+        return false;
+    }
+    action_object_begin(plan, 1);
+    snprintf(before, sizeof before, "%d committed offsets", g->offset_count);
+    action_object_row(plan, g->group, before, NULL);
+    text_add(plan->title, "Delete group %s", text_safe(w->group, safe));
+    text_add(action_add_object(plan, "state"), "%s, %d members",
+             g->state == NULL ? "not told" : text_safe(g->state, safe), g->member_count);
+    text_add(action_add_object(plan, "with"), "%s", before);
+    if (g->members_state == MODEL_UNREAD) {
+        plan->pending = true;
+        text_add(plan->verdict, "Waiting for the members of the group.");
+    } else if (g->members_state != MODEL_READ) {
+        text_add(plan->verdict, "It cannot be deleted: its members could not be read%s%s.",
+                 g->error == NULL ? "" : ": ", g->error == NULL ? "" : text_safe(g->error, safe));
+    } else if (g->member_count > 0) {
+        text_add(plan->verdict, "It cannot be deleted: it has members. Stop its consumers first.");
+    } else {
+        plan->possible = true;
+        text_add(plan->verdict, "What it has committed is lost for good.");
+        snprintf(plan->type_name, sizeof plan->type_name, "%s", w->group);
+    }
+    return true;
+}
+
+static bool plan_unregister(struct action_plan *plan, const struct action_wish *w,
+                            const struct model *m, const struct action_plan *said,
+                            struct err_text *text)
+{
+    char id[16];
+    char word[TEXT_MAX];
+    const struct model_broker *b = model_find_broker(m, w->broker);
+    (void)said;
+    if (b == NULL) {
+        err_set(text, "the cluster lists no broker %d", (int)w->broker);
+        return false;
+    }
+    action_object_begin(plan, 1);
+    snprintf(id, sizeof id, "%d", (int)w->broker);
+    action_object_row(plan, id, "registered", NULL);
+    text_add(plan->title, "Unregister broker %d", (int)w->broker);
+    action_broker_text(m, w->broker, word);
+    text_add(action_add_object(plan, "broker"), "%s", word);
+    text_add(action_add_object(plan, "replicas"), "%" PRId64, b->replicas);
+    if (b->alive) {
+        text_add(plan->verdict, "It cannot be unregistered: it is up. Stop it first.");
+    } else if (b->replicas > 0) {
+        text_add(plan->verdict, "It cannot be unregistered: replicas are placed on it still. Move "
+                                "them to others first.");
+    } else {
+        plan->possible = true;
+        text_add(plan->verdict, "The cluster forgets it, until it is started again.");
+        snprintf(plan->type_name, sizeof plan->type_name, "%s", id);
+    }
+    return true;
+}
+
+/* ---- outcomes ----------------------------------------------------------------------------------
+ */
+
+void action_object_done(const struct action *a, char headline[TEXT_MAX])
+{
+    text_add(headline, "Done: %s.", a->plan.title);
+}
+
+void action_object_unknown(const struct action *a, char advice[TEXT_MAX])
+{
+    (void)a;
+    text_add(advice, "The cluster may have done it or not, and nothing is sent again. What counts "
+                     "is what the cluster shows.");
+}
+
+const char *action_object_advice(int16_t code)
+{
+    switch (code) {
+    case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
+    case KAFKA_TOPIC_AUTHORIZATION_FAILED:
+    case KAFKA_GROUP_AUTHORIZATION_FAILED:
+        return "This user lacks the right to do it (CREATE, ALTER, DELETE or ALTER_CONFIGS).";
+    case KAFKA_NON_EMPTY_GROUP:
+        return "A consumer has joined it meanwhile. Stop it first.";
+    case KAFKA_NOT_CONTROLLER:
+    case KAFKA_BROKER_NOT_AVAILABLE:
+        return "The quorum is choosing another controller. Try again in a few seconds.";
+    default:
+        return action_common_advice(code);
+    }
+}
+
+static bool look_topic(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    const struct model_topic *t = model_find_topic(m, a->wish.topic);
+    if (t == NULL) {
+        text_add(now, "it is not there");
+    } else {
+        text_add(now, "%d partitions", t->partition_count);
+    }
+    return a->wish.id == ACTION_TOPIC_DELETE ? t == NULL
+                                             : t != NULL && t->partition_count == a->wish.count;
+}
+
+static bool look_group(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    bool there = model_find_group(m, a->wish.group) != NULL;
+    text_add(now, "%s", there ? "it is there" : "it is gone");
+    return !there;
+}
+
+static bool look_broker(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    bool there = model_find_broker(m, a->wish.broker) != NULL;
+    text_add(now, "%s", there ? "it is listed" : "it is not listed");
+    return !there;
+}
+
+const struct action_kind action_topic_create = {
+    .name = "topic-create",
+    .plan = plan_create,
+    .fresh = action_cluster_fresh,
+    .agree = "y creates",
+    .failed = "Not created",
+    .api = "CreateTopics",
+    .watch = "topic",
+    .look = look_topic,
+    .done = action_object_done,
+    .unknown = action_object_unknown,
+    .advice = action_object_advice,
+};
+const struct action_kind action_topic_grow = {
+    .name = "topic-grow",
+    .plan = plan_grow,
+    .fresh = action_cluster_fresh,
+    .agree = "y grows",
+    .failed = "Not grown",
+    .api = "CreatePartitions",
+    .watch = "topic",
+    .look = look_topic,
+    .done = action_object_done,
+    .unknown = action_object_unknown,
+    .advice = action_object_advice,
+};
+const struct action_kind action_topic_delete = {
+    .name = "topic-delete",
+    .plan = plan_delete,
+    .fresh = action_cluster_fresh,
+    .agree = "y deletes",
+    .failed = "Not deleted",
+    .api = "DeleteTopics",
+    .watch = "topic",
+    .look = look_topic,
+    .done = action_object_done,
+    .unknown = action_object_unknown,
+    .advice = action_object_advice,
+};
+const struct action_kind action_group_delete = {
+    .name = "group-delete",
+    .plan = plan_group,
+    .fresh = action_group_fresh,
+    .agree = "y deletes",
+    .failed = "Not deleted",
+    .api = "DeleteGroups",
+    .watch = "group",
+    .look = look_group,
+    .done = action_object_done,
+    .unknown = action_object_unknown,
+    .advice = action_object_advice,
+};
+const struct action_kind action_unregister = {
+    .name = "unregister",
+    .plan = plan_unregister,
+    .fresh = action_cluster_fresh,
+    .agree = "y unregisters",
+    .failed = "Not unregistered",
+    .api = "UnregisterBroker",
+    .watch = "broker",
+    .look = look_broker,
+    .done = action_object_done,
+    .unknown = action_object_unknown,
+    .advice = action_object_advice,
+};

@@ -1,0 +1,119 @@
+/* Making a broker the leader of a partition. Kafka elects nobody but the first replica, so that it
+ * is put first, and then elected: the preferred leader is another from then on, which the preview
+ * says. */
+#include <stdio.h>
+#include <string.h>
+
+#include "console/actions/action_ops.h"
+
+enum err action_wish_lead(struct action_wish *w, const char *topic, int32_t partition,
+                          int32_t broker, struct err_text *text)
+{
+    if (strlen(topic) >= sizeof w->topic) {
+        err_set(text, "this is no name that Kafka allows (more than 249 bytes)");
+        return ERR_INVALID;
+    }
+    *w = (struct action_wish){.id = ACTION_LEAD, .partition = partition, .broker = broker};
+    snprintf(w->topic, sizeof w->topic, "%s", topic);
+    return ERR_NONE;
+}
+
+static void judge(struct action_plan *plan, const struct action_wish *w, const struct model *m,
+                  const struct model_partition *p)
+{
+    const struct model_replica *r = model_find_replica(p, w->broker);
+    const struct model_broker *b = model_find_broker(m, w->broker);
+    char *verdict = plan->verdict;
+    int id = (int)w->broker;
+    if (r == NULL) {
+        text_add(verdict, "It cannot lead: broker %d has no replica of it.", id);
+    } else if (b == NULL || !b->alive) {
+        text_add(verdict, "It cannot lead: broker %d is down.", id);
+    } else if (!r->in_sync) {
+        text_add(verdict, "It cannot lead: broker %d is not in the ISR.", id);
+    } else if (model_is_moving(p)) {
+        text_add(verdict, "Its replicas are on their way to other brokers: wait for the end.");
+    } else if (p->leader == w->broker && p->replicas[0].broker == w->broker) {
+        text_add(verdict, "Nothing to do: it leads already, and is the preferred leader.");
+        plan->already = true;
+    } else {
+        plan->possible = true;
+        text_add(verdict, "%s",
+                 p->replicas[0].broker == w->broker
+                     ? ""
+                     : "It becomes the preferred leader: its place in the list of replicas changes "
+                       "for good, not its data.");
+    }
+}
+
+static bool plan_lead(struct action_plan *plan, const struct action_wish *w, const struct model *m,
+                      const struct action_plan *said, struct err_text *text)
+{
+    char safe[TEXT_MAX];
+    char word[TEXT_MAX];
+    const struct model_partition *p = model_find_partition(m, w->topic, w->partition);
+    (void)said;
+    text_add(plan->title, "Make broker %d the leader of %s-%d", (int)w->broker,
+             text_safe(w->topic, safe), (int)w->partition);
+    if (p == NULL) {
+        err_set(text, "the cluster lists no partition %.249s-%d", safe, (int)w->partition);
+        return false;
+    }
+    plan->phases = 1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS;
+    plan->follows = true;
+    plan->to = w->broker;
+    judge(plan, w, m, p);
+    struct action_row *row = action_only_row(plan, p, w->broker);
+    row->replicas = action_replicas_of(plan, p);
+    row->to_replicas =
+        plan->possible ? action_reordered(plan, p, w->broker, MODEL_NO_BROKER) : row->replicas;
+    action_leader_text(m, p, action_add_object(plan, "from"));
+    action_broker_text(m, w->broker, word);
+    text_add(action_add_object(plan, "to"), "%s", word);
+    char *order = action_add_object(plan, "replicas");
+    action_brokers_list(order, row->replicas);
+    if (!action_brokers_equal(row->replicas, row->to_replicas)) {
+        text_add(order, ", then ");
+        action_brokers_list(order, row->to_replicas);
+    }
+    return true;
+}
+
+static void done(const struct action *a, char headline[TEXT_MAX])
+{
+    char safe[TEXT_MAX];
+    text_add(headline, "Broker %d leads %s-%d.", (int)a->wish.broker,
+             text_safe(a->wish.topic, safe), (int)a->wish.partition);
+}
+
+static void unknown(const struct action *a, char advice[TEXT_MAX])
+{
+    (void)a;
+    text_add(advice, "The cluster may have begun or not, and nothing is sent again. What counts is "
+                     "what the cluster shows, below and in the row.");
+}
+
+static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    const struct model_partition *p = model_find_partition(m, a->wish.topic, a->wish.partition);
+    if (p == NULL) {
+        return false;
+    }
+    action_leader_text(m, p, now);
+    return p->leader == a->wish.broker;
+}
+
+const struct action_kind action_lead = {
+    .name = "lead",
+    .reversible = true,
+    .plan = plan_lead,
+    .fresh = action_moves_fresh,
+    .agree = "y does both",
+    .failed = "Not done",
+    .api = "AlterPartitionReassignments",
+    .watch = "leader",
+    .done = done,
+    .unknown = unknown,
+    .advice = action_move_advice,
+    .look = look,
+};

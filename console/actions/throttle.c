@@ -1,0 +1,203 @@
+/* Bounding what the copying of replicas may take of brokers and network, and taking such bounds
+ * away again: those left over from a move that nobody ended hold up followers that fell behind.
+ *
+ * A bound is a rate on every broker and, on every topic, the word that its replicas fall under it.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "console/actions/action_ops.h"
+
+enum err action_wish_throttle(struct action_wish *w, const char *word, struct err_text *text)
+{
+    static const struct {
+        const char *unit;
+        int64_t bytes;
+    } units[] = {{"", 1}, {"KB", 1 << 10}, {"MB", 1 << 20}, {"GB", 1 << 30}};
+    char *end = NULL;
+    long long n = strtoll(word, &end, 10);
+    *w = (struct action_wish){
+        .id = ACTION_THROTTLE, .partition = -1, .broker = MODEL_NO_BROKER, .offset = 0};
+    if (strcmp(word, "off") == 0) {
+        return ERR_NONE;
+    }
+    for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
+        if (word[0] > '0' && word[0] <= '9' && strcmp(end, units[i].unit) == 0 && n > 0 &&
+            n <= INT64_MAX / units[i].bytes) {
+            w->offset = n * units[i].bytes;
+            return ERR_NONE;
+        }
+    }
+    err_set(text, "say how much a second, as in: throttle 20MB; or: throttle off");
+    return ERR_INVALID;
+}
+
+/* ---- the plan ----------------------------------------------------------------------------------
+ */
+
+/* NULL: there is none. Apache Kafka lists the setting only where it is set. */
+static const char *rate_of(const struct model_settings *s)
+{
+    const struct model_setting *now =
+        s == NULL ? NULL : model_find_setting(s, "leader.replication.throttled.rate");
+    return now == NULL || !now->set ? NULL : now->value;
+}
+
+static void add_row(struct action_plan *plan, const char *name, bool broker, const char *from,
+                    const char *to)
+{
+    if (from == to || (from != NULL && to != NULL && strcmp(from, to) == 0)) {
+        return;
+    }
+    plan->rows[plan->row_count++] = (struct action_row){
+        .topic = arena_strdup(&plan->arena, name),
+        .partition = -1,
+        .before = MODEL_NONE,
+        .after = MODEL_NONE,
+        .end = broker,
+        .from_text = from == NULL ? NULL : arena_strdup(&plan->arena, from),
+        .to_text = to == NULL ? NULL : arena_strdup(&plan->arena, to),
+    };
+    plan->change_count++;
+}
+
+/* False: the settings of one were not read, or not yet. */
+static bool add_brokers(struct action_plan *plan, const struct model *m, const char *to)
+{
+    for (int i = 0; i < m->broker_count; i++) {
+        char id[16];
+        char whose[32];
+        const struct model_settings *s = model_find_settings(m, NULL, m->brokers[i].id);
+        if (!m->brokers[i].alive) {
+            continue;
+        }
+        snprintf(id, sizeof id, "%d", (int)m->brokers[i].id);
+        if (s == NULL || s->read_ms == 0) {
+            snprintf(whose, sizeof whose, "of broker %s", id);
+            action_await_settings(plan, s, whose);
+            return false;
+        }
+        add_row(plan, id, true, rate_of(s), to);
+    }
+    return true;
+}
+
+/* Only the broker itself takes its rate, and has it still when it comes back. */
+static void add_absent(struct action_plan *plan, const struct model *m)
+{
+    int count = 0;
+    for (int i = 0; i < m->broker_count; i++) {
+        if (!m->brokers[i].alive) {
+            text_add(plan->verdict, "%s%d",
+                     count++ > 0                ? ","
+                     : plan->verdict[0] == '\0' ? "Brokers that are down keep their rate: "
+                                                : " Brokers that are down keep their rate: ",
+                     (int)m->brokers[i].id);
+        }
+    }
+    text_add(plan->verdict, "%s", count > 0 ? "." : "");
+}
+
+static bool plan_throttle(struct action_plan *plan, const struct action_wish *w,
+                          const struct model *m, const struct action_plan *said,
+                          struct err_text *text)
+{
+    char rate[32];
+    char size[TEXT_MAX];
+    bool off = w->offset == 0;
+    (void)said;
+    (void)text;
+    snprintf(rate, sizeof rate, "%" PRId64, w->offset);
+    plan->phases = 1u << ACTION_PHASE_OBJECT;
+    plan->rows = arena_array(&plan->arena, (size_t)(m->broker_count + m->topic_count) + 1,
+                             sizeof *plan->rows);
+    text_add(plan->title, "%s",
+             off ? "Take every throttle of replication away" : "Throttle the copying of replicas");
+    text_add(action_add_object(plan, "rate"), "%s%s", off ? "none" : text_size(w->offset, size),
+             off ? "" : " a second, of each broker as leader and as follower");
+    if (!off) {
+        text_add(action_add_object(plan, "note"), "it holds up followers that fell behind, too: "
+                                                  "throttle off when the move is done");
+    }
+    bool read = add_brokers(plan, m, off ? NULL : rate);
+    for (int i = 0; read && i < m->topic_count; i++) {
+        const struct model_topic *t = &m->topics[i];
+        add_row(plan, t->name, false, t->throttled ? "*" : NULL, off ? NULL : "*");
+    }
+    plan->possible = read && plan->change_count > 0;
+    plan->already = read && plan->change_count == 0;
+    text_add(plan->verdict, "%s", plan->already ? "Nothing to do: it is so already." : "");
+    if (read) {
+        add_absent(plan, m);
+    }
+    return true;
+}
+
+static bool fresh(const struct action_wish *w, const struct model *m, int64_t since_ms,
+                  char why[TEXT_MAX])
+{
+    if (!action_cluster_fresh(w, m, since_ms, why) || m->parts[MODEL_CONFIGS].read_ms < since_ms) {
+        return false;
+    }
+    for (int i = 0; i < m->broker_count; i++) {
+        const struct model_settings *s = model_find_settings(m, NULL, m->brokers[i].id);
+        if (m->brokers[i].alive && (s == NULL || s->read_ms < since_ms)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void row_text(const struct action_row *r, char out[TEXT_MAX])
+{
+    text_add(out, "%s: %s, then %s", r->end != 0 ? "broker" : "topic",
+             r->from_text == NULL ? "not throttled" : r->from_text,
+             r->to_text == NULL ? "not throttled" : r->to_text);
+}
+
+/* ---- outcomes ----------------------------------------------------------------------------------
+ */
+
+static void done(const struct action *a, char headline[TEXT_MAX])
+{
+    text_add(headline, "%s: %d brokers and topics.",
+             a->wish.offset == 0 ? "No longer throttled" : "Throttled", a->plan.change_count);
+}
+
+static void unknown(const struct action *a, char advice[TEXT_MAX])
+{
+    (void)a;
+    text_add(advice, "The cluster may have done it or not, and nothing is sent again. Ask again: "
+                     "what is so already is left alone.");
+}
+
+static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    int brokers = 0;
+    int topics = 0;
+    for (int i = 0; i < m->broker_count; i++) {
+        brokers += rate_of(model_find_settings(m, NULL, m->brokers[i].id)) != NULL;
+    }
+    for (int i = 0; i < m->topic_count; i++) {
+        topics += m->topics[i].throttled;
+    }
+    text_add(now, "%d brokers and %d topics are throttled", brokers, topics);
+    return a->wish.offset == 0 ? brokers + topics == 0 : brokers > 0 && topics == m->topic_count;
+}
+
+const struct action_kind action_throttle = {
+    .name = "throttle",
+    .plan = plan_throttle,
+    .fresh = fresh,
+    .agree = "y does it",
+    .failed = "Not throttled",
+    .api = "IncrementalAlterConfigs",
+    .watch = "throttles",
+    .row = row_text,
+    .done = done,
+    .unknown = unknown,
+    .advice = action_move_advice,
+    .look = look,
+};

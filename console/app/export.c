@@ -1,0 +1,80 @@
+#include "console/app/export.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/mem.h"
+#include "console/term/screen.h"
+#include "console/app/json_output.h"
+
+static bool ends_in(const char *path, const char *ending)
+{
+    size_t size = strlen(path);
+    size_t tail = strlen(ending);
+    return size > tail && strcmp(path + size - tail, ending) == 0;
+}
+
+static void print_rows(struct ui *ui, const char *path, FILE *to)
+{
+    struct view *v = ui_view(ui);
+    if (v->messages != NULL && ends_in(path, ".json")) {
+        json_print_messages(v->messages, to);
+    } else if (v->id == VIEW_CONTEXTS && ends_in(path, ".json")) {
+        json_print_contexts(v->contexts, to);
+    } else if (ends_in(path, ".csv")) {
+        table_print_csv(&v->table, to);
+    } else if (ends_in(path, ".json")) {
+        struct view_target of = {.id = v->id,
+                                 .topic = v->scope.topic,
+                                 .group = v->scope.group,
+                                 .broker = v->scope.broker};
+        json_print(ui_shown(ui), &of, to);
+    } else {
+        table_print(&v->table, to);
+    }
+}
+
+/* A file of its own: nothing is overwritten. */
+static void write_rows(struct ui *ui, const char *path)
+{
+    bool json = ends_in(path, ".json");
+    const struct view *v = ui_view(ui);
+    bool unread = v->id == VIEW_CONTEXTS ? v->contexts == NULL
+                  : v->ops->peeks        ? v->messages == NULL
+                                         : ui_shown(ui) == NULL;
+    if (json && (v->id == VIEW_HELP || unread)) {
+        ui_say(ui, STYLE_NORMAL, "there is nothing here to be written as JSON");
+        return;
+    }
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    FILE *to = fd < 0 ? NULL : fdopen(fd, "w");
+    bool written = to != NULL;
+    if (written) {
+        print_rows(ui, path, to);
+        written = ferror(to) == 0;
+        written = fclose(to) == 0 && written;
+    }
+    if (written) {
+        ui_say(ui, STYLE_GOOD, "written: %s%s", path, json ? ", with all that is known" : "");
+    } else {
+        ui_say(ui, STYLE_WARNING, "write %s: %s", path, strerror(errno));
+    }
+}
+
+void take_follow(struct ui *ui, struct screen *screen)
+{
+    if (ui->copy != NULL) {
+        if (!screen_copy(screen, ui->copy)) {
+            ui_say(ui, STYLE_WARNING, "this terminal has no clipboard; w writes a file");
+        }
+        mem_free(ui->copy);
+        ui->copy = NULL;
+    }
+    if (ui->write_to[0] != '\0') {
+        write_rows(ui, ui->write_to);
+        ui->write_to[0] = '\0';
+    }
+}

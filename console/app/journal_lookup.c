@@ -1,0 +1,76 @@
+#include "console/app/journal_lookup.h"
+
+static const char *cluster_id_of(const struct ui *ui)
+{
+    return ui->model == NULL || ui->model->cluster_id == NULL ? "" : ui->model->cluster_id;
+}
+
+/* Else an evacuation that others have taken back, or built upon, would be the broker's last. */
+static bool is_futile(const struct action *a)
+{
+    return a->state == ACTION_PREVIEW && a->wish.id == ACTION_REPLAY && a->plan.futile;
+}
+
+static void look_up_evacuation(struct ui *ui, struct ledger *ledger, bool restores)
+{
+    struct action_record *record = ledger_evacuation(ledger, cluster_id_of(ui), ui->ask_broker);
+    if (record != NULL) {
+        ui_replay(ui, record, true);
+        if (!restores && is_futile(&ui->action)) {
+            action_free(&ui->action);
+            ui_evacuate(ui, ui->ask_broker);
+        }
+    } else if (restores) {
+        ui_say(ui, STYLE_WARNING, "no evacuation of broker %d is left to be taken back",
+               (int)ui->ask_broker);
+    } else {
+        ui_evacuate(ui, ui->ask_broker);
+    }
+}
+
+void recall_follow(struct ui *ui, struct ledger *ledger)
+{
+    struct action_record *record = NULL;
+    struct err_text why;
+    enum ui_ask ask = ui->ask;
+    enum err e = ERR_NONE;
+    ui->ask = UI_ASK_NOTHING;
+    switch (ask) {
+    case UI_ASK_NOTHING:
+        return;
+    case UI_ASK_EVACUATE:
+    case UI_ASK_RESTORE:
+        look_up_evacuation(ui, ledger, ask == UI_ASK_RESTORE);
+        return;
+    case UI_ASK_UNDO:
+    case UI_ASK_RESUME:
+        e = ledger_load(ledger, ui->ask_id, &record, &why);
+        if (e == ERR_NONE) {
+            ui_replay(ui, record, ask == UI_ASK_UNDO);
+        }
+        break;
+    case UI_ASK_FORGET:
+        e = ledger_forget(ledger, ui->ask_id, &why);
+        if (e == ERR_NONE) {
+            ui_say(ui, STYLE_NORMAL, "left as it stands");
+        }
+        break;
+    }
+    if (e != ERR_NONE) {
+        ui_say(ui, STYLE_WARNING, "%s", why.text);
+    }
+}
+
+bool recall_offer(struct ui *ui, struct ledger *ledger)
+{
+    /* What is typed would choose, and among the choices is to forget it. */
+    bool typing = ui->prompt.open || ui->asks_interval || ui->action.state != ACTION_CLOSED;
+    if (ui->read_only || typing || cluster_id_of(ui)[0] == '\0') {
+        return false;
+    }
+    struct action_record *record = ledger_unfinished(ledger, cluster_id_of(ui));
+    if (record != NULL) {
+        action_offer(&ui->action, record);
+    }
+    return true;
+}

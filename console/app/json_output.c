@@ -1,0 +1,578 @@
+#include "console/app/json_output.h"
+
+#include <jansson.h>
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "console/model/json_text.h"
+
+static json_t *number_of(int64_t value)
+{
+    return model_known(value) ? json_integer(value) : json_null();
+}
+
+static json_t *broker_of(int32_t id)
+{
+    return id == MODEL_NO_BROKER ? json_null() : json_integer(id);
+}
+
+static json_t *time_of(int64_t ms)
+{
+    return ms == 0 ? json_null() : number_of(ms);
+}
+
+static void set(json_t *object, const char *key, json_t *value)
+{
+    int failed = json_object_set_new(object, key, value);
+    ASSERT(failed == 0);
+}
+
+static json_t *reasons_of(const struct model *m)
+{
+    struct model_reason reasons[MODEL_MAX_REASONS];
+    json_t *list = json_array();
+    int count = model_reasons(m, reasons);
+    for (int i = 0; i < count; i++) {
+        json_t *o = json_object();
+        set(o, "severity", json_text_encode(model_severity_name(reasons[i].severity)));
+        set(o, "count", reasons[i].count == 0 ? json_null() : json_integer(reasons[i].count));
+        set(o, "what", json_text_encode(reasons[i].what));
+        set(o, "since_ms", time_of(reasons[i].since_ms));
+        set(o, "cause", json_text_encode(reasons[i].cause));
+        set(o, "advice", json_text_encode(reasons[i].advice));
+        json_array_append_new(list, o);
+    }
+    return list;
+}
+
+static json_t *overview(const struct model *m, const struct view_target *of)
+{
+    (void)of;
+    struct model_counts n = model_count(m);
+    json_t *o = json_object();
+    set(o, "cluster_id", json_text_encode(m->cluster_id));
+    set(o, "verdict", json_text_encode(model_verdict_name(model_judge(m))));
+    set(o, "reasons", reasons_of(m));
+    set(o, "quorum_leader", broker_of(m->quorum.leader));
+    set(o, "brokers", number_of(n.brokers));
+    set(o, "brokers_missing", number_of(n.brokers_missing));
+    set(o, "topics", number_of(n.topics));
+    set(o, "partitions", number_of(n.partitions));
+    set(o, "offline_partitions", number_of(n.offline));
+    set(o, "under_min_isr_partitions", number_of(n.under_min_isr));
+    set(o, "under_replicated_partitions", number_of(n.under_replicated));
+    set(o, "non_preferred_leader_partitions", number_of(n.not_preferred));
+    set(o, "groups", number_of(n.groups));
+    set(o, "rate_milli", number_of(m->rate_milli));
+    set(o, "taken_ms", time_of(m->taken_ms));
+    return o;
+}
+
+static json_t *brokers(const struct model *m, const struct view_target *of)
+{
+    (void)of;
+    json_t *list = json_array();
+    for (int i = 0; i < m->broker_count; i++) {
+        const struct model_broker *b = &m->brokers[i];
+        json_t *o = json_object();
+        set(o, "broker", json_integer(b->id));
+        set(o, "host", json_text_encode(b->host));
+        set(o, "port", b->host == NULL ? json_null() : json_integer(b->port));
+        set(o, "rack", json_text_encode(b->rack));
+        set(o, "state", json_text_encode(model_broker_state(b)));
+        set(o, "leaders", number_of(b->leaders));
+        set(o, "replicas", number_of(b->replicas));
+        set(o, "out_of_sync", number_of(b->out_of_sync));
+        set(o, "stop_offline", json_integer(b->stop_offline));
+        set(o, "stop_under_min_isr",
+            b->stop_known ? json_integer(b->stop_under_min_isr) : json_null());
+        set(o, "stop_no_quorum",
+            m->parts[MODEL_QUORUM].read_ms == 0 ? json_null() : json_boolean(b->stop_no_quorum));
+        set(o, "size_bytes", number_of(b->size_bytes));
+        set(o, "disk_total_bytes", number_of(b->total_bytes));
+        set(o, "disk_usable_bytes", number_of(b->usable_bytes));
+        json_array_append_new(list, o);
+    }
+    return list;
+}
+
+/* What was set on the topic itself. */
+static json_t *overrides_of(const struct model_settings *s)
+{
+    if (s == NULL || s->read_ms == 0) {
+        return json_null();
+    }
+    json_t *o = json_object();
+    for (int i = 0; i < s->count; i++) {
+        if (s->settings[i].set) {
+            set(o, s->settings[i].name, json_text_encode(s->settings[i].value));
+        }
+    }
+    return o;
+}
+
+static json_t *topics(const struct model *m, const struct view_target *of)
+{
+    (void)of;
+    json_t *list = json_array();
+    for (int i = 0; i < m->topic_count; i++) {
+        const struct model_topic *t = &m->topics[i];
+        json_t *o = json_object();
+        char id[UUID_TEXT_BYTES];
+        enum model_fault worst = MODEL_HEALTHY;
+        int64_t size = 0;
+        bool sized = t->partition_count > 0;
+        for (int j = 0; j < t->partition_count; j++) {
+            const struct model_partition *p = &t->partitions[j];
+            enum model_fault fault = model_partition_fault(p);
+            worst = fault > worst ? fault : worst;
+            for (int k = 0; k < p->replica_count; k++) {
+                sized &= model_known(p->replicas[k].size_bytes);
+                size = model_sum(size, p->replicas[k].size_bytes);
+            }
+        }
+        set(o, "topic", json_text_encode(t->name));
+        set(o, "topic_id",
+            uuid_is_zero(&t->id) ? json_null() : json_text_encode(uuid_format(&t->id, id)));
+        set(o, "internal", json_boolean(t->internal));
+        set(o, "partitions", t->error != NULL ? json_null() : json_integer(t->partition_count));
+        set(o, "replication_factor",
+            t->partition_count == 0 ? json_null()
+                                    : json_integer(model_replication_factor(&t->partitions[0])));
+        set(o, "min_insync_replicas", number_of(t->min_insync));
+        set(o, "size_bytes", sized ? json_integer(size) : json_null());
+        set(o, "worst_lag", number_of(model_worst_lag_of_topic(t)));
+        set(o, "overrides", overrides_of(model_find_settings(m, t->name, MODEL_NO_BROKER)));
+        set(o, "state", t->error != NULL ? json_null() : json_text_encode(view_fault_name(worst)));
+        set(o, "error", json_text_encode(t->error));
+        json_array_append_new(list, o);
+    }
+    return list;
+}
+
+static json_t *replicas_of(const struct model_partition *p)
+{
+    json_t *list = json_array();
+    for (int i = 0; i < p->replica_count; i++) {
+        const struct model_replica *r = &p->replicas[i];
+        const struct model_lag lag = model_lag_of(p, r);
+        json_t *o = json_object();
+        set(o, "broker", json_integer(r->broker));
+        set(o, "in_sync", json_boolean(r->in_sync));
+        set(o, "adding", json_boolean(r->adding));
+        set(o, "removing", json_boolean(r->removing));
+        set(o, "end_offset", number_of(r->end_offset));
+        set(o, "lag", number_of(lag.records));
+        set(o, "lag_taken_ms", time_of(lag.taken_ms));
+        set(o, "lag_noise", number_of(lag.noise));
+        set(o, "lag_ms", number_of(model_pace_of(r)->lag_ms));
+        set(o, "eligible", json_boolean(r->eligible));
+        set(o, "size_bytes", number_of(r->size_bytes));
+        set(o, "arriving_bytes_per_second", number_of(model_pace_of(r)->size_rate));
+        json_array_append_new(list, o);
+    }
+    return list;
+}
+
+static json_t *partitions(const struct model *m, const struct view_target *of)
+{
+    json_t *list = json_array();
+    for (int i = 0; i < m->topic_count; i++) {
+        const struct model_topic *t = &m->topics[i];
+        bool other = of->topic != NULL && strcmp(of->topic, t->name) != 0;
+        for (int j = 0; j < t->partition_count && !other; j++) {
+            const struct model_partition *p = &t->partitions[j];
+            json_t *o = json_object();
+            set(o, "topic", json_text_encode(t->name));
+            set(o, "partition", json_integer(p->partition));
+            set(o, "leader", broker_of(p->leader));
+            set(o, "preferred_leader",
+                broker_of(p->replica_count > 0 ? p->replicas[0].broker : MODEL_NO_BROKER));
+            set(o, "leader_epoch", number_of(p->leader_epoch));
+            set(o, "log_start_offset", number_of(p->log_start_offset));
+            set(o, "last_stable_offset", number_of(p->stable_offset));
+            set(o, "high_watermark", number_of(p->high_watermark));
+            set(o, "rate_milli", number_of(p->rate_milli));
+            set(o, "replicas", replicas_of(p));
+            json_array_append_new(list, o);
+        }
+    }
+    return list;
+}
+
+static json_t *members_of(const struct model_group *g)
+{
+    if (g->members_state != MODEL_READ) {
+        return json_null();
+    }
+    json_t *list = json_array();
+    for (int i = 0; i < g->member_count; i++) {
+        const struct model_member *mb = &g->members[i];
+        json_t *o = json_object();
+        json_t *assigned = json_array();
+        for (int j = 0; j < mb->partition_count; j++) {
+            json_t *a = json_object();
+            set(a, "topic", json_text_encode(mb->partitions[j].topic));
+            set(a, "partition", json_integer(mb->partitions[j].partition));
+            json_array_append_new(assigned, a);
+        }
+        set(o, "member_id", json_text_encode(mb->member_id));
+        set(o, "client_id", json_text_encode(mb->client_id));
+        set(o, "host", json_text_encode(mb->host));
+        set(o, "partitions", assigned);
+        json_array_append_new(list, o);
+    }
+    return list;
+}
+
+static json_t *offsets_of(const struct model_group *g)
+{
+    if (g->offsets_state != MODEL_READ) {
+        return json_null();
+    }
+    json_t *list = json_array();
+    for (int i = 0; i < g->offset_count; i++) {
+        const struct model_offset *f = &g->offsets[i];
+        json_t *o = json_object();
+        set(o, "topic", json_text_encode(f->topic));
+        set(o, "partition", json_integer(f->partition));
+        set(o, "committed", number_of(f->committed));
+        set(o, "end_offset", number_of(f->end_offset));
+        set(o, "lag", number_of(f->lag));
+        set(o, "lag_ms", number_of(f->lag_ms));
+        set(o, "rate_milli", number_of(f->rate_milli));
+        set(o, "progress", json_text_encode(model_progress_name(f->progress)));
+        set(o, "below_log_start", json_boolean(model_below_log_start(f)));
+        set(o, "at_marker", json_boolean(model_at_marker(f)));
+        set(o, "at_open_transaction", json_boolean(model_at_open_transaction(f)));
+        json_array_append_new(list, o);
+    }
+    return list;
+}
+
+static json_t *groups(const struct model *m, const struct view_target *of)
+{
+    json_t *list = json_array();
+    for (int i = 0; i < m->group_count; i++) {
+        const struct model_group *g = &m->groups[i];
+        if (of->group != NULL && strcmp(of->group, g->group) != 0) {
+            continue;
+        }
+        json_t *o = json_object();
+        set(o, "group", json_text_encode(g->group));
+        set(o, "state", json_text_encode(g->state));
+        set(o, "type", json_text_encode(g->type));
+        set(o, "protocol", json_text_encode(g->protocol));
+        set(o, "epoch", model_group_is_consumer(g) ? json_integer(g->epoch) : json_null());
+        set(o, "assigned_epoch",
+            model_group_is_consumer(g) ? json_integer(g->assigned_epoch) : json_null());
+        set(o, "members_behind",
+            model_group_is_consumer(g) ? json_integer(g->members_behind) : json_null());
+        set(o, "coordinator", broker_of(g->coordinator));
+        set(o, "members", members_of(g));
+        set(o, "offsets", offsets_of(g));
+        json_array_append_new(list, o);
+    }
+    return list;
+}
+
+static json_t *quorum(const struct model *m, const struct view_target *of)
+{
+    (void)of;
+    json_t *o = json_object();
+    json_t *voters = json_array();
+    json_t *observers = json_array();
+    for (int i = 0; i < m->quorum.node_count; i++) {
+        const struct model_voter *v = &m->quorum.nodes[i];
+        json_t *n = json_object();
+        set(n, "node", json_integer(v->node));
+        set(n, "log_end_offset", number_of(v->end_offset));
+        set(n, "lag", number_of(v->lag));
+        set(n, "last_fetch_ms", number_of(v->last_fetch_ms));
+        set(n, "last_caught_up_ms", number_of(v->last_caught_ms));
+        json_array_append_new(v->voter ? voters : observers, n);
+    }
+    set(o, "leader", broker_of(m->quorum.leader));
+    set(o, "leader_epoch", number_of(m->quorum.leader_epoch));
+    set(o, "high_watermark", number_of(m->quorum.high_watermark));
+    set(o, "voters", voters);
+    set(o, "observers", observers);
+    return o;
+}
+
+static json_t *events(const struct model *m, const struct view_target *of)
+{
+    (void)of;
+    json_t *list = json_array();
+    for (int i = 0; i < m->event_count; i++) {
+        const struct model_event *e = &m->events[i];
+        json_t *o = json_object();
+        set(o, "at_ms", json_integer(e->at_ms));
+        set(o, "severity", json_text_encode(model_verdict_name(e->severity)));
+        set(o, "object", json_text_encode(e->object));
+        set(o, "what", json_text_encode(e->what));
+        json_array_append_new(list, o);
+    }
+    return list;
+}
+
+static json_t *brokers_that(const struct model_partition *p, bool adding)
+{
+    json_t *list = json_array();
+    for (int i = 0; i < p->replica_count; i++) {
+        if (adding ? p->replicas[i].adding : p->replicas[i].removing) {
+            json_array_append_new(list, json_integer(p->replicas[i].broker));
+        }
+    }
+    return list;
+}
+
+static json_t *moves(const struct model *m, const struct view_target *of)
+{
+    (void)of;
+    json_t *list = json_array();
+    for (int i = 0; i < m->topic_count; i++) {
+        for (int j = 0; j < m->topics[i].partition_count; j++) {
+            const struct model_partition *p = &m->topics[i].partitions[j];
+            if (model_is_moving(p)) {
+                json_t *o = json_object();
+                set(o, "topic", json_text_encode(m->topics[i].name));
+                set(o, "partition", json_integer(p->partition));
+                set(o, "adding", brokers_that(p, true));
+                set(o, "removing", brokers_that(p, false));
+                set(o, "replicas", replicas_of(p));
+                json_array_append_new(list, o);
+            }
+        }
+    }
+    return list;
+}
+
+static json_t *configs(const struct model *m, const struct view_target *of)
+{
+    json_t *list = json_array();
+    for (int i = 0; i < m->settings_count; i++) {
+        const struct model_settings *all = &m->settings[i];
+        bool other = of->topic != NULL ? all->topic == NULL || strcmp(all->topic, of->topic) != 0
+                                       : of->broker != MODEL_NO_BROKER && all->broker != of->broker;
+        for (int j = 0; j < all->count && !other; j++) {
+            const struct model_setting *s = &m->settings[i].settings[j];
+            json_t *o = json_object();
+            set(o, "topic", json_text_encode(m->settings[i].topic));
+            set(o, "broker", broker_of(m->settings[i].broker));
+            set(o, "name", json_text_encode(s->name));
+            set(o, "value", json_text_encode(s->value));
+            set(o, "fallback", json_text_encode(s->fallback));
+            set(o, "source", json_text_encode(s->source));
+            set(o, "sensitive", json_boolean(s->sensitive));
+            set(o, "read_only", json_boolean(s->read_only));
+            json_array_append_new(list, o);
+        }
+    }
+    return list;
+}
+
+static json_t *log_dirs(const struct model *m, const struct view_target *of)
+{
+    (void)of;
+    json_t *list = json_array();
+    for (int i = 0; i < m->broker_count; i++) {
+        for (int j = 0; j < m->brokers[i].dir_count; j++) {
+            const struct model_dir *d = &m->brokers[i].dirs[j];
+            json_t *o = json_object();
+            set(o, "broker", json_integer(m->brokers[i].id));
+            set(o, "directory", json_text_encode(d->path));
+            set(o, "error", json_text_encode(d->error));
+            set(o, "replicas", number_of(d->replicas));
+            set(o, "moving_in", number_of(d->future));
+            set(o, "size_bytes", number_of(d->size_bytes));
+            set(o, "disk_total_bytes", number_of(d->total_bytes));
+            set(o, "disk_usable_bytes", number_of(d->usable_bytes));
+            json_array_append_new(list, o);
+        }
+    }
+    return list;
+}
+
+/* Takes the document over. */
+static void print(json_t *document, FILE *to)
+{
+    json_dumpf(document, to, JSON_INDENT(2));
+    fputc('\n', to);
+    json_decref(document);
+}
+
+json_t *json_document(const struct model *m, const struct view_target *of)
+{
+    static json_t *(*const make[VIEW_COUNT])(const struct model *, const struct view_target *) = {
+        [VIEW_OVERVIEW] = overview,     [VIEW_BROKERS] = brokers, [VIEW_TOPICS] = topics,
+        [VIEW_PARTITIONS] = partitions, [VIEW_GROUPS] = groups,   [VIEW_QUORUM] = quorum,
+        [VIEW_EVENTS] = events,         [VIEW_MOVES] = moves,     [VIEW_CONFIGS] = configs,
+        [VIEW_LOG_DIRS] = log_dirs,     [VIEW_GROUP] = groups,
+    };
+    ASSERT(of->id < VIEW_COUNT && make[of->id] != NULL);
+    return make[of->id](m, of);
+}
+
+void json_print(const struct model *m, const struct view_target *of, FILE *to)
+{
+    print(json_document(m, of), to);
+}
+
+/* Text as text; else NAME is null and NAME_hex has the bytes. */
+static void set_part(json_t *o, const char *name, struct message_part part)
+{
+    char other[32];
+    snprintf(other, sizeof other, "%s_hex", name);
+    bool is_text = part.size >= 0 && messages_is_text(part);
+    json_t *text = is_text ? json_stringn((const char *)part.data, (size_t)part.size) : NULL;
+    set(o, name, text == NULL ? json_null() : text);
+    if (text == NULL && part.size >= 0) {
+        size_t size = (size_t)part.size * 2 + 8;
+        char *hex = mem_alloc(size);
+        messages_line(part, MESSAGES_HEX, hex, size);
+        set(o, other, json_text_encode(hex));
+        mem_free(hex);
+    }
+}
+
+void json_print_contexts(const struct view_contexts *c, FILE *to)
+{
+    json_t *list = json_array();
+    for (int i = 0; i < c->count; i++) {
+        const struct view_context *x = &c->items[i];
+        bool told = model_known(x->age_ms);
+        json_t *o = json_object();
+        set(o, "context", json_text_encode(x->name));
+        set(o, "verdict", told ? json_text_encode(model_verdict_name(x->verdict)) : json_null());
+        set(o, "answers", json_boolean(!x->silent));
+        set(o, "why", json_text_encode(x->why));
+        set(o, "asked_at", json_text_encode(x->where));
+        json_array_append_new(list, o);
+    }
+    print(list, to);
+}
+
+void json_print_messages(const struct messages *m, FILE *to)
+{
+    json_t *list = json_array();
+    for (size_t i = 0; i < m->count; i++) {
+        const struct message *from = &m->items[i];
+        json_t *o = json_object();
+        json_t *headers = json_array();
+        for (int j = 0; j < from->header_count; j++) {
+            json_t *h = json_object();
+            set(h, "key", json_text_encode(from->headers[j].key));
+            set_part(h, "value", from->headers[j].value);
+            json_array_append_new(headers, h);
+        }
+        set(o, "offset", json_integer(from->offset));
+        set(o, "timestamp_ms", number_of(from->timestamp_ms));
+        set(o, "compression", json_text_encode(from->codec));
+        set(o, "marker", json_text_encode(from->marker));
+        set_part(o, "key", from->key);
+        set_part(o, "value", from->value);
+        set(o, "value_bytes",
+            from->value.whole < 0 ? json_null() : json_integer(from->value.whole));
+        set(o, "headers", headers);
+        json_array_append_new(list, o);
+    }
+    print(list, to);
+}
+
+void json_print_check(const struct model *m, enum model_verdict verdict, FILE *to)
+{
+    json_t *o = json_object();
+    set(o, "cluster_id", json_text_encode(m->cluster_id));
+    set(o, "verdict", json_text_encode(model_verdict_name(verdict)));
+    set(o, "reasons", reasons_of(m));
+    set(o, "taken_ms", time_of(m->taken_ms));
+    print(o, to);
+}
+
+static json_t *brokers_of(struct action_brokers b)
+{
+    json_t *list = json_array();
+    for (int i = 0; i < b.count; i++) {
+        json_array_append_new(list, json_integer(b.ids[i]));
+    }
+    return list;
+}
+
+/* Of a setting, or of an object as a whole. */
+static json_t *object_of(const struct action_row *row)
+{
+    json_t *o = json_object();
+    set(o, "name", json_text_encode(row->topic));
+    set(o, "old", json_text_encode(row->from_text));
+    set(o, "new", json_text_encode(row->to_text));
+    set(o, "stays", json_text_encode(row->note));
+    return o;
+}
+
+/* Whose replica goes does not go on to lead; who will, the cluster decides. */
+static int64_t leader_after(const struct action_row *row)
+{
+    bool stays = row->to_replicas.count == 0;
+    for (int i = 0; i < row->to_replicas.count; i++) {
+        stays = stays || row->to_replicas.ids[i] == row->after;
+    }
+    return stays ? row->after : MODEL_UNKNOWN;
+}
+
+static json_t *changes_of(const struct action_plan *plan)
+{
+    json_t *list = json_array();
+    for (int i = 0; i < plan->row_count; i++) {
+        if (plan->rows[i].partition < 0) {
+            json_array_append_new(list, object_of(&plan->rows[i]));
+            continue;
+        }
+        json_t *o = json_object();
+        set(o, "topic", json_text_encode(plan->rows[i].topic));
+        set(o, "partition", json_integer(plan->rows[i].partition));
+        set(o, "before", number_of(plan->rows[i].before));
+        set(o, "after", number_of(leader_after(&plan->rows[i])));
+        if (plan->rows[i].replicas.count > 0) {
+            set(o, "replicas_before", brokers_of(plan->rows[i].replicas));
+            set(o, "replicas_after", brokers_of(plan->rows[i].to_replicas));
+        }
+        set(o, "stays", json_text_encode(plan->rows[i].note));
+        json_array_append_new(list, o);
+    }
+    return list;
+}
+
+void json_print_action(const struct action *a, int status, const char *ending, FILE *to)
+{
+    static const char *const results[] = {"done", "refused", "wrong", "unknown"};
+    ASSERT(status >= 0 && status < (int)(sizeof results / sizeof *results));
+    bool ended = a->state == ACTION_OUTCOME;
+    bool planned = a->state != ACTION_CLOSED; /* else what it was to change is not there */
+    json_t *o = json_object();
+    json_t *plan = json_object();
+    char kafka[TEXT_MAX];
+    if (planned) {
+        action_kafka(a, kafka);
+    }
+    for (int i = 0; i < a->plan.object_count; i++) {
+        set(plan, a->plan.objects[i].label, json_text_encode(a->plan.objects[i].text));
+    }
+    set(o, "action", json_text_encode(planned ? a->plan.title : NULL));
+    set(o, "plan", plan);
+    set(o, "changes", changes_of(&a->plan));
+    set(o, "possible", json_boolean(a->plan.possible));
+    set(o, "verdict", json_text_encode(a->plan.verdict));
+    set(o, "kafka", json_text_encode(planned ? kafka : NULL));
+    set(o, "result", json_text_encode(results[status]));
+    set(o, "said", json_text_encode(ended ? a->headline : ending));
+    set(o, "advice", json_text_encode(ended ? a->advice : ""));
+    set(o, "now", json_text_encode(ended ? a->now : ""));
+    struct action_tally t = action_tally(a);
+    set(o, "done", json_integer(t.done));
+    set(o, "failed", json_integer(t.failed));
+    set(o, "not_tried", json_integer(t.left));
+    set(o, "id", json_text_encode(a->record_id[0] == '\0' ? NULL : a->record_id));
+    print(o, to);
+}

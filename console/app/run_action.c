@@ -1,0 +1,525 @@
+/* A change without a terminal.
+ *
+ * Happy path: a whole round of questions -> the plan, printed -> agreed to as by `y` -> a newer
+ * snapshot says the same -> sent -> answered -> how it stands is read until it is as asked for.
+ * Failure modes: the cluster does not answer in time (nothing was sent: PERFORM_UNKNOWN); the plan
+ * is not possible, or changed between the two readings (nothing was sent: PERFORM_REFUSED); no
+ * answer to what was sent (PERFORM_UNKNOWN). */
+#include "console/app/run_action.h"
+
+#include <signal.h>
+#include <string.h>
+#include <uv.h>
+
+#include "common/base/assert.h"
+#include "console/actions/action.h"
+#include "console/actions/offsets_csv.h"
+#include "console/model/clock.h"
+#include "console/actions/requests/executor.h"
+#include "console/cluster/admin_client.h"
+#include "console/cluster/poller.h"
+#include "console/app/json_output.h"
+#include "console/app/poll_scope.h"
+
+struct perform {
+    const struct options *options;
+    uv_loop_t loop;
+    uv_timer_t limit; /* of what happens before it is sent, and of the watch after the answer */
+    uv_signal_t interrupt;
+    bool interrupted; /* by whoever waits no longer */
+    bool over;        /* nothing more is sent: what is said of it is settled */
+    struct poll *poll;
+    struct asker *asker;
+    struct ledger *ledger;
+    struct order order;
+    struct action action;
+    struct action_wish wish;
+    int told;                  /* how many rows were said to be done */
+    const struct model *model; /* the newest */
+    char why[512];             /* why the cluster does not answer, last heard; or */
+    bool pending;              /* ... what the plan waits for */
+    bool unwelcome;            /* nobody will have us */
+    bool opened;
+    bool printed;            /* the plan that was agreed to */
+    struct err_text refused; /* why the action could not be opened; "" = it could */
+};
+
+/* ---- the words ---------------------------------------------------------------------------------
+ */
+
+/* What it is about was written down earlier, and is named. */
+static bool is_recorded(enum command_id command)
+{
+    return command == COMMAND_UNDO || command == COMMAND_RESUME;
+}
+
+static enum err read_wish(const struct options *o, struct action_wish *wish, struct err_text *text)
+{
+    const char *words[OPTIONS_MAX_WORDS + 1] = {o->name};
+    memcpy(words + 1, o->words, sizeof o->words);
+    if (is_recorded(o->command)) {
+        return ERR_NONE; /* what was written down tells */
+    }
+    return action_wish_command(wish, commands_find(o->name, o->words[0]), words, o->word_count + 1,
+                               clock_ms(), text);
+}
+
+static void want_for(const struct options *o, const struct action_wish *wish,
+                     struct poll_want *want)
+{
+    *want = (struct poll_want){.parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS};
+    if (o->command == COMMAND_RESET) {
+        want->parts |= 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;
+        poll_want_add_group(want, o->words[0]);
+        wants_add_rows(wish->chosen, want);
+        want->at_ms = wish->to == ACTION_TO_TIME ? wish->offset : 0;
+    } else if (wish->id == ACTION_THROTTLE) {
+        want->parts |= 1u << MODEL_SETTINGS;
+        want->broker_settings = true;
+    } else if (wish->id == ACTION_CONFIG) {
+        want->parts |= 1u << MODEL_SETTINGS;
+        poll_want_add_settings(want, wish->topic, wish->broker);
+    } else if (wish->id == ACTION_GROUP_DELETE ||
+               (o->command == COMMAND_UNDO && wish->id == ACTION_RESET)) {
+        want->parts |= 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;
+        poll_want_add_group(want, wish->group);
+        wants_add_rows(wish->record, want);
+    } else if (o->command == COMMAND_REASSIGN || o->command == COMMAND_PLACE ||
+               wish->id == ACTION_TOPIC_REPLICAS) {
+        want->parts |= 1u << MODEL_LOG_DIRS;
+    }
+}
+
+/* What the command is about was written down earlier. */
+static enum err read_record(struct perform *p, struct err_text *text)
+{
+    struct action_record *record = NULL;
+    enum err e = ledger_load(p->ledger, p->options->words[0], &record, text);
+    if (e == ERR_NONE) {
+        e = action_wish_replay(&p->wish, record, p->options->command == COMMAND_UNDO, text);
+        if (e != ERR_NONE) {
+            record_free(record);
+        }
+    }
+    return e;
+}
+
+/* Which evacuation is to be taken back: the cluster's id tells. */
+static enum err find_evacuation(struct perform *p, struct err_text *text)
+{
+    const char *id = p->model->cluster_id == NULL ? "" : p->model->cluster_id;
+    int32_t broker = p->wish.broker;
+    struct action_record *record = ledger_evacuation(p->ledger, id, broker);
+    if (record == NULL) {
+        err_set(text, "no evacuation of broker %d was written down that is not taken back already",
+                (int)broker);
+        return ERR_NOT_FOUND;
+    }
+    enum err e = action_wish_replay(&p->wish, record, true, text);
+    if (e != ERR_NONE) {
+        record_free(record);
+    }
+    return e;
+}
+
+static void print_plan(const struct action *a, FILE *to)
+{
+    char text[TEXT_MAX];
+    fprintf(to, "%s\n", a->plan.title);
+    for (int i = 0; i < a->plan.object_count; i++) {
+        fprintf(to, "%-11s%s\n", a->plan.objects[i].label, a->plan.objects[i].text);
+    }
+    for (int i = 0; i < a->plan.row_count && action_has_rows(a); i++) {
+        fprintf(to, "  %s\n", action_row_text(a, i, text));
+    }
+    if (a->plan.verdict[0] != '\0') {
+        fprintf(to, "%s\n", a->plan.verdict);
+    }
+    if (a->plan.possible) {
+        action_kafka(a, text);
+        fprintf(to, "%-11s%s\n", "in Kafka", text);
+    }
+}
+
+/* ---- what happens ------------------------------------------------------------------------------
+ */
+
+static void finish(struct perform *p)
+{
+    p->over = true;
+    order_end(&p->order);
+    uv_stop(&p->loop); /* after what has come in by now */
+}
+
+static void on_limit(uv_timer_t *timer)
+{
+    finish(timer->data);
+}
+
+static void on_interrupt(uv_signal_t *signal, int number)
+{
+    struct perform *p = signal->data;
+    (void)number;
+    p->interrupted = true;
+    finish(p);
+}
+
+static void on_answer(void *ctx, const struct action_answer *answer)
+{
+    struct perform *p = ctx;
+    action_answered(&p->action, answer, clock_ms());
+    order_follow(&p->order);
+    if (action_wants_snapshot(&p->action, clock_ms())) {
+        bool ended = p->action.state == ACTION_OUTCOME;
+        uv_timer_start(&p->limit, on_limit,
+                       ended ? ACTION_WATCH_MS : (uint64_t)p->options->timeout_ms, 0);
+        poll_now(p->poll);
+    } else {
+        finish(p);
+    }
+}
+
+/* What would be typed on the screen comes with --confirm. */
+static bool type_names(struct perform *p)
+{
+    for (int i = 0; p->action.state == ACTION_TYPING; i++) {
+        const char *asked = action_asked_name(&p->action);
+        const char *typed = i < OPTIONS_MAX_CONFIRM ? p->options->confirm[i] : NULL;
+        if (typed == NULL || !action_type(&p->action, typed, clock_ms())) {
+            err_set(&p->refused, "nothing was changed: this wants --confirm %.300s", asked);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The plan says what it still has to know: the next round may tell, if there is time left. */
+static void close_pending(struct perform *p)
+{
+    snprintf(p->why, sizeof p->why, "%s", p->action.plan.verdict);
+    p->pending = true;
+    p->wish = p->action.wish;
+    p->action.wish.record = NULL;
+    p->action.wish.chosen = NULL;
+    action_free(&p->action);
+    p->opened = false;
+}
+
+/* A whole round has told enough to make the plan of. */
+static void open_action(struct perform *p)
+{
+    bool finds = p->options->command == COMMAND_RESTORE && p->wish.record == NULL; /* not again */
+    p->opened = true;
+    if (finds && find_evacuation(p, &p->refused) != ERR_NONE) {
+        finish(p);
+        return;
+    }
+    if (action_open(&p->action, p->model, p->options->target.bootstrap, &p->wish, &p->refused) !=
+        ERR_NONE) {
+        record_free(p->wish.record);
+        record_free(p->wish.chosen);
+        finish(p);
+        return;
+    }
+    if (p->action.plan.pending) {
+        close_pending(p);
+        return;
+    }
+    p->action.command_config = p->options->target.command_config;
+    p->action.protect = p->options->target.is_protected ? p->options->target.context : NULL;
+    if (!p->options->dry_run) {
+        order_follow(&p->order);
+    }
+    if (!p->action.plan.possible || p->options->dry_run) {
+        finish(p);
+        return;
+    }
+    action_drawn(&p->action, true,
+                 action_row_count(&p->action)); /* whoever typed it all has agreed */
+    action_key(&p->action, 'y', clock_ms());
+    if (!type_names(p)) {
+        finish(p);
+        return;
+    }
+    if (p->options->format == FORMAT_TABLE) { /* what takes hours is not done in silence */
+        print_plan(&p->action, stdout);
+        fflush(stdout);
+        p->printed = true;
+    }
+    poll_now(p->poll);
+}
+
+/* To whoever waits for something long. */
+static void tell_progress(struct perform *p)
+{
+    struct action_tally t = action_tally(&p->action);
+    if (p->action.state >= ACTION_READY && t.done != p->told && t.left > 0) {
+        p->told = t.done;
+        fprintf(stderr, "barnabas: %d of %d done\n", t.done, t.done + t.failed + t.left);
+    }
+}
+
+static void follow(struct perform *p)
+{
+    tell_progress(p);
+    if (p->action.state == ACTION_READY) {
+        uv_timer_stop(&p->limit); /* the request has a limit of its own */
+    }
+    order_follow(&p->order);
+    switch (p->action.state) {
+    case ACTION_READY:
+    case ACTION_SETTLING:
+        break;
+    case ACTION_OUTCOME:
+        if (!action_wants_snapshot(&p->action, clock_ms())) {
+            finish(p);
+        }
+        break;
+    case ACTION_PREVIEW: /* it changed in between */
+        finish(p);
+        break;
+    case ACTION_OFFER:
+    case ACTION_TYPING:
+    case ACTION_CHECKING:
+    case ACTION_UNDER_WAY:
+    case ACTION_CLOSED:
+        break;
+    }
+}
+
+static void updated(void *ctx, const struct model *m)
+{
+    struct perform *p = ctx;
+    if (p->over) {
+        return;
+    }
+    model_unref(p->model);
+    p->model = model_ref(m);
+    if (p->opened && m->unanswered_ms == 0) {
+        if (p->action.state == ACTION_SETTLING) { /* for as long as the cluster tells of it */
+            uv_timer_start(&p->limit, on_limit, (uint64_t)p->options->timeout_ms, 0);
+        }
+        action_show(&p->action, m);
+        follow(p);
+    }
+}
+
+static void ended(void *ctx, const char *why)
+{
+    struct perform *p = ctx;
+    if (p->over) {
+        return;
+    }
+    if (!p->pending) {
+        snprintf(p->why, sizeof p->why, "%s", why);
+    }
+    const struct model_part *cluster = p->model != NULL ? &p->model->parts[MODEL_CLUSTER] : NULL;
+    if (why[0] == '\0' && cluster != NULL && cluster->read_ms == 0 && cluster->error != NULL) {
+        snprintf(p->why, sizeof p->why, "%s", cluster->error); /* controllers cannot tell */
+        finish(p);
+    } else if (why[0] != '\0' && !p->opened && poll_is_refused(p->poll)) {
+        p->unwelcome = true;
+        finish(p);
+    } else if (why[0] == '\0' && p->model != NULL && !p->opened) {
+        open_action(p);
+    } else if (p->opened && action_wants_snapshot(&p->action, clock_ms())) {
+        poll_now(p->poll);
+    }
+}
+
+/* ---- what is said ------------------------------------------------------------------------------
+ */
+
+static int status_of(const struct perform *p)
+{
+    const struct action *a = &p->action;
+    if (!p->opened) {
+        return PERFORM_UNKNOWN;
+    }
+    if (p->refused.text[0] != '\0' || (!a->plan.possible && !a->plan.already) || a->anew) {
+        return PERFORM_REFUSED;
+    }
+    if (p->options->dry_run || a->plan.already) {
+        return PERFORM_DONE;
+    }
+    if (a->state != ACTION_OUTCOME || a->result == ACTION_UNKNOWN) {
+        return PERFORM_UNKNOWN;
+    }
+    return a->result == ACTION_DONE ? PERFORM_DONE : PERFORM_REFUSED;
+}
+
+/* Words for how it ended, where the action has none of its own. */
+static const char *ending(const struct perform *p)
+{
+    const struct action *a = &p->action;
+    if (p->refused.text[0] != '\0') {
+        return p->refused.text;
+    }
+    if (a->anew) {
+        return "Nothing was sent: it changed between two looks at the cluster. Above is how it "
+               "stands now.";
+    }
+    if (!a->plan.possible) {
+        return "Nothing was changed.";
+    }
+    if (p->options->dry_run) {
+        return "A dry run: nothing was changed.";
+    }
+    if (p->interrupted) {
+        return a->sent_count == 0 ? "Interrupted: nothing was sent."
+                                  : "Interrupted: what was sent goes on. To resume the rest or "
+                                    "take it back: barnabas plans.";
+    }
+    if (a->state == ACTION_SETTLING) {
+        return "Begun, and not known how it went on: the cluster could not be read again. To "
+               "resume it or take it back: barnabas plans.";
+    }
+    return a->state == ACTION_OUTCOME ? ""
+                                      : "Nothing was sent: the cluster could not be read again.";
+}
+
+static void print_outcome(const struct perform *p, FILE *to)
+{
+    const struct action *a = &p->action;
+    if (a->state == ACTION_OUTCOME) {
+        fprintf(to, "%s\n", a->headline);
+        fprintf(to, "%s%s", a->advice, a->advice[0] == '\0' ? "" : "\n");
+        fprintf(to, "%s%s%s", a->now[0] == '\0' ? "" : "It stands so: ", a->now,
+                a->now[0] == '\0' ? "" : "\n");
+        if (a->record_id[0] != '\0' && action_reversible(a) &&
+            (a->result == ACTION_DONE || a->result == ACTION_PARTLY)) {
+            fprintf(to, "To take it back: barnabas undo %s\n", a->record_id);
+        }
+    } else {
+        fprintf(to, "%s\n", ending(p));
+    }
+}
+
+static int report(const struct perform *p)
+{
+    char safe[TEXT_MAX];
+    int status = status_of(p);
+    if (p->unwelcome) {
+        fprintf(stderr, "barnabas: nothing was sent: %s\n", text_safe(p->why, safe));
+        return status;
+    }
+    if (!p->opened && p->interrupted) {
+        fprintf(stderr, "barnabas: interrupted: nothing was sent\n");
+        return status;
+    }
+    if (!p->opened) {
+        fprintf(stderr, "barnabas: gave up after %g s, nothing was sent: %s\n",
+                (double)p->options->timeout_ms / 1000.0,
+                p->why[0] == '\0' ? "no whole answer from the cluster" : text_safe(p->why, safe));
+        return status;
+    }
+    if (p->options->format == FORMAT_CSV && status == PERFORM_DONE) {
+        reset_file_write(&p->action.plan, stdout);
+    } else if (p->options->format == FORMAT_JSON) {
+        json_print_action(&p->action, status, ending(p), stdout);
+    } else if (p->refused.text[0] != '\0') {
+        if (p->action.state != ACTION_CLOSED) {
+            print_plan(&p->action, stdout);
+        }
+        fprintf(stderr, "barnabas: %s\n", text_safe(p->refused.text, safe));
+    } else {
+        if (!p->printed || p->action.anew) {
+            print_plan(&p->action, stdout);
+        }
+        print_outcome(p, stdout);
+    }
+    return fflush(stdout) == 0 ? status : PERFORM_UNKNOWN;
+}
+
+/* Without a cluster. */
+static int run_ledger(const struct options *o, struct ledger *ledger)
+{
+    struct err_text text;
+    if (o->command == COMMAND_PLANS) {
+        ledger_print(ledger, stdout);
+        return fflush(stdout) == 0 ? PERFORM_DONE : PERFORM_UNKNOWN;
+    }
+    if (ledger_forget(ledger, o->words[0], &text) != ERR_NONE) {
+        fprintf(stderr, "barnabas: %s\n", text.text);
+        return PERFORM_REFUSED;
+    }
+    return PERFORM_DONE;
+}
+
+static void run_loop(struct perform *p)
+{
+    struct poll_want want;
+    uv_timer_init(&p->loop, &p->limit);
+    p->limit.data = p;
+    uv_timer_start(&p->limit, on_limit, (uint64_t)p->options->timeout_ms, 0);
+    uv_signal_init(&p->loop, &p->interrupt);
+    p->interrupt.data = p;
+    uv_signal_start(&p->interrupt, on_interrupt, SIGINT);
+    order_init(&p->order, p->ledger, p->asker, &p->action, on_answer, p);
+    want_for(p->options, &p->wish, &want);
+    poll_set_interval(p->poll, POLL_MIN_GAP_MS);
+    poll_set_want(p->poll, &want);
+    uv_run(&p->loop, UV_RUN_DEFAULT);
+    poll_free(p->poll);
+    asker_free(p->asker);
+    order_free(&p->order);
+    uv_close((uv_handle_t *)&p->limit, NULL);
+    uv_close((uv_handle_t *)&p->interrupt, NULL);
+    uv_run(&p->loop, UV_RUN_DEFAULT);
+}
+
+static int run(struct perform *p)
+{
+    static const struct poll_events events = {updated, ended};
+    const struct options *o = p->options;
+    struct err_text text;
+    if (o->target.read_only && !o->dry_run) {
+        fprintf(stderr, "barnabas: this console is read-only: nothing can be changed from it; "
+                        "--dry-run says what would be\n");
+        return PERFORM_REFUSED;
+    }
+    if (read_wish(o, &p->wish, &text) != ERR_NONE) {
+        fprintf(stderr, "barnabas: %s\n", text.text);
+        return PERFORM_WRONG;
+    }
+    if (is_recorded(o->command) && read_record(p, &text) != ERR_NONE) {
+        fprintf(stderr, "barnabas: %s\n", text.text);
+        return PERFORM_REFUSED;
+    }
+    uv_loop_init(&p->loop);
+    if (poll_new(&p->loop, o->target.bootstrap, o->target.way, POLL_STAGE_MS, o->timeout_ms,
+                 &events, p, &p->poll, &text) != ERR_NONE) {
+        fprintf(stderr, "barnabas: %s\n", text.text);
+        record_free(p->wish.record);
+        record_free(p->wish.chosen);
+        uv_loop_close(&p->loop);
+        return PERFORM_WRONG;
+    }
+    enum err e = asker_new(&p->loop, o->target.bootstrap, o->target.way, &p->asker, &text);
+    ASSERT(e == ERR_NONE); /* the addresses were read just now */
+    if (o->target.read_only) {
+        asker_set_read_only(p->asker);
+    }
+    run_loop(p);
+    int status = report(p);
+    if (!p->opened) {
+        record_free(p->wish.record);
+        record_free(p->wish.chosen);
+    }
+    action_free(&p->action);
+    model_unref(p->model);
+    uv_loop_close(&p->loop);
+    return status;
+}
+
+int perform_run(const struct options *o)
+{
+    struct perform p;
+    memset(&p, 0, sizeof p);
+    p.options = o;
+    p.ledger = ledger_new();
+    bool offline = o->command == COMMAND_PLANS || o->command == COMMAND_FORGET;
+    int status = offline ? run_ledger(o, p.ledger) : run(&p);
+    ledger_free(p.ledger);
+    return status;
+}

@@ -1,0 +1,230 @@
+#include "console/cluster/config/context.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/ini.h"
+#include "console/cluster/config/read_file.h"
+#include "console/cluster/config/client_config.h"
+
+enum { PATH_BYTES = 4096, NAMES_BYTES = 300 };
+
+struct reader {
+    const char *wanted; /* NULL: the only one, or that named default */
+    struct context *found;
+    struct settings *others; /* what is said of other clusters must make sense too */
+    bool any;                /* a section matched */
+    int sections;            /* that were seen */
+    char last[64];           /* of them */
+    char names[NAMES_BYTES];
+};
+
+static bool is_list(void *ctx, const char *key)
+{
+    const struct reader *r = ctx;
+    struct setting_info info;
+    return settings_info_of(r->others, key, &info) && info.def->type == SETTING_LIST;
+}
+
+static enum err on_entry(void *ctx, const struct ini_entry *e, struct err_text *text)
+{
+    struct reader *r = ctx;
+    char origin[400];
+    if (e->section[0] == '\0') {
+        err_set(text, "%s:%d: %.60s stands before the first [name]", e->file, e->line, e->key);
+        return ERR_INVALID;
+    }
+    if (strcmp(r->last, e->section) != 0) {
+        size_t used = strlen(r->names);
+        snprintf(r->last, sizeof r->last, "%s", e->section);
+        snprintf(r->names + used, sizeof r->names - used, "%s%s", used == 0 ? "" : ", ",
+                 e->section);
+        r->sections++;
+    }
+    bool mine = r->wanted == NULL || strcmp(r->wanted, e->section) == 0;
+    if (mine) {
+        snprintf(r->found->name, sizeof r->found->name, "%s", e->section);
+        r->any = true;
+    }
+    snprintf(origin, sizeof origin, "%.300s:%d", e->file, e->line);
+    return settings_set(mine ? r->found->settings : r->others, e->key, e->value, SETTING_FROM_FILE,
+                        origin, text);
+}
+
+static enum err read_for(struct reader *r, const char *path, const char *data, size_t size,
+                         struct err_text *text)
+{
+    struct ini_visitor visitor = {is_list, on_entry, r};
+    return ini_read(path, data, size, &visitor, text);
+}
+
+static bool path_of(char out[PATH_BYTES])
+{
+    const char *config = getenv("XDG_CONFIG_HOME");
+    const char *home = getenv("HOME");
+    if (config != NULL && config[0] == '/') {
+        return snprintf(out, PATH_BYTES, "%s/barnabas/console.ini", config) < PATH_BYTES;
+    }
+    return home != NULL && home[0] == '/' &&
+           snprintf(out, PATH_BYTES, "%s/.config/barnabas/console.ini", home) < PATH_BYTES;
+}
+
+/* Which section is meant, and what it says. */
+static enum err choose(const struct target *t, struct reader *r, const char *path, const char *data,
+                       size_t size, struct err_text *text)
+{
+    r->wanted = t->context != NULL ? t->context : "default";
+    enum err e = read_for(r, path, data, size, text);
+    if (e == ERR_NONE && !r->any && t->context == NULL && r->sections == 1) {
+        r->wanted = NULL;
+        e = read_for(r, path, data, size, text);
+    }
+    if (e == ERR_NONE && t->context != NULL && !r->any) {
+        err_set(text, "no context %.60s in %.200s; it has %s", t->context, path,
+                r->sections == 0 ? "none" : r->names);
+        e = ERR_NOT_FOUND;
+    }
+    return e;
+}
+
+static enum err read_file(const struct target *t, struct reader *r, struct err_text *text)
+{
+    char path[PATH_BYTES] = "";
+    char *data = NULL;
+    size_t size = 0;
+    if (!path_of(path)) {
+        err_set(text, "neither XDG_CONFIG_HOME nor HOME names a folder for console.ini");
+        return t->context != NULL ? ERR_NOT_FOUND : ERR_NONE;
+    }
+    enum err e = file_read(path, &data, &size, text);
+    if (e != ERR_NONE && e != ERR_NOT_FOUND) {
+        return e;
+    }
+    r->others = way_settings_new();
+    e = choose(t, r, path, data != NULL ? data : "", size, text);
+    way_settings_free(r->others);
+    file_wipe(data, size);
+    return e;
+}
+
+/* An option given twice adds to a list. */
+static enum err take_argument(struct settings *s, const struct target_set *set,
+                              struct err_text *text)
+{
+    struct setting_info info;
+    struct bytes value = {0};
+    char origin[64];
+    settings_info_of(s, set->name, &info);
+    if (info.def->type == SETTING_LIST && info.source == SETTING_FROM_ARGUMENT) {
+        bytes_printf(&value, "%s,", info.holds);
+    }
+    bytes_append(&value, set->value, strlen(set->value) + 1);
+    snprintf(origin, sizeof origin, "--%s", set->option);
+    enum err e =
+        settings_set(s, set->name, (const char *)value.data, SETTING_FROM_ARGUMENT, origin, text);
+    bytes_free(&value);
+    return e;
+}
+
+static const char *bootstrap_of(const struct settings *s)
+{
+    struct setting_info info;
+    settings_info_of(s, "bootstrap.servers", &info);
+    if (info.holds == NULL) {
+        settings_info_of(s, "bootstrap.controllers", &info);
+    }
+    return info.holds;
+}
+
+/* What all of them say together. */
+static enum err conclude(struct target *t, struct context *c, bool any, struct err_text *text)
+{
+    struct bytes unused = {0};
+    enum err e = ERR_NONE;
+    for (int i = 0; e == ERR_NONE && i < t->set_count; i++) {
+        e = take_argument(c->settings, &t->set[i], text);
+    }
+    t->command_config = settings_string(c->settings, "command.config");
+    if (e == ERR_NONE) {
+        e = way_settings_load(c->settings, &unused, text);
+    }
+    if (unused.size > 0) {
+        bytes_printf(&c->notice, "%s: without effect here: %s",
+                     settings_string(c->settings, "command.config"), (char *)unused.data);
+    }
+    bytes_append(&c->notice, "", 1);
+    bytes_free(&unused);
+    t->notice = (const char *)c->notice.data;
+    if (e != ERR_NONE || t->bootstrap != NULL) {
+        return e;
+    }
+    t->bootstrap = bootstrap_of(c->settings);
+    if (t->bootstrap == NULL && any) {
+        err_set(text, "[%s] of console.ini names no bootstrap.servers", c->name);
+        return ERR_INVALID;
+    }
+    t->bootstrap = t->bootstrap != NULL ? t->bootstrap : "127.0.0.1:9092";
+    return ERR_NONE;
+}
+
+enum err context_apply(struct target *t, struct context *c, struct err_text *text)
+{
+    struct reader r = {.found = c};
+    *c = (struct context){.settings = way_settings_new()};
+    enum err e = t->context != NULL || t->bootstrap == NULL ? read_file(t, &r, text) : ERR_NONE;
+    if (e != ERR_NONE) {
+        return e;
+    }
+    if (r.any) {
+        t->context = c->name;
+        t->is_protected = settings_bool(c->settings, "protected");
+        t->read_only = t->read_only || settings_bool(c->settings, "read.only");
+    }
+    return conclude(t, c, r.any, text);
+}
+
+void context_free(struct context *c)
+{
+    way_settings_free(c->settings);
+    bytes_free(&c->notice);
+}
+
+struct lister {
+    struct reader reader; /* the first: is_list takes it */
+    char (*names)[CONTEXT_NAME_BYTES];
+    int count;
+    int most;
+};
+
+static enum err on_name(void *ctx, const struct ini_entry *e, struct err_text *text)
+{
+    struct lister *l = ctx;
+    (void)text;
+    bool known = e->section[0] == '\0';
+    for (int i = 0; i < l->count; i++) {
+        known = known || strcmp(l->names[i], e->section) == 0;
+    }
+    if (!known && l->count < l->most) {
+        snprintf(l->names[l->count++], CONTEXT_NAME_BYTES, "%s", e->section);
+    }
+    return ERR_NONE;
+}
+
+int context_names(char names[][CONTEXT_NAME_BYTES], int most)
+{
+    char path[PATH_BYTES];
+    char *data = NULL;
+    size_t size = 0;
+    struct err_text text;
+    struct lister l = {.names = names, .most = most};
+    if (!path_of(path) || file_read(path, &data, &size, &text) != ERR_NONE) {
+        return 0;
+    }
+    l.reader.others = way_settings_new();
+    struct ini_visitor visitor = {is_list, on_name, &l};
+    ini_read(path, data, size, &visitor, &text); /* what is wrong, the context itself will say */
+    way_settings_free(l.reader.others);
+    file_wipe(data, size);
+    return l.count;
+}

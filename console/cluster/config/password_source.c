@@ -1,0 +1,106 @@
+#include "console/cluster/config/password_source.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "common/base/mem.h"
+#include "console/cluster/config/read_file.h"
+
+enum { MAX_TYPED_BYTES = 1024, CTRL_C = 3, CTRL_D = 4, CTRL_U = 21, BACKSPACE = 8, DELETE = 127 };
+
+void secret_free(char *secret)
+{
+    if (secret != NULL) {
+        file_wipe(secret, strlen(secret));
+    }
+}
+
+static enum err from_file(const char *path, char **out, struct err_text *text)
+{
+    size_t size = 0;
+    enum err e = file_read(path, out, &size, text);
+    if (e == ERR_NONE) {
+        size_t line = strcspn(*out, "\r\n");
+        explicit_bzero(*out + line, size - line);
+    }
+    return e;
+}
+
+/* A line, read key by key: with the terminal's own editing a Ctrl-C would leave it silent. */
+static enum err type(int fd, char typed[MAX_TYPED_BYTES])
+{
+    size_t size = 0;
+    for (;;) {
+        char c = '\0';
+        ssize_t n = read(fd, &c, 1);
+        if (n < 0 && errno == EINTR) {
+            continue;
+        }
+        if (n <= 0 || c == CTRL_C || (c == CTRL_D && size == 0)) {
+            return ERR_CANCELLED;
+        }
+        if (c == '\r' || c == '\n') {
+            typed[size] = '\0';
+            return ERR_NONE;
+        }
+        if (c == BACKSPACE || c == DELETE) {
+            size -= size > 0;
+        } else if (c == CTRL_U) {
+            size = 0;
+        } else if (size < MAX_TYPED_BYTES - 1) {
+            typed[size++] = c;
+        }
+    }
+}
+
+static enum err from_terminal(const char *user, char **out, struct err_text *text)
+{
+    struct termios before;
+    char typed[MAX_TYPED_BYTES] = "";
+    int fd = open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY);
+    if (fd < 0 || tcgetattr(fd, &before) != 0) {
+        if (fd >= 0) {
+            close(fd);
+        }
+        err_set(text,
+                "no password for user %.100s: --password-file names a file with it, "
+                "BARNABAS_PASSWORD in the environment holds it, or sasl.jaas.config does",
+                user);
+        return ERR_NOT_FOUND;
+    }
+    struct termios silent = before;
+    silent.c_lflag &= ~(tcflag_t)(ECHO | ICANON | ISIG);
+    silent.c_cc[VMIN] = 1;
+    silent.c_cc[VTIME] = 0;
+    tcsetattr(fd, TCSAFLUSH, &silent);
+    dprintf(fd, "Password of %.100s: ", user);
+    enum err e = type(fd, typed);
+    tcsetattr(fd, TCSAFLUSH, &before);
+    dprintf(fd, "\n");
+    close(fd);
+    if (e != ERR_NONE) {
+        err_set(text, "no password was given");
+    } else {
+        *out = mem_strdup(typed);
+    }
+    explicit_bzero(typed, sizeof typed);
+    return e;
+}
+
+enum err secret_get(const char *file, const char *user, char **out, struct err_text *text)
+{
+    const char *set = getenv("BARNABAS_PASSWORD");
+    if (file != NULL) {
+        return from_file(file, out, text);
+    }
+    if (set != NULL) {
+        *out = mem_strdup(set);
+        return ERR_NONE;
+    }
+    return from_terminal(user, out, text);
+}

@@ -1,0 +1,181 @@
+/* Lines are joined where a backslash ends them, the blanks that begin the next one left out; then a
+ * key ends at the first '=', ':' or blank that no backslash protects. */
+#include "console/cluster/config/properties.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <string.h>
+
+#include "common/base/buf.h"
+
+struct reader {
+    const char *at;
+    const char *end;
+    int line;
+};
+
+static bool blank(char c)
+{
+    return c == ' ' || c == '\t' || c == '\f';
+}
+
+static bool line_end(char c)
+{
+    return c == '\n' || c == '\r';
+}
+
+static void skip_line_end(struct reader *r)
+{
+    if (r->at < r->end && *r->at == '\r' && r->end - r->at > 1 && r->at[1] == '\n') {
+        r->at++;
+    }
+    r->at += r->at < r->end;
+    r->line++;
+}
+
+static void skip_blanks(struct reader *r)
+{
+    while (r->at < r->end && blank(*r->at)) {
+        r->at++;
+    }
+}
+
+static void put_utf8(struct bytes *to, uint32_t c)
+{
+    char out[4];
+    size_t size = c < 0x80 ? 1 : c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
+    static const uint8_t lead[] = {0, 0, 0xc0, 0xe0, 0xf0};
+    for (size_t i = size; i-- > 0;) {
+        out[i] = (char)(size == 1 ? c : i == 0 ? (lead[size] | c) : (0x80 | (c & 0x3f)));
+        c >>= 6;
+    }
+    bytes_append(to, out, size);
+}
+
+/* Four hexadecimal digits; -1 when they are not there. */
+static int32_t hex4(const struct reader *r)
+{
+    int32_t value = 0;
+    for (int i = 0; i < 4; i++) {
+        const char *digits = "0123456789abcdef";
+        char c = r->end - r->at > i ? r->at[i] : '\0';
+        const char *found = c != '\0' ? strchr(digits, c >= 'A' && c <= 'F' ? c + 32 : c) : NULL;
+        if (found == NULL) {
+            return -1;
+        }
+        value = value * 16 + (int32_t)(found - digits);
+    }
+    return value;
+}
+
+/* What stands behind "\u"; two of them may make one character. */
+static bool put_unicode(struct reader *r, struct bytes *to)
+{
+    int32_t c = hex4(r);
+    if (c < 0) {
+        return false;
+    }
+    r->at += 4;
+    if (c >= 0xd800 && c < 0xdc00 && r->end - r->at >= 6 && memcmp(r->at, "\\u", 2) == 0) {
+        struct reader ahead = {r->at + 2, r->end, 0};
+        int32_t low = hex4(&ahead);
+        if (low >= 0xdc00 && low < 0xe000) {
+            r->at += 6;
+            c = 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00);
+        }
+    }
+    put_utf8(to, (uint32_t)c);
+    return true;
+}
+
+/* What stands behind a backslash. False when that cannot be. */
+static bool put_escaped(struct reader *r, struct bytes *to)
+{
+    static const char from[] = "tnrf";
+    static const char into[] = "\t\n\r\f";
+    if (r->at == r->end) {
+        return true;
+    }
+    if (line_end(*r->at)) {
+        skip_line_end(r);
+        skip_blanks(r);
+        return true;
+    }
+    char c = *r->at++;
+    const char *known = strchr(from, c);
+    if (c == 'u') {
+        return put_unicode(r, to);
+    }
+    put_utf8(to, (uint8_t)(known != NULL && c != '\0' ? into[known - from] : c));
+    return true;
+}
+
+/* Up to the end of the line, or of the key. */
+static bool word(struct reader *r, bool is_key, struct bytes *to)
+{
+    to->size = 0;
+    while (r->at < r->end && !line_end(*r->at)) {
+        if (is_key && (*r->at == '=' || *r->at == ':' || blank(*r->at))) {
+            break;
+        }
+        char c = *r->at++;
+        if (c != '\\') {
+            put_utf8(to, (uint8_t)c);
+        } else if (!put_escaped(r, to)) {
+            return false;
+        }
+    }
+    bytes_append(to, "", 1);
+    return true;
+}
+
+static bool pair(struct reader *r, struct bytes *key, struct bytes *value)
+{
+    if (!word(r, true, key)) {
+        return false;
+    }
+    skip_blanks(r);
+    if (r->at < r->end && (*r->at == '=' || *r->at == ':')) {
+        r->at++;
+        skip_blanks(r);
+    }
+    return word(r, false, value);
+}
+
+static void wipe(struct bytes *b)
+{
+    if (b->capacity > 0) {
+        explicit_bzero(b->data, b->capacity);
+    }
+    bytes_free(b);
+}
+
+enum err properties_read(const char *file, const char *data, size_t size,
+                         enum err (*entry)(void *ctx, int line, const char *key, const char *value,
+                                           struct err_text *text),
+                         void *ctx, struct err_text *text)
+{
+    struct reader r = {data, data + size, 1};
+    struct bytes key = {0};
+    struct bytes value = {0};
+    enum err e = ERR_NONE;
+    while (e == ERR_NONE && r.at < r.end) {
+        skip_blanks(&r);
+        int line = r.line;
+        if (r.at == r.end || line_end(*r.at)) {
+            skip_line_end(&r);
+        } else if (*r.at == '#' || *r.at == '!') {
+            while (r.at < r.end && !line_end(*r.at)) {
+                r.at++;
+            }
+        } else if (!pair(&r, &key, &value)) {
+            err_set(text, "%s:%d: four hexadecimal digits are expected after \\u", file, line);
+            e = ERR_INVALID;
+        } else {
+            e = entry(ctx, line, (const char *)key.data, (const char *)value.data, text);
+        }
+    }
+    wipe(&key);
+    wipe(&value);
+    return e;
+}

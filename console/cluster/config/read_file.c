@@ -1,0 +1,56 @@
+#include "console/cluster/config/read_file.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+
+enum { MAX_BYTES = 16 << 20, STEP_BYTES = 16 << 10 };
+
+void file_wipe(char *data, size_t size)
+{
+    if (data != NULL) {
+        explicit_bzero(data, size);
+        mem_free(data);
+    }
+}
+
+enum err file_read(const char *path, char **data, size_t *size, struct err_text *text)
+{
+    FILE *in = fopen(path, "re");
+    size_t capacity = 0;
+    size_t used = 0;
+    char *all = NULL;
+    if (in == NULL) {
+        enum err e = err_from_errno(errno);
+        err_set(text, "read %.300s: %s", path, strerror(errno));
+        return e;
+    }
+    setvbuf(in, NULL, _IONBF, 0); /* no copy stays behind */
+    size_t got = 1;
+    while (got > 0 && used < MAX_BYTES) {
+        if (used + STEP_BYTES >= capacity) {
+            size_t larger = capacity * 2 + STEP_BYTES + 1;
+            char *moved = mem_alloc(larger);
+            memcpy(moved, all != NULL ? all : "", used);
+            file_wipe(all, used);
+            all = moved;
+            capacity = larger;
+        }
+        got = fread(all + used, 1, capacity - used - 1, in);
+        used += got;
+    }
+    int errnum = ferror(in) ? errno : 0;
+    fclose(in);
+    if (errnum != 0 || used >= MAX_BYTES) {
+        file_wipe(all, used);
+        err_set(text, "read %.300s: %s", path,
+                errnum != 0 ? strerror(errnum) : "larger than 16 MB");
+        return errnum != 0 ? err_from_errno(errnum) : ERR_TOO_LARGE;
+    }
+    all[used] = '\0';
+    *data = all;
+    *size = used;
+    return ERR_NONE;
+}

@@ -1,0 +1,168 @@
+/* What brokers and topics are set to, and what brokers have on their disks: asked now and then. */
+#include <stdio.h>
+
+#include "console/model/clock.h"
+#include "console/cluster/poller_internal.h"
+
+enum { TOPICS_PER_REQUEST = 500, SETTINGS_PER_REQUEST = 100, NO_MAX = 32767 };
+enum { OF_TOPIC = 2, OF_BROKER = 4 }; /* ConfigResource.Type */
+
+static void got_configs(struct call *c, const void *response)
+{
+    learn_configs(c->poll->draft, response, clock_ms());
+    poll_keep_refusal(c);
+}
+
+static void send_configs(struct poll *p, int first, int count)
+{
+    struct call *c = poll_call_new(p, ANY_BROKER, "DescribeConfigs", MODEL_CONFIGS, got_configs);
+    struct describe_configs_request *r = arena_alloc(&c->arena, sizeof *r);
+    wire_defaults(&wire_describe_configs_request, r);
+    struct wire_str *keys = arena_array(&c->arena, 3, sizeof *keys);
+    keys[0] = wire_str("min.insync.replicas");
+    keys[1] = wire_str("leader.replication.throttled.replicas");
+    keys[2] = wire_str("follower.replication.throttled.replicas");
+    r->resources.items = arena_array(&c->arena, (size_t)count, sizeof *r->resources.items);
+    r->resources.count = count;
+    for (int i = 0; i < count; i++) {
+        const char *name = arena_strdup(&c->arena, p->draft->topics[first + i].name);
+        r->resources.items[i].resource_type = OF_TOPIC;
+        r->resources.items[i].resource_name = wire_str(name);
+        r->resources.items[i].configuration_keys.items = keys;
+        r->resources.items[i].configuration_keys.count = 3;
+    }
+    poll_call_send(c, WIRE_DESCRIBE_CONFIGS, 1, NO_MAX, r);
+}
+
+static bool is_due(struct poll *p, uint64_t *read_ms, uint64_t every_ms)
+{
+    uint64_t now = uv_now(p->loop);
+    if (*read_ms != 0 && now - *read_ms < every_ms) {
+        return false;
+    }
+    *read_ms = now == 0 ? 1 : now;
+    return true;
+}
+
+void poll_ask_configs(struct poll *p)
+{
+    int topics = p->draft->topic_count;
+    bool unread = false;
+    for (int i = 0; i < topics; i++) {
+        unread |=
+            p->draft->topics[i].min_insync == MODEL_UNKNOWN && p->draft->topics[i].error == NULL;
+    }
+    /* Who looks at all settings and asks now is about to change them. */
+    bool now = unread || (p->eager && poll_wants(p, MODEL_SETTINGS));
+    /* Throttles are a rate on brokers and a word on topics: they are shown together. */
+    uint64_t every_ms = p->want.broker_settings ? POLL_SETTINGS_EVERY_MS : POLL_CONFIGS_EVERY_MS;
+    if (!is_due(p, &p->configs_read_ms, now ? POLL_MIN_GAP_MS : every_ms)) {
+        return;
+    }
+    for (int i = 0; i < topics; i += TOPICS_PER_REQUEST) {
+        send_configs(p, i, topics - i < TOPICS_PER_REQUEST ? topics - i : TOPICS_PER_REQUEST);
+    }
+}
+
+static void got_settings(struct call *c, const void *response)
+{
+    learn_settings(c->poll->draft, response, clock_ms());
+    poll_keep_refusal(c);
+}
+
+static void add_resource(struct call *c, struct describe_configs_request *r, int8_t type,
+                         const char *name)
+{
+    struct describe_configs_request_resource *to = &r->resources.items[r->resources.count++];
+    to->resource_type = type;
+    to->resource_name = wire_str(arena_strdup(&c->arena, name));
+    to->configuration_keys.count = -1; /* all */
+}
+
+static struct describe_configs_request *new_settings(struct call *c, int count)
+{
+    struct describe_configs_request *r = arena_alloc(&c->arena, sizeof *r);
+    wire_defaults(&wire_describe_configs_request, r);
+    r->resources.items = arena_array(&c->arena, (size_t)count, sizeof *r->resources.items);
+    r->include_synonyms = true;
+    return r;
+}
+
+/* All settings of a broker, from itself. */
+static void send_broker_settings(struct poll *p, int32_t broker)
+{
+    char id[16];
+    snprintf(id, sizeof id, "%d", (int)broker);
+    struct call *c = poll_call_new(p, broker, "DescribeConfigs", MODEL_SETTINGS, got_settings);
+    struct describe_configs_request *r = new_settings(c, 1);
+    add_resource(c, r, OF_BROKER, id);
+    poll_call_send(c, WIRE_DESCRIBE_CONFIGS, 1, NO_MAX, r);
+}
+
+/* Of some topics, from any broker: those named by what is wanted, or all from `first` on. */
+static void send_topic_settings(struct poll *p, int first, int count)
+{
+    struct call *c = poll_call_new(p, ANY_BROKER, "DescribeConfigs", MODEL_SETTINGS, got_settings);
+    struct describe_configs_request *r = new_settings(c, count + 1);
+    for (int i = 0; i < count; i++) {
+        const char *name = p->want.topic_settings ? p->draft->topics[first + i].name
+                                                  : p->want.settings[first + i].name;
+        if (name[0] != '\0') {
+            add_resource(c, r, OF_TOPIC, name);
+        }
+    }
+    poll_call_send(c, WIRE_DESCRIBE_CONFIGS, 1, NO_MAX, r);
+}
+
+void poll_ask_settings(struct poll *p)
+{
+    int topics = 0;
+    if (!is_due(p, &p->settings_read_ms, p->eager ? 0 : POLL_SETTINGS_EVERY_MS)) {
+        return;
+    }
+    for (int i = 0; i < p->want.setting_count; i++) {
+        const struct poll_name *n = &p->want.settings[i];
+        topics += n->name[0] != '\0';
+        if (n->name[0] == '\0') {
+            send_broker_settings(p, (int32_t)n->number);
+        }
+    }
+    if (topics > 0) {
+        send_topic_settings(p, 0, p->want.setting_count);
+    }
+    for (int i = 0; p->want.topic_settings && i < p->draft->topic_count;
+         i += SETTINGS_PER_REQUEST) {
+        int left = p->draft->topic_count - i;
+        send_topic_settings(p, i, left < SETTINGS_PER_REQUEST ? left : SETTINGS_PER_REQUEST);
+    }
+    for (int i = 0; p->want.broker_settings && i < p->draft->broker_count; i++) {
+        if (p->draft->brokers[i].alive && !poll_owes(p, p->draft->brokers[i].id)) {
+            send_broker_settings(p, p->draft->brokers[i].id);
+        }
+    }
+}
+
+static void got_log_dirs(struct call *c, const void *response)
+{
+    learn_log_dirs(c->poll->draft, c->broker, response, clock_ms());
+    poll_keep_refusal(c);
+}
+
+void poll_ask_log_dirs(struct poll *p)
+{
+    bool due = is_due(p, &p->log_dirs_read_ms, POLL_LOG_DIRS_EVERY_MS);
+    for (int i = 0; i < p->draft->broker_count; i++) {
+        const struct model_broker *b = &p->draft->brokers[i];
+        int32_t id = b->id;
+        /* Whether a broker is there shows when it is asked, and nobody waits half a minute for it.
+         */
+        bool doubtful = b->silent_ms != 0 || !asker_connected(p->ask, id);
+        if (b->alive && (due || doubtful) && !poll_owes(p, id)) {
+            struct call *c = poll_call_new(p, id, "DescribeLogDirs", MODEL_LOG_DIRS, got_log_dirs);
+            struct describe_log_dirs_request *r = arena_alloc(&c->arena, sizeof *r);
+            wire_defaults(&wire_describe_log_dirs_request, r);
+            r->topics.count = -1; /* all */
+            poll_call_send(c, WIRE_DESCRIBE_LOG_DIRS, 1, NO_MAX, r);
+        }
+    }
+}

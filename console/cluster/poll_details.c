@@ -1,0 +1,193 @@
+/* The finer questions, each about few things, and each of which may go without an answer. */
+#include <string.h>
+
+#include "console/model/clock.h"
+#include "console/cluster/poller_internal.h"
+
+enum { MOST_TOPICS = 200, MOST_PARTITIONS = 1000, MOST_RECORDS = 100, BY_NAME_MAX = 12 };
+enum { RECORD_BYTES = 64 << 10, ANSWER_BYTES = 4 << 20 };
+
+/* ---- who may lead -------------------------------------------------------------------------------
+ */
+
+static void got_eligible(struct call *c, const void *response)
+{
+    learn_eligible(c->poll->draft, response);
+}
+
+void poll_ask_eligible(struct poll *p)
+{
+    const char *names[MOST_TOPICS];
+    int count = 0;
+    for (int i = 0; p->want.everything && i < p->draft->topic_count && count < MOST_TOPICS; i++) {
+        names[count++] = p->draft->topics[i].name;
+    }
+    /* Sorted by then: those of a topic stand together. */
+    for (int i = 0; !p->want.everything && i < p->want.partition_count; i++) {
+        const char *name = p->want.partitions[i].name;
+        if (count < MOST_TOPICS && (count == 0 || strcmp(names[count - 1], name) != 0)) {
+            names[count++] = name;
+        }
+    }
+    if (count == 0) {
+        return;
+    }
+    struct call *c =
+        poll_call_new(p, ANY_BROKER, "DescribeTopicPartitions", MODEL_CLUSTER, got_eligible);
+    struct describe_topic_partitions_request *r = arena_alloc(&c->arena, sizeof *r);
+    wire_defaults(&wire_describe_topic_partitions_request, r);
+    r->topics.items = arena_array(&c->arena, (size_t)count, sizeof *r->topics.items);
+    r->topics.count = count;
+    for (int i = 0; i < count; i++) {
+        r->topics.items[i].name = wire_str(arena_strdup(&c->arena, names[i]));
+    }
+    c->optional = true;
+    poll_call_send(c, WIRE_DESCRIBE_TOPIC_PARTITIONS, 0, INT16_MAX, r);
+}
+
+/* ---- how much of a moving replica has come ------------------------------------------------------
+ */
+
+static void got_sizes(struct call *c, const void *response)
+{
+    learn_sizes(c->poll->draft, c->broker, response, clock_ms());
+}
+
+/* The partitions that move, for the topics of a request. */
+static void gather_moving(const struct model *m, struct arena *arena,
+                          struct describe_log_dirs_request *r)
+{
+    int32_t total = 0;
+    r->topics.items = arena_array(arena, (size_t)m->topic_count + 1, sizeof *r->topics.items);
+    r->topics.count = 0;
+    for (int i = 0; i < m->topic_count && total < MOST_PARTITIONS; i++) {
+        const struct model_topic *t = &m->topics[i];
+        int32_t *moving = NULL;
+        int32_t count = 0;
+        for (int j = 0; j < t->partition_count; j++) {
+            if (model_is_moving(&t->partitions[j])) {
+                if (moving == NULL) {
+                    moving = arena_array(arena, (size_t)t->partition_count, sizeof *moving);
+                }
+                moving[count++] = t->partitions[j].partition;
+            }
+        }
+        if (count > 0) {
+            struct describe_log_dirs_request_topic *to = &r->topics.items[r->topics.count++];
+            to->topic = wire_str(arena_strdup(arena, t->name));
+            to->partitions.items = moving;
+            to->partitions.count = count;
+            total += count;
+        }
+    }
+}
+
+static bool any_moving(const struct model *m)
+{
+    for (int i = 0; i < m->topic_count; i++) {
+        for (int j = 0; j < m->topics[i].partition_count; j++) {
+            if (model_is_moving(&m->topics[i].partitions[j])) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+void poll_ask_moving(struct poll *p)
+{
+    for (int i = 0; any_moving(p->draft) && i < p->draft->broker_count; i++) {
+        int32_t id = p->draft->brokers[i].id;
+        if (!p->draft->brokers[i].alive || poll_owes(p, id)) {
+            continue;
+        }
+        struct call *c = poll_call_new(p, id, "DescribeLogDirs", MODEL_LOG_DIRS, got_sizes);
+        struct describe_log_dirs_request *r = arena_alloc(&c->arena, sizeof *r);
+        wire_defaults(&wire_describe_log_dirs_request, r);
+        gather_moving(p->draft, &c->arena, r);
+        c->optional = true;
+        poll_call_send(c, WIRE_DESCRIBE_LOG_DIRS, 1, INT16_MAX, r);
+    }
+}
+
+/* ---- what a group reads next --------------------------------------------------------------------
+ */
+
+static void got_records(struct call *c, const void *response)
+{
+    learn_records(c->poll->draft, c->request, response);
+}
+
+/* Nothing that was seen tells when it was written, or whether anybody will ever read it. */
+static bool is_riddle(const struct model_offset *o, const struct model_partition *p)
+{
+    if (!model_known(o->committed) || !model_known(p->high_watermark) ||
+        o->record_offset == o->committed || o->committed >= p->high_watermark) {
+        return false;
+    }
+    return !model_known(o->lag_ms) || o->committed + 1 == p->high_watermark;
+}
+
+static struct fetch_request *new_fetch(struct call *c, int count)
+{
+    struct fetch_request *r = arena_alloc(&c->arena, sizeof *r);
+    wire_defaults(&wire_fetch_request, r);
+    r->max_bytes = ANSWER_BYTES;
+    r->topics.items = arena_array(&c->arena, (size_t)count, sizeof *r->topics.items);
+    c->request = r;
+    c->optional = true;
+    return r;
+}
+
+/* Those of a topic come together. */
+static void add_offset(struct call *c, struct fetch_request *r, const struct model_offset *o)
+{
+    struct fetch_request_topic *t =
+        r->topics.count == 0 ? NULL : &r->topics.items[r->topics.count - 1];
+    if (t == NULL || !wire_str_is(t->topic, o->topic)) {
+        t = &r->topics.items[r->topics.count++];
+        t->topic = wire_str(arena_strdup(&c->arena, o->topic));
+        t->partitions.items = arena_array(&c->arena, MOST_RECORDS, sizeof *t->partitions.items);
+    }
+    struct fetch_request_partition *to = &t->partitions.items[t->partitions.count++];
+    wire_struct_defaults(&wire_struct_fetch_request_partition, to);
+    to->partition = o->partition;
+    to->fetch_offset = o->committed;
+    to->partition_max_bytes = RECORD_BYTES;
+}
+
+static void ask_of_group(struct poll *p, const struct model_group *g, int32_t broker)
+{
+    struct call *c = NULL;
+    struct fetch_request *r = NULL;
+    int count = 0;
+    for (int i = 0; i < g->offset_count && count < MOST_RECORDS; i++) {
+        const struct model_offset *o = &g->offsets[i];
+        const struct model_partition *part = model_find_partition(p->draft, o->topic, o->partition);
+        if (part == NULL || part->leader != broker || !is_riddle(o, part)) {
+            continue;
+        }
+        if (c == NULL) {
+            c = poll_call_new(p, broker, "Fetch", MODEL_MEMBERS, got_records);
+            r = new_fetch(c, MOST_RECORDS);
+        }
+        add_offset(c, r, o);
+        count++;
+    }
+    if (c != NULL) {
+        poll_call_send(c, WIRE_FETCH, 4, BY_NAME_MAX, r);
+    }
+}
+
+/* Of the one group that is looked at: of many it would be many records. */
+void poll_ask_records(struct poll *p)
+{
+    const struct model_group *g =
+        p->want.group_count == 1 ? model_find_group(p->draft, p->want.groups[0].name) : NULL;
+    for (int i = 0; g != NULL && i < p->draft->broker_count; i++) {
+        int32_t id = p->draft->brokers[i].id;
+        if (p->draft->brokers[i].alive && !poll_owes(p, id)) {
+            ask_of_group(p, g, id);
+        }
+    }
+}

@@ -1,0 +1,564 @@
+/* What each stage asks, and what is done with the answers. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
+#include "console/model/clock.h"
+#include "console/cluster/poller_internal.h"
+
+enum { GROUPS_PER_REQUEST = 100, NO_MAX = 32767 };
+enum { AS_CONSUMER = -1, AS_REPLICA = -2 }; /* ListOffsets.ReplicaId */
+enum { AT_END = -1, AT_START = -2 };        /* ListOffsets.Timestamp */
+enum { READ_COMMITTED = 1 };                /* ListOffsets.IsolationLevel */
+
+/* ---- the cluster -------------------------------------------------------------------------------
+ */
+
+static void got_metadata(struct call *c, const void *response)
+{
+    const struct metadata_response *r = response;
+    struct poll *p = c->poll;
+    if (c->round != p->round || c->stage != p->stage) {
+        return; /* another broker has told something newer */
+    }
+    mem_free(p->failing[MODEL_CLUSTER]);
+    p->failing[MODEL_CLUSTER] = NULL;
+    p->trouble[0] = '\0';
+    learn_metadata(p->draft, r, clock_ms());
+}
+
+static void got_cluster(struct call *c, const void *response)
+{
+    learn_cluster(c->poll->draft, response);
+}
+
+static void ask_cluster(struct poll *p)
+{
+    int32_t active;
+    if (asker_at_controllers(p->ask, &active)) {
+        poll_ask_controllers(p);
+        return;
+    }
+    struct call *c = poll_call_new(p, ANY_BROKER, "Metadata", MODEL_CLUSTER, got_metadata);
+    struct metadata_request *m = arena_alloc(&c->arena, sizeof *m);
+    wire_defaults(&wire_metadata_request, m);
+    m->topics.count = -1; /* all */
+    m->allow_auto_topic_creation = false;
+    poll_call_send(c, WIRE_METADATA, 7, NO_MAX, m);
+}
+
+/* Fenced brokers are listed from v2 on only. */
+static void ask_fenced(struct poll *p)
+{
+    struct call *c = poll_call_new(p, ANY_BROKER, "DescribeCluster", MODEL_CLUSTER, got_cluster);
+    struct describe_cluster_request *r = arena_alloc(&c->arena, sizeof *r);
+    wire_defaults(&wire_describe_cluster_request, r);
+    r->include_fenced_brokers = true;
+    c->optional = true;
+    poll_call_send(c, WIRE_DESCRIBE_CLUSTER, 2, NO_MAX, r);
+}
+
+/* ---- offsets -----------------------------------------------------------------------------------
+ */
+
+static void got_offsets(struct call *c, const void *response)
+{
+    learn_offsets(c->poll->draft, c->kind, c->broker, response, clock_ms());
+}
+
+static void ask_offsets(struct poll *p, const struct batches *b, enum learn_offset kind)
+{
+    for (size_t i = 0; i < b->count; i++) {
+        const struct model_broker *broker = model_find_broker(p->draft, b->requests[i].broker);
+        if (broker == NULL || !broker->alive || poll_owes(p, broker->id)) {
+            continue; /* nobody to ask: the last sample stays, with its age */
+        }
+        struct call *c = poll_call_new(p, broker->id, "ListOffsets", MODEL_OFFSETS, got_offsets);
+        c->kind = kind;
+        int32_t as = kind == LEARN_REPLICA_END ? AS_REPLICA : AS_CONSUMER;
+        int64_t at = kind == LEARN_LOG_START ? AT_START : AT_END;
+        struct list_offsets_request *r = batch_request_of(b, i, as, at, &c->arena);
+        r->isolation_level = kind == LEARN_STABLE ? READ_COMMITTED : 0;
+        poll_call_send(c, WIRE_LIST_OFFSETS, kind == LEARN_STABLE ? 2 : 1, NO_MAX, r);
+    }
+}
+
+static void got_found(struct call *c, const void *response)
+{
+    learn_found(c->poll->draft, c->at_ms, response);
+}
+
+/* The first records since a moment that somebody has named. */
+static void ask_found(struct poll *p, const struct batches *b)
+{
+    for (size_t i = 0; p->want.at_ms != 0 && i < b->count; i++) {
+        struct call *c =
+            poll_call_new(p, b->requests[i].broker, "ListOffsets", MODEL_OFFSETS, got_found);
+        c->at_ms = p->want.at_ms;
+        poll_call_send(c, WIRE_LIST_OFFSETS, 1, NO_MAX,
+                       batch_request_of(b, i, AS_CONSUMER, c->at_ms, &c->arena));
+    }
+}
+
+static int by_name(const void *a, const void *b)
+{
+    const struct poll_name *x = a;
+    const struct poll_name *y = b;
+    int names = strcmp(x->name, y->name);
+    return names != 0 ? names : (x->number > y->number) - (x->number < y->number);
+}
+
+static void add_replicas(struct batches *b, const struct model_partition *part, bool leaders)
+{
+    for (int i = 0; i < part->replica_count; i++) {
+        if ((part->replicas[i].broker == part->leader) == leaders) {
+            batch_add(b, part->replicas[i].broker, part->topic->name, part->partition);
+        }
+    }
+}
+
+/* The wanted partitions' leaders, or their followers. */
+static void gather(struct poll *p, struct batches *b, bool leaders)
+{
+    if (p->want.everything) {
+        for (int i = 0; i < p->draft->topic_count; i++) {
+            for (int j = 0; j < p->draft->topics[i].partition_count; j++) {
+                add_replicas(b, &p->draft->topics[i].partitions[j], leaders);
+            }
+        }
+        return;
+    }
+    if (p->want.partition_count > 1) {
+        qsort(p->want.partitions, (size_t)p->want.partition_count, sizeof *p->want.partitions,
+              by_name);
+    }
+    for (int i = 0; i < p->want.partition_count; i++) {
+        const struct poll_name *n = &p->want.partitions[i];
+        if (i > 0 && by_name(n, n - 1) == 0) {
+            continue;
+        }
+        const struct model_partition *part =
+            model_find_partition(p->draft, n->name, (int32_t)n->number);
+        if (part != NULL) {
+            add_replicas(b, part, leaders);
+        }
+    }
+}
+
+static void ask_followers(struct poll *p)
+{
+    struct batches b = {0};
+    gather(p, &b, false);
+    ask_offsets(p, &b, LEARN_REPLICA_END);
+    batch_free(&b);
+}
+
+/* After gather(), which sorts. */
+static bool partition_is_wanted(const struct poll *p, const struct model_partition *part)
+{
+    union {
+        const char *borrowed;
+        char *name; /* for the comparison alone */
+    } u = {.borrowed = part->topic->name};
+    struct poll_name key = {u.name, part->partition};
+    return p->want.partition_count > 0 &&
+           bsearch(&key, p->want.partitions, (size_t)p->want.partition_count, sizeof key,
+                   by_name) != NULL;
+}
+
+/* The next partitions in turn, but for those that were asked about: where their logs end. */
+static void ask_in_turn(struct poll *p)
+{
+    struct batches b = {0};
+    size_t total = 0;
+    size_t at = 0;
+    for (int i = 0; i < p->draft->topic_count; i++) {
+        total += (size_t)p->draft->topics[i].partition_count;
+    }
+    size_t from = p->partition_turn < total ? p->partition_turn : 0;
+    size_t to = from + POLL_TURN_PARTITIONS;
+    for (int i = 0; i < p->draft->topic_count; i++) {
+        const struct model_topic *t = &p->draft->topics[i];
+        for (int j = 0; j < t->partition_count; j++, at++) {
+            if (at >= from && at < to && !partition_is_wanted(p, &t->partitions[j])) {
+                add_replicas(&b, &t->partitions[j], true);
+            }
+        }
+    }
+    p->partition_turn = to < total ? to : 0;
+    ask_offsets(p, &b, LEARN_HIGH_WATERMARK);
+    batch_free(&b);
+}
+
+static void ask_leaders(struct poll *p)
+{
+    struct batches b = {0};
+    gather(p, &b, true);
+    ask_offsets(p, &b, LEARN_REPLICA_END);
+    ask_offsets(p, &b, LEARN_HIGH_WATERMARK);
+    ask_offsets(p, &b, LEARN_STABLE);
+    ask_offsets(p, &b, LEARN_LOG_START);
+    batch_free(&b);
+}
+
+/* ---- quorum, moves -----------------------------------------------------------------------------
+ */
+
+static void got_quorum(struct call *c, const void *response)
+{
+    learn_quorum(c->poll->draft, response, clock_ms());
+}
+
+static void ask_quorum(struct poll *p)
+{
+    int32_t leader; /* brokers pass it on to him, controllers do not */
+    int32_t whom = asker_at_controllers(p->ask, &leader) && leader >= 0 ? leader : ANY_BROKER;
+    struct call *c = poll_call_new(p, whom, "DescribeQuorum", MODEL_QUORUM, got_quorum);
+    struct describe_quorum_request *r = arena_alloc(&c->arena, sizeof *r);
+    wire_defaults(&wire_describe_quorum_request, r);
+    r->topics.items = arena_array(&c->arena, 1, sizeof *r->topics.items);
+    r->topics.count = 1;
+    r->topics.items[0].topic_name = wire_str("__cluster_metadata");
+    r->topics.items[0].partitions.items =
+        arena_array(&c->arena, 1, sizeof *r->topics.items[0].partitions.items);
+    r->topics.items[0].partitions.count = 1;
+    poll_call_send(c, WIRE_DESCRIBE_QUORUM, 0, NO_MAX, r);
+}
+
+static void got_moves(struct call *c, const void *response)
+{
+    learn_moves(c->poll->draft, response, clock_ms());
+}
+
+static void ask_moves(struct poll *p)
+{
+    struct call *c =
+        poll_call_new(p, ANY_BROKER, "ListPartitionReassignments", MODEL_MOVES, got_moves);
+    struct list_partition_reassignments_request *r = arena_alloc(&c->arena, sizeof *r);
+    wire_defaults(&wire_list_partition_reassignments_request, r);
+    r->topics.count = -1; /* all */
+    c->optional = true;
+    poll_call_send(c, WIRE_LIST_PARTITION_REASSIGNMENTS, 0, NO_MAX, r);
+}
+
+/* ---- groups ------------------------------------------------------------------------------------
+ */
+
+static void got_listing(struct call *c, const void *response)
+{
+    const struct list_groups_response *r = response;
+    struct poll *p = c->poll;
+    if (c->round != p->round || c->stage != p->stage) {
+        return; /* the list of that round is made */
+    }
+    if (r->error_code == KAFKA_NONE) {
+        learn_listed(&p->listing, c->broker, r);
+        *MEM_PUSH(p->listed, p->listed_count, p->listed_capacity) = c->broker;
+    } else {
+        learn_part(p->draft, MODEL_GROUPS, "ListGroups", r->error_code, clock_ms());
+        poll_keep_refusal(c);
+    }
+}
+
+static void ask_listings(struct poll *p)
+{
+    for (int i = 0; i < p->draft->broker_count; i++) {
+        int32_t id = p->draft->brokers[i].id;
+        if (p->draft->brokers[i].alive && !poll_owes(p, id)) {
+            struct call *c = poll_call_new(p, id, "ListGroups", MODEL_GROUPS, got_listing);
+            struct list_groups_request *r = arena_alloc(&c->arena, sizeof *r);
+            wire_defaults(&wire_list_groups_request, r);
+            poll_call_send(c, WIRE_LIST_GROUPS, 0, NO_MAX, r);
+        }
+    }
+}
+
+static bool has_listed(void *ctx, int32_t broker)
+{
+    const struct poll *p = ctx;
+    const struct model_broker *b = model_find_broker(p->draft, broker);
+    for (size_t i = 0; i < p->listed_count; i++) {
+        if (p->listed[i] == broker) {
+            return true;
+        }
+    }
+    return b == NULL; /* a broker that is no more has no groups */
+}
+
+/* Groups may be there, and in no list: those of a broker that does not answer, and those that
+ * nobody coordinates because what they committed has no leader. */
+static void note_unlisted(struct poll *p)
+{
+    const struct model_topic *t = model_find_topic(p->draft, "__consumer_offsets");
+    char text[96] = "";
+    for (int i = 0; t != NULL && i < t->partition_count && text[0] == '\0'; i++) {
+        if (t->partitions[i].leader == MODEL_NO_BROKER) {
+            snprintf(text, sizeof text, "ListGroups: %s-%d is offline, and its groups with it",
+                     t->name, (int)t->partitions[i].partition);
+        }
+    }
+    for (int i = 0; i < p->draft->broker_count && text[0] == '\0'; i++) {
+        const struct model_broker *b = &p->draft->brokers[i];
+        if (b->alive && !has_listed(p, b->id)) {
+            snprintf(text, sizeof text, "ListGroups, broker %d: no answer in time", (int)b->id);
+        }
+    }
+    if (text[0] != '\0' && p->failing[MODEL_GROUPS] == NULL) {
+        p->failing[MODEL_GROUPS] = mem_strdup(text);
+    }
+}
+
+static void got_members(struct call *c, const void *response)
+{
+    learn_members(c->poll->draft, response, clock_ms());
+    learn_part(c->poll->draft, MODEL_MEMBERS, "DescribeGroups", KAFKA_NONE, clock_ms());
+}
+
+static void got_consumers(struct call *c, const void *response)
+{
+    learn_consumers(c->poll->draft, response, clock_ms());
+    learn_part(c->poll->draft, MODEL_MEMBERS, "ConsumerGroupDescribe", KAFKA_NONE, clock_ms());
+}
+
+static void got_committed(struct call *c, const void *response)
+{
+    learn_committed(c->poll->draft, response, clock_ms());
+}
+
+struct names {
+    const char *items[GROUPS_PER_REQUEST];
+    int count;
+};
+
+/* Copies in the call's arena; also as what the call is about. */
+static struct wire_str *copy_names(struct call *c, const struct names *names)
+{
+    const char **copy = arena_array(&c->arena, (size_t)names->count + 1, sizeof *copy);
+    struct wire_str *texts = arena_array(&c->arena, (size_t)names->count + 1, sizeof *texts);
+    for (int i = 0; i < names->count; i++) {
+        copy[i] = arena_strdup(&c->arena, names->items[i]);
+        texts[i] = wire_str(copy[i]);
+    }
+    c->groups = copy;
+    return texts;
+}
+
+static void send_members(struct poll *p, int32_t broker, const struct names *names)
+{
+    struct call *c = poll_call_new(p, broker, "DescribeGroups", MODEL_MEMBERS, got_members);
+    struct describe_groups_request *r = arena_alloc(&c->arena, sizeof *r);
+    wire_defaults(&wire_describe_groups_request, r);
+    r->groups.items = copy_names(c, names);
+    r->groups.count = names->count;
+    poll_call_send(c, WIRE_DESCRIBE_GROUPS, 0, NO_MAX, r);
+}
+
+static void send_consumers(struct poll *p, int32_t broker, const struct names *names)
+{
+    struct call *c =
+        poll_call_new(p, broker, "ConsumerGroupDescribe", MODEL_MEMBERS, got_consumers);
+    struct consumer_group_describe_request *r = arena_alloc(&c->arena, sizeof *r);
+    wire_defaults(&wire_consumer_group_describe_request, r);
+    r->group_ids.items = copy_names(c, names);
+    r->group_ids.count = names->count;
+    poll_call_send(c, WIRE_CONSUMER_GROUP_DESCRIBE, 0, NO_MAX, r);
+}
+
+static void send_committed(struct poll *p, int32_t broker, const struct names *names)
+{
+    struct call *c = poll_call_new(p, broker, "OffsetFetch", MODEL_MEMBERS, got_committed);
+    struct offset_fetch_request *r = arena_alloc(&c->arena, sizeof *r);
+    wire_defaults(&wire_offset_fetch_request, r);
+    const struct wire_str *texts = copy_names(c, names);
+    r->groups.items = arena_array(&c->arena, (size_t)names->count, sizeof *r->groups.items);
+    r->groups.count = names->count;
+    for (int i = 0; i < names->count; i++) {
+        r->groups.items[i].group_id = texts[i];
+        r->groups.items[i].member_id = WIRE_STR_NULL;
+        r->groups.items[i].member_epoch = -1;
+        r->groups.items[i].topics.count = -1; /* all that have a commit */
+    }
+    poll_call_send(c, WIRE_OFFSET_FETCH, 8, NO_MAX, r);
+}
+
+static void take_turns(struct poll *p)
+{
+    size_t count = (size_t)p->draft->group_count;
+    p->group_turn = p->group_turn_end < count ? p->group_turn_end : 0;
+    p->group_turn_end = p->group_turn + (count + POLL_TURN_ROUNDS - 1) / POLL_TURN_ROUNDS;
+}
+
+/* Somebody looks at it, or it is its turn. */
+static bool is_wanted(const struct poll *p, const struct model_group *g)
+{
+    size_t place = (size_t)(g - p->draft->groups);
+    if (p->want.everything || (place >= p->group_turn && place < p->group_turn_end)) {
+        return true;
+    }
+    for (int i = 0; i < p->want.group_count; i++) {
+        if (strcmp(p->want.groups[i].name, g->group) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void send_names(struct poll *p, int32_t broker, struct names *all,
+                       void (*send)(struct poll *p, int32_t broker, const struct names *names))
+{
+    if (all->count > 0) {
+        send(p, broker, all);
+    }
+    all->count = 0;
+}
+
+/* Members of the consumers' new protocol (KIP-848) are told by an API of their own. */
+static void ask_coordinator(struct poll *p, int32_t broker)
+{
+    struct names all = {.count = 0};
+    struct names classic = {.count = 0};
+    struct names consumers = {.count = 0};
+    for (int i = 0; i < p->draft->group_count; i++) {
+        const struct model_group *g = &p->draft->groups[i];
+        if (g->coordinator == broker && is_wanted(p, g)) {
+            struct names *its = model_group_is_consumer(g) ? &consumers : &classic;
+            its->items[its->count++] = g->group;
+            all.items[all.count++] = g->group;
+        }
+        if (all.count == GROUPS_PER_REQUEST || i + 1 == p->draft->group_count) {
+            send_names(p, broker, &classic, send_members);
+            send_names(p, broker, &consumers, send_consumers);
+            send_names(p, broker, &all, send_committed);
+        }
+    }
+}
+
+static void ask_groups(struct poll *p)
+{
+    for (int i = 0; i < p->draft->broker_count; i++) {
+        if (p->draft->brokers[i].alive && !poll_owes(p, p->draft->brokers[i].id)) {
+            ask_coordinator(p, p->draft->brokers[i].id);
+        }
+    }
+}
+
+/* The ends of what the wanted groups have committed, each partition once; and where the logs begin,
+ * which is the earliest that a group can be set back to. */
+static void ask_group_ends(struct poll *p)
+{
+    struct poll_name *names = NULL;
+    size_t count = 0;
+    size_t capacity = 0;
+    struct batches b = {0};
+    for (int i = 0; i < p->draft->group_count; i++) {
+        const struct model_group *g = &p->draft->groups[i];
+        for (int j = 0; is_wanted(p, g) && j < g->offset_count; j++) {
+            const struct model_partition *part =
+                model_find_partition(p->draft, g->offsets[j].topic, g->offsets[j].partition);
+            if (part != NULL && part->leader != MODEL_NO_BROKER) {
+                struct poll_name *n = MEM_PUSH(names, count, capacity);
+                *n = (struct poll_name){mem_strdup(part->topic->name), part->partition};
+            }
+        }
+    }
+    if (count > 1) {
+        qsort(names, count, sizeof *names, by_name);
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (i == 0 || by_name(&names[i], &names[i - 1]) != 0) {
+            const struct model_partition *part =
+                model_find_partition(p->draft, names[i].name, (int32_t)names[i].number);
+            batch_add(&b, part->leader, part->topic->name, part->partition);
+        }
+    }
+    ask_offsets(p, &b, LEARN_LOG_START);
+    ask_found(p, &b);
+    ask_offsets(p, &b, LEARN_STABLE);
+    ask_offsets(p, &b, LEARN_HIGH_WATERMARK);
+    batch_free(&b);
+    for (size_t i = 0; i < count; i++) {
+        mem_free(names[i].name);
+    }
+    mem_free(names);
+}
+
+/* ---- stages ------------------------------------------------------------------------------------
+ */
+
+static void begin_followers(struct poll *p)
+{
+    int32_t active;
+    if (poll_wants(p, MODEL_CLUSTER) && !asker_at_controllers(p->ask, &active)) {
+        ask_fenced(p);
+        if (p->cluster_asked_ms == p->round_began_ms) {
+            ask_moves(p); /* beside the ISR, which it explains (learn_moves) */
+        }
+    }
+    if (poll_wants(p, MODEL_OFFSETS)) {
+        ask_followers(p);
+        poll_ask_eligible(p);
+    }
+    if (poll_wants(p, MODEL_CONFIGS)) {
+        poll_ask_configs(p);
+    }
+    if (poll_wants(p, MODEL_SETTINGS)) {
+        poll_ask_settings(p);
+    }
+    if (poll_wants(p, MODEL_LOG_DIRS)) {
+        poll_ask_log_dirs(p);
+        poll_ask_moving(p);
+    }
+    if (poll_wants(p, MODEL_QUORUM)) {
+        ask_quorum(p);
+    }
+    if (poll_wants(p, MODEL_GROUPS)) {
+        ask_listings(p);
+    }
+}
+
+static void begin_leaders(struct poll *p)
+{
+    if (poll_wants(p, MODEL_GROUPS) && p->listed_count > 0) {
+        learn_groups(p->draft, &p->listing, has_listed, p, clock_ms());
+    }
+    if (poll_wants(p, MODEL_GROUPS)) {
+        note_unlisted(p);
+    }
+    if (poll_wants(p, MODEL_OFFSETS)) {
+        ask_leaders(p);
+    }
+    if (poll_wants(p, MODEL_OFFSETS) && !p->want.everything) {
+        ask_in_turn(p);
+    }
+    if (poll_wants(p, MODEL_MEMBERS)) {
+        take_turns(p);
+        ask_groups(p);
+    }
+}
+
+void poll_stage_begin(struct poll *p, enum stage stage)
+{
+    switch (stage) {
+    case STAGE_CLUSTER:
+        ask_cluster(p);
+        break;
+    case STAGE_FOLLOWERS:
+        begin_followers(p);
+        break;
+    case STAGE_LEADERS:
+        begin_leaders(p);
+        break;
+    case STAGE_GROUP_ENDS:
+        if (poll_wants(p, MODEL_MEMBERS)) {
+            ask_group_ends(p);
+            poll_ask_records(p);
+        }
+        break;
+    case STAGE_IDLE:
+    case STAGE_COUNT:
+        UNREACHABLE("no such stage");
+    }
+}

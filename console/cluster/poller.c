@@ -1,0 +1,556 @@
+/* Rounds, timers and snapshots.
+ *
+ * Happy path: the round timer starts a round; each stage sends its calls; when the last one is
+ * answered, or the stage timer says enough, what was learnt is handed out and the next stage
+ * begins; after the last the round timer is set anew. Failure modes: nobody answers the first stage
+ * (the round ends with the reason); one broker does not answer (the stage goes on without it; its
+ * late answer is still read); the owner goes away in the middle (poll_free drops the calls). */
+#include "console/cluster/poller.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "console/model/clock.h"
+#include "console/cluster/poller_internal.h"
+
+/* ---- what is wanted ----------------------------------------------------------------------------
+ */
+
+static void add_name(struct poll_name **names, int *count, const char *name, int64_t number)
+{
+    *names = mem_realloc(*names, (size_t)(*count + 1) * sizeof **names);
+    (*names)[(*count)++] = (struct poll_name){mem_strdup(name), number};
+}
+
+void poll_want_add_partition(struct poll_want *w, const char *topic, int32_t partition)
+{
+    add_name(&w->partitions, &w->partition_count, topic, partition);
+}
+
+void poll_want_add_group(struct poll_want *w, const char *group)
+{
+    add_name(&w->groups, &w->group_count, group, 0);
+}
+
+void poll_want_add_settings(struct poll_want *w, const char *topic, int32_t broker)
+{
+    const char *name = topic == NULL ? "" : topic;
+    /* A row and a change of it want the same, and a broker refuses what is named twice. */
+    for (int i = 0; i < w->setting_count; i++) {
+        if (w->settings[i].number == broker && strcmp(w->settings[i].name, name) == 0) {
+            return;
+        }
+    }
+    add_name(&w->settings, &w->setting_count, name, broker);
+}
+
+void poll_want_free(struct poll_want *w)
+{
+    for (int i = 0; i < w->setting_count; i++) {
+        mem_free(w->settings[i].name);
+    }
+    mem_free(w->settings);
+    for (int i = 0; i < w->partition_count; i++) {
+        mem_free(w->partitions[i].name);
+    }
+    for (int i = 0; i < w->group_count; i++) {
+        mem_free(w->groups[i].name);
+    }
+    mem_free(w->partitions);
+    mem_free(w->groups);
+    memset(w, 0, sizeof *w);
+}
+
+bool poll_wants(const struct poll *p, enum model_part_id part)
+{
+    return (p->want.parts >> part & 1) != 0;
+}
+
+/* ---- rounds ------------------------------------------------------------------------------------
+ */
+
+static void start_round(struct poll *p);
+
+static void on_round_timer(uv_timer_t *timer)
+{
+    struct poll *p = timer->data;
+    start_round(p);
+}
+
+static void note_sent(struct poll *p, int32_t broker)
+{
+    size_t i = 0;
+    p->sent++;
+    while (i < p->sent_to_count && p->sent_to[i].broker != broker) {
+        i++;
+    }
+    if (i == p->sent_to_count) {
+        *MEM_PUSH(p->sent_to, p->sent_to_count, p->sent_to_capacity) =
+            (struct poll_sent){broker, 0};
+    }
+    p->sent_to[i].count++;
+}
+
+/* How long the last round has to count for, so that no broker was asked more often than it may be.
+ */
+static uint64_t fair_gap(const struct poll *p)
+{
+    int64_t any = 0;
+    int64_t most = 0;
+    for (size_t i = 0; i < p->sent_to_count; i++) {
+        int64_t count = p->sent_to[i].count;
+        any = p->sent_to[i].broker == ANY_BROKER ? count : any;
+        most = p->sent_to[i].broker != ANY_BROKER && count > most ? count : most;
+    }
+    return (uint64_t)((most + any) * 1000 / POLL_MOST_PER_S);
+}
+
+static void schedule(struct poll *p)
+{
+    bool waits = p->paused || (p->on_demand && p->round > 0);
+    if (p->stage != STAGE_IDLE || (waits && !p->again)) {
+        return;
+    }
+    uint64_t now = uv_now(p->loop);
+    uint64_t gap = p->on_demand ? 0 : p->again ? POLL_MIN_GAP_MS : (uint64_t)p->interval_ms;
+    gap = p->silent_rounds == 1 && gap > POLL_DOUBT_MS ? POLL_DOUBT_MS : gap;
+    gap = !p->on_demand && gap < fair_gap(p) ? fair_gap(p) : gap;
+    uint64_t due = p->round == 0 ? now : p->round_began_ms + gap;
+    uv_timer_start(&p->round_timer, on_round_timer, due > now ? due - now : 0, 0);
+}
+
+static void publish(struct poll *p)
+{
+    for (int i = 0; i < MODEL_PART_COUNT; i++) {
+        if (p->failing[i] != NULL) {
+            p->draft->parts[i].error = arena_strdup(&p->draft->arena, p->failing[i]);
+            bool refused = (p->refused >> i & 1) != 0 || p->draft->parts[i].state == MODEL_REFUSED;
+            p->draft->parts[i].state = refused ? MODEL_REFUSED : MODEL_FAILED;
+        }
+    }
+    struct model *done = p->draft;
+    model_derive(done);
+    if (p->stage == STAGE_COUNT) {
+        history_note(p->history, done);
+    }
+    model_freeze(done);
+    if (p->stage == STAGE_COUNT) {
+        history_keep(p->history, done);
+    }
+    /* Who is told lets go of the one before first: there are never three of them. Meanwhile the
+     * draft is read only. */
+    p->events->updated(p->ctx, done);
+    p->draft = model_copy(done);
+    model_unref(done);
+}
+
+/* Nobody has told of the cluster. Once may be a hiccup, unless it took long; after that what was
+ * known is handed out again, as old as it is, so that nobody takes it for how things are. */
+static void note_silence(struct poll *p)
+{
+    bool took_long = uv_now(p->loop) - p->round_began_ms >= POLL_REQUEST_MS;
+    p->silent_rounds++;
+    if (p->draft->taken_ms != 0 && (p->silent_rounds > 1 || took_long)) {
+        p->draft->unanswered_ms = clock_ms();
+        p->draft->unanswered = arena_strdup(&p->draft->arena, p->trouble);
+        publish(p);
+    }
+}
+
+static void end_round(struct poll *p)
+{
+    p->stage = STAGE_IDLE;
+    uv_timer_stop(&p->stage_timer);
+    p->events->ended(p->ctx, p->trouble);
+    schedule(p);
+}
+
+static void next_stage(struct poll *p);
+
+static void on_stage_timer(uv_timer_t *timer)
+{
+    struct poll *p = timer->data;
+    if (p->stage == STAGE_CLUSTER && !p->asked_another) {
+        p->asked_another = true;
+        poll_stage_begin(p, STAGE_CLUSTER);
+        uv_timer_start(&p->stage_timer, on_stage_timer, POLL_REQUEST_MS, 0);
+        return;
+    }
+    if (p->stage == STAGE_CLUSTER && p->failing[MODEL_CLUSTER] == NULL) {
+        snprintf(p->trouble, sizeof p->trouble, "no broker answers in time");
+        p->failing[MODEL_CLUSTER] = mem_strdup(p->trouble);
+    }
+    poll_note_late(p);
+    next_stage(p);
+}
+
+static bool cluster_was_read(const struct poll *p)
+{
+    return p->draft->parts[MODEL_CLUSTER].state == MODEL_READ && p->failing[MODEL_CLUSTER] == NULL;
+}
+
+static void next_stage(struct poll *p)
+{
+    uv_timer_stop(&p->stage_timer);
+    if (p->stage == STAGE_CLUSTER && !cluster_was_read(p) && !poll_controllers_told(p)) {
+        struct err_text every;
+        if (asker_unreachable(p->ask, &every)) {
+            snprintf(p->trouble, sizeof p->trouble, "%s", every.text);
+        } else if (p->trouble[0] == '\0') {
+            const char *why = p->draft->parts[MODEL_CLUSTER].error;
+            snprintf(p->trouble, sizeof p->trouble, "%s", why != NULL ? why : "no broker answers");
+        }
+        note_silence(p);
+        end_round(p);
+        return;
+    }
+    p->silent_rounds = 0;
+    /* Handed out at the end; at the very first, and when somebody waits, what is known so far too.
+     */
+    bool awaited = p->round == 1 || p->eager;
+    if (p->stage == STAGE_CLUSTER && awaited) {
+        publish(p);
+    }
+    while (++p->stage < STAGE_COUNT) {
+        p->outstanding = 0;
+        poll_stage_begin(p, p->stage);
+        if (p->outstanding > 0 && p->stage == STAGE_GROUP_ENDS && awaited) {
+            publish(p); /* what the leaders told */
+        }
+        if (p->outstanding > 0) {
+            uv_timer_start(&p->stage_timer, on_stage_timer, (uint64_t)p->stage_ms, 0);
+            return;
+        }
+    }
+    publish(p);
+    end_round(p);
+}
+
+static bool same_settings(const struct poll_want *a, const struct poll_want *b)
+{
+    if (a->setting_count != b->setting_count || a->broker_settings != b->broker_settings ||
+        a->topic_settings != b->topic_settings) {
+        return false;
+    }
+    for (int i = 0; i < a->setting_count; i++) {
+        if (a->settings[i].number != b->settings[i].number ||
+            strcmp(a->settings[i].name, b->settings[i].name) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* What was learnt of the cluster counts longer, the more of it there is. */
+static bool cluster_is_due(const struct poll *p)
+{
+    int64_t wait_ms = 0;
+    for (int i = 0; i < p->draft->topic_count; i++) {
+        wait_ms += p->draft->topics[i].partition_count;
+    }
+    wait_ms /= POLL_PARTITIONS_PER_MS;
+    wait_ms = wait_ms > POLL_CLUSTER_MS ? POLL_CLUSTER_MS : wait_ms;
+    return p->eager || p->silent_rounds > 0 || !cluster_was_read(p) ||
+           p->round_began_ms - p->cluster_asked_ms >= (uint64_t)wait_ms;
+}
+
+static void start_round(struct poll *p)
+{
+    ASSERT(p->stage == STAGE_IDLE);
+    if (p->has_next_want) {
+        if (!same_settings(&p->want, &p->next_want)) {
+            p->settings_read_ms = 0; /* somebody looks at something else */
+        }
+        poll_want_free(&p->want);
+        p->want = p->next_want;
+        memset(&p->next_want, 0, sizeof p->next_want);
+        p->has_next_want = false;
+    }
+    for (int i = 0; i < MODEL_PART_COUNT; i++) {
+        mem_free(p->failing[i]);
+        p->failing[i] = NULL;
+    }
+    p->refused = 0;
+    p->trouble[0] = '\0';
+    p->draft->unanswered_ms = 0;
+    p->draft->unanswered = NULL;
+    p->eager = p->again;
+    p->again = false;
+    p->listed_count = 0;
+    learn_listing_free(&p->listing);
+    uint64_t now = uv_now(p->loop);
+    if (p->round > 0 && now > p->round_began_ms && !clock_is_held()) {
+        p->draft->asked_milli = p->sent * 1000000 / (int64_t)(now - p->round_began_ms);
+    }
+    p->sent = 0;
+    p->sent_to_count = 0;
+    p->round++;
+    p->round_began_ms = now;
+    p->stage = STAGE_CLUSTER;
+    p->outstanding = 0;
+    p->asked_another = false;
+    if (!cluster_is_due(p)) {
+        next_stage(p);
+        return;
+    }
+    p->cluster_asked_ms = now;
+    poll_stage_begin(p, STAGE_CLUSTER);
+    uv_timer_start(&p->stage_timer, on_stage_timer, (uint64_t)p->stage_ms, 0);
+}
+
+/* ---- calls -------------------------------------------------------------------------------------
+ */
+
+struct call *poll_call_new(struct poll *p, int32_t broker, const char *what,
+                           enum model_part_id part,
+                           void (*learn)(struct call *c, const void *response))
+{
+    struct arena arena = {0};
+    struct call *c = arena_alloc(&arena, sizeof *c);
+    c->arena = arena;
+    c->poll = p;
+    c->round = p->round;
+    c->stage = p->stage;
+    c->asked_ms = clock_ms();
+    c->broker = broker;
+    c->what = what;
+    c->part = part;
+    c->learn = learn;
+    list_push(&p->calls, &c->link);
+    return c;
+}
+
+static void call_free(struct call *c)
+{
+    struct arena arena = c->arena;
+    list_remove(&c->link);
+    arena_free(&arena);
+}
+
+static void note_failure(struct call *c, const char *why)
+{
+    struct poll *p = c->poll;
+    char text[CALL_BLAME_BYTES];
+    bool passed = c->part == MODEL_CLUSTER && (c->round != p->round || c->stage != p->stage);
+    if (c->optional || passed) {
+        return; /* not worth it, or another broker told */
+    }
+    poll_call_blame(c, why, text);
+    if (c->round != p->round) {
+        poll_note_unanswered(c, text);
+        return;
+    }
+    if (c->part == MODEL_CLUSTER) {
+        snprintf(p->trouble, sizeof p->trouble, "%s", why);
+    }
+    if (p->failing[c->part] == NULL) {
+        p->failing[c->part] = mem_strdup(text);
+    }
+    for (int i = 0; c->groups != NULL && c->groups[i] != NULL; i++) {
+        learn_group_failed(p->draft, c->groups[i], text);
+    }
+}
+
+static void on_answer(void *ctx, const struct client_answer *answer)
+{
+    struct call *c = ctx;
+    struct poll *p = c->poll;
+    bool counts = c->waited && c->round == p->round && c->stage == p->stage;
+    bool told = answer->error == ERR_NONE && c->stage == STAGE_CLUSTER;
+    int32_t active;
+    learn_silence(p->draft, c->broker, answer->error, clock_ms());
+    if (answer->error == ERR_NONE) {
+        poll_forget_late(p, c->broker);
+        c->learn(c, answer->response);
+    } else if (counts && p->stage == STAGE_CLUSTER && answer->error == ERR_UNSUPPORTED &&
+               asker_at_controllers(p->ask, &active)) {
+        poll_ask_controllers(p); /* now it is known */
+    } else if (answer->error == ERR_UNSUPPORTED &&
+               (c->part == MODEL_QUORUM || c->part == MODEL_MOVES)) {
+        /* Older clusters have none: that is no failure, and the verdict does not wait for it. */
+        p->draft->parts[c->part].error =
+            arena_printf(&p->draft->arena, "%s: %s", c->what, answer->why);
+    } else {
+        note_failure(c, answer->why);
+    }
+    call_free(c);
+    ASSERT(!counts || p->outstanding > 0);
+    if (counts && (--p->outstanding == 0 || told)) {
+        next_stage(p);
+    }
+}
+
+void poll_call_send(struct call *c, int16_t api_key, int16_t min_version, int16_t max_version,
+                    const void *request)
+{
+    struct client_request r =
+        client_request_of(api_key, request, c->poll->request_ms, on_answer, c);
+    r.min_version = min_version;
+    r.max_version = max_version;
+    c->waited = !poll_is_late(c->poll, c->broker);
+    c->poll->outstanding += c->waited;
+    note_sent(c->poll, c->broker);
+    asker_send(c->poll->ask, c->broker == ANY_BROKER ? cluster_any() : cluster_broker(c->broker),
+               &r);
+}
+
+/* ---- life --------------------------------------------------------------------------------------
+ */
+
+enum err poll_new(struct uv_loop_s *loop, const char *bootstrap, struct way *way, int64_t stage_ms,
+                  int64_t request_ms, const struct poll_events *events, void *ctx,
+                  struct poll **out, struct err_text *text)
+{
+    struct asker *ask = NULL;
+    enum err e = asker_new(loop, bootstrap, way, &ask, text);
+    if (e != ERR_NONE) {
+        return e;
+    }
+    struct poll *p = mem_zalloc(sizeof *p);
+    asker_set_read_only(ask); /* what looks never changes anything */
+    p->loop = loop;
+    p->ask = ask;
+    p->events = events;
+    p->ctx = ctx;
+    p->stage_ms = stage_ms;
+    p->request_ms = request_ms;
+    p->interval_ms = 2000;
+    p->draft = model_new();
+    p->history = history_new();
+    list_init(&p->calls);
+    uv_timer_init(loop, &p->round_timer);
+    uv_timer_init(loop, &p->stage_timer);
+    p->round_timer.data = p;
+    p->stage_timer.data = p;
+    p->open_handles = 2;
+    *out = p;
+    return ERR_NONE;
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    struct poll *p = handle->data;
+    if (--p->open_handles == 0) {
+        mem_free(p);
+    }
+}
+
+void poll_free(struct poll *p)
+{
+    asker_free(p->ask);
+    LIST_FOREACH(node, &p->calls) {
+        call_free(CONTAINER_OF(node, struct call, link));
+    }
+    poll_want_free(&p->want);
+    poll_want_free(&p->next_want);
+    for (int i = 0; i < MODEL_PART_COUNT; i++) {
+        mem_free(p->failing[i]);
+    }
+    learn_listing_free(&p->listing);
+    mem_free(p->listed);
+    mem_free(p->late);
+    mem_free(p->sent_to);
+    model_unref(p->draft);
+    history_free(p->history);
+    uv_close((uv_handle_t *)&p->round_timer, on_closed);
+    uv_close((uv_handle_t *)&p->stage_timer, on_closed);
+}
+
+static bool holds(const struct poll_name *names, int count, const struct poll_name *wanted)
+{
+    for (int i = 0; i < count; i++) {
+        if (names[i].number == wanted->number && strcmp(names[i].name, wanted->name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* It names what the last round did not ask about, and of which nothing is known. */
+static bool wants_unread(const struct poll *p, const struct poll_want *want)
+{
+    for (int i = 0; i < want->partition_count; i++) {
+        const struct poll_name *n = &want->partitions[i];
+        const struct model_partition *part =
+            model_find_partition(p->draft, n->name, (int32_t)n->number);
+        if (part != NULL && part->sampled_ms == 0 &&
+            !holds(p->want.partitions, p->want.partition_count, n)) {
+            return true;
+        }
+    }
+    for (int i = 0; i < want->group_count; i++) {
+        const struct poll_name *n = &want->groups[i];
+        const struct model_group *g = model_find_group(p->draft, n->name);
+        if (g != NULL && g->members_state == MODEL_UNREAD &&
+            !holds(p->want.groups, p->want.group_count, n)) {
+            return true;
+        }
+    }
+    for (int i = 0; i < want->setting_count; i++) {
+        const struct poll_name *n = &want->settings[i];
+        const char *topic = n->name[0] == '\0' ? NULL : n->name;
+        if (model_find_settings(p->draft, topic, (int32_t)n->number) == NULL &&
+            !holds(p->want.settings, p->want.setting_count, n)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void poll_set_want(struct poll *p, struct poll_want *want)
+{
+    if (!p->paused && wants_unread(p, want)) {
+        poll_now(p);
+    }
+    poll_want_free(&p->next_want);
+    p->next_want = *want;
+    memset(want, 0, sizeof *want);
+    p->has_next_want = true;
+    if (p->round == 0) {
+        schedule(p);
+    }
+}
+
+void poll_set_interval(struct poll *p, int64_t interval_ms)
+{
+    ASSERT(interval_ms >= POLL_MIN_GAP_MS);
+    if (interval_ms != p->interval_ms) {
+        p->interval_ms = interval_ms;
+        schedule(p);
+    }
+}
+
+void poll_set_paused(struct poll *p, bool paused)
+{
+    if (paused == p->paused) {
+        return;
+    }
+    p->paused = paused;
+    if (paused) {
+        uv_timer_stop(&p->round_timer);
+    }
+    schedule(p);
+}
+
+void poll_now(struct poll *p)
+{
+    p->again = true;
+    schedule(p);
+}
+
+void poll_on_demand(struct poll *p)
+{
+    p->on_demand = true;
+}
+
+bool poll_is_quiet(const struct poll *p)
+{
+    return p->round > 0 && p->stage == STAGE_IDLE && !p->again;
+}
+
+bool poll_is_refused(const struct poll *p)
+{
+    return asker_refused(p->ask);
+}

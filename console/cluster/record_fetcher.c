@@ -1,0 +1,200 @@
+#include "console/cluster/record_fetcher.h"
+
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
+#include "console/model/model.h"
+#include "console/cluster/admin_client.h"
+
+enum {
+    AT_END = -1,
+    AT_START = -2,
+    BY_NAME_MAX = 12
+}; /* later versions of Fetch name topics by id */
+
+static void finish(struct peek *p)
+{
+    const struct messages *m = p->messages;
+    p->messages = NULL;
+    p->busy = false;
+    arena_free(&p->arena);
+    p->done(p->ctx, m);
+    messages_unref(m);
+}
+
+static void fail(struct peek *p, const char *what, const char *why)
+{
+    p->messages->error = arena_printf(&p->messages->arena, "%s: %s", what, why);
+    finish(p);
+}
+
+static void send(struct peek *p, int16_t api_key, int16_t min_version, int16_t max_version,
+                 const void *body, void (*done)(void *ctx, const struct client_answer *answer))
+{
+    struct client_request r = client_request_of(api_key, body, PEEK_TIMEOUT_MS, done, p);
+    r.min_version = min_version;
+    r.max_version = max_version;
+    asker_send(p->asker, cluster_broker(p->leader), &r);
+}
+
+/* ---- the records --------------------------------------------------------------------------------
+ */
+
+static void fetch(struct peek *p);
+static void find(struct peek *p, int64_t timestamp);
+
+static void take(struct peek *p, const struct fetch_response_partition *from)
+{
+    int64_t before = p->next;
+    p->messages->log_end = from->high_watermark;
+    if (from->log_start_offset >= 0) {
+        p->messages->log_start = from->log_start_offset;
+    }
+    p->next = messages_add(p->messages, from->records.data,
+                           from->records.size > 0 ? (size_t)from->records.size : 0, p->next);
+    bool more = p->next > before && p->next < from->high_watermark && !messages_full(p->messages);
+    if (more && p->messages->error == NULL && ++p->fetches < PEEK_MOST_FETCHES) {
+        fetch(p);
+    } else {
+        finish(p);
+    }
+}
+
+static void got_records(void *ctx, const struct client_answer *answer)
+{
+    struct peek *p = ctx;
+    const struct fetch_response *r = answer->response;
+    if (answer->error != ERR_NONE) {
+        fail(p, "Fetch", answer->why);
+    } else if (r->error_code != KAFKA_NONE) {
+        fail(p, "Fetch", kafka_error_name(r->error_code));
+    } else if (r->responses.count != 1 || r->responses.items[0].partitions.count != 1) {
+        fail(p, "Fetch", "the answer does not name the partition");
+    } else if (r->responses.items[0].partitions.items[0].error_code == KAFKA_OFFSET_OUT_OF_RANGE &&
+               !p->searched) {
+        p->searched = true;
+        find(p, AT_START);
+    } else if (r->responses.items[0].partitions.items[0].error_code != KAFKA_NONE) {
+        fail(p, "Fetch", kafka_error_name(r->responses.items[0].partitions.items[0].error_code));
+    } else {
+        take(p, &r->responses.items[0].partitions.items[0]);
+    }
+}
+
+static void fetch(struct peek *p)
+{
+    arena_free(&p->arena);
+    struct fetch_request *r = arena_alloc(&p->arena, sizeof *r);
+    wire_defaults(&wire_fetch_request, r);
+    r->max_bytes = PEEK_FETCH_BYTES;
+    r->topics.items = arena_array(&p->arena, 1, sizeof *r->topics.items);
+    r->topics.count = 1;
+    r->topics.items[0].topic = wire_str(p->messages->topic);
+    r->topics.items[0].partitions.items =
+        arena_array(&p->arena, 1, sizeof *r->topics.items[0].partitions.items);
+    r->topics.items[0].partitions.count = 1;
+    struct fetch_request_partition *part = r->topics.items[0].partitions.items;
+    wire_struct_defaults(&wire_struct_fetch_request_partition, part);
+    part->partition = p->messages->partition;
+    part->fetch_offset = p->next;
+    part->partition_max_bytes = PEEK_FETCH_BYTES;
+    send(p, WIRE_FETCH, 4, BY_NAME_MAX, r, got_records);
+}
+
+/* ---- where to begin -----------------------------------------------------------------------------
+ */
+
+/* An offset that was named is past the end, or below the start. */
+static void clamp(struct peek *p, int64_t start)
+{
+    struct messages *m = p->messages;
+    m->log_start = start;
+    if (p->next < start) {
+        p->next = start;
+        fetch(p);
+    } else {
+        fail(p, "nothing to show", "the log ends before that offset");
+    }
+}
+
+static void got_offset(void *ctx, const struct client_answer *answer)
+{
+    struct peek *p = ctx;
+    const struct list_offsets_response *r = answer->response;
+    if (answer->error != ERR_NONE) {
+        fail(p, "ListOffsets", answer->why);
+        return;
+    }
+    if (r->topics.count != 1 || r->topics.items[0].partitions.count != 1) {
+        fail(p, "ListOffsets", "the answer does not name the partition");
+        return;
+    }
+    const struct list_offsets_response_partition *at = &r->topics.items[0].partitions.items[0];
+    if (at->error_code != KAFKA_NONE) {
+        fail(p, "ListOffsets", kafka_error_name(at->error_code));
+    } else if (at->offset < 0) {
+        fail(p, "nothing to show", "no record is that late");
+    } else if (p->searched) {
+        clamp(p, at->offset);
+    } else {
+        int64_t back = p->messages->from.kind == MESSAGES_TAIL ? p->messages->from.value : 0;
+        p->next = at->offset > back ? at->offset - back : 0;
+        fetch(p);
+    }
+}
+
+static void find(struct peek *p, int64_t timestamp)
+{
+    arena_free(&p->arena);
+    struct list_offsets_request *r = arena_alloc(&p->arena, sizeof *r);
+    wire_defaults(&wire_list_offsets_request, r);
+    r->replica_id = -1;
+    r->topics.items = arena_array(&p->arena, 1, sizeof *r->topics.items);
+    r->topics.count = 1;
+    r->topics.items[0].name = wire_str(p->messages->topic);
+    r->topics.items[0].partitions.items =
+        arena_array(&p->arena, 1, sizeof *r->topics.items[0].partitions.items);
+    r->topics.items[0].partitions.count = 1;
+    struct list_offsets_request_partition *part = r->topics.items[0].partitions.items;
+    wire_struct_defaults(&wire_struct_list_offsets_request_partition, part);
+    part->partition_index = p->messages->partition;
+    part->timestamp = timestamp;
+    send(p, WIRE_LIST_OFFSETS, 1, INT16_MAX, r, got_offset);
+}
+
+void peek_start(struct peek *p, struct asker *asker, const char *topic, int32_t partition,
+                int32_t leader, struct messages_from from,
+                void (*done)(void *ctx, const struct messages *m), void *ctx)
+{
+    ASSERT(!p->busy);
+    *p = (struct peek){.busy = true,
+                       .asker = asker,
+                       .messages = messages_new(topic, partition, from),
+                       .leader = leader,
+                       .done = done,
+                       .ctx = ctx};
+    switch (from.kind) {
+    case MESSAGES_TAIL:
+        find(p, AT_END);
+        break;
+    case MESSAGES_EARLIEST:
+        find(p, AT_START);
+        break;
+    case MESSAGES_TIME:
+        find(p, from.value);
+        break;
+    case MESSAGES_OFFSET:
+        p->next = from.value;
+        fetch(p);
+        break;
+    }
+}
+
+void peek_free(struct peek *p)
+{
+    messages_unref(p->messages);
+    arena_free(&p->arena);
+    memset(p, 0, sizeof *p);
+}

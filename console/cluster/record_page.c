@@ -1,0 +1,399 @@
+#include "console/cluster/record_page.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "common/wire/batch.h"
+#include "console/model/model.h"
+#include "console/term/time_format.h"
+#include "common/base/utf8.h"
+#include "common/wire/string_codec.h"
+
+bool messages_read_from(const char *word, int64_t now_ms, struct messages_from *out)
+{
+    char *end = NULL;
+    if (word[0] == '\0' || strcmp(word, "latest") == 0) {
+        *out = (struct messages_from){MESSAGES_TAIL, MESSAGES_MOST / 2};
+        return true;
+    }
+    if (strcmp(word, "earliest") == 0) {
+        *out = (struct messages_from){MESSAGES_EARLIEST, 0};
+        return true;
+    }
+    bool tail = word[0] == '-';
+    long long n = strtoll(word + tail, &end, 10);
+    if (word[tail] >= '0' && word[tail] <= '9' && *end == '\0' && strlen(word) <= 19) {
+        n = tail && n > MESSAGES_MOST ? MESSAGES_MOST : n;
+        *out = (struct messages_from){tail ? MESSAGES_TAIL : MESSAGES_OFFSET, n};
+        return !tail || n > 0;
+    }
+    out->kind = MESSAGES_TIME;
+    return moment_read(word, now_ms, &out->value);
+}
+
+/* ---- life ---------------------------------------------------------------------------------------
+ */
+
+struct messages *messages_new(const char *topic, int32_t partition, struct messages_from from)
+{
+    struct messages *m = mem_zalloc(sizeof *m);
+    m->refs = 1;
+    m->topic = arena_strdup(&m->arena, topic);
+    m->partition = partition;
+    m->from = from;
+    m->log_start = MODEL_UNKNOWN;
+    m->log_end = MODEL_UNKNOWN;
+    return m;
+}
+
+const struct messages *messages_ref(const struct messages *m)
+{
+    union {
+        const struct messages *shared;
+        struct messages *own;
+    } u = {.shared = m}; /* the count is the one field that readers move */
+    u.own->refs++;
+    return m;
+}
+
+void messages_unref(const struct messages *m)
+{
+    union {
+        const struct messages *shared;
+        struct messages *own;
+    } u = {.shared = m};
+    if (m == NULL || --u.own->refs > 0) {
+        return;
+    }
+    arena_free(&u.own->arena);
+    mem_free(u.own->items);
+    mem_free(u.own);
+}
+
+/* ---- reading ------------------------------------------------------------------------------------
+ */
+
+static struct message_part keep(struct messages *m, struct wire_bytes bytes)
+{
+    int32_t size = bytes.size > MESSAGES_MAX_BYTES ? MESSAGES_MAX_BYTES : bytes.size;
+    return (struct message_part){
+        .data = bytes.size < 0 ? NULL : arena_dup(&m->arena, bytes.data, (size_t)size),
+        .size = size,
+        .whole = bytes.size,
+    };
+}
+
+static const char *marker_name(struct wire_bytes key)
+{
+    switch (record_control_type(key)) {
+    case CONTROL_ABORT:
+        return "abort of a transaction";
+    case CONTROL_COMMIT:
+        return "commit of a transaction";
+    default:
+        return "control record";
+    }
+}
+
+static void add_headers(struct messages *m, struct message *to, struct record *r)
+{
+    struct record_header header;
+    to->headers = arena_array(&m->arena, (size_t)r->header_count + 1, sizeof *to->headers);
+    while (to->header_count < r->header_count && record_next_header(r, &header)) {
+        const char *key = wire_str_dup(&m->arena, wire_str_import(&m->arena, header.key));
+        to->headers[to->header_count++] =
+            (struct message_header){key == NULL ? "" : key, keep(m, header.value)};
+    }
+}
+
+static const char *codec_name(enum batch_codec codec)
+{
+    static const char *const names[] = {[BATCH_GZIP] = "gzip",
+                                        [BATCH_SNAPPY] = "snappy",
+                                        [BATCH_LZ4] = "lz4",
+                                        [BATCH_ZSTD] = "zstd"};
+    return (size_t)codec < sizeof names / sizeof *names ? names[codec] : "unknown";
+}
+
+bool messages_full(const struct messages *m)
+{
+    return m->count >= MESSAGES_MOST || m->arena.used_bytes >= MESSAGES_ALL_BYTES;
+}
+
+static struct message *add_item(struct messages *m, int64_t offset, int64_t timestamp_ms)
+{
+    struct message *to = MEM_PUSH(m->items, m->count, m->capacity);
+    *to = (struct message){.offset = offset,
+                           .timestamp_ms = timestamp_ms < 0 ? MODEL_NONE : timestamp_ms,
+                           .key = {NULL, -1, -1},
+                           .value = {NULL, -1, -1}};
+    return to;
+}
+
+/* Returns the offset after the last record that was taken or passed over. */
+static int64_t add_batch(struct messages *m, const uint8_t *data, const struct batch *b,
+                         int64_t next)
+{
+    struct record_walk walk;
+    struct record r;
+    struct err_text why;
+    bool sound = batch_crc_ok(data, b);
+    err_set(&why, "its checksum is wrong");
+    if (!sound || record_walk_init(&walk, data, b->size, MESSAGES_BATCH_BYTES, &why) != ERR_NONE) {
+        add_item(m, b->base_offset, b->max_timestamp)->marker =
+            arena_printf(&m->arena, "batch that cannot be read: %s", why.text);
+        return batch_next_offset(b);
+    }
+    while (!messages_full(m) && record_walk_next(&walk, &r)) {
+        if (r.offset < next) {
+            continue;
+        }
+        struct message *to = add_item(m, r.offset, r.timestamp);
+        to->codec = batch_codec(b) == BATCH_NONE ? NULL : codec_name(batch_codec(b));
+        to->marker = (b->attributes & BATCH_CONTROL) != 0 ? marker_name(r.key) : NULL;
+        to->key = keep(m, r.key);
+        to->value = keep(m, r.value);
+        add_headers(m, to, &r);
+        next = r.offset + 1;
+    }
+    if (walk.in.error != ERR_NONE) {
+        add_item(m, next, b->max_timestamp)->marker = "record that cannot be read";
+    }
+    record_walk_free(&walk);
+    return messages_full(m) ? next : batch_next_offset(b);
+}
+
+int64_t messages_add(struct messages *m, const void *batches, size_t size, int64_t next)
+{
+    const uint8_t *at = batches;
+    struct batch b;
+    while (!messages_full(m) && size > 0) {
+        struct err_text why;
+        enum err e = batch_parse(at, size, &b, &why);
+        if (e == ERR_TRUNCATED) {
+            break;
+        }
+        if (e != ERR_NONE) {
+            m->error = arena_strdup(&m->arena, why.text);
+            break;
+        }
+        next = batch_next_offset(&b) > next ? add_batch(m, at, &b, next) : next;
+        at += b.size;
+        size -= b.size;
+    }
+    return next;
+}
+
+/* ---- how bytes are shown ------------------------------------------------------------------------
+ */
+
+const char *messages_format_name(enum messages_format format)
+{
+    static const char *const names[MESSAGES_FORMATS] = {"auto", "text", "JSON", "hex"};
+    ASSERT((int)format >= 0 && format < MESSAGES_FORMATS);
+    return names[format];
+}
+
+/* The size of the UTF-8 character at `s`, or 0 if it is malformed. */
+static int32_t character(const uint8_t *s, int32_t left)
+{
+    uint32_t code;
+    size_t size = utf8_next(UTF8_STANDARD, (const char *)s, (size_t)left, &code);
+    return code == UTF8_MALFORMED ? 0 : (int32_t)size;
+}
+
+bool messages_is_text(struct message_part part)
+{
+    for (int32_t i = 0, used = 0; i < part.size; i += used) {
+        uint8_t byte = part.data[i];
+        used = character(part.data + i, part.size - i);
+        bool cut = part.whole > part.size && part.size - i < 4; /* in the middle of one */
+        if ((used == 0 && !cut) || (byte < ' ' && byte != '\t' && byte != '\n' && byte != '\r')) {
+            return false;
+        }
+        used = used == 0 ? part.size - i : used;
+    }
+    return true;
+}
+
+/* Bytes of the number, true, false or null at `s`; 0: it is none. */
+static int32_t json_word(const uint8_t *s, int32_t left)
+{
+    static const char *const words[] = {"true", "false", "null"};
+    int32_t size = 0;
+    while (size < left && (isalnum(s[size]) || strchr("+-.", s[size]) != NULL)) {
+        size++;
+    }
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+        if (size == (int32_t)strlen(words[i]) && memcmp(s, words[i], (size_t)size) == 0) {
+            return size;
+        }
+    }
+    for (int32_t i = 0; i < size; i++) {
+        if (strchr("0123456789+-.eE", s[i]) == NULL) {
+            return 0;
+        }
+    }
+    return size;
+}
+
+/* Bytes of the string at `s` with its quotes, or all when it has no end. */
+static int32_t json_string_size(const uint8_t *s, int32_t left)
+{
+    int32_t i = 1;
+    while (i < left && s[i] != '"') {
+        i += s[i] == '\\' ? 2 : 1;
+    }
+    return i < left ? i + 1 : left;
+}
+
+/* An object or array, and nothing behind it: a line of a log may begin with a bracket, too, and
+ * must keep its blanks. */
+static bool is_json(struct message_part part)
+{
+    int depth = 0;
+    bool valued = false; /* a value has ended: what follows it is none */
+    int32_t used = 1;
+    for (int32_t i = 0; i < part.size; i += used) {
+        uint8_t c = part.data[i];
+        used = 1;
+        if (isspace(c)) {
+            continue;
+        }
+        if (c == '{' || c == '[' ? valued : depth == 0) {
+            return false;
+        }
+        if (c == '{' || c == '[') {
+            depth++;
+        } else if (c == '}' || c == ']') {
+            depth--;
+            valued = true;
+        } else if (c == ',' || c == ':') {
+            valued = false;
+        } else {
+            used = c == '"' ? json_string_size(part.data + i, part.size - i)
+                            : json_word(part.data + i, part.size - i);
+            bool cut = part.whole > part.size && part.size - i < 6; /* in the middle of a word */
+            if (valued || (used == 0 && !cut)) {
+                return false;
+            }
+            used = used == 0 ? part.size - i : used;
+            valued = true;
+        }
+    }
+    return (depth > 0 ? part.whole > part.size : valued) && messages_is_text(part);
+}
+
+/* What is no JSON is not shown as if it were. */
+static enum messages_format settle(struct message_part part, enum messages_format format)
+{
+    if (format == MESSAGES_TEXT || format == MESSAGES_HEX) {
+        return format;
+    }
+    return is_json(part) ? MESSAGES_JSON : messages_is_text(part) ? MESSAGES_TEXT : MESSAGES_HEX;
+}
+
+void messages_line(struct message_part part, enum messages_format format, char *out, size_t size)
+{
+    ASSERT(size > 4);
+    size_t at = 0;
+    bool hex = settle(part, format) == MESSAGES_HEX;
+    for (int32_t i = 0; i < part.size && at + 4 < size; i++) {
+        uint8_t byte = part.data[i];
+        if (hex) {
+            at += (size_t)snprintf(out + at, size - at, "%02x", byte);
+        } else {
+            out[at++] = (char)(isspace(byte) ? ' ' : byte == '\0' ? '?' : byte);
+        }
+    }
+    out[at] = '\0';
+}
+
+static void add_hex(struct message_part part, struct bytes *out)
+{
+    enum { A_LINE = 16 };
+    for (int32_t at = 0; at < part.size; at += A_LINE) {
+        bytes_printf(out, "%08x ", (unsigned)at);
+        for (int32_t i = at; i < at + A_LINE; i++) {
+            if (i < part.size) {
+                bytes_printf(out, "%s%02x", i % 8 == 0 ? " " : "", part.data[i]);
+            } else {
+                bytes_printf(out, "%s  ", i % 8 == 0 ? " " : "");
+            }
+            bytes_append(out, " ", 1);
+        }
+        bytes_append(out, " ", 1);
+        for (int32_t i = at; i < at + A_LINE && i < part.size; i++) {
+            uint8_t byte = part.data[i];
+            bytes_append(out, byte > ' ' && byte < 127 ? (const char *)&byte : ".", 1);
+        }
+        bytes_append(out, "\n", 1);
+    }
+}
+
+static void new_line(struct bytes *out, int depth)
+{
+    enum { DEEPEST = 20 };
+    bytes_printf(out, "\n%*s", 2 * (depth < DEEPEST ? depth : DEEPEST), "");
+}
+
+/* Moves white space only: numbers, order and doubled names stay as they came. */
+static void add_json(struct message_part part, struct bytes *out)
+{
+    int depth = 0;
+    bool quoted = false;
+    for (int32_t i = 0; i < part.size; i++) {
+        char c = (char)part.data[i];
+        if (quoted) {
+            bytes_append(out, &c, 1);
+            if (c == '\\' && i + 1 < part.size) {
+                bytes_append(out, &part.data[++i], 1);
+            }
+            quoted = c != '"';
+        } else if (c == '}' || c == ']') {
+            bool empty = out->size > 0 && (out->data[out->size - 1] == (c == '}' ? '{' : '['));
+            depth -= depth > 0;
+            if (!empty) {
+                new_line(out, depth);
+            }
+            bytes_append(out, &c, 1);
+        } else if (!isspace((unsigned char)c)) {
+            bool opened = out->size > 0 &&
+                          (out->data[out->size - 1] == '{' || out->data[out->size - 1] == '[');
+            if (opened) {
+                new_line(out, depth);
+            }
+            bytes_append(out, &c, 1);
+            depth += c == '{' || c == '[';
+            quoted = c == '"';
+            if (c == ',') {
+                new_line(out, depth);
+            } else if (c == ':') {
+                bytes_append(out, " ", 1);
+            }
+        }
+    }
+}
+
+void messages_lines(struct message_part part, enum messages_format format, struct bytes *out)
+{
+    switch (settle(part, format)) {
+    case MESSAGES_HEX:
+        add_hex(part, out);
+        break;
+    case MESSAGES_JSON: {
+        struct bytes shaped = {0};
+        add_json(part, &shaped);
+        bytes_append(out, shaped.data, shaped.size);
+        bytes_free(&shaped);
+        break;
+    }
+    default:
+        bytes_append(out, part.data, part.size > 0 ? (size_t)part.size : 0);
+        break;
+    }
+}

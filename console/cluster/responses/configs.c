@@ -1,0 +1,278 @@
+/* What brokers and topics are set to, and what brokers have on their disks. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/wire/kafka_error.h"
+#include "console/cluster/responses/responses.h"
+
+/* ---- DescribeConfigs of one setting of every topic ---------------------------------------------
+ */
+
+static int64_t number_in(struct wire_str text)
+{
+    char digits[32];
+    char *end = NULL;
+    if (text.size <= 0 || (size_t)text.size >= sizeof digits) {
+        return MODEL_UNKNOWN;
+    }
+    memcpy(digits, text.data, (size_t)text.size);
+    digits[text.size] = '\0';
+    long long value = strtoll(digits, &end, 10);
+    return *end == '\0' && value >= 0 ? value : MODEL_UNKNOWN;
+}
+
+void learn_configs(struct model *draft, const struct describe_configs_response *r, int64_t now_ms)
+{
+    int16_t error = KAFKA_NONE;
+    for (int32_t i = 0; i < r->results.count; i++) {
+        const struct describe_configs_response_result *from = &r->results.items[i];
+        struct arena scratch = {0};
+        const char *name = wire_str_dup(&scratch, from->resource_name);
+        struct model_topic *t = name == NULL ? NULL : model_find_topic(draft, name);
+        arena_free(&scratch);
+        if (t == NULL || from->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
+            continue; /* it is no more, as the next look at the cluster will tell */
+        }
+        if (from->error_code != KAFKA_NONE) {
+            t->min_insync = learn_is_denial(from->error_code) ? MODEL_DENIED : MODEL_UNKNOWN;
+            error = from->error_code;
+        }
+        t->throttled = t->throttled && from->error_code != KAFKA_NONE;
+        for (int32_t j = 0; j < from->configs.count; j++) {
+            const struct describe_configs_response_config *c = &from->configs.items[j];
+            if (wire_str_is(c->name, "min.insync.replicas")) {
+                t->min_insync = number_in(c->value);
+            } else if (wire_str_is(c->name, "leader.replication.throttled.replicas") ||
+                       wire_str_is(c->name, "follower.replication.throttled.replicas")) {
+                t->throttled = t->throttled || c->value.size > 0;
+            }
+        }
+    }
+    learn_part(draft, MODEL_CONFIGS, "DescribeConfigs", error, now_ms);
+}
+
+/* ---- DescribeConfigs of all settings ------------------------------------------------------------
+ */
+
+/* ConfigResource.Type and ConfigEntry.ConfigSource of Kafka, as numbers on the wire. */
+enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
+enum { SOURCE_TOPIC = 1, SOURCE_BROKER = 2, SOURCE_FILE = 4 };
+
+static const char *source_name(int8_t source)
+{
+    static const char *const names[] = {"unknown", "topic",   "broker",         "cluster", "file",
+                                        "default", "logging", "client metrics", "group"};
+    return source < 0 || (size_t)source >= sizeof names / sizeof *names ? names[0] : names[source];
+}
+
+static const char *text_or_null(struct model *draft, struct wire_str s)
+{
+    return s.size < 0 ? NULL : wire_str_dup(&draft->arena, s);
+}
+
+static bool ends_with(struct wire_str s, const char *end)
+{
+    int32_t size = (int32_t)strlen(end);
+    return s.size >= size && memcmp(s.data + s.size - size, end, (size_t)size) == 0;
+}
+
+/* What a synonym says of a setting: log.retention.hours=168 of retention.ms is 604800000. */
+static const char *in_its_unit(struct model *draft, struct wire_str name,
+                               const struct describe_configs_response_synonym *from)
+{
+    int64_t unit_ms = !ends_with(name, ".ms")             ? 1
+                      : ends_with(from->name, ".hours")   ? 3600000
+                      : ends_with(from->name, ".minutes") ? 60000
+                                                          : 1;
+    int64_t value = unit_ms == 1 ? MODEL_UNKNOWN : number_in(from->value);
+    if (!model_known(value) || value > INT64_MAX / unit_ms) {
+        return text_or_null(draft, from->value);
+    }
+    return arena_printf(&draft->arena, "%lld", (long long)(value * unit_ms));
+}
+
+/* The synonyms begin with the value itself; the next one is what would take its place. */
+static void read_setting(struct model *draft, struct model_setting *to, bool of_topic,
+                         const struct describe_configs_response_config *from)
+{
+    to->name = wire_str_dup(&draft->arena, from->name);
+    to->value = from->is_sensitive ? NULL : text_or_null(draft, from->value);
+    to->source = source_name(from->config_source);
+    to->set = of_topic ? from->config_source == SOURCE_TOPIC
+                       : from->config_source >= SOURCE_BROKER && from->config_source <= SOURCE_FILE;
+    to->sensitive = from->is_sensitive;
+    to->read_only = from->read_only;
+    for (int32_t i = 0; i < from->synonyms.count; i++) {
+        if (from->synonyms.items[i].source != from->config_source) {
+            to->fallback = in_its_unit(draft, from->name, &from->synonyms.items[i]);
+            return;
+        }
+    }
+}
+
+static int by_name(const void *a, const void *b)
+{
+    const struct model_setting *x = a;
+    const struct model_setting *y = b;
+    return strcmp(x->name, y->name);
+}
+
+/* The entry of the topic or broker, made where there is none. */
+static struct model_settings *settings_of(struct model *draft, const char *topic, int32_t broker)
+{
+    struct model_settings *known = model_find_settings(draft, topic, broker);
+    if (known != NULL) {
+        return known;
+    }
+    if (draft->settings_count >= draft->settings_capacity) { /* of thousands of topics, too */
+        draft->settings_capacity = 2 * draft->settings_count + 8;
+        struct model_settings *grown =
+            arena_array(&draft->arena, (size_t)draft->settings_capacity, sizeof *grown);
+        if (draft->settings_count > 0) {
+            memcpy(grown, draft->settings, (size_t)draft->settings_count * sizeof *grown);
+        }
+        draft->settings = grown;
+    }
+    known = &draft->settings[draft->settings_count++];
+    *known = (struct model_settings){.topic = topic, .broker = broker};
+    return known;
+}
+
+static void read_resource(struct model *draft, const struct describe_configs_response_result *from,
+                          int64_t now_ms)
+{
+    const char *name = wire_str_dup(&draft->arena, from->resource_name);
+    bool of_topic = from->resource_type == RESOURCE_TOPIC;
+    if (name == NULL || (!of_topic && from->resource_type != RESOURCE_BROKER)) {
+        return;
+    }
+    int32_t broker = of_topic ? MODEL_NO_BROKER : (int32_t)strtol(name, NULL, 10);
+    struct model_settings *s = settings_of(draft, of_topic ? name : NULL, broker);
+    if (from->error_code != KAFKA_NONE) {
+        s->error = arena_printf(&draft->arena, "DescribeConfigs %s: %s", name,
+                                kafka_error_name(from->error_code));
+        return;
+    }
+    int32_t count = from->configs.count > 0 ? from->configs.count : 0;
+    s->error = NULL;
+    s->read_ms = now_ms;
+    s->settings = arena_array(&draft->arena, (size_t)count + 1, sizeof *s->settings);
+    s->count = 0;
+    for (int32_t i = 0; i < count; i++) {
+        if (from->configs.items[i].name.size > 0) {
+            read_setting(draft, &s->settings[s->count++], of_topic, &from->configs.items[i]);
+        }
+    }
+    if (s->count > 1) {
+        qsort(s->settings, (size_t)s->count, sizeof *s->settings, by_name);
+    }
+}
+
+void learn_settings(struct model *draft, const struct describe_configs_response *r, int64_t now_ms)
+{
+    int16_t error = KAFKA_NONE;
+    for (int32_t i = 0; i < r->results.count; i++) {
+        const struct describe_configs_response_result *from = &r->results.items[i];
+        read_resource(draft, from, now_ms);
+        error = from->error_code != KAFKA_NONE ? from->error_code : error;
+    }
+    learn_part(draft, MODEL_SETTINGS, "DescribeConfigs", error, now_ms);
+}
+
+/* ---- DescribeLogDirs ----------------------------------------------------------------------------
+ */
+
+static int64_t add_volume(int64_t sum, int64_t bytes)
+{
+    if (bytes < 0) {
+        return sum;
+    }
+    return model_sum(sum, bytes);
+}
+
+static int64_t bytes_or_mark(int64_t bytes)
+{
+    return bytes < 0 ? MODEL_UNKNOWN : bytes;
+}
+
+static void note_dir(struct model *draft, struct model_dir *to,
+                     const struct describe_log_dirs_response_result *dir)
+{
+    bool read = dir->error_code == KAFKA_NONE;
+    const char *path = wire_str_dup(&draft->arena, dir->log_dir);
+    to->path = path == NULL ? "" : path;
+    to->error = read ? NULL : kafka_error_name(dir->error_code);
+    to->total_bytes = bytes_or_mark(dir->total_bytes);
+    to->usable_bytes = bytes_or_mark(dir->usable_bytes);
+    to->size_bytes = to->replicas = to->future = read ? 0 : MODEL_UNKNOWN;
+    for (int32_t i = 0; read && i < dir->topics.count; i++) {
+        for (int32_t j = 0; j < dir->topics.items[i].partitions.count; j++) {
+            const struct describe_log_dirs_response_partition *p =
+                &dir->topics.items[i].partitions.items[j];
+            to->replicas++;
+            to->future += p->is_future_key;
+            to->size_bytes = model_sum(to->size_bytes, bytes_or_mark(p->partition_size));
+        }
+    }
+}
+
+static void read_log_dir(struct model *draft, struct model_broker *b,
+                         const struct describe_log_dirs_response_result *dir, int64_t now_ms)
+{
+    b->total_bytes = add_volume(b->total_bytes, dir->total_bytes);
+    b->usable_bytes = add_volume(b->usable_bytes, dir->usable_bytes);
+    for (int32_t i = 0; i < dir->topics.count; i++) {
+        const struct describe_log_dirs_response_topic *t = &dir->topics.items[i];
+        struct arena scratch = {0};
+        const char *name = wire_str_dup(&scratch, t->name);
+        for (int32_t j = 0; name != NULL && j < t->partitions.count; j++) {
+            const struct describe_log_dirs_response_partition *from = &t->partitions.items[j];
+            struct model_partition *p = model_find_partition(draft, name, from->partition_index);
+            struct model_replica *replica = p == NULL ? NULL : model_find_replica(p, b->id);
+            if (from->partition_size >= 0) {
+                b->size_bytes = add_volume(b->size_bytes, from->partition_size);
+                if (replica != NULL && !from->is_future_key) {
+                    replica->size_bytes = from->partition_size;
+                    if (replica->adding) {
+                        model_set_pace(draft, replica)->size_ms = now_ms;
+                    }
+                }
+            }
+        }
+        arena_free(&scratch);
+    }
+}
+
+void learn_log_dirs(struct model *draft, int32_t broker, const struct describe_log_dirs_response *r,
+                    int64_t now_ms)
+{
+    struct model_broker *b = model_find_broker(draft, broker);
+    if (b == NULL) {
+        return;
+    }
+    bool denied = learn_is_denial(r->error_code);
+    b->total_bytes = denied ? MODEL_DENIED : MODEL_UNKNOWN;
+    b->usable_bytes = denied ? MODEL_DENIED : MODEL_UNKNOWN;
+    b->size_bytes = denied ? MODEL_DENIED : r->error_code == KAFKA_NONE ? 0 : MODEL_UNKNOWN;
+    b->dirs = arena_array(&draft->arena, r->results.count > 0 ? (size_t)r->results.count : 1,
+                          sizeof *b->dirs);
+    b->dir_count = 0;
+    for (int32_t i = 0; r->error_code == KAFKA_NONE && i < r->results.count; i++) {
+        note_dir(draft, &b->dirs[b->dir_count++], &r->results.items[i]);
+        if (r->results.items[i].error_code == KAFKA_NONE) {
+            read_log_dir(draft, b, &r->results.items[i], now_ms);
+        }
+    }
+    learn_part(draft, MODEL_LOG_DIRS, "DescribeLogDirs", r->error_code, now_ms);
+}
+
+void learn_sizes(struct model *draft, int32_t broker, const struct describe_log_dirs_response *r,
+                 int64_t now_ms)
+{
+    const struct model_broker *b = model_find_broker(draft, broker);
+    for (int32_t i = 0; b != NULL && i < r->results.count; i++) {
+        struct model_broker sums = *b; /* which some partitions do not change */
+        read_log_dir(draft, &sums, &r->results.items[i], now_ms);
+    }
+}

@@ -1,0 +1,115 @@
+#include "console/model/recording/redact.h"
+
+#include <openssl/evp.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/assert.h"
+#include "common/base/buf.h"
+
+struct redactor {
+    struct model *m;
+    const uint8_t *salt;
+};
+
+void redact_salt(uint8_t salt[REDACT_SALT_BYTES])
+{
+    int e = getentropy(salt, REDACT_SALT_BYTES);
+    ASSERT(e == 0); /* so few always come */
+}
+
+/* "topic-3fa2b1c09d4e" */
+static void hide(const struct redactor *r, const char *kind, const char **name)
+{
+    uint8_t hash[EVP_MAX_MD_SIZE];
+    unsigned size = 0;
+    struct bytes text = {0};
+    if (*name == NULL || (*name)[0] == '\0') {
+        return;
+    }
+    bytes_append(&text, r->salt, REDACT_SALT_BYTES);
+    bytes_append(&text, *name, strlen(*name));
+    int done = EVP_Digest(text.data, text.size, hash, &size, EVP_sha256(), NULL);
+    ASSERT(done == 1 && size >= 6);
+    bytes_free(&text);
+    *name = arena_printf(&r->m->arena, "%s-%02x%02x%02x%02x%02x%02x", kind, hash[0], hash[1],
+                         hash[2], hash[3], hash[4], hash[5]);
+}
+
+static void hide_topic(const struct redactor *r, const char **name)
+{
+    if (!model_topic_is_internal(*name)) {
+        hide(r, "topic", name);
+    }
+}
+
+static void hide_error(const char **error)
+{
+    *error = *error == NULL ? NULL : "(redacted)";
+}
+
+static void hide_group(const struct redactor *r, struct model_group *g)
+{
+    hide(r, "group", &g->group);
+    hide_error(&g->error);
+    for (int i = 0; i < g->member_count; i++) {
+        struct model_member *member = &g->members[i];
+        hide(r, "member", &member->member_id);
+        hide(r, "client", &member->client_id);
+        hide(r, "host", &member->host);
+        for (int j = 0; j < member->partition_count; j++) {
+            hide_topic(r, &member->partitions[j].topic);
+        }
+    }
+    for (int i = 0; i < g->offset_count; i++) {
+        hide_topic(r, &g->offsets[i].topic);
+    }
+}
+
+/* "orders/3", "orders", "group readers"; "broker 2", "quorum" and "partitions" name nothing. */
+static void hide_event(const struct redactor *r, struct model_event *e)
+{
+    const char *slash = strrchr(e->object, '/');
+    const char *name = e->object;
+    if (strncmp(e->object, "group ", 6) == 0) {
+        name = e->object + 6;
+        hide(r, "group", &name);
+        e->object = arena_printf(&r->m->arena, "group %s", name);
+    } else if (slash != NULL) {
+        name = arena_printf(&r->m->arena, "%.*s", (int)(slash - e->object), e->object);
+        hide_topic(r, &name);
+        e->object = arena_printf(&r->m->arena, "%s%s", name, slash);
+    } else if (strncmp(e->object, "broker ", 7) != 0 && strcmp(e->object, "quorum") != 0 &&
+               strcmp(e->object, "partitions") != 0) {
+        hide_topic(r, &e->object);
+    }
+}
+
+const struct model *redact(const struct model *m, const uint8_t salt[REDACT_SALT_BYTES])
+{
+    struct redactor r = {.m = model_copy(m), .salt = salt};
+    for (int i = 0; i < MODEL_PART_COUNT; i++) {
+        hide_error(&r.m->parts[i].error);
+    }
+    for (int i = 0; i < r.m->broker_count; i++) {
+        struct model_broker *b = &r.m->brokers[i];
+        hide(&r, "host", &b->host);
+        hide(&r, "rack", &b->rack);
+        for (int j = 0; j < b->dir_count; j++) {
+            hide(&r, "dir", &b->dirs[j].path);
+        }
+    }
+    for (int i = 0; i < r.m->topic_count; i++) {
+        hide_topic(&r, &r.m->topics[i].name);
+    }
+    for (int i = 0; i < r.m->group_count; i++) {
+        hide_group(&r, &r.m->groups[i]);
+    }
+    for (int i = 0; i < r.m->event_count; i++) {
+        hide_event(&r, &r.m->events[i]);
+    }
+    r.m->settings_count = 0;
+    model_sort(r.m);
+    model_freeze(r.m);
+    return r.m;
+}

@@ -1,0 +1,314 @@
+/* Writing a tape.
+ *
+ * Happy path: the first snapshot of a cluster opens a file; each is packed against the one before
+ * and appended by one write. Failure modes: a disk that is full or a folder that may not be
+ * written: recording ends, and says so once; what was written can be read up to the torn record.
+ * Nothing is synced: a console that loses its machine loses some seconds of history. */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <zstd.h>
+
+#include "common/base/assert.h"
+#include "common/base/buf.h"
+#include "common/base/crc32c.h"
+#include "common/base/mem.h"
+#include "console/model/recording/codec.h"
+#include "console/model/recording/format.h"
+#include "console/model/recording/redact.h"
+#include "console/model/recording/recording.h"
+
+struct recorder {
+    bool redacted;
+    uint8_t salt[REDACT_SALT_BYTES];
+    char *folder;
+    char *cluster_folder; /* of the file that is open */
+    char *cluster_id;
+    int fd;
+    bool failed;
+    int64_t file_began_ms;
+    int64_t file_bytes;
+    int64_t last_ms;
+    int since_key;
+    struct bytes flat; /* the snapshot before */
+    ZSTD_CCtx *packer;
+};
+
+/* ---- the header ---------------------------------------------------------------------------------
+ */
+
+static void put_number(uint8_t *out, uint64_t value, int size)
+{
+    for (int i = 0; i < size; i++) {
+        out[i] = (uint8_t)(value >> (8 * i));
+    }
+}
+
+static uint64_t get_number(const uint8_t *in, int size)
+{
+    uint64_t value = 0;
+    for (int i = size - 1; i >= 0; i--) {
+        value = value << 8 | in[i];
+    }
+    return value;
+}
+
+static void header_write(uint8_t out[TAPE_HEADER_BYTES], const struct tape_header *h)
+{
+    memset(out, 0, TAPE_HEADER_BYTES);
+    put_number(out, h->packed_bytes, 4);
+    put_number(out + 4, h->flat_bytes, 4);
+    put_number(out + 8, h->crc, 4);
+    put_number(out + 12, (uint64_t)h->taken_ms, 8);
+    out[20] = h->key;
+}
+
+bool tape_header_read(const uint8_t in[TAPE_HEADER_BYTES], struct tape_header *h)
+{
+    h->packed_bytes = (uint32_t)get_number(in, 4);
+    h->flat_bytes = (uint32_t)get_number(in + 4, 4);
+    h->crc = (uint32_t)get_number(in + 8, 4);
+    h->taken_ms = (int64_t)get_number(in + 12, 8);
+    h->key = in[20] == 1;
+    return in[20] <= 1 && in[21] == 0 && in[22] == 0 && in[23] == 0 && h->packed_bytes > 0 &&
+           h->packed_bytes <= TAPE_MAX_SNAPSHOT_BYTES && h->flat_bytes > 0 &&
+           h->flat_bytes <= TAPE_MAX_SNAPSHOT_BYTES && h->taken_ms > 0;
+}
+
+/* ---- life ---------------------------------------------------------------------------------------
+ */
+
+struct recorder *recorder_new(const char *folder, bool redacted)
+{
+    struct recorder *r = mem_zalloc(sizeof *r);
+    r->folder = mem_strdup(folder);
+    r->redacted = redacted;
+    redact_salt(r->salt);
+    r->fd = -1;
+    r->packer = ZSTD_createCCtx();
+    ASSERT(r->packer != NULL);
+    return r;
+}
+
+static void end_file(struct recorder *r)
+{
+    if (r->fd >= 0) {
+        close(r->fd);
+        r->fd = -1;
+    }
+}
+
+void recorder_free(struct recorder *r)
+{
+    if (r == NULL) {
+        return;
+    }
+    end_file(r);
+    bytes_free(&r->flat);
+    ZSTD_freeCCtx(r->packer);
+    mem_free(r->folder);
+    mem_free(r->cluster_folder);
+    mem_free(r->cluster_id);
+    mem_free(r);
+}
+
+/* ---- files --------------------------------------------------------------------------------------
+ */
+
+struct old_file {
+    char name[256];
+    int64_t bytes;
+};
+
+static int by_name(const void *a, const void *b)
+{
+    const struct old_file *x = a;
+    const struct old_file *y = b;
+    return strcmp(x->name, y->name);
+}
+
+/* Takes away what is older than an hour, and the oldest until there is room for another file. */
+static void prune(const char *folder, int64_t now_ms)
+{
+    struct old_file *files = NULL;
+    size_t count = 0;
+    size_t capacity = 0;
+    int64_t total = TAPE_FILE_BYTES;
+    DIR *d = opendir(folder);
+    struct dirent *entry;
+    struct stat stat;
+    while (d != NULL && (entry = readdir(d)) != NULL) {
+        if (strstr(entry->d_name, TAPE_SUFFIX) != NULL &&
+            fstatat(dirfd(d), entry->d_name, &stat, AT_SYMLINK_NOFOLLOW) == 0 &&
+            S_ISREG(stat.st_mode)) {
+            struct old_file *f = MEM_PUSH(files, count, capacity);
+            snprintf(f->name, sizeof f->name, "%s", entry->d_name);
+            f->bytes = stat.st_size;
+            total += stat.st_size;
+        }
+    }
+    if (count > 1) {
+        qsort(files, count, sizeof *files, by_name);
+    }
+    for (size_t i = 0; i < count; i++) {
+        int64_t began_ms = strtoll(files[i].name, NULL, 10);
+        bool old = now_ms - began_ms > TAPE_KEEP_MS + TAPE_FILE_MS;
+        if (old || total > TAPE_KEEP_BYTES) {
+            unlinkat(dirfd(d), files[i].name, 0);
+            total -= files[i].bytes;
+        }
+    }
+    if (d != NULL) {
+        closedir(d);
+    }
+    mem_free(files);
+}
+
+/* Each folder on the way; those that are there may be of any kind. */
+static bool make_folders(char *path)
+{
+    for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+        *slash = '\0';
+        bool made = mkdir(path, 0700) == 0 || errno == EEXIST;
+        *slash = '/';
+        if (!made) {
+            return false;
+        }
+    }
+    return mkdir(path, 0700) == 0 || errno == EEXIST;
+}
+
+/* A cluster's id is a folder's name: what may not be in one is replaced. */
+static char *folder_of(const struct recorder *r, const char *cluster_id)
+{
+    size_t size = strlen(r->folder) + strlen(cluster_id) + 2;
+    char *path = mem_zalloc(size);
+    snprintf(path, size, "%s/%s", r->folder, cluster_id);
+    for (char *c = path + strlen(r->folder) + 1; *c != '\0'; c++) {
+        bool plain = (*c >= 'a' && *c <= 'z') || (*c >= 'A' && *c <= 'Z') ||
+                     (*c >= '0' && *c <= '9') || *c == '-' || *c == '_';
+        *c = plain ? *c : '_';
+    }
+    return path;
+}
+
+static enum err failed(struct recorder *r, const char *what, const char *path,
+                       struct err_text *text)
+{
+    enum err e = err_from_errno(errno);
+    r->failed = true;
+    err_set(text, "no history is recorded from here on: %s %.300s: %s", what, path,
+            strerror(errno));
+    end_file(r);
+    return e;
+}
+
+static enum err begin_file(struct recorder *r, const struct model *m, struct err_text *text)
+{
+    char path[4096];
+    end_file(r);
+    mem_free(r->cluster_folder);
+    mem_free(r->cluster_id);
+    r->cluster_id = mem_strdup(m->cluster_id);
+    r->cluster_folder = folder_of(r, m->cluster_id);
+    if (!make_folders(r->cluster_folder)) {
+        return failed(r, "make", r->cluster_folder, text);
+    }
+    prune(r->cluster_folder, m->taken_ms);
+    snprintf(path, sizeof path, "%.3000s/%013" PRId64 "-%d%s", r->cluster_folder, m->taken_ms,
+             (int)getpid(), TAPE_SUFFIX);
+    r->fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (r->fd < 0 || write(r->fd, TAPE_KIND, TAPE_KIND_BYTES) != TAPE_KIND_BYTES) {
+        return failed(r, "write", path, text);
+    }
+    r->file_began_ms = m->taken_ms;
+    r->file_bytes = TAPE_KIND_BYTES;
+    r->since_key = TAPE_KEY_EVERY; /* the first has no dictionary */
+    return ERR_NONE;
+}
+
+/* ---- snapshots ----------------------------------------------------------------------------------
+ */
+
+static size_t pack(struct recorder *r, const struct bytes *flat, bool key, struct bytes *out)
+{
+    size_t bound = ZSTD_compressBound(flat->size);
+    bytes_extend(out, TAPE_HEADER_BYTES);
+    bytes_extend(out, bound);
+    ZSTD_CCtx_reset(r->packer, ZSTD_reset_session_and_parameters);
+    ZSTD_CCtx_setParameter(r->packer, ZSTD_c_compressionLevel, 1);
+    if (!key) {
+        /* The dictionary must be within reach of the window. */
+        int log = 10;
+        while (log < TAPE_WINDOW_LOG && ((size_t)1 << log) < flat->size + r->flat.size) {
+            log++;
+        }
+        ZSTD_CCtx_setParameter(r->packer, ZSTD_c_windowLog, log);
+        ZSTD_CCtx_refPrefix(r->packer, r->flat.data, r->flat.size);
+    }
+    size_t packed =
+        ZSTD_compress2(r->packer, out->data + TAPE_HEADER_BYTES, bound, flat->data, flat->size);
+    ASSERT(!ZSTD_isError(packed)); /* the room is enough by compressBound */
+    return packed;
+}
+
+static enum err write_snapshot(struct recorder *r, const struct model *m, struct err_text *text)
+{
+    struct bytes flat = {0};
+    struct bytes out = {0};
+    enum err e = ERR_NONE;
+    tape_encode(m, &flat);
+    if (flat.size > TAPE_MAX_SNAPSHOT_BYTES) {
+        bytes_free(&flat);
+        return ERR_NONE; /* too large to be worth it */
+    }
+    bool key = r->since_key >= TAPE_KEY_EVERY;
+    size_t packed = pack(r, &flat, key, &out);
+    struct tape_header header = {.packed_bytes = (uint32_t)packed,
+                                 .flat_bytes = (uint32_t)flat.size,
+                                 .crc = crc32c(out.data + TAPE_HEADER_BYTES, packed),
+                                 .taken_ms = m->taken_ms,
+                                 .key = key};
+    header_write(out.data, &header);
+    size_t size = TAPE_HEADER_BYTES + packed;
+    errno = ENOSPC; /* what a short write means */
+    if (write(r->fd, out.data, size) != (ssize_t)size) {
+        e = failed(r, "write below", r->cluster_folder, text);
+    }
+    r->file_bytes += (int64_t)size;
+    r->since_key = key ? 1 : r->since_key + 1;
+    r->last_ms = m->taken_ms;
+    bytes_free(&r->flat);
+    r->flat = flat;
+    bytes_free(&out);
+    return e;
+}
+
+enum err recorder_add(struct recorder *r, const struct model *m, struct err_text *text)
+{
+    if (r->failed || m->cluster_id == NULL || m->cluster_id[0] == '\0' ||
+        m->taken_ms <= r->last_ms) {
+        return ERR_NONE;
+    }
+    bool another = r->fd < 0 || strcmp(r->cluster_id, m->cluster_id) != 0;
+    if (another || r->file_bytes >= TAPE_FILE_BYTES ||
+        m->taken_ms - r->file_began_ms >= TAPE_FILE_MS) {
+        enum err e = begin_file(r, m, text);
+        if (e != ERR_NONE) {
+            return e;
+        }
+    }
+    if (!r->redacted) {
+        return write_snapshot(r, m, text);
+    }
+    const struct model *nameless = redact(m, r->salt);
+    enum err e = write_snapshot(r, nameless, text);
+    model_unref(nameless);
+    return e;
+}

@@ -1,0 +1,97 @@
+#include "console/model/time_series.h"
+
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "console/model/model.h"
+
+enum { RATE_MIN_MS = 500, FIRST_CAPACITY = 4 };
+
+void trail_free(struct trail *t)
+{
+    mem_free(t->points);
+    memset(t, 0, sizeof *t);
+}
+
+void trail_clear(struct trail *t)
+{
+    t->count = 0;
+}
+
+/* Every second point of the older half goes; the newer half stays as it is. */
+static void thin_out(struct trail *t)
+{
+    int kept = 0;
+    for (int i = 0; i < t->count; i++) {
+        if (i >= t->count / 2 || i % 2 == 0) {
+            t->points[kept++] = t->points[i];
+        }
+    }
+    t->count = kept;
+}
+
+void trail_add(struct trail *t, int64_t at_ms, int64_t value, int most)
+{
+    ASSERT(most >= TRAIL_MIN_POINTS && most <= TRAIL_POINTS);
+    if (t->count > 0 && at_ms <= t->points[t->count - 1].at_ms) {
+        return;
+    }
+    while (t->count >= most) {
+        thin_out(t);
+    }
+    if (t->count == t->capacity) {
+        t->capacity = t->capacity == 0 ? FIRST_CAPACITY : t->capacity * 2;
+        t->capacity = t->capacity > most ? most : t->capacity;
+        t->points = mem_realloc(t->points, (size_t)t->capacity * sizeof *t->points);
+    }
+    ASSERT(t->count < t->capacity && t->capacity <= TRAIL_POINTS);
+    t->points[t->count++] = (struct trail_point){at_ms, value};
+}
+
+const struct trail_point *trail_last(const struct trail *t)
+{
+    return t->count == 0 ? NULL : &t->points[t->count - 1];
+}
+
+int trail_window(const struct trail *t, int64_t window_ms, int points)
+{
+    int first = t->count > points ? t->count - points : 0;
+    while (first > 0 && t->points[t->count - 1].at_ms - t->points[first - 1].at_ms <= window_ms) {
+        first--;
+    }
+    return first;
+}
+
+int64_t trail_rate_milli(const struct trail *t, int64_t window_ms)
+{
+    if (t->count < 2) {
+        return MODEL_UNKNOWN;
+    }
+    const struct trail_point *from = &t->points[trail_window(t, window_ms, 2)];
+    const struct trail_point *to = &t->points[t->count - 1];
+    if (to->at_ms - from->at_ms < RATE_MIN_MS || to->value < from->value) {
+        return MODEL_UNKNOWN;
+    }
+    /* Offsets may be near 2^63: the difference is multiplied as a float. */
+    double per_ms = (double)(to->value - from->value) / (double)(to->at_ms - from->at_ms);
+    return (int64_t)(per_ms * 1e6 + 0.5);
+}
+
+int64_t trail_time_of(const struct trail *t, int64_t value)
+{
+    int at = t->count - 1;
+    while (at >= 0 && t->points[at].value > value) {
+        at--;
+    }
+    if (at < 0 || (at == t->count - 1 && t->points[at].value < value)) {
+        return MODEL_UNKNOWN;
+    }
+    const struct trail_point *from = &t->points[at];
+    if (from->value == value) {
+        return from->at_ms;
+    }
+    const struct trail_point *to = from + 1;
+    double share = (double)(value - from->value) / (double)(to->value - from->value);
+    return from->at_ms + (int64_t)(share * (double)(to->at_ms - from->at_ms));
+}

@@ -1,0 +1,487 @@
+/* The terminal through ncursesw.
+ *
+ * Happy path: newterm on a paper (tty.h), keys without waiting, Esc told from a sequence within
+ * 25 ms (or $ESCDELAY); each frame is drawn on the paper and sent as far as the terminal takes it.
+ * Failure modes: no terminal (said, with the way out); TERM unknown (fallbacks); the terminal goes
+ * away (read gives EIO, EBADF, EPIPE or end of file: SCREEN_GONE); one that does not read (frames
+ * are left out). */
+#include "console/term/screen.h"
+
+#include <curses.h>
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <wchar.h>
+
+#include "common/base/assert.h"
+#include "common/base/buf.h"
+#include "common/base/mem.h"
+#include "console/term/key_table.h"
+#include "console/term/text.h"
+#include "console/term/tty.h"
+
+/* Of curses, for what tty.c asks the terminal to send round pasted text. */
+enum { PASTE_BEGINS = KEY_MAX + 1, PASTE_ENDS };
+
+struct screen {
+    SCREEN *curses;
+    struct tty *tty; /* NULL: it goes nowhere */
+    FILE *nowhere;
+    enum theme_palette palette;
+    bool pasting;
+    int cursor_row;
+    int cursor_column;
+};
+
+/* ---- opening ----------------------------------------------------------------------------------
+ */
+
+static void set_up_colors(const struct screen *s)
+{
+    if (s->palette != THEME_COLOR || !has_colors()) {
+        return;
+    }
+    start_color();
+    use_default_colors();
+    for (int style = 0; style < STYLE_COUNT; style++) {
+        struct theme_look look = theme_look_of(s->palette, (enum style)style);
+        init_pair((short)(style + 1), (short)look.foreground, (short)look.background);
+    }
+}
+
+static void set_up(struct screen *s)
+{
+    set_term(s->curses);
+    if (getenv("ESCDELAY") == NULL) {
+        set_escdelay(25);
+    }
+    cbreak();
+    noecho();
+    nonl();
+    keypad(stdscr, TRUE);
+    define_key("\033[200~", PASTE_BEGINS);
+    define_key("\033[201~", PASTE_ENDS);
+    nodelay(stdscr, TRUE);
+    scrollok(stdscr, FALSE);
+    intrflush(stdscr, FALSE);
+    set_up_colors(s);
+    s->cursor_row = -1;
+    curs_set(0);
+}
+
+static SCREEN *new_terminal(FILE *in, FILE *out, struct err_text *notice)
+{
+    static const char *const fallbacks[] = {"xterm-256color", "vt100"};
+    const char *wanted = getenv("TERM");
+    if (wanted != NULL && wanted[0] != '\0') {
+        SCREEN *curses = newterm(wanted, out, in);
+        if (curses != NULL) {
+            return curses;
+        }
+    }
+    for (size_t i = 0; i < sizeof fallbacks / sizeof *fallbacks; i++) {
+        SCREEN *curses = newterm(fallbacks[i], out, in);
+        if (curses != NULL) {
+            err_set(notice, "this system does not know TERM=%.60s; drawing for %s",
+                    wanted == NULL ? "" : wanted, fallbacks[i]);
+            return curses;
+        }
+    }
+    return NULL;
+}
+
+/* NULL: there is none. */
+static const char *capability_of(const char *capability)
+{
+    /* tigetstr wants a plain char pointer and gives (char *)-1 for what is no string capability. */
+    char name[16];
+    snprintf(name, sizeof name, "%s", capability);
+    const char *s = tigetstr(name);
+    return s == (const char *)-1 ? NULL : s;
+}
+
+static void add_capability(struct bytes *to, const char *capability)
+{
+    const char *s = capability_of(capability);
+    if (s != NULL) {
+        bytes_append(to, s, strlen(s));
+    }
+}
+
+static void begin(struct screen *s)
+{
+    struct bytes off = {0};
+    add_capability(&off, "sgr0");
+    add_capability(&off, "rmkx");
+    add_capability(&off, "cnorm");
+    add_capability(&off, "rmcup");
+    bytes_append(&off, "", 1);
+    tty_begin(s->tty, (const char *)off.data);
+    bytes_free(&off);
+}
+
+enum err screen_open(enum theme_palette palette, struct screen **out, struct err_text *notice,
+                     struct err_text *text)
+{
+    struct screen *s = mem_zalloc(sizeof *s);
+    s->palette = palette;
+    s->tty = tty_open();
+    err_set(notice, "%s", "");
+    if (s->tty == NULL) {
+        err_set(text,
+                "no terminal to draw on (/dev/tty: %s); `barnabas --once overview` prints instead",
+                strerror(errno));
+        screen_close(s);
+        return ERR_NOT_FOUND;
+    }
+    s->curses = new_terminal(tty_in(s->tty), tty_paper(s->tty), notice);
+    if (s->curses == NULL) {
+        err_set(text,
+                "neither TERM=%.60s nor xterm-256color nor vt100 is known to this system; "
+                "install ncurses-base, or use `barnabas --once overview`",
+                getenv("TERM") == NULL ? "" : getenv("TERM"));
+        screen_close(s);
+        return ERR_UNSUPPORTED;
+    }
+    if (capability_of("cup") == NULL) {
+        err_set(text,
+                "TERM=%.60s cannot place a cursor; if this terminal can, try TERM=vt100, else "
+                "`barnabas --once overview`",
+                getenv("TERM"));
+        screen_close(s);
+        return ERR_UNSUPPORTED;
+    }
+    set_up(s);
+    begin(s);
+    screen_resized(s);
+    *out = s;
+    return ERR_NONE;
+}
+
+struct screen *screen_open_nowhere(enum theme_palette palette, int rows, int columns)
+{
+    struct screen *s = mem_zalloc(sizeof *s);
+    s->palette = palette;
+    s->nowhere = fopen("/dev/null", "r+e");
+    s->curses =
+        newterm(palette == THEME_COLOR ? "xterm-256color" : "vt100", s->nowhere, s->nowhere);
+    ASSERT(s->curses != NULL);
+    set_up(s);
+    resizeterm(rows, columns);
+    return s;
+}
+
+void screen_resize_nowhere(struct screen *s, int rows, int columns)
+{
+    ASSERT(s->nowhere != NULL);
+    resizeterm(rows, columns);
+}
+
+void screen_close(struct screen *s)
+{
+    if (s == NULL) {
+        return;
+    }
+    if (s->curses != NULL) {
+        set_term(s->curses);
+        curs_set(1);
+        endwin();
+    }
+    tty_close(s->tty);
+    if (s->curses != NULL) {
+        delscreen(s->curses);
+    }
+    if (s->nowhere != NULL) {
+        fclose(s->nowhere);
+    }
+    mem_free(s);
+}
+
+void screen_leave(struct screen *s)
+{
+    curs_set(1);
+    endwin();
+    tty_pause(s->tty);
+}
+
+void screen_return(struct screen *s)
+{
+    tty_go_on(s->tty);
+    screen_repaint(s);
+}
+
+int screen_fd(const struct screen *s)
+{
+    return fileno(tty_in(s->tty));
+}
+
+int screen_rows(const struct screen *s)
+{
+    (void)s;
+    return getmaxy(stdscr);
+}
+
+int screen_columns(const struct screen *s)
+{
+    (void)s;
+    return getmaxx(stdscr);
+}
+
+/* ---- input ------------------------------------------------------------------------------------
+ */
+
+static int translate(wint_t code)
+{
+    static const struct {
+        wint_t curses;
+        int key;
+    } named[] = {
+        {KEY_UP, KEY_CODE_UP},         {KEY_DOWN, KEY_CODE_DOWN},
+        {KEY_LEFT, KEY_CODE_LEFT},     {KEY_RIGHT, KEY_CODE_RIGHT},
+        {KEY_PPAGE, KEY_CODE_PAGE_UP}, {KEY_NPAGE, KEY_CODE_PAGE_DOWN},
+        {KEY_HOME, KEY_CODE_HOME},     {KEY_END, KEY_CODE_END},
+        {KEY_DC, KEY_CODE_DELETE},     {KEY_BTAB, KEY_CODE_BACKTAB},
+        {KEY_ENTER, KEY_CODE_ENTER},   {KEY_BACKSPACE, KEY_CODE_BACKSPACE},
+        {KEY_F(1), KEY_CODE_F1},
+    };
+    for (size_t i = 0; i < sizeof named / sizeof *named; i++) {
+        if (named[i].curses == code) {
+            return named[i].key;
+        }
+    }
+    return KEY_CODE_UNKNOWN;
+}
+
+enum screen_input screen_next_key(struct screen *s, int *key)
+{
+    ASSERT(s->curses != NULL);
+    for (;;) {
+        wint_t code = 0;
+        errno = 0;
+        int got = wget_wch(stdscr, &code);
+        if (got == ERR) {
+            bool gone = errno == EIO || errno == EBADF || errno == EPIPE || errno == ENXIO;
+            return gone ? SCREEN_GONE : SCREEN_EMPTY;
+        }
+        if (got == KEY_CODE_YES && code == KEY_RESIZE) {
+            continue; /* SIGWINCH has told us already */
+        }
+        if (got == KEY_CODE_YES && (code == PASTE_BEGINS || code == PASTE_ENDS)) {
+            s->pasting = code == PASTE_BEGINS;
+            continue;
+        }
+        *key = got == KEY_CODE_YES ? translate(code) : code == '\r' ? KEY_CODE_ENTER : (int)code;
+        return s->pasting ? SCREEN_PASTED : SCREEN_KEY;
+    }
+}
+
+void screen_resized(struct screen *s)
+{
+    int rows = 0;
+    int columns = 0;
+    if (s->tty != NULL && tty_size(s->tty, &rows, &columns)) {
+        resizeterm(rows, columns);
+        /* It may have been smaller in between, and have lost what we believe is there. */
+        clearok(curscr, TRUE);
+    }
+}
+
+bool screen_is_behind(const struct screen *s)
+{
+    return s->tty != NULL && tty_is_behind(s->tty);
+}
+
+/* ---- output -----------------------------------------------------------------------------------
+ */
+
+static attr_t attributes_of(const struct screen *s, enum style style)
+{
+    struct theme_look look = theme_look_of(s->palette, style);
+    attr_t a = A_NORMAL;
+    a |= look.attributes & THEME_BOLD ? A_BOLD : A_NORMAL;
+    a |= look.attributes & THEME_REVERSE ? A_REVERSE : A_NORMAL;
+    a |= look.attributes & THEME_DIM ? A_DIM : A_NORMAL;
+    a |= look.attributes & THEME_UNDERLINE ? A_UNDERLINE : A_NORMAL;
+    return a;
+}
+
+static short pair_of(const struct screen *s, enum style style)
+{
+    return s->palette == THEME_COLOR && has_colors() ? (short)(style + 1) : (short)0;
+}
+
+void screen_begin(struct screen *s)
+{
+    werase(stdscr);
+    s->cursor_row = -1;
+}
+
+int screen_put(struct screen *s, int row, int column, enum style style, const char *text)
+{
+    int columns = getmaxx(stdscr);
+    if (row < 0 || row >= getmaxy(stdscr) || column < 0 || column >= columns) {
+        return column;
+    }
+    char fitted[TEXT_MAX];
+    int cells = text_cells(text);
+    if (cells > columns - column) {
+        text = text_fit(text, columns - column, TEXT_LEFT, fitted);
+        cells = columns - column;
+    }
+    wattr_set(stdscr, attributes_of(s, style), pair_of(s, style), NULL);
+    mvwaddnstr(stdscr, row, column, text, -1);
+    wattr_set(stdscr, A_NORMAL, 0, NULL);
+    return column + cells;
+}
+
+void screen_restyle(struct screen *s, int row, int column, int cells, enum style style)
+{
+    mvwchgat(stdscr, row, column, cells, attributes_of(s, style), pair_of(s, style), NULL);
+}
+
+void screen_cursor(struct screen *s, int row, int column)
+{
+    s->cursor_row = row;
+    s->cursor_column = column;
+}
+
+void screen_end(struct screen *s)
+{
+    if (s->cursor_row >= 0) {
+        wmove(stdscr, s->cursor_row, s->cursor_column);
+    }
+    curs_set(s->cursor_row >= 0 ? 1 : 0);
+    wnoutrefresh(stdscr);
+    doupdate();
+    if (s->tty != NULL) {
+        tty_send(s->tty);
+    }
+}
+
+void screen_bell(struct screen *s)
+{
+    (void)s;
+    beep();
+}
+
+void screen_title(struct screen *s, const char *text)
+{
+    char title[TEXT_MAX + 8];
+    if (s->tty != NULL && tty_is_rich()) {
+        snprintf(title, sizeof title, "\033]2;%s\033\\", text);
+        tty_put(s->tty, title);
+    }
+}
+
+static void put_base64(struct bytes *to, const char *text)
+{
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    for (size_t left = strlen(text); left > 0;) {
+        unsigned char three[3] = {0};
+        size_t size = left < 3 ? left : 3;
+        memcpy(three, text, size);
+        char four[4] = {digits[three[0] >> 2], digits[(three[0] & 3) << 4 | three[1] >> 4],
+                        size < 2 ? '=' : digits[(three[1] & 15) << 2 | three[2] >> 6],
+                        size < 3 ? '=' : digits[three[2] & 63]};
+        bytes_append(to, four, sizeof four);
+        text += size;
+        left -= size;
+    }
+}
+
+bool screen_copy(struct screen *s, const char *text)
+{
+    struct bytes sequence = {0};
+    if (s->tty == NULL || !tty_is_rich()) {
+        return s->tty == NULL;
+    }
+    bytes_printf(&sequence, "\033]52;c;");
+    put_base64(&sequence, text);
+    bytes_append(&sequence, "\033\\", 3); /* with its end */
+    tty_put(s->tty, (const char *)sequence.data);
+    bytes_free(&sequence);
+    return true;
+}
+
+void screen_repaint(struct screen *s)
+{
+    ASSERT(s->curses != NULL);
+    clearok(curscr, TRUE);
+}
+
+static char look_mark(const cchar_t *cell)
+{
+    wchar_t wide[CCHARW_MAX + 1];
+    attr_t a = 0;
+    short pair = 0;
+    short foreground = -1;
+    short background = -1;
+    getcchar(cell, wide, &a, &pair, NULL);
+    if (pair > 0) {
+        pair_content(pair, &foreground, &background);
+    }
+    if ((a & A_REVERSE) != 0) {
+        return '#';
+    }
+    if (foreground >= 0 && foreground < 8) {
+        return ((a & A_BOLD) != 0 ? "KRGYBMCW" : "krgybmcw")[foreground];
+    }
+    return (a & A_UNDERLINE) != 0 ? '_' : (a & A_DIM) != 0 ? '.' : (a & A_BOLD) != 0 ? 'b' : ' ';
+}
+
+static void print_trimmed(FILE *to, const char *line, size_t size)
+{
+    while (size > 0 && line[size - 1] == ' ') {
+        size--;
+    }
+    fprintf(to, "%.*s\n", (int)size, line);
+}
+
+static void dump(FILE *to, bool looks)
+{
+    for (int row = 0; row < getmaxy(stdscr); row++) {
+        char line[4 * TEXT_MAX] = "";
+        char marks[TEXT_MAX] = "";
+        size_t at = 0;
+        int mark_count = 0;
+        bool plain = true;
+        for (int column = 0; column < getmaxx(stdscr); column++) {
+            cchar_t cell;
+            wchar_t wide[CCHARW_MAX + 1] = {0};
+            attr_t attributes = 0;
+            short pair = 0;
+            char bytes[MB_LEN_MAX * CCHARW_MAX + 1] = "";
+            mvwin_wch(stdscr, row, column, &cell);
+            getcchar(&cell, wide, &attributes, &pair, NULL);
+            if (mark_count < TEXT_MAX) {
+                marks[mark_count] = look_mark(&cell);
+                plain = plain && marks[mark_count] == ' ';
+                mark_count++;
+            }
+            size_t size = wcstombs(bytes, wide, sizeof bytes - 1);
+            if (size == (size_t)-1 || at + size >= sizeof line) {
+                continue;
+            }
+            memcpy(line + at, bytes, size);
+            at += size;
+            column += wide[0] != 0 && wcwidth(wide[0]) == 2;
+        }
+        print_trimmed(to, line, at);
+        if (looks && !plain) {
+            print_trimmed(to, marks, (size_t)mark_count);
+        }
+    }
+}
+
+void screen_dump(struct screen *s, FILE *to)
+{
+    ASSERT(s->curses != NULL);
+    dump(to, false);
+}
+
+void screen_dump_looks(struct screen *s, FILE *to)
+{
+    ASSERT(s->curses != NULL);
+    dump(to, true);
+}

@@ -1,0 +1,97 @@
+#include "console/term/selection.h"
+
+#include <string.h>
+
+#include "common/base/hash.h"
+#include "common/base/mem.h"
+
+struct mark {
+    UT_hash_handle hh;
+    unsigned seen;
+    char key[]; /* the number's bytes, then the name */
+};
+
+/* Allocates a mark that is not in any set yet. */
+static struct mark *mark_new(const char *name, int64_t number, size_t *key_size)
+{
+    *key_size = sizeof number + strlen(name);
+    struct mark *mark = mem_zalloc(sizeof *mark + *key_size);
+    memcpy(mark->key, &number, sizeof number);
+    memcpy(mark->key + sizeof number, name, *key_size - sizeof number);
+    return mark;
+}
+
+static struct mark *find(const struct marks *m, const char *name, int64_t number)
+{
+    struct mark *found = NULL;
+    if (m->set != NULL) {
+        size_t size;
+        struct mark *wanted = mark_new(name, number, &size);
+        HASH_FIND(hh, m->set, wanted->key, size, found);
+        mem_free(wanted);
+    }
+    return found;
+}
+
+size_t marks_count(const struct marks *m)
+{
+    return HASH_COUNT(m->set);
+}
+
+bool marks_has(const struct marks *m, const char *name, int64_t number)
+{
+    return find(m, name, number) != NULL;
+}
+
+static void drop(struct marks *m, struct mark *mark)
+{
+    HASH_DEL(m->set, mark);
+    mem_free(mark);
+}
+
+void marks_set(struct marks *m, const char *name, int64_t number, bool marked)
+{
+    struct mark *mark = find(m, name, number);
+    if (mark != NULL && !marked) {
+        drop(m, mark);
+    } else if (mark == NULL && marked) {
+        size_t size;
+        mark = mark_new(name, number, &size);
+        HASH_ADD_KEYPTR(hh, m->set, mark->key, size, mark);
+    }
+}
+
+static void drop_unseen(struct marks *m, unsigned round)
+{
+    struct mark *mark;
+    struct mark *next;
+    HASH_ITER(hh, m->set, mark, next)
+    {
+        if (mark->seen != round) {
+            drop(m, mark);
+        }
+    }
+}
+
+void marks_clear(struct marks *m)
+{
+    drop_unseen(m, ++m->round);
+}
+
+void marks_begin(struct marks *m)
+{
+    m->round++;
+}
+
+void marks_see(struct marks *m, const char *name, int64_t number)
+{
+    struct mark *mark = find(m, name, number);
+    if (mark != NULL) {
+        mark->seen = m->round;
+    }
+}
+
+void marks_end(struct marks *m)
+{
+    drop_unseen(m, m->round);
+}

@@ -1,0 +1,575 @@
+#include "console/term/table.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "console/model/model.h"
+#include "console/term/layout.h"
+#include "console/term/screen.h"
+
+void table_init(struct table *t, const struct column *columns, int column_count)
+{
+    ASSERT(column_count > 0 && column_count <= TABLE_MAX_COLUMNS);
+    memset(t, 0, sizeof *t);
+    t->columns = columns;
+    t->column_count = column_count;
+    t->sort_column = -1;
+}
+
+static void forget_sought(struct table *t)
+{
+    if (t->has_sought) {
+        regfree(&t->sought);
+    }
+    t->has_sought = false;
+}
+
+void table_free(struct table *t)
+{
+    forget_sought(t);
+    marks_clear(&t->marks);
+    if (t->has_regex) {
+        regfree(&t->regex);
+    }
+    mem_free(t->rows);
+    mem_free(t->shown);
+    mem_free(t->selected_name);
+    memset(t, 0, sizeof *t);
+}
+
+static void get_cell(const struct table *t, int column, const struct row *row, struct cell *cell)
+{
+    cell->text[0] = '\0';
+    cell->number = 0;
+    cell->numeric = false;
+    cell->names = false;
+    cell->plain = false;
+    cell->milli = false;
+    cell->newest_last = false;
+    cell->style = STYLE_NORMAL;
+    t->columns[column].value(row, cell);
+}
+
+/* ---- what is shown ----------------------------------------------------------------------------
+ */
+
+static bool matches(const struct table *t, const struct row *row, const regex_t *regex,
+                    bool inverse)
+{
+    char line[TABLE_MAX_COLUMNS * 64] = "";
+    size_t at = 0;
+    struct cell cell;
+    for (int c = 0; c < t->column_count; c++) {
+        get_cell(t, c, row, &cell);
+        size_t size = strlen(cell.text);
+        size_t room = sizeof line - 2 - at;
+        size = size > room ? room : size;
+        memcpy(line + at, cell.text, size);
+        at += size;
+        line[at++] = ' ';
+        if (at >= sizeof line - 2) {
+            break;
+        }
+    }
+    line[at] = '\0';
+    return (regexec(regex, line, 0, NULL, 0) == 0) != inverse;
+}
+
+struct sort_item {
+    size_t row;
+    int64_t number;
+    char *text; /* NULL when numeric */
+};
+
+static int compare_items(const void *a, const void *b)
+{
+    const struct sort_item *x = a;
+    const struct sort_item *y = b;
+    int order = 0;
+    if (x->text != NULL && y->text != NULL) {
+        order = strcasecmp(x->text, y->text);
+    } else {
+        order = (x->number > y->number) - (x->number < y->number);
+    }
+    return order != 0 ? order : (x->row > y->row) - (x->row < y->row);
+}
+
+static int compare_items_descending(const void *a, const void *b)
+{
+    const struct sort_item *x = a;
+    const struct sort_item *y = b;
+    int order = compare_items(b, a);
+    bool equal = x->text != NULL && y->text != NULL ? strcasecmp(x->text, y->text) == 0
+                                                    : x->number == y->number;
+    return equal ? (x->row > y->row) - (x->row < y->row) : order;
+}
+
+static void sort_shown(struct table *t)
+{
+    if (t->sort_column < 0 || t->shown_count < 2) {
+        return;
+    }
+    struct sort_item *items = mem_array(t->shown_count, sizeof *items);
+    struct cell cell;
+    for (size_t i = 0; i < t->shown_count; i++) {
+        get_cell(t, t->sort_column, &t->rows[t->shown[i]], &cell);
+        items[i].row = t->shown[i];
+        items[i].number = cell.number;
+        items[i].text = cell.numeric ? NULL : mem_strdup(cell.text);
+    }
+    qsort(items, t->shown_count, sizeof *items,
+          t->sort_descending ? compare_items_descending : compare_items);
+    for (size_t i = 0; i < t->shown_count; i++) {
+        t->shown[i] = items[i].row;
+        mem_free(items[i].text);
+    }
+    mem_free(items);
+}
+
+static void remember_selected(struct table *t)
+{
+    const struct row *row = table_selected(t);
+    if (row == NULL) {
+        return;
+    }
+    if (t->selected_name == NULL || strcmp(t->selected_name, row->id.name) != 0) {
+        mem_free(t->selected_name);
+        t->selected_name = mem_strdup(row->id.name);
+    }
+    t->selected_number = row->id.number;
+}
+
+static void find_selected(struct table *t)
+{
+    if (!t->moved) {
+        t->selected = t->at_end && t->shown_count > 0 ? t->shown_count - 1 : 0;
+        return;
+    }
+    for (size_t i = 0; t->selected_name != NULL && i < t->shown_count; i++) {
+        const struct row_id *id = &t->rows[t->shown[i]].id;
+        if (id->number == t->selected_number && strcmp(id->name, t->selected_name) == 0) {
+            t->selected = i;
+            return;
+        }
+    }
+    t->strayed = t->strayed || t->selected_name != NULL;
+    if (t->selected >= t->shown_count) {
+        t->selected = t->shown_count == 0 ? 0 : t->shown_count - 1;
+    }
+}
+
+static void refresh_shown(struct table *t)
+{
+    mem_free(t->shown);
+    t->shown = mem_array(t->row_count + 1, sizeof *t->shown);
+    t->shown_count = 0;
+    for (size_t i = 0; i < t->row_count; i++) {
+        const struct row *row = &t->rows[i];
+        if ((t->keep == NULL || t->keep(row)) &&
+            (!t->has_regex || matches(t, row, &t->regex, t->inverse))) {
+            t->shown[t->shown_count++] = i;
+        }
+    }
+    sort_shown(t);
+    find_selected(t);
+    remember_selected(t);
+}
+
+void table_begin(struct table *t)
+{
+    t->row_count = 0;
+    t->shown_count = 0;
+}
+
+void table_add(struct table *t, struct row row)
+{
+    ASSERT(row.id.name != NULL);
+    *MEM_PUSH(t->rows, t->row_count, t->row_capacity) = row;
+}
+
+static void forget_marks(struct table *t)
+{
+    if (marks_count(&t->marks) == 0) {
+        return;
+    }
+    marks_begin(&t->marks);
+    for (size_t i = 0; i < t->row_count; i++) {
+        marks_see(&t->marks, t->rows[i].id.name, t->rows[i].id.number);
+    }
+    marks_end(&t->marks);
+}
+
+void table_end(struct table *t)
+{
+    forget_marks(t);
+    refresh_shown(t);
+}
+
+void table_rest(struct table *t)
+{
+    mem_free(t->rows);
+    mem_free(t->shown);
+    t->rows = NULL;
+    t->shown = NULL;
+    t->row_count = t->row_capacity = t->shown_count = 0;
+}
+
+enum err table_filter(struct table *t, const char *expression, struct err_text *text)
+{
+    regex_t regex;
+    bool inverse = expression[0] == '!';
+    const char *pattern = expression + (inverse ? 1 : 0);
+    if (pattern[0] != '\0') {
+        int wrong = regcomp(&regex, pattern, REG_EXTENDED | REG_ICASE | REG_NOSUB);
+        if (wrong != 0) {
+            char why[100];
+            regerror(wrong, &regex, why, sizeof why);
+            err_set(text, "filter %s: %s", pattern, why);
+            return ERR_INVALID;
+        }
+    }
+    if (t->has_regex) {
+        regfree(&t->regex);
+    }
+    t->has_regex = pattern[0] != '\0';
+    t->inverse = inverse;
+    if (t->has_regex) {
+        t->regex = regex;
+        forget_sought(t);
+        t->has_sought = regcomp(&t->sought, pattern, REG_EXTENDED | REG_ICASE | REG_NOSUB) == 0;
+        t->sought_inverse = inverse;
+    }
+    snprintf(t->filter, sizeof t->filter, "%s", pattern[0] == '\0' ? "" : expression);
+    refresh_shown(t);
+    return ERR_NONE;
+}
+
+/* Of amounts the largest are looked for, of names the first. */
+static bool has_amounts(const struct table *t, int column)
+{
+    struct cell cell = {.numeric = false};
+    if (t->row_count > 0) {
+        get_cell(t, column, &t->rows[0], &cell);
+    }
+    return cell.numeric && !cell.names;
+}
+
+void table_sort_step(struct table *t, int step)
+{
+    int to = t->sort_column;
+    bool drawn = t->widths[0] > 0; /* the first column always is */
+    do {
+        to += step;
+        to = to >= t->column_count ? -1 : to < -1 ? t->column_count - 1 : to;
+    } while (drawn && to >= 0 && t->widths[to] == 0);
+    t->sort_column = to;
+    t->sort_descending = to >= 0 && has_amounts(t, to);
+    refresh_shown(t);
+}
+
+void table_sort_invert(struct table *t)
+{
+    if (t->sort_column < 0) {
+        t->sort_column = 0;
+    }
+    t->sort_descending = !t->sort_descending;
+    refresh_shown(t);
+}
+
+/* ---- the cursor -------------------------------------------------------------------------------
+ */
+
+const struct row *table_selected(const struct table *t)
+{
+    return t->selected < t->shown_count ? &t->rows[t->shown[t->selected]] : NULL;
+}
+
+bool table_move(struct table *t, enum request request, int page)
+{
+    size_t step = page > 0 ? (size_t)page : 1;
+    size_t last = t->shown_count == 0 ? 0 : t->shown_count - 1;
+    size_t to = t->selected;
+    if (request == REQUEST_HALF_UP || request == REQUEST_HALF_DOWN) {
+        step = (step + 1) / 2;
+    }
+    switch ((int)request) {
+    case REQUEST_UP:
+        to = to > 0 ? to - 1 : 0;
+        break;
+    case REQUEST_DOWN:
+        to++;
+        break;
+    case REQUEST_HALF_UP:
+    case REQUEST_PAGE_UP:
+        to = to > step ? to - step : 0;
+        t->top = t->top > step ? t->top - step : 0;
+        break;
+    case REQUEST_HALF_DOWN:
+    case REQUEST_PAGE_DOWN:
+        to += step;
+        t->top = t->top + 2 * step < t->shown_count ? t->top + step
+                 : t->shown_count > step            ? t->shown_count - step
+                                                    : 0;
+        break;
+    case REQUEST_FIRST:
+        to = 0;
+        break;
+    case REQUEST_LAST:
+        to = last;
+        break;
+    default:
+        return false;
+    }
+    t->moved = true;
+    t->selected = to > last ? last : to;
+    remember_selected(t);
+    return true;
+}
+
+/* ---- marks and matches ------------------------------------------------------------------------
+ */
+
+static bool is_marked(const struct table *t, size_t index)
+{
+    const struct row_id *id = &t->rows[t->shown[index]].id;
+    return marks_has(&t->marks, id->name, id->number);
+}
+
+/* From the marked row above the cursor, or else below it. */
+static void mark_range(struct table *t)
+{
+    size_t from = t->selected;
+    size_t to = t->selected;
+    while (from > 0 && !is_marked(t, from)) {
+        from--;
+    }
+    if (!is_marked(t, from)) {
+        from = t->selected;
+        while (to < t->shown_count - 1 && !is_marked(t, to)) {
+            to++;
+        }
+        to = is_marked(t, to) ? to : t->selected;
+    }
+    for (size_t i = from; i <= to; i++) {
+        const struct row_id *id = &t->rows[t->shown[i]].id;
+        marks_set(&t->marks, id->name, id->number, true);
+    }
+}
+
+static void go_to_match(struct table *t, size_t step)
+{
+    for (size_t i = 1; t->has_sought && i <= t->shown_count; i++) {
+        size_t at = (t->selected + i * step) % t->shown_count;
+        if (matches(t, &t->rows[t->shown[at]], &t->sought, t->sought_inverse)) {
+            t->moved = true;
+            t->selected = at;
+            remember_selected(t);
+            return;
+        }
+    }
+}
+
+bool table_mark(struct table *t, enum request request)
+{
+    const struct row *row = table_selected(t);
+    switch ((int)request) {
+    case REQUEST_MARK:
+        if (row != NULL) {
+            bool marked = marks_has(&t->marks, row->id.name, row->id.number);
+            marks_set(&t->marks, row->id.name, row->id.number, !marked);
+            table_move(t, REQUEST_DOWN, 1);
+        }
+        return true;
+    case REQUEST_MARK_RANGE:
+        if (row != NULL) {
+            mark_range(t);
+        }
+        return true;
+    case REQUEST_UNMARK:
+        marks_clear(&t->marks);
+        return true;
+    case REQUEST_NEXT_MATCH:
+        go_to_match(t, 1);
+        return true;
+    case REQUEST_MATCH_BEFORE:
+        go_to_match(t, t->shown_count - 1);
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* ---- layout and drawing -----------------------------------------------------------------------
+ */
+
+/* A column for the marks, while there are any. */
+static int gutter(const struct table *t)
+{
+    return marks_count(&t->marks) > 0 ? LAYOUT_GAP_CELLS : 0;
+}
+
+static void measure(struct table *t, size_t first, size_t count)
+{
+    struct cell cell;
+    for (int c = 0; c < t->column_count; c++) {
+        int widest = text_cells(t->columns[c].title);
+        widest = widest > t->columns[c].min_cells ? widest : t->columns[c].min_cells;
+        widest = widest > t->widest[c] ? widest : t->widest[c];
+        for (size_t i = first; i < t->shown_count && i - first < count; i++) {
+            get_cell(t, c, &t->rows[t->shown[i]], &cell);
+            int cells = text_cells(cell.text);
+            widest = cells > widest ? cells : widest;
+        }
+        t->widest[c] = widest;
+    }
+}
+
+/* The sort mark takes no room from the title: it may stand in the gap behind it. */
+static void draw_titles(struct table *t, struct screen *s, int y)
+{
+    char fitted[TEXT_MAX];
+    int x = gutter(t);
+    for (int c = 0; c < t->column_count; c++) {
+        if (t->widths[c] == 0) {
+            continue;
+        }
+        const char *title = t->columns[c].title;
+        bool left = t->columns[c].align != TEXT_RIGHT;
+        screen_put(s, y, x, STYLE_HEADING,
+                   text_fit(title, t->widths[c], t->columns[c].align, fitted));
+        if (c == t->sort_column) {
+            screen_put(s, y, x + (left ? text_cells(title) : t->widths[c]), STYLE_HEADING,
+                       glyph(t->sort_descending ? GLYPH_DOWN : GLYPH_UP));
+        }
+        x += t->widths[c] + LAYOUT_GAP_CELLS;
+    }
+}
+
+static void draw_row(struct table *t, struct screen *s, int y, size_t index)
+{
+    struct cell cell;
+    char fitted[TEXT_MAX];
+    int x = gutter(t);
+    if (x > 0 && is_marked(t, index)) {
+        screen_put(s, y, 0, STYLE_KEY, glyph(GLYPH_MARK));
+    }
+    for (int c = 0; c < t->column_count; c++) {
+        if (t->widths[c] == 0) {
+            continue;
+        }
+        get_cell(t, c, &t->rows[t->shown[index]], &cell);
+        const char *text = cell.newest_last ? text_end(cell.text, t->widths[c]) : cell.text;
+        bool well = cell.style == STYLE_NORMAL || cell.style == STYLE_GOOD;
+        screen_put(s, y, x, t->old && well ? STYLE_DIM : cell.style,
+                   text_fit(text, t->widths[c], t->columns[c].align, fitted));
+        x += t->widths[c] + LAYOUT_GAP_CELLS;
+    }
+    if (index == t->selected) {
+        screen_restyle(s, y, 0, -1, STYLE_SELECTED);
+    }
+}
+
+void table_draw(struct table *t, struct screen *s, int row, int rows)
+{
+    if (rows < 2) {
+        return;
+    }
+    size_t page = (size_t)rows - 1;
+    if (t->selected < t->top) {
+        t->top = t->selected;
+    } else if (t->selected >= t->top + page) {
+        t->top = t->selected - page + 1;
+    }
+    if (t->top + page > t->shown_count) {
+        t->top = t->shown_count > page ? t->shown_count - page : 0;
+    }
+    measure(t, t->top, page);
+    int mark = t->sort_column >= 0; /* of the last column, which has no gap behind it */
+    layout_columns(t, screen_columns(s) - gutter(t) - mark);
+    draw_titles(t, s, row);
+    for (size_t i = t->top; i < t->shown_count && i - t->top < page; i++) {
+        draw_row(t, s, row + 1 + (int)(i - t->top), i);
+    }
+}
+
+/* A line without the blanks after its last word. */
+static void print_line(FILE *to, char *line)
+{
+    size_t size = strlen(line);
+    while (size > 0 && line[size - 1] == ' ') {
+        size--;
+    }
+    fprintf(to, "%.*s\n", (int)size, line);
+}
+
+/* RFC 4180: quoted where it must be. */
+static void print_field(FILE *to, const char *text)
+{
+    if (strpbrk(text, ",\"\n") == NULL) {
+        fputs(text, to);
+        return;
+    }
+    fputc('"', to);
+    for (; *text != '\0'; text++) {
+        fputs(*text == '"' ? "\"\"" : (char[]){*text, '\0'}, to);
+    }
+    fputc('"', to);
+}
+
+/* "1.4 MiB" is for people. */
+static void print_cell(FILE *to, const struct cell *cell)
+{
+    char safe[TEXT_MAX];
+    if (!cell->plain) {
+        print_field(to, text_safe(cell->text, safe));
+    } else if (!model_known(cell->number)) {
+        return; /* as JSON has null: the marks are for people, too */
+    } else if (cell->milli) {
+        fprintf(to, "%.3f", (double)cell->number / 1000);
+    } else {
+        fprintf(to, "%" PRId64, cell->number);
+    }
+}
+
+void table_print_csv(struct table *t, FILE *to)
+{
+    struct cell cell;
+    for (size_t i = 0; i <= t->shown_count; i++) {
+        for (int c = 0; c < t->column_count; c++) {
+            fputs(c == 0 ? "" : ",", to);
+            if (i == 0) {
+                print_field(to, t->columns[c].title);
+            } else {
+                get_cell(t, c, &t->rows[t->shown[i - 1]], &cell);
+                print_cell(to, &cell);
+            }
+        }
+        fputs("\r\n", to);
+    }
+}
+
+void table_print(struct table *t, FILE *to)
+{
+    struct cell cell;
+    char fitted[TEXT_MAX];
+    char line[TABLE_MAX_COLUMNS * TEXT_MAX];
+    measure(t, 0, t->shown_count);
+    memcpy(t->widths, t->widest, sizeof t->widths);
+    for (size_t i = 0; i <= t->shown_count; i++) {
+        size_t at = 0;
+        for (int c = 0; c < t->column_count; c++) {
+            if (i == 0) {
+                cell_text(&cell, t->columns[c].title);
+            } else {
+                get_cell(t, c, &t->rows[t->shown[i - 1]], &cell);
+            }
+            text_fit(cell.text, t->widths[c], t->columns[c].align, fitted);
+            at += (size_t)snprintf(line + at, sizeof line - at, "%s%s", c == 0 ? "" : "  ", fitted);
+            ASSERT(at < sizeof line);
+        }
+        print_line(to, line);
+    }
+}

@@ -1,0 +1,535 @@
+/* The changes that keys and commands begin, of what the cursor is on or what is named. */
+#include "console/ui/action_dialog.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "console/actions/journal_entry.h"
+#include "console/ui/command_line.h"
+
+/* What is over cannot be changed, nor may everybody. */
+static bool is_forbidden(struct ui *ui)
+{
+    if (ui->read_only) {
+        ui_say(ui, STYLE_WARNING, "this console is read-only: nothing can be changed from it");
+        return true;
+    }
+    if (ui->past != NULL) {
+        ui_say(ui, STYLE_WARNING, "%s",
+               ui->model == NULL ? "this is a recording: nothing can be changed in it"
+                                 : "this is how it was: Esc goes back to now, where it can change");
+    }
+    return ui->past != NULL;
+}
+
+/* With what the console was started with; and what the plan lacks is read at once. */
+static void equip(struct ui *ui)
+{
+    ui->action.protect = ui->protect;
+    ui->action.command_config = ui->command_config;
+    ui->refresh = ui->refresh || ui->action.plan.pending;
+}
+
+/* False: it was not opened, and what the wish holds is the caller's still. */
+static bool open_action(struct ui *ui, const struct action_wish *wish)
+{
+    struct err_text why;
+    if (is_forbidden(ui)) {
+        return false;
+    }
+    if (action_open(&ui->action, ui->model, ui->where, wish, &why) != ERR_NONE) {
+        ui_say(ui, STYLE_WARNING, "%s", why.text);
+        return false;
+    }
+    equip(ui);
+    return true;
+}
+
+/* ---- which rows are meant: those that are marked, else that which the cursor is on --------------
+ */
+
+static size_t marked_count(const struct ui *ui)
+{
+    return marks_count(&ui_view(ui)->table.marks);
+}
+
+static bool is_marked(const struct ui *ui, const struct row *row)
+{
+    return marks_has(&ui_view(ui)->table.marks, row->id.name, row->id.number);
+}
+
+/* For changes of one thing. NULL: there is none, or it is one of several (is_one_too_many), or went
+ * away while a command about it was typed. */
+static const struct row *row_meant(const struct ui *ui)
+{
+    const struct table *t = &ui_view(ui)->table;
+    for (size_t i = 0; i < t->row_count && marked_count(ui) == 1; i++) {
+        if (is_marked(ui, &t->rows[i])) {
+            return &t->rows[i];
+        }
+    }
+    return marked_count(ui) > 0 || t->strayed ? NULL : table_selected(t);
+}
+
+/* Says so: what was marked must not be passed over for the row under the cursor. */
+static bool is_one_too_many(struct ui *ui, const char *what)
+{
+    size_t count = marked_count(ui);
+    if (count > 1) {
+        ui_say(ui, STYLE_WARNING, "%s, and %zu rows are marked: U unmarks them", what, count);
+    }
+    return count > 1;
+}
+
+/* The marked rows as they are to be acted on; the caller's. */
+static struct action_record *marked_rows(const struct ui *ui)
+{
+    const struct view *v = ui_view(ui);
+    struct action_record *chosen = record_new();
+    chosen->rows = arena_array(&chosen->arena, marked_count(ui), sizeof *chosen->rows);
+    for (size_t i = 0; i < v->table.row_count; i++) {
+        const struct row *from = &v->table.rows[i];
+        if (is_marked(ui, from)) {
+            struct action_row *row = &chosen->rows[chosen->row_count++];
+            row->topic = arena_strdup(&chosen->arena, from->id.name);
+            row->partition = v->ops->elects == VIEW_ELECTS_TOPIC ? -1 : (int32_t)from->id.number;
+        }
+    }
+    return chosen;
+}
+
+/* ---- the changes --------------------------------------------------------------------------------
+ */
+
+static void elect_marked(struct ui *ui)
+{
+    struct action_wish wish;
+    struct err_text why;
+    action_wish_elect_many(&wish, "", MODEL_NO_BROKER, &why);
+    wish.chosen = marked_rows(ui);
+    if (!open_action(ui, &wish)) {
+        record_free(wish.chosen);
+    }
+}
+
+static void elect(struct ui *ui)
+{
+    const struct view *v = ui_view(ui);
+    const struct row *row = row_meant(ui);
+    struct action_wish wish;
+    struct err_text why;
+    enum err e = ERR_NONE;
+    bool many = marked_count(ui) > 1;
+    if (v->ops->elects == VIEW_ELECTS_NONE || (row == NULL && !many) || ui_shown(ui) == NULL) {
+        ui_say(ui, STYLE_NORMAL,
+               "e elects on partitions (4), topics (3), brokers (2) and overview (1)");
+        return;
+    }
+    if (v->ops->elects == VIEW_ELECTS_ALL && marked_count(ui) > 0) {
+        ui_say(ui, STYLE_WARNING,
+               "e elects every preferred leader here, not those of marked rows: "
+               "U unmarks them");
+        return;
+    }
+    if (many) {
+        elect_marked(ui);
+        return;
+    }
+    switch (v->ops->elects) {
+    case VIEW_ELECTS_PARTITION:
+        e = action_wish_elect(&wish, row->id.name, (int32_t)row->id.number, &why);
+        break;
+    case VIEW_ELECTS_TOPIC:
+        e = action_wish_elect_many(&wish, row->id.name, MODEL_NO_BROKER, &why);
+        break;
+    case VIEW_ELECTS_BROKER:
+        e = action_wish_elect_many(&wish, "", (int32_t)row->id.number, &why);
+        break;
+    case VIEW_ELECTS_ALL:
+        e = action_wish_elect_many(&wish, "", MODEL_NO_BROKER, &why);
+        break;
+    case VIEW_ELECTS_NONE:
+        UNREACHABLE("seen above");
+    }
+    if (e != ERR_NONE) {
+        ui_say(ui, STYLE_WARNING, "%s", why.text);
+    } else {
+        open_action(ui, &wish);
+    }
+}
+
+/* Begins with the replicas there are, to be edited. */
+static void ask_reassign(struct ui *ui)
+{
+    char command[TEXT_MAX] = "reassign ";
+    const struct view *v = ui_view(ui);
+    const struct row *row = row_meant(ui);
+    const struct model_partition *p = NULL;
+    if (is_one_too_many(ui, "reassign is of one partition at a time")) {
+        return;
+    }
+    if (v->ops->elects == VIEW_ELECTS_PARTITION && row != NULL && ui_shown(ui) != NULL) {
+        p = model_find_partition(ui_shown(ui), row->id.name, (int32_t)row->id.number);
+    }
+    if (p == NULL) {
+        ui_say(ui, STYLE_NORMAL, "m moves replicas on the screen partitions (4), one by one");
+        return;
+    }
+    bool any = false;
+    for (int i = 0; i < p->replica_count; i++) {
+        if (!p->replicas[i].removing) {
+            text_add(command, "%s%d", any ? "," : "", (int)p->replicas[i].broker);
+            any = true;
+        }
+    }
+    command_ask(ui, command);
+}
+
+/* The group that the screen is about, or its row; NULL when there is none. */
+static const char *group_meant(const struct ui *ui)
+{
+    const struct view *v = ui_view(ui);
+    const struct row *row = row_meant(ui);
+    if (!v->ops->resets || ui_shown(ui) == NULL) {
+        return NULL;
+    }
+    return v->scope.group != NULL ? v->scope.group : row == NULL ? NULL : row->id.name;
+}
+
+static void ask_reset(struct ui *ui)
+{
+    bool of_rows = ui_view(ui)->scope.group != NULL;
+    if (!of_rows && is_one_too_many(ui, "offsets are reset of one group at a time")) {
+        return;
+    }
+    if (group_meant(ui) == NULL) {
+        ui_say(ui, STYLE_NORMAL, "offsets are reset on the screen groups (5), or of one group");
+    } else {
+        command_ask(ui, "reset-offsets ");
+    }
+}
+
+void ui_evacuate(struct ui *ui, int32_t broker)
+{
+    struct action_wish wish;
+    action_wish_evacuate(&wish, broker);
+    open_action(ui, &wish);
+}
+
+void ui_replay(struct ui *ui, struct action_record *record, bool back)
+{
+    struct action_wish wish;
+    struct err_text why;
+    if (is_forbidden(ui)) {
+        record_free(record);
+    } else if (ui->model == NULL) {
+        ui_say(ui, STYLE_NORMAL, "the cluster has not answered yet");
+        record_free(record);
+    } else if (action_wish_replay(&wish, record, back, &why) != ERR_NONE ||
+               action_open(&ui->action, ui->model, ui->where, &wish, &why) != ERR_NONE) {
+        ui_say(ui, STYLE_WARNING, "%s", why.text);
+        record_free(record);
+    } else {
+        equip(ui);
+    }
+}
+
+/* The broker of the row, or that is named. */
+static void ask_broker(struct ui *ui, enum ui_ask ask, const char *word)
+{
+    const struct view *v = ui_view(ui);
+    const struct row *row = row_meant(ui);
+    char *end = NULL;
+    long long id = -1;
+    if (is_forbidden(ui) ||
+        (word == NULL && is_one_too_many(ui, "leaders are taken from one broker at a time"))) {
+        return;
+    }
+    if (word != NULL && word[0] >= '0' && word[0] <= '9') {
+        id = strtoll(word, &end, 10);
+        id = *end == '\0' && id <= INT32_MAX ? id : -1;
+    } else if (word == NULL && v->ops->elects == VIEW_ELECTS_BROKER && row != NULL) {
+        id = row->id.number;
+    }
+    if (id < 0 || ui_shown(ui) == NULL) {
+        ui_say(ui, STYLE_NORMAL, "E is of the brokers on their screen (2); or type: evacuate 1");
+        return;
+    }
+    ui->ask = ask;
+    ui->ask_broker = (int32_t)id;
+}
+
+static void ask_record(struct ui *ui, enum ui_ask ask, const char *id)
+{
+    if (is_forbidden(ui)) {
+        return;
+    }
+    ui->ask = ask;
+    snprintf(ui->ask_id, sizeof ui->ask_id, "%.*s", ACTION_RECORD_ID_BYTES - 1,
+             id == NULL ? "last" : id);
+}
+
+/* Begins the command that deletes what the row is about; Enter shows what that would do. */
+static void ask_delete(struct ui *ui)
+{
+    char command[PROMPT_MAX_BYTES + 1];
+    const struct view *v = ui_view(ui);
+    const struct row *row = row_meant(ui);
+    int size = 0;
+    if (v->ops->deletes && is_one_too_many(ui, "Ctrl+D deletes one at a time")) {
+        return;
+    }
+    if (!v->ops->deletes || row == NULL) {
+        ui_say(ui, STYLE_NORMAL,
+               "Ctrl+D is of topics (3), groups (5) and brokers that are gone (2)");
+        return;
+    }
+    if (v->ops->elects == VIEW_ELECTS_BROKER) {
+        size = snprintf(command, sizeof command, "unregister %d", (int)row->id.number);
+    } else {
+        size = snprintf(command, sizeof command, "%s delete %s", v->ops->resets ? "group" : "topic",
+                        row->id.name);
+    }
+    if (size < (int)sizeof command) {
+        command_ask(ui, command);
+    }
+}
+
+/* " KEY=VALUE", as it is now. */
+static void add_setting(char command[PROMPT_MAX_BYTES + 1], const struct model_setting *setting)
+{
+    size_t used = strlen(command);
+    snprintf(command + used, PROMPT_MAX_BYTES + 1 - used, " %s=%s", setting->name,
+             setting->value == NULL || setting->sensitive ? "" : setting->value);
+}
+
+void change_setting(struct ui *ui)
+{
+    char command[PROMPT_MAX_BYTES + 1];
+    const struct view *v = ui_view(ui);
+    const struct table *t = &v->table;
+    const struct row *cursor = row_meant(ui);
+    const struct model_settings *s =
+        ui_shown(ui) == NULL ? NULL
+                             : model_find_settings(ui_shown(ui), v->scope.topic, v->scope.broker);
+    int count = 0;
+    if (v->scope.topic == NULL) {
+        snprintf(command, sizeof command, "config broker %d", (int)v->scope.broker);
+    } else {
+        snprintf(command, sizeof command, "config topic %s", v->scope.topic);
+    }
+    for (size_t i = 0; s != NULL && i < t->row_count; i++) {
+        const struct model_setting *setting = model_find_setting(s, t->rows[i].id.name);
+        if (setting != NULL && (&t->rows[i] == cursor || is_marked(ui, &t->rows[i]))) {
+            add_setting(command, setting);
+            count++;
+        }
+    }
+    if (count == 0) {
+        ui_say(ui, STYLE_NORMAL,
+               "settings are changed on the screen of a topic or broker: d on its row opens it");
+    } else if (strlen(command) == PROMPT_MAX_BYTES) { /* cut off, it would say something else */
+        ui_say(ui, STYLE_WARNING, "that is longer than a command can be: mark fewer");
+    } else {
+        command_ask(ui, command);
+    }
+}
+
+/* ---- commands -----------------------------------------------------------------------------------
+ */
+
+/* "orders:3", the row's; false, and says why, when there is none. */
+static bool name_partition(struct ui *ui, const char *command, char name[PROMPT_MAX_BYTES])
+{
+    const struct row *row = row_meant(ui);
+    char what[64];
+    snprintf(what, sizeof what, "%s is of one partition at a time", command);
+    if (is_one_too_many(ui, what)) {
+        return false;
+    }
+    if (ui_view(ui)->ops->elects != VIEW_ELECTS_PARTITION || row == NULL) {
+        ui_say(ui, STYLE_NORMAL, "%s is of a partition: name it, or choose it on their screen (4)",
+               command);
+        return false;
+    }
+    snprintf(name, PROMPT_MAX_BYTES, "%s:%d", row->id.name, (int)row->id.number);
+    return true;
+}
+
+/* Copies the id of the selected group to `name`, or shows an error and returns false. *of_rows is
+ * set if the view lists the partitions of that group and some are marked. */
+static bool name_group(struct ui *ui, char name[PROMPT_MAX_BYTES], bool *of_rows)
+{
+    const char *group = group_meant(ui);
+    *of_rows = ui_view(ui)->scope.group != NULL && marked_count(ui) > 0;
+    if (!*of_rows && is_one_too_many(ui, "offsets are reset of one group at a time")) {
+        return false;
+    }
+    if (group == NULL) {
+        ui_say(ui, STYLE_NORMAL,
+               "reset-offsets is of a group: name it, or choose it on their screen (5)");
+        return false;
+    }
+    if (snprintf(name, PROMPT_MAX_BYTES, "%s", group) >= PROMPT_MAX_BYTES) {
+        /* The truncated id could be the id of another group. */
+        ui_say(ui, STYLE_WARNING, "the group id exceeds %d bytes; use kafka-consumer-groups.sh",
+               PROMPT_MAX_BYTES - 1);
+        return false;
+    }
+    return true;
+}
+
+/* Whether what the command is about is named, or is that of the row. */
+static bool is_named(const struct ui *ui, enum command_id id, const char *const words[], int count)
+{
+    switch ((int)id) {
+    case COMMAND_RESET: /* `latest orders` or `readers latest` */
+        return count > 2 &&
+               (!ui_view(ui)->ops->resets || model_find_group(ui_shown(ui), words[1]) != NULL);
+    case COMMAND_UNCLEAN:
+    case COMMAND_REASSIGN:
+    case COMMAND_LEAD:
+        return count > 1 && strchr(words[1], ':') != NULL;
+    default:
+        return true;
+    }
+}
+
+static void change(struct ui *ui, const struct command *c, const char *words[], int count)
+{
+    char name[PROMPT_MAX_BYTES];
+    struct action_wish wish;
+    struct err_text why;
+    bool of_rows = false;
+    if (!is_named(ui, c->id, words, count)) {
+        if (c->id == COMMAND_RESET ? !name_group(ui, name, &of_rows)
+                                   : !name_partition(ui, words[0], name)) {
+            return;
+        }
+        memmove(words + 2, words + 1, (size_t)(count - 1) * sizeof *words);
+        words[1] = name;
+        count++;
+    }
+    if (action_wish_command(&wish, c, words, count, ui->now_ms, &why) != ERR_NONE) {
+        ui_say(ui, STYLE_WARNING, "%s", why.text);
+        return;
+    }
+    if (of_rows && wish.topic[0] == '\0' && wish.chosen == NULL) {
+        wish.chosen = marked_rows(ui);
+    }
+    if (!open_action(ui, &wish)) {
+        record_free(wish.chosen);
+    }
+}
+
+void change_command(struct ui *ui, const struct command *c, const char *words[], int count)
+{
+    const char *first = count > 1 ? words[1] : NULL;
+    switch ((int)c->id) {
+    case COMMAND_EVACUATE:
+        ask_broker(ui, UI_ASK_EVACUATE, first);
+        break;
+    case COMMAND_RESTORE:
+        ask_broker(ui, UI_ASK_RESTORE, first);
+        break;
+    case COMMAND_UNDO:
+        ask_record(ui, UI_ASK_UNDO, first);
+        break;
+    case COMMAND_RESUME:
+        ask_record(ui, UI_ASK_RESUME, first);
+        break;
+    case COMMAND_FORGET:
+        ask_record(ui, UI_ASK_FORGET, first);
+        break;
+    default:
+        if (ui_shown(ui) == NULL) {
+            ui_say(ui, STYLE_NORMAL, "the cluster has not answered yet");
+        } else if (c->id == COMMAND_ELECT && first == NULL && marked_count(ui) > 0) {
+            elect(ui); /* of the marked rows */
+        } else {
+            change(ui, c, words, count);
+        }
+        break;
+    }
+}
+
+/* The move of the row's partition. */
+static void call_off(struct ui *ui)
+{
+    const char *words[COMMANDS_MAX_WORDS + 1] = {"reassign", "cancel"};
+    change_command(ui, commands_find(words[0], ""), words, 2);
+}
+
+void change_request(struct ui *ui, enum request request)
+{
+    switch ((int)request) {
+    case REQUEST_ELECT:
+        elect(ui);
+        break;
+    case REQUEST_MOVE:
+        ask_reassign(ui);
+        break;
+    case REQUEST_CANCEL:
+        call_off(ui);
+        break;
+    case REQUEST_RESET:
+        ask_reset(ui);
+        break;
+    case REQUEST_DELETE:
+        ask_delete(ui);
+        break;
+    case REQUEST_EVACUATE:
+        ask_broker(ui, UI_ASK_EVACUATE, NULL);
+        break;
+    default:
+        break;
+    }
+}
+
+void change_leave(struct ui *ui)
+{
+    if (!action_has_more(&ui->action) || ui->told_of_more) {
+        ui->quit = true;
+        return;
+    }
+    struct action_tally t = action_tally(&ui->action);
+    ui->switch_to[0] = '\0';
+    ui_say(ui, STYLE_WARNING, "still under way, %d of %d done; once more stops it there", t.done,
+           t.done + t.failed + t.left);
+    ui->told_of_more = true;
+}
+
+static void offer_input(struct ui *ui, int key)
+{
+    struct action_record *record = NULL;
+    switch (action_choose(&ui->action, key, &record)) {
+    case ACTION_GO_ON:
+        ui_replay(ui, record, false);
+        return;
+    case ACTION_TAKE_BACK:
+        ui_replay(ui, record, true);
+        return;
+    case ACTION_GIVE_UP:
+        ask_record(ui, UI_ASK_FORGET, record->id);
+        break;
+    case ACTION_LATER:
+        ui_say(ui, STYLE_NORMAL, "later: :resume, :undo or :forget %s", record->id);
+        break;
+    }
+    record_free(record);
+}
+
+void change_key(struct ui *ui, int key)
+{
+    if (ui->action.state == ACTION_OFFER) {
+        offer_input(ui, key);
+        return;
+    }
+    bool changes_nothing = ui->action.state <= ACTION_CHECKING;
+    if (!action_key(&ui->action, key, ui->now_ms) && changes_nothing) {
+        ui_say(ui, STYLE_NORMAL, "nothing was changed");
+    }
+    ui->refresh = ui->refresh || action_wants_snapshot(&ui->action, ui->now_ms);
+}

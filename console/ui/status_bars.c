@@ -1,0 +1,472 @@
+/* The frame round a view: two lines of status above it, messages and the hint bar below. */
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "console/term/screen.h"
+#include "console/term/text.h"
+#include "console/ui/ui.h"
+
+static void draw_title(const struct ui *ui, struct screen *s)
+{
+    char title[TEXT_MAX];
+    char safe[TEXT_MAX];
+    char right[TEXT_MAX] = "";
+    int columns = screen_columns(s);
+    const struct model *shown = ui_shown(ui);
+    const char *cluster = shown == NULL ? NULL : shown->cluster_id;
+    text_add(right, "cluster ");
+    if (ui->context != NULL) { /* its id tells nobody which one it is */
+        text_add(right, "%s %s ", text_safe(ui->context, safe), glyph(GLYPH_DOT));
+    }
+    text_add(right, "%s", cluster == NULL ? glyph(GLYPH_MISSING) : text_safe(cluster, safe));
+    int at = screen_put(s, 0, 0, STYLE_DIM, "barnabas ");
+    at = screen_put(s, 0, at, STYLE_TITLE, view_title(ui_view(ui), title));
+    int start = columns - text_cells(right);
+    screen_put(s, 0, start > at + 2 ? start : at + 2, STYLE_NORMAL, right);
+}
+
+static enum style verdict_style(enum model_verdict v)
+{
+    if (v == MODEL_VERDICT_OK) {
+        return STYLE_GOOD;
+    }
+    return v == MODEL_VERDICT_CRITICAL ? STYLE_CRITICAL : STYLE_WARNING;
+}
+
+/* "THE PAST 06:40:12, 3m ago, 12 of 1800". */
+static int draw_moment(const struct ui *ui, struct screen *s, int row, int at, int64_t now_ms)
+{
+    char text[TEXT_MAX] = "";
+    char age[TEXT_MAX];
+    char clock[32] = "";
+    time_t seconds = (time_t)(ui->past->taken_ms / 1000);
+    struct tm local;
+    if (localtime_r(&seconds, &local) != NULL) {
+        strftime(clock, sizeof clock, "%H:%M:%S", &local);
+    }
+    text_add(text, " THE PAST %s, %s ago, %d of %d ", clock,
+             text_age(now_ms - ui->past->taken_ms, age), ui->past_index, ui->past_count);
+    return screen_put(s, row, at + 1, STYLE_WARNING, text);
+}
+
+static void draw_status(const struct ui *ui, struct screen *s, int row, int64_t now_ms)
+{
+    const struct view *v = ui_view(ui);
+    char text[TEXT_MAX] = "";
+    char age[TEXT_MAX];
+    char safe[TEXT_MAX];
+    const struct model *shown = ui_shown(ui);
+    enum model_verdict verdict = shown == NULL ? MODEL_VERDICT_UNKNOWN : model_judge(shown);
+    int at = screen_put(s, row, 0, verdict_style(verdict), model_verdict_name(verdict));
+    const char *dot = glyph(GLYPH_DOT);
+    if (ui->past != NULL) {
+        at = draw_moment(ui, s, row, at, now_ms);
+    } else if (shown == NULL) {
+        text_add(text, " %s no data yet", dot);
+    } else {
+        text_add(text, " %s data %s old", dot, text_age(now_ms - shown->taken_ms, age));
+    }
+    if (ui->past == NULL || ui->paused) {
+        text_add(text, "%s%s%s", ui->read_only ? " " : "", ui->read_only ? dot : "",
+                 ui->read_only ? " read-only" : "");
+        text_add(text, " %s %s%g s", dot, ui->paused ? "PAUSED, else every " : "every ",
+                 ui->interval_ms / 1000.0);
+    }
+    text_add(text, " %s %zu of %zu rows", dot, v->table.shown_count, v->table.row_count);
+    if (marks_count(&v->table.marks) > 0) {
+        text_add(text, " %s %zu marked", dot, marks_count(&v->table.marks));
+    }
+    if (v->table.filter[0] != '\0') {
+        text_add(text, " %s filter /%s", dot, text_safe(v->table.filter, safe));
+    }
+    if (ui->past == NULL && shown != NULL && model_known(shown->asked_milli)) {
+        text_add(text, " %s %s requests/s", dot, text_rate(shown->asked_milli, age));
+    }
+    screen_put(s, row, at, STYLE_NORMAL, text);
+}
+
+/* The first part of those the view shows that could not be read. */
+static const char *part_trouble(const struct ui *ui)
+{
+    const struct view *v = ui_view(ui);
+    const struct model *shown = ui_shown(ui);
+    for (int i = 0; shown != NULL && i < MODEL_PART_COUNT; i++) {
+        if ((v->ops->parts >> i & 1) != 0 && shown->parts[i].error != NULL) {
+            return shown->parts[i].error;
+        }
+    }
+    return NULL;
+}
+
+/* Why there is no row. */
+static const char *emptiness(const struct view *v)
+{
+    if (v->model != NULL && v->table.row_count == 0 && v->ops->parts != 0 &&
+        v->model->parts[v->ops->rows_from].read_ms == 0) {
+        return v->model->parts[v->ops->rows_from].error == NULL ? "(not read yet)"
+                                                                : "(it could not be read)";
+    }
+    return v->table.row_count == 0      ? "(nothing to show)"
+           : v->table.filter[0] == '\0' ? "(nothing is wrong)"
+                                        : "(no row matches the filter)";
+}
+
+/* Nothing is known yet that the view could show. */
+static bool is_waiting(const struct ui *ui)
+{
+    const struct view *v = ui_view(ui);
+    return v->model == NULL && v->ops->parts != 0;
+}
+
+static void draw_message(const struct ui *ui, struct screen *s, int row)
+{
+    char safe[TEXT_MAX];
+    char text[TEXT_MAX] = "";
+    const char *trouble = part_trouble(ui);
+    if (ui->asks_interval) {
+        ui_interval_text(ui, text);
+        screen_put(s, row, 0, STYLE_NORMAL, text);
+    } else if (ui->prompt.open) { /* of a long line its end, where it is typed */
+        const char *end = text_end(ui->prompt.text, screen_columns(s) - 3);
+        text_add(text, "%c%s%s", ui->prompt.lead,
+                 end == ui->prompt.text ? "" : glyph(GLYPH_ELLIPSIS), end);
+        screen_cursor(s, row, screen_put(s, row, 0, STYLE_NORMAL, text));
+    } else if (ui->message[0] != '\0') {
+        screen_put(s, row, 0, ui->message_style, text_safe(ui->message, safe));
+    } else if (ui->trouble[0] != '\0' && !is_waiting(ui)) { /* which tells all of it */
+        screen_put(s, row, 0, STYLE_CRITICAL, text_safe(ui->trouble, safe));
+    } else if (trouble != NULL) {
+        screen_put(s, row, 0, STYLE_WARNING, text_safe(trouble, safe));
+    }
+}
+
+static int hint_cells(const struct key_binding *b)
+{
+    char name[16];
+    return text_cells(keys_name(b->keys[0], name)) + 1 + text_cells(b->label) + 2;
+}
+
+static const struct key_binding *next_hint(const struct view_ops *ops, int after)
+{
+    int count = 0;
+    const struct key_binding *table = keys_table(&count);
+    const struct key_binding *next = NULL;
+    for (int i = 0; i < count; i++) {
+        bool later = table[i].hint > after && (next == NULL || table[i].hint < next->hint);
+        next = later && view_takes(ops, table[i].request) ? &table[i] : next;
+    }
+    return next;
+}
+
+struct hint {
+    const char *key; /* NULL after the last */
+    const char *label;
+};
+
+/* Where keys do something else than the view's table says; NULL: they do as it says. */
+static const struct hint *special_hints(const struct ui *ui)
+{
+    static const struct hint interval[] = {{"1, 2...", "choose"}, {"Esc", "leave it"}, {0}};
+    static const struct hint filter[] = {{"Enter", "keep"}, {"Esc", "as before"}, {0}};
+    static const struct hint command[] = {
+        {"Enter", "run"}, {"Esc", "leave it"}, {"Tab", "complete"}, {0}};
+    /* Nothing can be changed there, and Esc leads out of it before it leads anywhere else. */
+    static const struct hint past[] = {{"Enter", "open"},
+                                       {"Esc", "to now"},
+                                       {"[ ]", "step"},
+                                       {"{ }", "minute"},
+                                       {"?", "help"},
+                                       {"q", "quit"},
+                                       {0}};
+    static const struct hint replayed[] = {{"Enter", "open"},
+                                           {"Esc", "back"},
+                                           {"[ ]", "step"},
+                                           {"{ }", "minute"},
+                                           {"?", "help"},
+                                           {"q", "quit"},
+                                           {0}};
+    if (ui->asks_interval) {
+        return interval;
+    }
+    if (ui->prompt.open) {
+        return ui->prompt.lead == '/' ? filter : command;
+    }
+    return ui->past == NULL ? NULL : ui->model == NULL ? replayed : past;
+}
+
+/* As many as there is room for; how to get help and out, always. */
+static void draw_hints(const struct ui *ui, struct screen *s, int row)
+{
+    const struct hint *special = special_hints(ui);
+    int at = 0;
+    for (const struct hint *h = special; h != NULL && h->key != NULL; h++) {
+        at = screen_put(s, row, at, STYLE_KEY, h->key);
+        at = screen_put(s, row, at + 1, STYLE_BAR, h->label) + 2;
+    }
+    if (special != NULL) {
+        return;
+    }
+    const struct view_ops *ops = ui_view(ui)->ops;
+    int room = screen_columns(s) + 2;
+    for (const struct key_binding *b = next_hint(ops, KEYS_HINT_ALWAYS - 1); b != NULL;
+         b = next_hint(ops, b->hint)) {
+        room -= hint_cells(b);
+    }
+    for (const struct key_binding *b = next_hint(ops, 0); b != NULL; b = next_hint(ops, b->hint)) {
+        char name[16];
+        if (b->hint < KEYS_HINT_ALWAYS && at + hint_cells(b) > room) {
+            b = next_hint(ops, KEYS_HINT_ALWAYS - 1);
+            room = screen_columns(s) + 2;
+        }
+        at = screen_put(s, row, at, STYLE_KEY, keys_name(b->keys[0], name));
+        at = screen_put(s, row, at + 1, STYLE_BAR, b->label) + 2;
+    }
+}
+
+/* ---- the action's panel, below the table -----------------------------------------------------
+ */
+
+enum { LABEL_CELLS = 11, LEAST_CHANGES = 3 };
+
+/* Where the panel is being drawn; `s` is NULL while its rows are only counted. */
+struct panel {
+    struct screen *s;
+    int row;
+    int columns;
+    bool brief; /* without what is optional, and shorter */
+    bool whole; /* each change in as many lines as it takes, else in one */
+};
+
+static void panel_text(struct panel *p, const char *label, const char *text, enum style style)
+{
+    char part[TEXT_MAX];
+    int indent = label[0] == '\0' ? 0 : LABEL_CELLS;
+    if (p->s != NULL) {
+        screen_put(p->s, p->row, 0, STYLE_DIM, label);
+    }
+    for (size_t size = 0; (size = text_line(text, p->columns - indent)) > 0; text += size) {
+        snprintf(part, sizeof part, "%.*s", (int)size, text);
+        if (p->s != NULL) {
+            screen_put(p->s, p->row, indent, style, part);
+        }
+        p->row++;
+    }
+}
+
+/* A long name must not hide what becomes of it, which stands two blanks behind. */
+static char *fit_change(const char *text, int cells, char out[TEXT_MAX])
+{
+    enum { LEAST_NAME = 16 };
+    char name[TEXT_MAX];
+    char shorter[TEXT_MAX] = "";
+    const char *rest = strstr(text, "  ");
+    if (rest != NULL && text_cells(text) > cells) {
+        int room = cells - text_cells(rest);
+        snprintf(name, sizeof name, "%.*s", (int)(rest - text), text);
+        room = room < LEAST_NAME ? LEAST_NAME : room;
+        text_add(shorter, "%s%s",
+                 text_cells(name) > room ? text_fit(name, room, TEXT_NAME, out) : name, rest);
+        text = shorter;
+    }
+    return text_fit(text, cells, TEXT_LEFT, out);
+}
+
+static void panel_change(struct panel *p, const char *text)
+{
+    char part[TEXT_MAX];
+    int indent = 2;
+    for (size_t size = 0; (size = text_line(text, p->columns - indent)) > 0; text += size) {
+        snprintf(part, sizeof part, "%.*s", (int)size, text);
+        if (p->s != NULL) {
+            screen_put(p->s, p->row, indent, STYLE_NORMAL, part);
+        }
+        p->row++;
+        indent = 4;
+    }
+}
+
+/* `room` rows of what changes. */
+static void panel_changes(struct panel *p, const struct action *a, int room)
+{
+    char text[TEXT_MAX];
+    char fitted[TEXT_MAX];
+    int count = action_row_count(a);
+    for (int i = 0; i < room; i++) {
+        int row = a->row_top + i;
+        if (p->whole) { /* there is no need to have scrolled */
+            panel_change(p, action_row_text(a, i, text));
+            continue;
+        }
+        if (p->s != NULL && row < count) {
+            action_row_text(a, row, text);
+            screen_put(p->s, p->row, 2, STYLE_NORMAL, fit_change(text, p->columns - 2, fitted));
+        }
+        p->row++;
+    }
+    if (room < count) {
+        text[0] = '\0';
+        text_add(text, "rows %d to %d of %d; Down, Up, PgDn, PgUp, End", a->row_top + 1,
+                 a->row_top + room < count ? a->row_top + room : count, count);
+        panel_text(p, "", text, STYLE_DIM);
+    }
+}
+
+static void panel_lines(struct panel *p, const struct action *a, int room)
+{
+    struct action_line lines[ACTION_MAX_LINES];
+    char fitted[TEXT_MAX];
+    int rows_at = 0;
+    int count = action_lines(a, lines, &rows_at);
+    for (int i = 0; i < count; i++) {
+        if (i == rows_at) {
+            panel_changes(p, a, room);
+        }
+        if (p->brief && lines[i].one_line) {
+            text_fit(lines[i].text, p->columns - LABEL_CELLS, TEXT_LEFT, fitted);
+            panel_text(p, lines[i].label, fitted, lines[i].style);
+        } else if (!p->brief || !lines[i].optional) {
+            panel_text(p, lines[i].label, lines[i].text, lines[i].style);
+        }
+    }
+}
+
+/* The rows that it takes with `room` changes, drawn like `how`. */
+static int panel_height(const struct action *a, struct panel how, int room)
+{
+    struct panel p = {.columns = how.columns, .brief = how.brief, .whole = how.whole};
+    panel_lines(&p, a, room);
+    return p.row;
+}
+
+/* Returns the first row that it takes; the rest of the screen is its own. */
+static int draw_panel(struct ui *ui, struct screen *s, int top)
+{
+    const struct action *a = &ui->action;
+    int rows = screen_rows(s);
+    int count = action_row_count(a);
+    int room = count < rows ? count : rows; /* of thousands no more can have any */
+    int least = room < LEAST_CHANGES ? room : LEAST_CHANGES;
+    struct panel p = {.s = s, .columns = screen_columns(s), .whole = count < rows};
+    int need = panel_height(a, p, room);
+    if (rows - need - 1 < top) {
+        p.brief = true;
+        need = panel_height(a, p, room);
+    }
+    if (rows - need - 1 < top && p.whole) {
+        p.whole = false;
+        need = panel_height(a, p, room);
+    }
+    while (rows - need - 1 < top && room > least) {
+        need = panel_height(a, p, --room);
+    }
+    if (rows - need - 1 < 1) { /* what cannot be read whole cannot be agreed to */
+        screen_put(s, rows - 2, 0, STYLE_WARNING, "What will be done does not fit in this window.");
+        screen_put(s, rows - 1, 0, STYLE_WARNING, "Enlarge it, or Esc.");
+        action_drawn(&ui->action, false, 0);
+        return rows - 2;
+    }
+    action_drawn(&ui->action, true, room);
+    int at = rows - panel_height(a, p, room); /* its last words may be others now */
+    for (int i = 0; i < p.columns; i++) {
+        screen_put(s, at - 1, i, STYLE_DIM, glyph(GLYPH_BAR));
+    }
+    p.row = at;
+    panel_lines(&p, a, room);
+    return at - 1;
+}
+
+/* The whole reason, in as many lines as it takes: it is all that there is to go by. Returns the row
+ * below it. */
+static int draw_trouble(const struct ui *ui, struct screen *s, int row)
+{
+    char safe[TEXT_MAX];
+    char part[TEXT_MAX];
+    const char *text = text_safe(ui->trouble, safe);
+    int last = screen_rows(s) - 3;
+    for (size_t size = 0; row <= last && (size = text_line(text, screen_columns(s) - 4)) > 0;) {
+        snprintf(part, sizeof part, "%.*s", (int)size, text);
+        screen_put(s, row++, 2, STYLE_CRITICAL, part);
+        text += size;
+    }
+    return row;
+}
+
+static void draw_waiting(const struct ui *ui, struct screen *s)
+{
+    char text[TEXT_MAX] = "";
+    char safe[TEXT_MAX];
+    text_add(text, "asking %s", text_safe(ui->where, safe));
+    screen_put(s, 4, 2, STYLE_NORMAL, text);
+    if (ui->trouble[0] == '\0') {
+        return;
+    }
+    const char *const named[] = {
+        "It goes on trying. These clusters have names:", text_safe(ui->named, safe),
+        ":contexts shows how they do, and goes there"};
+    static const char *const others[] = {
+        "It goes on trying. Another cluster, one behind",
+        "ssh -D 1080, or a broker of your own here:", "barnabas -b kafka-1:9092",
+        "barnabas -b kafka-1:9092 --socks5 127.0.0.1:1080", "barnabasd"};
+    bool has_names = ui->named[0] != '\0';
+    int row = draw_trouble(ui, s, 6) + 1;
+    for (int i = 0; i < (has_names ? 3 : 5) && row <= screen_rows(s) - 3; i++, row++) {
+        bool typed = has_names ? i == 1 : i >= 2;
+        screen_put(s, row, 2, typed ? STYLE_TITLE : STYLE_NORMAL, has_names ? named[i] : others[i]);
+    }
+}
+
+static void draw_too_small(struct screen *s)
+{
+    char text[TEXT_MAX] = "";
+    text_add(text, "This window is %dx%d.", screen_columns(s), screen_rows(s));
+    screen_put(s, 0, 0, STYLE_NORMAL, text);
+    text[0] = '\0';
+    text_add(text, "barnabas needs %dx%d.", UI_MIN_COLUMNS, UI_MIN_ROWS);
+    screen_put(s, 1, 0, STYLE_NORMAL, text);
+    screen_put(s, 2, 0, STYLE_NORMAL, "Enlarge it, or q to quit.");
+}
+
+void ui_draw(struct ui *ui, struct screen *s, int64_t now_ms)
+{
+    struct view *v = ui_view(ui);
+    int rows = screen_rows(s);
+    screen_begin(s);
+    if (ui->repaint) {
+        screen_repaint(s);
+        ui->repaint = false;
+    }
+    if (rows < UI_MIN_ROWS || screen_columns(s) < UI_MIN_COLUMNS) {
+        draw_too_small(s);
+        action_drawn(&ui->action, false, 0);
+        screen_end(s);
+        return;
+    }
+    int at = ui->bare ? 1 : 3;
+    draw_status(ui, s, ui->bare ? 0 : 1, now_ms);
+    if (!ui->bare) {
+        draw_title(ui, s);
+    }
+    bool asks = action_is_open(&ui->action);
+    int bottom = asks ? draw_panel(ui, s, at) : rows - 2;
+    if (is_waiting(ui)) {
+        draw_waiting(ui, s);
+    } else {
+        struct cell line = {.style = STYLE_NORMAL};
+        char safe[TEXT_MAX];
+        for (int i = 0; at < bottom && v->ops->head != NULL && v->ops->head(v, i, &line); i++) {
+            screen_put(s, at++, 0, line.style, text_safe(line.text, safe));
+            line.text[0] = '\0';
+            line.style = STYLE_NORMAL;
+        }
+        table_draw(&v->table, s, at, bottom - at);
+        if (v->table.shown_count == 0 && bottom > at + 1) {
+            screen_put(s, at + 1, 0, STYLE_DIM, emptiness(v));
+        }
+    }
+    if (!asks) {
+        draw_message(ui, s, rows - 2);
+        draw_hints(ui, s, rows - 1);
+    }
+    screen_end(s);
+}

@@ -1,0 +1,193 @@
+#include <stdio.h>
+
+#include "console/ui/views/view.h"
+
+static void id_value(const struct row *row, struct cell *c)
+{
+    const struct model_broker *b = row->item;
+    cell_id(c, b->id);
+}
+
+static void address_value(const struct row *row, struct cell *c)
+{
+    const struct model_broker *b = row->item;
+    cell_text(c, NULL);
+    if (b->host != NULL) {
+        snprintf(c->text, sizeof c->text, "%.255s:%d", b->host, (int)b->port);
+    }
+}
+
+static void state_value(const struct row *row, struct cell *c)
+{
+    const struct model_broker *b = row->item;
+    const struct model *m = row->owner;
+    bool silent =
+        b->alive && m->unanswered_ms != 0; /* it was up, and that is all there is to say */
+    cell_text(c, silent ? "silent" : model_broker_state(b));
+    c->style = b->alive && !silent && b->silent_ms == 0 ? STYLE_GOOD : STYLE_CRITICAL;
+}
+
+static void rack_value(const struct row *row, struct cell *c)
+{
+    const struct model_broker *b = row->item;
+    cell_text(c, b->rack == NULL ? glyph(GLYPH_NONE) : b->rack);
+    c->style = b->rack == NULL ? STYLE_DIM : STYLE_NORMAL;
+}
+
+static void leaders_value(const struct row *row, struct cell *c)
+{
+    const struct model_broker *b = row->item;
+    cell_number(c, b->leaders);
+}
+
+/* How far from an even share of the leaders: "+50%". */
+static void skew_value(const struct row *row, struct cell *c)
+{
+    const struct model_broker *b = row->item;
+    const struct model *m = row->owner;
+    int64_t leaders = 0;
+    int64_t up = 0;
+    for (int i = 0; i < m->broker_count; i++) {
+        leaders += m->brokers[i].leaders;
+        up += m->brokers[i].alive;
+    }
+    if (!b->alive || leaders == 0) {
+        cell_number(c, MODEL_NONE);
+        return;
+    }
+    int64_t percent = (b->leaders * up * 100 + leaders / 2) / leaders - 100;
+    cell_number(c, percent);
+    snprintf(c->text, sizeof c->text, "%+d%%", (int)percent);
+}
+
+/* "45%, 93%": how full the volume of each log directory is. */
+static void dirs_value(const struct row *row, struct cell *c)
+{
+    const struct model_broker *b = row->item;
+    for (int i = 0; i < b->dir_count; i++) {
+        const struct model_dir *d = &b->dirs[i];
+        int64_t used = model_dir_used_percent(d);
+        char number[TEXT_MAX];
+        text_add(c->text, "%s%s%s", i == 0 ? "" : ", ",
+                 d->error != NULL ? "failed" : text_number(used, number),
+                 d->error == NULL && model_known(used) ? "%" : "");
+        c->number = used > c->number ? used : c->number;
+        if (d->error != NULL || model_reason_of_dir(MODEL_REASON_DIR_FULL, d)) {
+            c->style = STYLE_WARNING;
+        }
+    }
+    c->numeric = true;
+    if (b->dir_count == 0) {
+        cell_number(c, MODEL_UNKNOWN);
+    }
+}
+
+static void replicas_value(const struct row *row, struct cell *c)
+{
+    const struct model_broker *b = row->item;
+    cell_number(c, b->replicas);
+}
+
+static void out_value(const struct row *row, struct cell *c)
+{
+    const struct model_broker *b = row->item;
+    cell_number(c, b->out_of_sync);
+    c->style = b->out_of_sync > 0 ? STYLE_WARNING : STYLE_NORMAL;
+}
+
+static void size_value(const struct row *row, struct cell *c)
+{
+    const struct model_broker *b = row->item;
+    cell_size(c, b->size_bytes);
+}
+
+static void free_value(const struct row *row, struct cell *c)
+{
+    const struct model_broker *b = row->item;
+    cell_size(c, b->usable_bytes);
+}
+
+/* Whether it may be restarted without harm to anybody. */
+static void restart_value(const struct row *row, struct cell *c)
+{
+    const struct model_broker *b = row->item;
+    const struct model *m = row->owner;
+    char age[TEXT_MAX];
+    c->number = b->stop_no_quorum ? INT64_MAX : b->stop_offline * 1000000 + b->stop_under_min_isr;
+    c->numeric = true;
+    c->style = STYLE_WARNING;
+    if (!b->alive && !b->fenced) { /* nobody is there who could be */
+        cell_text(c, glyph(GLYPH_NONE));
+        c->style = STYLE_DIM;
+    } else if (m->unanswered_ms != 0) {
+        cell_text(c, NULL);
+    } else if (b->silent_ms != 0) {
+        text_add(c->text, "silent %s", text_age(model_now_ms(m) - b->silent_ms, age));
+    } else if (b->stop_no_quorum) {
+        cell_text(c, "no: quorum");
+        c->style = STYLE_CRITICAL;
+    } else if (b->stop_offline > 0) {
+        text_add(c->text, "no: %lld offline", (long long)b->stop_offline);
+        c->style = STYLE_CRITICAL;
+    } else if (b->stop_under_min_isr > 0) {
+        text_add(c->text, "no: %lld at min ISR", (long long)b->stop_under_min_isr);
+    } else if (!b->stop_known || m->parts[MODEL_QUORUM].read_ms == 0) {
+        cell_text(c, NULL);
+    } else {
+        cell_text(c, "yes");
+        c->style = STYLE_NORMAL;
+    }
+}
+
+static const struct column columns[] = {
+    {"broker", 6, 0, TEXT_RIGHT, 0, id_value},
+    {"address", 14, 0, TEXT_LEFT, 0, address_value},
+    {"state", 6, 0, TEXT_LEFT, 0, state_value},
+    {"rack", 4, 16, TEXT_LEFT, 7, rack_value},
+    {"leaders", 7, 0, TEXT_RIGHT, 0, leaders_value},
+    {"skew", 5, 0, TEXT_RIGHT, 8, skew_value},
+    {"replicas", 8, 0, TEXT_RIGHT, 5, replicas_value},
+    {"out of sync", 11, 0, TEXT_RIGHT, 1, out_value},
+    {"restart?", 13, 0, TEXT_LEFT, 0, restart_value},
+    {"size", 9, 0, TEXT_RIGHT, 6, size_value},
+    {"disk free", 9, 0, TEXT_RIGHT, 6, free_value},
+    {"disks used", 10, 40, TEXT_LEFT, 7, dirs_value},
+};
+
+static void load(struct view *v)
+{
+    for (int i = 0; i < v->model->broker_count; i++) {
+        const struct model_broker *b = &v->model->brokers[i];
+        if (model_reason_of_broker(v->scope.reason, b)) {
+            table_add(&v->table, (struct row){{"", b->id}, b, v->model});
+        }
+    }
+}
+
+static bool wrong(const struct row *row)
+{
+    const struct model_broker *b = row->item;
+    return !b->alive || b->silent_ms != 0 || b->out_of_sync > 0;
+}
+
+static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
+{
+    (void)v;
+    const struct model_broker *b = row->item;
+    to->id = VIEW_PARTITIONS;
+    to->broker = b->id;
+    return true;
+}
+
+const struct view_ops view_brokers = {
+    .name = "brokers",
+    .columns = columns,
+    .column_count = sizeof columns / sizeof *columns,
+    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_LOG_DIRS | 1u << MODEL_QUORUM,
+    .elects = VIEW_ELECTS_BROKER,
+    .describes = true,
+    .deletes = true,
+    .load = load,
+    .wrong = wrong,
+    .open = open_row,
+};

@@ -1,0 +1,159 @@
+/* Settings: of a topic, of a broker, or of all brokers side by side, where what differs stands out.
+ */
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "console/ui/views/view.h"
+
+struct line {
+    const struct model_setting *setting; /* the first broker's, where there are several */
+    bool differs;
+    bool own;              /* of course it does */
+    char values[TEXT_MAX]; /* of several brokers, when they differ */
+};
+
+static void name_value(const struct row *row, struct cell *c)
+{
+    const struct line *l = row->item;
+    cell_text(c, l->setting->name);
+}
+
+static void add_value(struct cell *c, const struct model_setting *s)
+{
+    const char *none = s->sensitive ? "(hidden)" : glyph(GLYPH_NONE);
+    text_add(c->text, "%s", s->value == NULL ? none : s->value[0] == '\0' ? "\"\"" : s->value);
+}
+
+static void value_value(const struct row *row, struct cell *c)
+{
+    const struct line *l = row->item;
+    if (l->differs) {
+        cell_text(c, l->values);
+        c->style = l->own ? STYLE_NORMAL : STYLE_WARNING;
+        return;
+    }
+    add_value(c, l->setting);
+    c->style = l->setting->set ? STYLE_TITLE : l->setting->value == NULL ? STYLE_DIM : STYLE_NORMAL;
+}
+
+static void fallback_value(const struct row *row, struct cell *c)
+{
+    const struct line *l = row->item;
+    if (l->setting->set) {
+        cell_text(c, l->setting->fallback == NULL ? glyph(GLYPH_NONE) : l->setting->fallback);
+    }
+    c->style = STYLE_DIM;
+}
+
+static void source_value(const struct row *row, struct cell *c)
+{
+    const struct line *l = row->item;
+    cell_text(c, l->setting->source);
+    c->style = l->setting->set ? STYLE_NORMAL : STYLE_DIM;
+}
+
+static void change_value(const struct row *row, struct cell *c)
+{
+    const struct line *l = row->item;
+    cell_text(c, l->setting->read_only ? "restart" : "live");
+    c->style = STYLE_DIM;
+}
+
+static const struct column columns[] = {
+    {"setting", 42, 60, TEXT_LEFT, 0, name_value}, {"value", 16, 60, TEXT_LEFT, 0, value_value},
+    {"else", 8, 32, TEXT_LEFT, 2, fallback_value}, {"source", 7, 0, TEXT_LEFT, 1, source_value},
+    {"change", 7, 0, TEXT_LEFT, 5, change_value},
+};
+
+/* What each broker has: nothing is said of brokers that agree. */
+static void compare_brokers(const struct model *m, const char *name, struct line *l)
+{
+    const struct model_setting *first = NULL;
+    for (int i = 0; i < m->settings_count; i++) {
+        const struct model_settings *of = &m->settings[i];
+        const struct model_setting *s = of->topic == NULL ? model_find_setting(of, name) : NULL;
+        if (s == NULL) {
+            continue;
+        }
+        first = first == NULL ? s : first;
+        const char *value = s->value == NULL ? glyph(GLYPH_NONE) : s->value;
+        const char *other = first->value == NULL ? glyph(GLYPH_NONE) : first->value;
+        l->differs |= strcmp(value, other) != 0;
+        text_add(l->values, "%s%d: %s", l->values[0] == '\0' ? "" : ", ", (int)of->broker, value);
+    }
+}
+
+/* What no two brokers can have in common. */
+static bool is_own(const char *name)
+{
+    static const char *const own[] = {
+        "node.id",     "broker.id", "listeners", "advertised.listeners",
+        "broker.rack", "log.dirs",  "log.dir",   "metadata.log.dir"};
+    for (size_t i = 0; i < sizeof own / sizeof *own; i++) {
+        if (strcmp(own[i], name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static const struct model_settings *shown(const struct view *v)
+{
+    const struct model *m = v->model;
+    if (v->scope.topic != NULL || v->scope.broker != MODEL_NO_BROKER) {
+        return model_find_settings(m, v->scope.topic, v->scope.broker);
+    }
+    for (int i = 0; i < m->settings_count; i++) {
+        if (m->settings[i].topic == NULL && m->settings[i].count > 0) {
+            return &m->settings[i];
+        }
+    }
+    return NULL;
+}
+
+static void load(struct view *v)
+{
+    const struct model_settings *s = shown(v);
+    bool whole = v->scope.topic == NULL && v->scope.broker == MODEL_NO_BROKER;
+    if (s == NULL) {
+        return;
+    }
+    struct line *lines = mem_array((size_t)s->count + 1, sizeof *lines);
+    v->extra = lines;
+    for (int i = 0; i < s->count; i++) {
+        lines[i].setting = &s->settings[i];
+        lines[i].own = is_own(s->settings[i].name);
+        if (whole) {
+            compare_brokers(v->model, s->settings[i].name, &lines[i]);
+        }
+        table_add(&v->table, (struct row){{s->settings[i].name, 0}, &lines[i], v->model});
+    }
+}
+
+/* Set by somebody, or not the same everywhere: what one looks for first. */
+static bool wrong(const struct row *row)
+{
+    const struct line *l = row->item;
+    return l->setting->set || (l->differs && !l->own);
+}
+
+static bool head(const struct view *v, int index, struct cell *line)
+{
+    const struct model_settings *s = shown(v);
+    if (index > 0 || (s != NULL && s->error == NULL && s->read_ms != 0)) {
+        return false;
+    }
+    text_add(line->text, "%s", s == NULL || s->error == NULL ? "not read yet" : s->error);
+    line->style = s == NULL || s->error == NULL ? STYLE_DIM : STYLE_WARNING;
+    return true;
+}
+
+const struct view_ops view_configs = {
+    .name = "configs",
+    .columns = columns,
+    .column_count = sizeof columns / sizeof *columns,
+    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_SETTINGS,
+    .load = load,
+    .wrong = wrong,
+    .head = head,
+};

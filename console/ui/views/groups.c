@@ -1,0 +1,134 @@
+#include "console/ui/views/view.h"
+
+static void name_value(const struct row *row, struct cell *c)
+{
+    const struct model_group *g = row->item;
+    cell_text(c, g->group);
+}
+
+static void state_value(const struct row *row, struct cell *c)
+{
+    const struct model_group *g = row->item;
+    cell_text(c, g->state);
+}
+
+static void type_value(const struct row *row, struct cell *c)
+{
+    const struct model_group *g = row->item;
+    cell_text(c, g->type);
+}
+
+static void protocol_value(const struct row *row, struct cell *c)
+{
+    const struct model_group *g = row->item;
+    cell_text(c, g->protocol != NULL && g->protocol[0] == '\0' ? glyph(GLYPH_NONE) : g->protocol);
+}
+
+static void coordinator_value(const struct row *row, struct cell *c)
+{
+    const struct model_group *g = row->item;
+    cell_id(c, g->coordinator == MODEL_NO_BROKER ? MODEL_UNKNOWN : g->coordinator);
+}
+
+static void members_value(const struct row *row, struct cell *c)
+{
+    const struct model_group *g = row->item;
+    cell_number(c, g->members_state == MODEL_READ      ? g->member_count
+                   : g->members_state == MODEL_REFUSED ? MODEL_DENIED
+                                                       : MODEL_UNKNOWN);
+}
+
+static void lag_value(const struct row *row, struct cell *c)
+{
+    const struct model_group *g = row->item;
+    cell_number(c, model_group_lag(g));
+    if (model_known(c->number) && c->number > 0) {
+        text_add(c->text, "%s", view_trend_mark(g->lag_trend));
+    }
+    if (model_known(c->number)) {
+        view_add_age(c, g->offsets_read_ms, row->owner);
+    }
+}
+
+static void rate_value(const struct row *row, struct cell *c)
+{
+    const struct model_group *g = row->item;
+    cell_rate(c, g->rate_milli);
+}
+
+static void behind_value(const struct row *row, struct cell *c)
+{
+    const struct model_group *g = row->item;
+    cell_about(c, g->lag_ms);
+}
+
+static void eta_value(const struct row *row, struct cell *c)
+{
+    const struct model_group *g = row->item;
+    cell_about(c, g->eta_ms);
+}
+
+static void progress_value(const struct row *row, struct cell *c)
+{
+    const struct model_group *g = row->item;
+    struct cell age = {.text = ""};
+    bool old = view_add_age(&age, g->offsets_read_ms, row->owner); /* how it was is not how it is */
+    enum model_progress progress = old ? MODEL_PROGRESS_UNKNOWN : g->progress;
+    cell_text(c, model_progress_name(progress));
+    c->number = (int64_t)progress;
+    c->numeric = true;
+    c->style = view_progress_style(progress);
+}
+
+static const struct column columns[] = {
+    {"group", 16, 0, TEXT_NAME, 0, name_value},
+    {"state", 8, 0, TEXT_LEFT, 0, state_value},
+    {"type", 7, 0, TEXT_LEFT, 7, type_value},
+    {"protocol", 8, 24, TEXT_LEFT, 8, protocol_value},
+    {"coordinator", 11, 0, TEXT_RIGHT, 6, coordinator_value},
+    {"members", 7, 0, TEXT_RIGHT, 0, members_value},
+    {"lag", 8, 0, TEXT_RIGHT, 0, lag_value},
+    {"behind", 6, 0, TEXT_RIGHT, 2, behind_value},
+    {"rec/s", 5, 0, TEXT_RIGHT, 5, rate_value},
+    {"ETA", 4, 0, TEXT_RIGHT, 5, eta_value},
+    {"verdict", 12, 12, TEXT_LEFT, 1, progress_value},
+};
+
+static void load(struct view *v)
+{
+    for (int i = 0; i < v->model->group_count; i++) {
+        const struct model_group *g = &v->model->groups[i];
+        if (model_reason_of_group(v->scope.reason, g)) {
+            table_add(&v->table, (struct row){{g->group, 0}, g, v->model});
+        }
+    }
+}
+
+static bool wrong(const struct row *row)
+{
+    const struct model_group *g = row->item;
+    return g->progress > MODEL_KEEPS_UP || g->error != NULL ||
+           (g->progress == MODEL_PROGRESS_UNKNOWN && model_group_lag(g) > 0);
+}
+
+static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
+{
+    (void)v;
+    to->id = VIEW_GROUP;
+    to->group = row->id.name;
+    return true;
+}
+
+const struct view_ops view_groups = {
+    .name = "groups",
+    .columns = columns,
+    .column_count = sizeof columns / sizeof *columns,
+    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS | 1u << MODEL_OFFSETS,
+    .rows_from = MODEL_GROUPS,
+    .row_groups = true,
+    .resets = true,
+    .deletes = true,
+    .load = load,
+    .wrong = wrong,
+    .open = open_row,
+};

@@ -1,0 +1,71 @@
+/* The tables of keys and commands as a screen. */
+#include "console/term/command_table.h"
+#include "console/term/key_table.h"
+#include "console/ui/views/view.h"
+
+enum { IS_KEY, IS_COMMAND }; /* the number in a row's id */
+
+static void keys_value(const struct row *row, struct cell *c)
+{
+    const struct key_binding *b = row->item;
+    char name[16];
+    c->style = STYLE_KEY;
+    if (row->id.number == IS_COMMAND) {
+        text_add(c->text, ":%s", row->id.name);
+        return;
+    }
+    for (int i = 0; i < 4 && b->keys[i] != 0; i++) {
+        text_add(c->text, "%s%s", i == 0 ? "" : "  ", keys_name(b->keys[i], name));
+    }
+}
+
+static void help_value(const struct row *row, struct cell *c)
+{
+    if (row->id.number == IS_COMMAND) {
+        const struct command *command = row->item;
+        text_add(c->text, "%s%s%s", command->words, command->words[0] == '\0' ? "" : ": ",
+                 command->help);
+        return;
+    }
+    const struct key_binding *b = row->item;
+    cell_text(c, b->help);
+    c->style = row->owner == NULL ? STYLE_NORMAL : STYLE_DIM;
+}
+
+static const struct column columns[] = {
+    {"key", 12, 0, TEXT_LEFT, 0, keys_value},
+    {"what it does", 20, 0, TEXT_LEFT, 0, help_value},
+};
+
+/* First the keys that are special to the screen below, then those that go everywhere, then, dim,
+ * the rest; then the commands. */
+static void load(struct view *v)
+{
+    int count = 0;
+    const struct key_binding *table = keys_table(&count);
+    for (int group = 0; group < 3; group++) {
+        for (int i = 0; i < count; i++) {
+            enum request request = table[i].request;
+            bool special = view_is_special(request);
+            bool taken = v->of != NULL && view_takes(v->of, request);
+            if (group == (!special ? 1 : taken ? 0 : 2)) {
+                const void *elsewhere = group == 2 ? table : NULL;
+                table_add(&v->table, (struct row){{table[i].label, IS_KEY}, &table[i], elsewhere});
+            }
+        }
+    }
+    const struct command *commands = commands_table(&count);
+    for (int i = 0; i < count; i++) {
+        if (commands_on_screens(&commands[i])) {
+            table_add(&v->table, (struct row){{commands[i].name, IS_COMMAND}, &commands[i], NULL});
+        }
+    }
+}
+
+const struct view_ops view_help = {
+    .name = "help",
+    .columns = columns,
+    .column_count = sizeof columns / sizeof *columns,
+    .parts = 0,
+    .load = load,
+};

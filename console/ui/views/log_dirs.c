@@ -1,0 +1,95 @@
+/* Log directories, of every broker or of one. */
+#include "console/ui/views/view.h"
+
+static void broker_value(const struct row *row, struct cell *c)
+{
+    const struct model_broker *b = row->owner;
+    cell_id(c, b->id);
+}
+
+static void path_value(const struct row *row, struct cell *c)
+{
+    const struct model_dir *d = row->item;
+    cell_text(c, d->path);
+}
+
+static void replicas_value(const struct row *row, struct cell *c)
+{
+    const struct model_dir *d = row->item;
+    cell_number(c, d->replicas);
+}
+
+static void future_value(const struct row *row, struct cell *c)
+{
+    const struct model_dir *d = row->item;
+    cell_number(c, d->future);
+}
+
+static void size_value(const struct row *row, struct cell *c)
+{
+    const struct model_dir *d = row->item;
+    cell_size(c, d->size_bytes);
+}
+
+static void free_value(const struct row *row, struct cell *c)
+{
+    const struct model_dir *d = row->item;
+    cell_size(c, d->usable_bytes);
+}
+
+static void used_value(const struct row *row, struct cell *c)
+{
+    const struct model_dir *d = row->item;
+    int64_t percent = model_dir_used_percent(d);
+    cell_number(c, percent);
+    text_add(c->text, "%s", model_known(percent) ? "%" : "");
+    c->style = model_reason_of_dir(MODEL_REASON_DIR_FULL, d) ? STYLE_CRITICAL : STYLE_NORMAL;
+}
+
+static void state_value(const struct row *row, struct cell *c)
+{
+    const struct model_dir *d = row->item;
+    bool full = d->usable_bytes == 0;
+    cell_text(c, d->error != NULL ? d->error : full ? "full" : "ok");
+    c->style = d->error == NULL && !full ? STYLE_GOOD : STYLE_CRITICAL;
+}
+
+static const struct column columns[] = {
+    {"broker", 6, 0, TEXT_RIGHT, 0, broker_value},
+    {"directory", 16, 60, TEXT_LEFT, 0, path_value},
+    {"replicas", 8, 0, TEXT_RIGHT, 0, replicas_value},
+    {"moving in", 9, 0, TEXT_RIGHT, 3, future_value},
+    {"size", 9, 0, TEXT_RIGHT, 0, size_value},
+    {"disk free", 9, 0, TEXT_RIGHT, 1, free_value},
+    {"used", 5, 0, TEXT_RIGHT, 2, used_value},
+    {"state", 19, 24, TEXT_LEFT, 0, state_value},
+};
+
+static void load(struct view *v)
+{
+    for (int i = 0; i < v->model->broker_count; i++) {
+        const struct model_broker *b = &v->model->brokers[i];
+        bool other = v->scope.broker != MODEL_NO_BROKER && v->scope.broker != b->id;
+        for (int j = 0; j < b->dir_count && !other; j++) {
+            if (model_reason_of_dir(v->scope.reason, &b->dirs[j])) {
+                table_add(&v->table, (struct row){{b->dirs[j].path, b->id}, &b->dirs[j], b});
+            }
+        }
+    }
+}
+
+static bool wrong(const struct row *row)
+{
+    const struct model_dir *d = row->item;
+    return d->error != NULL || model_reason_of_dir(MODEL_REASON_DIR_FULL, d);
+}
+
+const struct view_ops view_log_dirs = {
+    .name = "log-dirs",
+    .columns = columns,
+    .column_count = sizeof columns / sizeof *columns,
+    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
+    .rows_from = MODEL_LOG_DIRS,
+    .load = load,
+    .wrong = wrong,
+};

@@ -1,0 +1,272 @@
+#include <stdio.h>
+#include <string.h>
+
+#include "console/ui/views/view.h"
+
+static void topic_value(const struct row *row, struct cell *c)
+{
+    const struct model_partition *p = row->item;
+    cell_text(c, p->topic->name);
+    c->style = p->topic->internal ? STYLE_DIM : STYLE_NORMAL;
+}
+
+static void partition_value(const struct row *row, struct cell *c)
+{
+    const struct model_partition *p = row->item;
+    cell_id(c, p->partition);
+}
+
+static void leader_value(const struct row *row, struct cell *c)
+{
+    const struct model_partition *p = row->item;
+    cell_id(c, p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader);
+    if (p->leader == MODEL_NO_BROKER) {
+        c->style = STYLE_CRITICAL;
+    } else if (!model_leader_is_preferred(p)) {
+        /* "3 not 2": led by 3, and 2 is the preferred leader. */
+        if (p->replica_count > 0) {
+            text_add(c->text, " not %d", (int)p->replicas[0].broker);
+        }
+        c->style = STYLE_WARNING;
+    }
+}
+
+static void epoch_value(const struct row *row, struct cell *c)
+{
+    const struct model_partition *p = row->item;
+    cell_number(c, p->leader_epoch);
+}
+
+static void replicas_value(const struct row *row, struct cell *c)
+{
+    const struct model_partition *p = row->item;
+    for (int i = 0; i < p->replica_count; i++) {
+        const struct model_replica *r = &p->replicas[i];
+        text_add(c->text, "%s%s%d", i == 0 ? "" : ",",
+                 r->adding     ? "+"
+                 : r->removing ? "-"
+                               : "",
+                 (int)r->broker);
+    }
+}
+
+static void isr_value(const struct row *row, struct cell *c)
+{
+    const struct model_partition *p = row->item;
+    const char *comma = "";
+    for (int i = 0; i < p->replica_count; i++) {
+        if (p->replicas[i].in_sync) {
+            text_add(c->text, "%s%d", comma, (int)p->replicas[i].broker);
+            comma = ",";
+        }
+    }
+    if (comma[0] == '\0') {
+        cell_text(c, glyph(GLYPH_NONE));
+    }
+    /* "1,2 elr 3": 3 may be elected, too. */
+    const char *eligible = " elr ";
+    for (int i = 0; i < p->replica_count; i++) {
+        if (p->replicas[i].eligible && !p->replicas[i].in_sync) {
+            text_add(c->text, "%s%d", eligible, (int)p->replicas[i].broker);
+            eligible = ",";
+        }
+    }
+    c->style = model_under_replicated(p) ? STYLE_WARNING : STYLE_NORMAL;
+}
+
+/* A lag within what was written between the two samples may be none at all, and of a follower that
+ * died in the ISR only the most is known. */
+static void add_lag(struct cell *c, const struct model_replica *r, struct model_lag lag)
+{
+    char text[TEXT_MAX];
+    bool behind = model_known(lag.records) && lag.records > 0;
+    bool vague = behind && model_known(lag.noise) && lag.records <= lag.noise;
+    text_add(c->text, "%d:%s%s", (int)r->broker, vague ? "<" : "",
+             text_number(vague ? lag.noise + 1 : lag.records, text));
+    if (behind && !vague) {
+        const struct model_pace *pace = model_pace_of(r);
+        text_add(c->text, "%s", view_trend_mark(pace->lag_trend));
+        if (model_known(pace->lag_ms) && pace->lag_ms >= 1000) {
+            text_add(c->text, "~%s", text_age(pace->lag_ms, text));
+        }
+    }
+}
+
+/* "2:0 3:1500^~12s!@9s": how far each follower is behind the leader, growing, in time about; '!' is
+ * out of the ISR, '@' how old the sample is where it is not fresh. */
+static void lag_value(const struct row *row, struct cell *c)
+{
+    const struct model_partition *p = row->item;
+    const char *blank = "";
+    for (int i = 0; i < p->replica_count; i++) {
+        const struct model_replica *r = &p->replicas[i];
+        if (r->broker != p->leader) {
+            const struct model_lag lag = model_lag_of(p, r);
+            text_add(c->text, "%s", blank);
+            add_lag(c, r, lag);
+            text_add(c->text, "%s", r->in_sync ? "" : "!");
+            blank = " ";
+            c->style = r->in_sync ? c->style : STYLE_WARNING;
+            /* Of a replica that has stopped answering it is counted from what it said last. */
+            view_add_age(c, model_known(lag.records) ? lag.taken_ms : 0, row->owner);
+        }
+    }
+    c->number = model_worst_lag(p);
+    c->numeric = true;
+    if (blank[0] == '\0') {
+        cell_text(c, glyph(GLYPH_NONE));
+        c->style = STYLE_DIM;
+    }
+}
+
+/* Of the furthest follower, by what a record takes on the average. */
+static void bytes_value(const struct row *row, struct cell *c)
+{
+    const struct model_partition *p = row->item;
+    const struct model_replica *leader = model_find_replica(p, p->leader);
+    int64_t lag = model_worst_lag(p);
+    int64_t records =
+        leader == NULL || !model_known(leader->end_offset) || !model_known(p->log_start_offset)
+            ? 0
+            : leader->end_offset - p->log_start_offset;
+    if (!model_known(lag) || lag == 0) {
+        cell_size(c, lag);
+    } else if (records <= 0 || !model_known(leader->size_bytes)) {
+        cell_size(c, MODEL_UNKNOWN);
+    } else {
+        char size[TEXT_MAX];
+        cell_size(c, (int64_t)((double)leader->size_bytes / (double)records * (double)lag));
+        snprintf(size, sizeof size, "%s", c->text);
+        snprintf(c->text, sizeof c->text, "~%.40s", size);
+    }
+}
+
+static void stable_value(const struct row *row, struct cell *c)
+{
+    const struct model_partition *p = row->item;
+    cell_number(c, p->stable_offset);
+    c->style = model_known(p->stable_offset) && p->stable_offset < p->high_watermark ? STYLE_WARNING
+                                                                                     : c->style;
+}
+
+static void start_value(const struct row *row, struct cell *c)
+{
+    const struct model_partition *p = row->item;
+    cell_number(c, p->log_start_offset);
+}
+
+static void end_value(const struct row *row, struct cell *c)
+{
+    const struct model_partition *p = row->item;
+    cell_number(c, p->high_watermark);
+}
+
+static void rate_value(const struct row *row, struct cell *c)
+{
+    const struct model_partition *p = row->item;
+    cell_rate(c, p->rate_milli);
+}
+
+static void age_value(const struct row *row, struct cell *c)
+{
+    const struct model_partition *p = row->item;
+    const struct model *m = row->owner;
+    int64_t age_ms = p->sampled_ms == 0 ? MODEL_UNKNOWN : model_now_ms(m) - p->sampled_ms;
+    cell_number(c, age_ms);
+    if (model_known(age_ms)) {
+        text_age(age_ms, c->text);
+    }
+}
+
+/* The cluster has not noticed yet, or cannot without a quorum. */
+static bool leader_is_silent(const struct row *row)
+{
+    const struct model_partition *p = row->item;
+    const struct model_broker *b = model_find_broker(row->owner, p->leader);
+    return b != NULL && b->alive && b->silent_ms != 0;
+}
+
+static void state_value(const struct row *row, struct cell *c)
+{
+    const struct model_partition *p = row->item;
+    enum model_fault fault = model_partition_fault(p);
+    bool silent = fault < MODEL_UNDER_MIN_ISR && leader_is_silent(row);
+    cell_text(c, silent ? "leader silent" : view_fault_name(fault));
+    c->number = (int64_t)fault;
+    c->numeric = true;
+    c->style = silent ? STYLE_WARNING : view_fault_style(fault);
+    if (model_is_moving(p)) {
+        cell_text(c, "moving");
+        text_add(c->text, "%s%s", fault == MODEL_HEALTHY ? "" : ", ",
+                 fault == MODEL_HEALTHY ? "" : view_fault_name(fault));
+        c->style = fault == MODEL_HEALTHY ? STYLE_WARNING : c->style;
+    }
+}
+
+static const struct column columns[] = {
+    {"topic", 12, 0, TEXT_NAME, 0, topic_value},
+    {"part", 4, 0, TEXT_RIGHT, 0, partition_value},
+    {"leader", 8, 0, TEXT_LEFT, 0, leader_value},
+    {"epoch", 5, 0, TEXT_RIGHT, 8, epoch_value},
+    {"replicas", 8, 24, TEXT_LEFT, 6, replicas_value},
+    {"ISR", 5, 24, TEXT_LEFT, 1, isr_value},
+    {"follower lag", 12, 48, TEXT_LEFT, 0, lag_value},
+    {"lag bytes", 9, 0, TEXT_RIGHT, 10, bytes_value},
+    {"log start", 9, 0, TEXT_RIGHT, 7, start_value},
+    {"LSO", 9, 0, TEXT_RIGHT, 11, stable_value},
+    {"HW", 6, 0, TEXT_RIGHT, 5, end_value},
+    {"rec/s", 5, 0, TEXT_RIGHT, 5, rate_value},
+    {"age", 3, 0, TEXT_RIGHT, 9, age_value},
+    {"state", 16, 16, TEXT_LEFT, 3, state_value},
+};
+
+static bool in_scope(const struct view *v, const struct model_partition *p)
+{
+    const struct view_scope *s = &v->scope;
+    if (s->broker != MODEL_NO_BROKER && model_find_replica(p, s->broker) == NULL) {
+        return false;
+    }
+    return model_reason_of_partition(s->reason, p);
+}
+
+static void load(struct view *v)
+{
+    for (int i = 0; i < v->model->topic_count; i++) {
+        const struct model_topic *t = &v->model->topics[i];
+        bool hidden = t->internal && v->hide_internal;
+        bool other = v->scope.topic != NULL && strcmp(v->scope.topic, t->name) != 0;
+        for (int j = 0; j < t->partition_count && !hidden && !other; j++) {
+            const struct model_partition *p = &t->partitions[j];
+            if (in_scope(v, p)) {
+                table_add(&v->table, (struct row){{t->name, p->partition}, p, v->model});
+            }
+        }
+    }
+}
+
+static bool wrong(const struct row *row)
+{
+    return model_partition_fault(row->item) != MODEL_HEALTHY || leader_is_silent(row);
+}
+
+static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
+{
+    (void)v;
+    to->id = VIEW_MESSAGES;
+    to->topic = row->id.name;
+    to->partition = (int32_t)row->id.number;
+    return messages_read_from("", 0, &to->from);
+}
+
+const struct view_ops view_partitions = {
+    .name = "partitions",
+    .columns = columns,
+    .column_count = sizeof columns / sizeof *columns,
+    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_OFFSETS | 1u << MODEL_LOG_DIRS,
+    .row_partitions = true,
+    .elects = VIEW_ELECTS_PARTITION,
+    .describes = true,
+    .load = load,
+    .wrong = wrong,
+    .open = open_row,
+};

@@ -1,0 +1,207 @@
+/* Replicas on their way to other brokers: how much has come, how fast, how long it will take. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "console/ui/views/view.h"
+
+static void topic_value(const struct row *row, struct cell *c)
+{
+    const struct model_partition *p = row->item;
+    cell_text(c, p->topic->name);
+}
+
+static void partition_value(const struct row *row, struct cell *c)
+{
+    const struct model_partition *p = row->item;
+    cell_id(c, p->partition);
+}
+
+static void list(const struct model_partition *p, bool adding, struct cell *c)
+{
+    const char *comma = "";
+    for (int i = 0; i < p->replica_count; i++) {
+        if (adding ? p->replicas[i].adding : p->replicas[i].removing) {
+            text_add(c->text, "%s%d", comma, (int)p->replicas[i].broker);
+            comma = ",";
+        }
+    }
+    if (comma[0] == '\0') {
+        cell_text(c, glyph(GLYPH_NONE));
+        c->style = STYLE_DIM;
+    }
+}
+
+static void adding_value(const struct row *row, struct cell *c)
+{
+    list(row->item, true, c);
+}
+
+static void removing_value(const struct row *row, struct cell *c)
+{
+    list(row->item, false, c);
+}
+
+/* What the replicas that are coming have, of what the leader has. */
+struct progress {
+    int64_t have_bytes;
+    int64_t want_bytes;
+    int64_t rate;   /* bytes a second, all together */
+    int64_t lag;    /* in records, all together */
+    int64_t lag_ms; /* the largest */
+};
+
+static struct progress progress_of(const struct model_partition *p)
+{
+    struct progress sum = {MODEL_UNKNOWN, MODEL_UNKNOWN, MODEL_UNKNOWN, MODEL_UNKNOWN,
+                           MODEL_UNKNOWN};
+    const struct model_replica *leader = model_find_replica(p, p->leader);
+    for (int i = 0; i < p->replica_count; i++) {
+        const struct model_replica *r = &p->replicas[i];
+        if (!r->adding) {
+            continue;
+        }
+        sum.lag = model_sum(sum.lag, model_lag_of(p, r).records);
+        const struct model_pace *pace = model_pace_of(r);
+        sum.rate = model_sum(sum.rate, pace->size_rate);
+        sum.lag_ms = pace->lag_ms > sum.lag_ms ? pace->lag_ms : sum.lag_ms;
+        if (leader != NULL && model_known(leader->size_bytes)) {
+            sum.want_bytes = model_sum(sum.want_bytes, leader->size_bytes);
+            sum.have_bytes = model_sum(sum.have_bytes, r->size_bytes);
+        }
+    }
+    return sum;
+}
+
+static void have_value(const struct row *row, struct cell *c)
+{
+    cell_size(c, progress_of(row->item).have_bytes);
+}
+
+static void want_value(const struct row *row, struct cell *c)
+{
+    cell_size(c, progress_of(row->item).want_bytes);
+}
+
+static void rate_value(const struct row *row, struct cell *c)
+{
+    int64_t rate = progress_of(row->item).rate;
+    cell_size(c, rate);
+    text_add(c->text, "%s", model_known(rate) ? "/s" : "");
+}
+
+static void eta_value(const struct row *row, struct cell *c)
+{
+    struct progress p = progress_of(row->item);
+    bool told = model_known(p.want_bytes) && model_known(p.have_bytes) && model_known(p.rate);
+    int64_t left = told ? p.want_bytes - p.have_bytes : 0;
+    if (told && left > 0 && p.rate > 0) {
+        cell_about(c, (int64_t)((double)left / (double)p.rate * 1000));
+    } else {
+        cell_about(c, told && left <= 0 ? 0 : MODEL_UNKNOWN);
+    }
+}
+
+static void left_value(const struct row *row, struct cell *c)
+{
+    cell_number(c, progress_of(row->item).lag);
+}
+
+static void behind_value(const struct row *row, struct cell *c)
+{
+    cell_about(c, progress_of(row->item).lag_ms);
+}
+
+static const struct column columns[] = {
+    {"topic", 12, 0, TEXT_NAME, 0, topic_value},
+    {"part", 4, 0, TEXT_RIGHT, 0, partition_value},
+    {"adding", 6, 16, TEXT_LEFT, 0, adding_value},
+    {"removing", 8, 16, TEXT_LEFT, 0, removing_value},
+    {"has", 9, 0, TEXT_RIGHT, 1, have_value},
+    {"of", 9, 0, TEXT_RIGHT, 1, want_value},
+    {"rate", 9, 0, TEXT_RIGHT, 2, rate_value},
+    {"ETA", 5, 0, TEXT_RIGHT, 0, eta_value},
+    {"records left", 12, 0, TEXT_RIGHT, 5, left_value},
+    {"behind", 6, 0, TEXT_RIGHT, 6, behind_value},
+};
+
+static void load(struct view *v)
+{
+    for (int i = 0; i < v->model->topic_count; i++) {
+        const struct model_topic *t = &v->model->topics[i];
+        for (int j = 0; j < t->partition_count; j++) {
+            if (model_is_moving(&t->partitions[j])) {
+                struct row row = {
+                    {t->name, t->partitions[j].partition}, &t->partitions[j], v->model};
+                table_add(&v->table, row);
+            }
+        }
+    }
+}
+
+static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
+{
+    (void)v;
+    to->id = VIEW_PARTITIONS;
+    to->topic = row->id.name;
+    return true;
+}
+
+/* "; throttled to 20.0 MiB a second (1, 2, 3)": the brokers that are. */
+static void add_throttles(const struct model *m, char out[TEXT_MAX])
+{
+    char size[TEXT_MAX];
+    const char *before = NULL;
+    for (int i = 0; i < m->broker_count; i++) {
+        const struct model_settings *s = model_find_settings(m, NULL, m->brokers[i].id);
+        const struct model_setting *rate =
+            s == NULL ? NULL : model_find_setting(s, "leader.replication.throttled.rate");
+        if (rate == NULL || !rate->set || rate->value == NULL) {
+            continue;
+        }
+        if (before == NULL || strcmp(before, rate->value) != 0) {
+            text_add(out, "; %s a second at most on broker",
+                     text_size(strtoll(rate->value, NULL, 10), size));
+        }
+        text_add(out, "%s %d", before != NULL && strcmp(before, rate->value) == 0 ? "," : "",
+                 (int)m->brokers[i].id);
+        before = rate->value;
+    }
+}
+
+static bool head(const struct view *v, int index, struct cell *line)
+{
+    int topics = 0;
+    for (int i = 0; i < v->model->topic_count; i++) {
+        topics += v->model->topics[i].throttled;
+    }
+    line->style = topics > 0 ? STYLE_WARNING : STYLE_NORMAL;
+    if (index == 0) {
+        bool told = v->model->parts[MODEL_MOVES].state == MODEL_READ;
+        text_add(line->text, "%s",
+                 v->table.row_count > 0 ? "copying"
+                 : told                 ? "no replica is on its way"
+                                        : "it is not known which replicas are on their way");
+        add_throttles(v->model, line->text);
+        return true;
+    }
+    if (index == 1 && topics > 0) { /* not behind the brokers, where a narrow window cuts it off */
+        text_add(line->text, "%d topics are throttled%s", topics,
+                 v->table.row_count > 0 ? "" : "; :throttle off takes that away");
+        return true;
+    }
+    return false;
+}
+
+const struct view_ops view_moves = {
+    .name = "reassignments",
+    .columns = columns,
+    .column_count = sizeof columns / sizeof *columns,
+    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS | 1u << MODEL_LOG_DIRS |
+             1u << MODEL_CONFIGS | 1u << MODEL_SETTINGS | 1u << MODEL_MOVES,
+    .rows_from = MODEL_MOVES,
+    .row_partitions = true,
+    .elects = VIEW_ELECTS_PARTITION,
+    .load = load,
+    .open = open_row,
+    .head = head,
+};

@@ -1,0 +1,269 @@
+#include "console/ui/views/view.h"
+
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+
+static const struct view_ops *const all[VIEW_COUNT] = {
+    [VIEW_OVERVIEW] = &view_overview, [VIEW_BROKERS] = &view_brokers,
+    [VIEW_TOPICS] = &view_topics,     [VIEW_PARTITIONS] = &view_partitions,
+    [VIEW_GROUPS] = &view_groups,     [VIEW_QUORUM] = &view_quorum,
+    [VIEW_EVENTS] = &view_events,     [VIEW_MOVES] = &view_moves,
+    [VIEW_CONFIGS] = &view_configs,   [VIEW_LOG_DIRS] = &view_log_dirs,
+    [VIEW_GROUP] = &view_group,       [VIEW_MESSAGES] = &view_messages,
+    [VIEW_MESSAGE] = &view_message,   [VIEW_CONTEXTS] = &view_contexts,
+    [VIEW_HELP] = &view_help,
+};
+
+const struct view_ops *view_ops_of(enum view_id id)
+{
+    ASSERT((int)id >= 0 && id < VIEW_COUNT);
+    return all[id];
+}
+
+bool view_is_special(enum request request)
+{
+    return request == REQUEST_ELECT || request == REQUEST_MOVE || request == REQUEST_RESET ||
+           request == REQUEST_EVACUATE || request == REQUEST_DESCRIBE ||
+           request == REQUEST_DELETE || request == REQUEST_CANCEL || request == REQUEST_FROM ||
+           request == REQUEST_FORMAT;
+}
+
+bool view_takes(const struct view_ops *ops, enum request request)
+{
+    switch ((int)request) {
+    case REQUEST_OPEN:
+        return ops->open != NULL || ops == &view_configs || ops == &view_contexts;
+    case REQUEST_WRONG:
+        return ops->wrong != NULL;
+    case REQUEST_ELECT:
+        return ops->elects != VIEW_ELECTS_NONE;
+    case REQUEST_MOVE:
+        return ops->elects == VIEW_ELECTS_PARTITION;
+    case REQUEST_CANCEL:
+        return ops == &view_moves;
+    case REQUEST_RESET:
+        return ops->resets;
+    case REQUEST_EVACUATE:
+        return ops->elects == VIEW_ELECTS_BROKER;
+    case REQUEST_DELETE:
+        return ops->deletes;
+    case REQUEST_DESCRIBE:
+        return ops->describes;
+    case REQUEST_FROM:
+    case REQUEST_FORMAT:
+        return ops->peeks;
+    default:
+        return true;
+    }
+}
+
+const char *view_part_needs(enum model_part_id part)
+{
+    static const char *const needs[MODEL_PART_COUNT] = {
+        [MODEL_CLUSTER] = "Metadata (DESCRIBE of topics; others are left out), DescribeCluster",
+        [MODEL_CONFIGS] = "DescribeConfigs (DESCRIBE_CONFIGS of topics)",
+        [MODEL_SETTINGS] = "DescribeConfigs (DESCRIBE_CONFIGS of topics, or of the cluster)",
+        [MODEL_OFFSETS] = "ListOffsets (DESCRIBE of topics)",
+        [MODEL_GROUPS] = "ListGroups (DESCRIBE of groups, or of the cluster)",
+        [MODEL_MEMBERS] = ("DescribeGroups, ConsumerGroupDescribe, OffsetFetch "
+                           "(DESCRIBE of groups and topics)"),
+        [MODEL_LOG_DIRS] = "DescribeLogDirs (DESCRIBE of the cluster)",
+        [MODEL_QUORUM] = "DescribeQuorum (DESCRIBE of the cluster)",
+        [MODEL_MOVES] = "ListPartitionReassignments (DESCRIBE of the cluster)",
+    };
+    ASSERT((int)part >= 0 && part < MODEL_PART_COUNT && needs[part] != NULL);
+    return needs[part];
+}
+
+bool view_by_name(const char *name, enum view_id *id)
+{
+    for (int i = 0; i < VIEW_NAMED_COUNT; i++) {
+        if (strcmp(all[i]->name, name) == 0) {
+            *id = (enum view_id)i;
+            return true;
+        }
+    }
+    return false;
+}
+
+bool view_of_one(const char *name, enum view_id *id)
+{
+    static const enum view_id ids[] = {VIEW_GROUP, VIEW_MESSAGES, VIEW_CONTEXTS};
+    for (size_t i = 0; i < sizeof ids / sizeof *ids; i++) {
+        if (strcmp(all[ids[i]]->name, name) == 0) {
+            *id = ids[i];
+            return true;
+        }
+    }
+    return false;
+}
+
+struct view *view_new(const struct view_target *to)
+{
+    struct view *v = mem_zalloc(sizeof *v);
+    v->id = to->id;
+    v->ops = view_ops_of(to->id);
+    v->scope.topic = to->topic == NULL ? NULL : mem_strdup(to->topic);
+    v->scope.group = to->group == NULL ? NULL : mem_strdup(to->group);
+    v->scope.broker = to->broker;
+    v->scope.reason = to->reason;
+    v->scope.partition = to->partition;
+    v->scope.offset = to->offset;
+    v->messages = to->messages == NULL ? NULL : messages_ref(to->messages);
+    v->from = to->from;
+    v->wants_messages = to->id == VIEW_MESSAGES && to->messages == NULL;
+    table_init(&v->table, v->ops->columns, v->ops->column_count);
+    return v;
+}
+
+void view_free(struct view *v)
+{
+    if (v == NULL) {
+        return;
+    }
+    table_free(&v->table);
+    model_unref(v->model);
+    mem_free(v->extra);
+    messages_unref(v->messages);
+    mem_free(v->scope.topic);
+    mem_free(v->scope.group);
+    mem_free(v);
+}
+
+void view_reload(struct view *v)
+{
+    table_begin(&v->table);
+    v->table.keep = v->only_wrong ? v->ops->wrong : NULL;
+    mem_free(v->extra);
+    v->extra = NULL;
+    if (v->model != NULL || v->ops->parts == 0) {
+        v->ops->load(v);
+    }
+    table_end(&v->table);
+}
+
+void view_show(struct view *v, const struct model *m)
+{
+    const struct model *before = v->model;
+    v->model = m == NULL ? NULL : model_ref(m);
+    v->table.old = m != NULL && m->unanswered_ms != 0 && v->ops->parts != 0;
+    view_reload(v);
+    model_unref(before);
+}
+
+void view_rest(struct view *v)
+{
+    table_rest(&v->table);
+    mem_free(v->extra);
+    v->extra = NULL;
+    model_unref(v->model);
+    v->model = NULL;
+}
+
+void view_take_messages(struct view *v, const struct messages *m)
+{
+    if (v->id != VIEW_MESSAGES || strcmp(v->scope.topic, m->topic) != 0 ||
+        v->scope.partition != m->partition || v->from.kind != m->from.kind ||
+        v->from.value != m->from.value) {
+        return;
+    }
+    const struct messages *before = v->messages;
+    v->messages = messages_ref(m);
+    view_reload(v);
+    messages_unref(before);
+}
+
+char *view_title(const struct view *v, char out[TEXT_MAX])
+{
+    char safe[TEXT_MAX];
+    out[0] = '\0';
+    if (v->scope.reason != MODEL_REASON_NONE) {
+        text_add(out, "%s ", model_reason_name(v->scope.reason));
+    }
+    text_add(out, "%s", v->ops->name);
+    if (v->scope.topic != NULL) {
+        text_add(out, " of %s", text_safe(v->scope.topic, safe));
+    }
+    if (v->id == VIEW_MESSAGES || v->id == VIEW_MESSAGE) {
+        text_add(out, "-%d", (int)v->scope.partition);
+    }
+    if (v->scope.group != NULL) {
+        text_add(out, " %s", text_safe(v->scope.group, safe));
+    }
+    if (v->scope.broker != MODEL_NO_BROKER) {
+        text_add(out, " on broker %d", (int)v->scope.broker);
+    }
+    if (v->only_wrong) {
+        text_add(out, ", only what is wrong");
+    }
+    if (v->hide_internal) {
+        text_add(out, ", without internal topics");
+    }
+    return out;
+}
+
+bool view_add_age(struct cell *c, int64_t read_ms, const struct model *m)
+{
+    char age[TEXT_MAX];
+    int64_t age_ms = model_now_ms(m) - read_ms;
+    bool old = read_ms != 0 && age_ms > MODEL_SILENT_MS;
+    if (old) {
+        text_add(c->text, "@%s", text_age(age_ms, age));
+        c->style = STYLE_WARNING;
+    }
+    return old;
+}
+
+const char *view_trend_mark(enum model_trend trend)
+{
+    return trend == MODEL_GROWING     ? glyph(GLYPH_GROWING)
+           : trend == MODEL_SHRINKING ? glyph(GLYPH_SHRINKING)
+                                      : "";
+}
+
+enum style view_progress_style(enum model_progress progress)
+{
+    if (progress <= MODEL_KEEPS_UP) {
+        return progress == MODEL_KEEPS_UP ? STYLE_GOOD : STYLE_NORMAL;
+    }
+    return progress >= MODEL_STALLED ? STYLE_CRITICAL : STYLE_WARNING;
+}
+
+enum style view_severity_style(enum model_verdict severity)
+{
+    switch (severity) {
+    case MODEL_VERDICT_OK:
+        return STYLE_GOOD;
+    case MODEL_VERDICT_CRITICAL:
+        return STYLE_CRITICAL;
+    case MODEL_VERDICT_WARNING:
+    case MODEL_VERDICT_UNKNOWN:
+        break;
+    }
+    return STYLE_WARNING;
+}
+
+const char *view_fault_name(enum model_fault fault)
+{
+    switch (fault) {
+    case MODEL_UNDER_REPLICATED:
+        return "under-replicated";
+    case MODEL_UNDER_MIN_ISR:
+        return "under-min-isr";
+    case MODEL_OFFLINE:
+        return "offline";
+    case MODEL_HEALTHY:
+        break;
+    }
+    return "ok";
+}
+
+enum style view_fault_style(enum model_fault fault)
+{
+    if (fault == MODEL_HEALTHY) {
+        return STYLE_GOOD;
+    }
+    return fault == MODEL_UNDER_REPLICATED ? STYLE_WARNING : STYLE_CRITICAL;
+}

@@ -1,0 +1,518 @@
+/* Settings that change while the broker runs (KIP-226): of it, of all brokers, of a topic. */
+#include "broker/controller/controller_internal.h"
+#include "broker/server/server_internal.h"
+#include "tests/broker/one_broker.h"
+
+enum { TOPIC = 2, BROKER = 4, LOGGER = 8, SET = 0, DELETE = 1, APPEND = 2, SUBTRACT = 3 };
+
+/* One setting of one resource; the error. `why` (may be NULL) must be in its words. */
+static int16_t alter_by(struct line *l, int8_t type, const char *name, const char *key,
+                        int8_t operation, const char *value, const char *why)
+{
+    struct arena arena = {0};
+    struct incremental_alter_configs_request *r = request_new(44, &arena);
+    r->resources.items = arena_array(&arena, 1, sizeof *r->resources.items);
+    r->resources.count = 1;
+    r->resources.items[0].resource_type = type;
+    r->resources.items[0].resource_name = wire_str(name);
+    r->resources.items[0].configs.items =
+        arena_array(&arena, 1, sizeof *r->resources.items[0].configs.items);
+    r->resources.items[0].configs.count = 1;
+    r->resources.items[0].configs.items[0].name = wire_str(key);
+    r->resources.items[0].configs.items[0].value = wire_str(value);
+    r->resources.items[0].configs.items[0].config_operation = operation;
+    const struct incremental_alter_configs_response *out = line_ask(l, 44, 1, r, &arena);
+    int16_t error = out->responses.items[0].error_code;
+    struct wire_str words = out->responses.items[0].error_message;
+    if (why != NULL) {
+        assert_true(words.size > 0);
+        assert_non_null(strstr(wire_str_dup(&arena, words), why));
+    } else {
+        assert_int_equal(words.size, -1);
+    }
+    arena_free(&arena);
+    return error;
+}
+
+static int16_t alter(struct line *l, int8_t type, const char *name, const char *key,
+                     const char *value, const char *why)
+{
+    return alter_by(l, type, name, key, value == NULL ? DELETE : SET, value, why);
+}
+
+/* "5000@3 5000@3 9000@4": the value that holds and its source (1 the topic's, 2 this broker's, 3 of
+ * all brokers, 4 from its file, 5 the default), then every synonym. */
+static void shows(struct line *l, int8_t type, const char *name, const char *key,
+                  const char *expected)
+{
+    struct arena arena = {0};
+    struct wire_str keys = wire_str(key);
+    struct describe_configs_request *r = request_new(WIRE_DESCRIBE_CONFIGS, &arena);
+    r->resources.items = arena_array(&arena, 1, sizeof *r->resources.items);
+    r->resources.count = 1;
+    r->resources.items[0].resource_type = type;
+    r->resources.items[0].resource_name = wire_str(name);
+    r->resources.items[0].configuration_keys.items = &keys;
+    r->resources.items[0].configuration_keys.count = 1;
+    r->include_synonyms = true;
+    const struct describe_configs_response *out = line_ask(l, WIRE_DESCRIBE_CONFIGS, 4, r, &arena);
+    assert_int_equal(out->results.items[0].error_code, 0);
+    char shown[300] = "";
+    size_t used = 0;
+    for (int32_t i = 0; i < out->results.items[0].configs.count; i++) {
+        __typeof__(&out->results.items[0].configs.items[0]) config =
+            &out->results.items[0].configs.items[i];
+        used += (size_t)snprintf(shown + used, sizeof shown - used, "%.*s@%d", config->value.size,
+                                 config->value.data, config->config_source);
+        for (int32_t k = 0; k < config->synonyms.count; k++) {
+            used += (size_t)snprintf(
+                shown + used, sizeof shown - used, " %.*s@%d", config->synonyms.items[k].value.size,
+                config->synonyms.items[k].value.data, config->synonyms.items[k].source);
+        }
+    }
+    assert_string_equal(shown, expected);
+    arena_free(&arena);
+}
+
+static int16_t produce(struct line *l, size_t size)
+{
+    struct arena arena = {0};
+    const struct produce_response *out =
+        line_ask(l, WIRE_PRODUCE, 9, produce_of(&arena, -1, size), &arena);
+    int16_t error = out->responses.items[0].partition_responses.items[0].error_code;
+    arena_free(&arena);
+    return error;
+}
+
+void test_configs_while_running(void **state)
+{
+    (void)state;
+    const char *more[] = {"log.retention.ms=9000", NULL};
+    struct desk *d = desk_new(41, more);
+    struct line *l = line_new(d);
+    shows(l, TOPIC, "t", "retention.ms", "9000@4 9000@4 168@5");
+    assert_int_equal(alter(l, BROKER, "", "log.retention.ms", "5000", NULL), 0);
+    shows(l, BROKER, "1", "log.retention.ms", "5000@3 5000@3 9000@4 168@5");
+    shows(l, BROKER, "", "log.retention.ms", "5000@3 5000@3");
+    shows(l, TOPIC, "t", "retention.ms", "5000@3 5000@3 9000@4 168@5");
+    assert_int_equal(alter(l, BROKER, "1", "log.retention.ms", "6000", NULL), 0);
+    shows(l, TOPIC, "t", "retention.ms", "6000@2 6000@2 5000@3 9000@4 168@5");
+    assert_int_equal(alter(l, TOPIC, "t", "retention.ms", "7000", NULL), 0);
+    shows(l, TOPIC, "t", "retention.ms", "7000@1 7000@1 6000@2 5000@3 9000@4 168@5");
+    assert_int_equal(alter(l, TOPIC, "t", "retention.ms", NULL, NULL), 0);
+    assert_int_equal(alter(l, BROKER, "", "log.retention.ms", NULL, NULL), 0);
+    shows(l, TOPIC, "t", "retention.ms", "6000@2 6000@2 9000@4 168@5");
+    shows(l, BROKER, "", "log.retention.ms", "");
+    assert_int_equal(alter(l, BROKER, "1", "log.retention.ms", NULL, NULL), 0);
+    shows(l, TOPIC, "t", "retention.ms", "9000@4 9000@4 168@5");
+
+    /* heeded at once */
+    assert_int_equal(produce(l, 2000), 0);
+    assert_int_equal(alter(l, BROKER, "", "message.max.bytes", "1000", NULL), 0);
+    assert_int_equal(produce(l, 2000), KAFKA_MESSAGE_TOO_LARGE);
+    assert_int_equal(alter(l, BROKER, "1", "message.max.bytes", "3000", NULL), 0);
+    assert_int_equal(produce(l, 2000), 0);
+    assert_int_equal(alter(l, BROKER, "1", "message.max.bytes", NULL, NULL), 0);
+    assert_int_equal(produce(l, 2000), KAFKA_MESSAGE_TOO_LARGE);
+    assert_int_equal(alter(l, BROKER, "", "message.max.bytes", NULL, NULL), 0);
+    assert_int_equal(produce(l, 2000), 0);
+    line_free(l);
+    desk_free(d);
+}
+
+/* Each setting is looked for among the names asked for, of which there may be millions in a frame.
+ */
+static void names_too_many(struct line *l)
+{
+    enum { NAMES = 1000 };
+    struct arena arena = {0};
+    struct wire_str names[NAMES] = {{0}};
+    struct describe_configs_request *r = request_new(WIRE_DESCRIBE_CONFIGS, &arena);
+    struct describe_configs_request_resource resource = {.resource_type = TOPIC,
+                                                         .resource_name = wire_str("t")};
+    resource.configuration_keys.items = names;
+    resource.configuration_keys.count = NAMES;
+    r->resources.items = &resource;
+    r->resources.count = 1;
+    const struct describe_configs_response *out = line_ask(l, WIRE_DESCRIBE_CONFIGS, 4, r, &arena);
+    assert_int_equal(out->results.items[0].error_code, KAFKA_INVALID_REQUEST);
+    arena_free(&arena);
+}
+
+/* What topics have in common is looked up once: one that has a setting of its own stands between.
+ */
+void test_configs_of_several(void **state)
+{
+    (void)state;
+    static const char *const names[] = {"t", "u", "v"};
+    static const char *const expected[] = {"604800000", "5000", "604800000"};
+    struct desk *d = desk_new(47, NULL);
+    struct line *l = line_new(d);
+    struct arena arena = {0};
+    line_create(l, "u", NULL);
+    line_create(l, "v", NULL);
+    assert_int_equal(alter(l, TOPIC, "u", "retention.ms", "5000", NULL), 0);
+    struct describe_configs_request *r = request_new(WIRE_DESCRIBE_CONFIGS, &arena);
+    r->resources.items = arena_array(&arena, 3, sizeof *r->resources.items);
+    r->resources.count = 3;
+    for (int i = 0; i < 3; i++) {
+        r->resources.items[i].resource_type = TOPIC;
+        r->resources.items[i].resource_name = wire_str(names[i]);
+        r->resources.items[i].configuration_keys.count = -1;
+    }
+    const struct describe_configs_response *out = line_ask(l, WIRE_DESCRIBE_CONFIGS, 4, r, &arena);
+    for (int i = 0; i < 3; i++) {
+        const struct describe_configs_response_result *result = &out->results.items[i];
+        int found = 0;
+        assert_true(wire_str_is(result->resource_name, names[i]));
+        assert_int_equal(result->configs.count, out->results.items[0].configs.count);
+        for (int32_t k = 0; k < result->configs.count; k++) {
+            if (wire_str_is(result->configs.items[k].name, "retention.ms")) {
+                assert_true(wire_str_is(result->configs.items[k].value, expected[i]));
+                found++;
+            }
+        }
+        assert_int_equal(found, 1);
+    }
+    arena_free(&arena);
+    line_free(l);
+    desk_free(d);
+}
+
+void test_configs_refused(void **state)
+{
+    (void)state;
+    struct desk *d = desk_new(42, NULL);
+    struct line *l = line_new(d);
+    names_too_many(l);
+    assert_int_equal(alter(l, BROKER, "", "num.partitions", "3", "restart it"),
+                     KAFKA_INVALID_REQUEST);
+    assert_int_equal(alter(l, BROKER, "1", "max.connections", "3", "not supported"),
+                     KAFKA_INVALID_REQUEST);
+    assert_int_equal(alter(l, BROKER, "", "log.retention.mss", "3", "did you mean"),
+                     KAFKA_INVALID_REQUEST);
+    assert_int_equal(alter(l, BROKER, "", "log.retention.ms", "x", "'x' is not a number"),
+                     KAFKA_INVALID_REQUEST);
+    /* As in a broker's file: it would delete everything. */
+    assert_int_equal(alter(l, BROKER, "", "log.retention.ms", "0", "'0' is not valid"),
+                     KAFKA_INVALID_REQUEST);
+    assert_int_equal(alter(l, BROKER, "one", "log.retention.ms", "3", "not a broker id"),
+                     KAFKA_INVALID_REQUEST);
+    assert_int_equal(alter(l, BROKER, "9", "log.retention.ms", "3", "not registered"),
+                     KAFKA_INVALID_REQUEST);
+    assert_int_equal(alter(l, BROKER, "01", "log.retention.ms", "3", "not a broker id"),
+                     KAFKA_INVALID_REQUEST);
+    /* Apache Kafka 4.4.0 validates the value before it looks for the topic. */
+    assert_int_equal(alter(l, TOPIC, "missing", "flush.ms", "x", "'x'"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(alter(l, TOPIC, "a b", "flush.ms", "1", ""), KAFKA_INVALID_TOPIC_EXCEPTION);
+    assert_int_equal(alter_by(l, TOPIC, "a b", "flush.ms", APPEND, "1", "not a list"),
+                     KAFKA_INVALID_CONFIG);
+    assert_int_equal(alter(l, TOPIC, "t", "", NULL, NULL), 0);
+    assert_int_equal(alter(l, 16, "m", "interval.ms", "3", "no settings of client metrics"),
+                     KAFKA_INVALID_REQUEST);
+    assert_int_equal(alter(l, 32, "g", "consumer.session.timeout.ms", "3", "settings of groups"),
+                     KAFKA_INVALID_REQUEST);
+    shows(l, BROKER, "1", "num.partitions", "1@5 1@5");
+    /* each is right by itself, both are not */
+    assert_int_equal(alter(l, TOPIC, "t", "max.compaction.lag.ms", "100", NULL), 0);
+    assert_int_equal(alter(l, TOPIC, "t", "min.compaction.lag.ms", "101", "is more than"),
+                     KAFKA_INVALID_CONFIG);
+    assert_int_equal(alter(l, TOPIC, "t", "min.compaction.lag.ms", "100", NULL), 0);
+    /* it bounds nothing, and Kafka's tools set it together with the other rates */
+    static const char moves[] = "replica.alter.log.dirs.io.max.bytes.per.second";
+    assert_int_equal(alter(l, BROKER, "1", moves, "1000", NULL), 0);
+    shows(l, BROKER, "1", moves, "1000@2 1000@2");
+    assert_int_equal(alter(l, BROKER, "1", moves, NULL, NULL), 0);
+    /* what is there no more may be taken back, whoever set it */
+    assert_int_equal(alter(l, BROKER, "1", "leader.replication.throttled.rate", NULL, NULL), 0);
+    line_free(l);
+    desk_free(d);
+}
+
+/* The expected values are the responses of Apache Kafka 4.4.0. */
+void test_configs_canonical(void **state)
+{
+    (void)state;
+    static const char *const CASES[][3] = {
+        {"retention.ms", " +007 ", "7@1 7@1"},
+        {"compression.gzip.level", "05", "5@1 5@1 -1@5"},
+        {"preallocate", "TRUE", "true@1 true@1 false@5"},
+        {"cleanup.policy", "delete , delete", "delete@1 delete@1 delete@5"},
+        {"min.cleanable.dirty.ratio", "1", "1.0@1 1.0@1 0.5@5"},
+        {"min.cleanable.dirty.ratio", ".250", "0.25@1 0.25@1 0.5@5"},
+        {"min.cleanable.dirty.ratio", "0.0001", "1.0E-4@1 1.0E-4@1 0.5@5"},
+    };
+    struct desk *d = desk_new(48, NULL);
+    struct line *l = line_new(d);
+    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
+        assert_int_equal(alter(l, TOPIC, "t", CASES[i][0], CASES[i][1], NULL), 0);
+        shows(l, TOPIC, "t", CASES[i][0], CASES[i][2]);
+    }
+    assert_int_equal(alter(l, BROKER, "1", "log.cleaner.threads", "02", NULL), 0);
+    shows(l, BROKER, "1", "log.cleaner.threads", "2@2 02@2 1@5");
+    line_free(l);
+    desk_free(d);
+}
+
+static void count_removal_hints(void *ctx, enum trace_level level, const char *line)
+{
+    *(int *)ctx += level == TRACE_WARN && strstr(line, "--delete-config") != NULL;
+}
+
+/* Unsupported values that a Kafka controller wrote are logged, described and can be deleted. */
+void test_configs_stored_unsupported(void **state)
+{
+    (void)state;
+    static const char limit[] = "listener.name.plaintext.max.connections";
+    static const char remote[] = "remote.storage.enable";
+    struct desk *d = desk_new(49, NULL);
+    struct line *l = line_new(d);
+    int hints = 0;
+    *(struct trace *)(uintptr_t)env_trace(d->broker->env) =
+        (struct trace){TRACE_WARN, count_removal_hints, &hints};
+    struct controller_settings_hooks *hooks = &d->broker->controller->config.settings;
+    const struct controller_settings_hooks original = *hooks;
+    hooks->check = NULL;
+    assert_int_equal(alter(l, BROKER, "", limit, "5", NULL), 0);
+    assert_int_equal(alter(l, TOPIC, "t", remote, "true", NULL), 0);
+    assert_int_equal(alter(l, BROKER, "1", "plugin.option", "1", NULL), 0);
+    *hooks = original;
+    assert_int_equal(hints, 3);
+    shows(l, BROKER, "", limit, "5@3 5@3");
+    shows(l, TOPIC, "t", remote, "true@1 true@1");
+    assert_int_equal(alter(l, TOPIC, "t", "flush.ms", "5", NULL), 0);
+    assert_int_equal(alter(l, BROKER, "", limit, NULL, NULL), 0);
+    assert_int_equal(alter(l, TOPIC, "t", remote, NULL, NULL), 0);
+    assert_int_equal(alter(l, BROKER, "1", "plugin.option", NULL, NULL), 0);
+    shows(l, BROKER, "1", limit, "");
+    shows(l, TOPIC, "t", remote, "false@5");
+    assert_int_equal(alter(l, TOPIC, "t", remote, "true", "not supported"), KAFKA_INVALID_CONFIG);
+    line_free(l);
+    desk_free(d);
+}
+
+void test_configs_take_effect(void **state)
+{
+    (void)state;
+    const char *more[] = {"offsets.topic.segment.bytes=2000000", "num.partitions=3", NULL};
+    struct desk *d = desk_new(50, more);
+    struct line *l = line_new(d);
+    shows(l, TOPIC, "__consumer_offsets", "segment.bytes", "2000000@1 2000000@1 1073741824@5");
+
+    d->broker->controller->config.num_partitions = 1; /* as on a dedicated controller */
+    node_auto_create(d->broker, "auto");
+    desk_run(d, 1000);
+    assert_int_equal(image_topic_by_name(d->broker->image, "auto")->partition_count, 3);
+
+    assert_int_equal(alter(l, BROKER, "", "max.connections.per.ip", "2", NULL), 0);
+    struct line *second = line_new(d);
+    struct line *third = line_new(d);
+    desk_run(d, 100);
+    assert_true(third->closed && !second->closed);
+    line_free(third);
+    line_free(second);
+    desk_run(d, 100);
+    second = line_new(d);
+    assert_int_equal(produce(second, 10), 0);
+    line_free(second);
+    line_free(l);
+    desk_free(d);
+}
+
+/* What is added to a list, or taken out, is so of what holds now, be that the default. */
+void test_configs_of_lists(void **state)
+{
+    (void)state;
+    struct desk *d = desk_new(44, NULL);
+    struct line *l = line_new(d);
+    static const char key[] = "cleanup.policy";
+    assert_int_equal(alter_by(l, TOPIC, "t", key, APPEND, "compact", NULL), 0);
+    shows(l, TOPIC, "t", key, "delete,compact@1 delete,compact@1 delete@5");
+    assert_int_equal(alter_by(l, TOPIC, "t", key, APPEND, "compact", NULL), 0);
+    shows(l, TOPIC, "t", key, "delete,compact@1 delete,compact@1 delete@5");
+    assert_int_equal(alter_by(l, TOPIC, "t", key, SUBTRACT, "delete", NULL), 0);
+    shows(l, TOPIC, "t", key, "compact@1 compact@1 delete@5");
+    assert_int_equal(alter_by(l, TOPIC, "t", key, APPEND, "", "valid item"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(alter_by(l, TOPIC, "t", key, APPEND, "burn", "'burn'"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(alter_by(l, TOPIC, "t", "flush.ms", APPEND, "5", "is not a list"),
+                     KAFKA_INVALID_CONFIG);
+    assert_int_equal(alter_by(l, TOPIC, "t", key, SET, NULL, "null"), KAFKA_INVALID_REQUEST);
+    assert_int_equal(alter_by(l, TOPIC, "t", key, APPEND, NULL, "null"), KAFKA_INVALID_REQUEST);
+    assert_int_equal(alter_by(l, TOPIC, "t", key, 9, "compact", "operation 9"),
+                     KAFKA_INVALID_REQUEST);
+    assert_int_equal(alter_by(l, BROKER, "", "log.cleanup.policy", APPEND, "compact,compact", NULL),
+                     0);
+    shows(l, BROKER, "", "log.cleanup.policy", "delete,compact@3 delete,compact@3");
+    shows(l, TOPIC, "t", key, "compact@1 compact@1 delete,compact@3 delete@5");
+    assert_int_equal(alter_by(l, TOPIC, "t", key, SUBTRACT, "compact", NULL), 0); /* for ever */
+    shows(l, TOPIC, "t", key, "@1 @1 delete,compact@3 delete@5");
+    line_free(l);
+    desk_free(d);
+}
+
+/* kafka-configs --entity-type broker-loggers */
+void test_configs_of_loggers(void **state)
+{
+    (void)state;
+    struct desk *d = desk_new(47, NULL);
+    struct line *l = line_new(d);
+    const struct trace *trace = env_trace(sim_node_env(d->node));
+    shows(l, LOGGER, "1", "root", "ERROR@6");
+    assert_int_equal(alter(l, LOGGER, "1", "root", "WARN", NULL), 0);
+    shows(l, LOGGER, "1", "root", "WARN@6");
+    assert_int_equal(trace->level, TRACE_WARN);
+    assert_int_equal(alter(l, LOGGER, "1", "root", "LOUD", "no such level"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(alter(l, LOGGER, "1", "kafka", "INFO", "one logger"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(alter(l, LOGGER, "1", "root", NULL, "set only"), KAFKA_INVALID_REQUEST);
+    assert_int_equal(alter(l, LOGGER, "2", "root", "INFO", "that node"), KAFKA_INVALID_REQUEST);
+    assert_int_equal(trace->level, TRACE_WARN);
+
+    /* the broker's own settings in the same request, as the Java client sends them */
+    struct arena arena = {0};
+    struct incremental_alter_configs_request *r = request_new(44, &arena);
+    struct incremental_alter_configs_request_config configs[2] = {
+        {.name = wire_str("root"), .value = wire_str("ERROR")},
+        {.name = wire_str("log.retention.ms"), .value = wire_str("5000")}};
+    struct incremental_alter_configs_request_resource resources[2] = {
+        {.resource_type = LOGGER, .resource_name = wire_str("1"), .configs = {&configs[0], 1}},
+        {.resource_type = BROKER, .resource_name = wire_str("1"), .configs = {&configs[1], 1}}};
+    r->resources.items = resources;
+    r->resources.count = 2;
+    const struct incremental_alter_configs_response *out = line_ask(l, 44, 1, r, &arena);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(out->responses.items[i].error_code, KAFKA_NONE);
+        assert_int_equal(out->responses.items[i].resource_type, resources[i].resource_type);
+    }
+    assert_int_equal(trace->level, TRACE_ERROR);
+    shows(l, BROKER, "1", "log.retention.ms", "5000@2 5000@2 168@5");
+    arena_free(&arena);
+    line_free(l);
+    desk_free(d);
+}
+
+/* "8/1 4/1 2/t ": types and names. */
+static void listed(struct line *l, int16_t version, int8_t *types, int32_t count, int16_t error,
+                   const char *expected)
+{
+    struct arena arena = {0};
+    struct list_config_resources_request *r = request_new(WIRE_LIST_CONFIG_RESOURCES, &arena);
+    r->resource_types.items = types;
+    r->resource_types.count = count;
+    const struct list_config_resources_response *out =
+        line_ask(l, WIRE_LIST_CONFIG_RESOURCES, version, r, &arena);
+    char shown[200] = "";
+    size_t used = 0;
+    for (int32_t i = 0; i < out->config_resources.count; i++) {
+        used += (size_t)snprintf(shown + used, sizeof shown - used, "%d/%.*s ",
+                                 out->config_resources.items[i].resource_type,
+                                 out->config_resources.items[i].resource_name.size,
+                                 out->config_resources.items[i].resource_name.data);
+    }
+    assert_int_equal(out->error_code, error);
+    assert_string_equal(shown, expected);
+    arena_free(&arena);
+}
+
+void test_configs_are_listed(void **state)
+{
+    (void)state;
+    struct desk *d = desk_new(46, NULL);
+    struct line *l = line_new(d);
+    int8_t types[] = {TOPIC, BROKER, 16, 32, 3};
+    listed(l, 1, NULL, 0, KAFKA_NONE, "8/1 4/1 2/__consumer_offsets 2/t ");
+    listed(l, 1, types, 1, KAFKA_NONE, "2/__consumer_offsets 2/t ");
+    listed(l, 1, types, 4, KAFKA_NONE, "4/1 2/__consumer_offsets 2/t ");
+    listed(l, 1, types + 2, 2, KAFKA_NONE, "");
+    listed(l, 1, types, 5, KAFKA_UNSUPPORTED_VERSION, "");
+    listed(l, 0, NULL, 0, KAFKA_NONE, ""); /* of client metrics */
+    line_free(l);
+    desk_free(d);
+}
+
+/* AlterConfigs names everything that is to be set. */
+static int16_t replace(struct line *l, const char *topic, const char *key, const char *value)
+{
+    struct arena arena = {0};
+    struct alter_configs_request *r = request_new(33, &arena);
+    r->resources.items = arena_array(&arena, 1, sizeof *r->resources.items);
+    r->resources.count = 1;
+    r->resources.items[0].resource_type = TOPIC;
+    r->resources.items[0].resource_name = wire_str(topic);
+    r->resources.items[0].configs.items =
+        arena_array(&arena, 1, sizeof *r->resources.items[0].configs.items);
+    r->resources.items[0].configs.count = key != NULL;
+    r->resources.items[0].configs.items[0].name = wire_str(key);
+    r->resources.items[0].configs.items[0].value = wire_str(value);
+    const struct alter_configs_response *out = line_ask(l, 33, 2, r, &arena);
+    int16_t error = out->responses.items[0].error_code;
+    assert_true(wire_str_is(out->responses.items[0].resource_name, topic));
+    assert_int_equal(out->responses.items[0].error_message.size > 0, error != 0);
+    arena_free(&arena);
+    return error;
+}
+
+void test_configs_as_a_whole(void **state)
+{
+    (void)state;
+    struct desk *d = desk_new(43, NULL);
+    struct line *l = line_new(d);
+    assert_int_equal(alter(l, TOPIC, "t", "retention.ms", "7000", NULL), 0);
+    assert_int_equal(replace(l, "t", "flush.ms", "100"), 0);
+    shows(l, TOPIC, "t", "flush.ms", "100@1 100@1");
+    shows(l, TOPIC, "t", "retention.ms", "604800000@5");
+    assert_int_equal(replace(l, "t", "flush.ms", "x"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(replace(l, "t", "flush.ms", NULL), KAFKA_INVALID_REQUEST);
+    assert_int_equal(replace(l, "t", "min.compaction.lag.ms", "9223372036854775807"), 0);
+    assert_int_equal(replace(l, "t", "max.compaction.lag.ms", "1"), 0); /* in its place */
+    assert_int_equal(replace(l, "t", "flush.ms", "100"), 0);
+    shows(l, TOPIC, "t", "flush.ms", "100@1 100@1"); /* nothing was taken back either */
+    assert_int_equal(replace(l, "nowhere", "flush.ms", "1"), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    assert_int_equal(replace(l, "t", NULL, NULL), 0);
+    shows(l, TOPIC, "t", "flush.ms", "9223372036854775807@5");
+    line_free(l);
+    desk_free(d);
+}
+
+/* What CreateTopics says of a setting is what DescribeConfigs says afterwards. The names differ in
+ * a
+ * '.' only: Apache Kafka looks for such among the topics there are. */
+void test_configs_of_new_topics(void **state)
+{
+    (void)state;
+    const char *more[] = {"log.retention.ms=9000", NULL};
+    struct desk *d = desk_new(45, more);
+    struct line *l = line_new(d);
+    assert_int_equal(alter(l, BROKER, "", "message.max.bytes", "5000", NULL), 0);
+    assert_int_equal(alter(l, BROKER, "1", "log.flush.interval.ms", "70", NULL), 0);
+    struct arena arena = {0};
+    struct create_topics_request_config own = {.name = wire_str("segment.ms"),
+                                               .value = wire_str("600000")};
+    struct create_topics_request_topic topics[2] = {{.name = wire_str("c.x")},
+                                                    {.name = wire_str("c_x")}};
+    struct create_topics_request *r = request_new(WIRE_CREATE_TOPICS, &arena);
+    for (int i = 0; i < 2; i++) {
+        topics[i].num_partitions = topics[i].replication_factor = 1;
+        topics[i].configs.items = &own;
+        topics[i].configs.count = 1;
+    }
+    r->topics.items = topics;
+    r->topics.count = 2;
+    const struct create_topics_response *out = line_ask(l, WIRE_CREATE_TOPICS, 7, r, &arena);
+    assert_int_equal(out->topics.items[0].error_code, KAFKA_NONE);
+    assert_int_equal(out->topics.items[1].error_code, KAFKA_NONE);
+    char shown[200] = "";
+    size_t used = 0;
+    for (int32_t i = 0; i < out->topics.items[1].configs.count; i++) {
+        const struct create_topics_response_config *config = &out->topics.items[1].configs.items[i];
+        if (config->config_source != 5) {
+            used += (size_t)snprintf(shown + used, sizeof shown - used, "%.*s=%.*s@%d ",
+                                     config->name.size, config->name.data, config->value.size,
+                                     config->value.data, config->config_source);
+        }
+    }
+    assert_string_equal(shown, "flush.ms=70@2 max.message.bytes=5000@3 min.insync.replicas=1@3 "
+                               "retention.ms=9000@4 segment.ms=600000@1 ");
+    arena_free(&arena);
+    line_free(l);
+    desk_free(d);
+}

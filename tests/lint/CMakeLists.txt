@@ -1,0 +1,6 @@
+add_test(NAME lint COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lint.py
+  ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
+add_test(NAME lint_self_test
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/self_test.py)
+set_tests_properties(lint lint_self_test PROPERTIES
+  TIMEOUT 120 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)

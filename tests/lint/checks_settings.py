@@ -1,0 +1,65 @@
+"""A setting is marked IMPLEMENTED if and only if some code reads it."""
+
+import re
+
+from tree import Finding
+
+MODULE = "broker/config/"
+SYNONYMS = MODULE + "topic_config.c"
+NOT_READERS = (MODULE + "table_", MODULE + "validate.c")
+ROW = re.compile(r"^    (?:TEXT|CHOICE|NUMBER|REAL)\(\"([a-zA-Z0-9._]+)\"")
+WORDS = re.compile(r'"(?:[^"\\]|\\.)*"')
+KEY = re.compile(r'"([a-zA-Z0-9._]+)"')
+GIVEN = re.compile(r'\{"[a-zA-Z0-9._]+", "')  # a key and what it is to be: not a reader
+PAIR = re.compile(r'\{"([a-zA-Z0-9._]+)",\s*\{((?:\s*\{"[^"]+",[^}]*\},?)+)\}')
+
+
+def rows(tree):
+    """(path, line, key, its mark)"""
+    for path in tree.c_files():
+        if not path.startswith(MODULE + "table_"):
+            continue
+        at = None
+        for number, line in tree.lines(path):
+            match = ROW.match(line)
+            if match:
+                at = (path, number, match.group(1))
+            mark = re.search(r"\b(IMPLEMENTED|IGNORED|UNSUPPORTED)\b", WORDS.sub("", line))
+            if at and mark:
+                yield *at, mark.group(1)
+                at = None
+
+
+def text_of(tree, path):
+    return "\n".join(line for _, line in tree.lines(path))
+
+
+def keys_read(tree):
+    """Those that the code names; a broker's setting that stands for a topic's is read where that is."""
+    read = set()
+    pairs = []
+    for path in tree.c_files():
+        if path.startswith(("broker/", "common/")) and not path.startswith(NOT_READERS):
+            text = GIVEN.sub("", text_of(tree, path))
+            if path == SYNONYMS:
+                pairs = PAIR.findall(text)
+                text = PAIR.sub("", text)
+            read.update(KEY.findall(text))
+    for topic, brokers in pairs:
+        if topic in read:
+            read.update(KEY.findall(brokers))
+    return read
+
+
+def check_settings(tree):
+    read = keys_read(tree)
+    for path, number, key, mark in rows(tree):
+        if mark == "IMPLEMENTED" and key not in read:
+            yield Finding("setting", path, number, f"{key} is {mark} and no code reads it",
+                          "mark it IGNORED or UNSUPPORTED, or implement it")
+        if mark != "IMPLEMENTED" and key in read:
+            yield Finding("setting", path, number, f"{key} is {mark} and there is code that reads it",
+                          "mark it IMPLEMENTED")
+
+
+CHECKS = [check_settings]

@@ -1,6 +1,0 @@
-add_test(NAME tidy COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py
-  ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
-add_test(NAME tidy_self_test
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/self_test.py)
-set_tests_properties(tidy tidy_self_test PROPERTIES
-  TIMEOUT 120 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)

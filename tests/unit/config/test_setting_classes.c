@@ -1,0 +1,108 @@
+/* Which values of ignored and unsupported settings are accepted. */
+#include "broker/config/broker_config.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+static enum err check_file(const char *file, struct err_text *text)
+{
+    struct broker_settings *bs = broker_settings_new();
+    assert_int_equal(settings_load(bs->values, "b.ini", file, strlen(file), text), ERR_NONE);
+    enum err error = broker_settings_check(bs, text);
+    broker_settings_free(bs);
+    return error;
+}
+
+static void unsupported_values_are_rejected(void **state)
+{
+    (void)state;
+    static const char *const CASES[][2] = {
+        {"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"},
+        {"super.users", "User:admin"},
+        {"ssl.client.auth", "required"},
+        {"ssl.keystore.password", "hush"},
+        {"sasl.enabled.mechanisms", "PLAIN"},
+        {"delegation.token.secret.key", "hush"},
+        {"listener.name.plaintext.ssl.client.auth", "required"},
+        {"listener.name.plaintext.plain.sasl.jaas.config", "hush"},
+        {"listener.name.plaintext.max.connections", "10"},
+        {"create.topic.policy.class.name", "example.Policy"},
+        {"alter.config.policy.class.name", "example.Policy"},
+        {"max.connections", "10"},
+        {"queued.max.request.bytes", "200000000"},
+        {"cordoned.log.dirs", "*"},
+        {"remote.log.storage.system.enable", "true"},
+    };
+    struct broker_settings *bs = broker_settings_new();
+    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
+        struct err_text text = {""};
+        char file[200];
+        snprintf(file, sizeof file, "%s=%s\n", CASES[i][0], CASES[i][1]);
+        assert_int_equal(check_file(file, &text), ERR_UNSUPPORTED);
+        assert_non_null(strstr(text.text, "b.ini:1: "));
+        assert_non_null(strstr(text.text, CASES[i][0]));
+        assert_non_null(strstr(text.text, "remove the setting"));
+        assert_null(strstr(text.text, "hush"));
+        assert_int_equal(broker_settings_override_check(bs, CASES[i][0], SETTING_LAYER_BROKER,
+                                                        CASES[i][1], &text),
+                         ERR_UNSUPPORTED);
+    }
+    broker_settings_free(bs);
+}
+
+static void each_listener_is_checked(void **state)
+{
+    (void)state;
+    assert_int_equal(check_file("listener.name.a.ssl.client.auth=required\n"
+                                "listener.name.b.ssl.client.auth=none\n",
+                                NULL),
+                     ERR_UNSUPPORTED);
+}
+
+static void defaults_are_accepted_in_any_spelling(void **state)
+{
+    (void)state;
+    assert_int_equal(check_file("authorizer.class.name=\n"
+                                "ssl.keystore.location=\n"
+                                "ssl.enabled.protocols=TLSv1.2, TLSv1.3\n"
+                                "max.connections=+2147483647\n"
+                                "remote.log.storage.system.enable=FALSE\n",
+                                NULL),
+                     ERR_NONE);
+}
+
+/* Values from config/server.properties and docker/examples of Apache Kafka 4.3.1. */
+static void quick_start_values_are_accepted(void **state)
+{
+    (void)state;
+    assert_int_equal(
+        check_file(
+            "num.network.threads=3\n"
+            "num.recovery.threads.per.data.dir=2\n"
+            "socket.send.buffer.bytes=102400\n"
+            "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL\n"
+            "group.initial.rebalance.delay.ms=0\n"
+            "offsets.topic.replication.factor=1\n"
+            "share.coordinator.state.topic.min.isr=1\n"
+            "share.coordinator.state.topic.replication.factor=1\n"
+            "transaction.state.log.min.isr=1\n"
+            "transaction.state.log.replication.factor=1\n",
+            NULL),
+        ERR_NONE);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(unsupported_values_are_rejected),
+        cmocka_unit_test(each_listener_is_checked),
+        cmocka_unit_test(defaults_are_accepted_in_any_spelling),
+        cmocka_unit_test(quick_start_values_are_accepted),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

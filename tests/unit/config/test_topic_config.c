@@ -1,0 +1,204 @@
+#include "broker/config/broker_config.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+struct pair {
+    const char *name;
+    const char *value;
+};
+
+/* ctx: an array of pairs that ends with a NULL name. */
+static const char *find_pair(void *ctx, const char *name)
+{
+    for (const struct pair *p = ctx; p->name != NULL; p++) {
+        if (strcmp(p->name, name) == 0) {
+            return p->value;
+        }
+    }
+    return NULL;
+}
+
+static void defaults_are_kafkas_but_flush(void **state)
+{
+    (void)state;
+    struct broker_settings *bs = broker_settings_new();
+    struct topic_settings t = topic_settings_resolve(bs, NULL, NULL);
+    assert_true(t.cleanup_delete);
+    assert_false(t.cleanup_compact);
+    assert_int_equal(t.flush_messages, 1);
+    assert_int_equal(t.flush_ms, INT64_MAX);
+    assert_int_equal(t.retention_ms, 604800000);
+    assert_int_equal(t.retention_bytes, -1);
+    assert_int_equal(t.segment_ms, 604800000);
+    assert_int_equal(t.segment_bytes, 1 << 30);
+    assert_int_equal(t.segment_index_bytes, 10 << 20);
+    assert_int_equal(t.max_message_bytes, 1048588);
+    assert_int_equal(t.min_insync_replicas, 1);
+    assert_int_equal(t.file_delete_delay_ms, 60000);
+    assert_int_equal(t.message_timestamp_after_max_ms, 3600000);
+    assert_false(t.log_append_time);
+    broker_settings_free(bs);
+}
+
+static void broker_then_topic(void **state)
+{
+    (void)state;
+    struct broker_settings *bs = broker_settings_new();
+    struct err_text text = {""};
+    static const char *const sets[] = {"log.retention.hours=2", "log.segment.bytes=2097152",
+                                       "log.cleanup.policy=compact", "log.roll.hours=3"};
+    for (size_t i = 0; i < 4; i++) {
+        assert_int_equal(broker_settings_set(bs, sets[i], &text), ERR_NONE);
+    }
+    assert_int_equal(broker_settings_check(bs, &text), ERR_NONE);
+    struct pair own[] = {{"segment.bytes", " 3145728 "},
+                         {"cleanup.policy", "compact, delete"},
+                         {"retention.bytes", "many"},
+                         {"message.timestamp.type", "LogAppendTime"},
+                         {"flush.messages", "9223372036854775807"},
+                         {NULL, NULL}};
+    struct topic_settings t = topic_settings_resolve(bs, find_pair, own);
+    assert_int_equal(t.segment_bytes, 3145728);
+    assert_true(t.cleanup_delete && t.cleanup_compact);
+    assert_int_equal(t.retention_ms, 7200000);
+    assert_int_equal(t.segment_ms, 10800000);
+    assert_int_equal(t.retention_bytes, -1); /* 'many' is no number: not given */
+    assert_true(t.log_append_time);
+    assert_int_equal(t.flush_messages, INT64_MAX);
+    assert_string_equal(topic_setting_default(bs, "retention.ms"), "7200000");
+    struct pair small[] = {
+        {"internal.segment.bytes", "4096"}, {"compression.type", "lz4"}, {NULL, NULL}};
+    t = topic_settings_resolve(bs, find_pair, small);
+    assert_int_equal(t.segment_bytes, 4096);
+    assert_int_equal(t.compression_type, TOPIC_COMPRESSION_LZ4);
+    /* minutes win over hours, ms over minutes; -1 has no unit */
+    assert_int_equal(broker_settings_set(bs, "log.retention.minutes=-1", &text), ERR_NONE);
+    assert_int_equal(broker_settings_check(bs, &text), ERR_NONE);
+    assert_string_equal(topic_setting_default(bs, "retention.ms"), "-1");
+    assert_int_equal(broker_settings_set(bs, "log.retention.ms=5", &text), ERR_NONE);
+    assert_int_equal(broker_settings_check(bs, &text), ERR_NONE);
+    assert_string_equal(topic_setting_default(bs, "retention.ms"), "5");
+    broker_settings_free(bs);
+}
+
+/* The topic's own, log.flush.interval.ms, log.flush.scheduler.interval.ms, in this order. */
+static void flush_ms_of_three(void **state)
+{
+    (void)state;
+    struct broker_settings *bs = broker_settings_new();
+    struct err_text text = {""};
+    struct pair own[] = {{"flush.ms", "3"}, {NULL, NULL}};
+    assert_int_equal(broker_settings_set(bs, "log.flush.scheduler.interval.ms=1000", &text),
+                     ERR_NONE);
+    assert_int_equal(broker_settings_set(bs, "log.flush.interval.messages=7", &text), ERR_NONE);
+    assert_int_equal(broker_settings_check(bs, &text), ERR_NONE);
+    assert_int_equal(topic_settings_resolve(bs, NULL, NULL).flush_ms, 1000);
+    assert_int_equal(topic_settings_resolve(bs, NULL, NULL).flush_messages, 7);
+    assert_int_equal(broker_settings_set(bs, "log.flush.interval.ms=20", &text), ERR_NONE);
+    assert_int_equal(broker_settings_check(bs, &text), ERR_NONE);
+    assert_int_equal(topic_settings_resolve(bs, NULL, NULL).flush_ms, 20);
+    assert_int_equal(topic_settings_resolve(bs, find_pair, own).flush_ms, 3);
+    broker_settings_free(bs);
+}
+
+static void judging(void **state)
+{
+    (void)state;
+    struct broker_settings *bs = broker_settings_new();
+    struct err_text text = {""};
+    assert_int_equal(topic_setting_check(bs, "retention.ms", "-1", &text), ERR_NONE);
+    assert_int_equal(topic_setting_check(bs, "cleanup.policy", "compact,delete", &text), ERR_NONE);
+    assert_int_equal(topic_setting_check(bs, "retention.ms", "-2", &text), ERR_INVALID);
+    assert_string_equal(text.text, "retention.ms: '-2' is out of range (expected "
+                                   "-1..9223372036854775807 ms)");
+    assert_int_equal(topic_setting_check(bs, "retention.msec", "1", &text), ERR_NOT_FOUND);
+    assert_string_equal(text.text,
+                        "unknown topic setting 'retention.msec': did you mean 'retention.ms'?");
+    assert_int_equal(topic_setting_check(bs, "compression.gzip.level", "0", &text), ERR_INVALID);
+    assert_int_equal(
+        broker_settings_override_check(bs, "num.partitions", SETTING_LAYER_BROKER, "0", &text),
+        ERR_INVALID);
+    assert_int_equal(
+        broker_settings_override_check(bs, "log.retention.ms", SETTING_LAYER_BROKER, "-1", &text),
+        ERR_NONE);
+    assert_int_equal(
+        broker_settings_override_check(bs, "log.retention.ms", SETTING_LAYER_BROKER, "0", &text),
+        ERR_INVALID);
+    assert_string_equal(
+        text.text, "log.retention.ms: '0' is not valid (expected 1 or more, or -1 for no limit)");
+    assert_int_equal(
+        broker_settings_override_check(bs, "log.roll.ms", SETTING_LAYER_BROKER, "0", &text),
+        ERR_INVALID);
+    assert_true(topic_setting_is_list(bs, "cleanup.policy"));
+    assert_false(topic_setting_is_list(bs, "retention.ms"));
+    assert_true(broker_setting_is_list(bs, "listeners"));
+    assert_null(topic_setting_default(bs, "no.such"));
+    struct topic_settings t = topic_settings_resolve(bs, NULL, NULL);
+    assert_int_equal(topic_settings_check(&t, &text), ERR_NONE);
+    t.min_compaction_lag_ms = 2;
+    t.max_compaction_lag_ms = 1;
+    assert_int_equal(topic_settings_check(&t, &text), ERR_INVALID);
+    broker_settings_free(bs);
+}
+
+static void what_is_asked_in_vain_is_refused(void **state)
+{
+    (void)state;
+    struct broker_settings *bs = broker_settings_new();
+    struct err_text text = {""};
+    static const char *const keys[] = {"leader.replication.throttled.replicas",
+                                       "follower.replication.throttled.replicas"};
+    static const char *const good[] = {"", "*", "0:1", "0:1, 12:345"};
+    static const char *const bad[] = {"0", "0:", ":1", "0:1:2", "0:x", "-1:2", "0:1,*", "all"};
+    for (size_t k = 0; k < 2; k++) {
+        for (size_t i = 0; i < sizeof good / sizeof good[0]; i++) {
+            assert_int_equal(topic_setting_check(bs, keys[k], good[i], &text), ERR_NONE);
+        }
+        for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
+            assert_int_equal(topic_setting_check(bs, keys[k], bad[i], &text), ERR_INVALID);
+            assert_non_null(strstr(text.text, "PARTITION:BROKER"));
+        }
+    }
+    assert_int_equal(topic_setting_check(bs, "remote.storage.enable", "false", &text), ERR_NONE);
+    assert_int_equal(topic_setting_check(bs, "remote.storage.enable", "true", &text),
+                     ERR_UNSUPPORTED);
+    assert_non_null(strstr(text.text, "no tiered storage"));
+    broker_settings_free(bs);
+}
+
+static void views(void **state)
+{
+    (void)state;
+    struct broker_settings *bs = broker_settings_new();
+    struct err_text text = {""};
+    assert_int_equal(broker_settings_set(bs, "log.retention.minutes=1", &text), ERR_NONE);
+    assert_int_equal(broker_settings_check(bs, &text), ERR_NONE);
+    struct config_view view;
+    size_t count = 0;
+    for (; topic_config_default_at(bs, count, &view); count++) {
+        bool is_retention = strcmp(view.name, "retention.ms") == 0;
+        assert_int_equal(view.source,
+                         is_retention ? CONFIG_SOURCE_STATIC_BROKER : CONFIG_SOURCE_DEFAULT);
+        assert_true(!is_retention || strcmp(view.value, "60000") == 0);
+    }
+    assert_int_equal(count, 37); /* Kafka 4.4.0's LogConfig without internal.segment.bytes */
+    broker_settings_free(bs);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(defaults_are_kafkas_but_flush),
+        cmocka_unit_test(broker_then_topic),
+        cmocka_unit_test(flush_ms_of_three),
+        cmocka_unit_test(judging),
+        cmocka_unit_test(what_is_asked_in_vain_is_refused),
+        cmocka_unit_test(views),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

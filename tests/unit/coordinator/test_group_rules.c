@@ -1,0 +1,291 @@
+/* Rules of Kafka's classic groups, one at a time, that nothing else here would notice the lack of.
+ */
+#include "tests/unit/coordinator/requests.h"
+
+enum { ID_MAX = 200 };
+
+static void *request_of(struct ask *a)
+{
+    return (void *)(uintptr_t)a->call.request;
+}
+
+/* Joins, which is answered at once, and syncs alone. */
+static int32_t join_alone(struct world *w, struct member_spec spec, char *id)
+{
+    struct ask *a = join(w, spec);
+    assert_int_equal(joined(a)->error_code, 0);
+    int32_t generation = joined(a)->generation_id;
+    snprintf(id, ID_MAX, "%.*s", joined(a)->member_id.size, joined(a)->member_id.data);
+    ask_free(a);
+    a = sync_group(w, spec.group, id, generation, NULL);
+    ask_wait(a);
+    ask_free(a);
+    return generation;
+}
+
+/* ClassicGroup: a leader joins again when it has seen topics change. Others only ask once more. */
+static void test_leader_rejoins(void **state)
+{
+    (void)state;
+    struct world *w = house_new(1, NULL);
+    char id[ID_MAX];
+    char same[ID_MAX];
+    struct member_spec spec = {.group = "g", .version = 3};
+    assert_int_equal(join_alone(w, spec, id), 1);
+    spec.member = id;
+    assert_int_equal(join_alone(w, spec, same), 2);
+    assert_string_equal(same, id);
+    world_free(w);
+}
+
+/* KIP-559: SyncGroup v5 must name the group's protocol type and protocol. */
+static void test_sync_names_the_protocol(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *type;
+        const char *name;
+        int16_t error;
+    } said[] = {{"consumer", "range", 0},
+                {"consumer", NULL, KAFKA_INCONSISTENT_GROUP_PROTOCOL},
+                {"consumer", "roundrobin", KAFKA_INCONSISTENT_GROUP_PROTOCOL},
+                {"connect", "range", KAFKA_INCONSISTENT_GROUP_PROTOCOL}};
+    struct world *w = house_new(2, NULL);
+    char id[ID_MAX];
+    assert_int_equal(join_alone(w, (struct member_spec){.group = "g", .version = 3}, id), 1);
+    for (size_t i = 0; i < sizeof said / sizeof said[0]; i++) {
+        struct ask *a = ask_new(w, WIRE_SYNC_GROUP, 5);
+        struct sync_group_request *r = request_of(a);
+        r->group_id = wire_str("g");
+        r->member_id = wire_str(id);
+        r->generation_id = 1;
+        r->protocol_type = wire_str(said[i].type);
+        r->protocol_name = wire_str(said[i].name);
+        ask_submit(a);
+        ask_wait(a);
+        const struct sync_group_response *out = a->call.response;
+        assert_int_equal(out->error_code, said[i].error);
+        ask_free(a);
+    }
+    world_free(w);
+}
+
+/* KIP-345: the old self of a static member cannot take the new one out. */
+static void test_old_self_leaves(void **state)
+{
+    (void)state;
+    struct world *w = house_new(3, NULL);
+    char id[ID_MAX];
+    const struct member_spec spec = {.group = "g", .instance = "i"};
+    assert_int_equal(join_alone(w, spec, id), 1);
+    for (int i = 0; i < 2; i++) {
+        struct ask *a = ask_new(w, WIRE_LEAVE_GROUP, 5);
+        struct leave_group_request *r = request_of(a);
+        struct leave_group_request_member self = {.member_id = wire_str(i == 0 ? "old" : id),
+                                                  .group_instance_id = wire_str("i")};
+        r->group_id = wire_str("g");
+        r->members.items = &self;
+        r->members.count = 1;
+        ask_submit(a);
+        ask_wait(a);
+        const struct leave_group_response *out = a->call.response;
+        assert_int_equal(out->members.items[0].error_code, i == 0 ? KAFKA_FENCED_INSTANCE_ID : 0);
+        assert_string_equal(state_of(w, "g"), i == 0 ? "Stable" : "Empty");
+        ask_free(a);
+    }
+    world_free(w);
+}
+
+/* One that was loaded, and has been heard of since, is the newer. */
+static void test_loaded_and_heard_of(void **state)
+{
+    (void)state;
+    struct world *w = house_new(4, NULL);
+    char id[ID_MAX];
+    struct member_spec spec = {.group = "g", .instance = "i"};
+    assert_int_equal(join_alone(w, spec, id), 1);
+    house_move(w);
+    assert_int_equal(heartbeat(w, "g", id, 1), 0);
+    spec.member = "old";
+    struct ask *a = join(w, spec);
+    assert_int_equal(joined(a)->error_code, KAFKA_FENCED_INSTANCE_ID);
+    ask_free(a);
+    world_free(w);
+}
+
+/* The members join again while the leader's plan is being stored: it is no longer theirs. */
+static void test_plan_is_overtaken(void **state)
+{
+    (void)state;
+    struct world *w = house_new(5, NULL);
+    char id[ID_MAX];
+    char plan[ID_MAX + 8];
+    struct member_spec spec = {.group = "g", .version = 3};
+    struct ask *a = join(w, spec);
+    snprintf(id, ID_MAX, "%.*s", joined(a)->member_id.size, joined(a)->member_id.data);
+    ask_free(a);
+    snprintf(plan, sizeof plan, "%s=old", id);
+    struct ask *old = sync_group(w, "g", id, 1, plan);
+    assert_false(old->done);
+    spec.member = id;
+    spec.metadata = "changed";
+    a = join(w, spec);
+    assert_int_equal(joined(a)->generation_id, 2);
+    ask_free(a);
+    world_run(w, 1000);
+    assert_string_equal(state_of(w, "g"), "CompletingRebalance");
+    assert_int_equal(((const struct sync_group_response *)old->call.response)->error_code,
+                     KAFKA_REBALANCE_IN_PROGRESS);
+    ask_free(old);
+    world_free(w);
+}
+
+/* An older call of the same member is over with the next. */
+static void test_joins_twice(void **state)
+{
+    (void)state;
+    struct world *w = house_new(6, NULL);
+    char id[ID_MAX];
+    struct member_spec spec = {.group = "g", .version = 3};
+    assert_int_equal(join_alone(w, spec, id), 1);
+    struct ask *other = join(w, spec); /* waits for the first, who is in no hurry */
+    spec.member = id;
+    struct ask *away = join(w, (struct member_spec){.group = "g"});
+    assert_int_equal(joined(away)->error_code, KAFKA_MEMBER_ID_REQUIRED);
+    struct ask *first = join(w, spec);
+    assert_false(first->done || other->done); /* an id was given out: it may come yet */
+    struct ask *again = join(w, spec);
+    assert_true(first->done);
+    assert_int_equal(joined(first)->error_code, KAFKA_UNKNOWN_MEMBER_ID);
+    world_run(w, 11000); /* it does not */
+    assert_int_equal(joined(again)->generation_id, 2);
+    assert_int_equal(joined(other)->generation_id, 2);
+    ask_free(other);
+    ask_free(away);
+    ask_free(first);
+    ask_free(again);
+    world_free(w);
+}
+
+/* A rebalance ends as soon as those who are left have joined; without any the group is empty, for
+ * the next coordinator too. */
+static void test_last_ones_leave(void **state)
+{
+    (void)state;
+    struct world *w = house_new(7, NULL);
+    char id[ID_MAX];
+    struct member_spec spec = {.group = "g", .version = 3};
+    assert_int_equal(join_alone(w, spec, id), 1);
+    struct ask *other = join(w, spec);
+    assert_false(other->done);
+    assert_int_equal(leave(w, "g", id), 0);
+    assert_true(other->done);
+    assert_int_equal(joined(other)->generation_id, 2);
+    snprintf(id, ID_MAX, "%.*s", joined(other)->member_id.size, joined(other)->member_id.data);
+    ask_free(other);
+    struct ask *sync = sync_group(w, "g", id, 2, NULL);
+    ask_wait(sync);
+    ask_free(sync);
+    assert_int_equal(leave(w, "g", id), 0);
+    world_run(w, 100);
+    house_move(w);
+    assert_string_equal(state_of(w, "g"), "Empty");
+    world_free(w);
+}
+
+/* A static member comes back without the protocol that was chosen: there is no answering it as if
+ * nothing had changed. */
+static void test_static_member_drops_protocol(void **state)
+{
+    (void)state;
+    struct world *w = house_new(8, NULL);
+    for (int32_t left = 2; left > 0; left--) {
+        struct ask *a = ask_new(w, WIRE_JOIN_GROUP, 9);
+        struct join_group_request *r = request_of(a);
+        struct join_group_request_protocol protocols[2] = {{.name = wire_str("roundrobin")},
+                                                           {.name = wire_str("range")}};
+        r->group_id = wire_str("g");
+        r->group_instance_id = wire_str("i");
+        r->session_timeout_ms = r->rebalance_timeout_ms = 10000;
+        r->protocol_type = wire_str("consumer");
+        r->protocols.items = &protocols[2 - left];
+        r->protocols.count = left;
+        ask_submit(a);
+        assert_int_equal(joined(a)->error_code, 0);
+        assert_int_equal(joined(a)->generation_id, 3 - left);
+        assert_true(wire_str_is(joined(a)->protocol_name, left == 2 ? "roundrobin" : "range"));
+        struct ask *sync = sync_group(
+            w, "g",
+            arena_printf(&a->arena, "%.*s", joined(a)->member_id.size, joined(a)->member_id.data),
+            3 - left, NULL);
+        ask_wait(sync);
+        ask_free(sync);
+        ask_free(a);
+    }
+    world_free(w);
+}
+
+/* OffsetMetadataManager.commitOffset: a commit is a sign of life; what goes with it may be as long
+ * as the limit, which `commit` makes use of. */
+static void test_commits(void **state)
+{
+    (void)state;
+    for (int32_t most = 3; most <= 4; most++) {
+        struct groups_config config = quick_config();
+        config.offset_metadata_max_bytes = most; /* "note" */
+        struct world *w = house_new(9, &config);
+        char id[ID_MAX];
+        assert_int_equal(join_alone(w, (struct member_spec){.group = "g", .version = 3}, id), 1);
+        for (int i = 0; i < 4; i++) {
+            assert_int_equal(commit_error_of(commit(w, "g", id, 1, "t", i)),
+                             most == 3 ? KAFKA_OFFSET_METADATA_TOO_LARGE : 0);
+            world_run(w, 6000);
+        }
+        assert_int_equal(heartbeat(w, "g", id, 1), 0);
+        world_free(w);
+    }
+}
+
+/* Source: Kafka 4.4.0, observed by the differential test. */
+static void test_first_rebalance_ignores_pending_members(void **state)
+{
+    (void)state;
+    struct world *w = house_new(1, NULL);
+    struct ask *pending = join(w, (struct member_spec){.group = "g"});
+    assert_int_equal(joined(pending)->error_code, KAFKA_MEMBER_ID_REQUIRED);
+    struct ask *first = join(w, (struct member_spec){.group = "g", .version = 3});
+    assert_true(first->done);
+    assert_int_equal(joined(first)->generation_id, 1);
+    ask_free(first);
+    ask_free(pending);
+    world_free(w);
+}
+
+/* Source: Kafka 4.4.0, observed by the differential test. */
+static void test_empty_group_id(void **state)
+{
+    (void)state;
+    struct world *w = house_new(1, NULL);
+    assert_int_equal(commit_error_of(commit(w, "", "", -1, "t", 1)), KAFKA_NONE);
+    assert_int_equal(heartbeat(w, "", "member", 1), KAFKA_INVALID_GROUP_ID);
+    assert_int_equal(offset_deleted(delete_offset(w, "", "t")), KAFKA_INVALID_GROUP_ID);
+    world_free(w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_leader_rejoins),
+        cmocka_unit_test(test_sync_names_the_protocol),
+        cmocka_unit_test(test_old_self_leaves),
+        cmocka_unit_test(test_loaded_and_heard_of),
+        cmocka_unit_test(test_plan_is_overtaken),
+        cmocka_unit_test(test_joins_twice),
+        cmocka_unit_test(test_last_ones_leave),
+        cmocka_unit_test(test_static_member_drops_protocol),
+        cmocka_unit_test(test_commits),
+        cmocka_unit_test(test_first_rebalance_ignores_pending_members),
+        cmocka_unit_test(test_empty_group_id),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,111 @@
+/* Groups of thousands, and requests that name thousands: nobody else waits for them. */
+#include "common/base/mem.h"
+#include "tests/unit/coordinator/requests.h"
+
+/* One of many members, with protocols of its own before those that all have. */
+static struct ask *join_many(struct world *w, int number)
+{
+    enum { OWN = 32, SHARED = 32 };
+    struct ask *a = ask_new(w, WIRE_JOIN_GROUP, 3);
+    struct join_group_request *r = (void *)(uintptr_t)a->call.request;
+    r->group_id = wire_str("g");
+    r->session_timeout_ms = r->rebalance_timeout_ms = 10000;
+    r->protocol_type = wire_str("consumer");
+    r->protocols.count = OWN + SHARED;
+    r->protocols.items = arena_array(&a->arena, OWN + SHARED, sizeof *r->protocols.items);
+    for (int i = 0; i < OWN + SHARED; i++) {
+        r->protocols.items[i].name =
+            wire_str(arena_printf(&a->arena, "%d-%d", i < OWN ? number : -1, i));
+    }
+    ask_submit(a);
+    return a;
+}
+
+/* A group of thousands chooses among many protocols while others wait for the broker: with every
+ * name held against every member it would take minutes, and ctest's patience. */
+static void test_many_protocols(void **state)
+{
+    (void)state;
+    enum { MEMBERS = 8000 };
+    struct groups_config config = quick_config();
+    config.initial_rebalance_delay_ms = 3000;
+    struct world *w = house_new(18, &config);
+    struct ask **asks = mem_array(MEMBERS, sizeof *asks);
+    for (int i = 0; i < MEMBERS; i++) {
+        asks[i] = join_many(w, i);
+    }
+    const struct join_group_response *response = joined(asks[0]);
+    assert_int_equal(response->error_code, 0);
+    assert_int_equal(response->members.count, MEMBERS);
+    assert_true(wire_str_is(response->protocol_name, "-1-32"));
+    for (int i = 0; i < MEMBERS; i++) {
+        ask_free(asks[i]);
+    }
+    mem_free(asks);
+    world_free(w);
+}
+
+/* The leader names everyone, twice: held against every member it would take longer than ctest
+ * waits. */
+static void test_many_assignments(void **state)
+{
+    (void)state;
+    enum { MEMBERS = 100000, NAMED = 2 * MEMBERS };
+    struct groups_config config = quick_config();
+    config.initial_rebalance_delay_ms = 3000;
+    config.max_size = MEMBERS;
+    struct world *w = house_new(21, &config);
+    struct ask **asks = mem_array(MEMBERS, sizeof *asks);
+    for (int i = 0; i < MEMBERS; i++) {
+        asks[i] = join(w, (struct member_spec){.group = "g", .version = 3});
+    }
+    const struct join_group_response *response = joined(asks[0]);
+    assert_int_equal(response->members.count, MEMBERS);
+    struct ask *sync = ask_new(w, WIRE_SYNC_GROUP, 3);
+    struct sync_group_request *r = (void *)(uintptr_t)sync->call.request;
+    r->group_id = wire_str("g");
+    r->member_id = response->member_id;
+    r->generation_id = 1;
+    r->assignments.count = NAMED;
+    r->assignments.items = arena_array(&sync->arena, NAMED, sizeof *r->assignments.items);
+    for (int i = 0; i < NAMED; i++) {
+        r->assignments.items[i].member_id = response->members.items[i % MEMBERS].member_id;
+    }
+    ask_submit(sync);
+    for (int i = 0; i < MEMBERS; i++) {
+        ask_free(asks[i]);
+    }
+    ask_free(sync);
+    mem_free(asks);
+    world_free(w);
+}
+
+/* Each who leaves is looked for among the members. */
+static void test_many_leave(void **state)
+{
+    (void)state;
+    struct world *w = house_new(19, NULL);
+    struct ask *one = join(w, (struct member_spec){.group = "g", .version = 3});
+    assert_int_equal(joined(one)->error_code, 0);
+    struct ask *a = ask_new(w, WIRE_LEAVE_GROUP, 5);
+    struct leave_group_request *all = (void *)(uintptr_t)a->call.request;
+    all->group_id = wire_str("g");
+    all->members.count = 100000;
+    all->members.items = arena_array(&a->arena, 100000, sizeof *all->members.items);
+    ask_submit(a);
+    assert_int_equal(((struct leave_group_response *)a->call.response)->error_code,
+                     KAFKA_INVALID_REQUEST);
+    ask_free(a);
+    ask_free(one);
+    world_free(w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_many_protocols),
+        cmocka_unit_test(test_many_assignments),
+        cmocka_unit_test(test_many_leave),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
