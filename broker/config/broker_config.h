@@ -42,8 +42,8 @@ struct broker_settings {
     /* Names of controller listeners. Empty for a single combined node that has none. */
     struct setting_list controller_listeners;
     struct setting_list log_dirs;
-    const char *metadata_log_dir; /* metadata.log.dir, else the first of log_dirs */
-    const char *cluster_id;       /* cluster.id; "" if unset */
+    int metadata_dir_index; /* of metadata.log.dir in log_dirs; 0 if it is unset */
+    const char *cluster_id; /* cluster.id; "" if unset */
     /* Internal. */
     struct settings_table *broker_table;
     struct settings_table *topic_table;

@@ -428,8 +428,21 @@ static enum err check_dirs(struct broker_settings *bs, struct err_text *text)
         }
     }
     const char *metadata = settings_string(bs->values, "metadata.log.dir");
-    bs->metadata_log_dir = metadata != NULL ? metadata : bs->log_dirs.items[0];
-    return ERR_NONE;
+    for (size_t i = 0; i < bs->log_dirs.count; i++) {
+        const char *path = bs->log_dirs.items[i];
+        size_t length = strlen(path);
+        while (length > 1 && path[length - 1] == '/') {
+            length--;
+        }
+        if (metadata == NULL ||
+            (strlen(metadata) == length && memcmp(path, metadata, length) == 0)) {
+            bs->metadata_dir_index = (int)i;
+            return ERR_NONE;
+        }
+    }
+    err_set(text, "a separate metadata directory is not supported: name the entry of log.dirs that "
+                  "holds __cluster_metadata-0, without a trailing slash");
+    return at(bs, "metadata.log.dir", text);
 }
 
 /* `low` multiplied by `low_times` must not exceed `high`. */

@@ -81,7 +81,7 @@ const struct setting_def table_cluster[] = {
            "bytes/s", IMPLEMENTED, CLUSTER | UNLISTED,
            "Maximum rate at which this broker sends from throttled leader replicas."),
     TEXT("metadata.log.dir", STRING, NULL, IMPLEMENTED, 0,
-         "Directory of the metadata log. Defaults to the first of log.dirs."),
+         "The entry of log.dirs that holds the metadata log. Defaults to the first."),
     NUMBER("metadata.log.max.record.bytes.between.snapshots", LONG, "20971520", 1, INT64_MAX, "",
            IMPLEMENTED, 0, "Bytes of metadata records after which a snapshot is written."),
     NUMBER("metadata.log.max.snapshot.interval.ms", LONG, "3600000", 0, INT64_MAX, "ms",

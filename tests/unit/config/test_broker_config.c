@@ -41,7 +41,7 @@ static void defaults(void **state)
     assert_int_equal(bs->voters.items[0].port, 9093);
     assert_int_equal(bs->log_dirs.count, 1);
     assert_string_equal(bs->log_dirs.items[0], "./barnabas-data");
-    assert_string_equal(bs->metadata_log_dir, "./barnabas-data");
+    assert_int_equal(bs->metadata_dir_index, 0);
     assert_string_equal(bs->cluster_id, "");
     assert_int_equal(settings_long(bs->values, "log.flush.interval.messages"), 1);
     assert_int_equal(settings_int(bs->values, "offsets.topic.num.partitions"), 50);
@@ -128,6 +128,9 @@ static const struct {
     {{"log.segmnt.bytes=1"},
      "--set: unknown setting 'log.segmnt.bytes': did you mean "
      "'log.segment.bytes'?"},
+    {{"metadata.log.dir=/elsewhere"},
+     "--set: metadata.log.dir: a separate metadata directory is not supported: name the entry of "
+     "log.dirs that holds __cluster_metadata-0, without a trailing slash"},
     {{"nonsense"}, "--set nonsense: expected KEY=VALUE"},
     {{"process.roles="},
      "--set: process.roles: no role is given (expected broker, controller or "

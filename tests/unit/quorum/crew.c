@@ -200,7 +200,7 @@ static void start_quorum(struct mate *mate)
         config.voters[i].port = CREW_PORT;
         snprintf(config.voters[i].host, sizeof config.voters[i].host, "%s", hosts[i]);
     }
-    mate->peers = node_peers_new(mate->env);
+    mate->peers = node_peers_new(mate->env, "test-cluster");
     config.peers = node_peers_sender(mate->peers);
     mate->quorum = quorum_open(mate->env, mate->dir, &config, &events, mate);
     node_peers_attach(mate->peers, mate->quorum);
