@@ -21,7 +21,6 @@ struct broker_settings *broker_settings_new(void)
     bs->topic_table = settings_table_new(TOPIC_PARTS, sizeof TOPIC_PARTS / sizeof TOPIC_PARTS[0]);
     bs->values = settings_new(bs->broker_table);
     bs->inter_broker_listener = "";
-    bs->metadata_log_dir = "";
     bs->cluster_id = "";
     broker_settings_refresh(bs);
     return bs;

@@ -12,25 +12,9 @@ static void open_quorum(struct broker *broker);
 
 /* ---- directories ---- */
 
-static size_t metadata_dir_index(const struct broker_settings *settings)
-{
-    for (size_t i = 0; i < settings->log_dirs.count; i++) {
-        const char *path = settings->log_dirs.items[i];
-        size_t length = strlen(path);
-        while (length > 1 && path[length - 1] == '/') {
-            length--;
-        }
-        if (strlen(settings->metadata_log_dir) == length &&
-            memcmp(path, settings->metadata_log_dir, length) == 0) {
-            return i;
-        }
-    }
-    return 0;
-}
-
 struct log_dir *node_metadata_dir(const struct broker *broker)
 {
-    return broker->dirs[metadata_dir_index(broker->settings)];
+    return broker->dirs[broker->settings->metadata_dir_index];
 }
 
 /* The cluster id that a directory, or else a setting, names; "" when none does. False after a
@@ -226,7 +210,7 @@ void node_start_dirs(struct broker *broker)
     if (broker->format_only) {
         open_dirs(broker);
     } else {
-        node_preflight(broker, paths.items[metadata_dir_index(broker->settings)], open_dirs);
+        node_preflight(broker, paths.items[broker->settings->metadata_dir_index], open_dirs);
     }
 }
 
