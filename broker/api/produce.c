@@ -213,19 +213,19 @@ static int16_t check_records_field(const struct request *request,
         *message = "the records are not in message format 2; upgrade the producer";
         return records->data[MAGIC_AT] < 2 ? KAFKA_INVALID_RECORD : KAFKA_CORRUPT_MESSAGE;
     }
-    if (records->size <= 0 ||
-        batch_parse(records->data, (size_t)records->size, &batch, NULL) != ERR_NONE ||
-        batch.size != (uint32_t)records->size) {
+    bool parsed = records->size > 0 &&
+                  batch_parse(records->data, (size_t)records->size, &batch, NULL) == ERR_NONE;
+    if (parsed && batch_codec(&batch) == BATCH_ZSTD && request->header.api_version < 7) {
+        *message = "zstd requires Produce version 7; upgrade the producer or use another codec";
+        return KAFKA_UNSUPPORTED_COMPRESSION_TYPE;
+    }
+    if (!parsed || batch.size != (uint32_t)records->size) {
         *message = "each partition of a produce request must hold exactly one valid record batch";
         return KAFKA_INVALID_RECORD;
     }
     if (batch.attributes & BATCH_TRANSACTIONAL) {
         *message = "this broker does not support transactions; unset transactional.id";
         return KAFKA_INVALID_TXN_STATE;
-    }
-    if (batch_codec(&batch) == BATCH_ZSTD && request->header.api_version < 7) {
-        *message = "zstd requires Produce version 7; upgrade the producer or use another codec";
-        return KAFKA_UNSUPPORTED_COMPRESSION_TYPE;
     }
     return KAFKA_NONE;
 }
@@ -300,7 +300,8 @@ static bool reports_log_start(int16_t error)
 }
 
 /* Appends or rejects the next part. `result` is NULL if the part failed before validation. A log
- * accepts any sequence from an unknown producer, so sequence_guard.c enforces that producer's order. */
+ * accepts any sequence from an unknown producer, so sequence_guard.c enforces that producer's
+ * order. */
 static void complete_next_part(struct produce *produce, const struct validation_result *result)
 {
     struct produce_part *part = &produce->parts[produce->next_part];

@@ -191,7 +191,9 @@ void elect_leaders_handle(struct controller *controller, struct controller_call 
                           struct record_list *records)
 {
     const struct elect_leaders_request *request = call->request;
-    if (request->election_type != TYPE_PREFERRED && request->election_type != TYPE_UNCLEAN) {
+    bool is_known =
+        request->election_type == TYPE_PREFERRED || request->election_type == TYPE_UNCLEAN;
+    if (!is_known && request->topic_partitions.count != 0) { /* Kafka accepts any empty request. */
         elect_leaders_refuse(call, KAFKA_INVALID_REQUEST, "an unknown type of election");
         return;
     }

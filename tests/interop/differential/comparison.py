@@ -37,6 +37,10 @@ def group_by_key(elements):
             groups.setdefault(key, []).append(element)
         elif partitions := element[rest[0]]:
             groups.setdefault(key, [{**element, rest[0]: []}])[0][rest[0]] += partitions
+    # Kafka shuffles the results of DeleteTopics, where two can have the same key.
+    if elements and 'TopicId' in elements[0]:
+        for group in groups.values():
+            group.sort(key=lambda element: str(element.get('ErrorCode')))
     return groups
 
 
