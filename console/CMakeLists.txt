@@ -10,7 +10,7 @@ module(console_mock FOLDERS mock USES console_model net wire LINKS PkgConfig::LI
 module(console_term FOLDERS term USES console_model LINKS PkgConfig::NCURSESW)
 module(console_config FOLDERS cluster/config USES client_login client net_layers net)
 module(console_responses FOLDERS cluster/responses USES console_model wire)
-module(console_cluster FOLDERS cluster USES console_config console_responses console_term LINKS PkgConfig::LIBUV)
+module(console_cluster FOLDERS cluster USES console_config console_responses LINKS PkgConfig::LIBUV)
 module(console_actions FOLDERS actions USES console_term console_model wire LINKS PkgConfig::JANSSON)
 module(console_requests FOLDERS actions/requests USES console_actions console_cluster)
 module(console_views FOLDERS ui/views USES console_cluster console_term)

@@ -13,7 +13,7 @@
 #include "console/app/run_action.h"
 #include "console/cluster/config/context.h"
 #include "console/cluster/config/connection_options.h"
-#include "console/term/text.h"
+#include "console/model/text.h"
 
 static int help(const struct options *o)
 {

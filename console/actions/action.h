@@ -15,8 +15,8 @@
  * The cluster is told once. When it is not known whether it obeyed, that is said, and nothing is
  * repeated.
  *
- * MANY CHANGES go in batches (batch_runner.c). Between two of them the cluster is read: the batch must
- * stand as it was to, the rows of the next one as they were previewed, and the verdict on the
+ * MANY CHANGES go in batches (batch_runner.c). Between two of them the cluster is read: the batch
+ * must stand as it was to, the rows of the next one as they were previewed, and the verdict on the
  * cluster must not be worse than at the beginning. The first thing that is not so ends it, with
  * what was done, what failed and what was not tried. */
 #ifndef CONSOLE_ACTIONS_ACTION_H
@@ -28,9 +28,9 @@
 #include "common/base/arena.h"
 #include "common/base/err.h"
 #include "console/model/model.h"
-#include "console/term/command_table.h"
+#include "console/model/command_table.h"
 #include "console/term/prompt.h"
-#include "console/term/text.h"
+#include "console/model/text.h"
 #include "console/term/theme.h"
 
 enum {

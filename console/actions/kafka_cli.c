@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "console/actions/action_ops.h"
-#include "console/term/time_format.h"
+#include "console/model/time_format.h"
 
 /* One word to a shell, whatever is in it: a group may be called anything. */
 static void add_word(char out[TEXT_MAX], const char *word)

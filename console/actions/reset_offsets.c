@@ -10,7 +10,7 @@
 #include "console/actions/action_ops.h"
 #include "console/actions/journal_entry.h"
 #include "console/actions/offsets_csv.h"
-#include "console/term/time_format.h"
+#include "console/model/time_format.h"
 
 /* ---- the wish --------------------------------------------------------------------------------
  */

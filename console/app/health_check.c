@@ -1,7 +1,7 @@
 #include "console/app/health_check.h"
 
 #include "console/app/print_snapshot.h"
-#include "console/term/text.h"
+#include "console/model/text.h"
 #include "console/app/json_output.h"
 
 enum { SECOND_LOOK_MS = 1500, SECOND_LOOK_EVERY_MS = 250 };

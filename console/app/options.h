@@ -9,7 +9,7 @@
 #include "common/base/buf.h"
 #include "common/base/err.h"
 #include "console/cluster/config/context.h"
-#include "console/term/command_table.h"
+#include "console/model/command_table.h"
 #include "console/ui/views/view.h"
 
 enum output_format { FORMAT_TABLE, FORMAT_JSON, FORMAT_CSV };

@@ -6,7 +6,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "console/actions/journal_files.h"
-#include "console/term/time_format.h"
+#include "console/model/time_format.h"
 
 enum { MAX_GAP_MS = 5000, MIN_GAP_MS = 100 };
 

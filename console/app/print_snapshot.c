@@ -11,7 +11,7 @@
 #include "console/cluster/record_fetcher.h"
 #include "console/cluster/admin_client.h"
 #include "console/app/playback.h"
-#include "console/term/text.h"
+#include "console/model/text.h"
 #include "console/app/json_output.h"
 
 enum { ONCE_TOPIC_BYTES = 250 };

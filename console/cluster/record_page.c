@@ -9,7 +9,7 @@
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
 #include "console/model/model.h"
-#include "console/term/time_format.h"
+#include "console/model/time_format.h"
 #include "common/base/utf8.h"
 #include "common/wire/string_codec.h"
 

@@ -18,7 +18,7 @@
 #include "common/base/buf.h"
 #include "common/base/mem.h"
 #include "console/term/key_table.h"
-#include "console/term/text.h"
+#include "console/model/text.h"
 #include "console/term/tty.h"
 
 /* Of curses, for what tty.c asks the terminal to send round pasted text. */

@@ -13,7 +13,7 @@
 #include "common/base/err.h"
 #include "console/term/key_table.h"
 #include "console/term/selection.h"
-#include "console/term/text.h"
+#include "console/model/text.h"
 #include "console/term/theme.h"
 
 struct screen;

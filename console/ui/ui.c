@@ -6,7 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "console/term/text.h"
+#include "console/model/text.h"
 #include "console/ui/action_dialog.h"
 #include "console/ui/command_line.h"
 #include "console/ui/view_stack.h"

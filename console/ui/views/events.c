@@ -1,7 +1,7 @@
 /* What has changed since the console began to look, the latest first. */
 #include <string.h>
 
-#include "console/term/time_format.h"
+#include "console/model/time_format.h"
 #include "console/ui/views/view.h"
 
 /* By the clock, as logs have it; no more than an hour is kept, so that it needs no date. */

@@ -1,5 +1,5 @@
 /* The tables of keys and commands as a screen. */
-#include "console/term/command_table.h"
+#include "console/model/command_table.h"
 #include "console/term/key_table.h"
 #include "console/ui/views/view.h"
 

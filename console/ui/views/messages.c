@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "console/term/time_format.h"
+#include "console/model/time_format.h"
 #include "console/ui/views/view.h"
 
 static void offset_value(const struct row *row, struct cell *c)

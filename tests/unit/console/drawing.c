@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "console/term/screen.h"
-#include "console/term/text.h"
+#include "console/model/text.h"
 #include "tests/unit/console/fixture.h"
 
 struct screen *screen;

@@ -10,7 +10,7 @@
 #include "common/wire/batch.h"
 #include "console/model/model.h"
 #include "console/cluster/record_page.h"
-#include "console/term/time_format.h"
+#include "console/model/time_format.h"
 
 static struct wire_bytes bytes_of(const char *text)
 {

@@ -8,7 +8,7 @@
 
 #include "console/term/key_table.h"
 #include "console/term/prompt.h"
-#include "console/term/text.h"
+#include "console/model/text.h"
 #include "console/app/json_output.h"
 #include "console/ui/views/view.h"
 #include "tests/unit/console/fixture.h"

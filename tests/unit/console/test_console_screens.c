@@ -9,7 +9,7 @@
 
 #include "console/actions/journal_entry.h"
 #include "console/term/screen.h"
-#include "console/term/text.h"
+#include "console/model/text.h"
 #include "tests/unit/console/drawing.h"
 #include "tests/unit/console/fixture.h"
 

@@ -1,8 +1,8 @@
-#include "console/term/command_table.h"
+#include "console/model/command_table.h"
 
 #include <string.h>
 
-#include "console/term/text.h"
+#include "console/model/text.h"
 
 static const struct command table[] = {
     {"elect ", COMMAND_ELECT, 0, 1, "[TOPIC[:PARTITION]]",

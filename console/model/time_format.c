@@ -1,4 +1,4 @@
-#include "console/term/time_format.h"
+#include "console/model/time_format.h"
 
 #include <stdio.h>
 #include <stdlib.h>

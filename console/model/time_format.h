@@ -1,11 +1,11 @@
 /* moment: a time as an operator types it, and as the screens show it. */
-#ifndef CONSOLE_TERM_TIME_FORMAT_H
-#define CONSOLE_TERM_TIME_FORMAT_H
+#ifndef CONSOLE_MODEL_TIME_FORMAT_H
+#define CONSOLE_MODEL_TIME_FORMAT_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "console/term/text.h"
+#include "console/model/text.h"
 
 #define MOMENT_USAGE "2h (ago), 14:30, 2026-12-18T14:30"
 

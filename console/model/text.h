@@ -4,8 +4,8 @@
  * characters, invalid bytes, and characters without a width of their own (bidirectional marks,
  * combining ones) become '?', so that no name can move the cursor, change colours or shift a
  * column. */
-#ifndef CONSOLE_TERM_TEXT_H
-#define CONSOLE_TERM_TEXT_H
+#ifndef CONSOLE_MODEL_TEXT_H
+#define CONSOLE_MODEL_TEXT_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-#include "console/term/text.h"
+#include "console/model/text.h"
 
 #include <inttypes.h>
 #include <langinfo.h>

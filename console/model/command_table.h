@@ -1,7 +1,7 @@
 /* commands: one table of what can be typed, after `:` on the screens and behind barnabas in a
  * shell: from it both are read, and Tab, `?`, --help and the manual are made. */
-#ifndef CONSOLE_TERM_COMMAND_TABLE_H
-#define CONSOLE_TERM_COMMAND_TABLE_H
+#ifndef CONSOLE_MODEL_COMMAND_TABLE_H
+#define CONSOLE_MODEL_COMMAND_TABLE_H
 
 #include <stdbool.h>
 
