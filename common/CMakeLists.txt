@@ -1,3 +1,5 @@
-foreach(dir base ossl wire client net)
+pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET GLOBAL openssl>=3)
+
+foreach(dir base wire client net)
   add_subdirectory(${dir})
 endforeach()

@@ -1,14 +1,13 @@
 pkg_check_modules(NCURSESW REQUIRED IMPORTED_TARGET GLOBAL ncursesw)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET GLOBAL jansson)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
-pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET GLOBAL openssl>=3)
 
 # Each module depends only on those listed before it.
 module(console_model FOLDERS model USES base)
 module(console_recording FOLDERS model/recording USES console_model LINKS PkgConfig::ZSTD PkgConfig::OPENSSL)
 module(console_mock FOLDERS mock USES console_model net wire LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_term FOLDERS term USES console_model LINKS PkgConfig::NCURSESW)
-module(console_config FOLDERS cluster/config USES client_login client net_layers net)
+module(console_config FOLDERS cluster/config USES sasl_client client net_layers net)
 module(console_responses FOLDERS cluster/responses USES console_model wire)
 module(console_cluster FOLDERS cluster USES console_config console_responses LINKS PkgConfig::LIBUV)
 module(console_actions FOLDERS actions USES console_term console_model wire LINKS PkgConfig::JANSSON)

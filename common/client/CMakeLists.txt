@@ -3,4 +3,4 @@ module(client
   USES wire base)
 
 # Who has a password to show links this too.
-module(client_login SOURCES sasl_client.c scram.c USES ossl base)
+module(sasl_client SOURCES sasl_client.c scram.c USES base LINKS PkgConfig::OPENSSL)

@@ -5,7 +5,6 @@
 
 #include "common/base/mem.h"
 #include "common/client/sasl_client_internal.h"
-#include "common/ossl/ossl.h"
 
 /* ---- PLAIN --------------------------------------------------------------------------------- */
 
@@ -77,10 +76,6 @@ enum err client_login_new(const struct client_login_options *o, struct client_lo
     if (o->user[0] == '\0' || o->password[0] == '\0') {
         err_set(text, "%s wants a user and a password that are not empty", mechanism->name);
         return ERR_INVALID;
-    }
-    enum err e = mechanism->hash != 0 ? ossl_load(text) : ERR_NONE;
-    if (e != ERR_NONE) {
-        return e;
     }
     struct client_login *l = mem_zalloc(sizeof *l);
     l->mechanism = mechanism;

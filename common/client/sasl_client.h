@@ -25,7 +25,7 @@ struct client_login_options {
 };
 
 /* Strings are copied. ERR_INVALID: no such mechanism, or a name or password that it cannot carry;
- * ERR_UNSUPPORTED: SCRAM without OpenSSL. */
+ */
 enum err client_login_new(const struct client_login_options *options, struct client_login **out,
                           struct err_text *text);
 /* After what it started. NULL is allowed. */

@@ -11,10 +11,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <openssl/hmac.h>
+
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/client/sasl_client_internal.h"
-#include "common/ossl/ossl.h"
 
 enum {
     NONCE_BYTES = 15,
@@ -66,7 +69,7 @@ static size_t decode(struct slice text, uint8_t *to, size_t room)
     if (text.size == 0 || text.size % 4 != 0 || text.size > sizeof all) {
         return 0;
     }
-    int size = ossl.EVP_DecodeBlock(all, text.data, (int)text.size);
+    int size = EVP_DecodeBlock(all, text.data, (int)text.size);
     size -= text.data[text.size - 1] == '=';
     size -= text.data[text.size - 2] == '=';
     if (size <= 0 || (size_t)size > room) {
@@ -95,7 +98,7 @@ static void hmac(const struct scram *s, const uint8_t *key, const void *data, si
                  uint8_t *out)
 {
     unsigned length = 0;
-    const uint8_t *done = ossl.HMAC(s->md, key, s->size, data, size, out, &length);
+    const uint8_t *done = HMAC(s->md, key, s->size, data, size, out, &length);
     ASSERT(done != NULL && (int)length == s->size);
 }
 
@@ -106,8 +109,8 @@ static void salt_password(const struct scram *s, const uint8_t *salt, size_t sal
     if (l->salt_size == salt_size && l->rounds == rounds && memcmp(l->salt, salt, salt_size) == 0) {
         return;
     }
-    int done = ossl.PKCS5_PBKDF2_HMAC(l->password, (int)strlen(l->password), salt, (int)salt_size,
-                                      rounds, s->md, s->size, l->salted);
+    int done = PKCS5_PBKDF2_HMAC(l->password, (int)strlen(l->password), salt, (int)salt_size,
+                                 rounds, s->md, s->size, l->salted);
     ASSERT(done == 1);
     memcpy(l->salt, salt, salt_size);
     l->salt_size = salt_size;
@@ -123,13 +126,13 @@ static void prove(struct scram *s, char proof[KEY_CHARS + 1])
     uint8_t mask[SCRAM_KEY_BYTES];
     const struct client_login *l = s->login;
     hmac(s, l->salted, "Client Key", strlen("Client Key"), client_key);
-    int hashed = ossl.EVP_Digest(client_key, (size_t)s->size, stored_key, NULL, s->md, NULL);
+    int hashed = EVP_Digest(client_key, (size_t)s->size, stored_key, NULL, s->md, NULL);
     ASSERT(hashed == 1);
     hmac(s, stored_key, s->exchange.data, s->exchange.size, mask);
     for (int i = 0; i < s->size; i++) {
         client_key[i] ^= mask[i];
     }
-    ossl.EVP_EncodeBlock((unsigned char *)proof, client_key, s->size);
+    EVP_EncodeBlock((unsigned char *)proof, client_key, s->size);
     hmac(s, l->salted, "Server Key", strlen("Server Key"), server_key);
     hmac(s, server_key, s->exchange.data, s->exchange.size, s->signature);
     explicit_bzero(stored_key, sizeof stored_key);
@@ -142,7 +145,7 @@ static enum client_sasl_step say_first(struct scram *s, struct bytes *answer)
 {
     uint8_t raw[NONCE_BYTES];
     s->login->random(raw, sizeof raw);
-    ossl.EVP_EncodeBlock((unsigned char *)s->nonce, raw, sizeof raw);
+    EVP_EncodeBlock((unsigned char *)s->nonce, raw, sizeof raw);
     bytes_printf(&s->exchange, "n=");
     for (const char *c = s->login->user; *c != '\0'; c++) {
         if (*c == ',' || *c == '=') {
@@ -200,7 +203,7 @@ static enum client_sasl_step verify(const struct scram *s, struct slice challeng
     uint8_t signature[SCRAM_KEY_BYTES];
     if (!take(&challenge, 'v', &text) ||
         decode(text, signature, sizeof signature) != (size_t)s->size ||
-        ossl.CRYPTO_memcmp(signature, s->signature, (size_t)s->size) != 0) {
+        CRYPTO_memcmp(signature, s->signature, (size_t)s->size) != 0) {
         return fail(why, "the broker does not prove that it knows the password: is it the broker?");
     }
     return CLIENT_SASL_DONE;
@@ -238,7 +241,7 @@ struct client_sasl *client_scram_start(struct client_login *l, const char *mecha
     struct scram *s = mem_zalloc(sizeof *s);
     s->sasl = (struct client_sasl){mechanism, l->user, scram_step, scram_free};
     s->login = l;
-    s->md = hash == 256 ? ossl.EVP_sha256() : ossl.EVP_sha512();
+    s->md = hash == 256 ? EVP_sha256() : EVP_sha512();
     s->size = hash / 8;
     return &s->sasl;
 }

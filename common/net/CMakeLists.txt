@@ -12,4 +12,4 @@ module(net
   LINKS PkgConfig::LIBUV)
 
 # What clients from afar need; who links it decides who has it.
-module(net_layers SOURCES socks.c tls.c tls_keystore.c tls_errors.c USES ossl base)
+module(net_layers SOURCES socks.c tls.c tls_keystore.c tls_errors.c USES base LINKS PkgConfig::OPENSSL)

@@ -40,9 +40,8 @@ static struct tls_layer *of(struct net_layer *l)
 /* Called for every certificate of the chain, and for each fault found in one. */
 static int examine(int good, X509_STORE_CTX *store)
 {
-    const SSL *ssl =
-        ossl.X509_STORE_CTX_get_ex_data(store, ossl.SSL_get_ex_data_X509_STORE_CTX_idx());
-    struct tls_layer *t = ossl.SSL_get_ex_data(ssl, 0);
+    const SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
+    struct tls_layer *t = SSL_get_ex_data(ssl, 0);
     if (good == 0 && t->refusal.text[0] == '\0') {
         net_tls_refusal(store, t->host, &t->refusal);
     }
@@ -53,15 +52,14 @@ static enum err fill(struct net_tls *tls, const struct net_tls_options *o, struc
 {
     SSL_CTX *ctx = tls->ctx;
     long least = o->not_below_13 ? TLS1_3_VERSION : TLS1_2_VERSION;
-    ossl.SSL_CTX_ctrl(ctx, SSL_CTRL_SET_MIN_PROTO_VERSION, least, NULL);
-    ossl.SSL_CTX_ctrl(ctx, SSL_CTRL_MODE,
-                      SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER, NULL);
-    ossl.SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
-    ossl.SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, examine);
+    SSL_CTX_set_min_proto_version(ctx, least);
+    SSL_CTX_set_mode(ctx, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+    SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
+    SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, examine);
     enum err e = ERR_NONE;
     if (o->trusted.name != NULL) {
         e = net_tls_load(ctx, &o->trusted, false, text);
-    } else if (ossl.SSL_CTX_set_default_verify_paths(ctx) != 1) {
+    } else if (SSL_CTX_set_default_verify_paths(ctx) != 1) {
         err_set(text, "the system's certificates of authorities cannot be read: "
                       "ssl.truststore.location may name others");
         e = ERR_IO;
@@ -71,16 +69,12 @@ static enum err fill(struct net_tls *tls, const struct net_tls_options *o, struc
 
 enum err net_tls_new(const struct net_tls_options *o, struct net_tls **out, struct err_text *text)
 {
-    enum err e = ossl_load(text);
-    if (e != ERR_NONE) {
-        return e;
-    }
     struct net_tls *tls = mem_zalloc(sizeof *tls);
-    tls->ctx = ossl.SSL_CTX_new(ossl.TLS_client_method());
+    tls->ctx = SSL_CTX_new(TLS_client_method());
     tls->any_name = o->any_name;
     tls->has_own = o->own.name != NULL;
     ASSERT(tls->ctx != NULL);
-    e = fill(tls, o, text);
+    enum err e = fill(tls, o, text);
     if (e != ERR_NONE) {
         net_tls_free(tls);
         return e;
@@ -92,7 +86,7 @@ enum err net_tls_new(const struct net_tls_options *o, struct net_tls **out, stru
 void net_tls_free(struct net_tls *tls)
 {
     if (tls != NULL) {
-        ossl.SSL_CTX_free(tls->ctx);
+        SSL_CTX_free(tls->ctx);
         mem_free(tls);
     }
 }
@@ -106,14 +100,14 @@ static enum net_step failed(struct tls_layer *t, int error, enum err *reason, st
         *reason = ERR_ACCESS;
         *why = t->refusal;
     } else if (error == SSL_ERROR_SSL) {
-        *reason = net_tls_trouble(ossl.ERR_peek_error(), t->has_own, why);
+        *reason = net_tls_trouble(ERR_peek_error(), t->has_own, why);
     } else {
         /* A listener without TLS takes our greeting for a frame that is too long, and hangs up. */
         *reason = ERR_CLOSED;
         err_set(why, "it closed the connection during the TLS handshake: is security.protocol of "
                      "that listener PLAINTEXT or SASL_PLAINTEXT?");
     }
-    ossl.ERR_clear_error();
+    ERR_clear_error();
     return NET_STEP_FAILED;
 }
 
@@ -123,14 +117,14 @@ static enum net_step tls_open(struct net_layer *l, int fd, enum err *reason, str
     if (t->refusal.text[0] != '\0') {
         return failed(t, SSL_ERROR_NONE, reason, why);
     }
-    ossl.SSL_set_fd(t->ssl, fd);
-    ossl.ERR_clear_error();
-    int n = ossl.SSL_do_handshake(t->ssl);
+    SSL_set_fd(t->ssl, fd);
+    ERR_clear_error();
+    int n = SSL_do_handshake(t->ssl);
     if (n == 1) {
         t->is_open = true;
         return NET_STEP_OPEN;
     }
-    int error = ossl.SSL_get_error(t->ssl, n);
+    int error = SSL_get_error(t->ssl, n);
     if (error == SSL_ERROR_WANT_READ) {
         return NET_STEP_READ;
     }
@@ -140,7 +134,7 @@ static enum net_step tls_open(struct net_layer *l, int fd, enum err *reason, str
 /* What a call that returned `n` <= 0 comes to in the words of read(2). */
 static ssize_t outcome(struct tls_layer *t, int n, struct err_text *why)
 {
-    int error = ossl.SSL_get_error(t->ssl, n);
+    int error = SSL_get_error(t->ssl, n);
     int errnum = errno;
     switch (error) {
     case SSL_ERROR_WANT_READ:
@@ -155,12 +149,12 @@ static ssize_t outcome(struct tls_layer *t, int n, struct err_text *why)
         return -1;
     default:
         t->broken = true;
-        if (ERR_GET_REASON(ossl.ERR_peek_error()) == SSL_R_UNEXPECTED_EOF_WHILE_READING) {
-            ossl.ERR_clear_error();
+        if (ERR_GET_REASON(ERR_peek_error()) == SSL_R_UNEXPECTED_EOF_WHILE_READING) {
+            ERR_clear_error();
             return 0; /* without goodbye; Kafka's frames tell by themselves where they end */
         }
-        net_tls_trouble(ossl.ERR_peek_error(), t->has_own, why);
-        ossl.ERR_clear_error();
+        net_tls_trouble(ERR_peek_error(), t->has_own, why);
+        ERR_clear_error();
         errno = EPROTO;
         return -1;
     }
@@ -169,18 +163,18 @@ static ssize_t outcome(struct tls_layer *t, int n, struct err_text *why)
 static ssize_t tls_read(struct net_layer *l, void *to, size_t size, struct err_text *why)
 {
     struct tls_layer *t = of(l);
-    ossl.ERR_clear_error();
+    ERR_clear_error();
     errno = 0;
-    int n = ossl.SSL_read(t->ssl, to, size < INT32_MAX ? (int)size : INT32_MAX);
+    int n = SSL_read(t->ssl, to, size < INT32_MAX ? (int)size : INT32_MAX);
     return n > 0 ? n : outcome(t, n, why);
 }
 
 static ssize_t tls_write(struct net_layer *l, const void *from, size_t size, struct err_text *why)
 {
     struct tls_layer *t = of(l);
-    ossl.ERR_clear_error();
+    ERR_clear_error();
     errno = 0;
-    int n = ossl.SSL_write(t->ssl, from, (int)size);
+    int n = SSL_write(t->ssl, from, (int)size);
     if (n > 0) {
         return n;
     }
@@ -188,9 +182,9 @@ static ssize_t tls_write(struct net_layer *l, const void *from, size_t size, str
     if (t->broken && why->text[0] == '\0') {
         int errnum = errno;
         char none;
-        ossl.ERR_clear_error();
-        n = ossl.SSL_read(t->ssl, &none, 1);
-        if (n <= 0 && ossl.SSL_get_error(t->ssl, n) == SSL_ERROR_SSL) {
+        ERR_clear_error();
+        n = SSL_read(t->ssl, &none, 1);
+        if (n <= 0 && SSL_get_error(t->ssl, n) == SSL_ERROR_SSL) {
             outcome(t, n, why);
         }
         errno = errnum;
@@ -201,18 +195,18 @@ static ssize_t tls_write(struct net_layer *l, const void *from, size_t size, str
 static bool tls_pending(const struct net_layer *l)
 {
     const struct tls_layer *t = (const struct tls_layer *)(const void *)l;
-    return ossl.SSL_pending(t->ssl) > 0;
+    return SSL_pending(t->ssl) > 0;
 }
 
 static void tls_free(struct net_layer *l)
 {
     struct tls_layer *t = of(l);
     if (t->is_open && !t->broken) {
-        ossl.ERR_clear_error();
-        ossl.SSL_shutdown(t->ssl); /* one try: the connection ends anyway */
-        ossl.ERR_clear_error();
+        ERR_clear_error();
+        SSL_shutdown(t->ssl); /* one try: the connection ends anyway */
+        ERR_clear_error();
     }
-    ossl.SSL_free(t->ssl);
+    SSL_free(t->ssl);
     mem_free(t);
 }
 
@@ -233,18 +227,18 @@ struct net_layer *net_tls_layer(const struct net_tls *tls, const char *host)
     t->layer.ops = &ops;
     t->has_own = tls->has_own;
     memcpy(t->host, host, size);
-    t->ssl = ossl.SSL_new(tls->ctx);
+    t->ssl = SSL_new(tls->ctx);
     ASSERT(t->ssl != NULL);
-    ossl.SSL_set_ex_data(t->ssl, 0, t);
-    ossl.SSL_set_connect_state(t->ssl);
-    X509_VERIFY_PARAM *wanted = ossl.SSL_get0_param(t->ssl);
+    SSL_set_ex_data(t->ssl, 0, t);
+    SSL_set_connect_state(t->ssl);
+    X509_VERIFY_PARAM *wanted = SSL_get0_param(t->ssl);
     if (is_name) {
-        ossl.SSL_ctrl(t->ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, t->host);
+        SSL_set_tlsext_host_name(t->ssl, t->host);
     }
     if (!tls->any_name) {
         /* An empty name would be taken for none to compare with. */
-        bool set = size > 1 && (is_name ? ossl.X509_VERIFY_PARAM_set1_host(wanted, host, 0)
-                                        : ossl.X509_VERIFY_PARAM_set1_ip_asc(wanted, host)) == 1;
+        bool set = size > 1 && (is_name ? X509_VERIFY_PARAM_set1_host(wanted, host, 0)
+                                        : X509_VERIFY_PARAM_set1_ip_asc(wanted, host)) == 1;
         if (!set) {
             err_set(&t->refusal, "no certificate can be for the name '%s'", host);
         }

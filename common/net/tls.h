@@ -1,6 +1,6 @@
 /* tls: TLS 1.2 and 1.3 as a layer of a connection, client side.
  *
- * OpenSSL is loaded by net_tls_new. The other side's certificate must lead to a trusted authority,
+ * The other side's certificate must lead to a trusted authority,
  * be valid today and hold the name that was asked for. Why one was refused is said in words that
  * name the certificate and what to do, by Kafka's names of settings. */
 #ifndef COMMON_NET_TLS_H
@@ -31,7 +31,7 @@ struct net_tls_options {
 };
 
 /* What connections to one cluster share; the options are not kept. ERR_INVALID with text that names
- * the store and what is wrong with it; ERR_UNSUPPORTED without OpenSSL. */
+ * the store and what is wrong with it. */
 enum err net_tls_new(const struct net_tls_options *options, struct net_tls **out,
                      struct err_text *text);
 /* After its layers. NULL is allowed. */

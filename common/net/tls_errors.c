@@ -11,15 +11,15 @@ enum { NAMES_BYTES = 200 };
 /* The common name, or all of it in one line. */
 static void name_text(const X509_NAME *name, char out[128])
 {
-    if (ossl.X509_NAME_get_text_by_NID(name, NID_commonName, out, 128) <= 0) {
-        ossl.X509_NAME_oneline(name, out, 128);
+    if (X509_NAME_get_text_by_NID(name, NID_commonName, out, 128) <= 0) {
+        X509_NAME_oneline(name, out, 128);
     }
 }
 
 static void date_text(const ASN1_TIME *when, char out[32])
 {
     struct tm parts;
-    if (ossl.ASN1_TIME_to_tm(when, &parts) != 1 ||
+    if (ASN1_TIME_to_tm(when, &parts) != 1 ||
         strftime(out, 32, "%Y-%m-%d %H:%M UTC", &parts) == 0) {
         snprintf(out, 32, "%s", "an unreadable date");
     }
@@ -34,54 +34,53 @@ static void add_name(char out[NAMES_BYTES], const char *name, int size)
 /* "kafka-1, kafka-1.example, 10.0.0.1" */
 static void names_text(X509 *certificate, char out[NAMES_BYTES])
 {
-    GENERAL_NAMES *names = ossl.X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
-    const OPENSSL_STACK *all = (const OPENSSL_STACK *)names;
-    int count = all != NULL ? ossl.OPENSSL_sk_num(all) : 0;
+    GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+    int count = names != NULL ? sk_GENERAL_NAME_num(names) : 0;
     out[0] = '\0';
     for (int i = 0; i < count; i++) {
-        const GENERAL_NAME *name = ossl.OPENSSL_sk_value(all, i);
+        const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
         char address[INET6_ADDRSTRLEN];
         if (name->type == GEN_DNS) {
-            add_name(out, (const char *)ossl.ASN1_STRING_get0_data(name->d.dNSName),
-                     ossl.ASN1_STRING_length(name->d.dNSName));
+            add_name(out, (const char *)ASN1_STRING_get0_data(name->d.dNSName),
+                     ASN1_STRING_length(name->d.dNSName));
         } else if (name->type == GEN_IPADD) {
-            int family = ossl.ASN1_STRING_length(name->d.iPAddress) == 4 ? AF_INET : AF_INET6;
-            if (inet_ntop(family, ossl.ASN1_STRING_get0_data(name->d.iPAddress), address,
+            int family = ASN1_STRING_length(name->d.iPAddress) == 4 ? AF_INET : AF_INET6;
+            if (inet_ntop(family, ASN1_STRING_get0_data(name->d.iPAddress), address,
                           sizeof address) != NULL) {
                 add_name(out, address, (int)strlen(address));
             }
         }
     }
-    ossl.GENERAL_NAMES_free(names);
+    GENERAL_NAMES_free(names);
     if (count == 0) {
         char common[128];
-        name_text(ossl.X509_get_subject_name(certificate), common);
+        name_text(X509_get_subject_name(certificate), common);
         add_name(out, common, (int)strlen(common));
     }
 }
 
 void net_tls_refusal(X509_STORE_CTX *store, const char *host, struct err_text *why)
 {
-    X509 *certificate = ossl.X509_STORE_CTX_get_current_cert(store);
-    int error = ossl.X509_STORE_CTX_get_error(store);
+    X509 *certificate = X509_STORE_CTX_get_current_cert(store);
+    int error = X509_STORE_CTX_get_error(store);
     char subject[128] = "";
     char issuer[128] = "";
     char names[NAMES_BYTES] = "";
     char date[32];
     if (certificate == NULL) {
-        err_set(why, "its certificate is refused: %s", ossl.X509_verify_cert_error_string(error));
+        err_set(why, "its certificate is refused: %s", X509_verify_cert_error_string(error));
         return;
     }
-    name_text(ossl.X509_get_subject_name(certificate), subject);
-    name_text(ossl.X509_get_issuer_name(certificate), issuer);
+    name_text(X509_get_subject_name(certificate), subject);
+    name_text(X509_get_issuer_name(certificate), issuer);
     switch (error) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
-        date_text(ossl.X509_get0_notAfter(certificate), date);
+        date_text(X509_get0_notAfter(certificate), date);
         err_set(why, "the certificate of %s expired on %s: the broker needs a new one", subject,
                 date);
         break;
     case X509_V_ERR_CERT_NOT_YET_VALID:
-        date_text(ossl.X509_get0_notBefore(certificate), date);
+        date_text(X509_get0_notBefore(certificate), date);
         err_set(why, "the certificate of %s is not valid before %s: is the clock here right?",
                 subject, date);
         break;
@@ -103,14 +102,14 @@ void net_tls_refusal(X509_STORE_CTX *store, const char *host, struct err_text *w
         break;
     default:
         err_set(why, "the certificate of %s is refused: %s", subject,
-                ossl.X509_verify_cert_error_string(error));
+                X509_verify_cert_error_string(error));
         break;
     }
 }
 
 enum err net_tls_trouble(unsigned long error, bool has_own, struct err_text *why)
 {
-    const char *words = ossl.ERR_reason_error_string(error);
+    const char *words = ERR_reason_error_string(error);
     words = words != NULL ? words : "no reason is given";
     switch (ERR_GET_REASON(error)) {
     case SSL_R_WRONG_VERSION_NUMBER:

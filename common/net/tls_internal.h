@@ -2,7 +2,12 @@
 #ifndef COMMON_NET_TLS_INTERNAL_H
 #define COMMON_NET_TLS_INTERNAL_H
 
-#include "common/ossl/ossl.h"
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/pkcs12.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+
 #include "common/net/tls.h"
 
 enum { TLS_MAX_STORE_BYTES = 16 << 20 };

@@ -21,48 +21,46 @@ static int give_password(char *to, int size, int writing, void *ctx)
 
 static BIO *bio_of(const struct net_tls_store *s)
 {
-    return ossl.BIO_new_mem_buf(s->data, (int)s->size);
+    return BIO_new_mem_buf(s->data, (int)s->size);
 }
 
 static enum err bad(const struct net_tls_store *s, const char *what, struct err_text *text)
 {
     err_set(text, "%s: %s", s->name, what);
-    ossl.ERR_clear_error();
+    ERR_clear_error();
     return ERR_INVALID;
 }
 
 /* OpenSSL did not take a certificate. */
 static enum err unfit(const struct net_tls_store *s, struct err_text *text)
 {
-    const char *words = ossl.ERR_reason_error_string(ossl.ERR_peek_error());
+    const char *words = ERR_reason_error_string(ERR_peek_error());
     err_set(text, "%s: a certificate in it cannot be used: %s", s->name,
             words != NULL ? words : "no reason is given");
-    ossl.ERR_clear_error();
+    ERR_clear_error();
     return ERR_INVALID;
 }
 
 static enum err trust(SSL_CTX *ctx, X509 *certificate)
 {
-    return ossl.X509_STORE_add_cert(ossl.SSL_CTX_get_cert_store(ctx), certificate) == 1
-               ? ERR_NONE
-               : ERR_INVALID;
+    return X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), certificate) == 1 ? ERR_NONE
+                                                                              : ERR_INVALID;
 }
 
 /* The first is ours, the others lead to its authority. */
 static enum err present(SSL_CTX *ctx, X509 *certificate, bool first)
 {
     if (first) {
-        return ossl.SSL_CTX_use_certificate(ctx, certificate) == 1 ? ERR_NONE : ERR_INVALID;
+        return SSL_CTX_use_certificate(ctx, certificate) == 1 ? ERR_NONE : ERR_INVALID;
     }
-    ossl.X509_up_ref(certificate); /* the context takes one over */
-    return ossl.SSL_CTX_ctrl(ctx, SSL_CTRL_EXTRA_CHAIN_CERT, 0, certificate) == 1 ? ERR_NONE
-                                                                                  : ERR_INVALID;
+    X509_up_ref(certificate); /* the context takes one over */
+    return SSL_CTX_add_extra_chain_cert(ctx, certificate) == 1 ? ERR_NONE : ERR_INVALID;
 }
 
 static enum err use_key(SSL_CTX *ctx, const struct net_tls_store *s, EVP_PKEY *key,
                         struct err_text *text)
 {
-    if (ossl.SSL_CTX_use_PrivateKey(ctx, key) != 1 || ossl.SSL_CTX_check_private_key(ctx) != 1) {
+    if (SSL_CTX_use_PrivateKey(ctx, key) != 1 || SSL_CTX_check_private_key(ctx) != 1) {
         return bad(s, "its key does not belong to its first certificate", text);
     }
     return ERR_NONE;
@@ -76,16 +74,16 @@ static enum err load_pem(SSL_CTX *ctx, const struct net_tls_store *s, bool own,
     enum err e = ERR_NONE;
     X509 *certificate;
     while (e == ERR_NONE &&
-           (certificate = ossl.PEM_read_bio_X509(bio, NULL, give_password, NULL)) != NULL) {
+           (certificate = PEM_read_bio_X509(bio, NULL, give_password, NULL)) != NULL) {
         e = own ? present(ctx, certificate, count == 0) : trust(ctx, certificate);
-        ossl.X509_free(certificate);
+        X509_free(certificate);
         count++;
     }
-    ossl.BIO_free(bio);
+    BIO_free(bio);
     if (e != ERR_NONE) {
         return unfit(s, text);
     }
-    ossl.ERR_clear_error(); /* the end of the text is one */
+    ERR_clear_error(); /* the end of the text is one */
     if (count == 0) {
         return bad(s, "there is no certificate in it", text);
     }
@@ -94,8 +92,8 @@ static enum err load_pem(SSL_CTX *ctx, const struct net_tls_store *s, bool own,
     }
     bio = bio_of(s);
     EVP_PKEY *key =
-        ossl.PEM_read_bio_PrivateKey(bio, NULL, give_password, (void *)(uintptr_t)s->password);
-    ossl.BIO_free(bio);
+        PEM_read_bio_PrivateKey(bio, NULL, give_password, (void *)(uintptr_t)s->password);
+    BIO_free(bio);
     if (key == NULL) {
         return bad(s,
                    s->password == NULL ? "its private key cannot be read: it is missing, or "
@@ -105,34 +103,28 @@ static enum err load_pem(SSL_CTX *ctx, const struct net_tls_store *s, bool own,
                    text);
     }
     e = use_key(ctx, s, key, text);
-    ossl.EVP_PKEY_free(key);
+    EVP_PKEY_free(key);
     return e;
-}
-
-static void free_certificate(void *certificate)
-{
-    ossl.X509_free(certificate);
 }
 
 static enum err load_pkcs12(SSL_CTX *ctx, const struct net_tls_store *s, bool own,
                             struct err_text *text)
 {
     const unsigned char *at = s->data;
-    PKCS12 *store = ossl.d2i_PKCS12(NULL, &at, (long)s->size);
+    PKCS12 *store = d2i_PKCS12(NULL, &at, (long)s->size);
     EVP_PKEY *key = NULL;
     X509 *certificate = NULL;
     STACK_OF(X509) *others = NULL;
     if (store == NULL) {
         return bad(s, "it is neither PEM nor PKCS 12", text);
     }
-    bool read = ossl.PKCS12_parse(store, s->password, &key, &certificate, &others) == 1;
-    ossl.PKCS12_free(store);
+    bool read = PKCS12_parse(store, s->password, &key, &certificate, &others) == 1;
+    PKCS12_free(store);
     if (!read) {
         return bad(s, "it cannot be opened: its password is wrong or missing", text);
     }
     enum err e = ERR_NONE;
-    const OPENSSL_STACK *all = (const OPENSSL_STACK *)others;
-    int count = all != NULL ? ossl.OPENSSL_sk_num(all) : 0;
+    int count = others != NULL ? sk_X509_num(others) : 0;
     if (own && (certificate == NULL || key == NULL)) {
         e = bad(s, "there is no private key with its certificate in it", text);
     } else if (own) {
@@ -142,7 +134,7 @@ static enum err load_pkcs12(SSL_CTX *ctx, const struct net_tls_store *s, bool ow
         e = unfit(s, text);
     }
     for (int i = 0; e == ERR_NONE && i < count; i++) {
-        X509 *other = ossl.OPENSSL_sk_value(all, i);
+        X509 *other = sk_X509_value(others, i);
         if ((own ? present(ctx, other, false) : trust(ctx, other)) != ERR_NONE) {
             e = unfit(s, text);
         }
@@ -150,9 +142,9 @@ static enum err load_pkcs12(SSL_CTX *ctx, const struct net_tls_store *s, bool ow
     if (e == ERR_NONE && !own && certificate == NULL && count == 0) {
         e = bad(s, "there is no certificate in it", text);
     }
-    ossl.EVP_PKEY_free(key);
-    ossl.X509_free(certificate);
-    ossl.OPENSSL_sk_pop_free((OPENSSL_STACK *)others, free_certificate);
+    EVP_PKEY_free(key);
+    X509_free(certificate);
+    sk_X509_pop_free(others, X509_free);
     return e;
 }
 

@@ -1,3 +1,2 @@
 program(mock_cluster SOURCES mock_cluster.c USES console_mock base LINKS PkgConfig::LIBUV)
-pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET GLOBAL openssl>=3)
 program(tls_files SOURCES tls_files.c certs.c USES base LINKS PkgConfig::CMOCKA PkgConfig::OPENSSL)

@@ -4,5 +4,5 @@ unit_test(test_client_cluster SOURCES test_client_cluster.c fake.c world.c USES 
 unit_test(test_client_lookup SOURCES test_client_lookup.c fake.c world.c USES client wire base)
 unit_test(test_client_chaos SOURCES test_client_chaos.c fake.c world.c USES client wire base)
 unit_test(test_client_sasl SOURCES test_client_sasl.c fake.c rig.c world.c USES client wire base)
-unit_test(test_client_login SOURCES test_client_login.c USES client_login base)
+unit_test(test_client_login SOURCES test_client_login.c USES sasl_client base)
 unit_test(test_client_strange SOURCES test_client_strange.c fake.c world.c USES client wire base)
