@@ -19,6 +19,7 @@
 #include "broker/replica/replica.h"
 #include "broker/config/broker_config.h"
 #include "common/base/arena.h"
+#include "common/wire/api_call.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 #include "common/wire/wire.h"
@@ -32,25 +33,9 @@ enum { API_DECODED_MAX_BYTES = 64 << 20 };
 
 enum api_listener { API_BROKER = 1, API_CONTROLLER = 2 };
 
-/* A call to the active controller, local or forwarded: what controller.h calls a controller_call,
- * without api knowing that room. `done` in a later turn; the response is in `arena`. */
-struct api_controller_call {
-    int16_t api_key;
-    int16_t api_version;
-    const void *request;
-    void *response;
-    struct arena *arena;
-    void (*done)(struct api_controller_call *call);
-    void *ctx;
-    bool here_only; /* for this node's controller, active or not: came by a controller listener */
-    /* The client's request this is, which travels as it came (Envelope); NULL: our own wish. */
-    struct request *client;
-    int16_t refused; /* the code with which the controller refused it as a whole; 0 */
-    void *forward;   /* the node's */
-};
-
 /* What handlers may ask. Pointers are set once, at start. */
-/* sequence_guard.c: first batches of producers that were refused with an error that invites to repeat. */
+/* sequence_guard.c: first batches of producers that were refused with an error that invites to
+ * repeat. */
 enum { REFUSED_MAX = 256 };
 
 struct refused_key {
@@ -89,13 +74,13 @@ struct api_context {
     struct log_dir **dirs;
     int dir_count;
     /* Sends a call to the active controller. The call's memory is the caller's until `done`. */
-    void (*controller_submit)(void *ctx, struct api_controller_call *call);
+    void (*controller_submit)(void *ctx, struct api_call *call);
     /* Withdraws: `done` will not come. */
-    void (*controller_cancel)(void *ctx, struct api_controller_call *call);
+    void (*controller_cancel)(void *ctx, struct api_call *call);
     /* The same for what the quorum itself answers: Vote, BeginQuorumEpoch, EndQuorumEpoch, and
      * Fetch of the metadata log. Records in the response are good until `done` returns. */
-    void (*quorum_submit)(void *ctx, struct api_controller_call *call);
-    void (*quorum_cancel)(void *ctx, struct api_controller_call *call);
+    void (*quorum_submit)(void *ctx, struct api_call *call);
+    void (*quorum_cancel)(void *ctx, struct api_call *call);
     /* The quorum's leader as this node knows it; -1 none. */
     int32_t (*quorum_leader)(void *ctx);
     const struct image_feature_range *features; /* what this build supports */

@@ -12,7 +12,7 @@
 struct envelope {
     struct request *request;
     struct wire_request_header header; /* of what is embedded */
-    struct api_controller_call call;
+    struct api_call call;
 };
 
 static void refuse(struct request *request, int16_t error)
@@ -39,7 +39,7 @@ static void answer(struct envelope *envelope)
     wire_out_free(&out);
 }
 
-static void on_done(struct api_controller_call *call)
+static void on_done(struct api_call *call)
 {
     struct envelope *envelope = call->ctx;
     if (call->refused == KAFKA_NOT_CONTROLLER) {
@@ -116,9 +116,9 @@ void api_envelope(struct request *request)
         return;
     }
     const struct wire_message *message = wire_api_of(envelope->header.api_key)->response;
-    struct api_controller_call *call = &envelope->call;
+    struct api_call *call = &envelope->call;
     call->api_key = envelope->header.api_key;
-    call->api_version = envelope->header.api_version;
+    call->version = envelope->header.api_version;
     call->request = body;
     call->response = arena_alloc(&request->arena, wire_message_size(message));
     wire_defaults(message, call->response);

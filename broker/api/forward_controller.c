@@ -3,19 +3,21 @@
 #include "broker/api/handlers.h"
 
 struct handed_on {
-    struct api_controller_call call;
-    void (*cancel)(void *ctx, struct api_controller_call *call);
+    struct api_call call;
+    void (*cancel)(void *ctx, struct api_call *call);
     void (*then)(struct request *request, void *response);
 };
 
-static void on_done(struct api_controller_call *call)
+static void on_done(struct api_call *call)
 {
     struct request *request = call->ctx;
     struct handed_on *handed = request->state;
     if (handed->then != NULL) {
         handed->then(request, call->response);
     }
+    struct buf *records = call->records; /* Responding frees the call. */
     request_respond(request, call->response);
+    buf_unref(records);
 }
 
 static void on_cancel(struct request *request)
@@ -24,18 +26,17 @@ static void on_cancel(struct request *request)
     handed->cancel(request->api->ctx, &handed->call);
 }
 
-static struct api_controller_call *hand_on(struct request *request,
-                                           void (*cancel)(void *, struct api_controller_call *))
+static struct api_call *hand_on(struct request *request, void (*cancel)(void *, struct api_call *))
 {
     struct handed_on *handed = arena_alloc(&request->arena, sizeof *handed);
     handed->cancel = cancel;
-    handed->call = (struct api_controller_call){.api_key = request->header.api_key,
-                                                .api_version = request->header.api_version,
-                                                .request = request->body,
-                                                .response = api_response(request),
-                                                .arena = &request->arena,
-                                                .done = on_done,
-                                                .ctx = request};
+    handed->call = (struct api_call){.api_key = request->header.api_key,
+                                     .version = request->header.api_version,
+                                     .request = request->body,
+                                     .response = api_response(request),
+                                     .arena = &request->arena,
+                                     .done = on_done,
+                                     .ctx = request};
     request->state = handed;
     request->cancel = on_cancel;
     return &handed->call;
@@ -44,7 +45,7 @@ static struct api_controller_call *hand_on(struct request *request,
 void api_controller_call_then(struct request *request,
                               void (*then)(struct request *request, void *response))
 {
-    struct api_controller_call *call = hand_on(request, request->api->controller_cancel);
+    struct api_call *call = hand_on(request, request->api->controller_cancel);
     ((struct handed_on *)request->state)->then = then;
     call->client = request;
     /* Who asks there means this controller. Handed on, a request that was held up for long would be
@@ -60,7 +61,7 @@ void api_controller_call(struct request *request)
 
 void api_quorum_call(struct request *request)
 {
-    struct api_controller_call *call = hand_on(request, request->api->quorum_cancel);
+    struct api_call *call = hand_on(request, request->api->quorum_cancel);
     request->api->quorum_submit(request->api->ctx, call);
 }
 

@@ -20,6 +20,7 @@
 #include "common/base/arena.h"
 #include "common/base/err.h"
 #include "common/base/list.h"
+#include "common/wire/api_call.h"
 
 struct controller;
 
@@ -124,24 +125,8 @@ void controller_deactivate(struct controller *controller);
 /* ---- requests ---------------------------------------------------------------------------------
  */
 
-/* In the caller's memory, in place until `done` or controller_cancel. Authorisation is the
- * caller's. */
-struct controller_call {
-    int16_t api_key;
-    int16_t version;
-    const void *request;   /* struct NAME_request */
-    void *response;        /* struct NAME_response; filled, defaults included, when `done` comes */
-    struct arena *arena;   /* lives as long as the response */
-    const char *principal; /* for the trace line; may be NULL */
-    const char *client;    /* "client-id at host:port"; may be NULL */
-    void (*done)(struct controller_call *call);
-    void *ctx;
-    int16_t refused; /* with `done`: the code with which it was refused as a whole; 0 */
-    /* the controller's own */
-    struct list node;
-    int64_t wait_offset;
-    bool submitted;
-};
+/* Transitional alias; the struct is defined in common/wire/api_call.h. */
+#define controller_call api_call
 
 /* True when the controller answers this API (CreateTopics, DeleteTopics, CreatePartitions,
  * ElectLeaders, AlterConfigs, IncrementalAlterConfigs, AlterPartitionReassignments,

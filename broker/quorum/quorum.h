@@ -41,6 +41,7 @@
 #include "common/base/arena.h"
 #include "common/base/err.h"
 #include "common/base/uuid.h"
+#include "common/wire/api_call.h"
 
 #define QUORUM_TOPIC "__cluster_metadata"
 
@@ -257,21 +258,8 @@ void quorum_snapshot(struct quorum *quorum, const struct quorum_snapshot_source 
  * ERR_UNSUPPORTED says that there is no common version. Not from within quorum_peers.send. */
 void quorum_answered(struct quorum *quorum, uint64_t token, enum err error, const void *response);
 
-/* Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch and FetchSnapshot of __cluster_metadata, and
- * AddRaftVoter, RemoveRaftVoter, UpdateRaftVoter: see quorum_handles. In the caller's memory, in
- * place until `done` or quorum_cancel. Authorisation is the caller's. */
-struct quorum_call {
-    int16_t api_key;
-    int16_t version;
-    const void *request; /* struct NAME_request; read within quorum_submit only */
-    void *response;      /* struct NAME_response; filled, defaults included, when `done` comes */
-    struct arena *arena; /* for what `response` points at */
-    struct buf *records; /* what the records of a Fetch or FetchSnapshot response lie in: the
-                          * caller's reference from `done` on; NULL when there are none */
-    /* Once, in a later turn. May submit; must not free the quorum. */
-    void (*done)(struct quorum_call *call);
-    void *waiting; /* the quorum's */
-};
+/* Transitional alias; the struct is defined in common/wire/api_call.h. */
+#define quorum_call api_call
 
 bool quorum_handles(int16_t api_key);
 void quorum_submit(struct quorum *quorum, struct quorum_call *call);

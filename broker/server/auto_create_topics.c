@@ -13,7 +13,7 @@ static void auto_topic_free(struct auto_topic *topic)
     mem_free(topic);
 }
 
-static void on_created(struct api_controller_call *call)
+static void on_created(struct api_call *call)
 {
     struct auto_topic *topic = call->ctx;
     const struct create_topics_response *response = call->response;
@@ -94,9 +94,9 @@ void node_auto_create(void *ctx, const char *name)
     if (strcmp(name, "__consumer_offsets") == 0) {
         fill_offsets_topic(broker, topic, &request->topics.items[0]);
     }
-    topic->call = (struct api_controller_call){
+    topic->call = (struct api_call){
         .api_key = WIRE_CREATE_TOPICS,
-        .api_version = wire_message_max(&wire_create_topics_request),
+        .version = wire_message_max(&wire_create_topics_request),
         .request = request,
         .response = arena_alloc(&topic->arena, sizeof(struct create_topics_response)),
         .arena = &topic->arena,

@@ -48,16 +48,16 @@ static void arm(struct broker *broker, int64_t delay_ms)
 }
 
 static void submit(struct broker *broker, int16_t key, int16_t version, const void *request,
-                   void *response, void (*done)(struct api_controller_call *call))
+                   void *response, void (*done)(struct api_call *call))
 {
     struct registration *self = &broker->registration;
-    self->call = (struct api_controller_call){.api_key = key,
-                                              .api_version = version,
-                                              .request = request,
-                                              .response = response,
-                                              .arena = &self->arena,
-                                              .done = done,
-                                              .ctx = broker};
+    self->call = (struct api_call){.api_key = key,
+                                   .version = version,
+                                   .request = request,
+                                   .response = response,
+                                   .arena = &self->arena,
+                                   .done = done,
+                                   .ctx = broker};
     node_controller_submit(broker, &self->call);
 }
 
@@ -73,7 +73,7 @@ static const char *hint_of(int16_t error)
                : "";
 }
 
-static void on_registered(struct api_controller_call *call)
+static void on_registered(struct api_call *call)
 {
     struct broker *broker = call->ctx;
     struct registration *self = &broker->registration;
@@ -280,7 +280,7 @@ static void on_gone(struct broker *broker, int16_t error)
     arm(broker, settings_int(broker->settings->values, "broker.heartbeat.interval.ms"));
 }
 
-static void on_heartbeat(struct api_controller_call *call)
+static void on_heartbeat(struct api_call *call)
 {
     struct broker *broker = call->ctx;
     struct registration *self = &broker->registration;

@@ -21,10 +21,9 @@ enum { RETRY_MS = 50, CALL_MS = 15000, CALL_MIN_MS = 1000, CALL_MAX_MS = 60000, 
 
 struct link {
     struct broker *broker;
-    struct api_controller_call *outer;
-    struct controller_call call; /* to our own controller */
+    struct api_call *outer;
+    struct api_call call; /* to our own controller */
     bool local;
-    struct quorum_call voters; /* to our own quorum */
     bool at_quorum;
     struct node_link *to;
     int32_t leader; /* that `to` leads to */
@@ -48,7 +47,7 @@ static void link_free(struct link *link)
 
 static void finish(struct link *link, int16_t refused)
 {
-    struct api_controller_call *outer = link->outer;
+    struct api_call *outer = link->outer;
     outer->refused = refused;
     link_free(link);
     outer->done(outer);
@@ -78,7 +77,7 @@ static void again(struct link *link)
 /* ---- to our own controller ----------------------------------------------------------------------
  */
 
-static void on_local(struct controller_call *call)
+static void on_local(struct api_call *call)
 {
     struct link *link = CONTAINER_OF(call, struct link, call);
     if (call->refused == KAFKA_NOT_CONTROLLER && !link->outer->here_only) {
@@ -88,9 +87,9 @@ static void on_local(struct controller_call *call)
     }
 }
 
-static void on_quorum(struct quorum_call *call)
+static void on_quorum(struct api_call *call)
 {
-    struct link *link = CONTAINER_OF(call, struct link, voters);
+    struct link *link = CONTAINER_OF(call, struct link, call);
     buf_unref(call->records);
     finish(link, KAFKA_NONE);
 }
@@ -98,29 +97,23 @@ static void on_quorum(struct quorum_call *call)
 /* AddRaftVoter and RemoveRaftVoter are the quorum's to answer. */
 static void give_quorum(struct link *link)
 {
-    const struct api_controller_call *outer = link->outer;
     struct broker *broker = link->broker;
     if (quorum_leader(broker->quorum) != broker->node_id) {
         env_post(broker->env, &link->answered);
         return;
     }
     link->at_quorum = true;
-    link->voters = (struct quorum_call){.api_key = outer->api_key,
-                                        .version = outer->api_version,
-                                        .request = outer->request,
-                                        .response = outer->response,
-                                        .arena = outer->arena,
-                                        .done = on_quorum};
-    quorum_submit(broker->quorum, &link->voters);
+    link->call.done = on_quorum;
+    quorum_submit(broker->quorum, &link->call);
 }
 
 static void give_local(struct link *link)
 {
-    struct api_controller_call *outer = link->outer;
+    struct api_call *outer = link->outer;
     struct broker *broker = link->broker;
     link->to = NULL;
     if (outer->api_key == WIRE_DESCRIBE_QUORUM) { /* the quorum's to answer, not the controller's */
-        quorum_describe(broker->quorum, outer->api_version, outer->response, outer->arena);
+        quorum_describe(broker->quorum, outer->version, outer->response, outer->arena);
         env_post(broker->env, &link->answered);
         return;
     }
@@ -129,12 +122,7 @@ static void give_local(struct link *link)
         return;
     }
     link->local = true;
-    link->call = (struct controller_call){.api_key = outer->api_key,
-                                          .version = outer->api_version,
-                                          .request = outer->request,
-                                          .response = outer->response,
-                                          .arena = outer->arena,
-                                          .done = on_local};
+    link->call.done = on_local;
     controller_submit(broker->controller, &link->call);
 }
 
@@ -176,7 +164,7 @@ static bool not_controller(int16_t key, const void *response)
 /* Nothing to be had there but this. */
 static void fail(struct link *link, int16_t error, const char *message)
 {
-    struct api_controller_call *outer = link->outer;
+    struct api_call *outer = link->outer;
     if (outer->api_key == WIRE_DESCRIBE_QUORUM) {
         ((struct describe_quorum_response *)outer->response)->error_code = error;
     } else if (outer->api_key == WIRE_ADD_RAFT_VOTER) {
@@ -188,12 +176,7 @@ static void fail(struct link *link, int16_t error, const char *message)
         response->error_code = error;
         response->error_message = wire_str(message);
     } else {
-        struct controller_call refused = {.api_key = outer->api_key,
-                                          .version = outer->api_version,
-                                          .request = outer->request,
-                                          .response = outer->response,
-                                          .arena = outer->arena};
-        controller_refuse(&refused, error, message);
+        controller_refuse(outer, error, message);
     }
     finish(link, error);
 }
@@ -216,7 +199,7 @@ static void on_envelope(struct link *link, const struct envelope_response *respo
 static void on_remote(void *ctx, const struct client_answer *answer)
 {
     struct link *link = ctx;
-    struct api_controller_call *outer = link->outer;
+    struct api_call *outer = link->outer;
     if (answer->not_sent && answer->error == ERR_UNSUPPORTED) {
         trace_warn(env_trace(link->broker->env), "%s", answer->why);
         fail(link, KAFKA_UNSUPPORTED_VERSION, "the active controller does not know this request");
@@ -300,11 +283,11 @@ static void on_look(struct env_timer *timer)
  * other node knows too. */
 static struct client_request request_of(struct link *link, int64_t timeout_ms)
 {
-    const struct api_controller_call *outer = link->outer;
+    const struct api_call *outer = link->outer;
     if (outer->client == NULL) {
         struct client_request request =
             client_request_of(outer->api_key, outer->request, timeout_ms, on_remote, link);
-        request.max_version = outer->api_version;
+        request.max_version = outer->version;
         return request;
     }
     if (link->envelope == NULL) {
@@ -342,7 +325,7 @@ static void go(struct link *link)
 }
 
 /* How long the caller waits: as its request says; half a session for what keeps us alive. */
-static int64_t patience_ms(const struct broker *broker, const struct api_controller_call *call)
+static int64_t patience_ms(const struct broker *broker, const struct api_call *call)
 {
     int64_t wanted_ms = CALL_MS;
     switch (call->api_key) {
@@ -383,7 +366,7 @@ static int64_t patience_ms(const struct broker *broker, const struct api_control
     return wanted_ms < CALL_MAX_MS ? wanted_ms : CALL_MAX_MS;
 }
 
-void node_controller_submit(void *ctx, struct api_controller_call *outer)
+void node_controller_submit(void *ctx, struct api_call *outer)
 {
     struct broker *broker = ctx;
     ASSERT(controller_handles(outer->api_key) || outer->api_key == WIRE_DESCRIBE_QUORUM ||
@@ -392,6 +375,7 @@ void node_controller_submit(void *ctx, struct api_controller_call *outer)
     struct link *link = mem_zalloc(sizeof *link);
     link->broker = broker;
     link->outer = outer;
+    link->call = *outer;
     link->deadline_ms = env_now_ms(broker->env) + patience_ms(broker, outer);
     env_post_init(&link->answered, on_answered);
     outer->refused = 0;
@@ -399,7 +383,7 @@ void node_controller_submit(void *ctx, struct api_controller_call *outer)
     go(link);
 }
 
-void node_controller_cancel(void *ctx, struct api_controller_call *outer)
+void node_controller_cancel(void *ctx, struct api_call *outer)
 {
     struct broker *broker = ctx;
     struct link *link = outer->forward;
@@ -407,7 +391,7 @@ void node_controller_cancel(void *ctx, struct api_controller_call *outer)
         return;
     }
     if (link->at_quorum) {
-        quorum_cancel(broker->quorum, &link->voters);
+        quorum_cancel(broker->quorum, &link->call);
     } else if (link->local) {
         controller_cancel(broker->controller, &link->call);
     } else if (link->to != NULL) {

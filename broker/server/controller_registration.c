@@ -14,7 +14,7 @@ static void on_retry(struct env_timer *timer)
     node_register_controller(CONTAINER_OF(timer, struct broker, controller_registration.retry));
 }
 
-static void on_registered(struct api_controller_call *call)
+static void on_registered(struct api_call *call)
 {
     struct broker *broker = call->ctx;
     struct controller_registration *self = &broker->controller_registration;
@@ -93,7 +93,7 @@ void node_register_controller(struct broker *broker)
     request->controller_id = broker->node_id;
     request->incarnation_id = broker->registration.incarnation_id;
     self->asked = true;
-    self->call = (struct api_controller_call){
+    self->call = (struct api_call){
         .api_key = WIRE_CONTROLLER_REGISTRATION,
         .request = request,
         .response = arena_alloc(&self->arena, sizeof(struct controller_registration_response)),

@@ -144,7 +144,7 @@ static void take_answer(struct broker *broker,
     }
 }
 
-static void on_told(struct api_controller_call *call)
+static void on_told(struct api_call *call)
 {
     struct broker *broker = call->ctx;
     struct assignments *self = &broker->assignments;
@@ -191,9 +191,9 @@ void node_assign_directories(struct broker *broker)
     request->broker_epoch = broker->registration.broker_epoch;
     fill(self, request);
     self->asked = true;
-    self->call = (struct api_controller_call){
+    self->call = (struct api_call){
         .api_key = WIRE_ASSIGN_REPLICAS_TO_DIRS,
-        .api_version = wire_message_max(&wire_assign_replicas_to_dirs_request),
+        .version = wire_message_max(&wire_assign_replicas_to_dirs_request),
         .request = request,
         .response = arena_alloc(&self->arena, sizeof(struct assign_replicas_to_dirs_response)),
         .arena = &self->arena,

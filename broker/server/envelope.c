@@ -35,7 +35,7 @@ static struct wire_bytes address_of(const char *host, struct arena *arena)
     return (struct wire_bytes){bytes, v6 ? 16 : 4};
 }
 
-struct envelope_request *envelope_wrap(const struct api_controller_call *call, struct arena *arena)
+struct envelope_request *envelope_wrap(const struct api_call *call, struct arena *arena)
 {
     const struct request *client = call->client;
     ASSERT(client != NULL && client->frame != NULL);
@@ -47,8 +47,7 @@ struct envelope_request *envelope_wrap(const struct api_controller_call *call, s
     return envelope;
 }
 
-int16_t envelope_unwrap(const struct api_controller_call *call,
-                        const struct envelope_response *response)
+int16_t envelope_unwrap(const struct api_call *call, const struct envelope_response *response)
 {
     if (response->error_code != KAFKA_NONE) {
         return response->error_code;
@@ -62,10 +61,9 @@ int16_t envelope_unwrap(const struct api_controller_call *call,
     }
     struct wire_in in = wire_in_of(bytes, (size_t)size);
     int32_t correlation_id = 0;
-    enum err error =
-        wire_get_response_header(&in, call->api_key, call->api_version, &correlation_id);
+    enum err error = wire_get_response_header(&in, call->api_key, call->version, &correlation_id);
     if (error == ERR_NONE && correlation_id == call->client->header.correlation_id) {
-        error = wire_decode(message, call->api_version, &in, call->response, call->arena);
+        error = wire_decode(message, call->version, &in, call->response, call->arena);
     } else {
         error = ERR_INVALID;
     }

@@ -14,7 +14,7 @@ static void on_retry(struct env_timer *timer)
     ask(CONTAINER_OF(timer, struct broker, producer_ids.retry));
 }
 
-static void on_block(struct api_controller_call *call)
+static void on_block(struct api_call *call)
 {
     struct broker *broker = call->ctx;
     struct producer_ids *ids = &broker->producer_ids;
@@ -46,7 +46,7 @@ static void ask(struct broker *broker)
     struct allocate_producer_ids_request *request = arena_alloc(&ids->arena, sizeof *request);
     request->broker_id = broker->node_id;
     request->broker_epoch = broker->registration.broker_epoch;
-    ids->call = (struct api_controller_call){
+    ids->call = (struct api_call){
         .api_key = WIRE_ALLOCATE_PRODUCER_IDS,
         .request = request,
         .response = arena_alloc(&ids->arena, sizeof(struct allocate_producer_ids_response)),

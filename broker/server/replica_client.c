@@ -38,7 +38,7 @@ struct carried {
     struct env_timer timer;
     /* to the controller */
     bool to_controller;
-    struct api_controller_call controller;
+    struct api_call controller;
     struct arena arena;
     /* failed, not told yet */
     enum err error;
@@ -244,11 +244,11 @@ static void to_broker(struct node_replica_links *links, struct carried *carried)
 /* ---- to the active controller -----------------------------------------------------------------
  */
 
-static void on_controller_answer(struct api_controller_call *controller)
+static void on_controller_answer(struct api_call *controller)
 {
     struct carried *carried = controller->ctx;
     struct replica_answer answer = {
-        .why = "", .version = controller->api_version, .response = controller->response};
+        .why = "", .version = controller->version, .response = controller->response};
     finish(carried, &answer);
 }
 
@@ -273,12 +273,12 @@ static void to_controller(struct node_replica_links *links, struct carried *carr
     }
     list_push(&links->controller_calls, &carried->node);
     carried->to_controller = true;
-    carried->controller = (struct api_controller_call){.api_key = call->api_key,
-                                                       .api_version = call->max_version,
-                                                       .request = call->request,
-                                                       .arena = &carried->arena,
-                                                       .done = on_controller_answer,
-                                                       .ctx = carried};
+    carried->controller = (struct api_call){.api_key = call->api_key,
+                                            .version = call->max_version,
+                                            .request = call->request,
+                                            .arena = &carried->arena,
+                                            .done = on_controller_answer,
+                                            .ctx = carried};
     carried->controller.response = arena_alloc(&carried->arena, wire_message_size(message));
     wire_defaults(message, carried->controller.response);
     arm(carried, on_controller_timeout);

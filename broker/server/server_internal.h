@@ -93,7 +93,7 @@ struct registration {
     struct env_timer leave; /* the controller has until then to answer */
     int64_t leave_deadline_ms;
     struct arena arena;
-    struct api_controller_call call;
+    struct api_call call;
 };
 
 /* What the active controller is told of our own controller. */
@@ -101,7 +101,7 @@ struct controller_registration {
     bool asked;
     struct env_timer retry;
     struct arena arena;
-    struct api_controller_call call;
+    struct api_call call;
 };
 
 /* What the controller is told of our log directories. */
@@ -112,7 +112,7 @@ struct assignments {
     struct replica_place *places; /* in the request; in the arena */
     size_t count;
     struct arena arena;
-    struct api_controller_call call;
+    struct api_call call;
 };
 
 /* durability_state.c */
@@ -130,7 +130,7 @@ struct producer_ids {
     struct list waiting; /* env_post.node: cancelling the post takes it out of here too */
     struct env_timer retry;
     struct arena arena;
-    struct api_controller_call call;
+    struct api_call call;
 };
 
 /* The way to a controller at an address of its own. */
@@ -146,7 +146,7 @@ struct auto_topic {
     char *name;
     struct broker *broker;
     struct arena arena;
-    struct api_controller_call call;
+    struct api_call call;
     UT_hash_handle hh;
 };
 
@@ -287,8 +287,8 @@ void node_register_controller(struct broker *broker); /* when that is due; harml
 void node_register_controller_stop(struct broker *broker);
 
 /* controller_client.c: calls to the active controller */
-void node_controller_submit(void *ctx, struct api_controller_call *call);
-void node_controller_cancel(void *ctx, struct api_controller_call *call);
+void node_controller_submit(void *ctx, struct api_call *call);
+void node_controller_cancel(void *ctx, struct api_call *call);
 /* When no call is under way. */
 void node_controller_links_free(struct broker *broker);
 
@@ -299,8 +299,8 @@ void node_vigil_begin(struct broker *broker); /* our controller has become activ
 void node_vigil_end(struct broker *broker);   /* no longer; or we stop */
 
 /* quorum_dispatch.c: calls to the quorum */
-void node_quorum_submit(void *ctx, struct api_controller_call *call);
-void node_quorum_cancel(void *ctx, struct api_controller_call *call);
+void node_quorum_submit(void *ctx, struct api_call *call);
+void node_quorum_cancel(void *ctx, struct api_call *call);
 
 /* producer_ids.c */
 int64_t node_next_producer_id(void *ctx);

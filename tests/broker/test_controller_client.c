@@ -7,7 +7,7 @@
 enum { SHORT_MS = 200, CLIENT_CORRELATION = 4711 };
 
 struct wish {
-    struct api_controller_call call;
+    struct api_call call;
     struct arena arena; /* of the call: what the answer points at must be in it */
     bool submitting;    /* inside submit: `done` may not come */
     int done;
@@ -16,7 +16,7 @@ struct wish {
     struct request client;
 };
 
-static void on_done(struct api_controller_call *call)
+static void on_done(struct api_call *call)
 {
     struct wish *wish = call->ctx;
     assert_false(wish->submitting);
@@ -29,14 +29,14 @@ static struct wish *wish_new(struct troupe *t, int16_t key, void *request)
     struct wish *wish = mem_zalloc(sizeof *wish);
     const struct wire_message *message = wire_api_of(key)->response;
     wish->troupe = t;
-    wish->call = (struct api_controller_call){
-        .api_key = key,
-        .api_version = wire_message_max(wire_api_of(key)->request),
-        .request = request,
-        .response = arena_alloc(&wish->arena, wire_message_size(message)),
-        .arena = &wish->arena,
-        .done = on_done,
-        .ctx = wish};
+    wish->call =
+        (struct api_call){.api_key = key,
+                          .version = wire_message_max(wire_api_of(key)->request),
+                          .request = request,
+                          .response = arena_alloc(&wish->arena, wire_message_size(message)),
+                          .arena = &wish->arena,
+                          .done = on_done,
+                          .ctx = wish};
     return wish;
 }
 
@@ -81,11 +81,11 @@ static struct wish *wish_of_client(struct troupe *t, int16_t key, void *request)
     struct wish *wish = wish_new(t, key, request);
     struct wire_out out = {0};
     wish->client.header = (struct wire_request_header){.api_key = key,
-                                                       .api_version = wish->call.api_version,
+                                                       .api_version = wish->call.version,
                                                        .correlation_id = CLIENT_CORRELATION,
                                                        .client_id = wire_str("somebody")};
     wire_put_request_header(&out, &wish->client.header);
-    assert_int_equal(wire_encode(wire_api_of(key)->request, wish->call.api_version, request, &out),
+    assert_int_equal(wire_encode(wire_api_of(key)->request, wish->call.version, request, &out),
                      ERR_NONE);
     wish->client.frame = buf_copy(out.bytes.data, out.bytes.size);
     wire_out_free(&out);
@@ -327,7 +327,7 @@ static void test_not_controller_of_each(void **state)
         void *request = key == WIRE_CREATE_TOPICS ? topic_of(t, 5000) : troupe_request(t, key);
         struct wish *wish = wish_new(t, key, request);
         struct controller_call refusal = {.api_key = key,
-                                          .version = wish->call.api_version,
+                                          .version = wish->call.version,
                                           .request = request,
                                           .response = troupe_response(t, key),
                                           .arena = &t->arena};
@@ -523,7 +523,7 @@ static void test_cancelled(void **state)
 
 /* ---- our own controller ---------------------------------------------------------------------- */
 
-static void on_lone_done(struct api_controller_call *call)
+static void on_lone_done(struct api_call *call)
 {
     ++*(int *)call->ctx;
 }
@@ -539,12 +539,12 @@ static void test_resigned_before_the_answer(void **state)
     request->broker_id = 1;
     request->broker_epoch = d->broker->registration.broker_epoch;
     struct allocate_producer_ids_response response = {0};
-    struct api_controller_call call = {.api_key = WIRE_ALLOCATE_PRODUCER_IDS,
-                                       .request = request,
-                                       .response = &response,
-                                       .arena = &arena,
-                                       .done = on_lone_done,
-                                       .ctx = &done};
+    struct api_call call = {.api_key = WIRE_ALLOCATE_PRODUCER_IDS,
+                            .request = request,
+                            .response = &response,
+                            .arena = &arena,
+                            .done = on_lone_done,
+                            .ctx = &done};
     node_controller_submit(d->broker, &call);
     assert_int_equal(done, 0);
     quorum_resign(d->broker->quorum, quorum_epoch(d->broker->quorum), "the test says so");
