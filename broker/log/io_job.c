@@ -2,26 +2,13 @@
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
-void *task_new(size_t size, struct log_dir *dir, struct log *log)
+static void task_release(void *self)
 {
-    ASSERT(size >= sizeof(struct task));
-    ASSERT(dir != NULL);
-    struct task *task = mem_zalloc(size);
-    task->dir = dir;
-    task->log = log;
-    list_init(&task->parked);
-    list_push(log != NULL ? &log->tasks : &dir->tasks, &task->node);
-    return task;
-}
-
-static void task_free(struct task *task)
-{
-    list_remove(&task->node);
+    struct task *task = self;
     list_remove(&task->parked);
     if (task->release != NULL) {
         task->release(task);
     }
-    mem_free(task);
 }
 
 /* For the next life, should the system outlive this one. Where not even a name can be made nobody
@@ -35,21 +22,20 @@ static void leave_doubt(struct env_fs *fs, const char *dir_path)
     mem_free(path);
 }
 
-static void task_run(struct env_job *job, struct env_fs *fs)
+static void task_run(void *self, struct env_fs *fs)
 {
-    struct task *task = CONTAINER_OF(job, struct task, job);
+    struct task *task = self;
     task->run(task, fs);
     if (task->error == ERR_IO) {
         leave_doubt(fs, task->dir->path);
     }
 }
 
-static void task_done(struct env_job *job)
+static void task_done(void *self)
 {
-    struct task *task = CONTAINER_OF(job, struct task, job);
+    struct task *task = self;
     struct log *log = task->log;
     struct log_dir *dir = task->dir;
-    list_remove(&task->node);
     if (log != NULL && log->state != LOG_OPEN) {
         env_post(dir->env, &log->settle_post);
     }
@@ -57,27 +43,30 @@ static void task_done(struct env_job *job)
         env_post(dir->env, &dir->closed_post);
     }
     task->finished(task);
-    task_free(task);
+}
+
+static const struct env_task_ops task_ops = {task_run, task_done, task_release};
+
+void *task_new(size_t size, struct log_dir *dir, struct log *log)
+{
+    ASSERT(size >= sizeof(struct task));
+    ASSERT(dir != NULL);
+    struct task *task = env_task_new(size, log != NULL ? &log->tasks : &dir->tasks, &task_ops);
+    task->dir = dir;
+    task->log = log;
+    list_init(&task->parked);
+    return task;
 }
 
 void task_submit(struct task *task, struct env_lane *lane)
 {
     ASSERT(task->run != NULL && task->finished != NULL);
     ASSERT(lane != NULL);
-    task->job.run = task_run;
-    task->job.done = task_done;
-    env_job_submit(task->dir->env, lane, &task->job);
+    env_job_submit(task->dir->env, lane, &task->base.job);
 }
 
 void task_skip(struct task *task)
 {
     task->error = ERR_CANCELLED;
-    task_done(&task->job);
-}
-
-void tasks_drop(struct list *tasks)
-{
-    while (!list_empty(tasks)) {
-        task_free(CONTAINER_OF(tasks->next, struct task, node));
-    }
+    task->base.job.done(&task->base.job);
 }

@@ -284,7 +284,7 @@ void log_drop_memory(struct log *log)
     list_remove(&log->files_node);
     files_release(log);
     clean_drop(log);
-    tasks_drop(&log->tasks);
+    env_tasks_free(&log->tasks);
     queue_drop(log, -1);
     for (size_t i = 0; i < log->segment_count; i++) {
         segment_free(log->segments[i]);

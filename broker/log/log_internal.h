@@ -11,6 +11,7 @@
 #ifndef BROKER_LOG_LOG_INTERNAL_H
 #define BROKER_LOG_LOG_INTERNAL_H
 
+#include "broker/env/task.h"
 #include "broker/log/dir/dir.h"
 #include "broker/log/format/format.h"
 
@@ -48,8 +49,7 @@ enum err scan_next(struct scan *s, bool whole, struct scanned *out, struct err_t
  * ------------------------------------------------------------------ */
 
 struct task {
-    struct env_job job;
-    struct list node;                                  /* in the owner's tasks */
+    struct env_task base;
     struct list parked;                                /* clean_parks */
     struct log_dir *dir;                               /* always */
     struct log *log;                                   /* NULL: the directory's own */
@@ -65,8 +65,6 @@ void *task_new(size_t size, struct log_dir *dir, struct log *log);
 void task_submit(struct task *task, struct env_lane *lane);
 /* Ends one that was not submitted: ERR_CANCELLED. */
 void task_skip(struct task *task);
-/* Frees tasks whose `finished` will never come. */
-void tasks_drop(struct list *tasks);
 
 /* ---- segments
  * ------------------------------------------------------------------------------------ */

@@ -156,7 +156,7 @@ void quorum_close_step(struct quorum *quorum)
 {
     ASSERT(quorum->closing);
     if (quorum->log_opening || quorum->reading || quorum->scanning || quorum->store.busy ||
-        quorum_calls_busy(quorum) || quorum_tasks_busy(quorum) || quorum->close_begun) {
+        quorum_calls_busy(quorum) || !list_empty(&quorum->tasks) || quorum->close_begun) {
         return;
     }
     quorum->close_begun = true;
@@ -212,7 +212,7 @@ void quorum_free(struct quorum *quorum)
     env_post_cancel(quorum->env, &quorum->pump);
     quorum_own_clear(quorum);
     buf_unref(quorum->chunk);
-    quorum_tasks_free(quorum);
+    env_tasks_free(&quorum->tasks);
     quorum_load_drop(quorum);
     mem_free(quorum->snapshots);
     quorum_history_free(&quorum->history);

@@ -14,6 +14,7 @@
 #ifndef BROKER_QUORUM_QUORUM_INTERNAL_H
 #define BROKER_QUORUM_QUORUM_INTERNAL_H
 
+#include "broker/env/task.h"
 #include "broker/quorum/quorum.h"
 #include "common/base/assert.h"
 #include "common/base/list.h"
@@ -49,9 +50,8 @@ enum {
 
 /* One of the room's jobs about snapshots. */
 struct quorum_task {
-    struct list node; /* quorum->tasks */
+    struct env_task base;
     struct quorum *quorum;
-    struct env_job job;
     enum err (*run)(struct quorum_task *task, struct env_fs *fs);
     void (*finished)(struct quorum_task *task); /* also while the room closes */
     void (*release)(struct quorum_task *task);  /* may be NULL */
@@ -459,9 +459,7 @@ const struct quorum_observer *quorum_observer_of(const struct quorum *quorum, in
 /* snapshot_job.c: `size` is of a struct that begins with quorum_task and is freed when its news is in. */
 void *quorum_task_new(struct quorum *quorum, size_t size);
 void quorum_task_submit(struct quorum_task *task, enum env_worker worker);
-bool quorum_tasks_busy(const struct quorum *quorum);
 void quorum_tasks_close(struct quorum *quorum);
-void quorum_tasks_free(struct quorum *quorum);
 
 /* snapshot_retention.c */
 void quorum_snapshots_open(struct quorum *quorum); /* then quorum-state is read */

@@ -386,7 +386,7 @@ void log_dir_free(struct log_dir *dir)
     env_post_cancel(dir->env, &dir->closed_post);
     env_post_cancel(dir->env, &dir->parked_post);
     dir_drop_deletions(dir);
-    tasks_drop(&dir->tasks);
+    env_tasks_free(&dir->tasks);
     make_fini(dir);
     save_epochs_fini(dir);
     for (int i = 0; i < ENV_WORKERS; i++) {

@@ -1,0 +1,38 @@
+/* Allocation, completion and cleanup of owned worker jobs. */
+#include "broker/env/task.h"
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+
+static void run_task(struct env_job *job, struct env_fs *fs)
+{
+    struct env_task *task = CONTAINER_OF(job, struct env_task, job);
+    task->ops->run(task, fs);
+}
+
+static void finish_task(struct env_job *job)
+{
+    struct env_task *task = CONTAINER_OF(job, struct env_task, job);
+    list_remove(&task->node);
+    task->ops->finished(task);
+    task->ops->release(task);
+    mem_free(task);
+}
+
+void *env_task_new(size_t size, struct list *tasks, const struct env_task_ops *ops)
+{
+    ASSERT(size >= sizeof(struct env_task));
+    struct env_task *task = mem_zalloc(size);
+    *task = (struct env_task){.job = {.run = run_task, .done = finish_task}, .ops = ops};
+    list_push(tasks, &task->node);
+    return task;
+}
+
+void env_tasks_free(struct list *tasks)
+{
+    while (!list_empty(tasks)) {
+        struct env_task *task = CONTAINER_OF(list_pop(tasks), struct env_task, node);
+        task->ops->release(task);
+        mem_free(task);
+    }
+}

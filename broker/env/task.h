@@ -1,0 +1,32 @@
+/* Tasks: heap-allocated worker jobs that belong to an owner, such as a log or the quorum.
+ *
+ * A task stays in its owner's list until it completes. The owner can therefore wait for the list
+ * to drain before it closes, and can free unfinished tasks after a simulated crash. */
+#ifndef BROKER_ENV_TASK_H
+#define BROKER_ENV_TASK_H
+
+#include "broker/env/env.h"
+
+struct env_task {
+    struct env_job job; /* pass this to env_job_submit() */
+    struct list node;   /* in the owner's list */
+    const struct env_task_ops *ops;
+};
+
+/* Each callback receives the pointer that env_task_new() returned. */
+struct env_task_ops {
+    /* Runs on a worker thread. */
+    void (*run)(void *task, struct env_fs *fs);
+    /* Runs on the event loop, after the task has left its owner's list. */
+    void (*finished)(void *task);
+    /* Frees what the task holds, whether or not it ran. */
+    void (*release)(void *task);
+};
+
+/* Allocates a zeroed struct of `size` bytes that begins with a struct env_task, and appends it to
+ * `tasks`. The task is freed automatically after `finished`. `ops` must outlive it. */
+void *env_task_new(size_t size, struct list *tasks, const struct env_task_ops *ops);
+/* Frees all tasks in the list without calling `finished`. No worker may still run them. */
+void env_tasks_free(struct list *tasks);
+
+#endif
