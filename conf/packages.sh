@@ -4,8 +4,9 @@ PACKAGES_BUILD='gcc libc6-dev cmake ninja-build pkg-config python3 libuv1-dev li
 # What the two programs need where they run (README.md, "As a service").
 PACKAGES_RUN='libuv1 libncursesw6 libinih1 zlib1g libsnappy1v5 liblz4-1 libzstd1 libisal2 libjansson4 libsystemd0 libssl3'
 PACKAGES_DEMO='kcat iproute2'
-PACKAGES_TEST='kcat librdkafka-dev iproute2 libcmocka-dev tmux clang-14 libclang-rt-14-dev clang-format-14 llvm-14 binutils systemd
-    systemd-container debootstrap'
+PACKAGES_TEST='kcat librdkafka-dev iproute2 libcmocka-dev tmux binutils'
+# Additional packages for tests/run.sh --all and tests/long.sh.
+PACKAGES_TEST_ALL='clang-14 clang-tidy-14 libclang-rt-14-dev clang-format-14 llvm-14 systemd systemd-container debootstrap'
 
 # packages_missing NAME...: those that are not installed.
 packages_missing() {

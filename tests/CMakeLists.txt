@@ -24,11 +24,12 @@ function(unit_test name)
   set_tests_properties(${name} PROPERTIES TIMEOUT 300)
 endfunction()
 
-# Each test is labelled with the name of its folder, for ctest -L.
+# Each test is labelled with the name of its folder, for ctest -L. The label "slow" keeps a test out of the quick run.
 foreach(dir support unit broker env_contract sim fuzz bench/log bench/failover integration console service lint)
+  set(CMAKE_DIRECTORY_LABELS ${dir})
   add_subdirectory(${dir})
-  set_property(DIRECTORY ${dir} PROPERTY LABELS ${dir})
 endforeach()
 
+unset(CMAKE_DIRECTORY_LABELS)
 add_test(NAME mutants_apply COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mutants/run.py --check)
 set_tests_properties(mutants_apply PROPERTIES LABELS lint)

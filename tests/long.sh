@@ -138,7 +138,7 @@ run_full() {
     integration full_lives LIFE_SECONDS=600 SEED="$SIM_FIRST"
 }
 
-packages_need $PACKAGES_BUILD $PACKAGES_TEST || exit 2
+packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL || exit 2
 [ $# -gt 0 ] || set -- fuzz sim power damage namespaces kills restarts full soak
 for part in "$@"; do
     case $part in

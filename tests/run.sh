@@ -1,90 +1,92 @@
 #!/usr/bin/env bash
-# Installs what the tests need, builds with address and undefined sanitizers and runs every test.
+# Installs missing Debian packages, builds Barnabas and runs its tests.
 #
-#   tests/run.sh [CTEST ARGUMENT...]      say "-R NAME" to run some
+#   tests/run.sh              unit, broker, integration, console and short simulator tests, from one build
+#   tests/run.sh CTEST_ARG... a selection of tests, such as "-R quorum" or "-L unit" (labels are folder names)
+#   tests/run.sh --all        every test under sanitizers, then the stages listed below; needs root
+#   tests/run.sh --coverage   the quick tests, then line coverage; the report is build/coverage/report/index.html
 #
-# Exit: 0 all passed, 1 something failed, 2 packages are missing and cannot be installed. With CI=true
-# warnings are errors and a skipped test is a failure.
+# Exit status: 0 if all passed, 1 if a test failed, 2 if packages cannot be installed.
+# With CI=true, compiler warnings are errors and a skipped test is a failure.
 set -u
 cd "$(dirname "$0")/.." || exit 1
 . conf/packages.sh
 
+# Each stage is a script under tests/ that exits with 0, or with 77 if it cannot run on this machine.
+STAGES='lint/warnings lint/clang_tidy lint/console_only_build sim/seeds service/nspawn integration/tsan
+    integration/leaks integration/demo interop/run'
 WERROR=${BARNABAS_WERROR:-OFF}
 [ "${CI:-}" != true ] || WERROR=ON
-STARTED=$SECONDS
-FAILED=0
+PASSED=0
+FAILED=()
 SKIPPED=()
-OUT=$(mktemp -d "${TMPDIR:-/tmp}/barnabas-tests.XXXXXX") || exit 1
-trap 'rm -rf "$OUT"' EXIT
+LOG=$(mktemp "${TMPDIR:-/tmp}/barnabas-tests.XXXXXX") || exit 1
+trap 'rm -f "$LOG"' EXIT
 
-say() { printf '%s\n' "$*"; }
-
-# Shows ctest's lines as they come and keeps the summary, which is said last.
-keep_summary() {
-    awk -v summary="$OUT/summary" '
-        /% tests passed/ { ended = 1 }
-        ended { print > summary; next }
-        { print; fflush() }'
-}
-
+# build PRESET
 build() {
-    say "Building the asan preset"
-    if ! cmake --preset asan -DBARNABAS_WERROR="$WERROR" >"$OUT/configure.log" 2>&1; then
-        cat "$OUT/configure.log" >&2
-        return 1
-    fi
-    cmake --build --preset asan
+    cmake --preset "$1" -DBARNABAS_WERROR="$WERROR" >"$LOG" 2>&1 || { cat "$LOG" >&2; exit 1; }
+    cmake --build --preset "$1" || exit 1
 }
 
+# run_ctest PRESET JOBS_PER_CORE [CTEST_ARG...]
+# Tests with real processes mostly wait, so several tests share a core.
 run_ctest() {
+    local name result status
     UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1} \
-        ctest --test-dir build/asan --output-on-failure --no-tests=error -j2 "$@" 2>&1 | keep_summary
-    [ "${PIPESTATUS[0]}" -eq 0 ] || FAILED=1
-    while IFS= read -r name; do
-        SKIPPED+=("$name")
-    done < <(sed -n 's/^[[:space:]]*[0-9]* - \(.*\) (\(Skipped\|Not Run\|Disabled\))$/\1/p' \
-        "$OUT/summary" 2>/dev/null)
+        ctest --test-dir "build/$1" --output-on-failure --no-tests=error -j "$(($2 * $(nproc)))" "${@:3}" 2>&1 | tee "$LOG"
+    status=${PIPESTATUS[0]}
+    while read -r name result; do
+        case $result in
+        Passed) PASSED=$((PASSED + 1)) ;;
+        Skipped) SKIPPED+=("$name") ;;
+        *) FAILED+=("$name") ;;
+        esac
+    done < <(sed -nE 's/^ *[0-9]+\/[0-9]+ Test +#[0-9]+: ([^ ]+) [ .*]*([A-Za-z]+).*/\1 \2/p' "$LOG")
+    [ "$status" -eq 0 ] || [ "${#FAILED[@]}" -gt 0 ] || FAILED+=(ctest)
 }
 
-# A stage is a script that says what it does and ends 0, or 77 when it cannot run here.
 run_stage() {
-    local status
-    say "Stage $1"
+    echo "Running $1 (after $SECONDS s)"
     "$1"
-    status=$?
-    case $status in
-    0) say "Stage $1: passed" ;;
+    case $? in
+    0) PASSED=$((PASSED + 1)) ;;
     77) SKIPPED+=("$1") ;;
-    *)
-        say "Stage $1: FAILED ($status)"
-        FAILED=1
-        ;;
+    *) FAILED+=("$1") ;;
     esac
 }
 
-close() {
-    say
-    say "Skipped: ${#SKIPPED[@]}"
-    for name in ${SKIPPED[@]+"${SKIPPED[@]}"}; do
-        say "  skipped: $name"
-    done
-    if [ "${#SKIPPED[@]}" -gt 0 ] && [ "${CI:-}" = true ]; then
-        say "With CI=true a skipped test is a failure."
-        FAILED=1
-    fi
-    say "Took $((SECONDS - STARTED)) s"
-    [ ! -f "$OUT/summary" ] || cat "$OUT/summary"
-}
-
-packages_need $PACKAGES_BUILD $PACKAGES_TEST || exit 2
-build || exit 1
-run_ctest "$@"
-if [ $# -eq 0 ]; then
-    # The release and the clang build; the console without the broker; 600 simulated worlds; three services on a
-    # system of their own; traffic and stop under tsan; without a leak; the demo.
-    for stage in lint/warnings lint/console_only_build sim/seeds service/nspawn integration/tsan integration/leaks integration/demo; do
+case ${1:-} in
+-h | --help)
+    sed -n '2,/^set/s/^# \?//p' tests/run.sh
+    exit 0
+    ;;
+--all)
+    packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL || exit 2
+    build asan
+    run_ctest asan 2
+    for stage in $STAGES; do
         run_stage "tests/$stage.sh"
     done
-fi
-close
-exit "$FAILED"
+    ;;
+--coverage)
+    packages_need $PACKAGES_BUILD $PACKAGES_TEST gcovr || exit 2
+    build coverage
+    find build/coverage -name '*.gcda' -delete
+    run_ctest coverage 4 -LE slow
+    run_stage tests/coverage.py
+    ;;
+*)
+    packages_need $PACKAGES_BUILD $PACKAGES_TEST || exit 2
+    build dev
+    [ $# -gt 0 ] || set -- -LE slow
+    run_ctest dev 4 "$@"
+    ;;
+esac
+
+[ "${#SKIPPED[@]}" -eq 0 ] || printf 'Skipped: %s\n' "${SKIPPED[@]}"
+[ "${CI:-}" != true ] || FAILED+=("${SKIPPED[@]}")
+[ "${#FAILED[@]}" -eq 0 ] || printf 'Failed: %s\n' "${FAILED[@]}"
+echo "Finished in $SECONDS s"
+echo "$PASSED passed, ${#FAILED[@]} failed"
+[ "${#FAILED[@]}" -eq 0 ]

@@ -21,3 +21,6 @@ set_tests_properties(console_mock PROPERTIES TIMEOUT 300
 add_test(NAME console_figures COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_figures.py)
 set_tests_properties(console_figures PROPERTIES TIMEOUT 300
   ENVIRONMENT "MOCK_CLUSTER=$<TARGET_FILE:mock_cluster>;BARNABAS=$<TARGET_FILE:barnabas>;SANITIZED=${BARNABAS_SANITIZE}")
+
+# ctest starts the tests with the highest cost first.
+set_tests_properties(console_mock console_cluster console_figures console_evacuate PROPERTIES COST 100)

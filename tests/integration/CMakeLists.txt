@@ -4,7 +4,7 @@ foreach(script ${scripts})
   get_filename_component(name ${script} NAME_WE)
   string(REPLACE "test_" "integration_" name ${name})
   add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} -v)
-  set_tests_properties(${name} PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77
+  set_tests_properties(${name} PROPERTIES TIMEOUT 300 COST 20 SKIP_RETURN_CODE 77
     ENVIRONMENT "BROKEN_DISK_LIBRARY=${CMAKE_CURRENT_BINARY_DIR}/libbroken_disk.so;NUMBERS=${CMAKE_CURRENT_BINARY_DIR}/numbers;WRITER=${CMAKE_CURRENT_BINARY_DIR}/writer;NETWORK=${CMAKE_CURRENT_BINARY_DIR}/network;BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
 endforeach()
 

@@ -10,9 +10,9 @@ export NUMBERS=$PWD/build/tsan/tests/integration/numbers KILLS=2
 status=0
 python3 -B tests/integration/test_durability.py || status=1
 python3 -B tests/integration/test_failover.py Failover.test_each_broker_in_turn || status=1
-for program in build/tsan/tests/unit/os/test_os_* build/tsan/tests/env_contract/test_env_real; do
+for program in $(ls tests/unit/os/test_os_*.c | sed 's/\.c$//') tests/env_contract/test_env_real; do
     name=${program##*/}
-    cmake --build --preset tsan --target "$name" >/dev/null 2>&1 || continue
-    "$program" >"build/tsan/$name.out" 2>&1 || { tail -n 40 "build/tsan/$name.out"; status=1; }
+    { cmake --build --preset tsan --target "$name" && "build/tsan/$program"; } >"build/tsan/$name.out" 2>&1 ||
+        { tail -n 40 "build/tsan/$name.out"; status=1; }
 done
 exit "$status"

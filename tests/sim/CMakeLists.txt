@@ -6,7 +6,10 @@ program(sim
     fencing_checker.c checkers/replica_state.c checkers/log_agreement.c checkers/metadata.c checkers/isr.c workloads/client.c workloads/actor.c workloads/admin.c workloads/preferred_election.c workloads/reassignment.c workloads/min_isr.c workloads/unclean_election.c workloads/voter_change.c workloads/producer.c workloads/consumer.c workloads/group_member.c
   USES server config client simenv wire env base)
 
-add_test(NAME sim_seeds COMMAND sim --seed 1 --count 80)
-add_test(NAME sim_quorum COMMAND sim --quorum --seed 1 --count 250)
+add_test(NAME sim_short COMMAND sim --seed 1 --count 15)
+add_test(NAME sim_quorum_short COMMAND sim --quorum --seed 1 --count 50)
 add_test(NAME sim_determinism COMMAND sim --seed 1001 --count 8 --twice)
-set_tests_properties(sim_seeds sim_quorum sim_determinism PROPERTIES TIMEOUT 900)
+add_test(NAME sim_seeds COMMAND sim --seed 16 --count 65)
+add_test(NAME sim_quorum COMMAND sim --quorum --seed 51 --count 200)
+set_tests_properties(sim_short sim_quorum_short sim_determinism PROPERTIES TIMEOUT 300)
+set_tests_properties(sim_seeds sim_quorum PROPERTIES TIMEOUT 900 LABELS slow COST 100)
