@@ -9,8 +9,8 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-/* A large arena takes large blocks, an eighth of what it has: the system gets those back at once
- * when it is freed, and little is left over in the last. */
+/* The block size grows to an eighth of the arena's size. Large blocks are returned to the operating
+ * system as soon as they are freed, and the unused part of the last block stays small. */
 enum { ARENA_BLOCK_BYTES = 4096 - 64, ARENA_LARGE_BLOCK_BYTES = (1 << 20) - 64 };
 
 static size_t block_bytes(const struct arena *a)

@@ -1,4 +1,5 @@
-/* arena: memory of one request, freed at once. Zero-initialise to start. */
+/* An arena allocator: all allocations, such as those of one request, are freed together. A zeroed
+ * struct is an empty arena. Allocation never returns NULL. */
 #ifndef COMMON_BASE_ARENA_H
 #define COMMON_BASE_ARENA_H
 
@@ -8,15 +9,14 @@ struct arena_block;
 
 struct arena {
     struct arena_block *blocks;
-    size_t used_bytes; /* of what was asked for, over the arena's life */
+    size_t used_bytes; /* total bytes requested, without padding */
 };
 
-/* Zeroed, aligned for any type. */
+/* Returns zeroed memory that is aligned for any type and valid until arena_free. */
 void *arena_alloc(struct arena *a, size_t size_bytes);
-/* count * size, overflow checked. Zeroed. */
+/* Allocates a zeroed array. Asserts that count * size_bytes does not overflow. */
 void *arena_array(struct arena *a, size_t count, size_t size_bytes);
 void *arena_dup(struct arena *a, const void *data, size_t size_bytes);
-/* NUL-terminated copy. */
 char *arena_strdup(struct arena *a, const char *s);
 char *arena_printf(struct arena *a, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void arena_free(struct arena *a);

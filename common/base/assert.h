@@ -1,10 +1,10 @@
-/* ASSERT: for our own bugs only, and on in every build (NDEBUG does not reach it).
+/* Assertions detect bugs in Barnabas itself and are enabled in every build, regardless of NDEBUG.
  *
- * Whatever a peer, a disk or an operator can cause is an error value, never an ASSERT. */
+ * A condition that a peer, a disk or an operator can cause must be returned as an error instead. */
 #ifndef COMMON_BASE_ASSERT_H
 #define COMMON_BASE_ASSERT_H
 
-/* Prints the condition and its place to stderr and aborts. */
+/* Prints the failed condition and its source location to stderr, then aborts. */
 _Noreturn void base_assert_failed(const char *what, const char *file, int line,
                                   const char *function);
 

@@ -1,8 +1,8 @@
-/* buf: refcounted bytes, and slices of them.
+/* Reference-counted buffers, slices of them, and growable byte arrays.
  *
- * A buf is written by one owner until it is shared; from then on its bytes are constant (the one
- * exception is the leader patching offset and epoch of a batch it received and has not shared yet).
- * References may be taken and dropped on any thread; the last drop frees. */
+ * A buffer has one writer and becomes immutable once it is shared. A partition leader patches the
+ * offset and epoch of a received batch before sharing it. References may be taken and released on
+ * any thread; releasing the last one frees the buffer. */
 #ifndef COMMON_BASE_BUF_H
 #define COMMON_BASE_BUF_H
 
@@ -17,16 +17,16 @@ struct buf {
     uint8_t data[];
 };
 
-/* A buf of `capacity` uninitialised bytes, size 0, one reference held by the caller. */
+/* Allocates an empty buffer of `capacity` uninitialised bytes. The caller owns one reference. */
 struct buf *buf_new(size_t capacity);
-/* A buf holding a copy of the bytes. */
+/* Returns a new buffer that holds a copy of `data`. The caller owns one reference. */
 struct buf *buf_copy(const void *data, size_t size);
 struct buf *buf_ref(struct buf *b);
-/* NULL is allowed. */
+/* Releases one reference. `b` may be NULL. */
 void buf_unref(struct buf *b);
 
-/* Bytes inside a buf. The slice holds one reference if it was made by slice_of; owner may be NULL
- * for borrowed bytes, which then must outlive the slice. */
+/* A byte range within a buffer. A slice from slice_of holds a reference to `owner`. If `owner` is
+ * NULL, the bytes are borrowed and must outlive the slice. */
 struct slice {
     struct buf *owner;
     const uint8_t *data;
@@ -38,17 +38,17 @@ struct slice slice_of(struct buf *b, size_t offset, size_t size);
 struct slice slice_ref(struct slice s);
 void slice_unref(struct slice s);
 
-/* bytes: a growing byte array with one owner. Zero-initialise to start. */
+/* A growable byte array with a single owner. A zeroed struct is empty. */
 struct bytes {
     uint8_t *data;
     size_t size;
     size_t capacity;
 };
 
-/* Appends `size` uninitialised bytes and returns them; valid until the next call. */
+/* Appends `size` uninitialised bytes. The returned pointer is valid until the array grows again. */
 uint8_t *bytes_extend(struct bytes *b, size_t size);
 void bytes_append(struct bytes *b, const void *data, size_t size);
-/* printf into the end; no trailing NUL is kept in size, but one follows the bytes. */
+/* Appends formatted text. A NUL terminator follows the data but is not counted in `size`. */
 void bytes_printf(struct bytes *b, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void bytes_free(struct bytes *b);
 

@@ -10,17 +10,17 @@
 enum { SCOPED_MAX = 1024 }; /* scoped names are searched linearly */
 
 struct layer {
-    char *text; /* NULL: none */
+    char *text; /* NULL if this layer has no override */
     struct setting_value value;
 };
 
 struct slot {
     const struct setting_def *def;
-    char *scoped_name; /* NULL for a table row */
-    char *text;        /* what was set; NULL: the row's default holds */
-    char *origin;      /* NULL: "default" */
+    char *scoped_name; /* NULL unless the name has a listener prefix */
+    char *text;        /* the configured value, or NULL if the default applies */
+    char *origin;      /* where the value was set; NULL for the default */
     enum setting_source source;
-    uint32_t load; /* the settings_load that set it; 0 for none */
+    uint32_t load; /* number of the settings_load call that set the value, or 0 */
     bool has_value;
     struct setting_value value;
     struct layer layers[SETTING_LAYERS];
@@ -100,7 +100,7 @@ static enum err prepare_slot(struct settings *s, const char *name, const char *v
         if (nearest != NULL) {
             err_set(text, "unknown setting '%.100s': did you mean '%s'?", name, nearest);
         } else {
-            err_set(text, "unknown setting '%.100s': no setting has a name like it", name);
+            err_set(text, "unknown setting '%.100s': no setting has a similar name", name);
         }
         return ERR_NOT_FOUND;
     }
@@ -178,7 +178,7 @@ static bool is_list(void *ctx, const char *key)
 {
     const struct settings *s = ctx;
     const struct setting_def *def = settings_table_find(s->table, key);
-    return def == NULL || def->type == SETTING_LIST; /* an unknown key gets its own message */
+    return def == NULL || def->type == SETTING_LIST; /* unknown keys are reported later */
 }
 
 static enum err load_entry(void *ctx, const struct ini_entry *entry, struct err_text *text)
@@ -207,7 +207,7 @@ enum err settings_load(struct settings *s, const char *file, const char *data, s
     return ini_read(file, data, size, &visitor, text);
 }
 
-static const struct slot *slot_of(const struct settings *s, const char *name, unsigned types)
+static const struct slot *checked_slot(const struct settings *s, const char *name, unsigned types)
 {
     size_t index;
     bool known = settings_table_index_of(s->table, name, &index);
@@ -216,11 +216,11 @@ static const struct slot *slot_of(const struct settings *s, const char *name, un
     return &s->slots[index];
 }
 
-/* What holds; NULL when there is no value. */
-static const struct setting_value *value_of(const struct settings *s, const char *name,
-                                            unsigned types)
+/* Returns the effective value, or NULL if the setting has none. */
+static const struct setting_value *effective_value(const struct settings *s, const char *name,
+                                                   unsigned types)
 {
-    const struct slot *slot = slot_of(s, name, types);
+    const struct slot *slot = checked_slot(s, name, types);
     const struct layer *layer = top_layer(slot);
     return layer != NULL ? &layer->value : slot->has_value ? &slot->value : NULL;
 }
@@ -229,14 +229,15 @@ static const struct setting_value *value_of(const struct settings *s, const char
 
 bool settings_bool(const struct settings *s, const char *name)
 {
-    const struct setting_value *value = value_of(s, name, TYPE(SETTING_BOOL));
+    const struct setting_value *value = effective_value(s, name, TYPE(SETTING_BOOL));
     ASSERT(value != NULL);
     return value->flag;
 }
 
 int32_t settings_int(const struct settings *s, const char *name)
 {
-    const struct setting_value *value = value_of(s, name, TYPE(SETTING_INT) | TYPE(SETTING_SHORT));
+    const struct setting_value *value =
+        effective_value(s, name, TYPE(SETTING_INT) | TYPE(SETTING_SHORT));
     ASSERT(value != NULL);
     return (int32_t)value->number;
 }
@@ -244,44 +245,44 @@ int32_t settings_int(const struct settings *s, const char *name)
 int64_t settings_long(const struct settings *s, const char *name)
 {
     const struct setting_value *value =
-        value_of(s, name, TYPE(SETTING_INT) | TYPE(SETTING_SHORT) | TYPE(SETTING_LONG));
+        effective_value(s, name, TYPE(SETTING_INT) | TYPE(SETTING_SHORT) | TYPE(SETTING_LONG));
     ASSERT(value != NULL);
     return value->number;
 }
 
 double settings_double(const struct settings *s, const char *name)
 {
-    const struct setting_value *value = value_of(s, name, TYPE(SETTING_DOUBLE));
+    const struct setting_value *value = effective_value(s, name, TYPE(SETTING_DOUBLE));
     ASSERT(value != NULL);
     return value->real;
 }
 
 const char *settings_string(const struct settings *s, const char *name)
 {
-    const struct setting_value *value =
-        value_of(s, name, TYPE(SETTING_STRING) | TYPE(SETTING_CLASS) | TYPE(SETTING_PASSWORD));
+    const struct setting_value *value = effective_value(
+        s, name, TYPE(SETTING_STRING) | TYPE(SETTING_CLASS) | TYPE(SETTING_PASSWORD));
     return value != NULL ? value->string : NULL;
 }
 
 struct setting_list settings_list(const struct settings *s, const char *name)
 {
-    const struct setting_value *value = value_of(s, name, TYPE(SETTING_LIST));
+    const struct setting_value *value = effective_value(s, name, TYPE(SETTING_LIST));
     return value != NULL ? value->list : (struct setting_list){0};
 }
 
 bool settings_has_value(const struct settings *s, const char *name)
 {
-    return value_of(s, name, ~0U) != NULL;
+    return effective_value(s, name, ~0U) != NULL;
 }
 
 bool settings_is_set(const struct settings *s, const char *name)
 {
-    return slot_of(s, name, ~0U)->source != SETTING_FROM_DEFAULT;
+    return checked_slot(s, name, ~0U)->source != SETTING_FROM_DEFAULT;
 }
 
 const char *settings_origin(const struct settings *s, const char *name)
 {
-    const struct slot *slot = slot_of(s, name, ~0U);
+    const struct slot *slot = checked_slot(s, name, ~0U);
     return slot->origin != NULL ? slot->origin : "default";
 }
 

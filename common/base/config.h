@@ -1,9 +1,9 @@
-/* settings: tables of named settings, and the values given for them.
+/* Configuration definitions and values, like Kafka's ConfigDef and AbstractConfig.
  *
- * A table (struct setting_def rows, static data) says what may be set; a store (struct settings)
- * holds what was set and where. Values are text at the edges and typed inside: text is parsed once,
- * when it is set. The rules of reading are Kafka's (ConfigDef.parseType): surrounding blanks do not
- * count, true and false in any case, lists are split at commas and their items trimmed. */
+ * A table of static struct setting_def rows defines the valid settings. A store (struct settings)
+ * holds the configured values and their origins. Each value is parsed once, when it is set, by the
+ * rules of ConfigDef.parseType: surrounding whitespace is ignored, booleans are case-insensitive,
+ * and lists are split at commas into trimmed items. */
 #ifndef COMMON_BASE_CONFIG_H
 #define COMMON_BASE_CONFIG_H
 
@@ -22,8 +22,8 @@ enum setting_type {
     SETTING_LONG,
     SETTING_DOUBLE,
     SETTING_LIST,
-    SETTING_CLASS,    /* a Java class name: text */
-    SETTING_PASSWORD, /* text that is never shown */
+    SETTING_CLASS,    /* a Java class name, stored as a string */
+    SETTING_PASSWORD, /* a secret string that is never displayed */
 };
 
 enum setting_effect {
@@ -33,23 +33,23 @@ enum setting_effect {
 };
 
 enum setting_flags {
-    SETTING_DYNAMIC_BROKER = 1 << 0,  /* Kafka lets it change per broker while running */
-    SETTING_DYNAMIC_CLUSTER = 1 << 1, /* ... or for the whole cluster */
-    SETTING_INTERNAL = 1 << 2,        /* for tests: described only when set */
-    SETTING_ANY_CASE = 1 << 3,        /* `choices` in any case */
-    SETTING_OURS = 1 << 4,            /* Apache Kafka does not have it */
+    SETTING_DYNAMIC_BROKER = 1 << 0,  /* can be updated dynamically per broker */
+    SETTING_DYNAMIC_CLUSTER = 1 << 1, /* can be updated dynamically cluster-wide */
+    SETTING_INTERNAL = 1 << 2,        /* for tests; DescribeConfigs lists it only if set */
+    SETTING_ANY_CASE = 1 << 3,        /* `choices` are case-insensitive */
+    SETTING_OURS = 1 << 4,            /* specific to Barnabas */
     SETTING_SCOPED = 1 << 5,          /* accepts a prefix: see settings_table_scope */
-    SETTING_UNLISTED = 1 << 6,        /* public, but described only when set */
+    SETTING_UNLISTED = 1 << 6,        /* DescribeConfigs lists it only if set */
 };
 
 struct setting_def {
     const char *name;
     enum setting_type type;
-    const char *default_text; /* NULL: no value */
-    /* Bounds of numbers, both included. Both 0: the type's own. */
+    const char *default_text; /* NULL if there is no default */
+    /* Inclusive bounds of a numeric value. If both are 0, the range of the type applies. */
     int64_t min, max;
     double double_min, double_max;
-    const char *choices; /* "a|b": what a value, or each item of a list, must be. NULL: anything. */
+    const char *choices; /* valid values or list items, as "a|b"; NULL allows any */
     const char *unit;    /* "ms", "bytes", ...; "" for none */
     enum setting_effect effect;
     const char *unsupported_reason; /* for EFFECT_UNSUPPORTED: a clause naming what is missing */
@@ -57,13 +57,11 @@ struct setting_def {
     const char *doc;
 };
 
-/* ---- tables --------------------------------------------------------------------------------- */
-
-/* Rows of several arrays, in order of name. */
+/* The definitions of all settings, sorted by name. */
 struct settings_table;
 
-/* Each part ends with a row whose name is NULL. The rows must outlive the table. A name given
- * twice, or a default that its own row refuses, is our bug (ASSERT). */
+/* Merges arrays of definitions into a table. Each array ends with a row whose name is NULL and must
+ * outlive the table. Duplicate names and invalid defaults are programming errors. */
 struct settings_table *settings_table_new(const struct setting_def *const *parts,
                                           size_t part_count);
 void settings_table_free(struct settings_table *table);
@@ -76,93 +74,91 @@ const struct setting_def *settings_table_resolve(const struct settings_table *ta
                                                  const char *name);
 size_t settings_table_count(const struct settings_table *table);
 const struct setting_def *settings_table_at(const struct settings_table *table, size_t index);
-/* NULL when there is none. */
+/* Returns the definition of `name`, or NULL if the name is unknown. */
 const struct setting_def *settings_table_find(const struct settings_table *table, const char *name);
-/* False when there is none. */
+/* Finds the index of `name`. Returns false if the name is unknown. */
 bool settings_table_index_of(const struct settings_table *table, const char *name, size_t *index);
-/* The name nearest to a misspelt one by edit distance; NULL when nothing is near. */
+/* Suggests a name for a misspelt one, by edit distance. Returns NULL if no name is similar. */
 const char *settings_table_nearest(const struct settings_table *table, const char *name);
-
-/* ---- one value ------------------------------------------------------------------------------ */
 
 struct setting_list {
     const char *const *items;
     size_t count;
 };
 
-/* A parsed value; the member follows the type (int, short and long: number). */
+/* A parsed value. The setting's type selects the member; all integer types use `number`. */
 struct setting_value {
     bool flag;
     int64_t number;
     double real;
     const char *string;
     struct setting_list list;
-    void *memory; /* what string and list point into */
+    void *memory; /* owned storage for `string` and `list` */
 };
 
-/* ERR_INVALID with text "KEY: 'abc' is not a number (expected 1048576..2147483647 bytes)". On
- * success `out` is freed with setting_value_free. A secret is never repeated in the text. */
+/* Parses and validates `value`. On success, the caller frees `out` with setting_value_free.
+ * Otherwise returns ERR_INVALID with a message such as "KEY: 'abc' is not a number (expected
+ * 1048576..2147483647 bytes)". The message never contains a password. */
 enum err setting_parse(const struct setting_def *def, const char *value, struct setting_value *out,
                        struct err_text *text);
 void setting_value_free(struct setting_value *value);
-/* "1048576..2147483647 bytes", "true or false", "one of delete, compact": writes into `to`, returns
- * it. */
+/* Describes the valid values, for example "true or false" or "one of delete, compact". Writes to
+ * `to` (at least 32 bytes) and returns it. */
 const char *setting_expected(const struct setting_def *def, char *to, size_t size);
 const char *setting_type_name(enum setting_type type);
-
-/* ---- a store of values ---------------------------------------------------------------------- */
 
 struct settings;
 
 enum setting_source {
     SETTING_FROM_DEFAULT,
     SETTING_FROM_FILE,
-    SETTING_FROM_ARGUMENT, /* --set */
+    SETTING_FROM_ARGUMENT, /* the --set command-line option */
 };
 
-/* All at their defaults. The table must outlive the store. */
+/* Creates a store in which every setting has its default. The table must outlive the store. */
 struct settings *settings_new(const struct settings_table *table);
 void settings_free(struct settings *s);
 const struct settings_table *settings_table_of(const struct settings *s);
 
-/* Gives `name` a value. `origin` ("conf/b.ini:12", "--set") begins the text of an error and is
- * kept. ERR_NOT_FOUND: no such setting, the text names the nearest; ERR_INVALID: a wrong value. */
+/* Sets a static value. `origin`, such as "conf/b.ini:12" or "--set", is copied and prefixes error
+ * messages. Returns ERR_NOT_FOUND for an unknown name (the message suggests a similar one) and
+ * ERR_INVALID for an invalid value. */
 enum err settings_set(struct settings *s, const char *name, const char *value,
                       enum setting_source source, const char *origin, struct err_text *text);
-/* An INI file's text. A key given twice in it is an error. */
+/* Loads the contents of an INI file. A key that appears twice in the file is ERR_DUPLICATE. */
 enum err settings_load(struct settings *s, const char *file, const char *data, size_t size,
                        struct err_text *text);
 
-/* What holds instead of all that was set, while it lasts (KIP-226): a later layer wins over an
- * earlier one. */
+/* Dynamic configs override static values (KIP-226). A per-broker value takes precedence over the
+ * cluster-wide default. */
 enum setting_layer { SETTING_LAYER_CLUSTER, SETTING_LAYER_BROKER, SETTING_LAYERS };
-/* `value` NULL takes it back. ERR_NOT_FOUND and ERR_INVALID as settings_set, but without an origin;
- * then nothing has changed. What getters gave of this setting before is gone. */
+/* Sets a dynamic override, or removes it if `value` is NULL. Fails like settings_set, in which case
+ * nothing changes. Invalidates the strings and lists previously returned for this setting. */
 enum err settings_override(struct settings *s, const char *name, enum setting_layer layer,
                            const char *value, struct err_text *text);
 
-/* Getters, of what holds. An unknown name, another type, or no value where one is needed is our bug
- * (ASSERT). */
+/* The getters return the effective value. They assert that the name is known, that the type matches
+ * and, for booleans and numbers, that a value exists. */
 bool settings_bool(const struct settings *s, const char *name);
-int32_t settings_int(const struct settings *s, const char *name);  /* int and short */
-int64_t settings_long(const struct settings *s, const char *name); /* int, short and long */
+int32_t settings_int(const struct settings *s, const char *name);  /* also accepts short */
+int64_t settings_long(const struct settings *s, const char *name); /* any integer type */
 double settings_double(const struct settings *s, const char *name);
-/* string, class and password; NULL when there is no value */
+/* For string, class and password settings. Returns NULL if there is no value. */
 const char *settings_string(const struct settings *s, const char *name);
-struct setting_list settings_list(const struct settings *s, const char *name); /* may be empty */
+struct setting_list settings_list(const struct settings *s, const char *name);
 /* False when neither a value nor a default exists. */
 bool settings_has_value(const struct settings *s, const char *name);
-/* True when given in a file or an argument; layers do not count. */
+/* True if the setting was given in a file or on the command line. Ignores dynamic overrides. */
 bool settings_is_set(const struct settings *s, const char *name);
-/* Where the value came from: "conf/b.ini:12", "--set", "default". Any known name. */
+/* Returns the origin of the static value, such as "conf/b.ini:12", "--set" or "default". */
 const char *settings_origin(const struct settings *s, const char *name);
 
 struct setting_info {
     const char *name; /* def->name, or the full scoped name */
     const struct setting_def *def;
-    const char *text; /* as given or the default; NULL when there is none. Secrets are here too. */
-    const char *layers[SETTING_LAYERS]; /* NULL: nothing */
-    const char *holds;                  /* what wins of all these */
+    const char *text; /* the static value or default, or NULL; passwords are not masked */
+    const char *layers[SETTING_LAYERS]; /* dynamic overrides; NULL where unset */
+    const char *holds;                  /* the effective value */
     enum setting_source source;
     const char *origin;
 };

@@ -21,14 +21,14 @@ const char *setting_type_name(enum setting_type type)
     return names[type];
 }
 
-static bool whole_number(enum setting_type type)
+static bool is_integer_type(enum setting_type type)
 {
     return type == SETTING_INT || type == SETTING_SHORT || type == SETTING_LONG;
 }
 
-static void bounds(const struct setting_def *def, int64_t *min, int64_t *max)
+static void integer_bounds(const struct setting_def *def, int64_t *min, int64_t *max)
 {
-    ASSERT(whole_number(def->type));
+    ASSERT(is_integer_type(def->type));
     *min = def->type == SETTING_INT     ? INT32_MIN
            : def->type == SETTING_SHORT ? INT16_MIN
                                         : INT64_MIN;
@@ -79,9 +79,9 @@ const char *setting_expected(const struct setting_def *def, char *to, size_t siz
         } else {
             snprintf(to, size, "%g..%g%s%s", min, max, gap, unit);
         }
-    } else if (whole_number(def->type)) {
+    } else if (is_integer_type(def->type)) {
         int64_t min, max;
-        bounds(def, &min, &max);
+        integer_bounds(def, &min, &max);
         snprintf(to, size, "%" PRId64 "..%" PRId64 "%s%s", min, max, gap, unit);
     } else {
         snprintf(to, size, "%s", def->type == SETTING_LIST ? "items separated by commas" : "text");
@@ -89,20 +89,20 @@ const char *setting_expected(const struct setting_def *def, char *to, size_t siz
     return to;
 }
 
-static enum err refuse(const struct setting_def *def, const char *value, const char *what,
-                       struct err_text *text)
+static enum err reject_value(const struct setting_def *def, const char *value, const char *problem,
+                             struct err_text *text)
 {
     char expected[256];
     if (def->type == SETTING_PASSWORD) {
         value = "(hidden)";
     }
-    err_set(text, "%s: '%.100s' %s (expected %s)", def->name, value, what,
+    err_set(text, "%s: '%.100s' %s (expected %s)", def->name, value, problem,
             setting_expected(def, expected, sizeof expected));
     return ERR_INVALID;
 }
 
-/* The choice equal to `item`, NUL-terminated in `to`; false when there is none. */
-static bool choose(const struct setting_def *def, char *item)
+/* Returns true if `item` is one of the valid choices, and normalises its case in place. */
+static bool match_choice(const struct setting_def *def, char *item)
 {
     size_t size = strlen(item);
     for (const char *c = def->choices; c != NULL;) {
@@ -119,43 +119,43 @@ static bool choose(const struct setting_def *def, char *item)
     return false;
 }
 
-static enum err parse_number(const struct setting_def *def, const char *word,
+static enum err parse_number(const struct setting_def *def, const char *input,
                              struct setting_value *out, struct err_text *text)
 {
     char *end;
     errno = 0;
-    long long number = strtoll(word, &end, 10);
-    if (*word == '\0' || *end != '\0') {
-        return refuse(def, word, "is not a number", text);
+    long long number = strtoll(input, &end, 10);
+    if (*input == '\0' || *end != '\0') {
+        return reject_value(def, input, "is not a number", text);
     }
     int64_t min, max;
-    bounds(def, &min, &max);
+    integer_bounds(def, &min, &max);
     if (errno == ERANGE || number < min || number > max) {
-        return refuse(def, word, "is out of range", text);
+        return reject_value(def, input, "is out of range", text);
     }
     if (def->choices != NULL) {
         char plain[24];
         snprintf(plain, sizeof plain, "%lld", number);
-        if (!choose(def, plain)) {
-            return refuse(def, word, "is not a valid value", text);
+        if (!match_choice(def, plain)) {
+            return reject_value(def, input, "is not a valid value", text);
         }
     }
     out->number = number;
     return ERR_NONE;
 }
 
-static enum err parse_double(const struct setting_def *def, const char *word,
+static enum err parse_double(const struct setting_def *def, const char *input,
                              struct setting_value *out, struct err_text *text)
 {
     char *end;
-    double real = strtod(word, &end);
-    if (*word == '\0' || *end != '\0' || isnan(real)) {
-        return refuse(def, word, "is not a number", text);
+    double real = strtod(input, &end);
+    if (*input == '\0' || *end != '\0' || isnan(real)) {
+        return reject_value(def, input, "is not a number", text);
     }
     double min, max;
     double_bounds(def, &min, &max);
     if (real < min || real > max) {
-        return refuse(def, word, "is out of range", text);
+        return reject_value(def, input, "is out of range", text);
     }
     out->real = real;
     return ERR_NONE;
@@ -163,45 +163,45 @@ static enum err parse_double(const struct setting_def *def, const char *word,
 
 /* Strips U+0000 to U+0020 from both ends, as Kafka's ConfigDef does, so that a value which Kafka
  * accepted into the metadata log has the same meaning here. */
-static char *trimmed(char *word)
+static char *trim(char *input)
 {
-    size_t size = strlen(word);
+    size_t size = strlen(input);
     size_t start = 0;
     size_t end = 0;
     for (size_t at = 0; at < size;) {
         uint32_t code;
-        size_t length = utf8_next(UTF8_INTERNAL, word + at, size - at, &code);
+        size_t length = utf8_next(UTF8_INTERNAL, input + at, size - at, &code);
         if (code > ' ') {
             start = end == 0 ? at : start;
             end = at + length;
         }
         at += length;
     }
-    word[end] = '\0';
-    return word + start;
+    input[end] = '\0';
+    return input + start;
 }
 
-/* Splits `word` in place. The items stand in front of the text in one piece of memory. */
-static enum err parse_list(const struct setting_def *def, const char *word,
+/* Splits a comma-separated list. One allocation holds the item pointers and then their text. */
+static enum err parse_list(const struct setting_def *def, const char *input,
                            struct setting_value *out, struct err_text *text)
 {
-    size_t most = 1;
-    for (const char *c = word; *c != '\0'; c++) {
-        most += *c == ',';
+    size_t max_items = 1;
+    for (const char *c = input; *c != '\0'; c++) {
+        max_items += *c == ',';
     }
-    size_t size = strlen(word) + 1;
-    char **items = mem_alloc(most * sizeof *items + size);
-    char *rest = memcpy(items + most, word, size);
+    size_t size = strlen(input) + 1;
+    char **items = mem_alloc(max_items * sizeof *items + size);
+    char *rest = memcpy(items + max_items, input, size);
     size_t count = 0;
-    while (*word != '\0' && rest != NULL) {
+    while (*input != '\0' && rest != NULL) {
         char *comma = strchr(rest, ',');
         if (comma != NULL) {
             *comma = '\0';
         }
-        ASSERT(count < most);
-        items[count] = trimmed(rest);
-        if (def->choices != NULL && !choose(def, items[count])) {
-            enum err error = refuse(def, items[count], "is not a valid item", text);
+        ASSERT(count < max_items);
+        items[count] = trim(rest);
+        if (def->choices != NULL && !match_choice(def, items[count])) {
+            enum err error = reject_value(def, items[count], "is not a valid item", text);
             mem_free(items);
             return error;
         }
@@ -213,14 +213,14 @@ static enum err parse_list(const struct setting_def *def, const char *word,
     return ERR_NONE;
 }
 
-static enum err parse_bool(const struct setting_def *def, const char *word,
+static enum err parse_bool(const struct setting_def *def, const char *input,
                            struct setting_value *out, struct err_text *text)
 {
-    if (strcasecmp(word, "true") == 0 || strcasecmp(word, "false") == 0) {
-        out->flag = word[0] == 't' || word[0] == 'T';
+    if (strcasecmp(input, "true") == 0 || strcasecmp(input, "false") == 0) {
+        out->flag = input[0] == 't' || input[0] == 'T';
         return ERR_NONE;
     }
-    return refuse(def, word, "is neither true nor false", text);
+    return reject_value(def, input, "is neither true nor false", text);
 }
 
 enum err setting_parse(const struct setting_def *def, const char *value, struct setting_value *out,
@@ -228,21 +228,21 @@ enum err setting_parse(const struct setting_def *def, const char *value, struct 
 {
     *out = (struct setting_value){0};
     char *copy = mem_strdup(value);
-    char *word = trimmed(copy);
+    char *input = trim(copy);
     enum err error = ERR_NONE;
-    if (def->choices != NULL && def->type != SETTING_LIST && !whole_number(def->type) &&
-        !choose(def, word)) {
-        error = refuse(def, word, "is not a valid value", text);
-    } else if (whole_number(def->type)) {
-        error = parse_number(def, word, out, text);
+    if (def->choices != NULL && def->type != SETTING_LIST && !is_integer_type(def->type) &&
+        !match_choice(def, input)) {
+        error = reject_value(def, input, "is not a valid value", text);
+    } else if (is_integer_type(def->type)) {
+        error = parse_number(def, input, out, text);
     } else if (def->type == SETTING_DOUBLE) {
-        error = parse_double(def, word, out, text);
+        error = parse_double(def, input, out, text);
     } else if (def->type == SETTING_BOOL) {
-        error = parse_bool(def, word, out, text);
+        error = parse_bool(def, input, out, text);
     } else if (def->type == SETTING_LIST) {
-        error = parse_list(def, word, out, text);
+        error = parse_list(def, input, out, text);
     } else {
-        out->string = word;
+        out->string = input;
         out->memory = copy;
         return ERR_NONE;
     }

@@ -7,12 +7,12 @@
 #include "common/base/mem.h"
 
 struct settings_table {
-    const struct setting_def **rows; /* by name */
+    const struct setting_def **rows; /* sorted by name */
     size_t count;
-    const char *scope; /* NULL: none */
+    const char *scope; /* the prefix of scoped names, or NULL */
 };
 
-static int by_name(const void *a, const void *b)
+static int compare_names(const void *a, const void *b)
 {
     const struct setting_def *const *x = a;
     const struct setting_def *const *y = b;
@@ -29,7 +29,7 @@ struct settings_table *settings_table_new(const struct setting_def *const *parts
         }
     }
     ASSERT(t->count > 0);
-    qsort(t->rows, t->count, sizeof *t->rows, by_name);
+    qsort(t->rows, t->count, sizeof *t->rows, compare_names);
     for (size_t i = 1; i < t->count; i++) {
         ASSERT(strcmp(t->rows[i - 1]->name, t->rows[i]->name) != 0);
     }
@@ -105,12 +105,13 @@ const struct setting_def *settings_table_resolve(const struct settings_table *ta
 
 enum { NEAREST_MAX_BYTES = 96 };
 
-static size_t least(size_t a, size_t b)
+static size_t min_size(size_t a, size_t b)
 {
     return a < b ? a : b;
 }
 
-/* Levenshtein's distance; a swap of neighbours counts one. Both names are within the limit. */
+/* Returns the Levenshtein distance, counting a swap of adjacent characters as one edit. Neither
+ * name may be longer than NEAREST_MAX_BYTES. */
 static size_t edit_distance(const char *a, size_t a_size, const char *b, size_t b_size)
 {
     size_t rows[3][NEAREST_MAX_BYTES + 1];
@@ -125,9 +126,9 @@ static size_t edit_distance(const char *a, size_t a_size, const char *b, size_t 
         now[0] = i;
         for (size_t j = 1; j <= b_size; j++) {
             size_t change = last[j - 1] + (a[i - 1] != b[j - 1]);
-            now[j] = least(least(last[j], now[j - 1]) + 1, change);
+            now[j] = min_size(min_size(last[j], now[j - 1]) + 1, change);
             if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1]) {
-                now[j] = least(now[j], before[j - 2] + 1);
+                now[j] = min_size(now[j], before[j - 2] + 1);
             }
         }
         size_t *spare = before;
@@ -145,7 +146,7 @@ const char *settings_table_nearest(const struct settings_table *table, const cha
         return NULL;
     }
     const char *best = NULL;
-    size_t best_distance = size / 3 + 1; /* farther than a third is another word */
+    size_t best_distance = size / 3 + 1; /* at most a third of the name may differ */
     for (size_t i = 0; i < table->count; i++) {
         const char *other = table->rows[i]->name;
         size_t other_size = strlen(other);

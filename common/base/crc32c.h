@@ -1,4 +1,4 @@
-/* crc32c: Castagnoli CRC as Kafka's batches and snapshots use it. ISA-L does the work. */
+/* CRC-32C (Castagnoli), the checksum of Kafka's record batches and snapshots, computed by ISA-L. */
 #ifndef COMMON_BASE_CRC32C_H
 #define COMMON_BASE_CRC32C_H
 
@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 uint32_t crc32c(const void *data, size_t size);
-/* Continues `crc`, the result for the bytes before. */
+/* Extends `crc`, the checksum of the preceding bytes, over `data`. */
 uint32_t crc32c_extend(uint32_t crc, const void *data, size_t size);
 
 #endif

@@ -1,10 +1,10 @@
-/* err: one table of errors that rooms return to each other, and the text that goes with one.
+/* Internal error codes and error messages.
  *
- * Errors of the Kafka protocol are another vocabulary (common/wire/kafka_error.h): rooms that
- * speak to clients map one to the other where they answer.
+ * Kafka's protocol error codes are separate (common/wire/kafka_error.h). Request handlers translate
+ * between the two.
  *
- * Text is set where the error happens and wrapped outward, so that it reads from the outside in:
- * "open log orders-3: read segment 00000000000000012000.log: Input/output error". */
+ * The code that detects an error sets the message, and each caller prepends its context: "open log
+ * orders-3: read segment 00000000000000012000.log: Input/output error". */
 #ifndef COMMON_BASE_ERR_H
 #define COMMON_BASE_ERR_H
 
@@ -12,7 +12,7 @@
     X(ERR_NONE, "no error")                                                                        \
     X(ERR_INVALID, "invalid input")                                                                \
     X(ERR_CORRUPT, "corrupt data")                                                                 \
-    X(ERR_TRUNCATED, "input ends too early")                                                       \
+    X(ERR_TRUNCATED, "unexpected end of input")                                                    \
     X(ERR_TOO_LARGE, "larger than allowed")                                                        \
     X(ERR_UNSUPPORTED, "not supported")                                                            \
     X(ERR_NOT_FOUND, "not found")                                                                  \
@@ -40,19 +40,19 @@ enum err {
         ERR_COUNT
 };
 
-/* The table's words for `e`. Static; never NULL. */
+/* Returns a static description of `e`, never NULL. */
 const char *err_name(enum err e);
 
-/* Maps errno (positive) to the table; what has no row becomes ERR_IO. */
+/* Converts a positive errno value. Values without an equivalent become ERR_IO. */
 enum err err_from_errno(int errnum);
 
 struct err_text {
     char text[512];
 };
 
-/* Replaces the text. Over-long text is cut. `t` may be NULL (no-op). */
+/* Sets the message, truncating it if necessary. Does nothing if `t` is NULL. */
 void err_set(struct err_text *t, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
-/* Puts "FORMATTED: " before the present text. `t` may be NULL (no-op). */
+/* Prepends the formatted context and ": " to the message. Does nothing if `t` is NULL. */
 void err_wrap(struct err_text *t, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
 #endif

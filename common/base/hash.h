@@ -1,5 +1,4 @@
-/* uthash with a hash function that compiles without warnings (its own default falls through its
- * cases). */
+/* Includes uthash with the FNV hash, because its default hash causes fall-through warnings. */
 #ifndef COMMON_BASE_HASH_H
 #define COMMON_BASE_HASH_H
 

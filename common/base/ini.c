@@ -1,9 +1,9 @@
-/* The happy path: inih asks next_line for a line, splits it and calls on_pair; on_pair keeps the
- * pair as pending, since indented lines may follow, and hands over the one before it.
+/* Happy path: inih reads each line through next_line and calls on_pair. An entry stays pending
+ * until the next key, because indented continuation lines may follow it.
  *
- * Failure modes: next_line refuses what inih 55 would bend and then reports the end of input, so
- * inih stops; inih itself goes on after a line without '=' and returns that line's number, which
- * wins when it comes before a later complaint. */
+ * Failure modes: next_line rejects lines that inih 55 would silently misread, and stops inih by
+ * reporting the end of input. inih itself continues after a line without '=' and returns its
+ * number. The error on the earliest line is reported. */
 #include "common/base/ini.h"
 
 #include <ini.h>
@@ -15,12 +15,12 @@
 
 enum { LINE_MAX_BYTES = 199 };
 
-struct reading {
+struct ini_reader {
     const char *file;
     const char *at;
     const char *end;
     int line;
-    bool indented; /* the line handed out last */
+    bool indented; /* the current line starts with whitespace */
     const struct ini_visitor *visitor;
     struct err_text *text;
     enum err error;
@@ -32,48 +32,48 @@ struct reading {
     struct bytes value;
 };
 
-static void refuse(struct reading *r, const char *what)
+static void reject_line(struct ini_reader *r, const char *problem)
 {
     if (r->error == ERR_NONE) {
         r->error = ERR_INVALID;
         r->error_line = r->line;
-        err_set(r->text, "%s:%d: %s", r->file, r->line, what);
+        err_set(r->text, "%s:%d: %s", r->file, r->line, problem);
     }
 }
 
-static bool blank(char c)
+static bool is_space(char c)
 {
     return c == ' ' || (c >= '\t' && c <= '\r');
 }
 
-static void store(struct bytes *to, const char *s)
+static void set_string(struct bytes *to, const char *s)
 {
     to->size = 0;
     bytes_append(to, s, strlen(s) + 1);
 }
 
-/* What inih would take for a comment behind a value. */
-static bool holds_inline_comment(const char *line, size_t size)
+/* Returns true if inih would treat the end of the line as an inline comment. */
+static bool has_inline_comment(const char *line, size_t size)
 {
     for (size_t i = 1; i < size; i++) {
-        if (line[i] == ';' && blank(line[i - 1])) {
+        if (line[i] == ';' && is_space(line[i - 1])) {
             return true;
         }
     }
     return false;
 }
 
-static bool line_is_sound(struct reading *r, const char *line, size_t size)
+static bool validate_line(struct ini_reader *r, const char *line, size_t size)
 {
     if (memchr(line, '\0', size) != NULL) {
-        refuse(r, "the line holds a NUL byte: a settings file is plain text");
+        reject_line(r, "the line contains a NUL byte: a settings file must be plain text");
         return false;
     }
-    while (size > 0 && blank(line[size - 1])) {
+    while (size > 0 && is_space(line[size - 1])) {
         size--;
     }
     size_t start = 0;
-    while (start < size && blank(line[start])) {
+    while (start < size && is_space(line[start])) {
         start++;
     }
     r->indented = start > 0;
@@ -82,23 +82,23 @@ static bool line_is_sound(struct reading *r, const char *line, size_t size)
     }
     if (line[start] == '[') {
         if (r->indented || line[size - 1] != ']') {
-            refuse(r, "a section is [NAME] alone on its line, from the first column");
+            reject_line(r, "a section header must be [NAME] on its own line, without indentation");
             return false;
         }
         return true;
     }
-    if (holds_inline_comment(line, size)) {
-        refuse(r, "\" ;\" would cut the value here: put a comment on its own line, or give the "
-                  "value with --set");
+    if (has_inline_comment(line, size)) {
+        reject_line(r, "\" ;\" would truncate the value: put a comment on its own line, or give "
+                       "the value with --set");
         return false;
     }
     return true;
 }
 
-/* inih's reader: the next line without its newline, NULL at the end. */
+/* The read callback for inih. Returns the next line without its newline, or NULL at the end. */
 static char *next_line(char *to, int capacity, void *ctx)
 {
-    struct reading *r = ctx;
+    struct ini_reader *r = ctx;
     if (r->error != ERR_NONE || r->at == r->end) {
         return NULL;
     }
@@ -113,11 +113,11 @@ static char *next_line(char *to, int capacity, void *ctx)
     size_t size = (size_t)(stop - line);
     ASSERT(capacity > LINE_MAX_BYTES);
     if (size > LINE_MAX_BYTES) {
-        refuse(r, "the line is longer than 199 bytes: put further items of a list on indented "
-                  "lines below, or give the value with --set");
+        reject_line(r, "the line is longer than 199 bytes: put further items of a list on indented "
+                       "lines below, or give the value with --set");
         return NULL;
     }
-    if (!line_is_sound(r, line, size)) {
+    if (!validate_line(r, line, size)) {
         return NULL;
     }
     memcpy(to, line, size);
@@ -125,7 +125,7 @@ static char *next_line(char *to, int capacity, void *ctx)
     return to;
 }
 
-static void hand_over(struct reading *r)
+static void emit_pending_entry(struct ini_reader *r)
 {
     if (!r->pending || r->error != ERR_NONE) {
         return;
@@ -142,17 +142,18 @@ static void hand_over(struct reading *r)
     r->error_line = r->pending_line;
 }
 
-static void join(struct reading *r, const char *more)
+static void append_list_items(struct ini_reader *r, const char *more)
 {
     const char *key = (const char *)r->key.data;
     if (!r->pending) {
-        refuse(r, "an indented line continues a list, but no key stands above it: start the line "
-                  "in the first column");
+        reject_line(r, "an indented line continues a list, but no key precedes it: start the line "
+                       "in the first column");
         return;
     }
     if (!r->visitor->is_list(r->visitor->ctx, key)) {
-        refuse(r, "an indented line continues a list, but the key above it is not a list: start "
-                  "the line in the first column");
+        reject_line(r,
+                    "an indented line continues a list, but the key above it is not a list: start "
+                    "the line in the first column");
         return;
     }
     ASSERT(r->value.size > 0 && r->value.data[r->value.size - 1] == '\0');
@@ -163,28 +164,28 @@ static void join(struct reading *r, const char *more)
     bytes_append(&r->value, more, strlen(more) + 1);
 }
 
-/* inih's handler. Returns 0 to have the line counted as wrong. */
+/* The key-value callback for inih. Returning 0 marks the line as an error. */
 static int on_pair(void *ctx, const char *section, const char *key, const char *value)
 {
-    struct reading *r = ctx;
+    struct ini_reader *r = ctx;
     if (r->error != ERR_NONE) {
         return 0;
     }
     if (r->indented) {
-        join(r, value); /* inih cuts the remembered key at 49 bytes: ours is whole */
+        append_list_items(r, value); /* `key` is not used because inih truncates it to 49 bytes */
         return r->error == ERR_NONE;
     }
-    hand_over(r);
+    emit_pending_entry(r);
     if (r->error != ERR_NONE) {
         return 0;
     }
     if (key[0] == '\0') {
-        refuse(r, "nothing stands before the '=': write KEY = VALUE");
+        reject_line(r, "missing key before the '=': write KEY = VALUE");
         return 0;
     }
-    store(&r->section, section);
-    store(&r->key, key);
-    store(&r->value, value);
+    set_string(&r->section, section);
+    set_string(&r->key, key);
+    set_string(&r->value, value);
     r->pending = true;
     r->pending_line = r->line;
     return 1;
@@ -194,20 +195,20 @@ enum err ini_read(const char *file, const char *data, size_t size,
                   const struct ini_visitor *visitor, struct err_text *text)
 {
     ASSERT(visitor->is_list != NULL && visitor->entry != NULL);
-    struct reading r = {
+    struct ini_reader r = {
         .file = file,
         .at = data,
         .end = size > 0 ? data + size : data,
         .visitor = visitor,
         .text = text,
     };
-    int wrong_line = ini_parse_stream(next_line, &r, on_pair, &r);
-    if (wrong_line > 0 && (r.error == ERR_NONE || wrong_line < r.error_line)) {
+    int error_line = ini_parse_stream(next_line, &r, on_pair, &r);
+    if (error_line > 0 && (r.error == ERR_NONE || error_line < r.error_line)) {
         r.error = ERR_NONE;
-        r.line = wrong_line;
-        refuse(&r, "expected KEY = VALUE, [SECTION] or a comment that starts with #");
+        r.line = error_line;
+        reject_line(&r, "expected KEY = VALUE, [SECTION] or a comment that starts with #");
     }
-    hand_over(&r);
+    emit_pending_entry(&r);
     bytes_free(&r.section);
     bytes_free(&r.key);
     bytes_free(&r.value);

@@ -1,9 +1,9 @@
-/* ini: KEY = VALUE lines grouped by [sections], read through inih with line numbers kept.
+/* An INI parser, based on inih, that reports line numbers.
  *
- * Lines start in the first column. Comments (# or ;) stand on lines of their own. An indented line
- * gives further items of the list key above it; the items are joined with a comma. Sections only
- * group. A line may hold up to 199 bytes. Whatever inih 55 would bend silently (longer lines, text
- * after " ;", an indented line under a key that is no list) is an error that says where. */
+ * A KEY = VALUE line starts in the first column. Comments (# or ;) need a line of their own. An
+ * indented line adds items to the list above it; the items are joined with commas. Sections only
+ * group keys visually. Input that inih 55 would silently misread is an error: a line over 199
+ * bytes, text after " ;", or an indented line below a key that is not a list. */
 #ifndef COMMON_BASE_INI_H
 #define COMMON_BASE_INI_H
 
@@ -12,11 +12,11 @@
 
 #include "common/base/err.h"
 
-/* One key with its whole value; strings live until the call returns. */
+/* A key and its complete value. The strings are valid only during the callback. */
 struct ini_entry {
     const char *file;
-    int line;            /* where the key stands, from 1 */
-    const char *section; /* "" before the first; at most 49 bytes, as inih cuts it */
+    int line;            /* line number of the key, starting at 1 */
+    const char *section; /* "" outside any section; inih truncates it to 49 bytes */
     const char *key;
     const char *value;
 };
@@ -24,13 +24,13 @@ struct ini_entry {
 struct ini_visitor {
     /* Whether indented lines may follow `key`. */
     bool (*is_list)(void *ctx, const char *key);
-    /* An error ends the reading. Its text must name file and line itself. */
+    /* Receives each entry. An error stops parsing; its message must include the file and line. */
     enum err (*entry)(void *ctx, const struct ini_entry *entry, struct err_text *text);
     void *ctx;
 };
 
-/* Visits the entries of a file's text in order. `file` is the name used in messages.
- * ERR_INVALID with text "FILE:LINE: what is wrong: what to do", or the visitor's error. */
+/* Passes the entries in `data` to the visitor in order. `file` is used only in messages. Returns
+ * the visitor's error, or ERR_INVALID with the message "FILE:LINE: problem: remedy". */
 enum err ini_read(const char *file, const char *data, size_t size,
                   const struct ini_visitor *visitor, struct err_text *text);
 

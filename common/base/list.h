@@ -1,4 +1,5 @@
-/* list: an intrusive doubly linked ring. The head is a node too; a node alone points at itself. */
+/* An intrusive, circular, doubly linked list with a sentinel head. An unlinked node points to
+ * itself. */
 #ifndef COMMON_BASE_LIST_H
 #define COMMON_BASE_LIST_H
 
@@ -22,7 +23,7 @@ static inline bool list_empty(const struct list *l)
     return l->next == l;
 }
 
-/* Before `l`: at the end of the ring when `l` is the head. */
+/* Inserts `node` before `l`, which appends it if `l` is the list head. */
 static inline void list_push(struct list *l, struct list *node)
 {
     node->prev = l->prev;
@@ -39,7 +40,7 @@ static inline void list_remove(struct list *node)
     list_init(node);
 }
 
-/* First node, unlinked; NULL when empty. */
+/* Removes and returns the first node, or returns NULL if the list is empty. */
 static inline struct list *list_pop(struct list *l)
 {
     if (list_empty(l)) {
@@ -63,7 +64,7 @@ static inline void list_splice(struct list *to, struct list *from)
     list_init(from);
 }
 
-/* `node` may be removed in the body. */
+/* Iterates over a list. The loop body may remove the current node. */
 #define LIST_FOREACH(node, head)                                                                   \
     for (struct list *node = (head)->next, *node##_next = node->next; node != (head);              \
          node = node##_next, node##_next = node->next)

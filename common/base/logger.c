@@ -13,7 +13,7 @@ static bool is_unsafe(uint32_t code)
            (code >= 0x2066 && code <= 0x2069) || code == UTF8_MALFORMED;
 }
 
-/* Log lines quote strings that clients choose. */
+/* Replaces unsafe characters with '?', because log lines quote client-supplied strings. */
 static void sanitize(char *line)
 {
     char *out = line;

@@ -1,7 +1,7 @@
-/* trace: what the program says of itself, line by line, to a sink handed in from above.
+/* Application logging. Each formatted line is passed to a sink that the caller provides.
  *
- * (The prefix is trace_ because log_ means a partition's log.) A line names its object, says what
- * and why. Never called with secrets, keys or values of records. Core thread only. */
+ * A message names the affected object, what happened and why. It must never contain secrets or
+ * record keys and values. Use the logger only on the event-loop thread. */
 #ifndef COMMON_BASE_LOGGER_H
 #define COMMON_BASE_LOGGER_H
 
@@ -10,12 +10,13 @@
 enum trace_level { TRACE_ERROR, TRACE_WARN, TRACE_INFO, TRACE_DEBUG };
 
 struct trace {
-    enum trace_level level; /* lines above it are not formatted */
+    enum trace_level level; /* more verbose messages are discarded */
     void (*sink)(void *ctx, enum trace_level level, const char *line);
     void *ctx;
 };
 
-/* `t` may be NULL (no-op). Lines over 1 KiB are cut. Control characters become '?'. */
+/* Logs one line, truncated to 1 KiB, with control characters replaced by '?'. Does nothing if `t`
+ * is NULL. */
 void trace_line(const struct trace *t, enum trace_level level, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 

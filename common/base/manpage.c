@@ -1,8 +1,8 @@
 #include "common/base/manpage.h"
 
-/* What roff would take for its own: a backslash anywhere, a dot or quote at the start of a line. A
- * hyphen as it is typed is \-. */
-static void put(struct bytes *to, const char *text)
+/* Appends one line, escaping the characters that are special to roff: backslashes, hyphens, and a
+ * leading dot or quote. */
+static void append_escaped(struct bytes *to, const char *text)
 {
     if (text[0] == '.' || text[0] == '\'') {
         bytes_printf(to, "\\&");
@@ -22,34 +22,34 @@ static void put(struct bytes *to, const char *text)
 }
 
 void man_begin(struct bytes *to, const char *name, int section, const char *version,
-               const char *what)
+               const char *summary)
 {
     bytes_printf(to, ".TH %s %d \"\" \"Barnabas %s\"\n.SH NAME\n", name, section, version);
     bytes_printf(to, "%s \\- ", name);
-    put(to, what);
+    append_escaped(to, summary);
 }
 
 void man_heading(struct bytes *to, const char *title)
 {
     bytes_printf(to, ".SH ");
-    put(to, title);
+    append_escaped(to, title);
 }
 
 void man_text(struct bytes *to, const char *text)
 {
     bytes_printf(to, ".PP\n");
-    put(to, text);
+    append_escaped(to, text);
 }
 
 void man_term(struct bytes *to, const char *term, const char *text)
 {
     bytes_printf(to, ".TP\n.B ");
-    put(to, term);
-    put(to, text);
+    append_escaped(to, term);
+    append_escaped(to, text);
 }
 
 void man_command(struct bytes *to, const char *line)
 {
     bytes_printf(to, ".br\n.B ");
-    put(to, line);
+    append_escaped(to, line);
 }

@@ -1,19 +1,19 @@
-/* man: a manual page (roff, the man macros) made from the tables that also make --help, so that
- * the two cannot differ. */
+/* Writes manual pages in roff format. The programs generate their manual pages and --help from the
+ * same tables, so the two always agree. */
 #ifndef COMMON_BASE_MANPAGE_H
 #define COMMON_BASE_MANPAGE_H
 
 #include "common/base/buf.h"
 
-/* "barnabas", 1, "0.1.0", "watch a cluster ..." */
+/* Writes the title and the NAME section. `summary` is a one-line description of the program. */
 void man_begin(struct bytes *to, const char *name, int section, const char *version,
-               const char *what);
+               const char *summary);
 void man_heading(struct bytes *to, const char *title);
-/* A paragraph. Every text is shown as it is, whatever it holds. */
+/* Writes a paragraph. The text is escaped, so it may contain any character. */
 void man_text(struct bytes *to, const char *text);
-/* A term and, indented below it, what it means. */
+/* Writes a term with an indented definition below it. */
 void man_term(struct bytes *to, const char *term, const char *text);
-/* A line that is typed. */
+/* Writes a command line in bold. */
 void man_command(struct bytes *to, const char *line);
 
 #endif

@@ -13,10 +13,10 @@ _Noreturn void base_assert_failed(const char *what, const char *file, int line,
     abort();
 }
 
-static void *checked(void *p, size_t size_bytes)
+static void *abort_if_null(void *p, size_t size_bytes)
 {
     if (p == NULL) {
-        fprintf(stderr, "barnabas: out of memory: %zu bytes refused\n", size_bytes);
+        fprintf(stderr, "barnabas: out of memory: cannot allocate %zu bytes\n", size_bytes);
         abort();
     }
     return p;
@@ -24,22 +24,23 @@ static void *checked(void *p, size_t size_bytes)
 
 void *mem_alloc(size_t size_bytes)
 {
-    return checked(malloc(size_bytes ? size_bytes : 1), size_bytes);
+    return abort_if_null(malloc(size_bytes ? size_bytes : 1), size_bytes);
 }
 
 void *mem_zalloc(size_t size_bytes)
 {
-    return checked(calloc(1, size_bytes ? size_bytes : 1), size_bytes);
+    return abort_if_null(calloc(1, size_bytes ? size_bytes : 1), size_bytes);
 }
 
 void *mem_array(size_t count, size_t size_bytes)
 {
-    return checked(calloc(count ? count : 1, size_bytes ? size_bytes : 1), count * size_bytes);
+    return abort_if_null(calloc(count ? count : 1, size_bytes ? size_bytes : 1),
+                         count * size_bytes);
 }
 
 void *mem_realloc(void *p, size_t size_bytes)
 {
-    return checked(realloc(p, size_bytes ? size_bytes : 1), size_bytes);
+    return abort_if_null(realloc(p, size_bytes ? size_bytes : 1), size_bytes);
 }
 
 char *mem_strdup(const char *s)
@@ -68,8 +69,8 @@ void *mem_grow(void *items, size_t count, size_t *capacity, size_t item_bytes)
     if (count < *capacity) {
         return items;
     }
-    size_t wanted = *capacity ? *capacity * 2 : 4;
-    ASSERT(wanted <= SIZE_MAX / item_bytes);
-    *capacity = wanted;
-    return mem_realloc(items, wanted * item_bytes);
+    size_t new_capacity = *capacity ? *capacity * 2 : 4;
+    ASSERT(new_capacity <= SIZE_MAX / item_bytes);
+    *capacity = new_capacity;
+    return mem_realloc(items, new_capacity * item_bytes);
 }

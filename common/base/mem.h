@@ -1,8 +1,7 @@
-/* mem: allocation that does not return NULL.
+/* Allocation functions that abort the process instead of returning NULL.
  *
- * A request for memory that the system refuses ends the process: sizes that come from
- * outside are bounded before they get here, so a refusal means the machine is out of memory
- * and no answer we could still give would be better. */
+ * Callers bound all sizes that come from external input, so a failure means that the machine is out
+ * of memory. */
 #ifndef COMMON_BASE_MEM_H
 #define COMMON_BASE_MEM_H
 
@@ -11,14 +10,14 @@
 
 void *mem_alloc(size_t size_bytes);
 void *mem_zalloc(size_t size_bytes);
-/* Checks count * size for overflow. Zeroed. */
+/* Allocates a zeroed array, checking count * size_bytes for overflow. */
 void *mem_array(size_t count, size_t size_bytes);
 void *mem_realloc(void *p, size_t size_bytes);
 char *mem_strdup(const char *s);
 void *mem_dup(const void *p, size_t size_bytes);
 void mem_free(void *p);
 
-/* Grows a vector: makes room for `count + 1` items, doubling `*capacity`. */
+/* Ensures capacity for `count + 1` items by doubling `*capacity`. The array may move. */
 void *mem_grow(void *items, size_t count, size_t *capacity, size_t item_bytes);
 
 #define MEM_PUSH(items, count, capacity)                                                           \

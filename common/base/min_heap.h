@@ -1,4 +1,5 @@
-/* heap: an intrusive binary min-heap by an int64 key, ties in order of insertion. */
+/* An intrusive binary min-heap with int64 keys. Nodes with equal keys keep their insertion
+ * order. */
 #ifndef COMMON_BASE_MIN_HEAP_H
 #define COMMON_BASE_MIN_HEAP_H
 
@@ -8,7 +9,7 @@
 
 struct heap_node {
     int64_t key;
-    uint64_t order; /* set by heap_push */
+    uint64_t order; /* insertion sequence number, which breaks ties */
     size_t slot;    /* position + 1; 0 when not in a heap */
 };
 
@@ -24,13 +25,13 @@ static inline bool heap_node_linked(const struct heap_node *n)
     return n->slot != 0;
 }
 
-/* `n` must not be linked. */
+/* Inserts `n`, which must not be in a heap. */
 void heap_push(struct heap *h, struct heap_node *n, int64_t key);
-/* NULL when empty; the node stays. */
+/* Returns the smallest node without removing it, or NULL if the heap is empty. */
 struct heap_node *heap_first(const struct heap *h);
-/* `n` must be linked in `h`. */
+/* Removes `n`, which must be in `h`. */
 void heap_remove(struct heap *h, struct heap_node *n);
-/* Frees the array; nodes are the callers'. */
+/* Frees the storage of an empty heap. The caller owns the nodes. */
 void heap_free(struct heap *h);
 
 #endif

@@ -1,4 +1,4 @@
-/* rng: xoshiro256** from a seed, for simulations and for spreading; not for secrets. */
+/* A seeded xoshiro256** generator for simulation and jitter. It is not cryptographically secure. */
 #ifndef COMMON_BASE_RNG_H
 #define COMMON_BASE_RNG_H
 

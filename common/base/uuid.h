@@ -1,4 +1,4 @@
-/* uuid: Kafka's 16 raw bytes; text is URL-safe base64 without padding, 22 characters. */
+/* Kafka's Uuid: 16 bytes, displayed as 22 characters of URL-safe base64 without padding. */
 #ifndef COMMON_BASE_UUID_H
 #define COMMON_BASE_UUID_H
 
@@ -17,14 +17,14 @@ static inline struct uuid uuid_zero(void)
 }
 bool uuid_is_zero(const struct uuid *u);
 bool uuid_equal(const struct uuid *a, const struct uuid *b);
-/* Makes a version 4 uuid of 128 random bits. Kafka never lets the text begin with '-'; a caller
- * that needs that draws again when it does (KAFKA Uuid.randomUuid). */
+/* Builds a version 4 UUID from 128 random bits. Kafka's Uuid.randomUuid also avoids IDs whose text
+ * starts with '-'; a caller that needs this must retry with new bits. */
 struct uuid uuid_from_random(uint64_t high, uint64_t low);
-/* Kafka's reserved directory ids are numbers: 0 UNASSIGNED, 1 LOST, 2 MIGRATING (KIP-858). */
+/* Returns the UUID whose high 64 bits are zero, as in Kafka's reserved directory IDs (KIP-858). */
 struct uuid uuid_from_number(uint64_t low);
 /* Writes 22 characters and a NUL. Returns `text`. */
 const char *uuid_format(const struct uuid *u, char text[UUID_TEXT_BYTES]);
-/* False when `text` is not 22 characters of the alphabet. */
+/* Returns false unless `text` is exactly 22 characters of URL-safe base64. */
 bool uuid_parse(const char *text, struct uuid *out);
 
 #endif

@@ -2,5 +2,5 @@ module(client
   SOURCES bootstrap.c cluster.c conn.c connection_pool.c discovery.c handshake.c
   USES wire base)
 
-# Who has a password to show links this too.
+# The SASL mechanisms are a separate module, so that the client itself does not depend on OpenSSL.
 module(sasl_client SOURCES sasl_client.c scram.c USES base LINKS PkgConfig::OPENSSL)

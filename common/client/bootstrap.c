@@ -1,4 +1,4 @@
-/* HOST:PORT, and lists of them into links. */
+/* Parses HOST:PORT addresses and the list of bootstrap servers. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,9 +19,9 @@ static bool parse_port(const char *s, uint16_t *port)
     return *end == '\0' && n > 0 && n <= UINT16_MAX;
 }
 
-/* Cuts `s` into its host and what stands behind it ("" or ":PORT"); NULL when it has no such form.
- */
-static const char *cut_host(char *s, const char **host, char *rest, size_t rest_bytes)
+/* Splits `s` in place into the host and a suffix ("" or ":PORT"). Returns the suffix, or NULL if
+ * the address is malformed. */
+static const char *split_host(char *s, const char **host, char *rest, size_t rest_bytes)
 {
     char *end = NULL;
     if (*s == '[') {
@@ -47,9 +47,9 @@ static const char *cut_host(char *s, const char **host, char *rest, size_t rest_
     return rest;
 }
 
-static enum err bad(const char *what, struct err_text *text)
+static enum err invalid_address(const char *problem, struct err_text *text)
 {
-    err_set(text, "%s", what);
+    err_set(text, "%s", problem);
     return ERR_INVALID;
 }
 
@@ -59,22 +59,22 @@ enum err client_address_parse(const char *s, struct client_address *out, struct 
     char rest[16];
     const char *host = NULL;
     if (*s == '\0') {
-        return bad("it is empty; HOST:PORT is expected", text);
+        return invalid_address("the address is empty; expected HOST:PORT", text);
     }
     if (strlen(s) >= CLIENT_HOST_BYTES) {
-        return bad("it is too long", text);
+        return invalid_address("the address is too long", text);
     }
     memcpy(copy, s, strlen(s) + 1);
-    const char *behind = cut_host(copy, &host, rest, sizeof rest);
-    if (behind == NULL) {
-        return bad("HOST:PORT is expected, an IPv6 address in brackets", text);
+    const char *suffix = split_host(copy, &host, rest, sizeof rest);
+    if (suffix == NULL) {
+        return invalid_address("expected HOST:PORT, with an IPv6 address in brackets", text);
     }
     if (*host == '\0') {
-        return bad("there is no host before the port", text);
+        return invalid_address("there is no host before the port", text);
     }
     out->port = 0;
-    if (*behind != '\0' && (*behind != ':' || !parse_port(behind + 1, &out->port))) {
-        return bad("the port must be a number from 1 to 65535", text);
+    if (*suffix != '\0' && (*suffix != ':' || !parse_port(suffix + 1, &out->port))) {
+        return invalid_address("the port must be a number from 1 to 65535", text);
     }
     memcpy(out->host, host, strlen(host) + 1);
     return ERR_NONE;

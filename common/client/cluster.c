@@ -1,12 +1,12 @@
-/* Requests on their way to a broker.
+/* Routes requests to brokers.
  *
- * Happy path: cluster_send puts an ask into `waiting`; the next tick finds its broker's link
- * (discovery.c), dials it when it is idle (connection_pool.c), and hands the request to the connection once that
- * is ready; the answer tells `done` and the ask is gone.
+ * Happy path: cluster_send adds the request to `waiting`. The next tick finds the target broker
+ * (discovery.c), connects if necessary (connection_pool.c), and sends the request once the
+ * connection is ready. The response is passed to `done`.
  *
- * Failure modes: an ask fails where it waits (out of time, its link or lookup failed, no common
- * version): it moves to `failed` and is told at the end of the tick, when no list is being walked.
- * What fails on a connection is told by the connection. */
+ * Failure modes: a waiting request fails on a timeout, a failed connection or lookup, or the lack
+ * of a common API version. It moves to `failed` and is completed at the end of the tick, when no
+ * list is being iterated. Once a request is sent, its connection reports any failure. */
 #include "common/client/cluster.h"
 
 #include <inttypes.h>
@@ -48,22 +48,22 @@ enum err cluster_new(const char *bootstrap, const struct cluster_options *option
     return ERR_NONE;
 }
 
-static void ask_free(struct ask *ask)
+static void pending_free(struct pending_request *pending)
 {
-    ASSERT(!heap_node_linked(&ask->due));
-    mem_free(ask->why);
-    mem_free(ask);
+    ASSERT(!heap_node_linked(&pending->due));
+    mem_free(pending->why);
+    mem_free(pending);
 }
 
-static void free_asks(struct cluster *c, struct list *asks)
+static void free_requests(struct cluster *c, struct list *requests)
 {
     struct list *node;
-    while ((node = list_pop(asks)) != NULL) {
-        struct ask *ask = CONTAINER_OF(node, struct ask, node);
-        if (heap_node_linked(&ask->due)) {
-            heap_remove(&c->due, &ask->due);
+    while ((node = list_pop(requests)) != NULL) {
+        struct pending_request *pending = CONTAINER_OF(node, struct pending_request, node);
+        if (heap_node_linked(&pending->due)) {
+            heap_remove(&c->due, &pending->due);
         }
-        ask_free(ask);
+        pending_free(pending);
     }
 }
 
@@ -72,39 +72,37 @@ void cluster_free(struct cluster *c)
     if (c == NULL) {
         return;
     }
-    lookup_free(c);
+    discovery_free(c);
     LIST_FOREACH(node, &c->links) {
         link_free(CONTAINER_OF(node, struct cluster_link, node));
     }
-    free_asks(c, &c->waiting);
-    free_asks(c, &c->sent);
-    free_asks(c, &c->failed);
+    free_requests(c, &c->waiting);
+    free_requests(c, &c->sent);
+    free_requests(c, &c->failed);
     heap_free(&c->due);
     mem_free(c->id);
     mem_free(c->client_id);
     mem_free(c);
 }
 
-/* ---- asks ---------------------------------------------------------------------------------- */
-
-void ask_new(struct cluster *c, struct cluster_target target, const struct client_request *request,
-             int64_t now_ms)
+void pending_new(struct cluster *c, struct cluster_target target,
+                 const struct client_request *request, int64_t now_ms)
 {
     ASSERT(request->timeout_ms > 0 && request->done != NULL);
     ASSERT(request->body != NULL || request->make != NULL);
-    struct ask *ask = mem_zalloc(sizeof *ask);
-    ask->cluster = c;
-    ask->request = *request;
-    ask->kind = target.kind;
-    ask->broker_id = target.broker_id;
-    ask->deadline_ms = now_ms + request->timeout_ms;
-    ask->lookups_seen = c->lookups;
+    struct pending_request *pending = mem_zalloc(sizeof *pending);
+    pending->cluster = c;
+    pending->request = *request;
+    pending->kind = target.kind;
+    pending->broker_id = target.broker_id;
+    pending->deadline_ms = now_ms + request->timeout_ms;
+    pending->lookups_seen = c->lookups;
     if (target.kind == CLUSTER_COORDINATOR) {
         ASSERT(target.group != NULL);
-        ask->coordinator = lookup_group(c, target.group);
+        pending->coordinator = discovery_get_coordinator(c, target.group);
     }
-    list_push(&c->waiting, &ask->node);
-    heap_push(&c->due, &ask->due, ask->deadline_ms);
+    list_push(&c->waiting, &pending->node);
+    heap_push(&c->due, &pending->due, pending->deadline_ms);
     c->dirty = true;
 }
 
@@ -112,127 +110,128 @@ void cluster_send(struct cluster *c, struct cluster_target target,
                   const struct client_request *request, int64_t now_ms)
 {
     ASSERT(wire_api_of(request->api_key) != NULL);
-    ask_new(c, target, request, now_ms);
+    pending_new(c, target, request, now_ms);
 }
 
-static void ask_unqueue(struct ask *ask)
+static void pending_unqueue(struct pending_request *pending)
 {
-    ASSERT(heap_node_linked(&ask->due));
-    heap_remove(&ask->cluster->due, &ask->due);
-    list_remove(&ask->node);
-    ask->link = NULL;
+    ASSERT(heap_node_linked(&pending->due));
+    heap_remove(&pending->cluster->due, &pending->due);
+    list_remove(&pending->node);
+    pending->link = NULL;
 }
 
-void ask_fail(struct ask *ask, enum err error, int16_t kafka_error, const char *why)
+void pending_fail(struct pending_request *pending, enum err error, int16_t kafka_error,
+                  const char *why)
 {
     ASSERT(error != ERR_NONE);
-    ask_unqueue(ask);
-    ask->error = error;
-    ask->kafka_error = kafka_error;
-    ask->why = mem_strdup(why);
-    list_push(&ask->cluster->failed, &ask->node);
+    pending_unqueue(pending);
+    pending->error = error;
+    pending->kafka_error = kafka_error;
+    pending->why = mem_strdup(why);
+    list_push(&pending->cluster->failed, &pending->node);
 }
 
-/* Only waiting requests reach `failed` (ask_unqueue asserts it), so none of them was sent. */
-static void tell_failed(struct cluster *c)
+/* Only waiting requests reach `failed` (pending_unqueue asserts it), so none of them was sent. */
+static void complete_failed(struct cluster *c)
 {
     struct list *node;
     while ((node = list_pop(&c->failed)) != NULL) {
-        struct ask *ask = CONTAINER_OF(node, struct ask, node);
-        struct client_answer answer = {.error = ask->error,
-                                       .why = ask->why,
+        struct pending_request *pending = CONTAINER_OF(node, struct pending_request, node);
+        struct client_answer result = {.error = pending->error,
+                                       .why = pending->why,
                                        .not_sent = true,
-                                       .kafka_error = ask->kafka_error};
-        ask->request.done(ask->request.ctx, &answer);
-        ask_free(ask);
+                                       .kafka_error = pending->kafka_error};
+        pending->request.done(pending->request.ctx, &result);
+        pending_free(pending);
     }
 }
 
-static void ask_answered(void *ctx, const struct client_answer *answer)
+static void pending_on_response(void *ctx, const struct client_answer *result)
 {
-    struct ask *ask = ctx;
-    list_remove(&ask->node);
-    if (answer->response != NULL) {
-        lookup_learn(ask->cluster, ask->request.api_key, answer->response);
+    struct pending_request *pending = ctx;
+    list_remove(&pending->node);
+    if (result->response != NULL) {
+        discovery_apply_response(pending->cluster, pending->request.api_key, result->response);
     }
-    ask->request.done(ask->request.ctx, answer);
-    ask_free(ask);
+    pending->request.done(pending->request.ctx, result);
+    pending_free(pending);
 }
 
-static const void *ask_make(void *ctx, int16_t version)
+static const void *pending_build_body(void *ctx, int16_t version)
 {
-    struct ask *ask = ctx;
-    return ask->request.make(ask->request.ctx, version);
+    struct pending_request *pending = ctx;
+    return pending->request.make(pending->request.ctx, version);
 }
 
-static void ask_dispatch(struct ask *ask, struct cluster_link *link, int64_t now_ms)
+static void pending_dispatch(struct pending_request *pending, struct cluster_link *link,
+                             int64_t now_ms)
 {
-    struct client_request r = ask->request;
-    r.done = ask_answered;
-    r.ctx = ask;
-    r.make = ask->request.make != NULL ? ask_make : NULL;
-    r.timeout_ms = ask->deadline_ms - now_ms;
+    struct client_request r = pending->request;
+    r.done = pending_on_response;
+    r.ctx = pending;
+    r.make = pending->request.make != NULL ? pending_build_body : NULL;
+    r.timeout_ms = pending->deadline_ms - now_ms;
     ASSERT(r.timeout_ms > 0 && link->state == LINK_READY);
     struct err_text why;
     enum err e = client_conn_send(link->conn, &r, now_ms, &why);
     if (e != ERR_NONE) {
-        ask_fail(ask, e, 0, why.text);
+        pending_fail(pending, e, 0, why.text);
         return;
     }
-    ask_unqueue(ask);
-    list_push(&ask->cluster->sent, &ask->node);
+    pending_unqueue(pending);
+    list_push(&pending->cluster->sent, &pending->node);
 }
 
-/* One step forward, as far as it can go now. */
-static void ask_step(struct ask *ask, int64_t now_ms)
+/* Sends a waiting request if its connection is ready, or else starts the lookup or connection that
+ * it needs. */
+static void pending_step(struct pending_request *pending, int64_t now_ms)
 {
-    struct cluster_link *link = lookup_resolve(ask, now_ms);
+    struct cluster_link *link = discovery_resolve(pending, now_ms);
     if (link == NULL) {
-        /* It waits for a lookup or for any link. */
-        ask->link = NULL;
+        /* The request is waiting for a lookup, or for a connection to any broker. */
+        pending->link = NULL;
     } else if (link->state == LINK_READY) {
-        ask_dispatch(ask, link, now_ms);
+        pending_dispatch(pending, link, now_ms);
     } else {
-        ask->link = link;
-        link_want(link, now_ms);
+        pending->link = link;
+        link_ensure_connecting(link, now_ms);
     }
 }
 
-/* ---- time ---------------------------------------------------------------------------------- */
-
-static void ask_expire(struct ask *ask)
+static void pending_expire(struct pending_request *pending)
 {
-    const struct wire_api *api = wire_api_of(ask->request.api_key);
+    const struct wire_api *api = wire_api_of(pending->request.api_key);
     struct err_text why;
-    if (ask->link != NULL && ask->link->why.text[0] != '\0') {
-        err_set(&why, "%s", ask->link->why.text);
-    } else if (ask->link != NULL) {
-        err_set(&why, "%s: no connection within %" PRId64 " ms", ask->link->name,
-                ask->request.timeout_ms);
-    } else if (link_any_ready(ask->cluster) != NULL) {
-        err_set(&why, "where to send it was not learnt within %" PRId64 " ms",
-                ask->request.timeout_ms);
+    if (pending->link != NULL && pending->link->why.text[0] != '\0') {
+        err_set(&why, "%s", pending->link->why.text);
+    } else if (pending->link != NULL) {
+        err_set(&why, "%s: no connection within %" PRId64 " ms", pending->link->name,
+                pending->request.timeout_ms);
+    } else if (links_least_loaded(pending->cluster) != NULL) {
+        err_set(&why, "could not find the target broker within %" PRId64 " ms",
+                pending->request.timeout_ms);
     } else {
-        links_explain(ask->cluster, &why);
+        links_describe_errors(pending->cluster, &why);
     }
     err_wrap(&why, "%s", api->name);
-    ask_fail(ask, ERR_TIMEOUT, 0, why.text);
+    pending_fail(pending, ERR_TIMEOUT, 0, why.text);
 }
 
-static void walk_waiting(struct cluster *c, int64_t now_ms)
+static void process_waiting(struct cluster *c, int64_t now_ms)
 {
-    c->wants_any = false;
-    c->wants_metadata = false;
+    c->needs_any_broker = false;
+    c->needs_metadata = false;
     bool again = true;
-    while (again) { /* a second time for lookups that the first brought up */
+    while (again) { /* a pass may queue lookup requests, which need another pass */
         c->dirty = false;
         LIST_FOREACH(node, &c->waiting) {
-            ask_step(CONTAINER_OF(node, struct ask, node), now_ms);
+            pending_step(CONTAINER_OF(node, struct pending_request, node), now_ms);
         }
-        again = lookup_start(c, now_ms) || c->dirty;
+        again = discovery_start(c, now_ms) || c->dirty;
     }
-    if (c->wants_any) {
-        links_dial_any(c, now_ms);
+    if (c->needs_any_broker) {
+        links_connect_any(c, now_ms);
     }
 }
 
@@ -242,10 +241,10 @@ void cluster_tick(struct cluster *c, int64_t now_ms)
     links_tick(c, now_ms);
     struct heap_node *first;
     while ((first = heap_first(&c->due)) != NULL && first->key <= now_ms) {
-        ask_expire(CONTAINER_OF(first, struct ask, due));
+        pending_expire(CONTAINER_OF(first, struct pending_request, due));
     }
-    walk_waiting(c, now_ms);
-    tell_failed(c);
+    process_waiting(c, now_ms);
+    complete_failed(c);
 }
 
 int64_t cluster_next_deadline(const struct cluster *c)
@@ -258,12 +257,10 @@ int64_t cluster_next_deadline(const struct cluster *c)
     return first != NULL && first->key < links_ms ? first->key : links_ms;
 }
 
-/* ---- what is known ------------------------------------------------------------------------- */
-
 void cluster_refresh(struct cluster *c)
 {
     LIST_FOREACH(node, &c->links) {
-        CONTAINER_OF(node, struct cluster_link, node)->suspect = true;
+        CONTAINER_OF(node, struct cluster_link, node)->address_stale = true;
     }
 }
 
@@ -299,14 +296,14 @@ bool cluster_at_controllers(const struct cluster *c)
 
 const struct client_conn *cluster_conn(const struct cluster *c, int32_t broker_id)
 {
-    int at = lookup_broker(c, broker_id);
+    int at = discovery_find_broker(c, broker_id);
     return at >= 0 && c->node_links[at]->state == LINK_READY ? c->node_links[at]->conn : NULL;
 }
 
 bool cluster_unreachable(const struct cluster *c, struct err_text *text)
 {
     if (c->unreachable) {
-        links_explain(c, text);
+        links_describe_errors(c, text);
     }
     return c->unreachable;
 }
@@ -315,7 +312,7 @@ bool cluster_refused(const struct cluster *c)
 {
     LIST_FOREACH(node, &c->links) {
         const struct cluster_link *link = CONTAINER_OF(node, struct cluster_link, node);
-        if ((link->bootstrap || link->known) && !link->refused) {
+        if ((link->bootstrap || link->known) && !link->auth_failed) {
             return false;
         }
     }

@@ -1,19 +1,19 @@
-/* cluster: requests to the brokers of a cluster, by way of bootstrap servers.
+/* A Kafka client that routes requests to the brokers of a cluster, like Kafka's NetworkClient.
  *
- * Sans-IO like client_conn: the owner brings a transport and the time. Each address has at most one
- * connection, dialled when a request needs it. Bootstrap servers, then the brokers learnt from
- * them, are tried in turn until one answers. Where the brokers are is learnt from Metadata, asked
- * when it is needed, and from every Metadata and DescribeCluster response that passes through.
+ * It performs no I/O itself: the owner supplies a transport and the current time. Each address has
+ * at most one connection, opened on demand. The bootstrap servers and then the discovered brokers
+ * are tried until one responds. Broker addresses come from Metadata requests sent on demand, and
+ * from the caller's own Metadata and DescribeCluster responses.
  *
- * Failure: a connection that ends fails every request on it with the reason, and its address is
- * dialled again after a growing pause, when a request needs it. Nothing is sent twice: to repeat is
- * the caller's decision, and so is what a Kafka error inside a response means.
+ * Failure modes: a lost connection fails its in-flight requests, and is reopened on demand with
+ * exponential backoff. Requests are never resent. The caller handles retries and the error codes
+ * inside responses.
  *
- * TIME. After any call into cluster, cluster_next_deadline says when cluster_tick is due; requests
- * leave from the tick or from an event, not from inside cluster_send.
+ * After every call, the owner schedules cluster_tick for cluster_next_deadline. Requests are sent
+ * from a tick or a transport event, never from within cluster_send.
  *
- * RE-ENTRANCY. `done` is made from cluster_tick and the three events only. It may call
- * cluster_send, _refresh and _forget_coordinator; it must not free the cluster. */
+ * `done` callbacks run only from cluster_tick and the three transport events. They may call
+ * cluster_send, cluster_refresh and cluster_forget_coordinator, but must not free the cluster. */
 #ifndef COMMON_CLIENT_CLUSTER_H
 #define COMMON_CLIENT_CLUSTER_H
 
@@ -26,55 +26,55 @@
 #include "common/client/conn.h"
 
 struct cluster;
-struct cluster_link; /* the cluster's end of one connection */
+struct cluster_link; /* a broker address and its connection */
 
 struct cluster_transport {
-    /* Starts to connect; what happens is told later, by the events below, with `link`. Returns the
-     * transport's own handle, not NULL. `host` is valid during the call. */
+    /* Starts connecting and returns a non-NULL handle. The transport reports the result later, by
+     * passing `link` to the event functions below. `host` is valid only during the call. */
     void *(*dial)(void *ctx, const char *host, uint16_t port, struct cluster_link *link);
-    /* A whole frame, its length in front; takes over the reference. */
+    /* Sends a complete, length-prefixed frame. Takes ownership of the reference. */
     void (*send)(void *ctx, void *handle, struct buf *frame);
-    /* No event may come for its link any more. */
+    /* Closes the connection. The transport must not report further events for it. */
     void (*close)(void *ctx, void *handle);
 };
 
 enum { CLIENT_HOST_BYTES = 256 };
 
 struct client_address {
-    char host[CLIENT_HOST_BYTES]; /* without brackets */
-    uint16_t port;                /* 0: none was given */
+    char host[CLIENT_HOST_BYTES]; /* an IPv6 address is stored without brackets */
+    uint16_t port;                /* 0 if no port was given */
 };
-/* HOST, HOST:PORT or [IPV6]:PORT. ERR_INVALID with a text that does not name it. */
+/* Parses HOST, HOST:PORT or [IPV6]:PORT. On ERR_INVALID, the message does not repeat the input. */
 enum err client_address_parse(const char *s, struct client_address *out, struct err_text *text);
 
 struct cluster_options {
-    const char *client_id; /* NULL: none */
-    int64_t connect_ms;    /* to connect and shake hands */
-    int64_t backoff_ms;    /* first pause before an address is dialled again; doubles */
+    const char *client_id; /* may be NULL */
+    int64_t connect_ms;    /* timeout for connecting, including the handshake */
+    int64_t backoff_ms;    /* initial reconnect backoff, doubled after each failure */
     int64_t backoff_limit_ms;
-    /* Who we are, anew for each connection. NULL: nobody asks. */
+    /* Creates the SASL session for each new connection. NULL disables authentication. */
     struct client_sasl *(*login)(void *ctx);
     void *login_ctx;
-    const char *detour; /* what to try when a broker's own address leads nowhere; static */
+    /* Static advice appended to the error for an unreachable advertised address, or NULL. */
+    const char *detour;
 };
-/* No client id, 10 s, 100 ms, 2 s, no login, nothing to try. */
+/* Returns the defaults: a 10 s connect timeout, backoff from 100 ms to 2 s, no client ID and no
+ * SASL. */
 struct cluster_options cluster_options_default(void);
 
-/* `bootstrap` is HOST:PORT[,HOST:PORT...]; a port left out is 9092, an IPv6 address stands in
- * brackets. ERR_INVALID with text when it is not. Strings are copied; the transport struct must
- * outlive the cluster. Nothing is dialled yet. */
+/* Creates a client without connecting. `bootstrap` is HOST:PORT[,HOST:PORT...], where the port
+ * defaults to 9092 and IPv6 addresses need brackets; anything else is ERR_INVALID. Strings are
+ * copied. `transport` must outlive the cluster. */
 enum err cluster_new(const char *bootstrap, const struct cluster_options *options,
                      const struct cluster_transport *transport, void *transport_ctx,
                      struct cluster **out, struct err_text *text);
-/* Closes every connection. No `done` is called any more. */
+/* Closes every connection and discards pending requests without calling `done`. */
 void cluster_free(struct cluster *c);
 
-/* ---- requests ------------------------------------------------------------------------------ */
-
 enum cluster_target_kind {
-    CLUSTER_ANY,        /* whichever broker answers; of those connected, who owes the fewest */
-    CLUSTER_BROKER,     /* one broker */
-    CLUSTER_COORDINATOR /* of a group */
+    CLUSTER_ANY,        /* the connected broker with the fewest in-flight requests */
+    CLUSTER_BROKER,     /* the broker with ID `broker_id` */
+    CLUSTER_COORDINATOR /* the coordinator of `group` */
 };
 
 struct cluster_target {
@@ -98,62 +98,65 @@ static inline struct cluster_target cluster_coordinator(const char *group)
     return (struct cluster_target){CLUSTER_COORDINATOR, -1, group};
 }
 
-/* `request` is copied but not what its body points at: body must live until `done`. target.group is
- * copied. The timeout counts from here and covers lookups, dialling and the answer. Errors told to
- * `done`: ERR_TIMEOUT, ERR_UNSUPPORTED, ERR_NOT_FOUND (no such broker in the cluster), what the
- * transport said (ERR_REFUSED, ERR_UNREACHABLE, ERR_CLOSED, ...), ERR_CORRUPT (the broker does not
- * speak the protocol), ERR_BUSY with kafka_error (the coordinator is not available yet), ERR_ACCESS
- * likewise. Only client_answer.not_sent shows that the request had no effect. */
+/* Queues a request. `request` and target.group are copied, but the body must stay valid until
+ * `done` runs. The timeout covers lookups, connecting and the response.
+ *
+ * `done` may receive these errors:
+ * - ERR_TIMEOUT, or ERR_UNSUPPORTED if there is no common API version;
+ * - ERR_NOT_FOUND if the cluster has no such broker;
+ * - a transport error, such as ERR_REFUSED, ERR_UNREACHABLE or ERR_CLOSED;
+ * - ERR_CORRUPT for a malformed response;
+ * - ERR_BUSY or ERR_ACCESS, with kafka_error set, if the coordinator lookup failed.
+ *
+ * Only client_answer.not_sent proves that the request had no effect. */
 void cluster_send(struct cluster *c, struct cluster_target target,
                   const struct client_request *request, int64_t now_ms);
-/* Where the brokers are is asked anew before the next request that needs to know. */
+/* Marks the broker addresses as stale, so that they are refreshed before the next connection to a
+ * specific broker. */
 void cluster_refresh(struct cluster *c);
-/* After NOT_COORDINATOR: the group's coordinator is looked up again for the next request. */
+/* Discards the cached coordinator of a group. Call this after NOT_COORDINATOR. */
 void cluster_forget_coordinator(struct cluster *c, const char *group);
-
-/* ---- what is known ------------------------------------------------------------------------- */
 
 struct cluster_node {
     int32_t id;
     const char *host;
     uint16_t port;
-    const char *rack; /* NULL: none */
+    const char *rack; /* may be NULL */
 };
 
-/* The brokers last heard of, by id; valid until the next call that is not a question. */
+/* Returns the known brokers, sorted by ID. The array is valid until the cluster is next
+ * modified. */
 const struct cluster_node *cluster_brokers(const struct cluster *c, size_t *count);
-/* NULL before the first Metadata or DescribeCluster. */
+/* Returns the cluster ID, or NULL before the first Metadata or DescribeCluster response. */
 const char *cluster_id(const struct cluster *c);
-int32_t cluster_controller_id(const struct cluster *c); /* -1 unknown */
-/* Those who answer are controllers of the quorum (KIP-919): then the table holds the controllers,
- * cluster_controller_id is the active one, and what only brokers serve is ERR_UNSUPPORTED. */
+int32_t cluster_controller_id(const struct cluster *c); /* -1 if unknown */
+/* True if the client is connected to KRaft controllers instead of brokers (KIP-919). In that case
+ * cluster_brokers lists the controllers, cluster_controller_id is the active controller, and
+ * broker-only APIs fail with ERR_UNSUPPORTED. */
 bool cluster_at_controllers(const struct cluster *c);
-/* Of the connection to that broker; NULL when none is ready. Valid until the next call that is not
- * a question. */
+/* Returns the connection to a broker, or NULL if none is ready. The pointer is valid until the
+ * cluster is next modified. */
 const struct client_conn *cluster_conn(const struct cluster *c, int32_t broker_id);
-/* True when every bootstrap server and known broker was tried since one last answered, in vain.
- * `text` gets each with its cause. False again when one answers. */
+/* True if every bootstrap server and known broker has failed since the last successful connection.
+ * `text` receives each address with its error. */
 bool cluster_unreachable(const struct cluster *c, struct err_text *text);
-/* ... and to try again is of no use before somebody changes something: each of them was reached,
- * and refused our login, or one of us the other's certificate. */
+/* True if the cluster is unreachable because SASL or TLS authentication failed at every address.
+ * Retrying will not help until the configuration changes. */
 bool cluster_refused(const struct cluster *c);
 
-/* ---- time and events ----------------------------------------------------------------------- */
-
 void cluster_tick(struct cluster *c, int64_t now_ms);
-/* When cluster_tick is due: INT64_MAX never, INT64_MIN at once. */
+/* Returns the time of the next cluster_tick: INT64_MAX for never, INT64_MIN for immediately. */
 int64_t cluster_next_deadline(const struct cluster *c);
 
-/* What the transport tells. A link is dead after cluster_link_closed, or once the transport's close
- * was called for it, which any of these may do. */
+/* The transport reports events through the next three functions. It must stop using `link` after
+ * cluster_link_closed or after its own close callback, which any of the three may invoke. */
 void cluster_link_connected(struct cluster_link *link, int64_t now_ms);
-/* The frame without its length; takes over the reference. */
+/* Delivers a received frame without its length prefix. Takes ownership of the reference. */
 void cluster_link_frame(struct cluster_link *link, struct buf *frame, int64_t now_ms);
-/* Also when a dial failed. `why` need not name the address. */
+/* Reports a lost connection or a failed connection attempt. `why` need not include the address. */
 void cluster_link_closed(struct cluster_link *link, enum err reason, const char *why,
                          int64_t now_ms);
-/* The transport_ctx given to cluster_new, for transports whose events carry nothing but the link.
- */
+/* Returns the transport_ctx that was passed to cluster_new. */
 void *cluster_link_ctx(const struct cluster_link *link);
 
 #endif

@@ -1,4 +1,4 @@
-/* impl: what the files of client share. */
+/* Private declarations of the cluster client. */
 #ifndef COMMON_CLIENT_CLUSTER_INTERNAL_H
 #define COMMON_CLIENT_CLUSTER_INTERNAL_H
 
@@ -14,64 +14,64 @@
 #include "common/client/conn.h"
 #include "common/wire/messages.h"
 
-/* Sets "PEER: WHY", or WHY alone where it names the peer already. */
+/* Sets the message to "PEER: WHY", omitting the prefix if `why` already contains the peer. */
 void client_err_of_peer(struct err_text *text, const char *peer, const char *why);
 
-/* While one dial for any broker is not answered, the next address is tried this much later. */
+/* While bootstrapping, the next address is tried in parallel after this delay. */
 enum { CLUSTER_STAGGER_MS = 1000 };
-/* Who was refused by name waits that long: many systems lock out who tries again and again. */
-enum { CLUSTER_REFUSED_MS = 30000 };
+/* The backoff after an authentication failure. Rapid retries could get the account locked. */
+enum { CLUSTER_AUTH_BACKOFF_MS = 30000 };
 
-enum link_state { LINK_IDLE, LINK_DIALLING, LINK_SHAKING, LINK_READY };
+enum link_state { LINK_IDLE, LINK_CONNECTING, LINK_HANDSHAKING, LINK_READY };
 
-/* One address, and the connection to it while there is one. */
+/* A broker address and its connection, if there is one. */
 struct cluster_link {
     struct list node;
     struct cluster *cluster;
     char *host;
     uint16_t port;
-    char *name;     /* "host:port" */
-    bool bootstrap; /* given by the owner */
-    bool known;     /* of a broker in the table */
-    bool reached;   /* it was ready once */
-    bool tried;     /* in vain, since any broker last answered */
-    bool refused;   /* it was reached, and will not have us: our login, or a certificate */
-    bool suspect;   /* it failed: where its broker is should be asked again */
+    char *name;         /* "host:port" */
+    bool bootstrap;     /* listed in the bootstrap servers */
+    bool known;         /* belongs to a broker in the broker table */
+    bool was_ready;     /* has completed a handshake at least once */
+    bool tried;         /* has failed since the last successful connection to any broker */
+    bool auth_failed;   /* SASL or TLS authentication failed */
+    bool address_stale; /* metadata must be refreshed before reconnecting */
     enum link_state state;
-    void *handle;             /* the transport's, unless idle */
-    struct client_conn *conn; /* unless idle */
-    int64_t deadline_ms;      /* to be ready */
+    void *handle;             /* the transport's handle; NULL while idle */
+    struct client_conn *conn; /* NULL while idle */
+    int64_t deadline_ms;      /* deadline for connecting and the handshake */
     int64_t backoff_ms;
-    int64_t retry_ms;    /* not dialled before */
-    struct err_text why; /* of the last failure, "" none */
+    int64_t retry_ms;    /* earliest time of the next connection attempt */
+    struct err_text why; /* message of the last failure, or "" */
 };
 
-/* One cluster_send, or a lookup of our own. In `waiting` until its broker's connection is ready,
- * then in `sent`; or in `failed` until `done` is told. */
-struct ask {
+/* A request from cluster_send or an internal lookup. It is in `waiting` until its connection is
+ * ready, and then in `sent`. If it cannot be sent, it is in `failed` until `done` runs. */
+struct pending_request {
     struct list node;
-    struct heap_node due; /* while waiting */
+    struct heap_node due; /* in the deadline heap while the request is waiting */
     struct cluster *cluster;
     struct client_request request;
     enum cluster_target_kind kind;
     int32_t broker_id;
     struct coordinator *coordinator;
     int64_t deadline_ms;
-    uint64_t lookups_seen;     /* cluster.lookups when it came */
-    bool needs_metadata;       /* waits for the broker table */
-    struct cluster_link *link; /* whose connection it waits for */
+    uint64_t lookups_seen;     /* value of cluster.lookups when the request was queued */
+    bool needs_metadata;       /* waiting for a metadata refresh */
+    struct cluster_link *link; /* the connection that the request is waiting for */
     enum err error;
     int16_t kafka_error;
     char *why;
 };
 
-/* What is known of a group's coordinator. Lives as long as the cluster. */
+/* The cached coordinator of a group. Entries are kept until the cluster is freed. */
 struct coordinator {
     UT_hash_handle hh;
     struct cluster *cluster;
     char *group;
-    int32_t broker_id; /* -1 unknown */
-    bool asking;
+    int32_t broker_id; /* -1 if unknown */
+    bool lookup_in_flight;
     struct wire_str key;
     struct find_coordinator_request request;
 };
@@ -81,25 +81,25 @@ struct cluster {
     void *transport_ctx;
     struct cluster_options options;
     char *client_id;
-    int64_t now_ms; /* of the last call that told */
+    int64_t now_ms; /* time of the latest tick */
 
     struct list links;
-    bool wants_any;
+    bool needs_any_broker;
     bool unreachable;
-    int64_t any_dialled_ms;
+    int64_t last_attempt_ms;
     bool at_controllers;
 
-    /* The broker table: nodes[i] is at node_links[i]. Sorted by id. */
+    /* The broker table, sorted by ID. node_links[i] is the connection to nodes[i]. */
     struct cluster_node *nodes;
     struct cluster_link **node_links;
     size_t node_count;
     char *id;
     int32_t controller_id;
 
-    bool wants_metadata;
-    bool metadata_asking;
-    int16_t metadata_api; /* by which: controllers have another */
-    uint64_t lookups;     /* Metadata of our own that was answered */
+    bool needs_metadata;
+    bool metadata_in_flight;
+    int16_t metadata_api; /* Metadata for brokers, DescribeCluster for controllers */
+    uint64_t lookups;     /* number of successful internal metadata requests */
     struct metadata_request metadata_request;
     struct describe_cluster_request controllers_request;
     struct coordinator *coordinators;
@@ -107,51 +107,45 @@ struct cluster {
     struct list waiting;
     struct list sent;
     struct list failed;
-    struct heap due; /* of waiting */
-    bool dirty;      /* waiting has something not looked at yet */
+    struct heap due; /* deadlines of the waiting requests */
+    bool dirty;      /* the waiting requests must be processed again */
 };
 
-/* ---- bootstrap.c --------------------------------------------------------------------------- */
-
-/* Calls link_get for every server and marks it. */
+/* Parses the bootstrap list and adds each server to the connection pool. */
 enum err bootstrap_parse(struct cluster *c, const char *bootstrap, struct err_text *text);
 
-/* ---- cluster.c ----------------------------------------------------------------------------- */
+/* Copies `request` and adds it to the waiting list. */
+void pending_new(struct cluster *c, struct cluster_target target,
+                 const struct client_request *request, int64_t now_ms);
+/* Moves a waiting request to the failed list. Its callback runs at the end of the tick. */
+void pending_fail(struct pending_request *pending, enum err error, int16_t kafka_error,
+                  const char *why);
 
-/* Of our own: at any broker, `request` is copied. */
-void ask_new(struct cluster *c, struct cluster_target target, const struct client_request *request,
-             int64_t now_ms);
-/* Moves a waiting ask to `failed`. */
-void ask_fail(struct ask *ask, enum err error, int16_t kafka_error, const char *why);
-
-/* ---- connection_pool.c ------------------------------------------------------------------------------- */
-
-/* The link of that address, made when there is none. */
+/* Returns the pool entry for an address, creating it if necessary. */
 struct cluster_link *link_get(struct cluster *c, const char *host, uint16_t port);
 void link_free(struct cluster_link *link);
-/* Dials if idle and not pausing. */
-void link_want(struct cluster_link *link, int64_t now_ms);
-struct cluster_link *link_any_ready(struct cluster *c);
-/* Dials the next address as long as wants_any holds. */
-void links_dial_any(struct cluster *c, int64_t now_ms);
+/* Starts connecting if the link is idle and its backoff has expired. */
+void link_ensure_connecting(struct cluster_link *link, int64_t now_ms);
+struct cluster_link *links_least_loaded(struct cluster *c);
+/* Connects to the next untried address, for requests that any broker can handle. */
+void links_connect_any(struct cluster *c, int64_t now_ms);
 void links_tick(struct cluster *c, int64_t now_ms);
 int64_t links_next_deadline(const struct cluster *c);
-/* Each address with what is wrong with it. */
-void links_explain(const struct cluster *c, struct err_text *text);
+/* Lists every address with its last error. */
+void links_describe_errors(const struct cluster *c, struct err_text *text);
 
-/* ---- discovery.c ------------------------------------------------------------------------------ */
-
-/* Index in the table or -1. */
-int lookup_broker(const struct cluster *c, int32_t id);
-struct coordinator *lookup_group(struct cluster *c, const char *group);
-void lookup_free(struct cluster *c);
-/* The link of the ask's broker; NULL while it is looked up, or when the ask failed for good. */
-struct cluster_link *lookup_resolve(struct ask *ask, int64_t now_ms);
-/* Sends what lookups are wanted; true when there was one. */
-bool lookup_start(struct cluster *c, int64_t now_ms);
-/* Takes what a response says of where brokers are. */
-void lookup_learn(struct cluster *c, int16_t api_key, const void *response);
-/* Coordinators on the link's broker are no longer known. */
-void lookup_link_lost(struct cluster_link *link);
+/* Returns the index of a broker in the broker table, or -1. */
+int discovery_find_broker(const struct cluster *c, int32_t id);
+struct coordinator *discovery_get_coordinator(struct cluster *c, const char *group);
+void discovery_free(struct cluster *c);
+/* Returns the link to the request's target broker. Returns NULL if a lookup is pending or the
+ * request has failed. */
+struct cluster_link *discovery_resolve(struct pending_request *pending, int64_t now_ms);
+/* Queues a metadata request if one is needed and none is in flight. Returns true if it did. */
+bool discovery_start(struct cluster *c, int64_t now_ms);
+/* Updates the broker table from a Metadata or DescribeCluster response. Ignores other APIs. */
+void discovery_apply_response(struct cluster *c, int16_t api_key, const void *response);
+/* Discards the cached group coordinators that are on the disconnected broker. */
+void discovery_on_disconnect(struct cluster_link *link);
 
 #endif

@@ -1,12 +1,12 @@
-/* One connection's client side, once it is ready: handshake.c gets it there.
+/* Request and response handling for one broker connection. handshake.c sets up the connection.
  *
- * Happy path: each request becomes a call at the end of `calls`; each frame answers the first call,
- * whose `done` gets the decoded response.
+ * Happy path: each request is appended to `calls`. Each received frame is the response to the
+ * oldest call, and is decoded and passed to its `done` callback.
  *
- * Failure modes: a frame that is not the first call's answer, or cannot be decoded, and silence
- * after the first call ran out of time, break the connection: state CLIENT_BROKEN, every call told,
- * an error to the owner. A call that ran out of time on a connection that lives stays in `calls`,
- * without `done`, to take its answer. */
+ * Failure modes: the connection becomes CLIENT_BROKEN, and all calls fail, on an out-of-order or
+ * malformed response, or if the broker stays silent after the oldest call has timed out. A call
+ * that times out on a healthy connection stays in `calls`, so that its late response can be
+ * discarded. */
 #include "common/client/conn.h"
 
 #include <inttypes.h>
@@ -18,7 +18,7 @@
 #include "common/client/cluster_internal.h"
 
 struct client_request client_request_of(int16_t api_key, const void *body, int64_t timeout_ms,
-                                        void (*done)(void *ctx, const struct client_answer *answer),
+                                        void (*done)(void *ctx, const struct client_answer *result),
                                         void *ctx)
 {
     return (struct client_request){.api_key = api_key,
@@ -49,8 +49,8 @@ struct client_conn *client_conn_new(const char *peer, const char *client_id,
     c->events = events;
     c->ctx = ctx;
     list_init(&c->calls);
-    list_init(&c->silent);
-    c->heard_ms = INT64_MIN;
+    list_init(&c->acks_zero_calls);
+    c->last_receive_ms = INT64_MIN;
     c->session_end_ms = INT64_MAX;
     return c;
 }
@@ -59,15 +59,15 @@ void client_conn_login(struct client_conn *c, struct client_sasl *sasl)
 {
     ASSERT(c->state == CLIENT_NEW && c->sasl == NULL);
     c->sasl = sasl;
-    c->known = true;
+    c->auth_satisfied = true;
 }
 
 void client_conn_start(struct client_conn *c, int64_t now_ms, int64_t timeout_ms)
 {
     ASSERT(c->state == CLIENT_NEW && timeout_ms > 0);
-    c->state = CLIENT_SHAKING;
-    c->shake_deadline_ms = now_ms + timeout_ms;
-    client_shake_start(c, now_ms);
+    c->state = CLIENT_HANDSHAKING;
+    c->handshake_deadline_ms = now_ms + timeout_ms;
+    client_handshake_start(c, now_ms);
 }
 
 void client_conn_free(struct client_conn *c)
@@ -76,7 +76,7 @@ void client_conn_free(struct client_conn *c)
         return;
     }
     struct list *node;
-    while ((node = list_pop(&c->calls)) != NULL || (node = list_pop(&c->silent)) != NULL) {
+    while ((node = list_pop(&c->calls)) != NULL || (node = list_pop(&c->acks_zero_calls)) != NULL) {
         struct call *call = CONTAINER_OF(node, struct call, node);
         if (heap_node_linked(&call->due)) {
             heap_remove(&c->due, &call->due);
@@ -104,9 +104,9 @@ bool client_conn_expired(const struct client_conn *c, int64_t now_ms)
     return now_ms >= c->session_end_ms;
 }
 
-bool client_conn_stranger(const struct client_conn *c)
+bool client_conn_may_need_sasl(const struct client_conn *c)
 {
-    return c->state == CLIENT_READY && !c->known;
+    return c->state == CLIENT_READY && !c->auth_satisfied;
 }
 
 uint32_t client_conn_outstanding(const struct client_conn *c)
@@ -114,27 +114,26 @@ uint32_t client_conn_outstanding(const struct client_conn *c)
     return c->outstanding;
 }
 
-/* ---- telling callers ----------------------------------------------------------------------- */
-
-/* The call has left every list and heap. */
-static void tell(struct call *call, const struct client_answer *answer)
+/* Runs the callback of a call, which must no longer be in the deadline heap. */
+static void complete_call(struct call *call, const struct client_answer *result)
 {
     ASSERT(!heap_node_linked(&call->due));
     if (call->request.done != NULL) {
-        call->request.done(call->request.ctx, answer);
+        call->request.done(call->request.ctx, result);
     }
 }
 
-static void tell_silent(struct client_conn *c)
+static void complete_acks_zero(struct client_conn *c)
 {
     struct list *node;
     struct list now;
     list_init(&now);
-    list_splice(&now, &c->silent); /* what their callers send now waits for the next tick */
+    list_splice(&now,
+                &c->acks_zero_calls); /* requests sent by the callbacks complete on the next tick */
     while ((node = list_pop(&now)) != NULL) {
         struct call *call = CONTAINER_OF(node, struct call, node);
-        struct client_answer answer = {.why = "", .version = call->version};
-        tell(call, &answer);
+        struct client_answer result = {.why = "", .version = call->version};
+        complete_call(call, &result);
         mem_free(call);
     }
 }
@@ -143,15 +142,15 @@ static void fail_all(struct client_conn *c, enum err error, const char *why)
 {
     ASSERT(error != ERR_NONE);
     c->state = CLIENT_BROKEN;
-    tell_silent(c);
+    complete_acks_zero(c);
     struct list *node;
     while ((node = list_pop(&c->calls)) != NULL) {
         struct call *call = CONTAINER_OF(node, struct call, node);
         c->outstanding--;
         if (heap_node_linked(&call->due)) {
             heap_remove(&c->due, &call->due);
-            struct client_answer answer = {.error = error, .why = why, .version = call->version};
-            tell(call, &answer);
+            struct client_answer result = {.error = error, .why = why, .version = call->version};
+            complete_call(call, &result);
         }
         mem_free(call);
     }
@@ -167,20 +166,18 @@ void client_conn_closed(struct client_conn *c, enum err reason, const char *why)
     }
 }
 
-enum err client_conn_break(struct client_conn *c, enum err error, const char *why,
-                           struct err_text *text)
+enum err client_conn_fail(struct client_conn *c, enum err error, const char *why,
+                          struct err_text *text)
 {
-    struct err_text own;
-    client_err_of_peer(&own, c->peer, why);
-    for (char *p = own.text; *p != '\0'; p++) { /* a part may be the broker's own words */
+    struct err_text message;
+    client_err_of_peer(&message, c->peer, why);
+    for (char *p = message.text; *p != '\0'; p++) { /* the message may quote the broker */
         *p = (unsigned char)*p < ' ' || *p == 127 ? '?' : *p;
     }
-    err_set(text, "%s", own.text);
-    fail_all(c, error, own.text);
+    err_set(text, "%s", message.text);
+    fail_all(c, error, message.text);
     return error;
 }
-
-/* ---- sending ------------------------------------------------------------------------------- */
 
 static enum err encode(struct client_conn *c, const struct call *call, const void *body,
                        struct wire_out *out)
@@ -195,7 +192,7 @@ static enum err encode(struct client_conn *c, const struct call *call, const voi
     if (e != ERR_NONE) {
         return e;
     }
-    ASSERT(out->splice_count == 0); /* a file range cannot be sent from here */
+    ASSERT(out->splice_count == 0); /* the client cannot send file ranges */
     if (out->bytes.size > INT32_MAX) {
         return ERR_TOO_LARGE;
     }
@@ -203,7 +200,7 @@ static enum err encode(struct client_conn *c, const struct call *call, const voi
     return ERR_NONE;
 }
 
-static bool is_silent(int16_t api_key, const void *body)
+static bool is_acks_zero(int16_t api_key, const void *body)
 {
     return api_key == WIRE_PRODUCE && ((const struct produce_request *)body)->acks == 0;
 }
@@ -218,11 +215,11 @@ enum err client_call_send(struct client_conn *c, struct call *call, const void *
         wire_out_free(&out);
         return e;
     }
-    /* As Kafka does, ids stay positive. */
+    /* Correlation IDs wrap to 0 instead of becoming negative, as in Kafka. */
     c->correlation_id = c->correlation_id == INT32_MAX ? 0 : c->correlation_id + 1;
     call->sent_ms = now_ms;
-    if (is_silent(call->api->key, body)) {
-        list_push(&c->silent, &call->node);
+    if (is_acks_zero(call->api->key, body)) {
+        list_push(&c->acks_zero_calls, &call->node);
     } else {
         list_push(&c->calls, &call->node);
         heap_push(&c->due, &call->due, deadline_ms);
@@ -239,20 +236,20 @@ enum err client_conn_version(const struct client_conn *c, int16_t api_key, int16
 {
     const struct wire_api *api = wire_api_of(api_key);
     ASSERT(api != NULL && c->versions_frame != NULL);
-    int16_t theirs_min, theirs_max;
-    if (!client_conn_range(c, api_key, &theirs_min, &theirs_max)) {
-        err_set(text, "%s: %s: this broker does not serve it", c->peer, api->name);
+    int16_t broker_min, broker_max;
+    if (!client_conn_range(c, api_key, &broker_min, &broker_max)) {
+        err_set(text, "%s: %s: not supported by this broker", c->peer, api->name);
         return ERR_UNSUPPORTED;
     }
-    int16_t ours_min = wire_message_min(api->request);
-    int16_t ours_max = wire_api_advertised_max(api);
-    ours_min = min > ours_min ? min : ours_min;
-    ours_max = max < ours_max ? max : ours_max;
-    int16_t low = theirs_min > ours_min ? theirs_min : ours_min;
-    int16_t high = theirs_max < ours_max ? theirs_max : ours_max;
+    int16_t client_min = wire_message_min(api->request);
+    int16_t client_max = wire_api_advertised_max(api);
+    client_min = min > client_min ? min : client_min;
+    client_max = max < client_max ? max : client_max;
+    int16_t low = broker_min > client_min ? broker_min : client_min;
+    int16_t high = broker_max < client_max ? broker_max : client_max;
     if (low > high) {
-        err_set(text, "%s: %s: this broker serves versions %d to %d, needed is %d to %d", c->peer,
-                api->name, theirs_min, theirs_max, ours_min, ours_max);
+        err_set(text, "%s: %s: this broker supports versions %d to %d, but %d to %d is required",
+                c->peer, api->name, broker_min, broker_max, client_min, client_max);
         return ERR_UNSUPPORTED;
     }
     *version = high;
@@ -282,72 +279,71 @@ enum err client_conn_send(struct client_conn *c, const struct client_request *re
     const void *body = request->make != NULL ? request->make(request->ctx, version) : request->body;
     e = client_call_send(c, call, body, now_ms + request->timeout_ms, now_ms);
     if (e != ERR_NONE) {
-        err_set(text, "%s: %s version %d cannot carry this request: %s", c->peer, call->api->name,
+        err_set(text, "%s: %s version %d cannot encode this request: %s", c->peer, call->api->name,
                 version, err_name(e));
         mem_free(call);
     }
     return e;
 }
 
-/* ---- answers ------------------------------------------------------------------------------- */
-
-static enum err answered(struct client_conn *c, struct call *call, struct buf *frame,
-                         struct wire_in *in, struct err_text *text)
+static enum err handle_response(struct client_conn *c, struct call *call, struct buf *frame,
+                                struct wire_in *in, struct err_text *text)
 {
     struct arena arena = {0};
     const struct wire_message *message = call->api->response;
     void *response = arena_alloc(&arena, wire_message_size(message));
     enum err e = wire_decode(message, call->version, in, response, &arena);
-    struct client_answer answer = {
+    struct client_answer result = {
         .why = "", .version = call->version, .response = response, .frame = frame};
     if (e == ERR_NONE && wire_in_left(in) == 0) {
-        tell(call, &answer);
+        complete_call(call, &result);
         arena_free(&arena);
         return ERR_NONE;
     }
     arena_free(&arena);
     struct err_text why;
-    err_set(&why, "%s: its answer to %s version %d cannot be read", c->peer, call->api->name,
+    err_set(&why, "%s: malformed response to %s version %d", c->peer, call->api->name,
             call->version);
-    answer =
+    result =
         (struct client_answer){.error = ERR_CORRUPT, .why = why.text, .version = call->version};
-    tell(call, &answer);
-    return client_conn_break(c, ERR_CORRUPT, why.text, text);
+    complete_call(call, &result);
+    return client_conn_fail(c, ERR_CORRUPT, why.text, text);
 }
 
-/* The frame is the first call's answer, or the connection breaks. */
-static enum err take_frame(struct client_conn *c, struct buf *frame, int64_t now_ms,
-                           struct err_text *text)
+/* Matches a frame to the oldest call. A mismatch fails the connection. */
+static enum err handle_frame(struct client_conn *c, struct buf *frame, int64_t now_ms,
+                             struct err_text *text)
 {
     struct wire_in in = wire_in_of(frame->data, frame->size);
     struct wire_in peek = in;
     int32_t id = wire_get_i32(&peek);
     struct err_text why;
     if (list_empty(&c->calls)) {
-        return client_conn_break(c, ERR_CORRUPT, "it sent an answer to nothing", text);
+        return client_conn_fail(c, ERR_CORRUPT, "received a response with no request in flight",
+                                text);
     }
     struct call *call = CONTAINER_OF(c->calls.next, struct call, node);
     if (peek.error != ERR_NONE || id != call->correlation_id) {
-        err_set(&why, "its answer has correlation id %d where %d was due", (int)id,
+        err_set(&why, "response has correlation id %d, expected %d", (int)id,
                 (int)call->correlation_id);
-        return client_conn_break(c, ERR_CORRUPT, why.text, text);
+        return client_conn_fail(c, ERR_CORRUPT, why.text, text);
     }
     enum err e = wire_get_response_header(&in, call->api->key, call->version, &id);
     if (e != ERR_NONE) {
-        err_set(&why, "the header of its answer to %s cannot be read", call->api->name);
-        return client_conn_break(c, ERR_CORRUPT, why.text, text);
+        err_set(&why, "malformed header in the response to %s", call->api->name);
+        return client_conn_fail(c, ERR_CORRUPT, why.text, text);
     }
     list_remove(&call->node);
     c->outstanding--;
-    bool wanted = heap_node_linked(&call->due);
-    if (wanted) {
+    bool awaited = heap_node_linked(&call->due);
+    if (awaited) {
         heap_remove(&c->due, &call->due);
     }
-    if (c->state == CLIENT_SHAKING) {
-        e = client_shake_answered(c, call, frame, in, now_ms, text);
-    } else if (wanted) {
-        c->known = true;
-        e = answered(c, call, frame, &in, text);
+    if (c->state == CLIENT_HANDSHAKING) {
+        e = client_handshake_on_response(c, call, frame, in, now_ms, text);
+    } else if (awaited) {
+        c->auth_satisfied = true;
+        e = handle_response(c, call, frame, &in, text);
     }
     mem_free(call);
     return e;
@@ -360,28 +356,27 @@ enum err client_conn_frame(struct client_conn *c, struct buf *frame, int64_t now
     if (c->state == CLIENT_BROKEN) {
         err_set(text, "%s: the connection is closed", c->peer);
     } else {
-        c->heard_ms = now_ms;
-        e = take_frame(c, frame, now_ms, text);
+        c->last_receive_ms = now_ms;
+        e = handle_frame(c, frame, now_ms, text);
     }
     buf_unref(frame);
     return e;
 }
 
-/* ---- time ---------------------------------------------------------------------------------- */
-
-static void expire(struct client_conn *c, struct call *call)
+static void expire_call(struct client_conn *c, struct call *call)
 {
     int64_t waited_ms = call->due.key - call->sent_ms;
     heap_remove(&c->due, &call->due);
     struct err_text why;
-    err_set(&why, "%s: no answer to %s within %" PRId64 " ms", c->peer, call->api->name, waited_ms);
-    struct client_answer answer = {.error = ERR_TIMEOUT, .why = why.text, .version = call->version};
-    tell(call, &answer);
+    err_set(&why, "%s: no response to %s within %" PRId64 " ms", c->peer, call->api->name,
+            waited_ms);
+    struct client_answer result = {.error = ERR_TIMEOUT, .why = why.text, .version = call->version};
+    complete_call(call, &result);
 }
 
-/* When the connection is dead if nothing is heard until then. Younger requests say nothing: the
- * broker may still be at work on the oldest. */
-static int64_t mute_deadline(const struct client_conn *c)
+/* Returns the time at which a silent connection is considered dead. This applies only after the
+ * oldest request has timed out, because the broker may still be processing it. */
+static int64_t silence_deadline(const struct client_conn *c)
 {
     if (list_empty(&c->calls)) {
         return INT64_MAX;
@@ -390,7 +385,7 @@ static int64_t mute_deadline(const struct client_conn *c)
     if (heap_node_linked(&oldest->due)) {
         return INT64_MAX;
     }
-    int64_t since_ms = c->heard_ms > oldest->sent_ms ? c->heard_ms : oldest->sent_ms;
+    int64_t since_ms = c->last_receive_ms > oldest->sent_ms ? c->last_receive_ms : oldest->sent_ms;
     return since_ms + CLIENT_MUTE_MS;
 }
 
@@ -400,36 +395,34 @@ enum err client_conn_tick(struct client_conn *c, int64_t now_ms, struct err_text
         err_set(text, "%s: the connection is closed", c->peer);
         return ERR_CLOSED;
     }
-    tell_silent(c);
+    complete_acks_zero(c);
     struct heap_node *first;
     while ((first = heap_first(&c->due)) != NULL && first->key <= now_ms) {
         struct call *call = CONTAINER_OF(first, struct call, due);
-        expire(c, call);
-        if (c->state == CLIENT_SHAKING) {
+        expire_call(c, call);
+        if (c->state == CLIENT_HANDSHAKING) {
             struct err_text why;
-            err_set(&why, "no answer to %s: is this a Kafka broker?", call->api->name);
-            return client_conn_break(c, ERR_TIMEOUT, why.text, text);
+            err_set(&why, "no response to %s: is this a Kafka broker?", call->api->name);
+            return client_conn_fail(c, ERR_TIMEOUT, why.text, text);
         }
     }
-    if (now_ms >= mute_deadline(c)) {
+    if (now_ms >= silence_deadline(c)) {
         struct err_text why;
-        err_set(&why, "no answer, and nothing heard for %d ms", CLIENT_MUTE_MS);
-        return client_conn_break(c, ERR_TIMEOUT, why.text, text);
+        err_set(&why, "request timed out and no data was received for %d ms", CLIENT_MUTE_MS);
+        return client_conn_fail(c, ERR_TIMEOUT, why.text, text);
     }
     return ERR_NONE;
 }
 
 int64_t client_conn_next_deadline(const struct client_conn *c)
 {
-    if (!list_empty(&c->silent)) {
+    if (!list_empty(&c->acks_zero_calls)) {
         return INT64_MIN;
     }
     const struct heap_node *first = heap_first(&c->due);
-    int64_t mute_ms = mute_deadline(c);
+    int64_t mute_ms = silence_deadline(c);
     return first != NULL && first->key < mute_ms ? first->key : mute_ms;
 }
-
-/* ---- what the broker said ------------------------------------------------------------------ */
 
 const struct api_versions_response *client_conn_versions(const struct client_conn *c)
 {

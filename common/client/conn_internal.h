@@ -1,4 +1,4 @@
-/* conn_impl: what conn.c and handshake.c share. Not for others. */
+/* Private declarations shared by conn.c and handshake.c. */
 #ifndef COMMON_CLIENT_CONN_INTERNAL_H
 #define COMMON_CLIENT_CONN_INTERNAL_H
 
@@ -8,11 +8,11 @@
 #include "common/client/sasl.h"
 #include "common/wire/messages.h"
 
-enum client_state { CLIENT_NEW, CLIENT_SHAKING, CLIENT_READY, CLIENT_BROKEN };
+enum client_state { CLIENT_NEW, CLIENT_HANDSHAKING, CLIENT_READY, CLIENT_BROKEN };
 
 struct call {
     struct list node;
-    struct heap_node due; /* linked until `done` is told */
+    struct heap_node due; /* in the deadline heap until `done` is called */
     struct client_request request;
     const struct wire_api *api;
     int16_t version;
@@ -26,35 +26,32 @@ struct client_conn {
     const struct client_conn_events *events;
     void *ctx;
     enum client_state state;
-    struct list calls;  /* in the order sent */
-    struct list silent; /* Produce with acks 0: sent, and never answered */
+    struct list calls;           /* in-flight requests, oldest first */
+    struct list acks_zero_calls; /* Produce requests with acks=0, which get no response */
     struct heap due;
     uint32_t outstanding;
-    int32_t correlation_id; /* the next */
-    int64_t heard_ms;
-    int64_t shake_deadline_ms;
-    struct client_sasl *sasl;   /* NULL: none, or done with */
-    bool known;                 /* showed a login, or a request was answered */
-    int64_t session_end_ms;     /* when the broker wants to know us again; INT64_MAX never */
-    struct buf *versions_frame; /* what `versions` points into */
+    int32_t correlation_id; /* ID of the next request */
+    int64_t last_receive_ms;
+    int64_t handshake_deadline_ms;
+    struct client_sasl *sasl;   /* NULL without SASL, and after authentication */
+    bool auth_satisfied;        /* SASL is configured, or a regular request got a response */
+    int64_t session_end_ms;     /* when to renew the SASL session; INT64_MAX for never */
+    struct buf *versions_frame; /* the buffer that `versions` points into */
     struct arena versions_arena;
     struct api_versions_response versions;
 };
 
-/* conn.c */
-
-/* Sends `body` as the call and puts it into its list; on an error the call is the caller's. */
+/* Encodes and sends `body`. On success the connection takes ownership of `call`. */
 enum err client_call_send(struct client_conn *c, struct call *call, const void *body,
                           int64_t deadline_ms, int64_t now_ms);
-/* Every call is told; `why` is put behind the peer's name. */
-enum err client_conn_break(struct client_conn *c, enum err error, const char *why,
-                           struct err_text *text);
+/* Fails the connection and all of its calls with the message "PEER: WHY". Returns `error`. */
+enum err client_conn_fail(struct client_conn *c, enum err error, const char *why,
+                          struct err_text *text);
 
-/* handshake.c */
-
-void client_shake_start(struct client_conn *c, int64_t now_ms);
-/* `call`, one of the handshake's, is answered. */
-enum err client_shake_answered(struct client_conn *c, const struct call *call, struct buf *frame,
-                               struct wire_in in, int64_t now_ms, struct err_text *text);
+void client_handshake_start(struct client_conn *c, int64_t now_ms);
+/* Handles the response to an ApiVersions, SaslHandshake or SaslAuthenticate request. */
+enum err client_handshake_on_response(struct client_conn *c, const struct call *call,
+                                      struct buf *frame, struct wire_in in, int64_t now_ms,
+                                      struct err_text *text);
 
 #endif

@@ -1,11 +1,11 @@
-/* Addresses and their connections.
+/* The connection pool, which has one link for each broker address.
  *
- * Happy path: IDLE -> dial -> DIALLING -> connected -> SHAKING -> ready -> READY.
+ * Happy path: a link goes from IDLE through CONNECTING and HANDSHAKING to READY.
  *
- * Failure: whatever ends a connection brings the link back to IDLE with a pause before the next
- * dial, and fails the requests on it and those that waited for it. A link that fails before it is
- * ready is `tried`; when every bootstrap server and known broker is, the requests for any broker
- * fail, with each address's cause. */
+ * Failure modes: a lost connection returns its link to IDLE, starts a backoff, and fails the
+ * requests that were using or waiting for it. A link that fails before it is ready is marked as
+ * `tried`. Once every bootstrap server and known broker has been tried, CLUSTER_ANY requests fail
+ * with the error of each address. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -69,13 +69,11 @@ void *cluster_link_ctx(const struct cluster_link *link)
     return link->cluster->transport_ctx;
 }
 
-/* ---- up ------------------------------------------------------------------------------------ */
-
-static void link_dial(struct cluster_link *link, int64_t now_ms)
+static void link_connect(struct cluster_link *link, int64_t now_ms)
 {
     struct cluster *c = link->cluster;
     ASSERT(link->state == LINK_IDLE && link->handle == NULL && link->conn == NULL);
-    link->state = LINK_DIALLING;
+    link->state = LINK_CONNECTING;
     link->deadline_ms = now_ms + c->options.connect_ms;
     link->conn = client_conn_new(link->name, c->client_id, &conn_events, link);
     if (c->options.login != NULL) {
@@ -85,10 +83,10 @@ static void link_dial(struct cluster_link *link, int64_t now_ms)
     ASSERT(link->handle != NULL);
 }
 
-void link_want(struct cluster_link *link, int64_t now_ms)
+void link_ensure_connecting(struct cluster_link *link, int64_t now_ms)
 {
     if (link->state == LINK_IDLE && now_ms >= link->retry_ms) {
-        link_dial(link, now_ms);
+        link_connect(link, now_ms);
     }
 }
 
@@ -103,10 +101,10 @@ static void on_send(void *ctx, struct buf *frame)
 static void on_ready(void *ctx)
 {
     struct cluster_link *link = ctx;
-    ASSERT(link->state == LINK_SHAKING);
+    ASSERT(link->state == LINK_HANDSHAKING);
     link->state = LINK_READY;
-    link->reached = true;
-    link->refused = false;
+    link->was_ready = true;
+    link->auth_failed = false;
     link->backoff_ms = 0;
     err_set(&link->why, "%s", "");
     link->cluster->unreachable = false;
@@ -119,16 +117,14 @@ static void on_ready(void *ctx)
 
 void cluster_link_connected(struct cluster_link *link, int64_t now_ms)
 {
-    ASSERT(link->state == LINK_DIALLING);
+    ASSERT(link->state == LINK_CONNECTING);
     int64_t left_ms = link->deadline_ms - now_ms;
-    link->state = LINK_SHAKING;
+    link->state = LINK_HANDSHAKING;
     client_conn_start(link->conn, now_ms, left_ms > 0 ? left_ms : 1);
     cluster_tick(link->cluster, now_ms);
 }
 
-/* ---- down ---------------------------------------------------------------------------------- */
-
-void links_explain(const struct cluster *c, struct err_text *text)
+void links_describe_errors(const struct cluster *c, struct err_text *text)
 {
     struct bytes all = {0};
     int count = 0;
@@ -142,15 +138,16 @@ void links_explain(const struct cluster *c, struct err_text *text)
             bytes_printf(&all, "%s%s", sep, link->why.text);
         } else {
             bytes_printf(&all, "%s%s: %s", sep, link->name,
-                         link->state == LINK_READY ? "answers" : "no answer yet");
+                         link->state == LINK_READY ? "connected" : "no response yet");
         }
     }
-    err_set(text, count > 1 ? "no broker answers: %.*s" : "%.*s", (int)all.size, (char *)all.data);
+    err_set(text, count > 1 ? "no broker is reachable: %.*s" : "%.*s", (int)all.size,
+            (char *)all.data);
     bytes_free(&all);
 }
 
-/* When the last address has failed, so has every request for any broker. */
-static void check_round(struct cluster *c, enum err error)
+/* Fails all CLUSTER_ANY requests once every address has been tried without success. */
+static void fail_if_all_tried(struct cluster *c, enum err error)
 {
     LIST_FOREACH(node, &c->links) {
         const struct cluster_link *link = CONTAINER_OF(node, struct cluster_link, node);
@@ -160,11 +157,11 @@ static void check_round(struct cluster *c, enum err error)
     }
     c->unreachable = true;
     struct err_text why;
-    links_explain(c, &why);
+    links_describe_errors(c, &why);
     LIST_FOREACH(node, &c->waiting) {
-        struct ask *ask = CONTAINER_OF(node, struct ask, node);
-        if (ask->kind == CLUSTER_ANY) {
-            ask_fail(ask, error, 0, why.text);
+        struct pending_request *pending = CONTAINER_OF(node, struct pending_request, node);
+        if (pending->kind == CLUSTER_ANY) {
+            pending_fail(pending, error, 0, why.text);
         }
     }
     LIST_FOREACH(node, &c->links) {
@@ -172,7 +169,8 @@ static void check_round(struct cluster *c, enum err error)
     }
 }
 
-/* The address is one that only the broker itself named, and nobody was ever met there. */
+/* Extends the error for an advertised address that has never been reachable, which usually means
+ * that advertised.listeners is wrong for this network. */
 static void explain_advertised(struct cluster_link *link)
 {
     const struct cluster *c = link->cluster;
@@ -188,39 +186,42 @@ static void explain_advertised(struct cluster_link *link)
     }
 }
 
-/* The transport is closed or gone, the connection's requests have been told. */
-static void link_down(struct cluster_link *link, enum link_state was, enum err error,
-                      const char *why, int64_t now_ms)
+/* Records a connection failure, starts the backoff and fails the waiting requests. The transport is
+ * already closed and the in-flight requests have failed. */
+static void link_record_failure(struct cluster_link *link, enum link_state previous_state,
+                                enum err error, const char *why, int64_t now_ms)
 {
     struct cluster *c = link->cluster;
-    bool was_ready = was == LINK_READY;
+    bool was_ready = previous_state == LINK_READY;
     ASSERT(link->state == LINK_IDLE && link->conn == NULL && link->handle == NULL);
     client_err_of_peer(&link->why, link->name, why);
-    if (!link->reached && was == LINK_DIALLING && error != ERR_ACCESS && !link->bootstrap) {
+    if (!link->was_ready && previous_state == LINK_CONNECTING && error != ERR_ACCESS &&
+        !link->bootstrap) {
         explain_advertised(link);
     }
-    link->suspect = true;
+    link->address_stale = true;
     link->backoff_ms = link->backoff_ms > 0 ? link->backoff_ms * 2 : c->options.backoff_ms;
     if (link->backoff_ms > c->options.backoff_limit_ms) {
         link->backoff_ms = c->options.backoff_limit_ms;
     }
     bool denied = error == ERR_ACCESS && !was_ready;
-    link->retry_ms = now_ms + (denied ? CLUSTER_REFUSED_MS : link->backoff_ms);
-    link->refused = denied || (error == ERR_UNSUPPORTED && !was_ready && c->options.login != NULL);
-    lookup_link_lost(link);
+    link->retry_ms = now_ms + (denied ? CLUSTER_AUTH_BACKOFF_MS : link->backoff_ms);
+    link->auth_failed =
+        denied || (error == ERR_UNSUPPORTED && !was_ready && c->options.login != NULL);
+    discovery_on_disconnect(link);
     LIST_FOREACH(node, &c->waiting) {
-        struct ask *ask = CONTAINER_OF(node, struct ask, node);
-        if (ask->link == link) {
-            ask_fail(ask, error, 0, link->why.text);
+        struct pending_request *pending = CONTAINER_OF(node, struct pending_request, node);
+        if (pending->link == link) {
+            pending_fail(pending, error, 0, link->why.text);
         }
     }
     if (!was_ready) {
         link->tried = true;
-        check_round(c, error);
+        fail_if_all_tried(c, error);
     }
 }
 
-/* Takes the connection off the link, so that whoever is told meanwhile finds the link idle. */
+/* Detaches the connection, so that the callbacks of failing requests see an idle link. */
 static struct client_conn *link_detach(struct cluster_link *link)
 {
     struct client_conn *conn = link->conn;
@@ -230,23 +231,24 @@ static struct client_conn *link_detach(struct cluster_link *link)
     return conn;
 }
 
-/* From our side: the connection broke, or took too long. */
-static void link_break(struct cluster_link *link, enum err error, const char *why, int64_t now_ms)
+/* Closes the connection after an error or a timeout, and fails its requests. */
+static void link_fail(struct cluster_link *link, enum err error, const char *why, int64_t now_ms)
 {
-    enum link_state was = link->state;
+    enum link_state previous_state = link->state;
     link_close(link);
     struct client_conn *conn = link_detach(link);
-    struct err_text asked;
-    if (error == ERR_CLOSED && client_conn_outstanding(conn) > 0 && client_conn_stranger(conn)) {
-        err_set(&asked,
-                "%s at the first request: does that listener want a login (security.protocol "
-                "SASL_PLAINTEXT or SASL_SSL)?",
+    struct err_text sasl_hint;
+    if (error == ERR_CLOSED && client_conn_outstanding(conn) > 0 &&
+        client_conn_may_need_sasl(conn)) {
+        err_set(&sasl_hint,
+                "%s at the first request: the listener may require SASL (set security.protocol to "
+                "SASL_PLAINTEXT or SASL_SSL)",
                 why);
-        why = asked.text;
+        why = sasl_hint.text;
     }
     client_conn_closed(conn, error, why);
     client_conn_free(conn);
-    link_down(link, was, error, why, now_ms);
+    link_record_failure(link, previous_state, error, why, now_ms);
 }
 
 void cluster_link_closed(struct cluster_link *link, enum err reason, const char *why,
@@ -255,27 +257,24 @@ void cluster_link_closed(struct cluster_link *link, enum err reason, const char 
     struct cluster *c = link->cluster;
     ASSERT(link->state != LINK_IDLE && why != NULL);
     link->handle = NULL;
-    link_break(link, reason != ERR_NONE ? reason : ERR_CLOSED, why, now_ms);
+    link_fail(link, reason != ERR_NONE ? reason : ERR_CLOSED, why, now_ms);
     cluster_tick(c, now_ms);
 }
 
 void cluster_link_frame(struct cluster_link *link, struct buf *frame, int64_t now_ms)
 {
     struct cluster *c = link->cluster;
-    ASSERT(link->state == LINK_SHAKING || link->state == LINK_READY);
+    ASSERT(link->state == LINK_HANDSHAKING || link->state == LINK_READY);
     struct err_text why;
     enum err e = client_conn_frame(link->conn, frame, now_ms, &why);
     if (e != ERR_NONE) {
-        link_break(link, e, why.text, now_ms);
+        link_fail(link, e, why.text, now_ms);
     }
     cluster_tick(c, now_ms);
 }
 
-/* ---- any broker ---------------------------------------------------------------------------- */
-
-/* The one that owes the fewest answers, so that a broker that hangs is passed over from the second
- * request on. */
-struct cluster_link *link_any_ready(struct cluster *c)
+/* Returns the ready link with the fewest in-flight requests, which avoids a hung broker. */
+struct cluster_link *links_least_loaded(struct cluster *c)
 {
     struct cluster_link *best = NULL;
     LIST_FOREACH(node, &c->links) {
@@ -289,34 +288,32 @@ struct cluster_link *link_any_ready(struct cluster *c)
     return best;
 }
 
-void links_dial_any(struct cluster *c, int64_t now_ms)
+void links_connect_any(struct cluster *c, int64_t now_ms)
 {
     struct cluster_link *next = NULL;
     bool busy = false;
     LIST_FOREACH(node, &c->links) {
         struct cluster_link *link = CONTAINER_OF(node, struct cluster_link, node);
-        busy = busy || link->state == LINK_DIALLING || link->state == LINK_SHAKING;
+        busy = busy || link->state == LINK_CONNECTING || link->state == LINK_HANDSHAKING;
         if (next == NULL && is_candidate(link) && !link->tried && link->state == LINK_IDLE &&
             now_ms >= link->retry_ms) {
             next = link;
         }
     }
-    if (next != NULL && (!busy || now_ms - c->any_dialled_ms >= CLUSTER_STAGGER_MS)) {
-        c->any_dialled_ms = now_ms;
-        link_dial(next, now_ms);
+    if (next != NULL && (!busy || now_ms - c->last_attempt_ms >= CLUSTER_STAGGER_MS)) {
+        c->last_attempt_ms = now_ms;
+        link_connect(next, now_ms);
     }
 }
 
-/* ---- time ---------------------------------------------------------------------------------- */
-
-/* Neither given nor in the table any more, and nobody uses it. */
+/* True if the link is unused and is neither a bootstrap server nor in the broker table. */
 static bool is_retired(const struct cluster_link *link)
 {
     if (is_candidate(link) || (link->conn != NULL && client_conn_outstanding(link->conn) > 0)) {
         return false;
     }
     LIST_FOREACH(node, &link->cluster->waiting) {
-        if (CONTAINER_OF(node, struct ask, node)->link == link) {
+        if (CONTAINER_OF(node, struct pending_request, node)->link == link) {
             return false;
         }
     }
@@ -326,14 +323,14 @@ static bool is_retired(const struct cluster_link *link)
 static void link_tick(struct cluster_link *link, int64_t now_ms)
 {
     struct err_text why;
-    if (link->state == LINK_DIALLING && now_ms >= link->deadline_ms) {
+    if (link->state == LINK_CONNECTING && now_ms >= link->deadline_ms) {
         err_set(&why, "%s: no connection within %" PRId64 " ms", link->name,
                 link->cluster->options.connect_ms);
-        link_break(link, ERR_TIMEOUT, why.text, now_ms);
-    } else if (link->state == LINK_SHAKING || link->state == LINK_READY) {
+        link_fail(link, ERR_TIMEOUT, why.text, now_ms);
+    } else if (link->state == LINK_HANDSHAKING || link->state == LINK_READY) {
         enum err e = client_conn_tick(link->conn, now_ms, &why);
         if (e != ERR_NONE) {
-            link_break(link, e, why.text, now_ms);
+            link_fail(link, e, why.text, now_ms);
         } else if (client_conn_expired(link->conn, now_ms) &&
                    client_conn_outstanding(link->conn) == 0) {
             link_close(link);
@@ -363,7 +360,7 @@ int64_t links_next_deadline(const struct cluster *c)
     int64_t due = INT64_MAX;
     LIST_FOREACH(node, &c->links) {
         const struct cluster_link *link = CONTAINER_OF(node, struct cluster_link, node);
-        if (link->state == LINK_DIALLING) {
+        if (link->state == LINK_CONNECTING) {
             due = earlier(due, link->deadline_ms);
         } else if (link->state == LINK_IDLE) {
             bool may_dial = !list_empty(&c->waiting) && link->retry_ms > c->now_ms;
@@ -372,6 +369,6 @@ int64_t links_next_deadline(const struct cluster *c)
             due = earlier(due, client_conn_next_deadline(link->conn));
         }
     }
-    int64_t stagger_ms = c->any_dialled_ms + CLUSTER_STAGGER_MS;
-    return c->wants_any && stagger_ms > c->now_ms ? earlier(due, stagger_ms) : due;
+    int64_t stagger_ms = c->last_attempt_ms + CLUSTER_STAGGER_MS;
+    return c->needs_any_broker && stagger_ms > c->now_ms ? earlier(due, stagger_ms) : due;
 }

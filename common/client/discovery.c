@@ -1,11 +1,10 @@
-/* Where brokers and coordinators are.
+/* Discovery of brokers and group coordinators.
  *
- * The table of brokers is replaced by every Metadata and DescribeCluster response that passes
- * through; we ask Metadata ourselves when a request needs a broker that is not in the table, or
- * whose connection failed (it may have moved). A group's coordinator is asked for when a request
- * needs it, and forgotten when its connection ends or the caller says so. A lookup that fails fails
- * the requests that waited for it; when it ran out of time, those that have time left start
- * another. */
+ * Every Metadata and DescribeCluster response replaces the broker table. The client requests
+ * metadata itself when a target broker is unknown, or when its connection failed and its address
+ * may have changed. A group's coordinator is looked up on demand, and cached until its connection
+ * closes or the caller discards it. A failed lookup fails the requests that wait for it, except
+ * that a lookup that timed out is retried. */
 #include <string.h>
 
 #include "common/base/assert.h"
@@ -15,9 +14,7 @@
 
 enum { BROKERS = 1, CONTROLLERS = 2 }; /* endpoint types, KIP-919 */
 
-/* ---- the table of brokers ------------------------------------------------------------------ */
-
-int lookup_broker(const struct cluster *c, int32_t id)
+int discovery_find_broker(const struct cluster *c, int32_t id)
 {
     for (size_t i = 0; i < c->node_count; i++) {
         if (c->nodes[i].id == id) {
@@ -27,7 +24,7 @@ int lookup_broker(const struct cluster *c, int32_t id)
     return -1;
 }
 
-static void drop_table(struct cluster *c)
+static void clear_broker_table(struct cluster *c)
 {
     for (size_t i = 0; i < c->node_count; i++) {
         c->node_links[i]->known = false;
@@ -58,12 +55,12 @@ static void put_broker(struct cluster *c, int32_t id, struct wire_str host, int3
                        struct wire_str rack)
 {
     if (host.size <= 0 || port <= 0 || port > UINT16_MAX || id < 0) {
-        return; /* nothing that could be dialled */
+        return; /* the address is not usable */
     }
     char *name = dup_str(host);
     struct cluster_link *link = link_get(c, name, (uint16_t)port);
     mem_free(name);
-    int at = lookup_broker(c, id);
+    int at = discovery_find_broker(c, id);
     if (at >= 0) {
         c->node_links[at]->known = false;
         mem_free((void *)(uintptr_t)c->nodes[at].rack);
@@ -78,7 +75,7 @@ static void put_broker(struct cluster *c, int32_t id, struct wire_str host, int3
         }
     }
     ASSERT(at >= 0 && (size_t)at < c->node_count);
-    link->suspect = false;
+    link->address_stale = false;
     c->node_links[at] = link;
     c->nodes[at] = (struct cluster_node){
         .id = id, .host = link->host, .port = link->port, .rack = dup_str(rack)};
@@ -87,7 +84,7 @@ static void put_broker(struct cluster *c, int32_t id, struct wire_str host, int3
     }
 }
 
-static void learn_names(struct cluster *c, struct wire_str cluster_id, int32_t controller_id)
+static void update_cluster_ids(struct cluster *c, struct wire_str cluster_id, int32_t controller_id)
 {
     if (cluster_id.size >= 0) {
         mem_free(c->id);
@@ -96,30 +93,29 @@ static void learn_names(struct cluster *c, struct wire_str cluster_id, int32_t c
     c->controller_id = controller_id;
 }
 
-static void learn_metadata(struct cluster *c, const struct metadata_response *r)
+static void apply_metadata(struct cluster *c, const struct metadata_response *r)
 {
     if (r->error_code != KAFKA_NONE) {
         return;
     }
-    if (r->brokers.count >
-        0) { /* a broker that starts knows none yet, and where they were still holds */
-        drop_table(c);
+    if (r->brokers.count > 0) { /* a starting broker may list no brokers; keep the old table then */
+        clear_broker_table(c);
     }
     for (int32_t i = 0; i < r->brokers.count; i++) {
         const struct metadata_response_broker *b = &r->brokers.items[i];
         put_broker(c, b->node_id, b->host, b->port, b->rack);
     }
-    learn_names(c, r->cluster_id, r->controller_id);
+    update_cluster_ids(c, r->cluster_id, r->controller_id);
 }
 
-static void learn_cluster(struct cluster *c, const struct describe_cluster_response *r)
+static void apply_describe_cluster(struct cluster *c, const struct describe_cluster_response *r)
 {
-    int8_t ours = c->at_controllers ? CONTROLLERS : BROKERS;
-    if (r->error_code != KAFKA_NONE || r->endpoint_type != ours) {
+    int8_t expected_type = c->at_controllers ? CONTROLLERS : BROKERS;
+    if (r->error_code != KAFKA_NONE || r->endpoint_type != expected_type) {
         return;
     }
     if (r->brokers.count > 0) {
-        drop_table(c);
+        clear_broker_table(c);
     }
     for (int32_t i = 0; i < r->brokers.count; i++) {
         const struct describe_cluster_response_broker *b = &r->brokers.items[i];
@@ -127,15 +123,15 @@ static void learn_cluster(struct cluster *c, const struct describe_cluster_respo
             put_broker(c, b->broker_id, b->host, b->port, b->rack);
         }
     }
-    learn_names(c, r->cluster_id, r->controller_id);
+    update_cluster_ids(c, r->cluster_id, r->controller_id);
 }
 
-void lookup_learn(struct cluster *c, int16_t api_key, const void *response)
+void discovery_apply_response(struct cluster *c, int16_t api_key, const void *response)
 {
     if (api_key == WIRE_METADATA) {
-        learn_metadata(c, response);
+        apply_metadata(c, response);
     } else if (api_key == WIRE_DESCRIBE_CLUSTER) {
-        learn_cluster(c, response);
+        apply_describe_cluster(c, response);
     }
 }
 
@@ -144,21 +140,21 @@ static int16_t metadata_api(const struct cluster *c)
     return c->at_controllers ? WIRE_DESCRIBE_CLUSTER : WIRE_METADATA;
 }
 
-static void metadata_done(void *ctx, const struct client_answer *answer)
+static void metadata_done(void *ctx, const struct client_answer *result)
 {
     struct cluster *c = ctx;
-    ASSERT(c->metadata_asking);
-    c->metadata_asking = false;
-    enum err error = answer->error;
-    int16_t code = answer->kafka_error;
+    ASSERT(c->metadata_in_flight);
+    c->metadata_in_flight = false;
+    enum err error = result->error;
+    int16_t code = result->kafka_error;
     struct err_text why;
-    err_set(&why, "%s", answer->why);
-    if (answer->response != NULL) {
+    err_set(&why, "%s", result->why);
+    if (result->response != NULL) {
         code = c->metadata_api == WIRE_DESCRIBE_CLUSTER
-                   ? ((const struct describe_cluster_response *)answer->response)->error_code
-                   : ((const struct metadata_response *)answer->response)->error_code;
+                   ? ((const struct describe_cluster_response *)result->response)->error_code
+                   : ((const struct metadata_response *)result->response)->error_code;
         error = code != KAFKA_NONE ? ERR_BUSY : ERR_NONE;
-        err_set(&why, "where the brokers are cannot be learnt: %s", kafka_error_name(code));
+        err_set(&why, "cannot fetch broker metadata: %s", kafka_error_name(code));
     }
     c->lookups += error == ERR_NONE;
     bool other_api = error == ERR_UNSUPPORTED && c->metadata_api != metadata_api(c);
@@ -167,16 +163,17 @@ static void metadata_done(void *ctx, const struct client_answer *answer)
         return;
     }
     LIST_FOREACH(node, &c->waiting) {
-        struct ask *ask = CONTAINER_OF(node, struct ask, node);
-        if (ask->needs_metadata && error != ERR_NONE) {
-            ask_fail(ask, error, code, why.text);
+        struct pending_request *pending = CONTAINER_OF(node, struct pending_request, node);
+        if (pending->needs_metadata && error != ERR_NONE) {
+            pending_fail(pending, error, code, why.text);
         }
     }
 }
 
-static void ask_metadata(struct cluster *c, int64_t now_ms)
+static void request_metadata(struct cluster *c, int64_t now_ms)
 {
-    /* No topics: brokers only. Version 0 cannot say that, nor name controllers. */
+    /* An empty topic list requests only the brokers. Both that and the controller endpoint type
+     * need version 1 or later. */
     wire_defaults(&wire_metadata_request, &c->metadata_request);
     ASSERT(c->metadata_request.topics.count == 0);
     wire_defaults(&wire_describe_cluster_request, &c->controllers_request);
@@ -187,13 +184,11 @@ static void ask_metadata(struct cluster *c, int64_t now_ms)
     struct client_request r =
         client_request_of(c->metadata_api, body, c->options.connect_ms, metadata_done, c);
     r.min_version = 1;
-    c->metadata_asking = true;
-    ask_new(c, cluster_any(), &r, now_ms);
+    c->metadata_in_flight = true;
+    pending_new(c, cluster_any(), &r, now_ms);
 }
 
-/* ---- coordinators -------------------------------------------------------------------------- */
-
-struct coordinator *lookup_group(struct cluster *c, const char *group)
+struct coordinator *discovery_get_coordinator(struct cluster *c, const char *group)
 {
     struct coordinator *co = NULL;
     HASH_FIND_STR(c->coordinators, group, co);
@@ -207,7 +202,7 @@ struct coordinator *lookup_group(struct cluster *c, const char *group)
     return co;
 }
 
-void lookup_free(struct cluster *c)
+void discovery_free(struct cluster *c)
 {
     struct coordinator *co, *next;
     HASH_ITER(hh, c->coordinators, co, next)
@@ -216,28 +211,28 @@ void lookup_free(struct cluster *c)
         mem_free(co->group);
         mem_free(co);
     }
-    drop_table(c);
+    clear_broker_table(c);
 }
 
-void lookup_link_lost(struct cluster_link *link)
+void discovery_on_disconnect(struct cluster_link *link)
 {
     struct cluster *c = link->cluster;
     struct coordinator *co, *next;
     HASH_ITER(hh, c->coordinators, co, next)
     {
-        int at = lookup_broker(c, co->broker_id);
+        int at = discovery_find_broker(c, co->broker_id);
         if (at >= 0 && c->node_links[at] == link) {
             co->broker_id = -1;
         }
     }
 }
 
-static const void *coordinator_make(void *ctx, int16_t version)
+static const void *build_find_coordinator(void *ctx, int16_t version)
 {
     struct coordinator *co = ctx;
     wire_defaults(&wire_find_coordinator_request, &co->request);
     co->key = wire_str(co->group);
-    if (version >= 4) { /* KIP-699: many keys at once */
+    if (version >= 4) { /* batched lookup (KIP-699) */
         co->request.coordinator_keys.items = &co->key;
         co->request.coordinator_keys.count = 1;
     } else {
@@ -249,9 +244,9 @@ static const void *coordinator_make(void *ctx, int16_t version)
 static void fail_group(const struct coordinator *co, enum err error, int16_t code, const char *why)
 {
     LIST_FOREACH(node, &co->cluster->waiting) {
-        struct ask *ask = CONTAINER_OF(node, struct ask, node);
-        if (ask->coordinator == co) {
-            ask_fail(ask, error, code, why);
+        struct pending_request *pending = CONTAINER_OF(node, struct pending_request, node);
+        if (pending->coordinator == co) {
+            pending_fail(pending, error, code, why);
         }
     }
 }
@@ -270,28 +265,28 @@ static enum err error_of_code(int16_t code)
     }
 }
 
-static void coordinator_done(void *ctx, const struct client_answer *answer)
+static void coordinator_done(void *ctx, const struct client_answer *result)
 {
     struct coordinator *co = ctx;
-    ASSERT(co->asking);
-    co->asking = false;
-    if (answer->error == ERR_TIMEOUT) {
+    ASSERT(co->lookup_in_flight);
+    co->lookup_in_flight = false;
+    if (result->error == ERR_TIMEOUT) {
         co->cluster->dirty = true;
         return;
     }
-    if (answer->response == NULL) {
-        fail_group(co, answer->error, answer->kafka_error, answer->why);
+    if (result->response == NULL) {
+        fail_group(co, result->error, result->kafka_error, result->why);
         return;
     }
-    const struct find_coordinator_response *r = answer->response;
+    const struct find_coordinator_response *r = result->response;
     struct find_coordinator_response_coordinator found = {.node_id = r->node_id,
                                                           .host = r->host,
                                                           .port = r->port,
                                                           .error_code = r->error_code,
                                                           .error_message = r->error_message};
-    if (answer->version >= 4 && r->coordinators.count == 1) {
+    if (result->version >= 4 && r->coordinators.count == 1) {
         found = r->coordinators.items[0];
-    } else if (answer->version >= 4) {
+    } else if (result->version >= 4) {
         found.error_code = KAFKA_UNKNOWN_SERVER_ERROR;
     }
     if (found.error_code != KAFKA_NONE) {
@@ -302,73 +297,70 @@ static void coordinator_done(void *ctx, const struct client_answer *answer)
     }
     co->broker_id = found.node_id;
     struct cluster *c = co->cluster;
-    int at = lookup_broker(c, found.node_id);
+    int at = discovery_find_broker(c, found.node_id);
     struct wire_str rack = at >= 0 ? wire_str(c->nodes[at].rack) : WIRE_STR_NULL;
-    char *kept = dup_str(rack); /* put_broker frees the table's */
-    put_broker(c, found.node_id, found.host, found.port, wire_str(kept));
-    mem_free(kept);
+    char *rack_copy = dup_str(rack); /* put_broker frees the original string */
+    put_broker(c, found.node_id, found.host, found.port, wire_str(rack_copy));
+    mem_free(rack_copy);
 }
 
-static void ask_coordinator(struct coordinator *co, int64_t now_ms)
+static void request_coordinator(struct coordinator *co, int64_t now_ms)
 {
     struct cluster *c = co->cluster;
     struct client_request r =
         client_request_of(WIRE_FIND_COORDINATOR, NULL, c->options.connect_ms, coordinator_done, co);
-    ASSERT(!co->asking);
-    r.make = coordinator_make;
-    co->asking = true;
-    ask_new(c, cluster_any(), &r, now_ms);
+    ASSERT(!co->lookup_in_flight);
+    r.make = build_find_coordinator;
+    co->lookup_in_flight = true;
+    pending_new(c, cluster_any(), &r, now_ms);
 }
 
-/* ---- what requests need -------------------------------------------------------------------- */
-
-static struct cluster_link *resolve_broker(struct ask *ask, int32_t id)
+static struct cluster_link *resolve_broker(struct pending_request *pending, int32_t id)
 {
-    struct cluster *c = ask->cluster;
-    int at = lookup_broker(c, id);
-    if (at >= 0 && (c->node_links[at]->state == LINK_READY || !c->node_links[at]->suspect)) {
+    struct cluster *c = pending->cluster;
+    int at = discovery_find_broker(c, id);
+    if (at >= 0 && (c->node_links[at]->state == LINK_READY || !c->node_links[at]->address_stale)) {
         return c->node_links[at];
     }
-    if (at < 0 && c->lookups != ask->lookups_seen) {
+    if (at < 0 && c->lookups != pending->lookups_seen) {
         struct err_text why;
-        err_set(&why, "broker %d is not in the cluster: it is down, or there is none of that id",
-                (int)id);
-        ask_fail(ask, ERR_NOT_FOUND, 0, why.text);
+        err_set(&why, "broker %d is not in the cluster: it is offline or does not exist", (int)id);
+        pending_fail(pending, ERR_NOT_FOUND, 0, why.text);
         return NULL;
     }
-    ask->needs_metadata = true;
-    c->wants_metadata = true;
+    pending->needs_metadata = true;
+    c->needs_metadata = true;
     return NULL;
 }
 
-struct cluster_link *lookup_resolve(struct ask *ask, int64_t now_ms)
+struct cluster_link *discovery_resolve(struct pending_request *pending, int64_t now_ms)
 {
-    struct cluster *c = ask->cluster;
-    ask->needs_metadata = false;
-    if (ask->kind == CLUSTER_ANY) {
-        struct cluster_link *link = link_any_ready(c);
-        c->wants_any = c->wants_any || link == NULL;
+    struct cluster *c = pending->cluster;
+    pending->needs_metadata = false;
+    if (pending->kind == CLUSTER_ANY) {
+        struct cluster_link *link = links_least_loaded(c);
+        c->needs_any_broker = c->needs_any_broker || link == NULL;
         return link;
     }
-    if (ask->kind == CLUSTER_BROKER) {
-        return resolve_broker(ask, ask->broker_id);
+    if (pending->kind == CLUSTER_BROKER) {
+        return resolve_broker(pending, pending->broker_id);
     }
-    ASSERT(ask->coordinator != NULL);
-    if (ask->coordinator->broker_id >= 0) {
-        return resolve_broker(ask, ask->coordinator->broker_id);
+    ASSERT(pending->coordinator != NULL);
+    if (pending->coordinator->broker_id >= 0) {
+        return resolve_broker(pending, pending->coordinator->broker_id);
     }
-    if (!ask->coordinator->asking) {
-        ask_coordinator(ask->coordinator, now_ms);
+    if (!pending->coordinator->lookup_in_flight) {
+        request_coordinator(pending->coordinator, now_ms);
     }
     return NULL;
 }
 
-bool lookup_start(struct cluster *c, int64_t now_ms)
+bool discovery_start(struct cluster *c, int64_t now_ms)
 {
-    bool wanted = c->wants_metadata && !c->metadata_asking;
+    bool wanted = c->needs_metadata && !c->metadata_in_flight;
     if (wanted) {
-        ask_metadata(c, now_ms);
+        request_metadata(c, now_ms);
     }
-    c->wants_metadata = false;
+    c->needs_metadata = false;
     return wanted;
 }

@@ -1,9 +1,10 @@
-/* How a connection becomes ready.
+/* The connection handshake.
  *
- * Happy path: ApiVersions, which every listener answers to anybody; then, where we have a login,
- * SaslHandshake names the mechanism, and its messages go to and fro in SaslAuthenticate.
+ * Happy path: the client sends ApiVersions, which needs no authentication. If SASL is configured,
+ * SaslHandshake selects the mechanism and SaslAuthenticate requests carry its messages.
  *
- * Failure: whatever does not fit breaks the connection, with words on which setting to look at. */
+ * Failure modes: any unexpected response fails the connection. Where possible, the error message
+ * names the setting to check. */
 #include <stdio.h>
 #include <string.h>
 
@@ -12,17 +13,17 @@
 #include "common/client/conn_internal.h"
 #include "common/wire/kafka_error.h"
 
-static void send(struct client_conn *c, int16_t api_key, int16_t version, const void *body,
-                 int64_t now_ms)
+static void send_request(struct client_conn *c, int16_t api_key, int16_t version, const void *body,
+                         int64_t now_ms)
 {
     struct call *call = mem_zalloc(sizeof *call);
     call->api = wire_api_of(api_key);
     call->version = version;
-    enum err e = client_call_send(c, call, body, c->shake_deadline_ms, now_ms);
+    enum err e = client_call_send(c, call, body, c->handshake_deadline_ms, now_ms);
     ASSERT(e == ERR_NONE);
 }
 
-static enum err ready(struct client_conn *c)
+static enum err finish_handshake(struct client_conn *c)
 {
     c->state = CLIENT_READY;
     if (c->events->ready != NULL) {
@@ -31,25 +32,23 @@ static enum err ready(struct client_conn *c)
     return ERR_NONE;
 }
 
-/* ---- ApiVersions --------------------------------------------------------------------------- */
-
-static void ask_versions(struct client_conn *c, int16_t version, int64_t now_ms)
+static void send_api_versions(struct client_conn *c, int16_t version, int64_t now_ms)
 {
     struct api_versions_request body;
     wire_defaults(&wire_api_versions_request, &body);
     body.client_software_name = wire_str("barnabas");
     body.client_software_version = wire_str(BARNABAS_VERSION);
-    send(c, WIRE_API_VERSIONS, version, &body, now_ms);
+    send_request(c, WIRE_API_VERSIONS, version, &body, now_ms);
 }
 
-void client_shake_start(struct client_conn *c, int64_t now_ms)
+void client_handshake_start(struct client_conn *c, int64_t now_ms)
 {
-    ask_versions(c, wire_api_advertised_max(wire_api_of(WIRE_API_VERSIONS)), now_ms);
+    send_api_versions(c, wire_api_advertised_max(wire_api_of(WIRE_API_VERSIONS)), now_ms);
 }
 
-/* The version to try after `tried` was refused; the refusal, at version 0, may name the broker's
- * range. */
-static int16_t other_version(struct wire_in in, int16_t tried)
+/* Returns the ApiVersions version to use after `tried` was rejected. The error response is encoded
+ * at version 0 and may list the broker's range. */
+static int16_t fallback_version(struct wire_in in, int16_t tried)
 {
     struct arena arena = {0};
     struct api_versions_response r;
@@ -66,123 +65,122 @@ static int16_t other_version(struct wire_in in, int16_t tried)
     return version;
 }
 
-static enum err name_mechanism(struct client_conn *c, int64_t now_ms, struct err_text *text);
+static enum err send_sasl_handshake(struct client_conn *c, int64_t now_ms, struct err_text *text);
 
-static enum err versions_answered(struct client_conn *c, struct buf *frame, struct wire_in in,
-                                  int16_t tried, int64_t now_ms, struct err_text *text)
+static enum err handle_api_versions(struct client_conn *c, struct buf *frame, struct wire_in in,
+                                    int16_t tried, int64_t now_ms, struct err_text *text)
 {
-    /* The error comes first in every version, and is all that may be read before it is known that
-     * the rest is of the version asked for. */
+    /* The error code comes first in every version. It determines the version in which the rest of
+     * the response is encoded. */
     struct wire_in peek = in;
     int16_t code = wire_get_i16(&peek);
     if (peek.error == ERR_NONE && code == KAFKA_UNSUPPORTED_VERSION && tried > 0) {
-        ask_versions(c, other_version(in, tried), now_ms);
+        send_api_versions(c, fallback_version(in, tried), now_ms);
         return ERR_NONE;
     }
     struct err_text why;
     if (peek.error == ERR_NONE && code != KAFKA_NONE) {
         err_set(&why, "ApiVersions: %s", kafka_error_name(code));
-        return client_conn_break(c, ERR_UNSUPPORTED, why.text, text);
+        return client_conn_fail(c, ERR_UNSUPPORTED, why.text, text);
     }
     enum err e =
         wire_decode(&wire_api_versions_response, tried, &in, &c->versions, &c->versions_arena);
     if (e != ERR_NONE || wire_in_left(&in) != 0) {
-        err_set(&why,
-                "its answer to ApiVersions version %d cannot be read: is this a Kafka broker?",
+        err_set(&why, "malformed response to ApiVersions version %d: is this a Kafka broker?",
                 tried);
-        return client_conn_break(c, ERR_CORRUPT, why.text, text);
+        return client_conn_fail(c, ERR_CORRUPT, why.text, text);
     }
     c->versions_frame = buf_ref(frame);
-    return c->sasl != NULL ? name_mechanism(c, now_ms, text) : ready(c);
+    return c->sasl != NULL ? send_sasl_handshake(c, now_ms, text) : finish_handshake(c);
 }
 
-/* ---- SASL ---------------------------------------------------------------------------------- */
+static const char sasl_not_enabled[] =
+    "the listener does not use SASL: set security.protocol to PLAINTEXT or SSL";
 
-static const char takes_no_sasl[] =
-    "that listener takes no SASL: security.protocol is PLAINTEXT or SSL there";
-
-static enum err name_mechanism(struct client_conn *c, int64_t now_ms, struct err_text *text)
+static enum err send_sasl_handshake(struct client_conn *c, int64_t now_ms, struct err_text *text)
 {
     int16_t min, max;
     if (!client_conn_range(c, WIRE_SASL_HANDSHAKE, &min, &max) || min > 1 || max < 1) {
-        return client_conn_break(c, ERR_UNSUPPORTED, takes_no_sasl, text);
+        return client_conn_fail(c, ERR_UNSUPPORTED, sasl_not_enabled, text);
     }
     struct sasl_handshake_request body = {.mechanism = wire_str(c->sasl->mechanism)};
-    send(c, WIRE_SASL_HANDSHAKE, 1, &body, now_ms);
+    send_request(c, WIRE_SASL_HANDSHAKE, 1, &body, now_ms);
     return ERR_NONE;
 }
 
-/* What the mechanism makes of `challenge`. */
-static enum err go_on(struct client_conn *c, struct slice challenge, int64_t now_ms,
-                      struct err_text *text)
+/* Passes `challenge` to the SASL mechanism, then sends its reply or finishes the handshake. */
+static enum err continue_sasl(struct client_conn *c, struct slice challenge, int64_t now_ms,
+                              struct err_text *text)
 {
-    struct bytes answer = {0};
+    struct bytes reply = {0};
     struct err_text why;
     int16_t version = 0;
-    enum client_sasl_step step = c->sasl->step(c->sasl, challenge, &answer, &why);
+    enum client_sasl_step step = c->sasl->step(c->sasl, challenge, &reply, &why);
     enum err e = ERR_NONE;
     if (step == CLIENT_SASL_FAILED) {
-        e = client_conn_break(c, ERR_ACCESS, why.text, text);
+        e = client_conn_fail(c, ERR_ACCESS, why.text, text);
     } else if (step == CLIENT_SASL_DONE) {
         c->sasl->free(c->sasl);
         c->sasl = NULL;
-        e = ready(c);
+        e = finish_handshake(c);
     } else if (client_conn_version(c, WIRE_SASL_AUTHENTICATE, 0, INT16_MAX, &version, &why) !=
                ERR_NONE) {
-        e = client_conn_break(c, ERR_UNSUPPORTED, why.text, text);
+        e = client_conn_fail(c, ERR_UNSUPPORTED, why.text, text);
     } else {
         struct sasl_authenticate_request body = {
-            .auth_bytes = {.data = answer.data, .size = (int32_t)answer.size}};
-        send(c, WIRE_SASL_AUTHENTICATE, version, &body, now_ms);
+            .auth_bytes = {.data = reply.data, .size = (int32_t)reply.size}};
+        send_request(c, WIRE_SASL_AUTHENTICATE, version, &body, now_ms);
     }
-    if (answer.size > 0) {
-        explicit_bzero(answer.data, answer.size);
+    if (reply.size > 0) {
+        explicit_bzero(reply.data, reply.size);
     }
-    bytes_free(&answer);
+    bytes_free(&reply);
     return e;
 }
 
-static enum err mechanism_answered(struct client_conn *c, const struct sasl_handshake_response *r,
-                                   int64_t now_ms, struct err_text *text)
+static enum err handle_sasl_handshake(struct client_conn *c,
+                                      const struct sasl_handshake_response *r, int64_t now_ms,
+                                      struct err_text *text)
 {
     if (r->error_code == KAFKA_NONE) {
-        return go_on(c, (struct slice){.data = NULL}, now_ms, text);
+        return continue_sasl(c, (struct slice){.data = NULL}, now_ms, text);
     }
     if (r->error_code == KAFKA_ILLEGAL_SASL_STATE) {
-        return client_conn_break(c, ERR_UNSUPPORTED, takes_no_sasl, text);
+        return client_conn_fail(c, ERR_UNSUPPORTED, sasl_not_enabled, text);
     }
     struct err_text why;
-    err_set(&why, "sasl.mechanism %s is refused (%s); it takes", c->sasl->mechanism,
+    err_set(&why, "sasl.mechanism %s was rejected (%s); the broker supports", c->sasl->mechanism,
             kafka_error_name(r->error_code));
     for (int32_t i = 0; i < r->mechanisms.count; i++) {
         size_t used = strlen(why.text);
         snprintf(why.text + used, sizeof why.text - used, "%s %.*s", i > 0 ? "," : "",
                  (int)r->mechanisms.items[i].size, r->mechanisms.items[i].data);
     }
-    return client_conn_break(c, ERR_UNSUPPORTED, why.text, text);
+    return client_conn_fail(c, ERR_UNSUPPORTED, why.text, text);
 }
 
-static enum err proof_answered(struct client_conn *c, const struct sasl_authenticate_response *r,
-                               int64_t now_ms, struct err_text *text)
+static enum err handle_sasl_authenticate(struct client_conn *c,
+                                         const struct sasl_authenticate_response *r, int64_t now_ms,
+                                         struct err_text *text)
 {
     if (r->error_code != KAFKA_NONE) {
         struct err_text why;
-        err_set(&why, "user %s is refused: %s%s%.*s", c->sasl->user,
+        err_set(&why, "authentication failed for user %s: %s%s%.*s", c->sasl->user,
                 kafka_error_name(r->error_code), r->error_message.size > 0 ? ": " : "",
                 r->error_message.size > 0 ? (int)r->error_message.size : 0,
                 r->error_message.size > 0 ? r->error_message.data : "");
-        return client_conn_break(c, ERR_ACCESS, why.text, text);
+        return client_conn_fail(c, ERR_ACCESS, why.text, text);
     }
-    if (r->session_lifetime_ms > 0) { /* KIP-368 */
+    if (r->session_lifetime_ms > 0) { /* reconnect at 90% of the session lifetime (KIP-368) */
         c->session_end_ms = now_ms + r->session_lifetime_ms / 10 * 9;
     }
     struct slice challenge = {.data = r->auth_bytes.data,
                               .size = r->auth_bytes.size > 0 ? (size_t)r->auth_bytes.size : 0};
-    return go_on(c, challenge, now_ms, text);
+    return continue_sasl(c, challenge, now_ms, text);
 }
 
-static enum err sasl_answered(struct client_conn *c, const struct call *call, struct wire_in in,
-                              int64_t now_ms, struct err_text *text)
+static enum err handle_sasl_response(struct client_conn *c, const struct call *call,
+                                     struct wire_in in, int64_t now_ms, struct err_text *text)
 {
     union {
         struct sasl_handshake_response handshake;
@@ -192,21 +190,22 @@ static enum err sasl_answered(struct client_conn *c, const struct call *call, st
     enum err e = wire_decode(call->api->response, call->version, &in, &r, &arena);
     if (e != ERR_NONE || wire_in_left(&in) != 0) {
         struct err_text why;
-        err_set(&why, "its answer to %s cannot be read", call->api->name);
-        e = client_conn_break(c, ERR_CORRUPT, why.text, text);
+        err_set(&why, "malformed response to %s", call->api->name);
+        e = client_conn_fail(c, ERR_CORRUPT, why.text, text);
     } else if (call->api->key == WIRE_SASL_HANDSHAKE) {
-        e = mechanism_answered(c, &r.handshake, now_ms, text);
+        e = handle_sasl_handshake(c, &r.handshake, now_ms, text);
     } else {
-        e = proof_answered(c, &r.authenticate, now_ms, text);
+        e = handle_sasl_authenticate(c, &r.authenticate, now_ms, text);
     }
     arena_free(&arena);
     return e;
 }
 
-enum err client_shake_answered(struct client_conn *c, const struct call *call, struct buf *frame,
-                               struct wire_in in, int64_t now_ms, struct err_text *text)
+enum err client_handshake_on_response(struct client_conn *c, const struct call *call,
+                                      struct buf *frame, struct wire_in in, int64_t now_ms,
+                                      struct err_text *text)
 {
     return call->api->key == WIRE_API_VERSIONS
-               ? versions_answered(c, frame, in, call->version, now_ms, text)
-               : sasl_answered(c, call, in, now_ms, text);
+               ? handle_api_versions(c, frame, in, call->version, now_ms, text)
+               : handle_sasl_response(c, call, in, now_ms, text);
 }

@@ -1,4 +1,5 @@
-/* sasl: what a connection wants of a SASL mechanism (RFC 4422). sasl_client.h has the mechanisms. */
+/* The interface between a connection and a SASL mechanism (RFC 4422). sasl_client.h provides the
+ * mechanisms. */
 #ifndef COMMON_CLIENT_SASL_H
 #define COMMON_CLIENT_SASL_H
 
@@ -7,14 +8,14 @@
 
 enum client_sasl_step { CLIENT_SASL_SEND, CLIENT_SASL_DONE, CLIENT_SASL_FAILED };
 
-/* One at work, for one connection. */
+/* The SASL exchange of one connection. */
 struct client_sasl {
-    const char *mechanism; /* "SCRAM-SHA-512" */
-    const char *user;      /* in messages */
-    /* What to do after the broker said `challenge`, which is empty at first: send `answer`; or it
-     * is done, and the broker has proved what the mechanism has it prove; or `why`. */
+    const char *mechanism; /* for example "SCRAM-SHA-512" */
+    const char *user;      /* the user name, for error messages */
+    /* Processes the broker's challenge, which is empty on the first call. Returns CLIENT_SASL_SEND
+     * with `reply` filled in, CLIENT_SASL_DONE on success, or CLIENT_SASL_FAILED with `why` set. */
     enum client_sasl_step (*step)(struct client_sasl *s, struct slice challenge,
-                                  struct bytes *answer, struct err_text *why);
+                                  struct bytes *reply, struct err_text *why);
     void (*free)(struct client_sasl *s);
 };
 

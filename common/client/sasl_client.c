@@ -6,8 +6,6 @@
 #include "common/base/mem.h"
 #include "common/client/sasl_client_internal.h"
 
-/* ---- PLAIN --------------------------------------------------------------------------------- */
-
 struct plain {
     struct client_sasl sasl;
     const struct client_login *login;
@@ -15,7 +13,7 @@ struct plain {
 };
 
 static enum client_sasl_step plain_step(struct client_sasl *s, struct slice challenge,
-                                        struct bytes *answer, struct err_text *why)
+                                        struct bytes *reply, struct err_text *why)
 {
     struct plain *p = CONTAINER_OF(s, struct plain, sasl);
     (void)challenge;
@@ -23,9 +21,9 @@ static enum client_sasl_step plain_step(struct client_sasl *s, struct slice chal
     if (p->sent) {
         return CLIENT_SASL_DONE;
     }
-    bytes_append(answer, "", 1); /* acts for himself */
-    bytes_append(answer, p->login->user, strlen(p->login->user) + 1);
-    bytes_append(answer, p->login->password, strlen(p->login->password));
+    bytes_append(reply, "", 1); /* empty authorization identity */
+    bytes_append(reply, p->login->user, strlen(p->login->user) + 1);
+    bytes_append(reply, p->login->password, strlen(p->login->password));
     p->sent = true;
     return CLIENT_SASL_SEND;
 }
@@ -35,20 +33,18 @@ static void plain_free(struct client_sasl *s)
     mem_free(CONTAINER_OF(s, struct plain, sasl));
 }
 
-static struct client_sasl *plain_start(struct client_login *l, const char *mechanism, int hash)
+static struct client_sasl *plain_start(struct client_login *l, const char *mechanism, int hash_bits)
 {
     struct plain *p = mem_zalloc(sizeof *p);
-    (void)hash;
+    (void)hash_bits;
     p->sasl = (struct client_sasl){mechanism, l->user, plain_step, plain_free};
     p->login = l;
     return &p->sasl;
 }
 
-/* ---- logins -------------------------------------------------------------------------------- */
-
 struct client_mechanism {
     const char *name;
-    struct client_sasl *(*start)(struct client_login *l, const char *mechanism, int hash);
+    struct client_sasl *(*start)(struct client_login *l, const char *mechanism, int hash_bits);
     int hash;
 };
 
@@ -69,12 +65,12 @@ enum err client_login_new(const struct client_login_options *o, struct client_lo
     }
     if (mechanism == NULL) {
         err_set(text,
-                "sasl.mechanism %s is not supported: PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512 are",
+                "sasl.mechanism %s is not supported: use PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512",
                 o->mechanism);
         return ERR_INVALID;
     }
     if (o->user[0] == '\0' || o->password[0] == '\0') {
-        err_set(text, "%s wants a user and a password that are not empty", mechanism->name);
+        err_set(text, "%s requires a non-empty user name and password", mechanism->name);
         return ERR_INVALID;
     }
     struct client_login *l = mem_zalloc(sizeof *l);

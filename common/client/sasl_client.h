@@ -1,8 +1,8 @@
-/* login: a user and his password, by SASL's PLAIN (RFC 4616), SCRAM-SHA-256 or SCRAM-SHA-512
- * (RFC 5802, 7677).
+/* Client credentials for SASL PLAIN (RFC 4616), SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC
+ * 7677).
  *
- * As Kafka does, names and passwords are taken as they are, in UTF-8. The password is wiped when
- * the login is freed, and no message holds it. */
+ * As in Kafka, user names and passwords are UTF-8 and are not normalised. The password never
+ * appears in error messages and is erased from memory when the credentials are freed. */
 #ifndef COMMON_CLIENT_SASL_CLIENT_H
 #define COMMON_CLIENT_SASL_CLIENT_H
 
@@ -11,9 +11,9 @@
 
 #include "common/client/sasl.h"
 
-/* What a broker may ask us to compute: below the first a stolen proof is too cheap to break, above
- * the second it could stop us. Kafka allows 4096 to 16384. */
-enum { CLIENT_SCRAM_MIN_ROUNDS = 4096, CLIENT_SCRAM_MAX_ROUNDS = 200000 };
+/* The accepted range of SCRAM iterations. Fewer would make a captured proof cheap to crack, and
+ * more would let a broker stall the client. Kafka allows 4096 to 16384. */
+enum { CLIENT_SCRAM_MIN_ITERATIONS = 4096, CLIENT_SCRAM_MAX_ITERATIONS = 200000 };
 
 struct client_login;
 
@@ -21,16 +21,16 @@ struct client_login_options {
     const char *mechanism;
     const char *user;
     const char *password;
-    void (*random)(uint8_t *to, size_t size); /* not to be guessed */
+    void (*random)(uint8_t *to, size_t size); /* must be cryptographically secure */
 };
 
-/* Strings are copied. ERR_INVALID: no such mechanism, or a name or password that it cannot carry;
- */
+/* Copies the credentials. Returns ERR_INVALID for an unsupported mechanism or an empty user name or
+ * password. */
 enum err client_login_new(const struct client_login_options *options, struct client_login **out,
                           struct err_text *text);
-/* After what it started. NULL is allowed. */
+/* Frees the credentials, after all sessions that use them have been freed. `l` may be NULL. */
 void client_login_free(struct client_login *l);
-/* For one connection. */
+/* Creates the SASL session for one connection. The caller owns the session. */
 struct client_sasl *client_login_start(struct client_login *l);
 
 #endif

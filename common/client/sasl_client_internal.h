@@ -1,4 +1,4 @@
-/* What the files of login share. Not for others. */
+/* Private declarations shared by the SASL mechanisms. */
 #ifndef COMMON_CLIENT_SASL_CLIENT_INTERNAL_H
 #define COMMON_CLIENT_SASL_CLIENT_INTERNAL_H
 
@@ -13,14 +13,15 @@ struct client_login {
     char *user;
     char *password;
     void (*random)(uint8_t *to, size_t size);
-    /* SCRAM: the password after its many rounds, which is the same for every broker. */
+    /* The cached SCRAM SaltedPassword, which is slow to compute and the same for every broker. */
     uint8_t salt[SCRAM_SALT_BYTES];
-    size_t salt_size; /* 0: none yet */
-    int rounds;
-    uint8_t salted[SCRAM_KEY_BYTES];
+    size_t salt_size; /* 0 while the cache is empty */
+    int iterations;
+    uint8_t salted_password[SCRAM_KEY_BYTES];
 };
 
-/* scram.c; `hash` is 256 or 512. */
-struct client_sasl *client_scram_start(struct client_login *l, const char *mechanism, int hash);
+/* Creates a SCRAM session. `hash_bits` is 256 or 512. */
+struct client_sasl *client_scram_start(struct client_login *l, const char *mechanism,
+                                       int hash_bits);
 
 #endif

@@ -1,6 +1,6 @@
 pkg_check_modules(LIBUV REQUIRED IMPORTED_TARGET GLOBAL libuv)
 
-# The console alone is built of what other systems have, too.
+# A console-only build uses POSIX calls instead of Linux-specific ones, for portability.
 if(BARNABAS_BROKER)
   set(calls syscalls_linux.c)
 else()
@@ -11,5 +11,5 @@ module(net
   USES wire base
   LINKS PkgConfig::LIBUV)
 
-# What clients from afar need; who links it decides who has it.
+# TLS and SOCKS are a separate module, so that net itself does not depend on OpenSSL.
 module(net_layers SOURCES socks.c tls.c tls_keystore.c tls_errors.c USES base LINKS PkgConfig::OPENSSL)

@@ -1,12 +1,12 @@
-/* One connection: its life and its input.
+/* The lifecycle and the input path of a connection.
  *
- * Input: one readv fills the rest of the frame under way (its own buffer) and, behind it, the
- * shared scratch, so that small frames cost one call for many and large ones are copied once by the
- * kernel only. What cannot be handed over at once (paused, or more than the round's share of
- * frames) waits in `leftover` and comes before anything read later.
+ * One readv fills the rest of the current frame's buffer and then the shared scratch buffer. Many
+ * small frames therefore need one system call, and large frames are not copied again. Bytes that
+ * cannot be delivered yet, because the connection is paused or has reached its frame budget, wait
+ * in `leftover` and are processed first.
  *
- * An owner may close the connection inside any of its events: after each, state decides whether to
- * go on. The memory stays until the loop comes round (net.dead). */
+ * The owner may close the connection in any callback, so the state is checked after each one.
+ * Closed connections are freed in the next loop iteration (net.dead). */
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -19,7 +19,7 @@
 #include "common/base/mem.h"
 #include "common/net/net_internal.h"
 
-static void late(struct net_deadline *deadline);
+static void on_deadline(struct net_deadline *deadline);
 
 struct net_conn *net_conn_new(struct net *net, uint32_t max_frame_bytes,
                               const struct net_conn_events *events, void *ctx)
@@ -29,8 +29,8 @@ struct net_conn *net_conn_new(struct net *net, uint32_t max_frame_bytes,
     c->net = net;
     c->events = events;
     c->ctx = ctx;
-    c->state = NET_DIAL_START;
-    c->deadline.fire = late;
+    c->state = NET_CONNECT_QUEUED;
+    c->deadline.fire = on_deadline;
     framer_init(&c->framer, max_frame_bytes);
     list_init(&c->ready);
     list_push(&net->conns, &c->node);
@@ -41,16 +41,14 @@ void net_socket_options(int fd)
 {
     int on = 1;
     int idle_s = 60;
-    int every_s = 15;
+    int interval_s = 15;
     int probes = 4;
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof idle_s);
-    setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &every_s, sizeof every_s);
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval_s, sizeof interval_s);
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof probes);
 }
-
-/* ---- ends ---- */
 
 void net_conn_destroy(struct net_conn *c)
 {
@@ -60,7 +58,7 @@ void net_conn_destroy(struct net_conn *c)
     list_remove(&c->node);
     list_push(&c->net->dead, &c->node);
     net_deadline_clear(c->net, &c->deadline);
-    net_dial_free(c);
+    net_connector_free(c);
     net_output_drop(c);
     framer_free(&c->framer);
     bytes_free(&c->leftover);
@@ -74,9 +72,9 @@ void net_conn_destroy(struct net_conn *c)
 void net_conn_fail(struct net_conn *c, enum err reason, const char *why)
 {
     ASSERT(reason != ERR_NONE);
-    bool tell = !c->orphan;
+    bool notify = !c->closed_by_owner;
     net_conn_destroy(c);
-    if (tell) {
+    if (notify) {
         c->events->closed(c->ctx, c, reason, why);
     }
 }
@@ -89,43 +87,41 @@ static void fail_errno(struct net_conn *c, int errnum)
     net_conn_fail(c, reason, why);
 }
 
-/* Flushing or lingering took too long. */
-static void late(struct net_deadline *deadline)
+/* Handles a timeout while connecting, opening layers, flushing or lingering. */
+static void on_deadline(struct net_deadline *deadline)
 {
     struct net_conn *c = CONTAINER_OF(deadline, struct net_conn, deadline);
-    if (c->state == NET_DIAL_OPEN) {
-        net_dial_writable(c, UV_ETIMEDOUT);
+    if (c->state == NET_CONNECTING) {
+        net_connector_writable(c, UV_ETIMEDOUT);
         return;
     }
-    if (c->state == NET_DIAL_LAYERS) {
-        net_layers_late(c);
+    if (c->state == NET_HANDSHAKING) {
+        net_layers_on_timeout(c);
         return;
     }
-    ASSERT(c->orphan);
+    ASSERT(c->closed_by_owner);
     net_conn_destroy(c);
 }
 
 void net_close(struct net_conn *c, bool flush_first)
 {
-    ASSERT(c->state != NET_DEAD && !c->orphan);
+    ASSERT(c->state != NET_DEAD && !c->closed_by_owner);
     if (!flush_first) {
         net_conn_destroy(c);
         return;
     }
-    c->orphan = true;
+    c->closed_by_owner = true;
     c->paused = false;
     bytes_free(&c->leftover);
     if (c->state == NET_OPEN) {
         net_deadline_set(c->net, &c->deadline, NET_FLUSH_MS);
-        net_ready(c);
+        net_schedule(c);
     }
 }
 
-/* ---- input ---- */
-
-static bool reading(const struct net_conn *c)
+static bool is_reading(const struct net_conn *c)
 {
-    return c->state == NET_OPEN && !c->paused && !c->orphan && !c->input_ended;
+    return c->state == NET_OPEN && !c->paused && !c->closed_by_owner && !c->input_ended;
 }
 
 static void deliver(struct net_conn *c, struct buf *frame, int *frames)
@@ -134,11 +130,11 @@ static void deliver(struct net_conn *c, struct buf *frame, int *frames)
     c->events->frame(c->ctx, c, frame);
 }
 
-/* Frames `size` bytes as far as allowed; returns how many were used. */
-static size_t push(struct net_conn *c, const uint8_t *data, size_t size, int *frames)
+/* Splits `data` into frames and delivers up to `*frames` of them. Returns the bytes consumed. */
+static size_t parse_frames(struct net_conn *c, const uint8_t *data, size_t size, int *frames)
 {
     size_t at = 0;
-    while (at != size && *frames > 0 && reading(c)) {
+    while (at != size && *frames > 0 && is_reading(c)) {
         struct buf *frame = NULL;
         struct err_text text = {""};
         size_t used = 0;
@@ -156,16 +152,16 @@ static size_t push(struct net_conn *c, const uint8_t *data, size_t size, int *fr
     return at;
 }
 
-/* True when nothing is left over. */
-static bool push_leftover(struct net_conn *c, int *frames)
+/* Processes buffered input. Returns true if none remains. */
+static bool parse_leftover(struct net_conn *c, int *frames)
 {
     if (c->leftover.size == 0) {
         return true;
     }
     struct bytes left = c->leftover;
     c->leftover = (struct bytes){0};
-    size_t used = push(c, left.data, left.size, frames);
-    if (used < left.size && c->state == NET_OPEN && !c->orphan) {
+    size_t used = parse_frames(c, left.data, left.size, frames);
+    if (used < left.size && c->state == NET_OPEN && !c->closed_by_owner) {
         ASSERT(c->leftover.size == 0);
         memmove(left.data, left.data + used, left.size - used);
         left.size -= used;
@@ -176,8 +172,9 @@ static bool push_leftover(struct net_conn *c, int *frames)
     return true;
 }
 
-/* Hands on what one readv brought: `body` bytes at the framer's place, `more` in the scratch. */
-static void take(struct net_conn *c, size_t body, size_t more, int *frames)
+/* Processes the result of one readv: `body` bytes in the frame buffer and `more` bytes in the
+ * scratch buffer. */
+static void process_read(struct net_conn *c, size_t body, size_t more, int *frames)
 {
     struct buf *frame = NULL;
     struct err_text text = {""};
@@ -189,14 +186,15 @@ static void take(struct net_conn *c, size_t body, size_t more, int *frames)
     if (frame != NULL) {
         deliver(c, frame, frames);
     }
-    size_t used = push(c, c->net->scratch, more, frames);
-    if (used < more && c->state == NET_OPEN && !c->orphan) {
+    size_t used = parse_frames(c, c->net->scratch, more, frames);
+    if (used < more && c->state == NET_OPEN && !c->closed_by_owner) {
         bytes_append(&c->leftover, c->net->scratch + used, more - used);
     }
 }
 
-/* What the peer sends to a closing connection must be read, or it would never come to reading. */
-static void discard(struct net_conn *c)
+/* Discards the input of a closing connection. Otherwise the peer could block on a write and never
+ * read the remaining output. */
+static void discard_input(struct net_conn *c)
 {
     size_t budget = NET_ROUND_IN_BYTES;
     while (budget >= NET_SCRATCH_BYTES) {
@@ -220,19 +218,19 @@ static void discard(struct net_conn *c)
     net_conn_watch(c);
 }
 
-static void input(struct net_conn *c)
+static void read_input(struct net_conn *c)
 {
     int frames = NET_ROUND_FRAMES;
     size_t budget = NET_ROUND_IN_BYTES;
-    bool clear = push_leftover(c, &frames);
-    while (clear && frames > 0 && budget > 0 && reading(c)) {
+    bool may_read = parse_leftover(c, &frames);
+    while (may_read && frames > 0 && budget > 0 && is_reading(c)) {
         uint8_t *at = NULL;
-        size_t room = 0;
-        framer_space(&c->framer, &at, &room);
-        ASSERT(room > 0);
-        size_t body = room < budget ? room : budget;
+        size_t space = 0;
+        framer_space(&c->framer, &at, &space);
+        ASSERT(space > 0);
+        size_t body = space < budget ? space : budget;
         struct iovec iov[2] = {{at, body}, {c->net->scratch, NET_SCRATCH_BYTES}};
-        bool more = body == room;
+        bool more = body == space;
         struct err_text why;
         why.text[0] = '\0';
         ssize_t n = net_receive(c, iov, more ? 2 : 1, &why);
@@ -255,30 +253,28 @@ static void input(struct net_conn *c)
             return;
         }
         size_t got = (size_t)n;
-        take(c, got < body ? got : body, got > body ? got - body : 0, &frames);
+        process_read(c, got < body ? got : body, got > body ? got - body : 0, &frames);
         budget -= got < budget ? got : budget;
-        /* Less than asked for: the socket is empty, and polling tells when it is not. A stream says
-         * so itself. */
-        clear = c->stream != NULL || got == body + (more ? NET_SCRATCH_BYTES : 0);
+        /* A short read means that the socket is empty. A TLS layer is instead read until it returns
+         * EAGAIN. */
+        may_read = c->stream != NULL || got == body + (more ? NET_SCRATCH_BYTES : 0);
     }
     if (c->state == NET_DEAD) {
         return;
     }
-    if (net_held(c) && reading(c)) {
-        net_ready(c);
+    if (net_has_buffered_input(c) && is_reading(c)) {
+        net_schedule(c);
     }
     net_conn_watch(c);
 }
 
-/* ---- the loop's side ---- */
-
-/* libuv gave up polling because the socket has an error. What came before it is still read, unless
- * the owner does not want it; then its answers have nowhere to go either. */
-static void broken(struct net_conn *c)
+/* Handles a socket error, after which libuv stops polling. Data that arrived before the error is
+ * still delivered, unless the connection is paused or closing. */
+static void handle_socket_error(struct net_conn *c)
 {
     c->socket->events = 0;
-    if (reading(c)) {
-        net_ready(c);
+    if (is_reading(c)) {
+        net_schedule(c);
         return;
     }
     int errnum = 0;
@@ -292,28 +288,28 @@ static void on_socket(uv_poll_t *poll, int status, int events)
     struct net_socket *s = poll->data;
     struct net_conn *c = s->owner;
     ASSERT(c != NULL && c->socket == s);
-    if (c->state == NET_DIAL_OPEN) {
-        net_dial_writable(c, 0);
+    if (c->state == NET_CONNECTING) {
+        net_connector_writable(c, 0);
         return;
     }
-    if (c->state == NET_DIAL_LAYERS) {
-        s->events = status < 0 ? 0 : s->events; /* then the layer finds the socket's error */
+    if (c->state == NET_HANDSHAKING) {
+        s->events = status < 0 ? 0 : s->events; /* the layer will report the socket error */
         net_layers_open(c);
         return;
     }
     if (status < 0) {
-        broken(c);
+        handle_socket_error(c);
         return;
     }
     if (events & UV_WRITABLE) {
         c->blocked = false;
-        net_ready(c);
+        net_schedule(c);
     }
     if (events & UV_READABLE) {
-        if (c->orphan) {
-            discard(c);
+        if (c->closed_by_owner) {
+            discard_input(c);
         } else {
-            input(c);
+            read_input(c);
         }
     }
 }
@@ -325,13 +321,14 @@ void net_conn_watch(struct net_conn *c)
         return;
     }
     int events = 0;
-    if (c->state == NET_DIAL_OPEN) {
+    if (c->state == NET_CONNECTING) {
         events = UV_WRITABLE;
-    } else if (c->state == NET_DIAL_LAYERS) {
-        events = c->layer_wants;
+    } else if (c->state == NET_HANDSHAKING) {
+        events = c->layer_events;
     } else {
-        bool wants = reading(c) || ((c->orphan || c->state == NET_LINGER) && !c->input_ended);
-        events = (wants ? UV_READABLE : 0) | (c->blocked ? UV_WRITABLE : 0);
+        bool wants_input =
+            is_reading(c) || ((c->closed_by_owner || c->state == NET_LINGER) && !c->input_ended);
+        events = (wants_input ? UV_READABLE : 0) | (c->blocked ? UV_WRITABLE : 0);
     }
     net_socket_poll(c->socket, events, on_socket);
 }
@@ -341,18 +338,18 @@ void net_conn_opened(struct net_conn *c)
     ASSERT(c->socket != NULL);
     c->state = NET_OPEN;
     net_deadline_clear(c->net, &c->deadline);
-    if (c->orphan) {
+    if (c->closed_by_owner) {
         net_deadline_set(c->net, &c->deadline, NET_FLUSH_MS);
     }
     net_conn_watch(c);
-    net_ready(c);
-    if (!c->orphan && c->events->connected != NULL) {
+    net_schedule(c);
+    if (!c->closed_by_owner && c->events->connected != NULL) {
         c->events->connected(c->ctx, c);
     }
 }
 
-/* Everything is sent. Shutting down first and waiting for the peer's end keeps a reset (which the
- * peer's late bytes would cause) from destroying what it has not read yet. */
+/* Half-closes the socket after all output is sent, and waits for the peer to close. After a full
+ * close, late input would trigger a TCP reset that discards data the peer has not read. */
 static void linger(struct net_conn *c)
 {
     net_layers_free(c);
@@ -367,8 +364,8 @@ static void linger(struct net_conn *c)
 
 void net_conn_run(struct net_conn *c)
 {
-    if (c->state == NET_DIAL_START) {
-        net_dial_step(c);
+    if (c->state == NET_CONNECT_QUEUED) {
+        net_connector_start(c);
         return;
     }
     if (c->state != NET_OPEN) {
@@ -377,12 +374,13 @@ void net_conn_run(struct net_conn *c)
     if (c->out_count > 0 && !c->blocked && c->wait == NULL) {
         net_output_flush(c);
     }
-    if (c->state == NET_OPEN && c->orphan && c->out_count == 0) {
+    if (c->state == NET_OPEN && c->closed_by_owner && c->out_count == 0) {
         linger(c);
         return;
     }
-    if (c->state == NET_OPEN && reading(c) && (net_held(c) || c->socket->events == 0)) {
-        input(c);
+    if (c->state == NET_OPEN && is_reading(c) &&
+        (net_has_buffered_input(c) || c->socket->events == 0)) {
+        read_input(c);
     } else if (c->state == NET_OPEN) {
         net_conn_watch(c);
     }
@@ -390,12 +388,12 @@ void net_conn_run(struct net_conn *c)
 
 void net_conn_pause(struct net_conn *c, bool paused)
 {
-    ASSERT(c->state != NET_DEAD && !c->orphan);
+    ASSERT(c->state != NET_DEAD && !c->closed_by_owner);
     if (c->paused == paused) {
         return;
     }
     c->paused = paused;
     if (c->state == NET_OPEN) {
-        net_ready(c);
+        net_schedule(c);
     }
 }

@@ -1,6 +1,6 @@
-/* Dialling: a numeric address at once, a name by libuv's resolver thread, then address after
- * address. Every step runs from the loop, so that even an instant refusal is told in a later turn.
- */
+/* Outbound connections. Host names are resolved on libuv's thread pool, and each address is tried
+ * in order. Every step runs from the event loop, so even an immediate failure is reported
+ * asynchronously. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -11,21 +11,21 @@
 #include "common/base/mem.h"
 #include "common/net/net_internal.h"
 
-/* The resolver's; outlives the connection when it was closed meanwhile. */
+/* A pending DNS lookup. It may outlive its connection. */
 struct lookup {
     uv_getaddrinfo_t req;
     struct net *net;
-    struct net_conn *conn; /* NULL: nobody waits */
+    struct net_conn *conn; /* NULL once the connection has been closed */
 };
 
-struct net_dial {
+struct net_connector {
     struct net_addr numeric;
-    struct addrinfo *list; /* the resolver's answer */
+    struct addrinfo *list; /* the resolved addresses */
     struct addrinfo *next;
     struct lookup *lookup;
     uint16_t port;
     enum err reason; /* the highest-ranked failure so far */
-    int reason_rank; /* see note() */
+    int reason_rank; /* see record_failure() */
     char why[96];
     char host[];
 };
@@ -36,36 +36,35 @@ struct net_conn *net_dial(struct net *net, const char *host, uint16_t port,
     ASSERT(!net->draining && !net->closing);
     struct net_conn *c = net_conn_new(net, max_frame_bytes, events, ctx);
     size_t size = strlen(host) + 1;
-    c->dial = mem_zalloc(sizeof *c->dial + size);
-    c->dial->port = port;
-    memcpy(c->dial->host, host, size);
-    net_ready(c);
+    c->connector = mem_zalloc(sizeof *c->connector + size);
+    c->connector->port = port;
+    memcpy(c->connector->host, host, size);
+    net_schedule(c);
     return c;
 }
 
-void net_dial_free(struct net_conn *c)
+void net_connector_free(struct net_conn *c)
 {
-    struct net_dial *d = c->dial;
+    struct net_connector *d = c->connector;
     if (d == NULL) {
         return;
     }
     if (d->lookup != NULL) {
         d->lookup->conn = NULL;
-        uv_cancel(
-            (uv_req_t *)&d->lookup->req); /* refused when it runs already: it ends by itself */
+        uv_cancel((uv_req_t *)&d->lookup->req); /* a running lookup finishes by itself */
     }
     if (d->list != NULL) {
         uv_freeaddrinfo(d->list);
     }
     mem_free(d);
-    c->dial = NULL;
+    c->connector = NULL;
 }
 
-static void give_up(struct net_conn *c, enum err reason, const char *why)
+static void fail_connect(struct net_conn *c, enum err reason, const char *why)
 {
     char name[256];
     char text[384];
-    net_addr_name(c->dial->host, c->dial->port, name, sizeof name);
+    net_addr_name(c->connector->host, c->connector->port, name, sizeof name);
     snprintf(text, sizeof text, "connect to %s: %s", name, why);
     net_conn_fail(c, reason, text);
 }
@@ -73,7 +72,7 @@ static void give_up(struct net_conn *c, enum err reason, const char *why)
 /* Records the failure of one address of a host name. A host that did not respond outranks a
  * refusal at another address, because the process may be alive behind the silent one. A refusal
  * outranks local errors, such as a missing IPv6 route. */
-static void note(struct net_dial *d, int errnum)
+static void record_failure(struct net_connector *d, int errnum)
 {
     int rank = errnum == ETIMEDOUT || errnum == EHOSTUNREACH ? 2 : errnum == ECONNREFUSED ? 1 : 0;
     if (rank < d->reason_rank) {
@@ -84,21 +83,21 @@ static void note(struct net_dial *d, int errnum)
     snprintf(d->why, sizeof d->why, "%s", strerror(errnum));
 }
 
-/* A dial to a free local port can meet itself (simultaneous open): nobody listens there. */
-static bool met_itself(int fd)
+/* Detects a TCP self-connection, which can occur when connecting to an unused local port. */
+static bool is_self_connection(int fd)
 {
-    struct sockaddr_storage here = {.ss_family = AF_UNSPEC};
-    struct sockaddr_storage there = {.ss_family = AF_UNSPEC};
-    socklen_t here_size = sizeof here;
-    socklen_t there_size = sizeof there;
+    struct sockaddr_storage local = {.ss_family = AF_UNSPEC};
+    struct sockaddr_storage remote = {.ss_family = AF_UNSPEC};
+    socklen_t local_size = sizeof local;
+    socklen_t remote_size = sizeof remote;
     struct net_peer a;
     struct net_peer b;
-    if (getsockname(fd, (struct sockaddr *)&here, &here_size) != 0 ||
-        getpeername(fd, (struct sockaddr *)&there, &there_size) != 0) {
+    if (getsockname(fd, (struct sockaddr *)&local, &local_size) != 0 ||
+        getpeername(fd, (struct sockaddr *)&remote, &remote_size) != 0) {
         return false;
     }
-    net_addr_peer((const struct sockaddr *)&here, &a);
-    net_addr_peer((const struct sockaddr *)&there, &b);
+    net_addr_peer((const struct sockaddr *)&local, &a);
+    net_addr_peer((const struct sockaddr *)&remote, &b);
     return a.port == b.port && strcmp(a.host, b.host) == 0;
 }
 
@@ -111,29 +110,29 @@ static void drop_socket(struct net_conn *c)
     }
 }
 
-/* Starts to connect to one address; false when that failed at once. */
+/* Starts connecting to one address. Returns false on an immediate failure. */
 static bool try_address(struct net_conn *c, const struct sockaddr *addr, socklen_t size)
 {
-    int fd = net_call_socket(addr->sa_family);
+    int fd = net_sys_socket(addr->sa_family);
     if (fd < 0) {
-        note(c->dial, errno);
+        record_failure(c->connector, errno);
         return false;
     }
     net_socket_options(fd);
-    net_call_give_up_after(fd, NET_UNACKED_MS);
+    net_sys_set_user_timeout(fd, NET_UNACKED_MS);
     int rc = connect(fd, addr, size);
     if (rc != 0 && errno != EINPROGRESS) {
-        note(c->dial, errno);
+        record_failure(c->connector, errno);
         close(fd);
         return false;
     }
     c->socket = net_socket_new(c->net, fd, c);
     if (c->socket == NULL) {
-        note(c->dial, errno);
+        record_failure(c->connector, errno);
         return false;
     }
-    /* Also when it is open already: poll tells. */
-    c->state = NET_DIAL_OPEN;
+    /* Even if connect() succeeded immediately, the poll callback completes the connection. */
+    c->state = NET_CONNECTING;
     net_deadline_set(c->net, &c->deadline, NET_CONNECT_MS);
     net_conn_watch(c);
     return true;
@@ -141,7 +140,7 @@ static bool try_address(struct net_conn *c, const struct sockaddr *addr, socklen
 
 static void try_next(struct net_conn *c)
 {
-    struct net_dial *d = c->dial;
+    struct net_connector *d = c->connector;
     while (d->next != NULL) {
         struct addrinfo *a = d->next;
         d->next = a->ai_next;
@@ -149,7 +148,7 @@ static void try_next(struct net_conn *c)
             return;
         }
     }
-    give_up(c, d->reason, d->why);
+    fail_connect(c, d->reason, d->why);
 }
 
 static void on_resolved(uv_getaddrinfo_t *req, int status, struct addrinfo *list)
@@ -163,12 +162,13 @@ static void on_resolved(uv_getaddrinfo_t *req, int status, struct addrinfo *list
         net_release(net);
         return;
     }
-    ASSERT(c->state == NET_DIAL_NAME);
-    c->dial->lookup = NULL;
-    c->dial->list = list;
-    c->dial->next = list;
+    ASSERT(c->state == NET_RESOLVING);
+    c->connector->lookup = NULL;
+    c->connector->list = list;
+    c->connector->next = list;
     if (status != 0 || list == NULL) {
-        give_up(c, ERR_UNREACHABLE, status != 0 ? uv_strerror(status) : "the name has no address");
+        fail_connect(c, ERR_UNREACHABLE,
+                     status != 0 ? uv_strerror(status) : "the host name has no address");
     } else {
         try_next(c);
     }
@@ -177,7 +177,7 @@ static void on_resolved(uv_getaddrinfo_t *req, int status, struct addrinfo *list
 
 static void resolve(struct net_conn *c)
 {
-    struct net_dial *d = c->dial;
+    struct net_connector *d = c->connector;
     struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
     char port[8];
     snprintf(port, sizeof port, "%u", (unsigned)d->port);
@@ -187,45 +187,45 @@ static void resolve(struct net_conn *c)
     int rc = uv_getaddrinfo(c->net->loop, &lookup->req, on_resolved, d->host, port, &hints);
     if (rc != 0) {
         mem_free(lookup);
-        give_up(c, ERR_UNREACHABLE, uv_strerror(rc));
+        fail_connect(c, ERR_UNREACHABLE, uv_strerror(rc));
         return;
     }
-    c->net->holds++;
+    c->net->refs++;
     d->lookup = lookup;
-    c->state = NET_DIAL_NAME;
+    c->state = NET_RESOLVING;
 }
 
-void net_dial_step(struct net_conn *c)
+void net_connector_start(struct net_conn *c)
 {
-    struct net_dial *d = c->dial;
-    ASSERT(c->state == NET_DIAL_START && d != NULL);
+    struct net_connector *d = c->connector;
+    ASSERT(c->state == NET_CONNECT_QUEUED && d != NULL);
     if (!net_addr_parse(d->host, d->port, &d->numeric)) {
         resolve(c);
     } else if (!try_address(c, (const struct sockaddr *)&d->numeric.storage, d->numeric.size)) {
-        give_up(c, d->reason, d->why);
+        fail_connect(c, d->reason, d->why);
     }
 }
 
-void net_dial_writable(struct net_conn *c, int status)
+void net_connector_writable(struct net_conn *c, int status)
 {
-    ASSERT(c->state == NET_DIAL_OPEN);
+    ASSERT(c->state == NET_CONNECTING);
     int errnum = 0;
     socklen_t size = sizeof errnum;
     if (status != 0) {
         errnum = -status;
     } else if (getsockopt(c->socket->fd, SOL_SOCKET, SO_ERROR, &errnum, &size) != 0) {
         errnum = errno;
-    } else if (errnum == 0 && met_itself(c->socket->fd)) {
+    } else if (errnum == 0 && is_self_connection(c->socket->fd)) {
         errnum = ECONNREFUSED;
     }
     if (errnum == 0) {
-        net_dial_free(c);
+        net_connector_free(c);
         net_deadline_set(c->net, &c->deadline, NET_LAYERS_MS);
-        c->state = NET_DIAL_LAYERS;
+        c->state = NET_HANDSHAKING;
         net_layers_open(c);
         return;
     }
-    note(c->dial, errnum);
+    record_failure(c->connector, errnum);
     drop_socket(c);
     try_next(c);
 }

@@ -1,8 +1,8 @@
-/* layer: what may stand between a dialled connection's socket and its frames: a proxy that must be
- * told where to go, TLS.
+/* Protocol layers, such as SOCKS and TLS, between the socket of an outbound connection and its
+ * Kafka frames.
  *
- * Layers open one after the other, the nearest to the socket first, once the socket is connected;
- * `connected` comes when all are open. Nothing here blocks. */
+ * After the socket connects, the layers perform their handshakes in the order in which they were
+ * added. The `connected` event follows the last handshake. No operation blocks. */
 #ifndef COMMON_NET_LAYER_H
 #define COMMON_NET_LAYER_H
 
@@ -18,18 +18,18 @@ struct net_layer;
 enum net_step { NET_STEP_OPEN, NET_STEP_READ, NET_STEP_WRITE, NET_STEP_FAILED };
 
 struct net_layer_ops {
-    const char *name; /* what did not answer when it takes too long to open */
-    /* Goes on until it is open, has failed (`reason` and `why` are set), or waits until the socket
-     * can be read from or written to. */
+    const char *name; /* identifies the layer in timeout messages */
+    /* Advances the handshake until it completes, fails (setting `reason` and `why`), or must wait
+     * for the socket to become readable or writable. */
     enum net_step (*open)(struct net_layer *l, int fd, enum err *reason, struct err_text *why);
-    /* As read(2) and write(2). Where errno does not tell what is wrong, it is EPROTO and `why`
-     * does. What write refused with EAGAIN is offered again, and nothing else before it. All three
-     * are NULL when the layer has nothing to do once it is open. */
+    /* These behave like read(2) and write(2). A protocol error sets errno to EPROTO and fills in
+     * `why`. After EAGAIN, the next write must pass the same data. `read`, `write` and `pending`
+     * are NULL for a layer that only performs a handshake. */
     ssize_t (*read)(struct net_layer *l, void *to, size_t size, struct err_text *why);
     ssize_t (*write)(struct net_layer *l, const void *from, size_t size, struct err_text *why);
-    /* Holds input that the socket does not tell of any more. */
+    /* Returns true if the layer has buffered input that polling the socket would not report. */
     bool (*pending)(const struct net_layer *l);
-    /* Says goodbye if it can at once. The socket is still there. */
+    /* Shuts the layer down without blocking and frees it. The socket is still open. */
     void (*free)(struct net_layer *l);
 };
 
@@ -37,8 +37,8 @@ struct net_layer {
     const struct net_layer_ops *ops;
 };
 
-/* Right after net_dial. Takes it over. One layer at most may read and write. Ranges of files cannot
- * be sent through one that does. */
+/* Adds a layer and takes ownership of it. Call immediately after net_dial. At most one layer may
+ * implement read and write, and file ranges cannot be sent through such a layer. */
 void net_conn_layer(struct net_conn *conn, struct net_layer *layer);
 
 #endif

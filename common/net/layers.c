@@ -8,7 +8,7 @@
 
 void net_conn_layer(struct net_conn *c, struct net_layer *layer)
 {
-    ASSERT(c->state == NET_DIAL_START && c->layer_count < NET_MAX_LAYERS);
+    ASSERT(c->state == NET_CONNECT_QUEUED && c->layer_count < NET_MAX_LAYERS);
     ASSERT(c->stream == NULL);
     c->layers[c->layer_count++] = layer;
     c->stream = layer->ops->read != NULL ? layer : NULL;
@@ -25,7 +25,7 @@ void net_layers_free(struct net_conn *c)
 
 void net_layers_open(struct net_conn *c)
 {
-    ASSERT(c->state == NET_DIAL_LAYERS && c->socket != NULL);
+    ASSERT(c->state == NET_HANDSHAKING && c->socket != NULL);
     while (c->layers_open < c->layer_count) {
         struct net_layer *layer = c->layers[c->layers_open];
         struct err_text why = {""};
@@ -36,7 +36,7 @@ void net_layers_open(struct net_conn *c)
             return;
         }
         if (step != NET_STEP_OPEN) {
-            c->layer_wants = step == NET_STEP_READ ? UV_READABLE : UV_WRITABLE;
+            c->layer_events = step == NET_STEP_READ ? UV_READABLE : UV_WRITABLE;
             net_conn_watch(c);
             return;
         }
@@ -45,15 +45,15 @@ void net_layers_open(struct net_conn *c)
     net_conn_opened(c);
 }
 
-void net_layers_late(struct net_conn *c)
+void net_layers_on_timeout(struct net_conn *c)
 {
     char why[160];
-    snprintf(why, sizeof why, "%s: no answer within %d s", c->layers[c->layers_open]->ops->name,
+    snprintf(why, sizeof why, "%s: no response within %d s", c->layers[c->layers_open]->ops->name,
              NET_LAYERS_MS / 1000);
     net_conn_fail(c, ERR_TIMEOUT, why);
 }
 
-bool net_held(const struct net_conn *c)
+bool net_has_buffered_input(const struct net_conn *c)
 {
     return c->leftover.size > 0 || (c->stream != NULL && c->stream->ops->pending(c->stream));
 }

@@ -1,8 +1,8 @@
-/* Accepting.
+/* Listening sockets.
  *
- * When the process has no file descriptor left, accept fails and the waiting connection stays
- * readable: polling on would spin. The listener then rests for a moment; clients wait in the
- * backlog and get in as connections end. */
+ * When the process runs out of file descriptors, accept fails but the socket stays readable, so
+ * polling would spin. The listener pauses briefly instead, and clients wait in the backlog until
+ * other connections close. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -14,42 +14,41 @@
 #include "common/net/net_internal.h"
 
 struct net_listener {
-    struct list node; /* net.listeners */
+    struct list node; /* entry in net.listeners */
     struct net *net;
     struct net_service service;
     struct net_socket *socket;
-    struct net_deadline rest;
+    struct net_deadline retry;
     uint16_t port;
     char name[256];
 };
 
 static void on_acceptable(uv_poll_t *poll, int status, int events);
 
-static void rest_over(struct net_deadline *deadline)
+static void resume_accepting(struct net_deadline *deadline)
 {
-    struct net_listener *l = CONTAINER_OF(deadline, struct net_listener, rest);
+    struct net_listener *l = CONTAINER_OF(deadline, struct net_listener, retry);
     net_socket_poll(l->socket, UV_READABLE, on_acceptable);
 }
 
-static void rest(struct net_listener *l, int errnum)
+static void pause_accepting(struct net_listener *l, int errnum)
 {
     struct net *net = l->net;
     int64_t now = (int64_t)uv_now(net->loop);
-    if (!net->complained || now - net->complained_ms >= NET_COMPLAIN_MS) {
-        net->complained = true;
-        net->complained_ms = now;
-        trace_warn(
-            net->trace,
-            "listener %s: accept: %s; new connections wait until others end (raise the limit "
-            "of open files, LimitNOFILE= in a unit, if this lasts)",
-            l->name, strerror(errnum));
+    if (!net->warned || now - net->warned_ms >= NET_WARNING_INTERVAL_MS) {
+        net->warned = true;
+        net->warned_ms = now;
+        trace_warn(net->trace,
+                   "listener %s: accept: %s; new connections wait until others close (if this "
+                   "persists, raise the open file limit: LimitNOFILE= in the systemd unit)",
+                   l->name, strerror(errnum));
     }
     net_socket_poll(l->socket, 0, NULL);
-    net_deadline_set(net, &l->rest, NET_ACCEPT_RETRY_MS);
+    net_deadline_set(net, &l->retry, NET_ACCEPT_RETRY_MS);
 }
 
-/* Not the listener's fault, or gone before we came: the next one may be fine. */
-static bool passing(int errnum)
+/* True for accept errors that affect only one incoming connection. */
+static bool is_transient_error(int errnum)
 {
     switch (errnum) {
     case EINTR:
@@ -61,14 +60,14 @@ static bool passing(int errnum)
     case ENONET:
     case EHOSTUNREACH:
     case ENETUNREACH:
-    case EPERM: /* a firewall's word */
+    case EPERM: /* rejected by a firewall rule */
         return true;
     default:
         return false;
     }
 }
 
-static void welcome(struct net_listener *l, int fd, const struct sockaddr *from)
+static void accept_connection(struct net_listener *l, int fd, const struct sockaddr *from)
 {
     struct net_peer peer;
     net_addr_peer(from, &peer);
@@ -91,31 +90,31 @@ static void on_acceptable(uv_poll_t *poll, int status, int events)
     (void)status;
     (void)events;
     struct net_socket *s = poll->data;
-    /* The owner is gone once a callback has unlistened. */
+    /* s->owner becomes NULL if a callback closes the listener. */
     for (int i = 0; i < NET_ROUND_ACCEPTS && s->owner != NULL; i++) {
         struct net_listener *l = s->owner;
         struct sockaddr_storage from = {.ss_family = AF_UNSPEC};
         socklen_t size = sizeof from;
         if (l->service.admits != NULL && !l->service.admits(l->service.ctx)) {
-            rest(l, EMFILE);
+            pause_accepting(l, EMFILE);
             return;
         }
-        int fd = net_call_accept(s->fd, (struct sockaddr *)&from, &size);
+        int fd = net_sys_accept(s->fd, (struct sockaddr *)&from, &size);
         if (fd >= 0) {
-            welcome(l, fd, (const struct sockaddr *)&from);
+            accept_connection(l, fd, (const struct sockaddr *)&from);
         } else if (errno == EAGAIN) {
             return;
-        } else if (!passing(errno)) {
-            rest(l, errno);
+        } else if (!is_transient_error(errno)) {
+            pause_accepting(l, errno);
             return;
         }
     }
 }
 
-/* A bound, listening socket, or -1 with errno. */
+/* Returns a bound, listening socket, or -1 with errno set. */
 static int open_socket(const struct sockaddr *addr, socklen_t size, bool dual)
 {
-    int fd = net_call_socket(addr->sa_family);
+    int fd = net_sys_socket(addr->sa_family);
     if (fd < 0) {
         return -1;
     }
@@ -146,7 +145,7 @@ static int open_any(uint16_t port)
     return fd;
 }
 
-/* The first address of the name that works, IPv4 before others, as the JVM has it. */
+/* Binds to the first usable address of a host name, preferring IPv4 as the JVM does. */
 static enum err open_name(const char *host, uint16_t port, int *out, struct err_text *text)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE};
@@ -225,7 +224,7 @@ enum err net_listen(struct net *net, const char *host, uint16_t port,
     net_addr_name(host, l->port, l->name, sizeof l->name);
     l->net = net;
     l->service = *service;
-    l->rest.fire = rest_over;
+    l->retry.fire = resume_accepting;
     list_push(&net->listeners, &l->node);
     net_socket_poll(l->socket, UV_READABLE, on_acceptable);
     *out = l;
@@ -237,9 +236,9 @@ uint16_t net_listener_port(const struct net_listener *listener)
     return listener->port;
 }
 
-static void stop(struct net_listener *l)
+static void stop_listener(struct net_listener *l)
 {
-    net_deadline_clear(l->net, &l->rest);
+    net_deadline_clear(l->net, &l->retry);
     if (l->socket != NULL) {
         net_socket_close(l->socket);
         l->socket = NULL;
@@ -249,7 +248,7 @@ static void stop(struct net_listener *l)
 void net_listeners_stop(struct net *net)
 {
     LIST_FOREACH(node, &net->listeners) {
-        stop(CONTAINER_OF(node, struct net_listener, node));
+        stop_listener(CONTAINER_OF(node, struct net_listener, node));
     }
 }
 
@@ -262,7 +261,7 @@ void net_listeners_free(struct net *net)
 
 void net_unlisten(struct net_listener *listener)
 {
-    stop(listener);
+    stop_listener(listener);
     list_remove(&listener->node);
     mem_free(listener);
 }

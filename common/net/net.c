@@ -8,15 +8,13 @@
 #include "common/base/mem.h"
 #include "common/net/net_internal.h"
 
-/* ---- the ready list ---- */
-
-/* Its being active is all that is wanted of it. */
+/* Does nothing. An active idle handle only keeps the event loop from blocking in poll. */
 static void on_idle(uv_idle_t *idle)
 {
     (void)idle;
 }
 
-void net_ready(struct net_conn *c)
+void net_schedule(struct net_conn *c)
 {
     struct net *net = c->net;
     ASSERT(c->state != NET_DEAD);
@@ -36,8 +34,8 @@ static void free_dead(struct net *net)
     }
 }
 
-/* Runs what was ready when it began; what becomes ready meanwhile has its turn after the next poll.
- */
+/* Services the connections that are ready now. Those that become ready meanwhile wait until after
+ * the next poll. */
 static void on_prepare(uv_prepare_t *prepare)
 {
     struct net *net = prepare->data;
@@ -53,8 +51,6 @@ static void on_prepare(uv_prepare_t *prepare)
         uv_idle_stop(&net->idle);
     }
 }
-
-/* ---- deadlines: one uv_timer for the earliest ---- */
 
 static void on_timer(uv_timer_t *timer);
 
@@ -97,16 +93,14 @@ void net_deadline_set(struct net *net, struct net_deadline *deadline, int64_t af
 void net_deadline_clear(struct net *net, struct net_deadline *deadline)
 {
     if (heap_node_linked(&deadline->node)) {
-        heap_remove(&net->deadlines, &deadline->node); /* a wake-up too many is harmless */
+        heap_remove(&net->deadlines, &deadline->node); /* a spurious timer wake-up is harmless */
     }
 }
 
-/* ---- sockets ---- */
-
 void net_release(struct net *net)
 {
-    ASSERT(net->holds > 0);
-    if (--net->holds == 0) {
+    ASSERT(net->refs > 0);
+    if (--net->refs == 0) {
         ASSERT(net->closing && list_empty(&net->conns) && list_empty(&net->dead));
         heap_free(&net->deadlines);
         mem_free(net);
@@ -128,7 +122,7 @@ struct net_socket *net_socket_new(struct net *net, int fd, void *owner)
     s->net = net;
     s->fd = fd;
     s->owner = owner;
-    net->holds++;
+    net->refs++;
     return s;
 }
 
@@ -144,7 +138,7 @@ void net_socket_poll(struct net_socket *s, int events, uv_poll_cb ready)
         return;
     }
     int rc = uv_poll_start(&s->poll, events, ready);
-    ASSERT(rc == 0); /* fails on a closing handle only */
+    ASSERT(rc == 0); /* uv_poll_start fails only for a closing handle */
 }
 
 static void on_socket_closed(uv_handle_t *handle)
@@ -163,8 +157,6 @@ void net_socket_close(struct net_socket *s)
     s->fd = -1;
 }
 
-/* ---- life ---- */
-
 struct net *net_new(struct uv_loop_s *loop, const struct trace *trace)
 {
     signal(SIGPIPE, SIG_IGN);
@@ -179,7 +171,7 @@ struct net *net_new(struct uv_loop_s *loop, const struct trace *trace)
     uv_idle_init(loop, &net->idle);
     uv_timer_init(loop, &net->timer);
     net->prepare.data = net->idle.data = net->timer.data = net;
-    net->holds = 3;
+    net->refs = 3;
     uv_prepare_start(&net->prepare, on_prepare);
     uv_unref((uv_handle_t *)&net->prepare);
     return net;
@@ -193,9 +185,9 @@ void net_drain(struct net *net, int64_t limit_ms)
     LIST_FOREACH(node, &net->conns) {
         struct net_conn *c = CONTAINER_OF(node, struct net_conn, node);
         if (c->state == NET_OPEN && c->queued > 0) {
-            c->orphan = true;
+            c->closed_by_owner = true;
             net_deadline_set(net, &c->deadline, limit_ms);
-            net_ready(c);
+            net_schedule(c);
         } else {
             net_conn_destroy(c);
         }

@@ -1,4 +1,4 @@
-/* What the files of net share. Not for others. */
+/* Private declarations of the net module. */
 #ifndef COMMON_NET_NET_INTERNAL_H
 #define COMMON_NET_NET_INTERNAL_H
 
@@ -13,21 +13,22 @@
 #include "common/wire/frame.h"
 
 enum {
-    NET_ROUND_IN_BYTES = 256 * 1024,   /* read from one connection before others get their turn */
-    NET_ROUND_FRAMES = 64,             /* likewise */
-    NET_ROUND_OUT_BYTES = 1024 * 1024, /* likewise, written */
-    NET_WARM_BYTES = 1024 * 1024,      /* of a file: sent without another look at where they are */
+    /* The NET_ROUND limits apply to one socket in one event-loop iteration, for fairness. */
+    NET_ROUND_IN_BYTES = 256 * 1024,
+    NET_ROUND_FRAMES = 64,
+    NET_ROUND_OUT_BYTES = 1024 * 1024,
+    NET_PREFETCH_BYTES = 1024 * 1024, /* file bytes covered by one prefetch */
     NET_ROUND_ACCEPTS = 64,
     NET_BACKLOG = 4096,
     NET_SCRATCH_BYTES = 16 * 1024,
-    /* The system asks after 0, 1 and 3 s, and then at ever longer intervals. */
+    /* The kernel sends SYN at 0, 1 and 3 s. Later retransmissions are too slow to wait for. */
     NET_CONNECT_MS = 4 * 1000,
-    NET_LAYERS_MS = 8 * 1000,  /* for all layers to open; a proxy dials meanwhile */
-    NET_UNACKED_MS = 4 * 1000, /* sent, and the other machine has not said that it has it */
-    NET_FLUSH_MS = 5 * 1000,   /* a closing connection's time to take some output */
-    NET_LINGER_MS = 2 * 1000,  /* a peer's time to close after we have */
+    NET_LAYERS_MS = 8 * 1000,  /* timeout for the SOCKS and TLS handshakes together */
+    NET_UNACKED_MS = 4 * 1000, /* timeout for unacknowledged data (TCP_USER_TIMEOUT) */
+    NET_FLUSH_MS = 5 * 1000,   /* how long a closing connection may make no progress */
+    NET_LINGER_MS = 2 * 1000,  /* how long to wait for the peer after a half-close */
     NET_ACCEPT_RETRY_MS = 100,
-    NET_COMPLAIN_MS = 60 * 1000,
+    NET_WARNING_INTERVAL_MS = 60 * 1000,
     NET_MAX_LAYERS = 2 /* a proxy and TLS */
 };
 
@@ -39,91 +40,90 @@ struct net_deadline {
 struct net {
     uv_loop_t *loop;
     const struct trace *trace;
-    uv_prepare_t prepare; /* runs the ready list before the loop waits */
-    uv_idle_t idle;       /* active while the ready list is not empty: the loop must not wait */
-    uv_timer_t timer;     /* the first deadline */
+    uv_prepare_t prepare; /* services the ready list before the loop blocks */
+    uv_idle_t idle;       /* keeps the loop from blocking while connections are ready */
+    uv_timer_t timer;     /* fires at the earliest deadline */
     struct heap deadlines;
     struct list ready;
     struct list conns;
     struct list listeners;
-    struct list dead; /* connections to free when nobody can be inside of them */
-    size_t holds;     /* handles and requests libuv still knows; the last one gone frees us */
-    int64_t complained_ms;
-    bool complained;
+    struct list dead; /* closed connections, freed in the next loop iteration */
+    size_t refs;      /* active libuv handles and requests; the struct is freed at zero */
+    int64_t warned_ms;
+    bool warned;
     bool draining;
     bool closing;
     uint8_t scratch[NET_SCRATCH_BYTES];
 };
 
-/* A watched socket; outlives its owner by the time libuv needs to let go of it. */
+/* A polled socket. It outlives its owner until libuv has closed the handle. */
 struct net_socket {
     uv_poll_t poll;
     struct net *net;
     int fd;
-    int events; /* being polled for */
+    int events; /* the events currently polled for */
     void *owner;
 };
 
 enum net_state {
-    NET_DIAL_START,  /* on the ready list, first step of a dial */
-    NET_DIAL_NAME,   /* waiting for the resolver */
-    NET_DIAL_OPEN,   /* waiting for connect */
-    NET_DIAL_LAYERS, /* connected; layers are opening */
+    NET_CONNECT_QUEUED, /* the connection attempt is queued on the ready list */
+    NET_RESOLVING,      /* waiting for the resolver */
+    NET_CONNECTING,     /* waiting for connect */
+    NET_HANDSHAKING,    /* TCP is connected; the SOCKS or TLS handshake is running */
     NET_OPEN,
-    NET_LINGER, /* all is sent and shut; waiting for the peer's end */
+    NET_LINGER, /* half-closed; waiting for the peer to close */
     NET_DEAD
 };
 
-struct net_dial; /* connect.c */
+struct net_connector;
 
 struct net_conn {
-    struct list node;  /* net.conns, then net.dead */
-    struct list ready; /* net.ready */
+    struct list node;  /* entry in net.conns, or in net.dead once closed */
+    struct list ready; /* entry in net.ready */
     struct net *net;
     const struct net_conn_events *events;
     void *ctx;
-    struct net_socket *socket;                /* NULL while there is none */
-    struct net_dial *dial;                    /* while dialling */
-    struct net_layer *layers[NET_MAX_LAYERS]; /* the nearest to the socket first */
-    struct net_layer *stream; /* of these, that which reads and writes; NULL: the socket itself */
+    struct net_socket *socket;                /* NULL until a socket is opened */
+    struct net_connector *connector;          /* set only while connecting */
+    struct net_layer *layers[NET_MAX_LAYERS]; /* in handshake order */
+    struct net_layer *stream; /* the layer that handles reads and writes, or NULL for plain TCP */
     int layer_count;
     int layers_open;
-    int layer_wants; /* what the one that is opening waits for */
+    int layer_events; /* poll events that the current handshake is waiting for */
     enum net_state state;
-    bool orphan; /* net_close was called: no events, only output left */
+    bool closed_by_owner; /* net_close was called; output is flushed without callbacks */
     bool paused;
-    bool input_ended; /* end or error was read; nothing more to poll for */
+    bool input_ended; /* EOF or a read error was seen */
     bool was_high;
-    bool blocked; /* the socket took no more */
+    bool blocked; /* output is waiting for the socket to become writable */
     struct framer framer;
-    struct bytes leftover; /* read but not yet framed: paused, or over the round's share */
-    struct net_piece *out; /* ring */
+    struct bytes leftover; /* input that has been read but not yet split into frames */
+    struct net_piece *out; /* ring buffer of queued output */
     uint32_t out_first;
     uint32_t out_count;
     uint32_t out_capacity; /* 0 or a power of two */
     size_t queued;
-    struct net_wait *wait; /* the first piece is being fetched */
-    int64_t warm_until;    /* the first piece may be sent up to here */
+    struct net_wait *wait;    /* set while the first output piece is being prefetched */
+    int64_t prefetched_until; /* file offset up to which the first piece is prefetched */
     struct net_deadline deadline;
 };
 
 struct net_wait {
-    struct net_conn *conn; /* NULL: it has ended */
+    struct net_conn *conn; /* NULL once the connection has been closed */
 };
 
-/* net.c */
-void net_ready(struct net_conn *c);
+/* Schedules the connection to be serviced before the event loop next blocks. */
+void net_schedule(struct net_conn *c);
 void net_deadline_set(struct net *net, struct net_deadline *deadline, int64_t after_ms);
 void net_deadline_clear(struct net *net, struct net_deadline *deadline);
-void net_release(struct net *net); /* one hold */
-/* Watches `fd`, which is closed with it. NULL with errno when libuv refuses; `fd` is closed then
- * too. */
+void net_release(struct net *net); /* releases one reference */
+/* Takes ownership of `fd` and registers it with libuv. On failure, closes `fd` and returns NULL
+ * with errno set. */
 struct net_socket *net_socket_new(struct net *net, int fd, void *owner);
-/* UV_READABLE | UV_WRITABLE or 0; `ready` is called from the loop. */
+/* Polls for `events`, a mask of UV_READABLE and UV_WRITABLE. A mask of 0 stops polling. */
 void net_socket_poll(struct net_socket *s, int events, uv_poll_cb ready);
 void net_socket_close(struct net_socket *s);
 
-/* addr.c */
 struct net_addr {
     struct sockaddr_storage storage;
     socklen_t size;
@@ -131,50 +131,46 @@ struct net_addr {
 /* False when `host` is not a numeric address. */
 bool net_addr_parse(const char *host, uint16_t port, struct net_addr *out);
 void net_addr_peer(const struct sockaddr *from, struct net_peer *out);
-/* "HOST:PORT", "[v6]:PORT". */
+/* Formats "HOST:PORT", or "[HOST]:PORT" for IPv6, into `out` and returns it. */
 const char *net_addr_name(const char *host, uint16_t port, char *out, size_t size);
 
-/* conn.c */
 struct net_conn *net_conn_new(struct net *net, uint32_t max_frame_bytes,
                               const struct net_conn_events *events, void *ctx);
-/* One turn from the ready list. */
+/* Services a connection from the ready list. */
 void net_conn_run(struct net_conn *c);
-void net_conn_watch(struct net_conn *c);  /* polls for what is wanted now */
-void net_conn_opened(struct net_conn *c); /* the socket is connected */
-/* Ends it and tells the owner, unless it is an orphan. Only from the loop. */
+void net_conn_watch(struct net_conn *c);  /* updates the poll events for the current state */
+void net_conn_opened(struct net_conn *c); /* called when all handshakes have completed */
+/* Closes the connection and notifies the owner, unless the owner has already closed it. Call only
+ * from an event-loop callback. */
 void net_conn_fail(struct net_conn *c, enum err reason, const char *why);
 void net_conn_destroy(struct net_conn *c);
 void net_socket_options(int fd);
 
-/* layers.c */
-void net_layers_open(struct net_conn *c); /* on from where it stopped */
-void net_layers_late(struct net_conn *c); /* it took too long */
+void net_layers_open(struct net_conn *c); /* starts or resumes the handshakes */
+void net_layers_on_timeout(struct net_conn *c);
 void net_layers_free(struct net_conn *c);
-/* Input is here that polling does not tell of. */
-bool net_held(const struct net_conn *c);
-/* As readv, by way of the stream, which fills the first place only. */
+/* Returns true if there is buffered input that polling would not report. */
+bool net_has_buffered_input(const struct net_conn *c);
+/* Behaves like readv. With a TLS layer, only iov[0] is filled. */
 ssize_t net_receive(struct net_conn *c, const struct iovec *iov, int count, struct err_text *why);
 
-/* syscalls_linux.c, or syscalls_posix.c where the console is built alone: as the system's own calls. What
- * is opened does not block and is closed on exec. */
-int net_call_socket(int family);
-int net_call_accept(int fd, struct sockaddr *from, socklen_t *size);
-/* The connection is lost once something sent was not acknowledged for so long. */
-void net_call_give_up_after(int fd, unsigned unacked_ms);
-ssize_t net_call_send(int fd, const struct msghdr *msg, bool more); /* follows at once */
-ssize_t net_call_send_range(int fd, int file, int64_t at, size_t size);
+/* System call wrappers, from syscalls_linux.c or, in a console-only build, syscalls_posix.c. New
+ * sockets are non-blocking and close-on-exec. */
+int net_sys_socket(int family);
+int net_sys_accept(int fd, struct sockaddr *from, socklen_t *size);
+/* Makes the connection fail if sent data stays unacknowledged for `unacked_ms`. */
+void net_sys_set_user_timeout(int fd, unsigned unacked_ms);
+ssize_t net_sys_send(int fd, const struct msghdr *msg, bool more); /* `more`: MSG_MORE */
+ssize_t net_sys_send_range(int fd, int file, int64_t at, size_t size);
 
-/* output.c */
 void net_output_flush(struct net_conn *c);
 void net_output_drop(struct net_conn *c);
 
-/* connect.c */
-void net_dial_step(struct net_conn *c);
-void net_dial_writable(struct net_conn *c, int status);
-void net_dial_free(struct net_conn *c);
+void net_connector_start(struct net_conn *c);
+void net_connector_writable(struct net_conn *c, int status);
+void net_connector_free(struct net_conn *c);
 
-/* listen.c */
-void net_listeners_stop(struct net *net); /* gives the ports back */
+void net_listeners_stop(struct net *net); /* closes the listening sockets */
 void net_listeners_free(struct net *net);
 
 #endif

@@ -1,9 +1,9 @@
-/* Output: a ring of pieces, sent in order. Runs of byte pieces go by one sendmsg, file ranges by
- * sendfile, a window at a time, once what lies in it is in memory: sendfile would stop the loop
- * until the disk has answered.
+/* The output path of a connection: a ring buffer of pieces that are sent in order. Consecutive
+ * memory pieces share one sendmsg. File ranges use sendfile, one prefetched window at a time, so
+ * that disk reads do not block the event loop.
  *
- * Whether the socket takes more is learnt by trying: only when it refuses is it polled for, so that
- * the common answer costs one call and no change of the poll set. */
+ * The socket is polled for writability only after an incomplete write, so a typical response costs
+ * one system call. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,7 +13,7 @@
 #include "common/base/mem.h"
 #include "common/net/net_internal.h"
 
-enum { IOVS = 64, KEEP_RING = 64, STREAM_BYTES = 16 * 1024 };
+enum { IOVS = 64, MAX_IDLE_RING_CAPACITY = 64, STREAM_BYTES = 16 * 1024 };
 
 static bool is_file(const struct net_piece *p)
 {
@@ -43,7 +43,7 @@ static struct net_piece *piece_at(const struct net_conn *c, uint32_t i)
 static void drop_first(struct net_conn *c)
 {
     piece_free(piece_at(c, 0));
-    c->warm_until = -1;
+    c->prefetched_until = -1;
     c->out_first = (c->out_first + 1) & (c->out_capacity - 1);
     c->out_count--;
 }
@@ -69,7 +69,7 @@ static void append(struct net_conn *c, const struct net_piece *p)
 
 void net_send(struct net_conn *c, const struct net_piece *pieces, int count)
 {
-    ASSERT(c->state != NET_DEAD && !c->orphan && count >= 0);
+    ASSERT(c->state != NET_DEAD && !c->closed_by_owner && count >= 0);
     for (int i = 0; i < count; i++) {
         struct net_piece p = pieces[i];
         ASSERT(!is_file(&p) || (p.fd >= 0 && p.at >= 0 && c->stream == NULL));
@@ -81,7 +81,7 @@ void net_send(struct net_conn *c, const struct net_piece *pieces, int count)
     }
     c->was_high = c->was_high || c->queued > NET_QUEUE_HIGH;
     if (c->state == NET_OPEN && c->out_count > 0 && !c->blocked) {
-        net_ready(c);
+        net_schedule(c);
     }
 }
 
@@ -105,7 +105,8 @@ void net_output_drop(struct net_conn *c)
     c->out_capacity = 0;
 }
 
-/* A part that depends on nothing but the first piece: what was refused is offered again. */
+/* Writes through the TLS layer. The data depends only on the first piece, so a retry after EAGAIN
+ * passes the same bytes, as OpenSSL requires. */
 static ssize_t send_stream(struct net_conn *c, struct err_text *why)
 {
     const struct net_piece *p = piece_at(c, 0);
@@ -113,7 +114,7 @@ static ssize_t send_stream(struct net_conn *c, struct err_text *why)
     return c->stream->ops->write(c->stream, p->bytes.data, size, why);
 }
 
-/* The run of byte pieces at the front. */
+/* Sends the consecutive memory pieces at the head of the queue. */
 static ssize_t send_bytes(struct net_conn *c, size_t budget, struct err_text *text)
 {
     if (c->stream != NULL) {
@@ -130,21 +131,21 @@ static ssize_t send_bytes(struct net_conn *c, size_t budget, struct err_text *te
         total += p->bytes.size;
     }
     msg.msg_iovlen = i;
-    /* More follows at once: let it share the segment. */
-    return net_call_send(c->socket->fd, &msg, i < c->out_count && total < budget);
+    /* If more output follows immediately, let the kernel put it in the same TCP segment. */
+    return net_sys_send(c->socket->fd, &msg, i < c->out_count && total < budget);
 }
 
-/* Whether the first piece, a range, has to be fetched from the disk first. */
-static bool must_wait(struct net_conn *c)
+/* Returns true if the file range at the head of the queue must wait for a prefetch. */
+static bool start_prefetch(struct net_conn *c)
 {
     const struct net_piece *p = piece_at(c, 0);
-    if (p->warm == NULL || p->at < c->warm_until) {
+    if (p->warm == NULL || p->at < c->prefetched_until) {
         return false;
     }
-    size_t window = p->size < NET_WARM_BYTES ? p->size : NET_WARM_BYTES;
+    size_t window = p->size < NET_PREFETCH_BYTES ? p->size : NET_PREFETCH_BYTES;
     struct net_wait *wait = mem_alloc(sizeof *wait);
     wait->conn = c;
-    c->warm_until = p->at + (int64_t)window;
+    c->prefetched_until = p->at + (int64_t)window;
     if (!p->warm(p->owner, p->at, window, wait)) {
         mem_free(wait);
         return false;
@@ -159,7 +160,7 @@ void net_warmed(struct net_wait *wait)
     if (c != NULL) {
         ASSERT(c->wait == wait);
         c->wait = NULL;
-        net_ready(c);
+        net_schedule(c);
     }
     mem_free(wait);
 }
@@ -168,13 +169,13 @@ static ssize_t send_range(struct net_conn *c, size_t budget)
 {
     const struct net_piece *p = piece_at(c, 0);
     size_t size = p->size < budget ? p->size : budget;
-    if (p->warm != NULL && (int64_t)size > c->warm_until - p->at) {
-        size = (size_t)(c->warm_until - p->at);
+    if (p->warm != NULL && (int64_t)size > c->prefetched_until - p->at) {
+        size = (size_t)(c->prefetched_until - p->at);
     }
-    return net_call_send_range(c->socket->fd, p->fd, p->at, size);
+    return net_sys_send_range(c->socket->fd, p->fd, p->at, size);
 }
 
-static void sent(struct net_conn *c, size_t size)
+static void consume_output(struct net_conn *c, size_t size)
 {
     ASSERT(size <= c->queued);
     c->queued -= size;
@@ -205,12 +206,13 @@ static void output_failed(struct net_conn *c, bool range, int errnum)
     net_conn_fail(c, err_from_errno(errnum), why);
 }
 
-static void short_file(struct net_conn *c)
+static void fail_short_file(struct net_conn *c)
 {
     const struct net_piece *p = piece_at(c, 0);
     char why[160];
     snprintf(why, sizeof why,
-             "file to send from ends at or before %lld, %lu bytes short of the range",
+             "cannot send file range: the file ends at or before byte %lld, %lu bytes short of the "
+             "range",
              (long long)p->at, (unsigned long)p->size);
     net_conn_fail(c, ERR_TRUNCATED, why);
 }
@@ -221,12 +223,12 @@ static void after_flush(struct net_conn *c)
         return;
     }
     ASSERT(c->out_count == 0);
-    if (c->out_capacity > KEEP_RING) {
+    if (c->out_capacity > MAX_IDLE_RING_CAPACITY) {
         net_output_drop(c);
     }
     if (c->was_high) {
         c->was_high = false;
-        if (!c->orphan && c->events->drained != NULL) {
+        if (!c->closed_by_owner && c->events->drained != NULL) {
             c->events->drained(c->ctx, c);
         }
     }
@@ -239,7 +241,7 @@ void net_output_flush(struct net_conn *c)
     size_t before = c->queued;
     while (c->out_count > 0 && budget > 0 && c->wait == NULL) {
         bool range = is_file(piece_at(c, 0));
-        if (range && must_wait(c)) {
+        if (range && start_prefetch(c)) {
             break;
         }
         struct err_text why;
@@ -260,14 +262,14 @@ void net_output_flush(struct net_conn *c)
             return;
         }
         if (n == 0) {
-            short_file(c);
+            fail_short_file(c);
             return;
         }
-        sent(c, (size_t)n);
+        consume_output(c, (size_t)n);
         budget -= (size_t)n < budget ? (size_t)n : budget;
     }
     c->blocked = c->out_count > 0 && c->wait == NULL;
-    if (c->orphan && c->queued < before && !c->net->draining) {
+    if (c->closed_by_owner && c->queued < before && !c->net->draining) {
         net_deadline_set(c->net, &c->deadline, NET_FLUSH_MS);
     }
     after_flush(c);

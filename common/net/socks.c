@@ -1,5 +1,6 @@
-/* We greet, it picks "no password"; we name the target, it answers when it is connected. Its
- * answers are read to their last byte and not beyond, since what follows is the target's. */
+/* The SOCKS 5 handshake: the client negotiates "no authentication" and sends CONNECT, and the proxy
+ * replies once it has connected. Replies are read to their exact length, because the bytes after
+ * them come from the broker. */
 #include "common/net/socks.h"
 
 #include <arpa/inet.h>
@@ -12,12 +13,12 @@
 
 enum {
     VERSION = 5,
-    NO_PASSWORD = 0,
+    NO_AUTHENTICATION = 0,
     CONNECT = 1,
     TYPE_IPV4 = 1,
     TYPE_NAME = 3,
     TYPE_IPV6 = 4,
-    HEAD_BYTES = 5, /* of the answer, up to the first byte of its address */
+    HEAD_BYTES = 5, /* the reply up to and including the first address byte */
     MAX_BYTES = 4 + 1 + 255 + 2
 };
 
@@ -29,61 +30,65 @@ struct socks_layer {
     uint8_t target[MAX_BYTES];
     size_t target_size;
     uint8_t out[MAX_BYTES];
-    size_t out_size; /* still to be sent */
+    size_t out_size; /* bytes that remain to be sent */
     uint8_t in[MAX_BYTES];
     size_t in_size;
     size_t in_wanted;
 };
 
-static void say(struct socks_layer *s, const uint8_t *data, size_t size, size_t answer)
+static void queue_request(struct socks_layer *s, const uint8_t *data, size_t size,
+                          size_t reply_size)
 {
     memcpy(s->out, data, size);
     s->out_size = size;
     s->in_size = 0;
-    s->in_wanted = answer;
+    s->in_wanted = reply_size;
 }
 
-static const char *refusal(uint8_t code)
+static const char *describe_reply_code(uint8_t code)
 {
-    static const char *const words[] = {
-        [1] = "it failed",
-        [2] = "it is not allowed to",
-        [3] = "the network cannot be reached from there",
-        [4] = "the host cannot be reached from there",
+    static const char *const messages[] = {
+        [1] = "general failure",
+        [2] = "connection not allowed by the proxy's rules",
+        [3] = "network unreachable from the proxy",
+        [4] = "host unreachable from the proxy",
         [5] = "the connection was refused",
-        [6] = "it took too long",
-        [7] = "it cannot connect",
-        [8] = "it does not know such an address",
+        [6] = "TTL expired",
+        [7] = "CONNECT command not supported",
+        [8] = "address type not supported",
     };
-    return code > 0 && code < sizeof words / sizeof *words ? words[code] : "for no known reason";
+    return code > 0 && code < sizeof messages / sizeof *messages ? messages[code]
+                                                                 : "unknown reply code";
 }
 
-static enum net_step fail(enum err with, const char *what, enum err *reason, struct err_text *why)
+static enum net_step fail(enum err error, const char *problem, enum err *reason,
+                          struct err_text *why)
 {
-    *reason = with;
-    err_set(why, "SOCKS proxy: %s", what);
+    *reason = error;
+    err_set(why, "SOCKS proxy: %s", problem);
     return NET_STEP_FAILED;
 }
 
-/* The answer is complete. False when it ends the connection. */
-static bool answered(struct socks_layer *s, enum err *reason, struct err_text *why)
+/* Processes a complete reply. Returns false if the handshake has failed. */
+static bool handle_reply(struct socks_layer *s, enum err *reason, struct err_text *why)
 {
     if (s->in[0] != VERSION) {
-        fail(ERR_UNSUPPORTED, "it does not speak SOCKS 5", reason, why);
+        fail(ERR_UNSUPPORTED, "the server does not support SOCKS 5", reason, why);
         return false;
     }
     switch (s->stage) {
     case GREETING:
-        if (s->in[1] != NO_PASSWORD) {
-            fail(ERR_ACCESS, "it wants a password, which is not supported", reason, why);
+        if (s->in[1] != NO_AUTHENTICATION) {
+            fail(ERR_ACCESS, "the proxy requires authentication, which is not supported", reason,
+                 why);
             return false;
         }
-        say(s, s->target, s->target_size, HEAD_BYTES);
+        queue_request(s, s->target, s->target_size, HEAD_BYTES);
         s->stage = TARGET_HEAD;
         return true;
     case TARGET_HEAD:
         if (s->in[1] != 0) {
-            fail(ERR_UNREACHABLE, refusal(s->in[1]), reason, why);
+            fail(ERR_UNREACHABLE, describe_reply_code(s->in[1]), reason, why);
             return false;
         }
         s->in_wanted += s->in[3] == TYPE_IPV4   ? 3 + 2
@@ -97,7 +102,7 @@ static bool answered(struct socks_layer *s, enum err *reason, struct err_text *w
     }
 }
 
-static enum net_step lost(int errnum, enum err *reason, struct err_text *why)
+static enum net_step fail_errno(int errnum, enum err *reason, struct err_text *why)
 {
     *reason = err_from_errno(errnum);
     err_set(why, "SOCKS proxy: connection lost: %s", strerror(errnum));
@@ -118,10 +123,11 @@ static enum net_step socks_open(struct net_layer *l, int fd, enum err *reason, s
             return sends ? NET_STEP_WRITE : NET_STEP_READ;
         }
         if (n < 0) {
-            return lost(errno, reason, why);
+            return fail_errno(errno, reason, why);
         }
         if (n == 0) {
-            return fail(ERR_CLOSED, "it closed the connection: it cannot connect there", reason,
+            return fail(ERR_CLOSED,
+                        "connection closed; the proxy may be unable to reach the broker", reason,
                         why);
         }
         if (sends) {
@@ -130,7 +136,7 @@ static enum net_step socks_open(struct net_layer *l, int fd, enum err *reason, s
             continue;
         }
         s->in_size += (size_t)n;
-        if (s->in_size == s->in_wanted && !answered(s, reason, why)) {
+        if (s->in_size == s->in_wanted && !handle_reply(s, reason, why)) {
             return NET_STEP_FAILED;
         }
     }
@@ -147,7 +153,7 @@ static const struct net_layer_ops ops = {
 
 struct net_layer *net_socks_layer(const char *host, uint16_t port)
 {
-    static const uint8_t greeting[] = {VERSION, 1, NO_PASSWORD};
+    static const uint8_t greeting[] = {VERSION, 1, NO_AUTHENTICATION};
     struct socks_layer *s = mem_zalloc(sizeof *s);
     uint8_t *at = s->target;
     size_t size = strlen(host);
@@ -171,6 +177,6 @@ struct net_layer *net_socks_layer(const char *host, uint16_t port)
     *at++ = (uint8_t)port;
     s->layer.ops = &ops;
     s->target_size = (size_t)(at - s->target);
-    say(s, greeting, sizeof greeting, 2);
+    queue_request(s, greeting, sizeof greeting, 2);
     return &s->layer;
 }

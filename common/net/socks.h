@@ -1,5 +1,5 @@
-/* socks: a SOCKS 5 proxy (RFC 1928, without a password) as a layer of a connection, such as
- * `ssh -D` opens. The connection is dialled to the proxy; names are looked up behind it. */
+/* A connection layer for SOCKS 5 proxies without authentication (RFC 1928), such as `ssh -D`. The
+ * socket connects to the proxy, which resolves the target's host name. */
 #ifndef COMMON_NET_SOCKS_H
 #define COMMON_NET_SOCKS_H
 
@@ -7,7 +7,7 @@
 
 #include "common/net/layer.h"
 
-/* Where the proxy is to connect to: a numeric address, or a name of up to 255 bytes. */
+/* Creates a layer that tunnels to `host`, an IP address or a name of up to 255 bytes. */
 struct net_layer *net_socks_layer(const char *host, uint16_t port);
 
 #endif

@@ -1,9 +1,9 @@
-/* Happy path: the handshake goes on whenever the socket is ready for what OpenSSL wanted; then
- * reads and writes go through it.
+/* Happy path: the TLS handshake advances whenever the socket is ready. Afterwards, reads and writes
+ * go through OpenSSL.
  *
- * Failure: OpenSSL's error queue is empty before each call, so that what is in it afterwards is of
- * that call. TLS 1.3 lets the other side refuse our certificate after its handshake seemed to be
- * done: a write that fails therefore looks for what was said. */
+ * Failure modes: OpenSSL's error queue is cleared before each call, so that errors are attributed
+ * correctly. In TLS 1.3 the server can reject the client certificate after the handshake appears
+ * complete, so a failed write also checks for a pending alert. */
 #include "common/net/tls.h"
 
 #include <arpa/inet.h>
@@ -17,51 +17,49 @@
 struct net_tls {
     SSL_CTX *ctx;
     bool any_name;
-    bool has_own;
+    bool has_client_cert;
 };
 
 struct tls_layer {
     struct net_layer layer;
     SSL *ssl;
-    bool has_own;
+    bool has_client_cert;
     bool is_open;
     bool broken;
-    struct err_text refusal; /* of the other side's certificate */
+    struct err_text verify_error; /* why the server certificate was rejected, or "" */
     char host[];
 };
 
-static struct tls_layer *of(struct net_layer *l)
+static struct tls_layer *tls_layer_of(struct net_layer *l)
 {
     return CONTAINER_OF(l, struct tls_layer, layer);
 }
 
-/* ---- the context --------------------------------------------------------------------------- */
-
-/* Called for every certificate of the chain, and for each fault found in one. */
-static int examine(int good, X509_STORE_CTX *store)
+/* OpenSSL's certificate verification callback. Records the first error in the chain. */
+static int on_verify(int verified, X509_STORE_CTX *store)
 {
     const SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
     struct tls_layer *t = SSL_get_ex_data(ssl, 0);
-    if (good == 0 && t->refusal.text[0] == '\0') {
-        net_tls_refusal(store, t->host, &t->refusal);
+    if (verified == 0 && t->verify_error.text[0] == '\0') {
+        net_tls_describe_verify_error(store, t->host, &t->verify_error);
     }
-    return good;
+    return verified;
 }
 
-static enum err fill(struct net_tls *tls, const struct net_tls_options *o, struct err_text *text)
+static enum err configure_context(struct net_tls *tls, const struct net_tls_options *o,
+                                  struct err_text *text)
 {
     SSL_CTX *ctx = tls->ctx;
-    long least = o->not_below_13 ? TLS1_3_VERSION : TLS1_2_VERSION;
-    SSL_CTX_set_min_proto_version(ctx, least);
+    long min_version = o->not_below_13 ? TLS1_3_VERSION : TLS1_2_VERSION;
+    SSL_CTX_set_min_proto_version(ctx, min_version);
     SSL_CTX_set_mode(ctx, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
-    SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, examine);
+    SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, on_verify);
     enum err e = ERR_NONE;
     if (o->trusted.name != NULL) {
         e = net_tls_load(ctx, &o->trusted, false, text);
     } else if (SSL_CTX_set_default_verify_paths(ctx) != 1) {
-        err_set(text, "the system's certificates of authorities cannot be read: "
-                      "ssl.truststore.location may name others");
+        err_set(text, "cannot read the system's CA certificates: set ssl.truststore.location");
         e = ERR_IO;
     }
     return e == ERR_NONE && o->own.name != NULL ? net_tls_load(ctx, &o->own, true, text) : e;
@@ -72,9 +70,9 @@ enum err net_tls_new(const struct net_tls_options *o, struct net_tls **out, stru
     struct net_tls *tls = mem_zalloc(sizeof *tls);
     tls->ctx = SSL_CTX_new(TLS_client_method());
     tls->any_name = o->any_name;
-    tls->has_own = o->own.name != NULL;
+    tls->has_client_cert = o->own.name != NULL;
     ASSERT(tls->ctx != NULL);
-    enum err e = fill(tls, o, text);
+    enum err e = configure_context(tls, o, text);
     if (e != ERR_NONE) {
         net_tls_free(tls);
         return e;
@@ -91,21 +89,20 @@ void net_tls_free(struct net_tls *tls)
     }
 }
 
-/* ---- the layer ----------------------------------------------------------------------------- */
-
-static enum net_step failed(struct tls_layer *t, int error, enum err *reason, struct err_text *why)
+static enum net_step fail_handshake(struct tls_layer *t, int error, enum err *reason,
+                                    struct err_text *why)
 {
     t->broken = true;
-    if (t->refusal.text[0] != '\0') {
+    if (t->verify_error.text[0] != '\0') {
         *reason = ERR_ACCESS;
-        *why = t->refusal;
+        *why = t->verify_error;
     } else if (error == SSL_ERROR_SSL) {
-        *reason = net_tls_trouble(ERR_peek_error(), t->has_own, why);
+        *reason = net_tls_describe_error(ERR_peek_error(), t->has_client_cert, why);
     } else {
-        /* A listener without TLS takes our greeting for a frame that is too long, and hangs up. */
+        /* A plaintext listener reads the ClientHello as an oversized frame and disconnects. */
         *reason = ERR_CLOSED;
-        err_set(why, "it closed the connection during the TLS handshake: is security.protocol of "
-                     "that listener PLAINTEXT or SASL_PLAINTEXT?");
+        err_set(why, "the broker closed the connection during the TLS handshake: the listener's "
+                     "security.protocol may be PLAINTEXT or SASL_PLAINTEXT");
     }
     ERR_clear_error();
     return NET_STEP_FAILED;
@@ -113,9 +110,9 @@ static enum net_step failed(struct tls_layer *t, int error, enum err *reason, st
 
 static enum net_step tls_open(struct net_layer *l, int fd, enum err *reason, struct err_text *why)
 {
-    struct tls_layer *t = of(l);
-    if (t->refusal.text[0] != '\0') {
-        return failed(t, SSL_ERROR_NONE, reason, why);
+    struct tls_layer *t = tls_layer_of(l);
+    if (t->verify_error.text[0] != '\0') {
+        return fail_handshake(t, SSL_ERROR_NONE, reason, why);
     }
     SSL_set_fd(t->ssl, fd);
     ERR_clear_error();
@@ -128,11 +125,11 @@ static enum net_step tls_open(struct net_layer *l, int fd, enum err *reason, str
     if (error == SSL_ERROR_WANT_READ) {
         return NET_STEP_READ;
     }
-    return error == SSL_ERROR_WANT_WRITE ? NET_STEP_WRITE : failed(t, error, reason, why);
+    return error == SSL_ERROR_WANT_WRITE ? NET_STEP_WRITE : fail_handshake(t, error, reason, why);
 }
 
-/* What a call that returned `n` <= 0 comes to in the words of read(2). */
-static ssize_t outcome(struct tls_layer *t, int n, struct err_text *why)
+/* Converts a failed SSL_read or SSL_write (`n` <= 0) to the return value and errno of read(2). */
+static ssize_t translate_io_error(struct tls_layer *t, int n, struct err_text *why)
 {
     int error = SSL_get_error(t->ssl, n);
     int errnum = errno;
@@ -151,9 +148,9 @@ static ssize_t outcome(struct tls_layer *t, int n, struct err_text *why)
         t->broken = true;
         if (ERR_GET_REASON(ERR_peek_error()) == SSL_R_UNEXPECTED_EOF_WHILE_READING) {
             ERR_clear_error();
-            return 0; /* without goodbye; Kafka's frames tell by themselves where they end */
+            return 0; /* EOF without close_notify is safe because frames are length-prefixed */
         }
-        net_tls_trouble(ERR_peek_error(), t->has_own, why);
+        net_tls_describe_error(ERR_peek_error(), t->has_client_cert, why);
         ERR_clear_error();
         errno = EPROTO;
         return -1;
@@ -162,30 +159,30 @@ static ssize_t outcome(struct tls_layer *t, int n, struct err_text *why)
 
 static ssize_t tls_read(struct net_layer *l, void *to, size_t size, struct err_text *why)
 {
-    struct tls_layer *t = of(l);
+    struct tls_layer *t = tls_layer_of(l);
     ERR_clear_error();
     errno = 0;
     int n = SSL_read(t->ssl, to, size < INT32_MAX ? (int)size : INT32_MAX);
-    return n > 0 ? n : outcome(t, n, why);
+    return n > 0 ? n : translate_io_error(t, n, why);
 }
 
 static ssize_t tls_write(struct net_layer *l, const void *from, size_t size, struct err_text *why)
 {
-    struct tls_layer *t = of(l);
+    struct tls_layer *t = tls_layer_of(l);
     ERR_clear_error();
     errno = 0;
     int n = SSL_write(t->ssl, from, (int)size);
     if (n > 0) {
         return n;
     }
-    ssize_t result = outcome(t, n, why);
+    ssize_t result = translate_io_error(t, n, why);
     if (t->broken && why->text[0] == '\0') {
         int errnum = errno;
-        char none;
+        char byte;
         ERR_clear_error();
-        n = SSL_read(t->ssl, &none, 1);
+        n = SSL_read(t->ssl, &byte, 1);
         if (n <= 0 && SSL_get_error(t->ssl, n) == SSL_ERROR_SSL) {
-            outcome(t, n, why);
+            translate_io_error(t, n, why);
         }
         errno = errnum;
     }
@@ -200,10 +197,10 @@ static bool tls_pending(const struct net_layer *l)
 
 static void tls_free(struct net_layer *l)
 {
-    struct tls_layer *t = of(l);
+    struct tls_layer *t = tls_layer_of(l);
     if (t->is_open && !t->broken) {
         ERR_clear_error();
-        SSL_shutdown(t->ssl); /* one try: the connection ends anyway */
+        SSL_shutdown(t->ssl); /* best effort, since the socket is about to close */
         ERR_clear_error();
     }
     SSL_free(t->ssl);
@@ -225,22 +222,23 @@ struct net_layer *net_tls_layer(const struct net_tls *tls, const char *host)
     bool is_name =
         inet_pton(AF_INET, host, &numeric) != 1 && inet_pton(AF_INET6, host, &numeric) != 1;
     t->layer.ops = &ops;
-    t->has_own = tls->has_own;
+    t->has_client_cert = tls->has_client_cert;
     memcpy(t->host, host, size);
     t->ssl = SSL_new(tls->ctx);
     ASSERT(t->ssl != NULL);
     SSL_set_ex_data(t->ssl, 0, t);
     SSL_set_connect_state(t->ssl);
-    X509_VERIFY_PARAM *wanted = SSL_get0_param(t->ssl);
+    X509_VERIFY_PARAM *verify_params = SSL_get0_param(t->ssl);
     if (is_name) {
         SSL_set_tlsext_host_name(t->ssl, t->host);
     }
     if (!tls->any_name) {
-        /* An empty name would be taken for none to compare with. */
-        bool set = size > 1 && (is_name ? X509_VERIFY_PARAM_set1_host(wanted, host, 0)
-                                        : X509_VERIFY_PARAM_set1_ip_asc(wanted, host)) == 1;
+        /* OpenSSL would treat an empty name as a request to skip host name verification. */
+        bool set = size > 1 && (is_name ? X509_VERIFY_PARAM_set1_host(verify_params, host, 0)
+                                        : X509_VERIFY_PARAM_set1_ip_asc(verify_params, host)) == 1;
         if (!set) {
-            err_set(&t->refusal, "no certificate can be for the name '%s'", host);
+            err_set(&t->verify_error, "cannot verify a certificate for the invalid host name '%s'",
+                    host);
         }
     }
     return &t->layer;

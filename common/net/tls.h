@@ -1,8 +1,7 @@
-/* tls: TLS 1.2 and 1.3 as a layer of a connection, client side.
+/* A client-side connection layer for TLS 1.2 and 1.3.
  *
- * The other side's certificate must lead to a trusted authority,
- * be valid today and hold the name that was asked for. Why one was refused is said in words that
- * name the certificate and what to do, by Kafka's names of settings. */
+ * The server certificate must chain to a trusted CA, be within its validity period and match the
+ * host name. Verification errors identify the certificate and the Kafka setting to check. */
 #ifndef COMMON_NET_TLS_H
 #define COMMON_NET_TLS_H
 
@@ -15,29 +14,29 @@
 
 struct net_tls;
 
-/* Certificates and keys as they are in a file: PEM or PKCS 12. */
+/* The contents of a keystore or truststore, in PEM or PKCS 12 format. */
 struct net_tls_store {
-    const char *name; /* in messages; NULL: there is no store */
+    const char *name; /* used in error messages; NULL if no store is configured */
     const void *data;
     size_t size;
-    const char *password; /* of the store, or of the PEM's key; NULL: none */
+    const char *password; /* password of the PKCS 12 store or PEM key, or NULL */
 };
 
 struct net_tls_options {
-    struct net_tls_store trusted; /* authorities; none: those of the system */
-    struct net_tls_store own;     /* our certificate, its chain and its key; none: we have none */
-    bool any_name;                /* the certificate may be anybody's whom an authority knows */
+    struct net_tls_store trusted; /* trusted CAs; defaults to the system's */
+    struct net_tls_store own;     /* optional client certificate, chain and private key */
+    bool any_name;                /* disables host name verification */
     bool not_below_13;
 };
 
-/* What connections to one cluster share; the options are not kept. ERR_INVALID with text that names
- * the store and what is wrong with it. */
+/* Creates a TLS context that connections can share. The options are not retained. Returns
+ * ERR_INVALID if a store cannot be loaded, with a message that names the store. */
 enum err net_tls_new(const struct net_tls_options *options, struct net_tls **out,
                      struct err_text *text);
-/* After its layers. NULL is allowed. */
+/* Frees the context, after all of its layers have been freed. `tls` may be NULL. */
 void net_tls_free(struct net_tls *tls);
 
-/* For a connection to `host`, a name or a numeric address. */
+/* Creates the TLS layer for one connection to `host`, a host name or IP address. */
 struct net_layer *net_tls_layer(const struct net_tls *tls, const char *host);
 
 #endif

@@ -1,4 +1,4 @@
-/* What went wrong, in words that help. */
+/* Translates OpenSSL errors into messages that tell the operator what to fix. */
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,15 +8,15 @@
 
 enum { NAMES_BYTES = 200 };
 
-/* The common name, or all of it in one line. */
-static void name_text(const X509_NAME *name, char out[128])
+/* Formats the common name, or the full distinguished name if there is no common name. */
+static void format_name(const X509_NAME *name, char out[128])
 {
     if (X509_NAME_get_text_by_NID(name, NID_commonName, out, 128) <= 0) {
         X509_NAME_oneline(name, out, 128);
     }
 }
 
-static void date_text(const ASN1_TIME *when, char out[32])
+static void format_date(const ASN1_TIME *when, char out[32])
 {
     struct tm parts;
     if (ASN1_TIME_to_tm(when, &parts) != 1 ||
@@ -31,8 +31,8 @@ static void add_name(char out[NAMES_BYTES], const char *name, int size)
     snprintf(out + used, NAMES_BYTES - used, "%s%.*s", used > 0 ? ", " : "", size, name);
 }
 
-/* "kafka-1, kafka-1.example, 10.0.0.1" */
-static void names_text(X509 *certificate, char out[NAMES_BYTES])
+/* Lists the subject alternative names, such as "kafka-1, 10.0.0.1", or else the common name. */
+static void format_alt_names(X509 *certificate, char out[NAMES_BYTES])
 {
     GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
     int count = names != NULL ? sk_GENERAL_NAME_num(names) : 0;
@@ -54,12 +54,12 @@ static void names_text(X509 *certificate, char out[NAMES_BYTES])
     GENERAL_NAMES_free(names);
     if (count == 0) {
         char common[128];
-        name_text(X509_get_subject_name(certificate), common);
+        format_name(X509_get_subject_name(certificate), common);
         add_name(out, common, (int)strlen(common));
     }
 }
 
-void net_tls_refusal(X509_STORE_CTX *store, const char *host, struct err_text *why)
+void net_tls_describe_verify_error(X509_STORE_CTX *store, const char *host, struct err_text *why)
 {
     X509 *certificate = X509_STORE_CTX_get_current_cert(store);
     int error = X509_STORE_CTX_get_error(store);
@@ -68,26 +68,29 @@ void net_tls_refusal(X509_STORE_CTX *store, const char *host, struct err_text *w
     char names[NAMES_BYTES] = "";
     char date[32];
     if (certificate == NULL) {
-        err_set(why, "its certificate is refused: %s", X509_verify_cert_error_string(error));
+        err_set(why, "the broker's certificate was rejected: %s",
+                X509_verify_cert_error_string(error));
         return;
     }
-    name_text(X509_get_subject_name(certificate), subject);
-    name_text(X509_get_issuer_name(certificate), issuer);
+    format_name(X509_get_subject_name(certificate), subject);
+    format_name(X509_get_issuer_name(certificate), issuer);
     switch (error) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
-        date_text(X509_get0_notAfter(certificate), date);
+        format_date(X509_get0_notAfter(certificate), date);
         err_set(why, "the certificate of %s expired on %s: the broker needs a new one", subject,
                 date);
         break;
     case X509_V_ERR_CERT_NOT_YET_VALID:
-        date_text(X509_get0_notBefore(certificate), date);
-        err_set(why, "the certificate of %s is not valid before %s: is the clock here right?",
-                subject, date);
+        format_date(X509_get0_notBefore(certificate), date);
+        err_set(why, "the certificate of %s is not valid before %s: check the local clock", subject,
+                date);
         break;
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
-        names_text(certificate, names);
-        err_set(why, "its certificate is for %s, not for %s: ask for it by a name that is there",
+        format_alt_names(certificate, names);
+        err_set(why,
+                "the broker's certificate is for %s, not for %s: connect using a name in the "
+                "certificate",
                 names, host);
         break;
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
@@ -96,45 +99,48 @@ void net_tls_refusal(X509_STORE_CTX *store, const char *host, struct err_text *w
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
     case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
         err_set(why,
-                "its certificate is signed by %s, which is not trusted here: "
-                "ssl.truststore.location names the file with the certificates of those who are",
+                "the broker's certificate is signed by %s, which is not trusted: set "
+                "ssl.truststore.location to a file that contains this CA",
                 issuer);
         break;
     default:
-        err_set(why, "the certificate of %s is refused: %s", subject,
+        err_set(why, "the certificate of %s was rejected: %s", subject,
                 X509_verify_cert_error_string(error));
         break;
     }
 }
 
-enum err net_tls_trouble(unsigned long error, bool has_own, struct err_text *why)
+enum err net_tls_describe_error(unsigned long error, bool has_client_cert, struct err_text *why)
 {
-    const char *words = ERR_reason_error_string(error);
-    words = words != NULL ? words : "no reason is given";
+    const char *reason = ERR_reason_error_string(error);
+    reason = reason != NULL ? reason : "unknown reason";
     switch (ERR_GET_REASON(error)) {
     case SSL_R_WRONG_VERSION_NUMBER:
     case SSL_R_HTTP_REQUEST:
     case SSL_R_PACKET_LENGTH_TOO_LONG:
     case SSL_R_UNEXPECTED_EOF_WHILE_READING:
-        err_set(why, "it does not speak TLS there: is security.protocol of that listener PLAINTEXT "
-                     "or SASL_PLAINTEXT?");
+        err_set(why, "the listener does not use TLS: its security.protocol may be PLAINTEXT or "
+                     "SASL_PLAINTEXT");
         return ERR_UNSUPPORTED;
     case SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE:
     case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
     case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
-        if (!has_own) {
+        if (!has_client_cert) {
             err_set(why,
-                    "it ended the TLS handshake (%s): it may want a certificate of ours, which "
-                    "ssl.keystore.location names",
-                    words);
+                    "the broker aborted the TLS handshake (%s): it may require a client "
+                    "certificate (set ssl.keystore.location)",
+                    reason);
             return ERR_ACCESS;
         }
-        err_set(why, "it refuses our certificate (%s): does it trust who signed it?", words);
+        err_set(
+            why,
+            "the broker rejected the client certificate (%s): check that it trusts the issuing CA",
+            reason);
         return ERR_ACCESS;
     default:
-        err_set(why, "TLS: %s", words);
+        err_set(why, "TLS: %s", reason);
         return ERR_ACCESS;
     }
 }

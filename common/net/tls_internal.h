@@ -1,4 +1,4 @@
-/* What the files of tls share. Not for others. */
+/* Private declarations of the TLS layer. */
 #ifndef COMMON_NET_TLS_INTERNAL_H
 #define COMMON_NET_TLS_INTERNAL_H
 
@@ -12,14 +12,13 @@
 
 enum { TLS_MAX_STORE_BYTES = 16 << 20 };
 
-/* tls_keystore.c: puts what the store holds into the context. */
-enum err net_tls_load(SSL_CTX *ctx, const struct net_tls_store *s, bool own, struct err_text *text);
+/* Loads a keystore or a truststore into `ctx`. */
+enum err net_tls_load(SSL_CTX *ctx, const struct net_tls_store *s, bool is_keystore,
+                      struct err_text *text);
 
-/* tls_errors.c */
-
-/* Why the certificate under examination is refused when `host` was asked for. */
-void net_tls_refusal(X509_STORE_CTX *store, const char *host, struct err_text *why);
-/* Why the other side ended it, or what it speaks instead; `has_own`: we have a certificate. */
-enum err net_tls_trouble(unsigned long error, bool has_own, struct err_text *why);
+/* Explains why the current certificate of `store` failed verification for `host`. */
+void net_tls_describe_verify_error(X509_STORE_CTX *store, const char *host, struct err_text *why);
+/* Explains an OpenSSL protocol error or alert, and returns the corresponding error code. */
+enum err net_tls_describe_error(unsigned long error, bool has_client_cert, struct err_text *why);
 
 #endif

@@ -1,4 +1,4 @@
-/* Certificates and keys, out of PEM and PKCS 12 into an SSL_CTX. */
+/* Loads certificates and keys in PEM or PKCS 12 format into an SSL_CTX. */
 #include <string.h>
 
 #include "common/base/assert.h"
@@ -6,8 +6,8 @@
 
 static const uint8_t jks_magic[] = {0xfe, 0xed, 0xfe, 0xed};
 
-/* As pem_password_cb; without a password nothing is asked for at the terminal. */
-static int give_password(char *to, int size, int writing, void *ctx)
+/* A pem_password_cb that never prompts on the terminal, even if no password is configured. */
+static int password_callback(char *to, int size, int writing, void *ctx)
 {
     const char *password = ctx;
     size_t length = password != NULL ? strlen(password) : 0;
@@ -24,36 +24,37 @@ static BIO *bio_of(const struct net_tls_store *s)
     return BIO_new_mem_buf(s->data, (int)s->size);
 }
 
-static enum err bad(const struct net_tls_store *s, const char *what, struct err_text *text)
+static enum err invalid_store(const struct net_tls_store *s, const char *problem,
+                              struct err_text *text)
 {
-    err_set(text, "%s: %s", s->name, what);
+    err_set(text, "%s: %s", s->name, problem);
     ERR_clear_error();
     return ERR_INVALID;
 }
 
-/* OpenSSL did not take a certificate. */
-static enum err unfit(const struct net_tls_store *s, struct err_text *text)
+/* Reports that OpenSSL rejected a certificate. */
+static enum err invalid_certificate(const struct net_tls_store *s, struct err_text *text)
 {
-    const char *words = ERR_reason_error_string(ERR_peek_error());
-    err_set(text, "%s: a certificate in it cannot be used: %s", s->name,
-            words != NULL ? words : "no reason is given");
+    const char *reason = ERR_reason_error_string(ERR_peek_error());
+    err_set(text, "%s: a certificate cannot be used: %s", s->name,
+            reason != NULL ? reason : "unknown reason");
     ERR_clear_error();
     return ERR_INVALID;
 }
 
-static enum err trust(SSL_CTX *ctx, X509 *certificate)
+static enum err add_trusted_certificate(SSL_CTX *ctx, X509 *certificate)
 {
     return X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), certificate) == 1 ? ERR_NONE
                                                                               : ERR_INVALID;
 }
 
-/* The first is ours, the others lead to its authority. */
-static enum err present(SSL_CTX *ctx, X509 *certificate, bool first)
+/* The first certificate identifies the client. The others form its chain. */
+static enum err add_client_certificate(SSL_CTX *ctx, X509 *certificate, bool first)
 {
     if (first) {
         return SSL_CTX_use_certificate(ctx, certificate) == 1 ? ERR_NONE : ERR_INVALID;
     }
-    X509_up_ref(certificate); /* the context takes one over */
+    X509_up_ref(certificate); /* the context takes ownership of one reference */
     return SSL_CTX_add_extra_chain_cert(ctx, certificate) == 1 ? ERR_NONE : ERR_INVALID;
 }
 
@@ -61,12 +62,12 @@ static enum err use_key(SSL_CTX *ctx, const struct net_tls_store *s, EVP_PKEY *k
                         struct err_text *text)
 {
     if (SSL_CTX_use_PrivateKey(ctx, key) != 1 || SSL_CTX_check_private_key(ctx) != 1) {
-        return bad(s, "its key does not belong to its first certificate", text);
+        return invalid_store(s, "the private key does not match the first certificate", text);
     }
     return ERR_NONE;
 }
 
-static enum err load_pem(SSL_CTX *ctx, const struct net_tls_store *s, bool own,
+static enum err load_pem(SSL_CTX *ctx, const struct net_tls_store *s, bool is_keystore,
                          struct err_text *text)
 {
     BIO *bio = bio_of(s);
@@ -74,40 +75,42 @@ static enum err load_pem(SSL_CTX *ctx, const struct net_tls_store *s, bool own,
     enum err e = ERR_NONE;
     X509 *certificate;
     while (e == ERR_NONE &&
-           (certificate = PEM_read_bio_X509(bio, NULL, give_password, NULL)) != NULL) {
-        e = own ? present(ctx, certificate, count == 0) : trust(ctx, certificate);
+           (certificate = PEM_read_bio_X509(bio, NULL, password_callback, NULL)) != NULL) {
+        e = is_keystore ? add_client_certificate(ctx, certificate, count == 0)
+                        : add_trusted_certificate(ctx, certificate);
         X509_free(certificate);
         count++;
     }
     BIO_free(bio);
     if (e != ERR_NONE) {
-        return unfit(s, text);
+        return invalid_certificate(s, text);
     }
-    ERR_clear_error(); /* the end of the text is one */
+    ERR_clear_error(); /* OpenSSL reports the end of the input as an error */
     if (count == 0) {
-        return bad(s, "there is no certificate in it", text);
+        return invalid_store(s, "no certificate found", text);
     }
-    if (!own) {
+    if (!is_keystore) {
         return ERR_NONE;
     }
     bio = bio_of(s);
     EVP_PKEY *key =
-        PEM_read_bio_PrivateKey(bio, NULL, give_password, (void *)(uintptr_t)s->password);
+        PEM_read_bio_PrivateKey(bio, NULL, password_callback, (void *)(uintptr_t)s->password);
     BIO_free(bio);
     if (key == NULL) {
-        return bad(s,
-                   s->password == NULL ? "its private key cannot be read: it is missing, or "
-                                         "encrypted and ssl.key.password is not given"
-                                       : "its private key cannot be read: it is missing, or "
-                                         "ssl.key.password is wrong",
-                   text);
+        return invalid_store(
+            s,
+            s->password == NULL
+                ? "cannot read the private key: it is missing, or encrypted and ssl.key.password "
+                  "is not set"
+                : "cannot read the private key: it is missing, or ssl.key.password is wrong",
+            text);
     }
     e = use_key(ctx, s, key, text);
     EVP_PKEY_free(key);
     return e;
 }
 
-static enum err load_pkcs12(SSL_CTX *ctx, const struct net_tls_store *s, bool own,
+static enum err load_pkcs12(SSL_CTX *ctx, const struct net_tls_store *s, bool is_keystore,
                             struct err_text *text)
 {
     const unsigned char *at = s->data;
@@ -116,31 +119,33 @@ static enum err load_pkcs12(SSL_CTX *ctx, const struct net_tls_store *s, bool ow
     X509 *certificate = NULL;
     STACK_OF(X509) *others = NULL;
     if (store == NULL) {
-        return bad(s, "it is neither PEM nor PKCS 12", text);
+        return invalid_store(s, "the format is neither PEM nor PKCS 12", text);
     }
     bool read = PKCS12_parse(store, s->password, &key, &certificate, &others) == 1;
     PKCS12_free(store);
     if (!read) {
-        return bad(s, "it cannot be opened: its password is wrong or missing", text);
+        return invalid_store(s, "cannot open the store: the password is wrong or missing", text);
     }
     enum err e = ERR_NONE;
     int count = others != NULL ? sk_X509_num(others) : 0;
-    if (own && (certificate == NULL || key == NULL)) {
-        e = bad(s, "there is no private key with its certificate in it", text);
-    } else if (own) {
-        e = present(ctx, certificate, true) == ERR_NONE ? use_key(ctx, s, key, text)
-                                                        : unfit(s, text);
-    } else if (certificate != NULL && trust(ctx, certificate) != ERR_NONE) {
-        e = unfit(s, text);
+    if (is_keystore && (certificate == NULL || key == NULL)) {
+        e = invalid_store(s, "no private key with a certificate found", text);
+    } else if (is_keystore) {
+        e = add_client_certificate(ctx, certificate, true) == ERR_NONE
+                ? use_key(ctx, s, key, text)
+                : invalid_certificate(s, text);
+    } else if (certificate != NULL && add_trusted_certificate(ctx, certificate) != ERR_NONE) {
+        e = invalid_certificate(s, text);
     }
     for (int i = 0; e == ERR_NONE && i < count; i++) {
         X509 *other = sk_X509_value(others, i);
-        if ((own ? present(ctx, other, false) : trust(ctx, other)) != ERR_NONE) {
-            e = unfit(s, text);
+        if ((is_keystore ? add_client_certificate(ctx, other, false)
+                         : add_trusted_certificate(ctx, other)) != ERR_NONE) {
+            e = invalid_certificate(s, text);
         }
     }
-    if (e == ERR_NONE && !own && certificate == NULL && count == 0) {
-        e = bad(s, "there is no certificate in it", text);
+    if (e == ERR_NONE && !is_keystore && certificate == NULL && count == 0) {
+        e = invalid_store(s, "no certificate found", text);
     }
     EVP_PKEY_free(key);
     X509_free(certificate);
@@ -148,19 +153,20 @@ static enum err load_pkcs12(SSL_CTX *ctx, const struct net_tls_store *s, bool ow
     return e;
 }
 
-enum err net_tls_load(SSL_CTX *ctx, const struct net_tls_store *s, bool own, struct err_text *text)
+enum err net_tls_load(SSL_CTX *ctx, const struct net_tls_store *s, bool is_keystore,
+                      struct err_text *text)
 {
     ASSERT(s->name != NULL && s->data != NULL);
     if (s->size > TLS_MAX_STORE_BYTES) {
-        return bad(s, "it is larger than 16 MB", text);
+        return invalid_store(s, "the store is larger than 16 MB", text);
     }
     if (s->size >= sizeof jks_magic && memcmp(s->data, jks_magic, sizeof jks_magic) == 0) {
-        return bad(s,
-                   "it is a Java keystore (JKS), which only Java reads; `keytool -importkeystore "
-                   "-srckeystore OLD -destkeystore NEW -deststoretype PKCS12` makes one that is "
-                   "read here",
-                   text);
+        return invalid_store(
+            s,
+            "Java keystores (JKS) are not supported; convert the file with `keytool "
+            "-importkeystore -srckeystore OLD -destkeystore NEW -deststoretype PKCS12`",
+            text);
     }
     bool pem = memmem(s->data, s->size, "-----BEGIN ", 11) != NULL;
-    return pem ? load_pem(ctx, s, own, text) : load_pkcs12(ctx, s, own, text);
+    return pem ? load_pem(ctx, s, is_keystore, text) : load_pkcs12(ctx, s, is_keystore, text);
 }

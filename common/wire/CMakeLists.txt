@@ -9,7 +9,7 @@ add_custom_command(
   OUTPUT ${generated}/messages.h ${generated}/messages.c
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/generate.py ${generated} ${schemas}
   DEPENDS generate.py schema.py ${schemas}
-  COMMENT "Making messages from schemas"
+  COMMENT "Generating messages from schemas"
   VERBATIM)
 
 file(GLOB sources CONFIGURE_DEPENDS *.c)

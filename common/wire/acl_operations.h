@@ -1,5 +1,5 @@
-/* What a client may do, one bit an operation, as an answer tells who asks for it (KIP-430). Nobody
- * is refused anything here: all that there is of the resource. */
+/* Bit masks for the authorized-operations fields of responses (KIP-430). There is no authorizer, so
+ * responses list every operation that applies to the resource type. */
 #ifndef COMMON_WIRE_ACL_OPERATIONS_H
 #define COMMON_WIRE_ACL_OPERATIONS_H
 
@@ -25,10 +25,10 @@ enum kafka_operation {
                        KAFKA_DESCRIBE_CONFIGS | KAFKA_ALTER_CONFIGS | KAFKA_IDEMPOTENT_WRITE,
 };
 
-/* The field of the answer. */
-static inline int32_t kafka_operations(bool asked, int32_t all)
+/* Returns the value of an authorized-operations field. INT32_MIN means "not requested". */
+static inline int32_t kafka_operations(bool requested, int32_t all)
 {
-    return asked ? all : INT32_MIN;
+    return requested ? all : INT32_MIN;
 }
 
 #endif

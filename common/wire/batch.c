@@ -1,11 +1,11 @@
-/* The batch header: read, judged, patched. */
+/* Parsing, validation and in-place updates of record batch headers. */
 #include "common/wire/batch.h"
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/wire/kafka_error.h"
 
-static void put(uint8_t *at, uint64_t v, size_t size)
+static void put_be(uint8_t *at, uint64_t v, size_t size)
 {
     for (size_t i = 0; i < size; i++) {
         at[i] = (uint8_t)(v >> (8 * (size - 1 - i)));
@@ -24,7 +24,8 @@ enum err batch_parse_header(const void *data, size_t size, struct batch *out, st
 {
     struct wire_in in = wire_in_of(data, size);
     if (size < BATCH_HEADER_BYTES) {
-        err_set(text, "record batch: %zu bytes, a header has %d", size, BATCH_HEADER_BYTES);
+        err_set(text, "record batch is truncated: %zu bytes, but the header needs %d", size,
+                BATCH_HEADER_BYTES);
         return ERR_TRUNCATED;
     }
     out->base_offset = wire_get_i64(&in);
@@ -47,13 +48,13 @@ enum err batch_parse_header(const void *data, size_t size, struct batch *out, st
     }
     if (length < BATCH_HEADER_BYTES - BATCH_PREFIX_BYTES ||
         length > INT32_MAX - BATCH_PREFIX_BYTES) {
-        err_set(text, "record batch with a length of %d bytes", length);
+        err_set(text, "record batch with an invalid length of %d bytes", length);
         return ERR_CORRUPT;
     }
     out->size = (uint32_t)length + BATCH_PREFIX_BYTES;
     if (out->base_offset < 0 || out->last_offset_delta < 0 || out->records_count < 0 ||
         out->base_offset > INT64_MAX - INT32_MAX - 1) {
-        err_set(text, "record batch with base offset %lld, last delta %d, %d records",
+        err_set(text, "invalid record batch with base offset %lld, last delta %d, %d records",
                 (long long)out->base_offset, out->last_offset_delta, out->records_count);
         return ERR_CORRUPT;
     }
@@ -64,7 +65,7 @@ enum err batch_parse(const void *data, size_t size, struct batch *out, struct er
 {
     enum err error = batch_parse_header(data, size, out, text);
     if (error == ERR_NONE && out->size > size) {
-        err_set(text, "record batch of %u bytes, only %zu are here", out->size, size);
+        err_set(text, "record batch of %u bytes is truncated to %zu bytes", out->size, size);
         error = ERR_TRUNCATED;
     }
     return error;
@@ -103,37 +104,37 @@ void batch_write_header(void *data, const struct batch *b)
 {
     uint8_t *at = data;
     ASSERT(b->size >= BATCH_HEADER_BYTES);
-    put(at, (uint64_t)b->base_offset, 8);
-    put(at + 8, b->size - BATCH_PREFIX_BYTES, 4);
-    put(at + 12, (uint32_t)b->partition_leader_epoch, 4);
-    put(at + 16, 2, 1);
-    put(at + 21, b->attributes, 2);
-    put(at + 23, (uint32_t)b->last_offset_delta, 4);
-    put(at + 27, (uint64_t)b->base_timestamp, 8);
-    put(at + 35, (uint64_t)b->max_timestamp, 8);
-    put(at + 43, (uint64_t)b->producer_id, 8);
-    put(at + 51, (uint16_t)b->producer_epoch, 2);
-    put(at + 53, (uint32_t)b->base_sequence, 4);
-    put(at + 57, (uint32_t)b->records_count, 4);
-    put(at + 17, crc32c(at + BATCH_CRC_START, b->size - BATCH_CRC_START), 4);
+    put_be(at, (uint64_t)b->base_offset, 8);
+    put_be(at + 8, b->size - BATCH_PREFIX_BYTES, 4);
+    put_be(at + 12, (uint32_t)b->partition_leader_epoch, 4);
+    put_be(at + 16, 2, 1);
+    put_be(at + 21, b->attributes, 2);
+    put_be(at + 23, (uint32_t)b->last_offset_delta, 4);
+    put_be(at + 27, (uint64_t)b->base_timestamp, 8);
+    put_be(at + 35, (uint64_t)b->max_timestamp, 8);
+    put_be(at + 43, (uint64_t)b->producer_id, 8);
+    put_be(at + 51, (uint16_t)b->producer_epoch, 2);
+    put_be(at + 53, (uint32_t)b->base_sequence, 4);
+    put_be(at + 57, (uint32_t)b->records_count, 4);
+    put_be(at + 17, crc32c(at + BATCH_CRC_START, b->size - BATCH_CRC_START), 4);
 }
 
 void batch_set_base_offset(void *data, int64_t base_offset)
 {
     ASSERT(base_offset >= 0);
-    put(data, (uint64_t)base_offset, 8);
+    put_be(data, (uint64_t)base_offset, 8);
 }
 
 void batch_set_leader_epoch(void *data, int32_t leader_epoch)
 {
-    put((uint8_t *)data + 12, (uint32_t)leader_epoch, 4);
+    put_be((uint8_t *)data + 12, (uint32_t)leader_epoch, 4);
 }
 
 void batch_set_append_time(void *data, const struct batch *b, int64_t append_time_ms)
 {
     uint8_t *at = data;
     ASSERT(b->size >= BATCH_HEADER_BYTES);
-    put(at + 21, (uint64_t)(b->attributes | BATCH_LOG_APPEND_TIME), 2);
-    put(at + 35, (uint64_t)append_time_ms, 8);
-    put(at + 17, crc32c(at + BATCH_CRC_START, b->size - BATCH_CRC_START), 4);
+    put_be(at + 21, (uint64_t)(b->attributes | BATCH_LOG_APPEND_TIME), 2);
+    put_be(at + 35, (uint64_t)append_time_ms, 8);
+    put_be(at + 17, crc32c(at + BATCH_CRC_START, b->size - BATCH_CRC_START), 4);
 }

@@ -1,6 +1,5 @@
-/* batch: the record batch of magic 2 (KIP-98), 61 bytes of header and then records, the unit that
- * producers send, logs store and fetches return. Offsets and timestamps are Kafka's
- * (DefaultRecordBatch). */
+/* Record batches in format v2 (KIP-98): a 61-byte header followed by the records. Timestamps are
+ * Unix times in milliseconds. Source: Kafka's DefaultRecordBatch. */
 #ifndef COMMON_WIRE_BATCH_H
 #define COMMON_WIRE_BATCH_H
 
@@ -23,10 +22,10 @@ enum batch_attributes {
     BATCH_DELETE_HORIZON = 1 << 6
 };
 
-/* A parsed header. */
+/* A parsed batch header. */
 struct batch {
     int64_t base_offset;
-    uint32_t size; /* of the whole batch in bytes: batchLength + 12 */
+    uint32_t size; /* total size in bytes: batchLength + 12 */
     int32_t partition_leader_epoch;
     int8_t magic;
     uint32_t crc;
@@ -34,9 +33,9 @@ struct batch {
     int32_t last_offset_delta;
     int64_t base_timestamp; /* the delete horizon when BATCH_DELETE_HORIZON is set */
     int64_t max_timestamp;
-    int64_t producer_id; /* -1 none */
+    int64_t producer_id; /* -1 for a non-idempotent producer */
     int16_t producer_epoch;
-    int32_t base_sequence; /* -1 none */
+    int32_t base_sequence; /* -1 for a non-idempotent producer */
     int32_t records_count;
 };
 
@@ -55,17 +54,18 @@ static inline enum batch_codec batch_codec(const struct batch *b)
     return (enum batch_codec)(b->attributes & BATCH_CODEC_MASK);
 }
 
-/* Sequence of the last record: Kafka's wrap from INT32_MAX to 0. -1 without a sequence. */
+/* Returns the sequence number of the last record, wrapping from INT32_MAX to 0 as Kafka does, or -1
+ * if the batch has none. */
 int32_t batch_last_sequence(const struct batch *b);
 
-/* Reads a header from the first `size` bytes of `data`; the body need not be there. ERR_TRUNCATED:
- * fewer than BATCH_HEADER_BYTES. ERR_CORRUPT: a length below the header's, negative offsets or
- * counts; ERR_UNSUPPORTED: another magic. */
+/* Parses a batch header; the records need not be present. Returns ERR_TRUNCATED if `size` is below
+ * BATCH_HEADER_BYTES, ERR_CORRUPT for an invalid length, offset or count, and ERR_UNSUPPORTED if
+ * the magic is not 2. */
 enum err batch_parse_header(const void *data, size_t size, struct batch *out,
                             struct err_text *text);
-/* As above, and the whole batch must lie within `size` (else ERR_TRUNCATED). */
+/* Like batch_parse_header, but also returns ERR_TRUNCATED if the batch is longer than `size`. */
 enum err batch_parse(const void *data, size_t size, struct batch *out, struct err_text *text);
-/* `data` holds the whole batch, as batch_parse checked. */
+/* Verifies the checksum. `data` must hold the whole batch. */
 bool batch_crc_ok(const void *data, const struct batch *b);
 
 /* Checks the header fields of a producer's batch, without its checksum or records. Returns a Kafka
@@ -86,10 +86,10 @@ bool batch_derive_max_timestamp(const void *data, struct batch *batch, size_t bu
 
 /* Writes the header `b`, with a new checksum, in front of the records that `data` already holds. */
 void batch_write_header(void *data, const struct batch *b);
-/* In place, outside the CRC. */
+/* These two update the header in place. The CRC does not cover their fields. */
 void batch_set_base_offset(void *data, int64_t base_offset);
 void batch_set_leader_epoch(void *data, int32_t leader_epoch);
-/* Makes it a batch of log append time: type bit and maxTimestamp set, CRC computed anew. */
+/* Sets the timestamp type to LogAppendTime, sets maxTimestamp and recomputes the CRC. */
 void batch_set_append_time(void *data, const struct batch *b, int64_t append_time_ms);
 
 /* ---- records ----------------------------------------------------------------------------------
@@ -106,7 +106,7 @@ struct record {
     struct wire_bytes key;
     struct wire_bytes value;
     int32_t header_count;
-    struct wire_in headers; /* walk with record_next_header */
+    struct wire_in headers; /* read with record_next_header */
 };
 
 enum { RECORD_KEY_BYTES_MAX = 64 << 20 };
@@ -122,8 +122,8 @@ struct record_stream_options {
 struct record_walk {
     struct batch batch;
     struct wire_in in;           /* in.error tells why the iteration ended */
-    uint64_t decompressed_bytes; /* so far */
-    /* Private. */
+    uint64_t decompressed_bytes; /* bytes decompressed so far */
+    /* The remaining fields are private. */
     struct record_stream_options options;
     int32_t left;
     uint64_t record_end;
@@ -154,7 +154,7 @@ struct wire_bytes record_walk_read_tail(struct record_walk *w);
 bool record_next_header(struct record *r, struct record_header *out);
 void record_walk_free(struct record_walk *w);
 
-/* Key of a control record: int16 version, int16 type. -1 when it is not one. */
+/* Control record types. The key of a control record is an int16 version and an int16 type. */
 enum control_type {
     CONTROL_ABORT = 0,
     CONTROL_COMMIT = 1,
@@ -164,13 +164,14 @@ enum control_type {
     CONTROL_KRAFT_VERSION = 5,
     CONTROL_KRAFT_VOTERS = 6
 };
+/* Returns the type in a control record's key, or -1 if the key is too short. */
 int16_t record_control_type(struct wire_bytes key);
 
 /* ---- building ---------------------------------------------------------------------------------
  */
 
 struct batch_builder {
-    /* set before batch_build */
+    /* The caller sets these fields before batch_build. */
     int64_t base_offset;
     int32_t leader_epoch;
     uint16_t flags; /* BATCH_TRANSACTIONAL, BATCH_CONTROL */
@@ -178,21 +179,21 @@ struct batch_builder {
     int64_t producer_id;
     int16_t producer_epoch;
     int32_t base_sequence;
-    /* the builder's */
+    /* The remaining fields are maintained by the builder. */
     struct wire_out records;
     int32_t count;
     int64_t base_timestamp;
     int64_t max_timestamp;
 };
 
-/* No producer, no codec, offset 0, epoch -1. */
+/* Initialises a builder with no producer ID, no compression, base offset 0 and leader epoch -1. */
 void batch_builder_init(struct batch_builder *b);
 void batch_builder_free(struct batch_builder *b);
-/* key.size or value.size -1 is null. headers may be NULL. */
+/* Copies a record into the batch. A key or value of size -1 is null. `headers` may be NULL. */
 void batch_builder_add(struct batch_builder *b, int64_t timestamp_ms, struct wire_bytes key,
                        struct wire_bytes value, const struct record_header *headers,
                        int32_t header_count);
-/* Bytes a batch of what was added so far takes, uncompressed. */
+/* Returns the current uncompressed size of the batch in bytes, including its header. */
 size_t batch_builder_size(const struct batch_builder *b);
 /* Appends the batch to `out` and empties the builder. At least one record must have been added.
  * ERR_TOO_LARGE when it would not fit 31 bits; the builder then keeps its records. */

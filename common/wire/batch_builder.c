@@ -3,7 +3,7 @@
 #include "common/wire/batch.h"
 #include "common/wire/compress.h"
 
-/* So that the whole batch, in front of which stands no more than its header, fits int32. */
+/* The size of the whole batch, including its header, must fit in an int32. */
 enum { BATCH_RECORDS_MAX_BYTES = INT32_MAX - BATCH_HEADER_BYTES };
 
 void batch_builder_init(struct batch_builder *b)
@@ -84,20 +84,20 @@ enum err batch_build(struct batch_builder *b, struct bytes *out, struct err_text
 {
     ASSERT(b->count > 0 && b->base_offset >= 0);
     ASSERT((b->flags & ~(BATCH_TRANSACTIONAL | BATCH_CONTROL)) == 0);
-    struct bytes packed = {0};
+    struct bytes compressed = {0};
     const struct bytes *records = &b->records.bytes;
     if (b->codec != BATCH_NONE) {
-        enum err error = batch_compress(b->codec, records->data, records->size, &packed, text);
+        enum err error = batch_compress(b->codec, records->data, records->size, &compressed, text);
         if (error != ERR_NONE) {
-            bytes_free(&packed);
+            bytes_free(&compressed);
             return error;
         }
-        records = &packed;
+        records = &compressed;
     }
     if (records->size > BATCH_RECORDS_MAX_BYTES) {
-        err_set(text, "record batch of %zu bytes of records: its length must fit 31 bits",
+        err_set(text, "record batch with %zu bytes of records exceeds the 2 GiB limit",
                 records->size);
-        bytes_free(&packed);
+        bytes_free(&compressed);
         return ERR_TOO_LARGE;
     }
     size_t start = out->size;
@@ -115,7 +115,7 @@ enum err batch_build(struct batch_builder *b, struct bytes *out, struct err_text
     bytes_extend(out, BATCH_HEADER_BYTES);
     bytes_append(out, records->data, records->size);
     batch_write_header(out->data + start, &header);
-    bytes_free(&packed);
+    bytes_free(&compressed);
     b->records.bytes.size = 0;
     b->count = 0;
     return ERR_NONE;

@@ -1,4 +1,5 @@
-/* table: how generated tables describe messages to the codec. The room's own. */
+/* The generated tables that describe messages to the encoder and decoder. Private to this
+ * module. */
 #ifndef COMMON_WIRE_CODEC_TABLE_H
 #define COMMON_WIRE_CODEC_TABLE_H
 
@@ -23,7 +24,7 @@ enum wire_kind {
 enum wire_field_flags {
     WIRE_ARRAY = 1 << 0,
     WIRE_POINTER = 1 << 1,   /* a struct that may be null */
-    WIRE_IGNORABLE = 1 << 2, /* silently left out where the version cannot carry it */
+    WIRE_IGNORABLE = 1 << 2, /* silently omitted in versions that lack the field */
     WIRE_DEFAULT_NULL = 1 << 3,
     WIRE_OLD_STRING = 1 << 4 /* int16 length even in a flexible version (the header's client id) */
 };
@@ -32,13 +33,14 @@ struct wire_field {
     const char *name;
     uint8_t kind;
     uint8_t flags;
-    int16_t min, max;           /* versions that have it */
+    int16_t min, max;           /* versions that have the field */
     int16_t null_min, null_max; /* versions in which it may be null */
     int16_t tag;                /* -1: not tagged */
     int16_t tag_min, tag_max;   /* versions in which it is tagged */
-    uint16_t least_bytes; /* of an array: the fewest bytes one element takes, in any version */
-    uint32_t offset;      /* in the C struct */
-    int64_t number;       /* default of bool, int, float */
+    uint16_t
+        min_element_bytes; /* for arrays: the smallest encoded size of an element in any version */
+    uint32_t offset;       /* byte offset in the C struct */
+    int64_t default_value; /* default value of a boolean or numeric field */
     const struct wire_struct *type;
 };
 
@@ -70,7 +72,7 @@ extern const struct wire_message *const wire_messages[];
 extern const size_t wire_message_count;
 extern const struct wire_api wire_apis[];
 extern const size_t wire_api_count;
-/* By API key: its row in wire_apis, or NULL. */
+/* The entries of wire_apis, indexed by API key. Unknown keys are NULL. */
 extern const struct wire_api *const wire_apis_by_key[];
 extern const size_t wire_key_count;
 extern const struct wire_record_row wire_records_table[];

@@ -1,4 +1,4 @@
-/* The cursors: reading with a sticky error, writing into growing bytes. */
+/* Reading and writing of the protocol's primitive types. Read errors are sticky. */
 #include <string.h>
 
 #include "common/base/assert.h"
@@ -106,8 +106,6 @@ struct uuid wire_get_uuid(struct wire_in *in)
     return u;
 }
 
-/* ---- out ---- */
-
 void wire_out_free(struct wire_out *out)
 {
     bytes_free(&out->bytes);
@@ -177,8 +175,6 @@ void wire_patch_i32(struct wire_out *out, size_t at, int32_t v)
         out->bytes.data[at + i] = (uint8_t)((uint32_t)v >> (24 - 8 * i));
     }
 }
-
-/* ---- strings ---- */
 
 struct wire_str wire_str(const char *s)
 {

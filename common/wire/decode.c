@@ -1,8 +1,7 @@
-/* Decoding by table. Nothing declared is trusted: a count is held against the bytes that are left,
- * at the fewest an element can take, before anything is allocated for it, and all a message
- * allocates is held against WIRE_DECODE_BYTES_PER_BYTE times its encoded size. No element of ours
- * is larger than that many times its fewest bytes, so a sound message never meets that limit; a
- * count that lies about a nested array does. Depth is that of the tables, which we wrote. */
+/* The table-driven decoder. Lengths in the input are untrusted. An array count is checked against
+ * the remaining bytes before memory is allocated, and a message may allocate at most
+ * WIRE_DECODE_BYTES_PER_BYTE times its encoded size. Valid messages never reach that limit, but
+ * false counts in nested arrays do. The schema, not the input, bounds the recursion depth. */
 #include <string.h>
 
 #include "common/base/assert.h"
@@ -15,7 +14,7 @@ struct decoder {
     struct arena *arena;
     int16_t version;
     bool flexible;
-    size_t budget_bytes; /* still allowed to be allocated */
+    size_t budget_bytes; /* remaining allocation budget */
 };
 
 static void get_struct(struct decoder *d, const struct wire_struct *type, void *to);
@@ -37,8 +36,10 @@ static bool may_be_null(const struct decoder *d, const struct wire_field *f)
     return in_range(d->version, f->null_min, f->null_max);
 }
 
-/* Of something whose elements take at least `least` bytes each. -1 for null, where it may be. */
-static int32_t get_length(struct decoder *d, bool null, bool compact, size_t width, size_t least)
+/* Reads the length of a string, byte field or array whose elements take at least `min_bytes` each.
+ * Returns -1 for null. */
+static int32_t get_length(struct decoder *d, bool null, bool compact, size_t width,
+                          size_t min_bytes)
 {
     int64_t size;
     if (compact) {
@@ -55,10 +56,10 @@ static int32_t get_length(struct decoder *d, bool null, bool compact, size_t wid
         return 0;
     }
     if (width == 2 && size > INT16_MAX) {
-        fail(d, ERR_CORRUPT); /* a compact string is no longer than an old one may be */
+        fail(d, ERR_CORRUPT); /* compact strings are also limited to INT16_MAX bytes */
         return 0;
     }
-    if (size > (int64_t)(wire_in_left(d->in) / least)) {
+    if (size > (int64_t)(wire_in_left(d->in) / min_bytes)) {
         fail(d, ERR_TRUNCATED);
         return 0;
     }
@@ -79,7 +80,7 @@ static void *get_memory(struct decoder *d, size_t count, size_t size_bytes)
 static const uint8_t *get_blob(struct decoder *d, const struct wire_field *f, size_t width,
                                int32_t *size)
 {
-    /* It is the array that may be null, never an element of it. */
+    /* In a nullable array, only the array itself may be null, not its elements. */
     bool null = !(f->flags & WIRE_ARRAY) && may_be_null(d, f);
     *size = get_length(d, null, d->flexible && !(f->flags & WIRE_OLD_STRING), width, 1);
     return *size >= 0 ? wire_get_raw(d->in, (size_t)*size) : NULL;
@@ -154,8 +155,8 @@ static void get_array(struct decoder *d, const struct wire_field *f, struct wire
 {
     size_t step = wire_element_size(f);
     array->items = NULL;
-    array->count = get_length(d, may_be_null(d, f), d->flexible, 4, f->least_bytes);
-    ASSERT(f->least_bytes > 0);
+    array->count = get_length(d, may_be_null(d, f), d->flexible, 4, f->min_element_bytes);
+    ASSERT(f->min_element_bytes > 0);
     if (array->count <= 0) {
         return;
     }
@@ -174,11 +175,11 @@ static void get_field(struct decoder *d, const struct wire_field *f, void *at)
         get_array(d, f, at);
     } else if (f->flags & WIRE_POINTER) {
         void **target = at;
-        int8_t mark = wire_get_i8(d->in);
+        int8_t presence = wire_get_i8(d->in);
         *target = NULL;
-        if (mark < 0 && !may_be_null(d, f)) {
+        if (presence < 0 && !may_be_null(d, f)) {
             fail(d, ERR_CORRUPT);
-        } else if (mark >= 0 && d->in->error == ERR_NONE) {
+        } else if (presence >= 0 && d->in->error == ERR_NONE) {
             *target = get_memory(d, 1, f->type->size_bytes);
             if (*target != NULL) {
                 get_struct(d, f->type, *target);
@@ -202,24 +203,24 @@ static void set_default(const struct wire_field *f, void *at)
     }
     switch ((enum wire_kind)f->kind) {
     case WIRE_KIND_BOOL:
-        *(bool *)at = f->number != 0;
+        *(bool *)at = f->default_value != 0;
         break;
     case WIRE_KIND_I8:
-        *(int8_t *)at = (int8_t)f->number;
+        *(int8_t *)at = (int8_t)f->default_value;
         break;
     case WIRE_KIND_I16:
     case WIRE_KIND_U16:
-        *(int16_t *)at = (int16_t)f->number;
+        *(int16_t *)at = (int16_t)f->default_value;
         break;
     case WIRE_KIND_I32:
     case WIRE_KIND_U32:
-        *(int32_t *)at = (int32_t)f->number;
+        *(int32_t *)at = (int32_t)f->default_value;
         break;
     case WIRE_KIND_I64:
-        *(int64_t *)at = f->number;
+        *(int64_t *)at = f->default_value;
         break;
     case WIRE_KIND_F64:
-        *(double *)at = (double)f->number;
+        *(double *)at = (double)f->default_value;
         break;
     case WIRE_KIND_UUID:
         *(struct uuid *)at = uuid_zero();
@@ -256,7 +257,7 @@ static const struct wire_field *field_of_tag(const struct decoder *d,
     return NULL;
 }
 
-/* Tags ascend; what we do not know is stepped over where it lies. */
+/* Reads tagged fields. Tags must be in ascending order, and unknown tags are skipped. */
 static void get_tags(struct decoder *d, const struct wire_struct *type, uint8_t *to)
 {
     uint64_t count = wire_get_uvarint(d->in);
@@ -308,12 +309,12 @@ static void get_struct(struct decoder *d, const struct wire_struct *type, void *
 }
 
 enum err wire_decode_within(const struct wire_message *m, int16_t version, struct wire_in *in,
-                            void *msg, struct arena *arena, size_t most_bytes)
+                            void *msg, struct arena *arena, size_t max_bytes)
 {
     ASSERT(version >= m->min && version <= m->max);
-    size_t sound = wire_in_left(in) * WIRE_DECODE_BYTES_PER_BYTE + WIRE_DECODE_BYTES_EXTRA;
+    size_t budget_bytes = wire_in_left(in) * WIRE_DECODE_BYTES_PER_BYTE + WIRE_DECODE_BYTES_EXTRA;
     struct decoder d = {in, arena, version, wire_message_flexible(m, version),
-                        sound < most_bytes ? sound : most_bytes};
+                        budget_bytes < max_bytes ? budget_bytes : max_bytes};
     get_struct(&d, &m->body, msg);
     return in->error;
 }

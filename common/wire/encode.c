@@ -1,5 +1,5 @@
-/* Encoding by table. What a version lacks is left out; when it holds something that may not be
- * dropped silently the message cannot be said in that version (ERR_UNSUPPORTED). */
+/* The table-driven encoder. Fields that the version lacks are omitted. If such a field is not
+ * ignorable and has a non-default value, encoding fails with ERR_UNSUPPORTED. */
 #include <string.h>
 
 #include "common/base/assert.h"
@@ -32,7 +32,7 @@ static void put_length(struct encoder *e, int32_t size, bool compact, size_t wid
     }
 }
 
-static void refuse(struct encoder *e)
+static void fail_unsupported(struct encoder *e)
 {
     if (e->error == ERR_NONE) {
         e->error = ERR_UNSUPPORTED;
@@ -49,13 +49,13 @@ static void put_bytes_of(struct encoder *e, const struct wire_field *f, const vo
 {
     bool compact = e->flexible && !(f->flags & WIRE_OLD_STRING);
     ASSERT(size >= -1 && (size <= 0 || data != NULL));
-    /* It is the array that may be null, never an element of it. */
+    /* In a nullable array, only the array itself may be null, not its elements. */
     if (size < 0 && ((f->flags & WIRE_ARRAY) || !may_be_null(e, f))) {
-        refuse(e);
+        fail_unsupported(e);
         return;
     }
     if (width == 2 && size > INT16_MAX) {
-        refuse(e);
+        fail_unsupported(e);
         return;
     }
     put_length(e, size < 0 ? -1 : size, compact, width);
@@ -139,7 +139,7 @@ static void put_field(struct encoder *e, const struct wire_field *f, const void 
         const struct wire_array *array = at;
         ASSERT(array->count >= -1 && (array->count <= 0 || array->items != NULL));
         if (array->count < 0 && !may_be_null(e, f)) {
-            refuse(e);
+            fail_unsupported(e);
             return;
         }
         put_length(e, array->count < 0 ? -1 : array->count, e->flexible, 4);
@@ -150,7 +150,7 @@ static void put_field(struct encoder *e, const struct wire_field *f, const void 
     } else if (f->flags & WIRE_POINTER) {
         const void *target = *(const void *const *)at;
         if (target == NULL && !may_be_null(e, f)) {
-            refuse(e);
+            fail_unsupported(e);
             return;
         }
         wire_put_i8(e->out, target == NULL ? -1 : 1);
@@ -162,27 +162,25 @@ static void put_field(struct encoder *e, const struct wire_field *f, const void 
     }
 }
 
-/* ---- defaults ---- */
-
 static bool struct_is_default(const struct wire_struct *type, const uint8_t *at);
 
 static bool number_is_default(const struct wire_field *f, const void *at)
 {
     switch ((enum wire_kind)f->kind) {
     case WIRE_KIND_BOOL:
-        return *(const bool *)at == (f->number != 0);
+        return *(const bool *)at == (f->default_value != 0);
     case WIRE_KIND_I8:
-        return *(const int8_t *)at == (int8_t)f->number;
+        return *(const int8_t *)at == (int8_t)f->default_value;
     case WIRE_KIND_I16:
     case WIRE_KIND_U16:
-        return *(const int16_t *)at == (int16_t)f->number;
+        return *(const int16_t *)at == (int16_t)f->default_value;
     case WIRE_KIND_I32:
     case WIRE_KIND_U32:
-        return *(const int32_t *)at == (int32_t)f->number;
+        return *(const int32_t *)at == (int32_t)f->default_value;
     case WIRE_KIND_F64:
-        return *(const double *)at == (double)f->number;
+        return *(const double *)at == (double)f->default_value;
     default:
-        return *(const int64_t *)at == f->number;
+        return *(const int64_t *)at == f->default_value;
     }
 }
 
@@ -220,8 +218,6 @@ static bool struct_is_default(const struct wire_struct *type, const uint8_t *at)
     }
     return true;
 }
-
-/* ---- structs ---- */
 
 static bool tagged(const struct encoder *e, const struct wire_field *f)
 {
@@ -265,7 +261,7 @@ static void put_struct(struct encoder *e, const struct wire_struct *type, const 
         const struct wire_field *f = &type->fields[i];
         if (!in_range(e->version, f->min, f->max)) {
             if (!(f->flags & WIRE_IGNORABLE) && !is_default(f, base + f->offset)) {
-                refuse(e);
+                fail_unsupported(e);
             }
         } else if (!tagged(e, f)) {
             put_field(e, f, base + f->offset);

@@ -17,11 +17,11 @@ void framer_free(struct framer *f)
 {
     buf_unref(f->frame);
     f->frame = NULL;
-    f->length_got = 0;
+    f->length_received = 0;
 }
 
-/* Doubles the buffer, up to the frame's size, when what has arrived fills it. */
-static void make_room(struct framer *f)
+/* Doubles the buffer when it is full, up to the declared frame size. */
+static void grow_buffer(struct framer *f)
 {
     if (f->frame->size < f->frame->capacity) {
         return;
@@ -37,17 +37,17 @@ static void make_room(struct framer *f)
 void framer_space(struct framer *f, uint8_t **at, size_t *size)
 {
     if (f->frame == NULL) {
-        *at = f->length_bytes + f->length_got;
-        *size = sizeof f->length_bytes - f->length_got;
+        *at = f->length_bytes + f->length_received;
+        *size = sizeof f->length_bytes - f->length_received;
         return;
     }
-    make_room(f);
+    grow_buffer(f);
     *at = f->frame->data + f->frame->size;
     *size = f->frame->capacity - f->frame->size;
     ASSERT(*size > 0);
 }
 
-/* A record of TLS begins with its type, an alert or a greeting, and 3 for the version. */
+/* A TLS record starts with its type (0x15 alert, 0x16 handshake) and major version 3. */
 static bool looks_like_tls(const uint8_t *b)
 {
     return (b[0] == 0x15 || b[0] == 0x16) && b[1] == 3 && b[2] <= 4;
@@ -63,7 +63,7 @@ static enum err length_complete(struct framer *f, struct err_text *text)
         return ERR_INVALID;
     }
     if ((uint32_t)length > f->max_frame_bytes && looks_like_tls(b)) {
-        err_set(text, "this is TLS, where plain text was expected: security.protocol differs");
+        err_set(text, "received TLS data on a plaintext connection: check security.protocol");
         return ERR_UNSUPPORTED;
     }
     if ((uint32_t)length > f->max_frame_bytes) {
@@ -79,9 +79,9 @@ enum err framer_advance(struct framer *f, size_t size, struct buf **out, struct 
 {
     *out = NULL;
     if (f->frame == NULL) {
-        ASSERT(size <= sizeof f->length_bytes - f->length_got);
-        f->length_got += (uint32_t)size;
-        if (f->length_got < sizeof f->length_bytes) {
+        ASSERT(size <= sizeof f->length_bytes - f->length_received);
+        f->length_received += (uint32_t)size;
+        if (f->length_received < sizeof f->length_bytes) {
             return ERR_NONE;
         }
         enum err error = length_complete(f, text);
@@ -95,7 +95,7 @@ enum err framer_advance(struct framer *f, size_t size, struct buf **out, struct 
     if (f->frame->size == f->frame_size) {
         *out = f->frame;
         f->frame = NULL;
-        f->length_got = 0;
+        f->length_received = 0;
     }
     return ERR_NONE;
 }
@@ -107,9 +107,9 @@ enum err framer_push(struct framer *f, const uint8_t *data, size_t size, size_t 
     *out = NULL;
     while (*used < size && *out == NULL) {
         uint8_t *at;
-        size_t room;
-        framer_space(f, &at, &room);
-        size_t step = size - *used < room ? size - *used : room;
+        size_t space;
+        framer_space(f, &at, &space);
+        size_t step = size - *used < space ? size - *used : space;
         memcpy(at, data + *used, step);
         *used += step;
         enum err error = framer_advance(f, step, out, text);

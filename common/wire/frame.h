@@ -1,7 +1,7 @@
-/* frame: bytes of a stream in, whole Kafka frames out (int32 length, then that many bytes).
+/* Splits a byte stream into Kafka frames: an int32 length followed by that many bytes.
  *
- * Sans-IO. The receiver's buffer grows with the bytes that arrive, never with the length declared.
- */
+ * The framer performs no I/O. Its buffer grows as data arrives, so a large declared length does not
+ * cause a large allocation. */
 #ifndef COMMON_WIRE_FRAME_H
 #define COMMON_WIRE_FRAME_H
 
@@ -14,26 +14,25 @@
 struct framer {
     uint32_t max_frame_bytes;
     uint8_t length_bytes[4];
-    uint32_t length_got;
+    uint32_t length_received;
     uint32_t frame_size;
-    struct buf *frame; /* being filled; capacity may be less than frame_size */
+    struct buf *frame; /* the partial frame; its capacity may be less than frame_size */
 };
 
 void framer_init(struct framer *f, uint32_t max_frame_bytes);
 void framer_free(struct framer *f);
 
-/* Where the next bytes should be read to, so that a frame's body lands in its own buffer: at least
- * one byte of room. Follow with framer_advance(bytes read). */
+/* Returns the space, at least one byte, into which the next input should be read. Call
+ * framer_advance afterwards. */
 void framer_space(struct framer *f, uint8_t **at, size_t *size);
 
-/* Accounts for `size` bytes put at the place framer_space gave. When that completes a frame, *out
- * is the frame (the caller's reference, size = the declared length), else NULL. ERR_TOO_LARGE or
- * ERR_INVALID (negative length) end the stream; `text` says which length. ERR_UNSUPPORTED: the
- * other side speaks TLS. */
+/* Records that `size` bytes were written to the space from framer_space. Sets *out to the completed
+ * frame, which the caller then owns, or to NULL. Errors end the stream: ERR_TOO_LARGE, ERR_INVALID
+ * (negative length) and ERR_UNSUPPORTED (the peer is using TLS). */
 enum err framer_advance(struct framer *f, size_t size, struct buf **out, struct err_text *text);
 
-/* Copies in: consumes up to `size` bytes from `data`, stopping after one whole frame. *used tells
- * how many were taken. */
+/* Copies up to `size` bytes from `data`, stopping after one complete frame. Sets *used to the bytes
+ * consumed. The results are those of framer_advance. */
 enum err framer_push(struct framer *f, const uint8_t *data, size_t size, size_t *used,
                      struct buf **out, struct err_text *text);
 

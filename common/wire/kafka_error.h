@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Name, number, and whether Kafka's clients try again (its exception is a RetriableException). */
+/* Each row has the name, the code, and whether Kafka's exception is a RetriableException. */
 #define KAFKA_ERROR_TABLE(X)                                                                       \
     X(UNKNOWN_SERVER_ERROR, -1, false)                                                             \
     X(NONE, 0, false)                                                                              \
@@ -149,9 +149,9 @@ enum kafka_error {
 #undef X
 };
 
-/* "NOT_LEADER_OR_FOLLOWER"; "UNKNOWN_ERROR_CODE" for what the table lacks. Static. */
+/* Returns a static name such as "NOT_LEADER_OR_FOLLOWER", or "UNKNOWN_ERROR_CODE". */
 const char *kafka_error_name(int16_t code);
-/* False for what the table lacks. */
+/* Returns true if Kafka's clients retry after this error, and false for unknown codes. */
 bool kafka_error_retriable(int16_t code);
 
 #endif

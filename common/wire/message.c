@@ -1,4 +1,4 @@
-/* What messages and APIs are called, which versions they have; headers. */
+/* Lookup of messages, APIs and their versions, and the request and response headers. */
 #include <string.h>
 
 #include "common/base/assert.h"
@@ -68,7 +68,7 @@ const struct wire_api *wire_api_all(size_t *count)
 
 int16_t wire_api_advertised_min(const struct wire_api *api)
 {
-    /* KAFKA-18659: librdkafka asks whether Produce 0 is served before it compresses. */
+    /* KAFKA-18659: librdkafka enables compression only if Produce v0 is advertised. */
     return api->key == WIRE_PRODUCE ? 0 : api->request->min;
 }
 
@@ -86,8 +86,6 @@ const struct wire_message *wire_record_of(int16_t type)
     }
     return NULL;
 }
-
-/* ---- headers ---- */
 
 static struct wire_str get_client_id(struct wire_in *in)
 {

@@ -1,13 +1,12 @@
-/* wire: the Kafka protocol's encoding, as tables.
+/* Encoding and decoding of the Kafka protocol.
  *
- * Every message is a plain C struct and a table of its fields, both generated from schema/NAME.msg
- * (common/wire/schema/README.md has the notation). One encoder and one decoder walk the tables at
- * any version, flexible or not (KIP-482). Generated header: "common/wire/messages.h".
+ * Each message has a C struct and a field table, both generated from schema/NAME.msg into
+ * "common/wire/messages.h". schema/README.md describes the notation. One encoder and one decoder
+ * interpret the tables for all versions, including flexible ones (KIP-482).
  *
- * Shapes: the struct of message fetch_request is `struct fetch_request`; its inner struct type
- * topic is `struct fetch_request_topic`; fields are Kafka's names in snake_case; an array field
- * `topics` is `struct { struct fetch_request_topic *items; int32_t count; } topics` with count -1
- * for null. */
+ * The message fetch_request is `struct fetch_request`, and its nested type topic is `struct
+ * fetch_request_topic`. Fields have Kafka's names in snake_case. An array is a struct with `items`
+ * and `count`, where a count of -1 means null. */
 #ifndef COMMON_WIRE_WIRE_H
 #define COMMON_WIRE_WIRE_H
 
@@ -31,9 +30,9 @@ struct wire_bytes {
     int32_t size; /* -1 is null */
 };
 
-/* A field of type records. Decoded: bytes inside the input. To encode: `data`, or, when `splice` is
- * not NULL, only the length `size` is written and wire_out remembers where, so that the sender can
- * put a file range there without copying it. */
+/* A field of type records. After decoding, `data` points into the input. If `splice` is set when
+ * encoding, only the length is written and wire_out records the position, so that the sender can
+ * insert a file range without copying it. */
 struct wire_records {
     const uint8_t *data;
     int32_t size; /* -1 is null */
@@ -41,16 +40,17 @@ struct wire_records {
 };
 
 #define WIRE_STR_NULL ((struct wire_str){NULL, -1})
-struct wire_str wire_str(const char *s); /* NULL becomes null */
+struct wire_str wire_str(const char *s); /* borrows `s`; NULL gives a null string */
 bool wire_str_is(struct wire_str s, const char *text);
 bool wire_str_equal(struct wire_str a, struct wire_str b);
-/* NUL-terminated copy in the arena; NULL for null. */
+/* Returns a NUL-terminated copy in the arena, or NULL for a null string. */
 char *wire_str_dup(struct arena *a, struct wire_str s);
 
 /* ---- cursors: sticky errors, check once at the end --------------------------------------------
  */
 
-/* Reads at `at`; after the first error every read returns zero and moves nothing. */
+/* A read cursor. After the first error every read returns zero, so callers can check `error` once
+ * at the end. */
 struct wire_in {
     const uint8_t *at;
     const uint8_t *end;
@@ -66,17 +66,17 @@ int32_t wire_get_i32(struct wire_in *in);
 uint32_t wire_get_u32(struct wire_in *in);
 int64_t wire_get_i64(struct wire_in *in);
 uint64_t wire_get_uvarint(struct wire_in *in); /* at most 64 bits, at most 10 bytes */
-int64_t wire_get_varint(struct wire_in *in);   /* zig-zag */
+int64_t wire_get_varint(struct wire_in *in);   /* zigzag encoding */
 const uint8_t *wire_get_raw(struct wire_in *in, size_t size); /* NULL on error */
 struct uuid wire_get_uuid(struct wire_in *in);
 
 struct wire_splice {
-    size_t at; /* bytes.size before which the range belongs */
+    size_t at; /* offset in the output at which the file range is inserted */
     void *splice;
     int32_t size;
 };
 
-/* Zero-initialise; wire_out_free when done. */
+/* An output buffer. Start with a zeroed struct and release it with wire_out_free. */
 struct wire_out {
     struct bytes bytes;
     struct wire_splice *splices;
@@ -100,29 +100,29 @@ void wire_patch_i32(struct wire_out *out, size_t at, int32_t v);
 /* ---- messages ---------------------------------------------------------------------------------
  */
 
-struct wire_message; /* the table; one per message, named wire_NAME, e.g. wire_fetch_request */
-struct wire_struct;  /* the table of an inner struct, e.g. wire_struct_fetch_response_partition */
+struct wire_message; /* the schema of a message, such as wire_fetch_request */
+struct wire_struct;  /* the schema of a nested struct */
 
-const char *wire_message_name(const struct wire_message *m); /* "fetch_request" */
+const char *wire_message_name(const struct wire_message *m); /* e.g. "fetch_request" */
 int16_t wire_message_min(const struct wire_message *m);
 int16_t wire_message_max(const struct wire_message *m);
 bool wire_message_flexible(const struct wire_message *m, int16_t version);
-size_t wire_message_size(const struct wire_message *m); /* sizeof the struct */
+size_t wire_message_size(const struct wire_message *m); /* size of the C struct */
 
 /* Sets every field to its schema default (0, empty string or empty array where none is given). */
 void wire_defaults(const struct wire_message *m, void *msg);
-/* The same for an element of an array or a nullable struct. One that is only zeroed may hold what
- * is not a default (a leader epoch of 0 where none is -1): it is then sent where it is tagged, and
- * refused where the version lacks it. */
+/* Sets the defaults of a nested struct. Zeroing is not enough, because some defaults are not zero
+ * (a leader epoch defaults to -1). A non-default value is sent if the field is tagged, and fails to
+ * encode in versions that lack the field. */
 void wire_struct_defaults(const struct wire_struct *type, void *at);
 
-/* Appends `msg` at `version`, which must be in range (ASSERT). Fields the version lacks are left
- * out. ERR_UNSUPPORTED when a field that is not ignorable holds something the version cannot carry,
- * or a string is longer than INT16_MAX; `out` is then as it was before. */
+/* Appends `msg` at `version`, which must be in range. Fields that the version lacks are omitted.
+ * Returns ERR_UNSUPPORTED, leaving `out` unchanged, if such a field is set and not ignorable, or if
+ * a string is longer than INT16_MAX. */
 enum err wire_encode(const struct wire_message *m, int16_t version, const void *msg,
                      struct wire_out *out);
 
-/* A decoded message allocates at most this many bytes per byte of input, and EXTRA. */
+/* Decoding allocates at most BYTES_PER_BYTE * input size + BYTES_EXTRA bytes. */
 enum { WIRE_DECODE_BYTES_PER_BYTE = 32, WIRE_DECODE_BYTES_EXTRA = 4096 };
 
 /* Fills every field of `msg`; those that the version lacks get their default. Bytes and records
@@ -131,14 +131,14 @@ enum { WIRE_DECODE_BYTES_PER_BYTE = 32, WIRE_DECODE_BYTES_EXTRA = 4096 };
  * Returns in->error. */
 enum err wire_decode(const struct wire_message *m, int16_t version, struct wire_in *in, void *msg,
                      struct arena *arena);
-/* The same, of a peer that is not trusted: ERR_TOO_LARGE where it would allocate more than that. */
+/* Like wire_decode, but returns ERR_TOO_LARGE instead of allocating more than `max_bytes`. */
 enum err wire_decode_within(const struct wire_message *m, int16_t version, struct wire_in *in,
-                            void *msg, struct arena *arena, size_t most_bytes);
+                            void *msg, struct arena *arena, size_t max_bytes);
 
-/* Every message we have a schema for; *count gets how many. */
+/* Returns the schemas of all messages, and their number in *count. */
 const struct wire_message *const *wire_message_all(size_t *count);
 
-/* The metadata record of that type (WIRE_RECORD_...); NULL when we have no schema for it. */
+/* Returns the schema of a metadata record type (WIRE_RECORD_...), or NULL if it is unknown. */
 const struct wire_message *wire_record_of(int16_t type);
 
 /* ---- APIs -------------------------------------------------------------------------------------
@@ -146,20 +146,20 @@ const struct wire_message *wire_record_of(int16_t type);
 
 struct wire_api {
     int16_t key;
-    const char *name; /* Kafka's: "Metadata" */
+    const char *name; /* Kafka's name for the API, such as "Metadata" */
     const struct wire_message *request;
     const struct wire_message *response;
-    int16_t latest_unstable; /* -1, or the version not to be advertised */
+    int16_t latest_unstable; /* an unstable version that is not advertised, or -1 */
 };
 
-/* What ApiVersions says of it; the minimum of Produce is lower than what is served (KAFKA-18659).
- */
+/* These return the version range for ApiVersions responses. For Produce, the advertised minimum is
+ * below the supported one (KAFKA-18659). */
 int16_t wire_api_advertised_min(const struct wire_api *api);
 int16_t wire_api_advertised_max(const struct wire_api *api);
 
-/* NULL when we have no schema for the key. */
+/* Returns the API with this key, or NULL if it has no schema. */
 const struct wire_api *wire_api_of(int16_t key);
-/* Every API known, in key order; *count gets how many. */
+/* Returns all known APIs in key order, and their number in *count. */
 const struct wire_api *wire_api_all(size_t *count);
 
 /* Request header v1 or v2, response header v0 or v1 (v0 always for ApiVersions): KIP-482, KIP-511.
@@ -171,8 +171,8 @@ struct wire_request_header {
     struct wire_str client_id; /* read as raw bytes: see wire_str_import */
 };
 
-/* Reads key and version, then the header those call for. An api key without a schema gives
- * ERR_UNSUPPORTED with the first three fields set; a version out of range likewise. */
+/* Reads a request header. For an unknown API key or an unsupported version, returns ERR_UNSUPPORTED
+ * with the key, version and correlation ID set. */
 enum err wire_get_request_header(struct wire_in *in, struct wire_request_header *header);
 void wire_put_request_header(struct wire_out *out, const struct wire_request_header *header);
 void wire_put_response_header(struct wire_out *out, int16_t api_key, int16_t api_version,

@@ -160,7 +160,7 @@ class ConsoleOnAMock(unittest.TestCase):
         with Mock(faults=[{'api': 'ConsumerGroupDescribe', 'absent': True}]) as mock:
             status, table, errors = once(mock, 'groups')
             self.assertEqual(status, 0)
-            self.assertIn('ConsumerGroupDescribe: this broker does not serve it', errors)
+            self.assertIn('ConsumerGroupDescribe: not supported by this broker', errors)
 
     def test_a_topic_gets_more_replicas_and_fewer(self):
         topics = [{'name': 'orders', 'partitions': 4, 'replicas': 2, 'min_insync': 1}]
@@ -188,7 +188,7 @@ class ConsoleOnAMock(unittest.TestCase):
             for words in ('--once', 'brokers'), ('--check',), ('--wait-healthy',), ('elect',), ('drain', '1'):
                 done = command(mock, folder, *words, *login)
                 self.assertEqual(done.returncode, 3, words)
-                self.assertIn('that listener takes no SASL', done.stderr)
+                self.assertIn('the listener does not use SASL', done.stderr)
                 self.assertNotIn('gave up', done.stderr)
 
     def test_what_heals_within_a_moment_is_no_warning(self):
@@ -495,7 +495,7 @@ class ConsoleOnAMock(unittest.TestCase):
         """The replicas are in another order, and nobody elects: it can be given back."""
         with Mock(faults=[{'api': 'ElectLeaders', 'absent': True}]) as mock, tempfile.TemporaryDirectory() as folder:
             done = command(mock, folder, 'evacuate', '1')
-            self.assertRegex(done.stdout, 'Stopped: .*ElectLeaders: this broker does not serve it')
+            self.assertRegex(done.stdout, 'Stopped: .*ElectLeaders: not supported by this broker')
             self.assertEqual(done.returncode, 1)
             done = command(mock, folder, 'restore', '1')
             self.assertEqual((done.returncode, done.stderr), (0, ''), done.stdout)

@@ -137,24 +137,24 @@ class Reach(unittest.TestCase):
     def test_what_is_refused_is_said(self):
         ssl = '--command-config', self.properties('security.protocol=SSL', self.trust)
         self.together(self.assert_refused, [
-            ('user admin is refused: SASL_AUTHENTICATION_FAILED: Authentication failed', 'SCRAM',
+            ('authentication failed for user admin: SASL_AUTHENTICATION_FAILED: Authentication failed', 'SCRAM',
              '--command-config', self.scram(password='sesame')),
-            ('sasl.mechanism PLAIN is refused (UNSUPPORTED_SASL_MECHANISM); it takes SCRAM-SHA-', 'SCRAM',
+            ('sasl.mechanism PLAIN was rejected (UNSUPPORTED_SASL_MECHANISM); the broker supports SCRAM-SHA-', 'SCRAM',
              '--command-config', self.scram(mechanism='PLAIN')),
-            ('its certificate is for localhost, not for 127.0.0.1', self.where['SCRAM'].replace('localhost', '127.0.0.1'),
+            ('certificate is for localhost, not for 127.0.0.1', self.where['SCRAM'].replace('localhost', '127.0.0.1'),
              '--command-config', self.scram()),
             ('the certificate of broker expired on 20', 'OLD', *ssl),
-            ('it may want a certificate of ours, which ssl.keystore.location names', 'MUTUAL', *ssl),
-            ('signed by Test Authority, which is not trusted here', 'OLD',
+            ('it may require a client certificate (set ssl.keystore.location)', 'MUTUAL', *ssl),
+            ('signed by Test Authority, which is not trusted', 'OLD',
              '--command-config', self.properties('security.protocol=SSL')),
-            ('this is TLS, where plain text was expected', 'SCRAM'),
-            ('it does not speak TLS there', 'PLAINTEXT', *ssl),
-            ('that listener takes no SASL', 'PLAINTEXT', '--command-config', self.far()),
-            ('does that listener want a login', 'FAR')])
+            ('received TLS data on a plaintext connection', 'SCRAM'),
+            ('the listener does not use TLS', 'PLAINTEXT', *ssl),
+            ('the listener does not use SASL', 'PLAINTEXT', '--command-config', self.far()),
+            ('the listener may require SASL', 'FAR')])
 
     def test_who_is_refused_for_good_waits_for_nothing(self):
         ssl = self.properties('security.protocol=SSL', self.trust)
-        for words, listener, login in (('is refused', 'SCRAM', self.scram(password='sesame')), ('expired', 'OLD', ssl)):
+        for words, listener, login in (('authentication failed for user', 'SCRAM', self.scram(password='sesame')), ('expired', 'OLD', ssl)):
             code, _, complaints = self.ask(listener, '--command-config', login, seconds=3600)
             self.assertEqual(code, 3)
             self.assertIn(words, complaints)

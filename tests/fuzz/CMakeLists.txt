@@ -19,7 +19,7 @@ function(fuzz_target name)
   set_tests_properties(${name} PROPERTIES TIMEOUT 300)
 endfunction()
 
-fuzz_target(fuzz_request SOURCES fuzz_request.c USES wire_walk)
+fuzz_target(fuzz_request SOURCES fuzz_request.c USES wire_random_message)
 fuzz_target(fuzz_batch SOURCES fuzz_batch.c USES log wire)
 fuzz_target(fuzz_metadata_record SOURCES fuzz_metadata_record.c USES metadata wire base)
 fuzz_target(fuzz_ini SOURCES fuzz_ini.c USES config)

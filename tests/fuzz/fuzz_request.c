@@ -9,7 +9,7 @@
 #include "common/base/mem.h"
 #include "common/wire/frame.h"
 #include "common/wire/messages.h"
-#include "tests/unit/wire/walk.h"
+#include "tests/unit/wire/random_message.h"
 
 enum { MAX_FRAME_BYTES = 1 << 20 };
 
@@ -24,7 +24,7 @@ static void say_again(const struct wire_message *m, int16_t version, const void 
     struct wire_in in = wire_in_of(out.bytes.data, out.bytes.size);
     ASSERT(wire_decode(m, version, &in, back, &arena) == ERR_NONE);
     ASSERT(wire_in_left(&in) == 0);
-    ASSERT(walk_difference(m, msg, back) == NULL);
+    ASSERT(message_first_difference(m, msg, back) == NULL);
     arena_free(&arena);
     wire_out_free(&out);
 }

@@ -16,7 +16,7 @@
 
 #include "common/base/mem.h"
 
-static void extend(X509 *x, X509 *issuer, int nid, const char *value)
+static void add_extension(X509 *x, X509 *issuer, int nid, const char *value)
 {
     X509V3_CTX ctx;
     X509V3_set_ctx(&ctx, issuer, x, NULL, NULL, 0);
@@ -27,7 +27,7 @@ static void extend(X509 *x, X509 *issuer, int nid, const char *value)
 }
 
 struct cert cert_new(const char *name, const char *alt, long from_s, long to_s,
-                     const struct cert *by)
+                     const struct cert *ca)
 {
     static long serial = 1;
     struct cert c = {.x509 = X509_new(), .key = EVP_EC_gen("P-256")};
@@ -40,13 +40,14 @@ struct cert cert_new(const char *name, const char *alt, long from_s, long to_s,
     X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, (const unsigned char *)name, -1, -1,
                                0);
     X509_set_pubkey(c.x509, c.key);
-    X509 *issuer = by != NULL ? by->x509 : c.x509;
+    X509 *issuer = ca != NULL ? ca->x509 : c.x509;
     X509_set_issuer_name(c.x509, X509_get_subject_name(issuer));
-    extend(c.x509, issuer, NID_basic_constraints, by != NULL ? "CA:FALSE" : "critical,CA:TRUE");
+    add_extension(c.x509, issuer, NID_basic_constraints,
+                  ca != NULL ? "CA:FALSE" : "critical,CA:TRUE");
     if (alt != NULL) {
-        extend(c.x509, issuer, NID_subject_alt_name, alt);
+        add_extension(c.x509, issuer, NID_subject_alt_name, alt);
     }
-    assert_true(X509_sign(c.x509, by != NULL ? by->key : c.key, EVP_sha256()) > 0);
+    assert_true(X509_sign(c.x509, ca != NULL ? ca->key : c.key, EVP_sha256()) > 0);
     return c;
 }
 
@@ -89,13 +90,11 @@ size_t cert_pkcs12(const struct cert *c, bool key, const char *password, uint8_t
     return (size_t)size;
 }
 
-/* ---- the server ---------------------------------------------------------------------------- */
-
 struct tls_server {
     SSL_CTX *ctx;
     int fd;
     uint16_t port;
-    bool goodbye;
+    bool got_close_notify;
     pthread_t thread;
 };
 
@@ -113,7 +112,7 @@ static void *serve(void *ctx)
             n = SSL_write(ssl, data, n);
         }
     }
-    s->goodbye = (SSL_get_shutdown(ssl) & SSL_RECEIVED_SHUTDOWN) != 0;
+    s->got_close_notify = (SSL_get_shutdown(ssl) & SSL_RECEIVED_SHUTDOWN) != 0;
     SSL_free(ssl);
     close(fd);
     return NULL;
@@ -122,10 +121,10 @@ static void *serve(void *ctx)
 struct tls_server *tls_server_new(const struct tls_server_options *o)
 {
     struct tls_server *s = mem_zalloc(sizeof *s);
-    struct sockaddr_in here = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
-    socklen_t size = sizeof here;
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    socklen_t size = sizeof address;
     s->ctx = SSL_CTX_new(TLS_server_method());
-    SSL_CTX_set_cipher_list(s->ctx, "DEFAULT@SECLEVEL=0"); /* or it would refuse to be that old */
+    SSL_CTX_set_cipher_list(s->ctx, "DEFAULT@SECLEVEL=0"); /* allows obsolete TLS versions */
     SSL_CTX_use_certificate(s->ctx, o->cert->x509);
     SSL_CTX_use_PrivateKey(s->ctx, o->cert->key);
     SSL_CTX_set_min_proto_version(s->ctx, o->version);
@@ -135,10 +134,10 @@ struct tls_server *tls_server_new(const struct tls_server_options *o)
         SSL_CTX_set_verify(s->ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
     }
     s->fd = socket(AF_INET, SOCK_STREAM, 0);
-    assert_int_equal(bind(s->fd, (struct sockaddr *)&here, sizeof here), 0);
+    assert_int_equal(bind(s->fd, (struct sockaddr *)&address, sizeof address), 0);
     assert_int_equal(listen(s->fd, 1), 0);
-    getsockname(s->fd, (struct sockaddr *)&here, &size);
-    s->port = ntohs(here.sin_port);
+    getsockname(s->fd, (struct sockaddr *)&address, &size);
+    s->port = ntohs(address.sin_port);
     pthread_create(&s->thread, NULL, serve, s);
     return s;
 }
@@ -150,11 +149,11 @@ uint16_t tls_server_port(const struct tls_server *s)
 
 bool tls_server_end(struct tls_server *s)
 {
-    shutdown(s->fd, SHUT_RDWR); /* nobody may have come */
+    shutdown(s->fd, SHUT_RDWR); /* unblocks accept() if no client connected */
     pthread_join(s->thread, NULL);
     close(s->fd);
     SSL_CTX_free(s->ctx);
-    bool goodbye = s->goodbye;
+    bool got_close_notify = s->got_close_notify;
     mem_free(s);
-    return goodbye;
+    return got_close_notify;
 }

@@ -1,9 +1,9 @@
-/* A mock (console/mock.h) as a process of its own: tests start it, and read what it was asked.
+/* Runs the mock cluster as a separate process, so that tests can count the requests it receives.
  *
  *   mock_cluster FILE [FIRST-PORT]
  *
- * Prints the address of the first broker, then waits. SIGUSR1: a line for every API and how often
- * it was asked, then "end". SIGTERM: leaves. */
+ * Prints the address of the first broker and serves until SIGTERM. On SIGUSR1 it prints the request
+ * count of each API, followed by "end". */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>

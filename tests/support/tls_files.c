@@ -1,9 +1,10 @@
-/* Certificates for brokers and clients of a test, as files.
+/* Writes broker and client certificates for tests.
  *
  *   tls_files DIRECTORY
  *
- * ca.pem signed broker.pem (localhost), old.pem (localhost, expired yesterday) and client.pem; each
- * of these holds its key as well. client.p12 is client.pem again, with the password "changeit". */
+ * ca.pem is the issuer of broker.pem (localhost), old.pem (localhost, expired yesterday) and
+ * client.pem, each of which includes its private key. client.p12 is the client certificate as a
+ * PKCS 12 store with the password "changeit". */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

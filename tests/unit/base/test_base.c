@@ -1,4 +1,5 @@
-/* The small rooms of base: arena, buf, heap, list, uuid, crc32c, err, rng, trace. */
+/* Tests of the base utilities: arenas, buffers, heaps, lists, UUIDs, CRC-32C, errors, random
+ * numbers and the logger. */
 #include <setjmp.h>
 #include <stdalign.h>
 #include <stdarg.h>
@@ -24,7 +25,7 @@ static void arena_gives_zeroed_aligned_memory(void **state)
     struct arena a = {0};
     struct rng r;
     rng_seed(&r, 1);
-    size_t asked = 0;
+    size_t requested_bytes = 0;
     for (int i = 0; i < 500; i++) {
         size_t size = (size_t)rng_below(&r, i % 50 == 0 ? 20000 : 100);
         unsigned char *p = arena_alloc(&a, size);
@@ -33,9 +34,9 @@ static void arena_gives_zeroed_aligned_memory(void **state)
             assert_int_equal(p[j], 0);
         }
         memset(p, 0xAA, size);
-        asked += size;
+        requested_bytes += size;
     }
-    assert_int_equal(a.used_bytes, asked);
+    assert_int_equal(a.used_bytes, requested_bytes);
     char *text = arena_printf(&a, "%s-%d", "orders", 3);
     assert_string_equal(text, "orders-3");
     assert_string_equal(arena_strdup(&a, text), text);
@@ -147,7 +148,7 @@ static void uuids(void **state)
     char text[UUID_TEXT_BYTES];
     struct uuid u = uuid_zero();
     assert_string_equal(uuid_format(&u, text), "AAAAAAAAAAAAAAAAAAAAAA");
-    u = uuid_from_number(1); /* Kafka's LOST_DIR */
+    u = uuid_from_number(1); /* one of Kafka's reserved IDs */
     assert_string_equal(uuid_format(&u, text), "AAAAAAAAAAAAAAAAAAAAAQ");
     struct rng r;
     rng_seed(&r, 3);
@@ -169,7 +170,7 @@ static void uuids(void **state)
 static void crc32c_known_vectors(void **state)
 {
     (void)state;
-    /* RFC 3720 B.4 */
+    /* The test vectors are from RFC 3720, appendix B.4. */
     uint8_t data[32] = {0};
     assert_int_equal(crc32c(data, 32), 0x8A9136AAU);
     memset(data, 0xFF, 32);
@@ -180,10 +181,10 @@ static void crc32c_known_vectors(void **state)
     assert_int_equal(crc32c(data, 32), 0x46DD794EU);
     assert_int_equal(crc32c("123456789", 9), 0xE3069283U);
     assert_int_equal(crc32c(NULL, 0), 0);
-    for (size_t cut = 0; cut <= 9; cut++) {
+    for (size_t split = 0; split <= 9; split++) {
         static const char digits[] = "123456789";
-        uint32_t first = crc32c(digits, cut);
-        assert_int_equal(crc32c_extend(first, digits + cut, 9 - cut), 0xE3069283U);
+        uint32_t first = crc32c(digits, split);
+        assert_int_equal(crc32c_extend(first, digits + split, 9 - split), 0xE3069283U);
     }
 }
 
@@ -213,7 +214,7 @@ static void errors(void **state)
     assert_int_equal(err_from_errno(99999), ERR_IO);
 }
 
-static void rng_repeats_and_spreads(void **state)
+static void rng_is_reproducible_and_uniform(void **state)
 {
     (void)state;
     struct rng a;
@@ -235,21 +236,21 @@ static void rng_repeats_and_spreads(void **state)
     assert_int_equal(rng_below(&a, 1), 0);
 }
 
-static void keep(void *ctx, enum trace_level level, const char *line)
+static void capture_line(void *ctx, enum trace_level level, const char *line)
 {
     snprintf(ctx, 1100, "%s %s", trace_level_name(level), line);
 }
 
-static void trace_filters_and_cleans(void **state)
+static void logger_filters_and_sanitizes(void **state)
 {
     (void)state;
     char line[1100] = "";
-    const struct trace t = {.level = TRACE_WARN, .sink = keep, .ctx = line};
-    trace_info(&t, "not said");
+    const struct trace t = {.level = TRACE_WARN, .sink = capture_line, .ctx = line};
+    trace_info(&t, "below the log level");
     assert_string_equal(line, "");
     trace_warn(&t, "a\nb%c", 0x1b);
     assert_string_equal(line, "WARN a?b?");
-    trace_error(NULL, "nobody listens");
+    trace_error(NULL, "a NULL logger is ignored");
 }
 
 int main(void)
@@ -263,8 +264,8 @@ int main(void)
         cmocka_unit_test(uuids),
         cmocka_unit_test(crc32c_known_vectors),
         cmocka_unit_test(errors),
-        cmocka_unit_test(rng_repeats_and_spreads),
-        cmocka_unit_test(trace_filters_and_cleans),
+        cmocka_unit_test(rng_is_reproducible_and_uniform),
+        cmocka_unit_test(logger_filters_and_sanitizes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

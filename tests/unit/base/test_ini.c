@@ -10,7 +10,7 @@
 
 #include "common/base/buf.h"
 
-/* Entries as "LINE [SECTION] KEY=VALUE\n"; keys that begin with "list" are lists. */
+/* In these tests, keys that start with "list" are lists. */
 static bool is_list(void *ctx, const char *key)
 {
     (void)ctx;
@@ -27,7 +27,7 @@ static enum err write_entry(void *ctx, const struct ini_entry *e, struct err_tex
     return ERR_NONE;
 }
 
-/* Returns the error; the entries are in `to` as text. */
+/* Parses `data` and writes each entry to `to` as a line "LINE [SECTION] KEY=VALUE". */
 static enum err read_text(const char *data, size_t size, char to[4096], struct err_text *text)
 {
     struct bytes seen = {0};
@@ -73,14 +73,14 @@ static const struct {
     const char *text;
 } BAD[] = {
     {"a=1\nnonsense\nb=2\n", "f.ini:2: expected KEY = VALUE"},
-    {"[open\n", "f.ini:1: a section is [NAME] alone"},
-    {"[s] a=1\n", "f.ini:1: a section is [NAME] alone"},
+    {"[open\n", "f.ini:1: a section header must be [NAME]"},
+    {"[s] a=1\n", "f.ini:1: a section header must be [NAME]"},
     {"a=1\n b=2\n", "f.ini:2: an indented line continues a list, but the key above it is not"},
     {" a=1\n", "f.ini:1: an indented line continues a list, but no key"},
-    {"a=1\n\nb = 1 ; one\n", "f.ini:3: \" ;\" would cut the value"},
-    {"a=\t;x\n", "f.ini:1: \" ;\" would cut the value"},
-    {"list=1\n 2 ;3\n", "f.ini:2: \" ;\" would cut the value"},
-    {"=1\n", "f.ini:1: nothing stands before"},
+    {"a=1\n\nb = 1 ; one\n", "f.ini:3: \" ;\" would truncate the value"},
+    {"a=\t;x\n", "f.ini:1: \" ;\" would truncate the value"},
+    {"list=1\n 2 ;3\n", "f.ini:2: \" ;\" would truncate the value"},
+    {"=1\n", "f.ini:1: missing key before"},
     {"nonsense\na = 1 ; b\n", "f.ini:1: expected KEY = VALUE"},
     {"x=1\nrefused=1\nnonsense\n", "f.ini:3: expected KEY = VALUE"},
     {"x=1\nrefused=1\ny=1\n", "f.ini:2: refused"},
@@ -114,7 +114,7 @@ static void long_lines(void **state)
     assert_int_equal(read_text(data, 200, entries, &text), ERR_NONE);
     data[1] = '\0';
     assert_int_equal(read_text(data, 10, entries, &text), ERR_INVALID);
-    assert_non_null(strstr(text.text, "f.ini:1: the line holds a NUL byte"));
+    assert_non_null(strstr(text.text, "f.ini:1: the line contains a NUL byte"));
 }
 
 int main(void)

@@ -1,271 +1,269 @@
-/* A login shown to brokers: one connection's handshake, and what a cluster does about it. */
+/* Tests of the SASL handshake on one connection, and of session expiry and authentication failures
+ * in the cluster client. */
 #include <string.h>
 
 #include "common/base/mem.h"
 #include "common/client/sasl.h"
 #include "common/wire/kafka_error.h"
-#include "tests/unit/client/rig.h"
-#include "tests/unit/client/world.h"
+#include "tests/unit/client/conn_fixture.h"
+#include "tests/unit/client/cluster_fixture.h"
 
-/* A mechanism of two rounds: "who", answered by "me", answered by "ok". */
-struct two {
+/* A fake mechanism with two round trips. The client sends "hello" and "me", and expects the replies
+ * "who" and "ok". */
+struct fake_mechanism {
     struct client_sasl sasl;
     int at;
 };
 
-static int alive;
+static int live_sessions;
 
-static enum client_sasl_step two_step(struct client_sasl *s, struct slice challenge,
-                                      struct bytes *answer, struct err_text *why)
+static enum client_sasl_step fake_mechanism_step(struct client_sasl *s, struct slice challenge,
+                                                 struct bytes *reply, struct err_text *why)
 {
     static const char *const expected[] = {"", "who", "ok"};
-    struct two *t = CONTAINER_OF(s, struct two, sasl);
+    struct fake_mechanism *t = CONTAINER_OF(s, struct fake_mechanism, sasl);
     const char *want = expected[t->at++];
     if (challenge.size != strlen(want) ||
         (challenge.size > 0 && memcmp(challenge.data, want, challenge.size) != 0)) {
-        err_set(why, "that is not %s", want);
+        err_set(why, "expected the challenge %s", want);
         return CLIENT_SASL_FAILED;
     }
     if (t->at == 3) {
         return CLIENT_SASL_DONE;
     }
-    bytes_append(answer, t->at == 1 ? "hello" : "me", t->at == 1 ? 5 : 2);
+    bytes_append(reply, t->at == 1 ? "hello" : "me", t->at == 1 ? 5 : 2);
     return CLIENT_SASL_SEND;
 }
 
-static void two_free(struct client_sasl *s)
+static void fake_mechanism_free(struct client_sasl *s)
 {
-    alive--;
-    mem_free(CONTAINER_OF(s, struct two, sasl));
+    live_sessions--;
+    mem_free(CONTAINER_OF(s, struct fake_mechanism, sasl));
 }
 
-static struct client_sasl *two_new(void *ctx)
+static struct client_sasl *fake_mechanism_new(void *ctx)
 {
-    struct two *t = mem_zalloc(sizeof *t);
+    struct fake_mechanism *t = mem_zalloc(sizeof *t);
     (void)ctx;
-    alive++;
-    t->sasl = (struct client_sasl){"TWO", "alice", two_step, two_free};
+    live_sessions++;
+    t->sasl = (struct client_sasl){"TWO", "alice", fake_mechanism_step, fake_mechanism_free};
     return &t->sasl;
 }
 
-/* ---- one connection ------------------------------------------------------------------------ */
-
 static int setup(void **state)
 {
-    rig_setup(state);
-    alive = 0;
-    client_conn_login(((struct rig *)*state)->conn, two_new(NULL));
+    conn_setup(state);
+    live_sessions = 0;
+    client_conn_login(((struct conn_fixture *)*state)->conn, fake_mechanism_new(NULL));
     return 0;
 }
 
 static int teardown(void **state)
 {
-    rig_teardown(state);
-    assert_int_equal(alive, 0);
+    conn_teardown(state);
+    assert_int_equal(live_sessions, 0);
     return 0;
 }
 
-static enum err versions(struct rig *r)
+static enum err exchange_versions(struct conn_fixture *r)
 {
-    rig_start(r);
-    struct fake_request q = rig_take(r, WIRE_API_VERSIONS);
-    enum err e = rig_give(r, fake_answer(&q, &r->versions.response));
+    conn_start(r);
+    struct fake_request q = conn_take_request(r, WIRE_API_VERSIONS);
+    enum err e = conn_deliver(r, fake_response(&q, &r->versions.response));
     fake_drop(&q);
     return e;
 }
 
-static enum err handshake(struct rig *r, int16_t code)
+static enum err handshake(struct conn_fixture *r, int16_t code)
 {
     struct wire_str mechanisms[] = {wire_str("PLAIN"), wire_str("SCRAM-SHA-256")};
-    struct sasl_handshake_response answer = {.error_code = code, .mechanisms = {mechanisms, 2}};
+    struct sasl_handshake_response reply = {.error_code = code, .mechanisms = {mechanisms, 2}};
     struct sasl_handshake_request body;
     struct arena arena = {0};
-    struct fake_request q = rig_take(r, WIRE_SASL_HANDSHAKE);
+    struct fake_request q = conn_take_request(r, WIRE_SASL_HANDSHAKE);
     fake_decode(&q, &body, &arena);
     assert_true(wire_str_is(body.mechanism, "TWO"));
-    enum err e = rig_give(r, fake_answer(&q, &answer));
+    enum err e = conn_deliver(r, fake_response(&q, &reply));
     fake_drop(&q);
     arena_free(&arena);
     return e;
 }
 
-/* The next message must be `said`, and is answered. */
-static enum err prove(struct rig *r, const char *said, const char *answer, int16_t code,
-                      const char *message)
+/* Asserts that the next SaslAuthenticate request carries `expected`, and responds with `reply`. */
+static enum err authenticate(struct conn_fixture *r, const char *expected, const char *reply,
+                             int16_t code, const char *message)
 {
     struct sasl_authenticate_response response = {
         .error_code = code,
         .error_message = message != NULL ? wire_str(message) : WIRE_STR_NULL,
-        .auth_bytes = {(const uint8_t *)answer, (int32_t)strlen(answer)}};
+        .auth_bytes = {(const uint8_t *)reply, (int32_t)strlen(reply)}};
     struct sasl_authenticate_request body;
     struct arena arena = {0};
-    struct fake_request q = rig_take(r, WIRE_SASL_AUTHENTICATE);
+    struct fake_request q = conn_take_request(r, WIRE_SASL_AUTHENTICATE);
     fake_decode(&q, &body, &arena);
-    assert_int_equal(body.auth_bytes.size, strlen(said));
-    assert_memory_equal(body.auth_bytes.data, said, strlen(said));
-    enum err e = rig_give(r, fake_answer(&q, &response));
+    assert_int_equal(body.auth_bytes.size, strlen(expected));
+    assert_memory_equal(body.auth_bytes.data, expected, strlen(expected));
+    enum err e = conn_deliver(r, fake_response(&q, &response));
     fake_drop(&q);
     arena_free(&arena);
     return e;
 }
 
-static void it_is_ready_when_both_are_satisfied(void **state)
+static void connection_is_ready_after_authentication(void **state)
 {
-    struct rig *r = *state;
-    assert_int_equal(versions(r), ERR_NONE);
+    struct conn_fixture *r = *state;
+    assert_int_equal(exchange_versions(r), ERR_NONE);
     assert_int_equal(handshake(r, KAFKA_NONE), ERR_NONE);
-    assert_int_equal(prove(r, "hello", "who", KAFKA_NONE, NULL), ERR_NONE);
+    assert_int_equal(authenticate(r, "hello", "who", KAFKA_NONE, NULL), ERR_NONE);
     assert_int_equal(r->ready, 0);
-    assert_int_equal(prove(r, "me", "ok", KAFKA_NONE, NULL), ERR_NONE);
+    assert_int_equal(authenticate(r, "me", "ok", KAFKA_NONE, NULL), ERR_NONE);
     assert_int_equal(r->ready, 1);
-    assert_int_equal(alive, 0);
-    struct told t = {0};
-    rig_describe(r, &t, TIMEOUT_MS);
-    assert_int_equal(rig_answer_describe(r, "c"), ERR_NONE);
+    assert_int_equal(live_sessions, 0);
+    struct completion t = {0};
+    conn_send_describe(r, &t, TIMEOUT_MS);
+    assert_int_equal(conn_respond_describe(r, "c"), ERR_NONE);
     assert_int_equal(t.count, 1);
 }
 
-static void what_is_refused_is_said(void **state)
+static void unsupported_mechanism_is_reported(void **state)
 {
-    struct rig *r = *state;
-    versions(r);
+    struct conn_fixture *r = *state;
+    exchange_versions(r);
     assert_int_equal(handshake(r, KAFKA_UNSUPPORTED_SASL_MECHANISM), ERR_UNSUPPORTED);
     assert_string_equal(r->text.text,
-                        "b:9092: sasl.mechanism TWO is refused "
-                        "(UNSUPPORTED_SASL_MECHANISM); it takes PLAIN, SCRAM-SHA-256");
+                        "b:9092: sasl.mechanism TWO was rejected (UNSUPPORTED_SASL_MECHANISM); the "
+                        "broker supports PLAIN, SCRAM-SHA-256");
 }
 
-static void a_wrong_password_is_said(void **state)
+static void wrong_password_is_reported(void **state)
 {
-    struct rig *r = *state;
-    versions(r);
+    struct conn_fixture *r = *state;
+    exchange_versions(r);
     handshake(r, KAFKA_NONE);
     assert_int_equal(
-        prove(r, "hello", "", KAFKA_SASL_AUTHENTICATION_FAILED, "no \x1b[2J such thing"),
+        authenticate(r, "hello", "", KAFKA_SASL_AUTHENTICATION_FAILED, "no \x1b[2J such thing"),
         ERR_ACCESS);
-    assert_string_equal(
-        r->text.text,
-        "b:9092: user alice is refused: SASL_AUTHENTICATION_FAILED: no ?[2J such thing");
+    assert_string_equal(r->text.text, "b:9092: authentication failed for user alice: "
+                                      "SASL_AUTHENTICATION_FAILED: no ?[2J such thing");
 }
 
-static void a_broker_that_proves_nothing_is_refused(void **state)
+static void missing_server_proof_is_rejected(void **state)
 {
-    struct rig *r = *state;
-    versions(r);
+    struct conn_fixture *r = *state;
+    exchange_versions(r);
     handshake(r, KAFKA_NONE);
-    prove(r, "hello", "who", KAFKA_NONE, NULL);
-    assert_int_equal(prove(r, "me", "", KAFKA_NONE, NULL), ERR_ACCESS);
-    assert_string_equal(r->text.text, "b:9092: that is not ok");
+    authenticate(r, "hello", "who", KAFKA_NONE, NULL);
+    assert_int_equal(authenticate(r, "me", "", KAFKA_NONE, NULL), ERR_ACCESS);
+    assert_string_equal(r->text.text, "b:9092: expected the challenge ok");
     assert_int_equal(r->ready, 0);
 }
 
-static void a_listener_without_sasl_is_told_apart(void **state)
+static void listener_without_sasl_is_detected(void **state)
 {
-    struct rig *r = *state;
-    versions(r);
+    struct conn_fixture *r = *state;
+    exchange_versions(r);
     assert_int_equal(handshake(r, KAFKA_ILLEGAL_SASL_STATE), ERR_UNSUPPORTED);
-    assert_non_null(strstr(r->text.text, "that listener takes no SASL"));
+    assert_non_null(strstr(r->text.text, "the listener does not use SASL"));
 }
 
-static void a_broker_without_sasl_is_told_apart(void **state)
+static void broker_without_sasl_is_detected(void **state)
 {
-    struct rig *r = *state;
+    struct conn_fixture *r = *state;
     fake_versions_remove(&r->versions, WIRE_SASL_HANDSHAKE);
-    assert_int_equal(versions(r), ERR_UNSUPPORTED);
-    assert_non_null(strstr(r->text.text, "that listener takes no SASL"));
+    assert_int_equal(exchange_versions(r), ERR_UNSUPPORTED);
+    assert_non_null(strstr(r->text.text, "the listener does not use SASL"));
 }
 
-static void silence_is_said_of_the_step(void **state)
+static void timeout_names_the_handshake_step(void **state)
 {
-    struct rig *r = *state;
-    versions(r);
-    assert_int_equal(rig_tick(r, r->now_ms + 5000), ERR_TIMEOUT);
-    assert_non_null(strstr(r->text.text, "no answer to SaslHandshake"));
+    struct conn_fixture *r = *state;
+    exchange_versions(r);
+    assert_int_equal(conn_tick(r, r->now_ms + 5000), ERR_TIMEOUT);
+    assert_non_null(strstr(r->text.text, "no response to SaslHandshake"));
 }
 
-/* ---- a cluster ----------------------------------------------------------------------------- */
-
-static void answer_proof(struct world *w, const char *answer, int16_t code, int64_t lifetime_ms)
+static void respond_authenticate(struct cluster_fixture *fx, const char *reply, int16_t code,
+                                 int64_t lifetime_ms)
 {
     struct sasl_authenticate_response r = {
         .error_code = code,
         .error_message = WIRE_STR_NULL,
-        .auth_bytes = {(const uint8_t *)answer, (int32_t)strlen(answer)},
+        .auth_bytes = {(const uint8_t *)reply, (int32_t)strlen(reply)},
         .session_lifetime_ms = lifetime_ms};
-    world_answer(w, "a:1", WIRE_SASL_AUTHENTICATE, &r);
+    fixture_respond(fx, "a:1", WIRE_SASL_AUTHENTICATE, &r);
 }
 
-static void login(struct world *w, int16_t code, int64_t lifetime_ms)
+static void run_sasl_exchange(struct cluster_fixture *fx, int16_t code, int64_t lifetime_ms)
 {
     struct sasl_handshake_response named = {.error_code = KAFKA_NONE};
-    world_accept(w, "a:1");
-    world_answer(w, "a:1", WIRE_SASL_HANDSHAKE, &named);
-    answer_proof(w, "who", code, 0);
+    fixture_accept(fx, "a:1");
+    fixture_respond(fx, "a:1", WIRE_SASL_HANDSHAKE, &named);
+    respond_authenticate(fx, "who", code, 0);
     if (code == KAFKA_NONE) {
-        answer_proof(w, "ok", code, lifetime_ms);
+        respond_authenticate(fx, "ok", code, lifetime_ms);
     }
 }
 
-static void before_a_session_ends_there_is_a_new_one(void **state)
+static void reconnects_before_session_expires(void **state)
 {
-    struct world *w = world_new_login("a:1", two_new, NULL);
-    struct told t[3] = {{0}, {0}, {0}};
+    struct cluster_fixture *fx = fixture_new_sasl("a:1", fake_mechanism_new, NULL);
+    struct completion t[3] = {{0}, {0}, {0}};
     (void)state;
-    world_ask(w, cluster_any(), &t[0], 5000);
-    login(w, KAFKA_NONE, 60000);
-    world_describe(w, "a:1", "c");
-    world_until(w, w->now_ms + 53000);
-    world_ask(w, cluster_any(), &t[1], 5000);
-    world_describe(w, "a:1", "c");
-    assert_int_equal(w->wire_count, 1);
-    world_until(w, w->now_ms + 2000);
-    world_ask(w, cluster_any(), &t[2], 5000);
-    assert_int_equal(w->wire_count, 2);
-    login(w, KAFKA_NONE, 60000);
-    world_describe(w, "a:1", "c");
+    fixture_send(fx, cluster_any(), &t[0], 5000);
+    run_sasl_exchange(fx, KAFKA_NONE, 60000);
+    fixture_respond_describe(fx, "a:1", "c");
+    fixture_run_until(fx, fx->now_ms + 53000);
+    fixture_send(fx, cluster_any(), &t[1], 5000);
+    fixture_respond_describe(fx, "a:1", "c");
+    assert_int_equal(fx->conn_count, 1);
+    fixture_run_until(fx, fx->now_ms + 2000);
+    fixture_send(fx, cluster_any(), &t[2], 5000);
+    assert_int_equal(fx->conn_count, 2);
+    run_sasl_exchange(fx, KAFKA_NONE, 60000);
+    fixture_respond_describe(fx, "a:1", "c");
     for (int i = 0; i < 3; i++) {
-        assert_told(&t[i], ERR_NONE, "");
+        assert_completed(&t[i], ERR_NONE, "");
     }
-    world_free(w);
-    assert_int_equal(alive, 0);
+    fixture_free(fx);
+    assert_int_equal(live_sessions, 0);
 }
 
-static void who_was_refused_does_not_hammer(void **state)
+static void authentication_failure_backs_off(void **state)
 {
-    struct world *w = world_new_login("a:1", two_new, NULL);
-    struct told t = {0}, u = {0};
+    struct cluster_fixture *fx = fixture_new_sasl("a:1", fake_mechanism_new, NULL);
+    struct completion t = {0}, u = {0};
     (void)state;
-    world_ask(w, cluster_any(), &t, 5000);
-    assert_false(cluster_refused(w->cluster));
-    login(w, KAFKA_SASL_AUTHENTICATION_FAILED, 0);
-    assert_true(cluster_refused(w->cluster));
-    assert_told(&t, ERR_ACCESS, "a:1: user alice is refused");
+    fixture_send(fx, cluster_any(), &t, 5000);
+    assert_false(cluster_refused(fx->cluster));
+    run_sasl_exchange(fx, KAFKA_SASL_AUTHENTICATION_FAILED, 0);
+    assert_true(cluster_refused(fx->cluster));
+    assert_completed(&t, ERR_ACCESS, "a:1: authentication failed for user alice");
     for (int i = 0; i < 29; i++) {
-        struct told v = {0};
-        world_ask(w, cluster_any(), &v, 500);
-        world_until(w, w->now_ms + 1000);
-        assert_told(&v, ERR_TIMEOUT, "a:1: user alice is refused");
+        struct completion v = {0};
+        fixture_send(fx, cluster_any(), &v, 500);
+        fixture_run_until(fx, fx->now_ms + 1000);
+        assert_completed(&v, ERR_TIMEOUT, "a:1: authentication failed for user alice");
     }
-    assert_int_equal(w->wire_count, 1);
-    world_ask(w, cluster_any(), &u, 5000);
-    world_until(w, w->now_ms + 1000);
-    assert_int_equal(w->wire_count, 2);
-    world_free(w);
-    assert_int_equal(alive, 0);
+    assert_int_equal(fx->conn_count, 1);
+    fixture_send(fx, cluster_any(), &u, 5000);
+    fixture_run_until(fx, fx->now_ms + 1000);
+    assert_int_equal(fx->conn_count, 2);
+    fixture_free(fx);
+    assert_int_equal(live_sessions, 0);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(it_is_ready_when_both_are_satisfied, setup, teardown),
-        cmocka_unit_test_setup_teardown(what_is_refused_is_said, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_wrong_password_is_said, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_broker_that_proves_nothing_is_refused, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_listener_without_sasl_is_told_apart, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_broker_without_sasl_is_told_apart, setup, teardown),
-        cmocka_unit_test_setup_teardown(silence_is_said_of_the_step, setup, teardown),
-        cmocka_unit_test(before_a_session_ends_there_is_a_new_one),
-        cmocka_unit_test(who_was_refused_does_not_hammer),
+        cmocka_unit_test_setup_teardown(connection_is_ready_after_authentication, setup, teardown),
+        cmocka_unit_test_setup_teardown(unsupported_mechanism_is_reported, setup, teardown),
+        cmocka_unit_test_setup_teardown(wrong_password_is_reported, setup, teardown),
+        cmocka_unit_test_setup_teardown(missing_server_proof_is_rejected, setup, teardown),
+        cmocka_unit_test_setup_teardown(listener_without_sasl_is_detected, setup, teardown),
+        cmocka_unit_test_setup_teardown(broker_without_sasl_is_detected, setup, teardown),
+        cmocka_unit_test_setup_teardown(timeout_names_the_handshake_step, setup, teardown),
+        cmocka_unit_test(reconnects_before_session_expires),
+        cmocka_unit_test(authentication_failure_backs_off),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

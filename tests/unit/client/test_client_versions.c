@@ -1,23 +1,21 @@
-/* The handshake, and the versions that follow from it. */
+/* Tests of the ApiVersions handshake and of version negotiation. */
 #include <string.h>
 
 #include "common/wire/kafka_error.h"
-#include "tests/unit/client/rig.h"
-
-/* ---- the handshake ------------------------------------------------------------------------- */
+#include "tests/unit/client/conn_fixture.h"
 
 static void the_handshake_goes_first_at_our_highest_version(void **state)
 {
-    struct rig *r = *state;
+    struct conn_fixture *r = *state;
     int16_t min, max, level;
     assert_int_equal(r->sent_count, 0);
-    rig_start(r);
+    conn_start(r);
     assert_int_equal(r->sent_count, 1);
     assert_false(client_conn_ready(r->conn));
     assert_false(client_conn_range(r->conn, WIRE_METADATA, &min, &max));
     assert_null(client_conn_versions(r->conn));
 
-    struct fake_request q = rig_take(r, WIRE_API_VERSIONS);
+    struct fake_request q = conn_take_request(r, WIRE_API_VERSIONS);
     assert_int_equal(q.header.api_version, 4);
     assert_true(wire_str_is(q.header.client_id, "me"));
     struct api_versions_request body;
@@ -28,7 +26,7 @@ static void the_handshake_goes_first_at_our_highest_version(void **state)
     arena_free(&arena);
 
     fake_versions_set(&r->versions, WIRE_METADATA, 2, 9);
-    assert_int_equal(rig_give(r, fake_answer(&q, &r->versions.response)), ERR_NONE);
+    assert_int_equal(conn_deliver(r, fake_response(&q, &r->versions.response)), ERR_NONE);
     fake_drop(&q);
     assert_int_equal(r->ready, 1);
     assert_true(client_conn_ready(r->conn));
@@ -42,63 +40,63 @@ static void the_handshake_goes_first_at_our_highest_version(void **state)
     assert_int_equal(client_conn_next_deadline(r->conn), INT64_MAX);
 }
 
-/* Refuses version 4 in the words of version 0, then sees version `expected`. */
-static void refuse_then_expect(struct rig *r, struct api_versions_response *refusal,
+/* Rejects ApiVersions v4 with a v0 response, and asserts that the client retries at `expected`. */
+static void reject_then_expect(struct conn_fixture *r, struct api_versions_response *rejection,
                                int16_t expected)
 {
-    rig_start(r);
-    refusal->error_code = KAFKA_UNSUPPORTED_VERSION;
-    struct fake_request q = rig_take(r, WIRE_API_VERSIONS);
+    conn_start(r);
+    rejection->error_code = KAFKA_UNSUPPORTED_VERSION;
+    struct fake_request q = conn_take_request(r, WIRE_API_VERSIONS);
     assert_int_equal(
-        rig_give(r, fake_answer_at(WIRE_API_VERSIONS, 0, q.header.correlation_id, refusal)),
+        conn_deliver(r, fake_response_at(WIRE_API_VERSIONS, 0, q.header.correlation_id, rejection)),
         ERR_NONE);
     fake_drop(&q);
     assert_int_equal(r->ready, 0);
-    q = rig_take(r, WIRE_API_VERSIONS);
+    q = conn_take_request(r, WIRE_API_VERSIONS);
     assert_int_equal(q.header.api_version, expected);
-    assert_int_equal(rig_give(r, fake_answer(&q, &r->versions.response)), ERR_NONE);
+    assert_int_equal(conn_deliver(r, fake_response(&q, &r->versions.response)), ERR_NONE);
     fake_drop(&q);
     assert_int_equal(r->ready, 1);
 }
 
-static void a_broker_that_refuses_is_asked_at_version_0(void **state)
+static void rejected_handshake_retries_at_version_0(void **state)
 {
-    struct api_versions_response refusal;
-    wire_defaults(&wire_api_versions_response, &refusal);
-    refuse_then_expect(*state, &refusal, 0);
+    struct api_versions_response rejection;
+    wire_defaults(&wire_api_versions_response, &rejection);
+    reject_then_expect(*state, &rejection, 0);
 }
 
-static void a_broker_that_names_its_range_is_asked_at_its_highest(void **state)
+static void rejected_handshake_retries_at_broker_maximum(void **state)
 {
     struct api_versions_response_api_key key = {WIRE_API_VERSIONS, 0, 2};
-    struct api_versions_response refusal;
-    wire_defaults(&wire_api_versions_response, &refusal);
-    refusal.api_keys.items = &key;
-    refusal.api_keys.count = 1;
-    refuse_then_expect(*state, &refusal, 2);
+    struct api_versions_response rejection;
+    wire_defaults(&wire_api_versions_response, &rejection);
+    rejection.api_keys.items = &key;
+    rejection.api_keys.count = 1;
+    reject_then_expect(*state, &rejection, 2);
 }
 
-static void a_range_that_is_no_way_out_means_version_0(void **state)
+static void unusable_range_falls_back_to_version_0(void **state)
 {
     struct api_versions_response_api_key key = {WIRE_API_VERSIONS, 0, 4};
-    struct api_versions_response refusal;
-    wire_defaults(&wire_api_versions_response, &refusal);
-    refusal.api_keys.items = &key;
-    refusal.api_keys.count = 1;
-    refuse_then_expect(*state, &refusal, 0);
+    struct api_versions_response rejection;
+    wire_defaults(&wire_api_versions_response, &rejection);
+    rejection.api_keys.items = &key;
+    rejection.api_keys.count = 1;
+    reject_then_expect(*state, &rejection, 0);
 }
 
-static void a_refusal_of_version_0_breaks(void **state)
+static void rejection_of_version_0_fails_connection(void **state)
 {
-    struct rig *r = *state;
-    struct api_versions_response refusal;
-    wire_defaults(&wire_api_versions_response, &refusal);
-    refusal.error_code = KAFKA_UNSUPPORTED_VERSION;
-    rig_start(r);
+    struct conn_fixture *r = *state;
+    struct api_versions_response rejection;
+    wire_defaults(&wire_api_versions_response, &rejection);
+    rejection.error_code = KAFKA_UNSUPPORTED_VERSION;
+    conn_start(r);
     for (int i = 0; i < 2; i++) {
-        struct fake_request q = rig_take(r, WIRE_API_VERSIONS);
-        enum err e =
-            rig_give(r, fake_answer_at(WIRE_API_VERSIONS, 0, q.header.correlation_id, &refusal));
+        struct fake_request q = conn_take_request(r, WIRE_API_VERSIONS);
+        enum err e = conn_deliver(
+            r, fake_response_at(WIRE_API_VERSIONS, 0, q.header.correlation_id, &rejection));
         assert_int_equal(e, i == 0 ? ERR_NONE : ERR_UNSUPPORTED);
         fake_drop(&q);
     }
@@ -106,42 +104,40 @@ static void a_refusal_of_version_0_breaks(void **state)
     assert_false(client_conn_ready(r->conn));
 }
 
-static void a_handshake_that_is_not_kafkas_breaks(void **state)
+static void malformed_handshake_fails_connection(void **state)
 {
-    struct rig *r = *state;
-    rig_start(r);
-    struct fake_request q = rig_take(r, WIRE_API_VERSIONS);
-    struct buf *frame = fake_answer(&q, &r->versions.response);
+    struct conn_fixture *r = *state;
+    conn_start(r);
+    struct fake_request q = conn_take_request(r, WIRE_API_VERSIONS);
+    struct buf *frame = fake_response(&q, &r->versions.response);
     frame->size -= 3;
-    assert_int_equal(rig_give(r, frame), ERR_CORRUPT);
-    assert_non_null(strstr(r->text.text, "b:9092: its answer to ApiVersions"));
+    assert_int_equal(conn_deliver(r, frame), ERR_CORRUPT);
+    assert_non_null(strstr(r->text.text, "b:9092: malformed response to ApiVersions"));
     fake_drop(&q);
     assert_int_equal(r->ready, 0);
 }
 
 static void a_handshake_has_one_time_limit_over_all_its_versions(void **state)
 {
-    struct rig *r = *state;
-    struct api_versions_response refusal;
-    wire_defaults(&wire_api_versions_response, &refusal);
-    refusal.error_code = KAFKA_UNSUPPORTED_VERSION;
-    rig_start(r);
+    struct conn_fixture *r = *state;
+    struct api_versions_response rejection;
+    wire_defaults(&wire_api_versions_response, &rejection);
+    rejection.error_code = KAFKA_UNSUPPORTED_VERSION;
+    conn_start(r);
     r->now_ms += 4000;
-    struct fake_request q = rig_take(r, WIRE_API_VERSIONS);
-    rig_give(r, fake_answer_at(WIRE_API_VERSIONS, 0, q.header.correlation_id, &refusal));
+    struct fake_request q = conn_take_request(r, WIRE_API_VERSIONS);
+    conn_deliver(r, fake_response_at(WIRE_API_VERSIONS, 0, q.header.correlation_id, &rejection));
     fake_drop(&q);
     assert_int_equal(client_conn_next_deadline(r->conn), 1000 + 5000);
-    assert_int_equal(rig_tick(r, 5999), ERR_NONE);
-    assert_int_equal(rig_tick(r, 6000), ERR_TIMEOUT);
-    assert_non_null(strstr(r->text.text, "b:9092: no answer to ApiVersions"));
+    assert_int_equal(conn_tick(r, 5999), ERR_NONE);
+    assert_int_equal(conn_tick(r, 6000), ERR_TIMEOUT);
+    assert_non_null(strstr(r->text.text, "b:9092: no response to ApiVersions"));
 }
 
-/* ---- versions ------------------------------------------------------------------------------ */
-
-static int16_t version_asked(struct rig *r, struct client_request *q, int16_t api_key)
+static int16_t sent_version(struct conn_fixture *r, struct client_request *q, int16_t api_key)
 {
-    assert_int_equal(rig_send(r, q), ERR_NONE);
-    struct fake_request seen = rig_take(r, api_key);
+    assert_int_equal(conn_send(r, q), ERR_NONE);
+    struct fake_request seen = conn_take_request(r, api_key);
     int16_t version = seen.header.api_version;
     fake_drop(&seen);
     return version;
@@ -149,71 +145,72 @@ static int16_t version_asked(struct rig *r, struct client_request *q, int16_t ap
 
 static void a_request_goes_at_the_highest_common_version(void **state)
 {
-    struct rig *r = *state;
-    struct told t = {0};
+    struct conn_fixture *r = *state;
+    struct completion t = {0};
     struct metadata_request body;
     wire_defaults(&wire_metadata_request, &body);
-    struct client_request q = client_request_of(WIRE_METADATA, &body, TIMEOUT_MS, told_done, &t);
+    struct client_request q =
+        client_request_of(WIRE_METADATA, &body, TIMEOUT_MS, record_completion, &t);
     fake_versions_set(&r->versions, WIRE_METADATA, 0, 9);
     fake_versions_set(&r->versions, WIRE_DESCRIBE_CLUSTER, 0, 100);
-    rig_shake(r);
-    assert_int_equal(version_asked(r, &q, WIRE_METADATA), 9); /* theirs */
+    conn_handshake(r);
+    assert_int_equal(sent_version(r, &q, WIRE_METADATA), 9); /* the broker's maximum */
     q.max_version = 5;
-    assert_int_equal(version_asked(r, &q, WIRE_METADATA), 5); /* the caller's */
+    assert_int_equal(sent_version(r, &q, WIRE_METADATA), 5); /* the caller's maximum */
     q.min_version = q.max_version = 7;
-    assert_int_equal(version_asked(r, &q, WIRE_METADATA), 7); /* pinned */
-    struct client_request d =
-        client_request_of(WIRE_DESCRIBE_CLUSTER, any_describe_cluster(), TIMEOUT_MS, told_done, &t);
-    assert_int_equal(version_asked(r, &d, WIRE_DESCRIBE_CLUSTER),
-                     wire_message_max(&wire_describe_cluster_request)); /* ours */
+    assert_int_equal(sent_version(r, &q, WIRE_METADATA), 7); /* an exact version */
+    struct client_request d = client_request_of(WIRE_DESCRIBE_CLUSTER, any_describe_cluster(),
+                                                TIMEOUT_MS, record_completion, &t);
+    assert_int_equal(sent_version(r, &d, WIRE_DESCRIBE_CLUSTER),
+                     wire_message_max(&wire_describe_cluster_request)); /* the schema's maximum */
     assert_int_equal(t.count, 0);
 }
 
-static void what_has_no_common_version_is_not_sent(void **state)
+static void request_without_common_version_is_not_sent(void **state)
 {
-    struct rig *r = *state;
-    struct told t = {0};
-    struct client_request q =
-        client_request_of(WIRE_DESCRIBE_CLUSTER, any_describe_cluster(), TIMEOUT_MS, told_done, &t);
+    struct conn_fixture *r = *state;
+    struct completion t = {0};
+    struct client_request q = client_request_of(WIRE_DESCRIBE_CLUSTER, any_describe_cluster(),
+                                                TIMEOUT_MS, record_completion, &t);
     fake_versions_set(&r->versions, WIRE_DESCRIBE_CLUSTER, 0, 1);
     fake_versions_set(&r->versions, WIRE_FIND_COORDINATOR, 7, 9);
     fake_versions_remove(&r->versions, WIRE_LIST_GROUPS);
-    rig_shake(r);
+    conn_handshake(r);
     q.min_version = 2;
-    assert_int_equal(rig_send(r, &q), ERR_UNSUPPORTED);
+    assert_int_equal(conn_send(r, &q), ERR_UNSUPPORTED);
     assert_string_equal(
         r->text.text,
-        "b:9092: DescribeCluster: this broker serves versions 0 to 1, needed is 2 to 2");
+        "b:9092: DescribeCluster: this broker supports versions 0 to 1, but 2 to 2 is required");
     struct list_groups_request groups;
     wire_defaults(&wire_list_groups_request, &groups);
-    q = client_request_of(WIRE_LIST_GROUPS, &groups, TIMEOUT_MS, told_done, &t);
-    assert_int_equal(rig_send(r, &q), ERR_UNSUPPORTED);
-    assert_string_equal(r->text.text, "b:9092: ListGroups: this broker does not serve it");
+    q = client_request_of(WIRE_LIST_GROUPS, &groups, TIMEOUT_MS, record_completion, &t);
+    assert_int_equal(conn_send(r, &q), ERR_UNSUPPORTED);
+    assert_string_equal(r->text.text, "b:9092: ListGroups: not supported by this broker");
     struct find_coordinator_request coordinator;
     wire_defaults(&wire_find_coordinator_request, &coordinator);
-    q = client_request_of(WIRE_FIND_COORDINATOR, &coordinator, TIMEOUT_MS, told_done, &t);
-    assert_int_equal(rig_send(r, &q), ERR_UNSUPPORTED); /* a broker of the future */
+    q = client_request_of(WIRE_FIND_COORDINATOR, &coordinator, TIMEOUT_MS, record_completion, &t);
+    assert_int_equal(conn_send(r, &q), ERR_UNSUPPORTED); /* the broker's versions are too new */
     assert_string_equal(
         r->text.text,
-        "b:9092: FindCoordinator: this broker serves versions 7 to 9, needed is 0 to 6");
-    /* A version that cannot say what the body says. */
+        "b:9092: FindCoordinator: this broker supports versions 7 to 9, but 0 to 6 is required");
+    /* The negotiated version lacks a field that the request sets. */
     struct describe_cluster_request body = *any_describe_cluster();
     body.include_fenced_brokers = true;
-    q = client_request_of(WIRE_DESCRIBE_CLUSTER, &body, TIMEOUT_MS, told_done, &t);
-    assert_int_equal(rig_send(r, &q), ERR_UNSUPPORTED);
+    q = client_request_of(WIRE_DESCRIBE_CLUSTER, &body, TIMEOUT_MS, record_completion, &t);
+    assert_int_equal(conn_send(r, &q), ERR_UNSUPPORTED);
     assert_non_null(strstr(r->text.text, "DescribeCluster version 1"));
     assert_int_equal(t.count, 0);
     assert_int_equal(r->sent_count, 0);
     assert_int_equal(client_conn_outstanding(r->conn), 0);
-    rig_describe(r, &t, TIMEOUT_MS); /* and the connection lives */
-    assert_int_equal(rig_answer_describe(r, "c"), ERR_NONE);
+    conn_send_describe(r, &t, TIMEOUT_MS); /* the connection is still usable */
+    assert_int_equal(conn_respond_describe(r, "c"), ERR_NONE);
     assert_string_equal(t.cluster, "c");
 }
 
-static const void *make_by_version(void *ctx, int16_t version)
+static const void *build_for_version(void *ctx, int16_t version)
 {
     static struct describe_cluster_request body;
-    struct told *t = ctx;
+    struct completion *t = ctx;
     t->version = (int16_t)(version + 100);
     body = *any_describe_cluster();
     body.include_cluster_authorized_operations = version == 1;
@@ -222,16 +219,16 @@ static const void *make_by_version(void *ctx, int16_t version)
 
 static void a_body_can_be_made_once_the_version_is_known(void **state)
 {
-    struct rig *r = *state;
-    struct told t = {0};
+    struct conn_fixture *r = *state;
+    struct completion t = {0};
     fake_versions_set(&r->versions, WIRE_DESCRIBE_CLUSTER, 0, 1);
-    rig_shake(r);
+    conn_handshake(r);
     struct client_request q =
-        client_request_of(WIRE_DESCRIBE_CLUSTER, NULL, TIMEOUT_MS, told_done, &t);
-    q.make = make_by_version;
-    assert_int_equal(rig_send(r, &q), ERR_NONE);
+        client_request_of(WIRE_DESCRIBE_CLUSTER, NULL, TIMEOUT_MS, record_completion, &t);
+    q.make = build_for_version;
+    assert_int_equal(conn_send(r, &q), ERR_NONE);
     assert_int_equal(t.version, 101);
-    struct fake_request seen = rig_take(r, WIRE_DESCRIBE_CLUSTER);
+    struct fake_request seen = conn_take_request(r, WIRE_DESCRIBE_CLUSTER);
     struct describe_cluster_request body;
     struct arena arena = {0};
     fake_decode(&seen, &body, &arena);
@@ -240,20 +237,20 @@ static void a_body_can_be_made_once_the_version_is_known(void **state)
     arena_free(&arena);
 }
 
-#define TEST(f) cmocka_unit_test_setup_teardown(f, rig_setup, rig_teardown)
+#define TEST(f) cmocka_unit_test_setup_teardown(f, conn_setup, conn_teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(the_handshake_goes_first_at_our_highest_version),
-        TEST(a_broker_that_refuses_is_asked_at_version_0),
-        TEST(a_broker_that_names_its_range_is_asked_at_its_highest),
-        TEST(a_range_that_is_no_way_out_means_version_0),
-        TEST(a_refusal_of_version_0_breaks),
-        TEST(a_handshake_that_is_not_kafkas_breaks),
+        TEST(rejected_handshake_retries_at_version_0),
+        TEST(rejected_handshake_retries_at_broker_maximum),
+        TEST(unusable_range_falls_back_to_version_0),
+        TEST(rejection_of_version_0_fails_connection),
+        TEST(malformed_handshake_fails_connection),
         TEST(a_handshake_has_one_time_limit_over_all_its_versions),
         TEST(a_request_goes_at_the_highest_common_version),
-        TEST(what_has_no_common_version_is_not_sent),
+        TEST(request_without_common_version_is_not_sent),
         TEST(a_body_can_be_made_once_the_version_is_known),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

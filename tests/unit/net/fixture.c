@@ -77,7 +77,7 @@ static void on_line(void *ctx, enum trace_level level, const char *line)
 static void on_guard(uv_timer_t *timer)
 {
     (void)timer;
-    fprintf(stderr, "what the test waits for did not come\n");
+    fprintf(stderr, "the test timed out after 60 s\n");
     abort();
 }
 
@@ -121,7 +121,7 @@ void fixture_free(struct fixture *f)
     mem_free(f);
 }
 
-void side_dial(struct side *side, const char *host, uint16_t port)
+void side_connect(struct side *side, const char *host, uint16_t port)
 {
     side->conn = net_dial(side->f->net, host, port, MAX_FRAME, &side_events, side);
     assert_int_equal(side->connected + side->closed, 0);
@@ -129,7 +129,7 @@ void side_dial(struct side *side, const char *host, uint16_t port)
 
 void fixture_connect(struct fixture *f)
 {
-    side_dial(&f->client, "127.0.0.1", net_listener_port(f->listener));
+    side_connect(&f->client, "127.0.0.1", net_listener_port(f->listener));
     UNTIL(f, f->client.connected && f->accepted);
 }
 

@@ -1,5 +1,5 @@
-/* A loop, a net, a listener on a port of the system's choice, and a record of what happened. Server
- * and clients live on one loop; `until` runs it until something is true. */
+/* A fixture with an event loop and a listener on an ephemeral port, which records all connection
+ * events. Server and clients share the loop, and UNTIL runs it until a condition holds. */
 #ifndef TESTS_UNIT_NET_FIXTURE_H
 #define TESTS_UNIT_NET_FIXTURE_H
 
@@ -16,9 +16,9 @@
 
 enum { FRAMES_KEPT = 1024, MAX_FRAME = 16 << 20 };
 
-/* One side of one connection. */
+/* One endpoint of a connection, and the events that it has received. */
 struct side {
-    struct net_conn *conn; /* NULL before and after */
+    struct net_conn *conn; /* NULL while there is no connection */
     struct fixture *f;
     int connected;
     int drained;
@@ -29,7 +29,8 @@ struct side {
     int frames;
     size_t frame_bytes;
     struct buf *kept[FRAMES_KEPT];
-    void (*on_frame)(struct side *side, struct buf *frame); /* takes it; NULL: it is kept */
+    /* Takes ownership of each frame. If NULL, frames are stored in `kept`. */
+    void (*on_frame)(struct side *side, struct buf *frame);
 };
 
 struct fixture {
@@ -37,11 +38,12 @@ struct fixture {
     uv_timer_t guard;
     struct net *net;
     struct net_listener *listener;
-    struct side server; /* the first accepted */
+    struct side server; /* the first accepted connection */
     struct side client;
     int accepted;
-    void *(*on_accept)(struct fixture *f, struct net_conn *conn); /* NULL: `server` */
-    int lines;                                                    /* traced */
+    /* Returns the context of an accepted connection. If NULL, `server` is used. */
+    void *(*on_accept)(struct fixture *f, struct net_conn *conn);
+    int lines; /* number of log lines */
     char line[1024];
 };
 
@@ -50,19 +52,19 @@ extern const struct net_conn_events side_events;
 void *fixture_accepted(void *ctx, struct net_conn *conn, const struct net_peer *peer);
 struct fixture *fixture_new(void);
 void fixture_free(struct fixture *f);
-void side_dial(struct side *side, const char *host, uint16_t port);
-/* Dials the listener and waits until both sides are there. */
+void side_connect(struct side *side, const char *host, uint16_t port);
+/* Connects `client` to the listener and waits until it has been accepted. */
 void fixture_connect(struct fixture *f);
 /* A blocking socket connected to the listener, and accepted as `server`. */
 int fixture_raw(struct fixture *f);
-/* Likewise, still in the listener's backlog. */
+/* Returns a blocking socket that is still in the listener's backlog. */
 int fixture_raw_waiting(struct fixture *f);
-/* A frame whose bytes are pattern(seed). */
+/* Sends a frame that contains pattern(size, seed). */
 void side_send(struct side *side, size_t size, uint8_t seed);
 struct buf *pattern(size_t size, uint8_t seed);
 void assert_pattern(const uint8_t *data, size_t size, size_t from, uint8_t seed);
 void side_close(struct side *side, bool flush_first);
-struct net_piece piece_of(struct buf *b); /* takes the reference */
+struct net_piece piece_of(struct buf *b); /* takes ownership of `b` */
 void length_of(uint32_t size, uint8_t to[4]);
 
 #define UNTIL(f, cond)                                                                             \
@@ -72,7 +74,7 @@ void length_of(uint32_t size, uint8_t to[4]);
         }                                                                                          \
     } while (0)
 
-/* Rounds of the loop with nothing to wait for. */
+/* Runs `rounds` iterations of the event loop without blocking. */
 void fixture_spin(struct fixture *f, int rounds);
 
 #endif

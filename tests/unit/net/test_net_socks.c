@@ -1,4 +1,4 @@
-/* SOCKS 5 as a layer, by way of a small proxy in a thread; alone, and with TLS behind it. */
+/* Tests of the SOCKS 5 layer, with and without TLS, against a minimal proxy on another thread. */
 #include "tests/support/certs.h"
 #include "tests/unit/net/fixture.h"
 
@@ -16,11 +16,11 @@ struct proxy {
     int fd;
     uint16_t port;
     uint16_t target_port;
-    const char *method_answer; /* two bytes; NULL: as it should be */
-    uint8_t refusal;           /* 0: none */
-    bool hangs_up;             /* instead of connecting */
-    uint8_t asked[300];        /* what it was told, from the version on */
-    size_t asked_size;
+    const char *method_reply; /* two-byte method selection reply; NULL for the valid one */
+    uint8_t reply_code;       /* reply code for CONNECT; 0 is success */
+    bool disconnects;         /* disconnect instead of replying to CONNECT */
+    uint8_t request[300];     /* the CONNECT request that the proxy received */
+    size_t request_size;
     pthread_t thread;
 };
 
@@ -36,7 +36,7 @@ static bool get(int fd, uint8_t *to, size_t size)
     return true;
 }
 
-/* One byte at a time, so that the other side must put them together. */
+/* Sends one byte at a time, to exercise partial reads in the client. */
 static void put(int fd, const void *data, size_t size)
 {
     for (size_t i = 0; i < size; i++) {
@@ -44,7 +44,7 @@ static void put(int fd, const void *data, size_t size)
     }
 }
 
-static int dial_target(uint16_t port)
+static int connect_target(uint16_t port)
 {
     struct sockaddr_in to = {
         .sin_family = AF_INET, .sin_port = htons(port), .sin_addr = {htonl(INADDR_LOOPBACK)}};
@@ -74,17 +74,17 @@ static void *serve(void *ctx)
     int fd = accept(p->fd, NULL, NULL);
     int target = -1;
     if (get(fd, hello, 3) && memcmp(hello, "\5\1\0", 3) == 0) {
-        put(fd, p->method_answer != NULL ? p->method_answer : "\5\0", 2);
+        put(fd, p->method_reply != NULL ? p->method_reply : "\5\0", 2);
     }
-    if (get(fd, p->asked, 5)) {
-        size_t rest = p->asked[3] == 1 ? 5 : p->asked[3] == 4 ? 17 : p->asked[4] + 2U;
-        assert_true(get(fd, p->asked + 5, rest));
-        p->asked_size = 5 + rest;
-        uint8_t answer[] = {5, p->refusal, 0, 3, 2, 'm', 'e', 0, 80};
-        if (!p->hangs_up) {
-            put(fd, answer, sizeof answer);
+    if (get(fd, p->request, 5)) {
+        size_t rest = p->request[3] == 1 ? 5 : p->request[3] == 4 ? 17 : p->request[4] + 2U;
+        assert_true(get(fd, p->request + 5, rest));
+        p->request_size = 5 + rest;
+        uint8_t reply[] = {5, p->reply_code, 0, 3, 2, 'm', 'e', 0, 80};
+        if (!p->disconnects) {
+            put(fd, reply, sizeof reply);
         }
-        target = p->hangs_up || p->refusal != 0 ? -1 : dial_target(p->target_port);
+        target = p->disconnects || p->reply_code != 0 ? -1 : connect_target(p->target_port);
     }
     if (target >= 0) {
         forward(fd, target);
@@ -96,14 +96,14 @@ static void *serve(void *ctx)
 
 static void proxy_start(struct proxy *p, uint16_t target_port)
 {
-    struct sockaddr_in here = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
-    socklen_t size = sizeof here;
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    socklen_t size = sizeof address;
     p->target_port = target_port;
     p->fd = socket(AF_INET, SOCK_STREAM, 0);
-    assert_int_equal(bind(p->fd, (struct sockaddr *)&here, sizeof here), 0);
+    assert_int_equal(bind(p->fd, (struct sockaddr *)&address, sizeof address), 0);
     assert_int_equal(listen(p->fd, 1), 0);
-    getsockname(p->fd, (struct sockaddr *)&here, &size);
-    p->port = ntohs(here.sin_port);
+    getsockname(p->fd, (struct sockaddr *)&address, &size);
+    p->port = ntohs(address.sin_port);
     pthread_create(&p->thread, NULL, serve, p);
 }
 
@@ -113,18 +113,18 @@ static void proxy_end(struct proxy *p)
     close(p->fd);
 }
 
-static void dial(struct fixture *f, const struct proxy *p, const char *host, uint16_t port,
-                 struct net_layer *behind)
+static void connect_via_proxy(struct fixture *f, const struct proxy *p, const char *host,
+                              uint16_t port, struct net_layer *next_layer)
 {
-    side_dial(&f->client, "127.0.0.1", p->port);
+    side_connect(&f->client, "127.0.0.1", p->port);
     net_conn_layer(f->client.conn, net_socks_layer(host, port));
-    if (behind != NULL) {
-        net_conn_layer(f->client.conn, behind);
+    if (next_layer != NULL) {
+        net_conn_layer(f->client.conn, next_layer);
     }
     UNTIL(f, f->client.connected || f->client.closed);
 }
 
-static void assert_round(struct fixture *f)
+static void assert_round_trip(struct fixture *f)
 {
     UNTIL(f, f->accepted);
     side_send(&f->client, 100000, 1);
@@ -137,11 +137,11 @@ static void assert_round(struct fixture *f)
     UNTIL(f, f->server.closed);
 }
 
-static void test_names_and_addresses_are_handed_on(void **state)
+static void test_target_address_encoding(void **state)
 {
     static const struct {
         const char *host;
-        const char *asked;
+        const char *request;
         size_t size;
     } cases[] = {
         {"kafka-1.internal", "\5\1\0\3\x10kafka-1.internal\x23\x84", 23},
@@ -153,37 +153,41 @@ static void test_names_and_addresses_are_handed_on(void **state)
         struct fixture *f = fixture_new();
         struct proxy p = {.fd = -1};
         proxy_start(&p, net_listener_port(f->listener));
-        dial(f, &p, cases[i].host, 9092, NULL);
+        connect_via_proxy(f, &p, cases[i].host, 9092, NULL);
         assert_string_equal(f->client.why, "");
-        assert_round(f);
+        assert_round_trip(f);
         proxy_end(&p);
-        assert_int_equal(p.asked_size, cases[i].size);
-        assert_memory_equal(p.asked, cases[i].asked, cases[i].size);
+        assert_int_equal(p.request_size, cases[i].size);
+        assert_memory_equal(p.request, cases[i].request, cases[i].size);
         fixture_free(f);
     }
 }
 
-static void test_refusals_are_told(void **state)
+static void test_proxy_errors(void **state)
 {
     const struct {
         struct proxy p;
         enum err reason;
-        const char *words;
+        const char *message;
     } cases[] = {
-        {{.refusal = 5}, ERR_UNREACHABLE, "SOCKS proxy: the connection was refused"},
-        {{.refusal = 4}, ERR_UNREACHABLE, "the host cannot be reached from there"},
-        {{.refusal = 99}, ERR_UNREACHABLE, "for no known reason"},
-        {{.hangs_up = true}, ERR_CLOSED, "it closed the connection: it cannot connect there"},
-        {{.method_answer = "\5\2"}, ERR_ACCESS, "it wants a password, which is not supported"},
-        {{.method_answer = "HT"}, ERR_UNSUPPORTED, "it does not speak SOCKS 5"},
+        {{.reply_code = 5}, ERR_UNREACHABLE, "SOCKS proxy: the connection was refused"},
+        {{.reply_code = 4}, ERR_UNREACHABLE, "host unreachable from the proxy"},
+        {{.reply_code = 99}, ERR_UNREACHABLE, "unknown reply code"},
+        {{.disconnects = true},
+         ERR_CLOSED,
+         "connection closed; the proxy may be unable to reach the broker"},
+        {{.method_reply = "\5\2"},
+         ERR_ACCESS,
+         "the proxy requires authentication, which is not supported"},
+        {{.method_reply = "HT"}, ERR_UNSUPPORTED, "the server does not support SOCKS 5"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct fixture *f = fixture_new();
         struct proxy p = cases[i].p;
         proxy_start(&p, 0);
-        dial(f, &p, "kafka-1", 9092, NULL);
-        assert_non_null(strstr(f->client.why, cases[i].words));
+        connect_via_proxy(f, &p, "kafka-1", 9092, NULL);
+        assert_non_null(strstr(f->client.why, cases[i].message));
         assert_int_equal(f->client.reason, cases[i].reason);
         fixture_spin(f, 3);
         proxy_end(&p);
@@ -191,7 +195,7 @@ static void test_refusals_are_told(void **state)
     }
 }
 
-static void test_tls_behind_it(void **state)
+static void test_tls_over_socks(void **state)
 {
     (void)state;
     struct fixture *f = fixture_new();
@@ -204,7 +208,7 @@ static void test_tls_behind_it(void **state)
     struct proxy p = {.fd = -1};
     assert_int_equal(net_tls_new(&o, &tls, NULL), ERR_NONE);
     proxy_start(&p, tls_server_port(server));
-    dial(f, &p, "kafka-1.internal", 9093, net_tls_layer(tls, "kafka-1.internal"));
+    connect_via_proxy(f, &p, "kafka-1.internal", 9093, net_tls_layer(tls, "kafka-1.internal"));
     assert_string_equal(f->client.why, "");
     side_send(&f->client, 1000, 3);
     UNTIL(f, f->client.frames == 1);
@@ -222,9 +226,9 @@ static void test_tls_behind_it(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_names_and_addresses_are_handed_on),
-        cmocka_unit_test(test_refusals_are_told),
-        cmocka_unit_test(test_tls_behind_it),
+        cmocka_unit_test(test_target_address_encoding),
+        cmocka_unit_test(test_proxy_errors),
+        cmocka_unit_test(test_tls_over_socks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* Bytes over an open connection: frames in, pieces and file ranges out, pausing, bad frames, ends.
- */
+/* Tests of data transfer on an open connection: framing, file ranges, pausing, invalid frames and
+ * disconnects. */
 #include "tests/unit/net/fixture.h"
 
 #include <stdlib.h>
@@ -53,20 +53,19 @@ static void one_round_gives_a_bounded_number_of_frames(void **state)
         memcpy(wire + i * 5, "\0\0\0\1x", 5);
     }
     assert_int_equal(write(fd, wire, sizeof wire), sizeof wire);
-    int most = 0;
+    int max_frames = 0;
     while (f->server.frames < 500) {
         int before = f->server.frames;
         uv_run(&f->loop, UV_RUN_ONCE);
         int got = f->server.frames - before;
-        most = got > most ? got : most;
+        max_frames = got > max_frames ? got : max_frames;
     }
-    /* A round may serve the connection twice: its left-over frames, and what polling found. */
-    assert_in_range(most, 1, 128);
+    /* One loop iteration may deliver two budgets of 64 frames: buffered input, then polled
+     * input. */
+    assert_in_range(max_frames, 1, 128);
     close(fd);
     fixture_free(f);
 }
-
-/* ---- file ranges ---- */
 
 static int make_file(size_t size, uint8_t seed)
 {
@@ -90,7 +89,7 @@ static void count_release(void *owner)
     *(int *)owner += 1;
 }
 
-struct slow {
+struct slow_reader {
     uv_timer_t timer;
     struct side *side;
     bool paused;
@@ -98,7 +97,7 @@ struct slow {
 
 static void on_slow(uv_timer_t *timer)
 {
-    struct slow *s = timer->data;
+    struct slow_reader *s = timer->data;
     s->paused = !s->paused;
     if (s->side->conn != NULL) {
         net_conn_pause(s->side->conn, s->paused);
@@ -124,7 +123,7 @@ static void ten_megabytes_of_a_file_over_a_slow_reader(void **state)
     net_send(f->server.conn, pieces, 4);
     assert_int_equal(net_conn_queued(f->server.conn), SIZE + 14);
     assert_int_equal(released, 0);
-    struct slow slow = {.side = &f->client};
+    struct slow_reader slow = {.side = &f->client};
     uv_timer_init(&f->loop, &slow.timer);
     slow.timer.data = &slow;
     uv_timer_start(&slow.timer, on_slow, 1, 1);
@@ -140,31 +139,31 @@ static void ten_megabytes_of_a_file_over_a_slow_reader(void **state)
     fixture_free(f);
 }
 
-struct fetched {
+struct prefetch {
     struct net_wait *wait;
-    int asked;
+    int calls;
     int64_t at;
     size_t size;
     int released;
 };
 
-static void fetched_release(void *owner)
+static void prefetch_release(void *owner)
 {
-    ((struct fetched *)owner)->released++;
+    ((struct prefetch *)owner)->released++;
 }
 
-static bool fetched_warm(void *owner, int64_t at, size_t size, struct net_wait *wait)
+static bool prefetch_start(void *owner, int64_t at, size_t size, struct net_wait *wait)
 {
-    struct fetched *w = owner;
+    struct prefetch *w = owner;
     assert_null(w->wait);
-    w->asked++;
+    w->calls++;
     w->at = at;
     w->size = size;
     w->wait = wait;
     return true;
 }
 
-static void fetched_now(struct fetched *w)
+static void prefetch_finish(struct prefetch *w)
 {
     struct net_wait *wait = w->wait;
     assert_non_null(wait);
@@ -172,8 +171,8 @@ static void fetched_now(struct fetched *w)
     net_warmed(wait);
 }
 
-/* What is not in memory is asked for piece by piece; meanwhile nothing of the connection leaves,
- * the loop rests, and an end in between is no harm. */
+/* A file range is prefetched one window at a time, and output stops until each window is ready.
+ * Closing the connection during a prefetch is safe. */
 static void a_range_waits_until_it_is_in_memory(void **state)
 {
     (void)state;
@@ -181,23 +180,23 @@ static void a_range_waits_until_it_is_in_memory(void **state)
     struct fixture *f = fixture_new();
     fixture_connect(f);
     int fd = make_file(SIZE, 3);
-    struct fetched w = {0};
+    struct prefetch w = {0};
     uint8_t length[4];
     length_of(SIZE + 2, length);
     struct net_piece range = {
-        .fd = fd, .size = SIZE, .release = fetched_release, .owner = &w, .warm = fetched_warm};
+        .fd = fd, .size = SIZE, .release = prefetch_release, .owner = &w, .warm = prefetch_start};
     struct net_piece pieces[] = {piece_of(buf_copy(length, 4)), range, piece_of(buf_copy("ok", 2))};
     net_send(f->server.conn, pieces, 3);
     for (int i = 1; i <= SIZE / WINDOW; i++) {
-        UNTIL(f, w.asked == i);
+        UNTIL(f, w.calls == i);
         assert_int_equal(w.at, (i - 1) * WINDOW);
         assert_int_equal(w.size, WINDOW);
         for (int k = 0; k < 20; k++) {
             uv_run(&f->loop, UV_RUN_NOWAIT);
         }
         assert_int_equal(net_conn_queued(f->server.conn), SIZE + 2 - (i - 1) * WINDOW);
-        assert_int_equal(w.asked, i);
-        fetched_now(&w);
+        assert_int_equal(w.calls, i);
+        prefetch_finish(&w);
     }
     UNTIL(f, f->client.frames == 1);
     assert_int_equal(w.released, 1);
@@ -208,7 +207,7 @@ static void a_range_waits_until_it_is_in_memory(void **state)
     f->client.conn = NULL;
     UNTIL(f, f->server.closed);
     assert_int_equal(w.released, 2);
-    fetched_now(&w);
+    prefetch_finish(&w);
     close(fd);
     fixture_free(f);
 }
@@ -230,16 +229,14 @@ static void a_file_shorter_than_its_range_ends_the_connection(void **state)
     net_send(f->server.conn, pieces, 3);
     UNTIL(f, f->server.closed && f->client.closed);
     assert_int_equal(f->server.reason, ERR_TRUNCATED);
-    assert_non_null(strstr(f->server.why, "ends at or before 1000, 1000 bytes short"));
+    assert_non_null(strstr(f->server.why, "ends at or before byte 1000, 1000 bytes short"));
     assert_int_equal(released, 2);
     assert_int_equal(f->client.frames, 0);
     close(fd);
     fixture_free(f);
 }
 
-/* ---- bad frames ---- */
-
-static void bad_length(const char *wire, enum err reason, const char *words)
+static void bad_length(const char *wire, enum err reason, const char *message)
 {
     struct fixture *f = fixture_new();
     int fd = fixture_raw(f);
@@ -249,8 +246,8 @@ static void bad_length(const char *wire, enum err reason, const char *words)
     UNTIL(f, f->server.closed);
     assert_int_equal(f->server.frames, 1);
     assert_int_equal(f->server.reason, reason);
-    if (strstr(f->server.why, words) == NULL) {
-        fail_msg("\"%s\" does not say \"%s\"", f->server.why, words);
+    if (strstr(f->server.why, message) == NULL) {
+        fail_msg("\"%s\" does not contain \"%s\"", f->server.why, message);
     }
     close(fd);
     fixture_free(f);
@@ -283,7 +280,7 @@ static void frames_before_a_half_close_are_delivered(void **state)
     fixture_free(f);
 }
 
-static void a_reset_is_told(void **state)
+static void reset_is_reported(void **state)
 {
     (void)state;
     struct fixture *f = fixture_new();
@@ -299,7 +296,7 @@ static void a_reset_is_told(void **state)
     fixture_free(f);
 }
 
-static void what_came_before_a_reset_is_delivered(void **state)
+static void frames_before_a_reset_are_delivered(void **state)
 {
     (void)state;
     struct fixture *f = fixture_new();
@@ -317,8 +314,6 @@ static void what_came_before_a_reset_is_delivered(void **state)
     assert_string_equal(f->server.why, "connection lost: Connection reset by peer");
     fixture_free(f);
 }
-
-/* ---- pausing ---- */
 
 static void pause_at_third(struct side *side, struct buf *frame)
 {
@@ -343,7 +338,7 @@ static void nothing_is_delivered_while_paused(void **state)
     assert_int_equal(f->server.frames, 3);
     f->server.on_frame = NULL;
     net_conn_pause(f->server.conn, false);
-    assert_int_equal(f->server.frames, 3); /* not from inside the call */
+    assert_int_equal(f->server.frames, 3); /* resuming does not deliver frames synchronously */
     UNTIL(f, f->server.frames == 12);
     assert_int_equal(f->server.kept[11]->data[0], 'b');
     close(fd);
@@ -378,7 +373,7 @@ static void nothing_is_sent_from_inside_the_call(void **state)
     assert_int_equal(net_conn_queued(f->client.conn), 14);
     UNTIL(f, f->server.frames == 1);
     assert_int_equal(net_conn_queued(f->client.conn), 0);
-    assert_int_equal(f->client.drained, 0); /* never was high */
+    assert_int_equal(f->client.drained, 0); /* the queue never exceeded NET_QUEUE_HIGH */
     fixture_free(f);
 }
 
@@ -394,8 +389,8 @@ int main(void)
         cmocka_unit_test(an_oversized_frame_closes_with_the_number),
         cmocka_unit_test(a_negative_length_closes),
         cmocka_unit_test(frames_before_a_half_close_are_delivered),
-        cmocka_unit_test(a_reset_is_told),
-        cmocka_unit_test(what_came_before_a_reset_is_delivered),
+        cmocka_unit_test(reset_is_reported),
+        cmocka_unit_test(frames_before_a_reset_are_delivered),
         cmocka_unit_test(nothing_is_delivered_while_paused),
         cmocka_unit_test(a_paused_reader_stops_the_writer),
         cmocka_unit_test(nothing_is_sent_from_inside_the_call),

@@ -1,4 +1,4 @@
-/* TLS as a layer, against a server of OpenSSL's own. */
+/* Tests of the TLS layer against an OpenSSL echo server. */
 #include "tests/support/certs.h"
 #include "tests/unit/net/fixture.h"
 
@@ -8,16 +8,16 @@
 
 enum { HOUR = 3600 };
 
-struct stage {
+struct tls_fixture {
     struct fixture *f;
     struct cert ca;
-    struct cert good; /* localhost, 127.0.0.1 */
+    struct cert good; /* valid for localhost and 127.0.0.1 */
     char *ca_pem;
 };
 
 static int setup(void **state)
 {
-    struct stage *s = mem_zalloc(sizeof *s);
+    struct tls_fixture *s = mem_zalloc(sizeof *s);
     s->f = fixture_new();
     s->ca = cert_new("Our Authority", NULL, -HOUR, HOUR, NULL);
     s->good = cert_new("kafka-1", "DNS:localhost,IP:127.0.0.1", -HOUR, HOUR, &s->ca);
@@ -28,7 +28,7 @@ static int setup(void **state)
 
 static int teardown(void **state)
 {
-    struct stage *s = *state;
+    struct tls_fixture *s = *state;
     fixture_free(s->f);
     cert_free(&s->ca);
     cert_free(&s->good);
@@ -42,47 +42,49 @@ static struct net_tls_store store_of(const char *name, const char *pem, const ch
     return (struct net_tls_store){name, pem, strlen(pem), password};
 }
 
-static struct net_tls *trusting(const struct stage *s, const char *own)
+static struct net_tls *create_context(const struct tls_fixture *s, const char *keystore)
 {
     struct net_tls_options o = {.trusted = store_of("ca.pem", s->ca_pem, NULL)};
     struct net_tls *tls = NULL;
     struct err_text text = {""};
-    if (own != NULL) {
-        o.own = store_of("client.pem", own, NULL);
+    if (keystore != NULL) {
+        o.own = store_of("client.pem", keystore, NULL);
     }
     assert_int_equal(net_tls_new(&o, &tls, &text), ERR_NONE);
     return tls;
 }
 
-/* Dials and waits until it is open, or not. */
-static void dial(struct stage *s, const struct net_tls *tls, uint16_t port, const char *name)
+/* Connects and waits until the TLS handshake succeeds or fails. */
+static void connect_tls(struct tls_fixture *s, const struct net_tls *tls, uint16_t port,
+                        const char *name)
 {
     struct side *c = &s->f->client;
     *c = (struct side){.f = s->f};
-    side_dial(c, "127.0.0.1", port);
+    side_connect(c, "127.0.0.1", port);
     net_conn_layer(c->conn, net_tls_layer(tls, name));
     UNTIL(s->f, c->connected || c->closed);
 }
 
-static void assert_refused(struct stage *s, const struct tls_server_options *o, const char *name,
-                           const char *own, const char *words)
+static void assert_rejected(struct tls_fixture *s, const struct tls_server_options *o,
+                            const char *name, const char *keystore, const char *message)
 {
     struct tls_server *server = tls_server_new(o);
-    struct net_tls *tls = trusting(s, own);
+    struct net_tls *tls = create_context(s, keystore);
     struct side *c = &s->f->client;
-    dial(s, tls, tls_server_port(server), name);
-    if (!c->closed) { /* TLS 1.3 lets the server object afterwards */
+    connect_tls(s, tls, tls_server_port(server), name);
+    if (!c->closed) { /* in TLS 1.3 the server may reject the client after the handshake */
         side_send(c, 10, 1);
         UNTIL(s->f, c->closed);
     }
-    if (strstr(c->why, words) == NULL) {
-        fail_msg("'%s' does not say '%s'", c->why, words);
+    if (strstr(c->why, message) == NULL) {
+        fail_msg("'%s' does not contain '%s'", c->why, message);
     }
     tls_server_end(server);
     net_tls_free(tls);
 }
 
-/* In one record: more than a round hands on, and nothing is left in the socket to tell of them. */
+/* Sends more frames in one TLS record than one loop iteration delivers. The rest stay buffered in
+ * OpenSSL, where polling the socket does not reveal them. */
 static void send_many(struct side *side, int count)
 {
     struct buf *all = buf_new((size_t)count * 24);
@@ -95,17 +97,17 @@ static void send_many(struct side *side, int count)
     net_send(side->conn, &piece, 1);
 }
 
-static void test_frames_come_back(void **state)
+static void test_frames_are_echoed(void **state)
 {
     static const size_t sizes[] = {1, 10, 16 * 1024 - 4, 16 * 1024, 40000, 3 << 20, 7};
-    struct stage *s = *state;
+    struct tls_fixture *s = *state;
     struct side *c = &s->f->client;
     int versions[] = {TLS1_2_VERSION, TLS1_3_VERSION};
     for (int v = 0; v < 2; v++) {
         struct tls_server *server =
             tls_server_new(&(struct tls_server_options){.cert = &s->good, .version = versions[v]});
-        struct net_tls *tls = trusting(s, NULL);
-        dial(s, tls, tls_server_port(server), "localhost");
+        struct net_tls *tls = create_context(s, NULL);
+        connect_tls(s, tls, tls_server_port(server), "localhost");
         assert_string_equal(c->why, "");
         int count = sizeof sizes / sizeof *sizes;
         for (int i = 0; i < count; i++) {
@@ -128,13 +130,13 @@ static void test_frames_come_back(void **state)
     }
 }
 
-static void test_what_is_held_back_while_paused_comes_later(void **state)
+static void test_resume_delivers_buffered_frames(void **state)
 {
-    struct stage *s = *state;
+    struct tls_fixture *s = *state;
     struct side *c = &s->f->client;
     struct tls_server *server = tls_server_new(&(struct tls_server_options){.cert = &s->good});
-    struct net_tls *tls = trusting(s, NULL);
-    dial(s, tls, tls_server_port(server), "127.0.0.1");
+    struct net_tls *tls = create_context(s, NULL);
+    connect_tls(s, tls, tls_server_port(server), "127.0.0.1");
     net_conn_pause(c->conn, true);
     side_send(c, 100, 1);
     side_send(c, 100, 2);
@@ -147,43 +149,42 @@ static void test_what_is_held_back_while_paused_comes_later(void **state)
     net_tls_free(tls);
 }
 
-static void test_certificates_are_refused_in_words(void **state)
+static void test_certificate_errors(void **state)
 {
-    struct stage *s = *state;
-    struct cert old = cert_new("kafka-1", "DNS:localhost", -48 * HOUR, -24 * HOUR, &s->ca);
-    struct cert young = cert_new("kafka-1", "DNS:localhost", HOUR, 2 * HOUR, &s->ca);
+    struct tls_fixture *s = *state;
+    struct cert expired = cert_new("kafka-1", "DNS:localhost", -48 * HOUR, -24 * HOUR, &s->ca);
+    struct cert not_yet_valid = cert_new("kafka-1", "DNS:localhost", HOUR, 2 * HOUR, &s->ca);
     struct cert other = cert_new("kafka-1", "DNS:localhost", -HOUR, HOUR, NULL);
     struct cert unnamed = cert_new("kafka-9", NULL, -HOUR, HOUR, &s->ca);
-    struct tls_server_options o = {.cert = &old};
-    assert_refused(s, &o, "localhost", NULL, "the certificate of kafka-1 expired on 20");
+    struct tls_server_options o = {.cert = &expired};
+    assert_rejected(s, &o, "localhost", NULL, "the certificate of kafka-1 expired on 20");
     assert_int_equal(s->f->client.reason, ERR_ACCESS);
-    o.cert = &young;
-    assert_refused(s, &o, "localhost", NULL, "kafka-1 is not valid before 20");
+    o.cert = &not_yet_valid;
+    assert_rejected(s, &o, "localhost", NULL, "kafka-1 is not valid before 20");
     o.cert = &other;
-    assert_refused(s, &o, "localhost", NULL,
-                   "signed by kafka-1, which is not trusted here: "
-                   "ssl.truststore.location");
+    assert_rejected(s, &o, "localhost", NULL,
+                    "signed by kafka-1, which is not trusted: set ssl.truststore.location");
     o.cert = &s->good;
-    assert_refused(s, &o, "kafka-1.example", NULL,
-                   "its certificate is for localhost, 127.0.0.1, not for kafka-1.example");
-    assert_refused(s, &o, "10.0.0.1", NULL, "is for localhost, 127.0.0.1, not for 10.0.0.1");
-    assert_refused(s, &o, "", NULL, "no certificate can be for the name ''");
+    assert_rejected(s, &o, "kafka-1.example", NULL,
+                    "certificate is for localhost, 127.0.0.1, not for kafka-1.example");
+    assert_rejected(s, &o, "10.0.0.1", NULL, "is for localhost, 127.0.0.1, not for 10.0.0.1");
+    assert_rejected(s, &o, "", NULL, "cannot verify a certificate for the invalid host name ''");
     o.cert = &unnamed;
-    assert_refused(s, &o, "localhost", NULL, "its certificate is for kafka-9, not for localhost");
-    cert_free(&old);
-    cert_free(&young);
+    assert_rejected(s, &o, "localhost", NULL, "certificate is for kafka-9, not for localhost");
+    cert_free(&expired);
+    cert_free(&not_yet_valid);
     cert_free(&other);
     cert_free(&unnamed);
 }
 
-static void test_any_name_will_do_when_told_so(void **state)
+static void test_hostname_verification_disabled(void **state)
 {
-    struct stage *s = *state;
+    struct tls_fixture *s = *state;
     struct tls_server *server = tls_server_new(&(struct tls_server_options){.cert = &s->good});
     struct net_tls_options o = {.trusted = store_of("ca.pem", s->ca_pem, NULL), .any_name = true};
     struct net_tls *tls = NULL;
     assert_int_equal(net_tls_new(&o, &tls, NULL), ERR_NONE);
-    dial(s, tls, tls_server_port(server), "kafka-1.example");
+    connect_tls(s, tls, tls_server_port(server), "kafka-1.example");
     assert_int_equal(s->f->client.connected, 1);
     side_close(&s->f->client, false);
     tls_server_end(server);
@@ -192,26 +193,27 @@ static void test_any_name_will_do_when_told_so(void **state)
 
 static void test_old_protocols_are_refused(void **state)
 {
-    struct stage *s = *state;
+    struct tls_fixture *s = *state;
     struct tls_server_options o = {.cert = &s->good, .version = TLS1_1_VERSION};
-    assert_refused(s, &o, "localhost", NULL, "TLS: ");
+    assert_rejected(s, &o, "localhost", NULL, "TLS: ");
 }
 
-static void test_our_certificate(void **state)
+static void test_client_certificate(void **state)
 {
-    struct stage *s = *state;
+    struct tls_fixture *s = *state;
     int versions[] = {TLS1_2_VERSION, TLS1_3_VERSION};
-    struct cert mine = cert_new("admin", NULL, -HOUR, HOUR, &s->ca);
+    struct cert client_cert = cert_new("admin", NULL, -HOUR, HOUR, &s->ca);
     struct cert foreign = cert_new("stranger", NULL, -HOUR, HOUR, NULL);
-    char *pem = cert_pem(&mine, true, NULL);
+    char *pem = cert_pem(&client_cert, true, NULL);
     char *foreign_pem = cert_pem(&foreign, true, NULL);
     for (int v = 0; v < 2; v++) {
         struct tls_server_options o = {&s->good, &s->ca, versions[v]};
-        assert_refused(s, &o, "localhost", NULL, "which ssl.keystore.location names");
-        assert_refused(s, &o, "localhost", foreign_pem, "it refuses our certificate");
+        assert_rejected(s, &o, "localhost", NULL, "(set ssl.keystore.location)");
+        assert_rejected(s, &o, "localhost", foreign_pem,
+                        "the broker rejected the client certificate");
         struct tls_server *server = tls_server_new(&o);
-        struct net_tls *tls = trusting(s, pem);
-        dial(s, tls, tls_server_port(server), "localhost");
+        struct net_tls *tls = create_context(s, pem);
+        connect_tls(s, tls, tls_server_port(server), "localhost");
         side_send(&s->f->client, 10, 1);
         UNTIL(s->f, s->f->client.frames == 1 || s->f->client.closed);
         assert_string_equal(s->f->client.why, "");
@@ -223,33 +225,33 @@ static void test_our_certificate(void **state)
     }
     mem_free(pem);
     mem_free(foreign_pem);
-    cert_free(&mine);
+    cert_free(&client_cert);
     cert_free(&foreign);
 }
 
-/* The listener is one without TLS: it takes the greeting for a frame of 369 MB. */
+/* A plaintext listener reads the ClientHello as a 369 MB frame and disconnects. */
 static void test_a_listener_without_tls(void **state)
 {
-    struct stage *s = *state;
-    struct net_tls *tls = trusting(s, NULL);
-    dial(s, tls, net_listener_port(s->f->listener), "localhost");
-    assert_non_null(strstr(s->f->client.why, "is security.protocol of that listener PLAINTEXT"));
+    struct tls_fixture *s = *state;
+    struct net_tls *tls = create_context(s, NULL);
+    connect_tls(s, tls, net_listener_port(s->f->listener), "localhost");
+    assert_non_null(strstr(s->f->client.why, "security.protocol may be PLAINTEXT"));
     net_tls_free(tls);
 }
 
-static void assert_bad_store(const struct net_tls_options *o, const char *words)
+static void assert_bad_store(const struct net_tls_options *o, const char *message)
 {
     struct net_tls *tls = NULL;
     struct err_text text = {""};
     assert_int_equal(net_tls_new(o, &tls, &text), ERR_INVALID);
-    if (strstr(text.text, words) == NULL) {
-        fail_msg("'%s' does not say '%s'", text.text, words);
+    if (strstr(text.text, message) == NULL) {
+        fail_msg("'%s' does not contain '%s'", text.text, message);
     }
 }
 
 static void test_stores(void **state)
 {
-    struct stage *s = *state;
+    struct tls_fixture *s = *state;
     char *locked = cert_pem(&s->good, true, "secret");
     char *keyless = cert_pem(&s->good, false, NULL);
     struct cert other = cert_new("other", NULL, -HOUR, HOUR, NULL);
@@ -257,18 +259,18 @@ static void test_stores(void **state)
     char both[8192];
     snprintf(both, sizeof both, "%s%s", keyless, other_pem);
     struct net_tls_options o = {.trusted = store_of("t", "nothing", NULL)};
-    assert_bad_store(&o, "t: it is neither PEM nor PKCS 12");
+    assert_bad_store(&o, "t: the format is neither PEM nor PKCS 12");
     o.trusted = store_of("t", "-----BEGIN PRIVATE KEY-----", NULL);
-    assert_bad_store(&o, "t: there is no certificate in it");
+    assert_bad_store(&o, "t: no certificate found");
     o.trusted = (struct net_tls_store){"t", "\xfe\xed\xfe\xed\0\0\0\2", 8, NULL};
     assert_bad_store(&o, "keytool -importkeystore");
     o.trusted = store_of("t", s->ca_pem, NULL);
     o.own = store_of("k", keyless, NULL);
-    assert_bad_store(&o, "k: its private key cannot be read: it is missing, or encrypted");
+    assert_bad_store(&o, "k: cannot read the private key: it is missing, or encrypted");
     o.own = store_of("k", locked, "wrong");
     assert_bad_store(&o, "ssl.key.password is wrong");
     o.own = store_of("k", both, NULL);
-    assert_bad_store(&o, "its key does not belong to its first certificate");
+    assert_bad_store(&o, "the private key does not match the first certificate");
     struct net_tls *tls = NULL;
     o.own = store_of("k", locked, "secret");
     assert_int_equal(net_tls_new(&o, &tls, NULL), ERR_NONE);
@@ -281,40 +283,39 @@ static void test_stores(void **state)
 
 static void test_pkcs12(void **state)
 {
-    struct stage *s = *state;
-    uint8_t *own = NULL;
+    struct tls_fixture *s = *state;
+    uint8_t *keystore = NULL;
     uint8_t *trusted = NULL;
-    size_t own_size = cert_pkcs12(&s->good, true, "secret", &own);
+    size_t keystore_size = cert_pkcs12(&s->good, true, "secret", &keystore);
     size_t trusted_size = cert_pkcs12(&s->ca, false, "open", &trusted);
     struct net_tls_options o = {.trusted = {"t", trusted, trusted_size, "wrong"},
-                                .own = {"k", own, own_size, "secret"}};
-    assert_bad_store(&o, "t: it cannot be opened: its password is wrong or missing");
+                                .own = {"k", keystore, keystore_size, "secret"}};
+    assert_bad_store(&o, "t: cannot open the store: the password is wrong or missing");
     o.trusted.password = "open";
     struct net_tls *tls = NULL;
     assert_int_equal(net_tls_new(&o, &tls, NULL), ERR_NONE);
     struct tls_server *server =
         tls_server_new(&(struct tls_server_options){.cert = &s->good, .client_ca = &s->ca});
-    dial(s, tls, tls_server_port(server), "localhost");
+    connect_tls(s, tls, tls_server_port(server), "localhost");
     side_send(&s->f->client, 10, 1);
     UNTIL(s->f, s->f->client.frames == 1 || s->f->client.closed);
     assert_string_equal(s->f->client.why, "");
     side_close(&s->f->client, false);
     tls_server_end(server);
     net_tls_free(tls);
-    OPENSSL_free(own);
+    OPENSSL_free(keystore);
     OPENSSL_free(trusted);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_frames_come_back, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_what_is_held_back_while_paused_comes_later, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(test_certificates_are_refused_in_words, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_any_name_will_do_when_told_so, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_frames_are_echoed, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_resume_delivers_buffered_frames, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_certificate_errors, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_hostname_verification_disabled, setup, teardown),
         cmocka_unit_test_setup_teardown(test_old_protocols_are_refused, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_our_certificate, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_client_certificate, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_listener_without_tls, setup, teardown),
         cmocka_unit_test_setup_teardown(test_stores, setup, teardown),
         cmocka_unit_test_setup_teardown(test_pkcs12, setup, teardown),

@@ -1,13 +1,13 @@
-# walk: fills and compares messages by their tables; the fuzzers use it too.
-add_library(wire_walk STATIC walk.c)
-target_link_libraries(wire_walk PUBLIC wire)
+# Generates and compares messages of any schema. The fuzzers use this library too.
+add_library(wire_random_message STATIC random_message.c)
+target_link_libraries(wire_random_message PUBLIC wire)
 add_library(wire_hex STATIC hex.c)
 target_link_libraries(wire_hex PUBLIC base PkgConfig::CMOCKA)
 
 file(GLOB tests CONFIGURE_DEPENDS test_*.c)
 foreach(file ${tests})
   get_filename_component(name ${file} NAME_WE)
-  unit_test(${name} SOURCES ${file} USES wire_walk wire_hex)
+  unit_test(${name} SOURCES ${file} USES wire_random_message wire_hex)
 endforeach()
 
 add_test(NAME test_wire_schema COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/test_schema.py)

@@ -38,7 +38,8 @@ void hex_assert(const void *data, size_t size, const char *text)
         for (size_t i = 0; i < size; i++) {
             bytes_printf(&have, "%02x", ((const uint8_t *)data)[i]);
         }
-        fail_msg("bytes are  %.*s\nbut should %s", (int)have.size, (const char *)have.data, text);
+        fail_msg("actual bytes:   %.*s\nexpected bytes: %s", (int)have.size,
+                 (const char *)have.data, text);
     }
     bytes_free(&want);
 }

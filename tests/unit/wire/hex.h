@@ -1,12 +1,12 @@
-/* hex: bytes written as text. */
+/* Helpers for writing test data in hexadecimal. */
 #ifndef TESTS_UNIT_WIRE_HEX_H
 #define TESTS_UNIT_WIRE_HEX_H
 
 #include "common/base/buf.h"
 
-/* "0001 74" as bytes; blanks do not count. Freed by the caller with bytes_free. */
+/* Parses hex such as "0001 74", ignoring spaces. The caller frees the result with bytes_free. */
 struct bytes hex_bytes(const char *text);
-/* Fails the test, showing both, when the bytes are not what `text` says. */
+/* Asserts that `data` equals the hex string `text`, and prints both if not. */
 void hex_assert(const void *data, size_t size, const char *text);
 
 #endif

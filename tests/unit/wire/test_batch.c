@@ -1,4 +1,4 @@
-/* Record batches against bytes that Apache Kafka 4.3.1's MemoryRecordsBuilder wrote. */
+/* Tests of record batches against bytes written by MemoryRecordsBuilder in Apache Kafka 4.3.1. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -11,8 +11,11 @@
 
 enum { LIMIT_BYTES = 1 << 20 };
 
-/* Offset 100, leader epoch 3, producer 7 epoch 2 sequence 5, transactional; records at times 1000,
- * 1005 and 900: k=hello with headers h=v and n=null, null=null, ""=40 times a. */
+/* A transactional batch with base offset 100, leader epoch 3, producer ID 7, producer epoch 2 and
+ * base sequence 5. Its records are:
+ * - timestamp 1000, key "k", value "hello", headers h=v and n=null;
+ * - timestamp 1005, null key and value;
+ * - timestamp 900, empty key, a value of 40 'a' characters. */
 static const char *const plain_head = "0000000000000064 0000007c 00000003 02 6edb886c 0010 00000002"
                                       "00000000000003e8 00000000000003ed 0000000000000007 0002"
                                       "00000005 00000003";
@@ -20,7 +23,7 @@ static const char *const plain_records =
     "26 00 00 00 026b 0a68656c6c6f 04 0268 0276 026e 01 0c 00 0a 02 01 01 00 5e 00 c701 04 00 50"
     "61616161616161616161616161616161616161616161616161616161616161616161616161616161 00";
 
-static const char *const packed[] = {
+static const char *const compressed[] = {
     [BATCH_GZIP] = "00000000000000640000006b0000000302459880de001100000002000000000000"
                    "03e800000000000003ed0000000000000007000200000005000000031f8b080000"
                    "00000000ff5363606060cae6ca48cdc9c96761ca602a63ca63e461e06262646488"
@@ -66,16 +69,16 @@ static struct bytes plain_bytes(void)
     return all;
 }
 
-/* The three records, as every codec must give them back. */
+/* Asserts that a batch, with any codec, contains the three reference records. */
 static void assert_records(const uint8_t *data, size_t size)
 {
-    struct record_walk walk;
+    struct record_walk iterator;
     struct record r;
     struct record_header h;
     char many[41] = {0};
     memset(many, 'a', 40);
-    assert_int_equal(record_walk_init(&walk, data, size, LIMIT_BYTES, NULL), ERR_NONE);
-    assert_true(record_walk_next(&walk, &r));
+    assert_int_equal(record_walk_init(&iterator, data, size, LIMIT_BYTES, NULL), ERR_NONE);
+    assert_true(record_walk_next(&iterator, &r));
     assert_int_equal(r.offset, 100);
     assert_int_equal(r.timestamp, 1000);
     assert_text(r.key, "k");
@@ -88,19 +91,19 @@ static void assert_records(const uint8_t *data, size_t size)
     assert_true(wire_str_is(h.key, "n"));
     assert_text(h.value, NULL);
     assert_false(record_next_header(&r, &h));
-    assert_true(record_walk_next(&walk, &r));
+    assert_true(record_walk_next(&iterator, &r));
     assert_int_equal(r.offset, 101);
     assert_int_equal(r.timestamp, 1005);
     assert_text(r.key, NULL);
     assert_text(r.value, NULL);
-    assert_true(record_walk_next(&walk, &r));
+    assert_true(record_walk_next(&iterator, &r));
     assert_int_equal(r.offset, 102);
     assert_int_equal(r.timestamp, 900);
     assert_text(r.key, "");
     assert_text(r.value, many);
-    assert_false(record_walk_next(&walk, &r));
-    assert_int_equal(walk.in.error, ERR_NONE);
-    record_walk_free(&walk);
+    assert_false(record_walk_next(&iterator, &r));
+    assert_int_equal(iterator.in.error, ERR_NONE);
+    record_walk_free(&iterator);
 }
 
 static void assert_header(const struct batch *b, enum batch_codec codec)
@@ -122,11 +125,11 @@ static void assert_header(const struct batch *b, enum batch_codec codec)
     assert_int_equal(batch_last_sequence(b), 7);
 }
 
-static void test_reads_kafkas(void **state)
+static void test_reads_kafka_batches(void **state)
 {
     (void)state;
     for (enum batch_codec codec = BATCH_NONE; codec <= BATCH_ZSTD; codec++) {
-        struct bytes bytes = codec == BATCH_NONE ? plain_bytes() : hex_bytes(packed[codec]);
+        struct bytes bytes = codec == BATCH_NONE ? plain_bytes() : hex_bytes(compressed[codec]);
         struct batch b;
         assert_int_equal(batch_parse(bytes.data, bytes.size, &b, NULL), ERR_NONE);
         assert_int_equal(b.size, bytes.size);
@@ -145,22 +148,20 @@ static void test_control_batch(void **state)
     (void)state;
     struct bytes bytes = hex_bytes(commit_marker);
     struct batch b;
-    struct record_walk walk;
+    struct record_walk iterator;
     struct record r;
     assert_int_equal(batch_parse(bytes.data, bytes.size, &b, NULL), ERR_NONE);
     assert_true(batch_crc_ok(bytes.data, &b));
     assert_int_equal(b.attributes, BATCH_TRANSACTIONAL | BATCH_CONTROL);
     assert_int_equal(batch_last_sequence(&b), -1);
-    assert_int_equal(record_walk_init(&walk, bytes.data, bytes.size, 0, NULL), ERR_NONE);
-    assert_true(record_walk_next(&walk, &r));
+    assert_int_equal(record_walk_init(&iterator, bytes.data, bytes.size, 0, NULL), ERR_NONE);
+    assert_true(record_walk_next(&iterator, &r));
     assert_int_equal(record_control_type(r.key), CONTROL_COMMIT);
     assert_int_equal(record_control_type((struct wire_bytes){r.key.data, 3}), -1);
     assert_int_equal(record_control_type((struct wire_bytes){NULL, -1}), -1);
-    record_walk_free(&walk);
+    record_walk_free(&iterator);
     bytes_free(&bytes);
 }
-
-/* ---- building ---- */
 
 static void add_three(struct batch_builder *b)
 {
@@ -194,15 +195,15 @@ static void test_builds_as_kafka_does(void **state)
     struct bytes out = {0};
     bytes_append(&out, "before", 6);
     add_three(&b);
-    size_t foretold = batch_builder_size(&b);
+    size_t predicted_size = batch_builder_size(&b);
     assert_int_equal(batch_build(&b, &out, NULL), ERR_NONE);
-    assert_int_equal(out.size, 6 + foretold);
+    assert_int_equal(out.size, 6 + predicted_size);
     struct bytes want = plain_bytes();
-    assert_int_equal(foretold, want.size);
+    assert_int_equal(predicted_size, want.size);
     assert_memory_equal(out.data, "before", 6);
     assert_memory_equal(out.data + 6, want.data, want.size);
 
-    /* The builder is empty again and gives the same once more. */
+    /* batch_build resets the builder, so it can build the same batch again. */
     assert_int_equal(batch_builder_size(&b), BATCH_HEADER_BYTES);
     add_three(&b);
     assert_int_equal(batch_build(&b, &out, NULL), ERR_NONE);
@@ -260,20 +261,20 @@ static void test_timestamps_of_any_distance(void **state)
     batch_builder_add(&b, INT64_MIN, text_bytes(NULL), text_bytes(NULL), NULL, 0);
     batch_builder_add(&b, INT64_MAX, text_bytes(NULL), text_bytes(NULL), NULL, 0);
     struct bytes out = {0};
-    struct record_walk walk;
+    struct record_walk iterator;
     struct record r;
     assert_int_equal(batch_build(&b, &out, NULL), ERR_NONE);
-    assert_int_equal(record_walk_init(&walk, out.data, out.size, 0, NULL), ERR_NONE);
-    assert_true(record_walk_next(&walk, &r));
+    assert_int_equal(record_walk_init(&iterator, out.data, out.size, 0, NULL), ERR_NONE);
+    assert_true(record_walk_next(&iterator, &r));
     assert_true(r.timestamp == INT64_MIN);
-    assert_true(record_walk_next(&walk, &r));
+    assert_true(record_walk_next(&iterator, &r));
     assert_true(r.timestamp == INT64_MAX);
-    record_walk_free(&walk);
+    record_walk_free(&iterator);
     bytes_free(&out);
     batch_builder_free(&b);
 }
 
-/* Where a length, a delta or the record's own size takes one byte more. */
+/* Tests the sizes at which the varint of a length or delta grows by one byte. */
 static void test_lengths_at_their_limits(void **state)
 {
     (void)state;
@@ -288,31 +289,29 @@ static void test_lengths_at_their_limits(void **state)
         batch_builder_add(&b, sizes[i], long_bytes, text_bytes(""), &header, 1);
         batch_builder_add(&b, -sizes[i], text_bytes("k"), text_bytes(NULL), &header, 1);
         struct bytes out = {0};
-        struct record_walk walk;
+        struct record_walk iterator;
         struct record r;
         struct record_header h;
         assert_int_equal(batch_build(&b, &out, NULL), ERR_NONE);
-        assert_int_equal(record_walk_init(&walk, out.data, out.size, 0, NULL), ERR_NONE);
-        assert_true(record_walk_next(&walk, &r));
+        assert_int_equal(record_walk_init(&iterator, out.data, out.size, 0, NULL), ERR_NONE);
+        assert_true(record_walk_next(&iterator, &r));
         assert_int_equal(r.value.size, sizes[i]);
-        assert_true(record_walk_next(&walk, &r));
+        assert_true(record_walk_next(&iterator, &r));
         assert_int_equal(r.key.size, sizes[i]);
         assert_int_equal(r.timestamp, sizes[i]);
         assert_true(record_next_header(&r, &h));
         assert_int_equal(h.key.size, sizes[i]);
-        assert_true(record_walk_next(&walk, &r));
+        assert_true(record_walk_next(&iterator, &r));
         assert_int_equal(r.timestamp, -sizes[i]);
         assert_true(record_next_header(&r, &h));
         assert_int_equal(h.value.size, sizes[i]);
-        assert_false(record_walk_next(&walk, &r));
-        assert_int_equal(walk.in.error, ERR_NONE);
-        record_walk_free(&walk);
+        assert_false(record_walk_next(&iterator, &r));
+        assert_int_equal(iterator.in.error, ERR_NONE);
+        record_walk_free(&iterator);
         bytes_free(&out);
         batch_builder_free(&b);
     }
 }
-
-/* ---- patching ---- */
 
 static void test_patches_outside_the_crc(void **state)
 {
@@ -332,7 +331,7 @@ static void test_append_time(void **state)
     (void)state;
     struct bytes bytes = plain_bytes();
     struct batch b;
-    struct record_walk walk;
+    struct record_walk iterator;
     struct record r;
     assert_int_equal(batch_parse(bytes.data, bytes.size, &b, NULL), ERR_NONE);
     batch_set_append_time(bytes.data, &b, 777777);
@@ -341,14 +340,14 @@ static void test_append_time(void **state)
     assert_int_equal(b.attributes, BATCH_TRANSACTIONAL | BATCH_LOG_APPEND_TIME);
     assert_int_equal(b.base_timestamp, 1000);
     assert_int_equal(b.max_timestamp, 777777);
-    assert_int_equal(record_walk_init(&walk, bytes.data, bytes.size, 0, NULL), ERR_NONE);
+    assert_int_equal(record_walk_init(&iterator, bytes.data, bytes.size, 0, NULL), ERR_NONE);
     int records = 0;
-    while (record_walk_next(&walk, &r)) {
+    while (record_walk_next(&iterator, &r)) {
         assert_int_equal(r.timestamp, 777777);
         records++;
     }
     assert_int_equal(records, 3);
-    record_walk_free(&walk);
+    record_walk_free(&iterator);
     bytes_free(&bytes);
 }
 
@@ -366,7 +365,7 @@ static void test_sequences_wrap(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_reads_kafkas),
+        cmocka_unit_test(test_reads_kafka_batches),
         cmocka_unit_test(test_control_batch),
         cmocka_unit_test(test_builds_as_kafka_does),
         cmocka_unit_test(test_builds_with_every_codec),

@@ -1,5 +1,5 @@
-/* Every message at every version: what is encoded decodes to the same, what is cut or bent does no
- * harm. */
+/* Property tests for every message at every version: encoding round-trips, and truncated or
+ * corrupted input is handled safely. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -8,11 +8,11 @@
 
 #include "common/base/mem.h"
 #include "common/wire/messages.h"
-#include "tests/unit/wire/walk.h"
+#include "tests/unit/wire/random_message.h"
 
 enum { SEEDS = 12 };
 
-/* A message made from a seed, and its bytes. */
+/* A randomly generated message and its encoding. */
 struct sample {
     const struct wire_message *m;
     int16_t version;
@@ -28,7 +28,7 @@ static void sample_make(struct sample *s, const struct wire_message *m, int16_t 
     rng_seed(&rng, seed * 1000003 + (uint64_t)version);
     *s = (struct sample){.m = m, .version = version};
     s->msg = arena_alloc(&s->arena, wire_message_size(m));
-    walk_fill(m, version, s->msg, &rng, &s->arena);
+    message_fill_random(m, version, s->msg, &rng, &s->arena);
     if (wire_encode(m, version, s->msg, &s->out) != ERR_NONE) {
         fail_msg("%s %d does not encode", wire_message_name(m), version);
     }
@@ -55,7 +55,8 @@ static void each_version(void (*visit)(const struct wire_message *m, int16_t ver
 static void assert_bounded(const struct wire_message *m, const struct arena *arena, size_t size)
 {
     if (arena->used_bytes > size * WIRE_DECODE_BYTES_PER_BYTE + WIRE_DECODE_BYTES_EXTRA) {
-        fail_msg("%s: %zu bytes became %zu", wire_message_name(m), size, arena->used_bytes);
+        fail_msg("%s: decoding %zu bytes allocated %zu bytes", wire_message_name(m), size,
+                 arena->used_bytes);
     }
 }
 
@@ -67,14 +68,15 @@ static void round_trip(const struct wire_message *m, int16_t version)
         struct arena arena = {0};
         void *back = arena_alloc(&arena, wire_message_size(m));
         arena.used_bytes = 0;
-        memset(back, 0xA5, wire_message_size(m)); /* every field is to be set */
+        memset(back, 0xA5, wire_message_size(m)); /* exposes fields that the decoder leaves unset */
         struct wire_in in = wire_in_of(s.out.bytes.data, s.out.bytes.size);
         assert_int_equal(wire_decode(m, version, &in, back, &arena), ERR_NONE);
         assert_int_equal(wire_in_left(&in), 0);
         assert_bounded(m, &arena, s.out.bytes.size);
-        const char *differs = walk_difference(m, s.msg, back);
+        const char *differs = message_first_difference(m, s.msg, back);
         if (differs != NULL) {
-            fail_msg("%s %d: %s came back differently", wire_message_name(m), version, differs);
+            fail_msg("%s v%d: field %s changed in the round trip", wire_message_name(m), version,
+                     differs);
         }
         struct wire_out again = {0};
         assert_int_equal(wire_encode(m, version, back, &again), ERR_NONE);
@@ -94,7 +96,7 @@ static void test_round_trip(void **state)
     each_version(round_trip);
 }
 
-/* Decodes from memory of exactly that size, so that a byte read beyond it is seen. */
+/* Decodes from an allocation of the exact size, so that a sanitizer detects overreads. */
 static enum err decode_exactly(const struct wire_message *m, int16_t version, const uint8_t *data,
                                size_t size)
 {
@@ -109,12 +111,12 @@ static enum err decode_exactly(const struct wire_message *m, int16_t version, co
     assert_bounded(m, &arena, size);
     struct wire_out out = {0};
     if (error == ERR_NONE) {
-        /* What can be read can be said again, and reads the same. */
+        /* Any message that decodes must survive another round trip unchanged. */
         assert_int_equal(wire_encode(m, version, msg, &out), ERR_NONE);
         void *again = mem_zalloc(wire_message_size(m));
         struct wire_in in2 = wire_in_of(out.bytes.data, out.bytes.size);
         assert_int_equal(wire_decode(m, version, &in2, again, &arena), ERR_NONE);
-        assert_null(walk_difference(m, msg, again));
+        assert_null(message_first_difference(m, msg, again));
         mem_free(again);
     }
     wire_out_free(&out);
@@ -130,8 +132,8 @@ static void every_prefix(const struct wire_message *m, int16_t version)
     sample_make(&s, m, version, 77);
     for (size_t size = 0; size < s.out.bytes.size; size++) {
         if (decode_exactly(m, version, s.out.bytes.data, size) == ERR_NONE) {
-            fail_msg("%s %d: %zu of %zu bytes were enough", wire_message_name(m), version, size,
-                     s.out.bytes.size);
+            fail_msg("%s v%d: decoding succeeded with only %zu of %zu bytes", wire_message_name(m),
+                     version, size, s.out.bytes.size);
         }
     }
     sample_free(&s);
@@ -143,31 +145,31 @@ static void test_prefixes(void **state)
     each_version(every_prefix);
 }
 
-static void bent(const struct wire_message *m, int16_t version)
+static void mutate_bytes(const struct wire_message *m, int16_t version)
 {
     struct sample s;
     sample_make(&s, m, version, 5);
     struct rng rng;
     rng_seed(&rng, (uint64_t)version);
-    static const uint8_t favourites[] = {0, 1, 2, 0x7F, 0x80, 0xFF};
+    static const uint8_t edge_values[] = {0, 1, 2, 0x7F, 0x80, 0xFF};
     for (int i = 0; i < 60 && s.out.bytes.size > 0; i++) {
         uint8_t *at = &s.out.bytes.data[rng_below(&rng, s.out.bytes.size)];
         uint8_t kept = *at;
-        *at = rng_below(&rng, 2) == 0 ? (uint8_t)rng_next(&rng) : favourites[rng_below(&rng, 6)];
+        *at = rng_below(&rng, 2) == 0 ? (uint8_t)rng_next(&rng) : edge_values[rng_below(&rng, 6)];
         decode_exactly(m, version, s.out.bytes.data, s.out.bytes.size);
-        *at = rng_below(&rng, 3) == 0 ? *at : kept; /* some bends stay, and add up */
+        *at = rng_below(&rng, 3) == 0 ? *at : kept; /* some mutations accumulate */
     }
     sample_free(&s);
 }
 
-static void test_bent(void **state)
+static void test_mutated_input(void **state)
 {
     (void)state;
-    each_version(bent);
+    each_version(mutate_bytes);
 }
 
-/* Long runs of one byte declare as many elements as the input allows, on every level. */
-static void runs(const struct wire_message *m, int16_t version)
+/* Decodes long runs of one byte value, which declare large arrays at every nesting level. */
+static void decode_byte_runs(const struct wire_message *m, int16_t version)
 {
     static uint8_t run[4096];
     static const uint8_t values[] = {0, 1, 2, 3, 4, 0x10, 0x40, 0x7F, 0x80, 0x81, 0xFE, 0xFF};
@@ -185,10 +187,10 @@ static void runs(const struct wire_message *m, int16_t version)
 static void test_runs(void **state)
 {
     (void)state;
-    each_version(runs);
+    each_version(decode_byte_runs);
 }
 
-/* So that no sound message can meet the limit on what decoding allocates. */
+/* Verifies that no valid message can reach the decoder's allocation limit. */
 static void test_elements_fit_the_limit(void **state)
 {
     (void)state;
@@ -196,9 +198,10 @@ static void test_elements_fit_the_limit(void **state)
     const struct wire_message *const *all = wire_message_all(&count);
     for (size_t i = 0; i < count; i++) {
         const char *where = "";
-        size_t ratio = walk_worst_ratio(all[i], &where);
+        size_t ratio = message_max_expansion(all[i], &where);
         if (ratio > WIRE_DECODE_BYTES_PER_BYTE) {
-            fail_msg("%s.%s: a byte may become %zu", wire_message_name(all[i]), where, ratio);
+            fail_msg("%s.%s: one input byte can allocate %zu bytes", wire_message_name(all[i]),
+                     where, ratio);
         }
     }
 }
@@ -208,7 +211,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_round_trip),
         cmocka_unit_test(test_prefixes),
-        cmocka_unit_test(test_bent),
+        cmocka_unit_test(test_mutated_input),
         cmocka_unit_test(test_runs),
         cmocka_unit_test(test_elements_fit_the_limit),
     };

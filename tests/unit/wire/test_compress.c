@@ -1,4 +1,5 @@
-/* The four codecs: round trips, what other libraries write, damage, and bombs. */
+/* Tests of the four compression codecs: round trips, output of other libraries, corrupt input and
+ * decompression bombs. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdbool.h>
@@ -13,7 +14,7 @@
 
 static const char *const codec_names[] = {"plain", "gzip", "snappy", "lz4", "zstd"};
 
-/* `noise` of 256 bytes come by chance, the rest repeat. */
+/* Generates a repeating pattern in which each byte is random with probability `noise` / 256. */
 static struct bytes make_plain(size_t size, unsigned noise)
 {
     struct rng rng;
@@ -23,13 +24,13 @@ static struct bytes make_plain(size_t size, unsigned noise)
         bytes_extend(&plain, size);
     }
     for (size_t i = 0; i < size; i++) {
-        bool chance = rng_below(&rng, 256) < noise;
-        plain.data[i] = chance ? (uint8_t)rng_below(&rng, 256) : (uint8_t)("barnabas"[i % 8]);
+        bool is_random = rng_below(&rng, 256) < noise;
+        plain.data[i] = is_random ? (uint8_t)rng_below(&rng, 256) : (uint8_t)("barnabas"[i % 8]);
     }
     return plain;
 }
 
-static struct bytes pack(enum batch_codec codec, const struct bytes *plain)
+static struct bytes compress_bytes(enum batch_codec codec, const struct bytes *plain)
 {
     struct bytes out = {0};
     assert_int_equal(batch_compress(codec, plain->data, plain->size, &out, NULL), ERR_NONE);
@@ -44,11 +45,11 @@ static void test_round_trips(void **state)
     for (enum batch_codec codec = BATCH_NONE; codec <= BATCH_ZSTD; codec++) {
         for (size_t i = 0; i < sizeof sizes / sizeof sizes[0] * 2; i++) {
             struct bytes plain = make_plain(sizes[i / 2], i % 2 == 0 ? 4 : 256);
-            struct bytes packed = pack(codec, &plain);
+            struct bytes compressed = compress_bytes(codec, &plain);
             struct bytes back = {0};
-            bytes_append(&back, "front", 5); /* it appends, and the limit counts its own bytes */
+            bytes_append(&back, "front", 5); /* existing output does not count toward the limit */
             assert_int_equal(
-                batch_decompress(codec, packed.data, packed.size, plain.size, &back, NULL),
+                batch_decompress(codec, compressed.data, compressed.size, plain.size, &back, NULL),
                 ERR_NONE);
             assert_int_equal(back.size, 5 + plain.size);
             assert_memory_equal(back.data, "front", 5);
@@ -56,19 +57,19 @@ static void test_round_trips(void **state)
 
             struct bytes less = {0};
             struct err_text text = {""};
-            assert_int_equal(
-                batch_decompress(codec, packed.data, packed.size, plain.size - 1, &less, &text),
-                ERR_TOO_LARGE);
+            assert_int_equal(batch_decompress(codec, compressed.data, compressed.size,
+                                              plain.size - 1, &less, &text),
+                             ERR_TOO_LARGE);
             assert_non_null(strstr(text.text, codec_names[codec]));
             bytes_free(&less);
             bytes_free(&back);
-            bytes_free(&packed);
+            bytes_free(&compressed);
             bytes_free(&plain);
         }
     }
 }
 
-static void test_nothing(void **state)
+static void test_empty_input(void **state)
 {
     (void)state;
     for (enum batch_codec codec = BATCH_NONE; codec <= BATCH_ZSTD; codec++) {
@@ -89,19 +90,20 @@ static void test_no_limit(void **state)
     (void)state;
     struct bytes plain = make_plain(100000, 8);
     for (enum batch_codec codec = BATCH_NONE; codec <= BATCH_ZSTD; codec++) {
-        struct bytes packed = pack(codec, &plain);
+        struct bytes compressed = compress_bytes(codec, &plain);
         struct bytes back = {0};
-        assert_int_equal(batch_decompress(codec, packed.data, packed.size, SIZE_MAX, &back, NULL),
-                         ERR_NONE);
+        assert_int_equal(
+            batch_decompress(codec, compressed.data, compressed.size, SIZE_MAX, &back, NULL),
+            ERR_NONE);
         assert_int_equal(back.size, plain.size);
         bytes_free(&back);
-        bytes_free(&packed);
+        bytes_free(&compressed);
     }
     bytes_free(&plain);
 }
 
-/* Bytes of python's gzip, the snappy and zstd formats' own definitions, and lz4's. */
-static void test_reads_others(void **state)
+/* The vectors come from Python's gzip and from the snappy, lz4 and zstd format specifications. */
+static void test_reads_foreign_streams(void **state)
 {
     (void)state;
     static const struct {
@@ -110,16 +112,16 @@ static void test_reads_others(void **state)
         const char *plain;
     } rows[] = {
         {BATCH_GZIP, "1f8b08000000000002ff cb48cdc9c90700 86a61036 05000000", "hello"},
-        /* two members, one after the other */
+        /* two concatenated gzip members */
         {BATCH_GZIP,
          "1f8b08000000000002ff cb48cdc9c90700 86a61036 05000000"
          "1f8b08000000000002ff cb48cdc9c90700 86a61036 05000000",
          "hellohello"},
-        /* a stored block */
+        /* a stored (uncompressed) deflate block */
         {BATCH_GZIP, "1f8b0800000000000003 01 0500 faff 68656c6c6f 86a61036 05000000", "hello"},
         /* a bare snappy block: length 5, literal of 5 */
         {BATCH_SNAPPY, "05 10 68656c6c6f", "hello"},
-        /* literal "ab", then a copy of 6 from 2 back */
+        /* the literal "ab", then a 6-byte copy at distance 2 */
         {BATCH_SNAPPY, "08 04 6162 09 02", "abababab"},
         /* xerial: two blocks, one of them empty */
         {BATCH_SNAPPY, "82534e4150505900 00000001 00000001 00000007 05 10 68656c6c6f 00000001 00",
@@ -127,71 +129,71 @@ static void test_reads_others(void **state)
         {BATCH_SNAPPY, "82534e4150505900 00000001 00000001", ""},
         /* lz4: version 1, independent blocks, 64 KiB; a stored block; the end mark */
         {BATCH_LZ4, "04224d18 60 40 82 05000080 68656c6c6f 00000000", "hello"},
-        /* linked blocks, as other writers make them */
+        /* lz4 with linked blocks */
         {BATCH_LZ4, "04224d18 40 40 c0 05000080 68656c6c6f 00000000", "hello"},
-        /* zstd: single segment of 5 bytes, a last raw block; and the same as run length */
+        /* zstd: a 5-byte single-segment frame with a raw block, then one with an RLE block */
         {BATCH_ZSTD, "28b52ffd 20 05 290000 68656c6c6f", "hello"},
         {BATCH_ZSTD, "28b52ffd 20 05 2b0000 61", "aaaaa"},
-        /* two frames */
+        /* two concatenated zstd frames */
         {BATCH_ZSTD, "28b52ffd 20 05 290000 68656c6c6f 28b52ffd 20 05 2b0000 61", "helloaaaaa"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        struct bytes packed = hex_bytes(rows[i].hex);
+        struct bytes compressed = hex_bytes(rows[i].hex);
         struct bytes back = {0};
         struct err_text text = {""};
         enum err error =
-            batch_decompress(rows[i].codec, packed.data, packed.size, 100, &back, &text);
+            batch_decompress(rows[i].codec, compressed.data, compressed.size, 100, &back, &text);
         if (error != ERR_NONE || back.size != strlen(rows[i].plain) ||
             (back.size > 0 && memcmp(back.data, rows[i].plain, back.size) != 0)) {
             fail_msg("%s: %s", rows[i].hex, text.text);
         }
         bytes_free(&back);
-        bytes_free(&packed);
+        bytes_free(&compressed);
     }
 }
 
-/* What Kafka's Java client reads: xerial's header and 32 KiB blocks; lz4 in independent blocks. */
+/* Kafka's Java client needs the xerial header for snappy, and independent blocks for lz4. */
 static void test_writes_what_java_reads(void **state)
 {
     (void)state;
     struct bytes plain = make_plain(200000, 4);
-    struct bytes packed = pack(BATCH_SNAPPY, &plain);
-    hex_assert(packed.data, 16, "82534e4150505900 00000001 00000001");
-    bytes_free(&packed);
-    packed = pack(BATCH_LZ4, &plain);
-    hex_assert(packed.data, 7, "04224d18 60 40 82");
-    bytes_free(&packed);
+    struct bytes compressed = compress_bytes(BATCH_SNAPPY, &plain);
+    hex_assert(compressed.data, 16, "82534e4150505900 00000001 00000001");
+    bytes_free(&compressed);
+    compressed = compress_bytes(BATCH_LZ4, &plain);
+    hex_assert(compressed.data, 7, "04224d18 60 40 82");
+    bytes_free(&compressed);
     bytes_free(&plain);
 }
 
-static void test_damage(void **state)
+static void test_corrupt_input(void **state)
 {
     (void)state;
     struct bytes plain = make_plain(70000, 16);
     struct rng rng;
     rng_seed(&rng, 7);
     for (enum batch_codec codec = BATCH_GZIP; codec <= BATCH_ZSTD; codec++) {
-        struct bytes packed = pack(codec, &plain);
+        struct bytes compressed = compress_bytes(codec, &plain);
         for (size_t i = 0; i < 400; i++) {
-            size_t size = i < 200 ? rng_below(&rng, packed.size) : packed.size;
-            uint8_t *bent = mem_alloc(size + 1);
-            memcpy(bent, packed.data, size);
+            size_t size = i < 200 ? rng_below(&rng, compressed.size) : compressed.size;
+            uint8_t *corrupted = mem_alloc(size + 1);
+            memcpy(corrupted, compressed.data, size);
             if (i >= 200) {
-                bent[rng_below(&rng, size)] ^= (uint8_t)(1 + rng_below(&rng, 255));
+                corrupted[rng_below(&rng, size)] ^= (uint8_t)(1 + rng_below(&rng, 255));
             }
             struct bytes out = {0};
             struct err_text text = {""};
-            enum err error = batch_decompress(codec, bent, size, 100000, &out, &text);
+            enum err error = batch_decompress(codec, corrupted, size, 100000, &out, &text);
             assert_true(error == ERR_NONE || error == ERR_CORRUPT || error == ERR_TOO_LARGE);
             assert_true((error == ERR_NONE) == (text.text[0] == '\0'));
             assert_true(out.size <= 100001);
-            if (i < 200) { /* a part is never taken for the whole */
+            if (i < 200) { /* truncated input must never yield the full output */
                 assert_true(error != ERR_NONE || out.size < plain.size);
             }
             bytes_free(&out);
-            mem_free(bent);
+            mem_free(corrupted);
         }
-        bytes_free(&packed);
+        bytes_free(&compressed);
     }
     bytes_free(&plain);
 }
@@ -201,83 +203,89 @@ static void test_trailing_bytes(void **state)
     (void)state;
     struct bytes plain = make_plain(1000, 16);
     for (enum batch_codec codec = BATCH_GZIP; codec <= BATCH_ZSTD; codec++) {
-        struct bytes packed = pack(codec, &plain);
-        bytes_append(&packed, "\xff\xff\xff\xff\xff", 5);
+        struct bytes compressed = compress_bytes(codec, &plain);
+        bytes_append(&compressed, "\xff\xff\xff\xff\xff", 5);
         struct bytes out = {0};
-        assert_int_equal(batch_decompress(codec, packed.data, packed.size, 100000, &out, NULL),
-                         ERR_CORRUPT);
+        assert_int_equal(
+            batch_decompress(codec, compressed.data, compressed.size, 100000, &out, NULL),
+            ERR_CORRUPT);
         bytes_free(&out);
-        bytes_free(&packed);
+        bytes_free(&compressed);
     }
     bytes_free(&plain);
 }
 
-/* 64 MiB of one byte in a few KiB: no more is unpacked than the limit, nor is room made for it. */
+/* Highly compressed data, 64 MiB of one byte, must not be decompressed or allocated far beyond the
+ * limit. */
 static void test_bombs(void **state)
 {
     (void)state;
     struct bytes plain = {0};
     memset(bytes_extend(&plain, 64 << 20), 'x', 64 << 20);
     for (enum batch_codec codec = BATCH_GZIP; codec <= BATCH_ZSTD; codec++) {
-        struct bytes packed = pack(codec, &plain);
+        struct bytes compressed = compress_bytes(codec, &plain);
         struct bytes out = {0};
-        assert_int_equal(batch_decompress(codec, packed.data, packed.size, 1 << 20, &out, NULL),
-                         ERR_TOO_LARGE);
+        assert_int_equal(
+            batch_decompress(codec, compressed.data, compressed.size, 1 << 20, &out, NULL),
+            ERR_TOO_LARGE);
         assert_true(out.size <= (1 << 20) + 1);
         assert_true(out.capacity <= 4 << 20);
         bytes_free(&out);
-        bytes_free(&packed);
+        bytes_free(&compressed);
     }
     bytes_free(&plain);
 }
 
-/* A literal "a", then copies of 64 from 1 back: the most that snappy can say in few bytes. */
+/* A literal "a" followed by 64-byte copies gives snappy's highest compression ratio. */
 static void test_the_densest_snappy_block(void **state)
 {
     (void)state;
     enum { COPIES = 1000, PLAIN = 1 + 64 * COPIES };
-    struct bytes packed = hex_bytes("81f403 00 61"); /* 64001 */
+    struct bytes compressed = hex_bytes("81f403 00 61"); /* declares 64001 bytes */
     for (int i = 0; i < COPIES; i++) {
-        bytes_append(&packed, "\xfe\x01\x00", 3);
+        bytes_append(&compressed, "\xfe\x01\x00", 3);
     }
     struct bytes out = {0};
-    assert_int_equal(batch_decompress(BATCH_SNAPPY, packed.data, packed.size, PLAIN, &out, NULL),
-                     ERR_NONE);
+    assert_int_equal(
+        batch_decompress(BATCH_SNAPPY, compressed.data, compressed.size, PLAIN, &out, NULL),
+        ERR_NONE);
     assert_int_equal(out.size, PLAIN);
     bytes_free(&out);
-    /* The same claiming 128001 bytes: refused before there is room for them. */
-    memcpy(packed.data, "\x81\xe8\x07", 3);
-    assert_int_equal(batch_decompress(BATCH_SNAPPY, packed.data, packed.size, 1 << 20, &out, NULL),
-                     ERR_CORRUPT);
+    /* If the block declares 128001 bytes, it is rejected before any allocation. */
+    memcpy(compressed.data, "\x81\xe8\x07", 3);
+    assert_int_equal(
+        batch_decompress(BATCH_SNAPPY, compressed.data, compressed.size, 1 << 20, &out, NULL),
+        ERR_CORRUPT);
     assert_int_equal(out.capacity, 0);
-    bytes_free(&packed);
+    bytes_free(&compressed);
 }
 
-/* What failed leaves nothing behind what was there. */
-static void test_failing_leaves_nothing(void **state)
+/* A failed decompression leaves the output buffer at its previous size. */
+static void test_failure_appends_nothing(void **state)
 {
     (void)state;
     struct bytes plain = make_plain(200000, 64);
     for (enum batch_codec codec = BATCH_NONE; codec <= BATCH_ZSTD; codec++) {
-        struct bytes packed = pack(codec, &plain);
+        struct bytes compressed = compress_bytes(codec, &plain);
         struct bytes out = {0};
         bytes_append(&out, "front", 5);
-        assert_int_equal(batch_decompress(codec, packed.data, packed.size, 150000, &out, NULL),
-                         ERR_TOO_LARGE);
+        assert_int_equal(
+            batch_decompress(codec, compressed.data, compressed.size, 150000, &out, NULL),
+            ERR_TOO_LARGE);
         assert_int_equal(out.size, 5);
         if (codec != BATCH_NONE) {
             assert_int_equal(
-                batch_decompress(codec, packed.data, packed.size - 1, 1 << 20, &out, NULL),
+                batch_decompress(codec, compressed.data, compressed.size - 1, 1 << 20, &out, NULL),
                 ERR_CORRUPT);
             assert_int_equal(out.size, 5);
         }
         bytes_free(&out);
-        bytes_free(&packed);
+        bytes_free(&compressed);
     }
     bytes_free(&plain);
 }
 
-/* Lengths that are declared and not there cost nothing. */
+/* A false declared length must not cause a large allocation. */
 static void test_declared_lengths(void **state)
 {
     (void)state;
@@ -291,22 +299,22 @@ static void test_declared_lengths(void **state)
         {BATCH_SNAPPY, "82534e4150505900 00000001 00000001 7fffffff 00", ERR_CORRUPT},
         {BATCH_SNAPPY, "82534e4150505900 00000001 00000001 000000", ERR_CORRUPT},
         {BATCH_SNAPPY, "", ERR_CORRUPT},
-        /* a zstd frame of a declared 1 GiB, and one that asks for a window of 2 GiB */
+        /* zstd frames that declare 1 GiB of content and a 2 GiB window */
         {BATCH_ZSTD, "28b52ffd a0 00000040 290000 68656c6c6f", ERR_CORRUPT},
         {BATCH_ZSTD, "28b52ffd 00 a8 290000 68656c6c6f", ERR_CORRUPT},
-        /* an lz4 block longer than blocks may be */
+        /* an lz4 block that exceeds the maximum block size */
         {BATCH_LZ4, "04224d18 60 40 82 ffffff7f 00", ERR_CORRUPT},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        struct bytes packed = hex_bytes(rows[i].hex);
+        struct bytes compressed = hex_bytes(rows[i].hex);
         struct bytes out = {0};
         assert_int_equal(batch_decompress(rows[i].codec,
-                                          packed.size > 0 ? (const void *)packed.data : "",
-                                          packed.size, (size_t)2 << 30, &out, NULL),
+                                          compressed.size > 0 ? (const void *)compressed.data : "",
+                                          compressed.size, (size_t)2 << 30, &out, NULL),
                          rows[i].error);
         assert_true(out.capacity <= 1 << 20);
         bytes_free(&out);
-        bytes_free(&packed);
+        bytes_free(&compressed);
     }
 }
 
@@ -327,15 +335,15 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_round_trips),
-        cmocka_unit_test(test_nothing),
+        cmocka_unit_test(test_empty_input),
         cmocka_unit_test(test_no_limit),
-        cmocka_unit_test(test_reads_others),
+        cmocka_unit_test(test_reads_foreign_streams),
         cmocka_unit_test(test_writes_what_java_reads),
-        cmocka_unit_test(test_damage),
+        cmocka_unit_test(test_corrupt_input),
         cmocka_unit_test(test_trailing_bytes),
         cmocka_unit_test(test_bombs),
         cmocka_unit_test(test_the_densest_snappy_block),
-        cmocka_unit_test(test_failing_leaves_nothing),
+        cmocka_unit_test(test_failure_appends_nothing),
         cmocka_unit_test(test_declared_lengths),
         cmocka_unit_test(test_unknown_codecs),
     };

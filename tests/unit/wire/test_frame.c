@@ -11,15 +11,16 @@
 
 enum { MAX_FRAME = 100 << 20 };
 
-/* The next frame of `*at`, given at most `step` bytes at a time; NULL when the bytes run out. */
+/* Feeds the framer at most `step` bytes at a time. Returns the next frame, or NULL at the end of
+ * the input. */
 static struct buf *next_frame(struct framer *f, const uint8_t **at, const uint8_t *end, size_t step)
 {
     struct buf *frame = NULL;
     while (frame == NULL && *at < end) {
-        size_t give = (size_t)(end - *at) < step ? (size_t)(end - *at) : step;
+        size_t chunk_size = (size_t)(end - *at) < step ? (size_t)(end - *at) : step;
         size_t used;
-        assert_int_equal(framer_push(f, *at, give, &used, &frame, NULL), ERR_NONE);
-        assert_true(used > 0 && used <= give);
+        assert_int_equal(framer_push(f, *at, chunk_size, &used, &frame, NULL), ERR_NONE);
+        assert_true(used > 0 && used <= chunk_size);
         *at += used;
     }
     return frame;
@@ -41,26 +42,26 @@ static void test_frames_in_any_pieces(void **state)
             hex_assert(frame->data, frame->size, want[i]);
             buf_unref(frame);
         }
-        assert_null(next_frame(&f, &at, end, step)); /* the last one is not whole */
+        assert_null(next_frame(&f, &at, end, step)); /* the last frame is incomplete */
         framer_free(&f);
     }
     bytes_free(&stream);
 }
 
-static void test_lengths_refused(void **state)
+static void test_invalid_lengths(void **state)
 {
     (void)state;
     static const struct {
         const char *hex;
         enum err error;
-        const char *words;
+        const char *message;
     } rows[] = {
         {"80000000", ERR_INVALID, "-2147483648"},
         {"ffffffff", ERR_INVALID, "-1"},
         {"00000401", ERR_TOO_LARGE, "1025 bytes is larger than 1024"},
         {"7fffffff", ERR_TOO_LARGE, "2147483647"},
-        {"15030300", ERR_UNSUPPORTED, "this is TLS, where plain text was expected"},
-        {"16030102", ERR_UNSUPPORTED, "this is TLS"},
+        {"15030300", ERR_UNSUPPORTED, "received TLS data on a plaintext connection"},
+        {"16030102", ERR_UNSUPPORTED, "received TLS data"},
         {"00000400", ERR_NONE, ""},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -73,14 +74,14 @@ static void test_lengths_refused(void **state)
         assert_int_equal(framer_push(&f, bytes.data, bytes.size, &used, &frame, &text),
                          rows[i].error);
         assert_null(frame);
-        assert_non_null(strstr(text.text, rows[i].words));
+        assert_non_null(strstr(text.text, rows[i].message));
         bytes_free(&bytes);
         framer_free(&f);
     }
 }
 
-/* A declared length alone costs little. */
-static void test_memory_follows_what_arrives(void **state)
+/* The buffer grows with the received data, not with the declared frame length. */
+static void test_buffer_grows_with_input(void **state)
 {
     (void)state;
     struct framer f;
@@ -101,8 +102,8 @@ static void test_memory_follows_what_arrives(void **state)
     framer_free(&f);
 }
 
-/* Read in place, in pieces of any size, over several growths of the buffer. */
-static void test_body_lands_in_its_buffer(void **state)
+/* Reads randomly sized chunks directly into the frame buffer, which grows several times. */
+static void test_reads_in_place(void **state)
 {
     (void)state;
     enum { SIZE = 1000003 };
@@ -121,12 +122,12 @@ static void test_body_lands_in_its_buffer(void **state)
     size_t got = 0;
     while (frame == NULL) {
         uint8_t *at;
-        size_t room;
-        framer_space(&f, &at, &room);
-        assert_true(room > 0);
-        assert_true(at >= f.frame->data && at + room <= f.frame->data + f.frame->capacity);
-        size_t step = 1 + (size_t)rng_below(&rng, room);
-        assert_true(got + step <= SIZE); /* never room for what lies behind the frame */
+        size_t space;
+        framer_space(&f, &at, &space);
+        assert_true(space > 0);
+        assert_true(at >= f.frame->data && at + space <= f.frame->data + f.frame->capacity);
+        size_t step = 1 + (size_t)rng_below(&rng, space);
+        assert_true(got + step <= SIZE); /* the space never extends past the frame */
         memcpy(at, body + got, step);
         got += step;
         assert_int_equal(framer_advance(&f, step, &frame, NULL), ERR_NONE);
@@ -144,9 +145,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_frames_in_any_pieces),
-        cmocka_unit_test(test_lengths_refused),
-        cmocka_unit_test(test_memory_follows_what_arrives),
-        cmocka_unit_test(test_body_lands_in_its_buffer),
+        cmocka_unit_test(test_invalid_lengths),
+        cmocka_unit_test(test_buffer_grows_with_input),
+        cmocka_unit_test(test_reads_in_place),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

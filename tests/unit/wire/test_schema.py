@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The schema reader: what it takes from a line, and what it says of a wrong one."""
+"""Tests of the schema parser and its error messages."""
 import os
 import sys
 import tempfile
@@ -9,12 +9,12 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
                                 '..', '..', '..', 'common', 'wire'))
 
-import schema  # noqa: E402  (found through the line above)
+import schema  # noqa: E402  (needs the sys.path entry above)
 
 HEAD = 'request a_request versions 0-3 flexible 2- key 9\n'
 
 
-class Reading(unittest.TestCase):
+class SchemaParserTest(unittest.TestCase):
     def parse(self, text):
         with tempfile.NamedTemporaryFile('w', suffix='.msg', delete=False) as file:
             file.write(text)
@@ -23,12 +23,12 @@ class Reading(unittest.TestCase):
         finally:
             os.unlink(file.name)
 
-    def refused(self, text, line, words):
-        with self.assertRaises(schema.Problem) as caught:
+    def assert_rejected(self, text, line, message):
+        with self.assertRaises(schema.SchemaError) as caught:
             self.parse(text)
         if line:
             self.assertIn('.msg:%d: ' % line, str(caught.exception))
-        self.assertIn(words, str(caught.exception))
+        self.assertIn(message, str(caught.exception))
 
     def test_a_message(self):
         m = self.parse('# words\n\n' + HEAD.replace('key', 'unstable key') +
@@ -53,11 +53,11 @@ class Reading(unittest.TestCase):
         self.assertEqual((m.fields[3].kafka, m.fields[3].flexible), ('LAST', schema.NONE))
 
     def test_wrong_lines(self):
-        for text, line, words in (
+        for text, line, message in (
                 ('reqest a versions 0\n', 1, 'reqest'),
                 ('request a key 3\n', 1, 'no versions'),
                 ('  x int32 0-\n', 1, 'before any message'),
-                (HEAD + '   x int32 0-\n', 2, 'two blanks'),
+                (HEAD + '   x int32 0-\n', 2, 'two spaces'),
                 (HEAD + '  x int32\n', 2, 'the versions of x'),
                 (HEAD + '  x int32 0..3\n', 2, '0..3'),
                 (HEAD + '  x int32 0- nul 0-\n', 2, 'nul'),
@@ -65,12 +65,12 @@ class Reading(unittest.TestCase):
                 (HEAD + '  x int32 0-\n    y int32 0-\n', 3, 'deeper'),
                 (HEAD + '  x []p 0-\n    y int32 0-\n  z []p 0-\n    y int32 0-\n', 5, 'above'),
                 (HEAD + '  struct string\n    y int32 0-\n', 2, 'already a type'),
-                (HEAD + '  x int32 0-\n  x int64 0-\n', 0, 'field x twice'),
-                (HEAD + '  x int32 0- tag 1 0-\n  y int64 0- tag 1 0-\n', 0, 'tag 1 twice'),
-                (HEAD + '  x []in32 0-\n', 0, 'nothing says what in32 is'),
-                (HEAD + '  x p 0-\n    y p 0-\n', 0, 'holds itself')):
+                (HEAD + '  x int32 0-\n  x int64 0-\n', 0, 'field x is defined twice'),
+                (HEAD + '  x int32 0- tag 1 0-\n  y int64 0- tag 1 0-\n', 0, 'tag 1 is defined twice'),
+                (HEAD + '  x []in32 0-\n', 0, 'type in32 is not defined'),
+                (HEAD + '  x p 0-\n    y p 0-\n', 0, 'contains itself')):
             with self.subTest(text=text):
-                self.refused(text, line, words)
+                self.assert_rejected(text, line, message)
 
 
 if __name__ == '__main__':

@@ -1,6 +1,5 @@
-/* A way that was cut is found out within NET_CONNECT_MS or NET_UNACKED_MS: a dial that nobody
- * answers ends, and the system gives up what it sent over a dialled connection and nobody has
- * taken. */
+/* Tests that a network partition is detected. A connection attempt times out after NET_CONNECT_MS,
+ * and an outbound connection fails if data stays unacknowledged for NET_UNACKED_MS. */
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
@@ -11,14 +10,14 @@
 
 enum { DESCRIPTORS = 1024, WAITING = 8 };
 
-/* A port whose system drops what asks for it, as if the way to it was cut: its queue is full. */
-struct silent {
+/* A listener with a full backlog. The kernel drops further SYN packets, as a partition would. */
+struct blackhole {
     int listener;
     uint16_t port;
     int waiting[WAITING];
 };
 
-static void silent_open(struct silent *s)
+static void blackhole_open(struct blackhole *s)
 {
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t size = sizeof at;
@@ -31,10 +30,10 @@ static void silent_open(struct silent *s)
         s->waiting[i] = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
         (void)connect(s->waiting[i], (struct sockaddr *)&at, sizeof at);
     }
-    usleep(10000); /* the first of them is in the queue */
+    usleep(10000); /* wait for the backlog to fill */
 }
 
-static void silent_close(struct silent *s)
+static void blackhole_close(struct blackhole *s)
 {
     for (int i = 0; i < WAITING; i++) {
         close(s->waiting[i]);
@@ -42,31 +41,31 @@ static void silent_close(struct silent *s)
     close(s->listener);
 }
 
-static void a_dial_that_nobody_answers_ends(void **state)
+static void connect_times_out(void **state)
 {
     (void)state;
     struct fixture *f = fixture_new();
-    struct silent silent;
-    silent_open(&silent);
+    struct blackhole blackhole;
+    blackhole_open(&blackhole);
     uint64_t began_ms = uv_hrtime() / 1000000;
-    side_dial(&f->client, "127.0.0.1", silent.port);
+    side_connect(&f->client, "127.0.0.1", blackhole.port);
     UNTIL(f, f->client.closed > 0);
     assert_int_equal(f->client.connected, 0);
     assert_int_equal(f->client.reason, ERR_TIMEOUT);
     assert_in_range(uv_hrtime() / 1000000 - began_ms, 3900, 8000);
-    silent_close(&silent);
+    blackhole_close(&blackhole);
     fixture_free(f);
 }
 
-/* Of the sockets of this process whose other end is `port`: milliseconds, or -1 when there is none.
- */
+/* Returns TCP_USER_TIMEOUT, in milliseconds, of the socket connected to `port`, or -1 if there is
+ * no such socket. */
 static int user_timeout_towards(uint16_t port)
 {
     for (int fd = 0; fd < DESCRIPTORS; fd++) {
-        struct sockaddr_in there;
-        socklen_t size = sizeof there;
-        if (getpeername(fd, (struct sockaddr *)&there, &size) == 0 && there.sin_family == AF_INET &&
-            ntohs(there.sin_port) == port) {
+        struct sockaddr_in peer;
+        socklen_t size = sizeof peer;
+        if (getpeername(fd, (struct sockaddr *)&peer, &size) == 0 && peer.sin_family == AF_INET &&
+            ntohs(peer.sin_port) == port) {
             unsigned ms = 0;
             socklen_t ms_size = sizeof ms;
             assert_int_equal(getsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, &ms_size), 0);
@@ -76,14 +75,14 @@ static int user_timeout_towards(uint16_t port)
     return -1;
 }
 
-static void what_nobody_takes_ends_a_dialled_connection(void **state)
+static void only_outbound_connections_have_a_user_timeout(void **state)
 {
     (void)state;
     struct fixture *f = fixture_new();
     fixture_connect(f);
     uint16_t port = net_listener_port(f->listener);
     assert_int_equal(user_timeout_towards(port), NET_UNACKED_MS);
-    /* a client that is slow to take what it asked for is not cut off */
+    /* Accepted connections have no such timeout, so slow clients are not disconnected. */
     assert_int_equal(user_timeout_towards(f->server.peer.port), 0);
     assert_true(NET_CONNECT_MS <= 4000 && NET_UNACKED_MS <= 4000);
     fixture_free(f);
@@ -92,8 +91,8 @@ static void what_nobody_takes_ends_a_dialled_connection(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_dial_that_nobody_answers_ends),
-        cmocka_unit_test(what_nobody_takes_ends_a_dialled_connection),
+        cmocka_unit_test(connect_times_out),
+        cmocka_unit_test(only_outbound_connections_have_a_user_timeout),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

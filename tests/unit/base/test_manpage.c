@@ -1,4 +1,4 @@
-/* Manual pages: whatever a text holds, roff shows it as it is. */
+/* Tests of manual page generation and roff escaping. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -14,7 +14,7 @@ static void assert_page(struct bytes *page, const char *expected)
     bytes_free(page);
 }
 
-static void test_a_page(void **state)
+static void test_page_structure(void **state)
 {
     (void)state;
     struct bytes page = {0};
@@ -28,7 +28,7 @@ static void test_a_page(void **state)
                        ".TP\n.B \\-n, \\-\\-now\nat once\n");
 }
 
-static void test_what_roff_would_take_for_its_own(void **state)
+static void test_roff_escaping(void **state)
 {
     (void)state;
     struct bytes page = {0};
@@ -41,8 +41,8 @@ static void test_what_roff_would_take_for_its_own(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_page),
-        cmocka_unit_test(test_what_roff_would_take_for_its_own),
+        cmocka_unit_test(test_page_structure),
+        cmocka_unit_test(test_roff_escaping),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

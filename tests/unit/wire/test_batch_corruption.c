@@ -1,4 +1,4 @@
-/* Record batches that lie: cut off, bent, with counts and lengths that do not hold. */
+/* Tests of malformed record batches: truncation, bit flips, and wrong counts and lengths. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 #include "common/wire/kafka_error.h"
 #include "tests/unit/wire/hex.h"
 
-/* Where the fields lie. */
+/* Byte offsets of the batch header fields. */
 enum {
     AT_LENGTH = 8,
     AT_MAGIC = 16,
@@ -29,7 +29,7 @@ static void put(struct bytes *bytes, size_t at, size_t size, int64_t value)
     }
 }
 
-/* A batch around the records written as hex: offset 100, `count` records, no producer. */
+/* Wraps hex-encoded records in a batch header with base offset 100 and no producer ID. */
 static struct bytes batch_around(const char *records_hex, int32_t count)
 {
     struct bytes all = hex_bytes("0000000000000064 00000000 00000003 02 00000000 0000 00000000"
@@ -44,30 +44,30 @@ static struct bytes batch_around(const char *records_hex, int32_t count)
     return all;
 }
 
-/* How many records are walked; *error gets what the walk ended with. */
-static int walk_all(const void *data, size_t size, size_t limit, enum err *error)
+/* Iterates over a batch and returns the number of records read. Sets *error to the final status. */
+static int read_all_records(const void *data, size_t size, size_t limit, enum err *error)
 {
-    struct record_walk walk;
+    struct record_walk iterator;
     struct record r;
     struct record_header h;
     int count = 0;
-    *error = record_walk_init(&walk, data, size, limit, NULL);
+    *error = record_walk_init(&iterator, data, size, limit, NULL);
     if (*error != ERR_NONE) {
         return 0;
     }
-    while (record_walk_next(&walk, &r)) {
+    while (record_walk_next(&iterator, &r)) {
         count++;
         while (record_next_header(&r, &h)) {
             assert_true(h.key.size >= 0 && h.value.size >= -1);
         }
     }
-    *error = walk.in.error;
-    record_walk_free(&walk);
+    *error = iterator.in.error;
+    record_walk_free(&iterator);
     return count;
 }
 
-/* In memory of its own size, so that a sanitizer sees a read past the end. */
-static void *exact(const void *data, size_t size)
+/* Copies `data` into an allocation of the exact size, so that a sanitizer detects overreads. */
+static void *exact_copy(const void *data, size_t size)
 {
     void *copy = mem_alloc(size > 0 ? size : 1);
     if (size > 0) {
@@ -76,7 +76,7 @@ static void *exact(const void *data, size_t size)
     return copy;
 }
 
-static struct bytes build_some(enum batch_codec codec)
+static struct bytes build_sample_batch(enum batch_codec codec)
 {
     struct batch_builder b;
     batch_builder_init(&b);
@@ -96,11 +96,11 @@ static struct bytes build_some(enum batch_codec codec)
 static void test_every_prefix_is_truncated(void **state)
 {
     (void)state;
-    struct bytes whole = build_some(BATCH_NONE);
+    struct bytes whole = build_sample_batch(BATCH_NONE);
     struct batch b;
     struct err_text text;
     for (size_t size = 0; size < whole.size; size++) {
-        void *part = exact(whole.data, size);
+        void *part = exact_copy(whole.data, size);
         text.text[0] = '\0';
         assert_int_equal(batch_parse(part, size, &b, &text), ERR_TRUNCATED);
         assert_non_null(strstr(text.text, "record batch"));
@@ -111,22 +111,23 @@ static void test_every_prefix_is_truncated(void **state)
     bytes_free(&whole);
 }
 
-/* A batch whose length field was cut with its bytes: the records end too early. */
+/* Truncates the records and adjusts the batch length to match. */
 static void test_every_shorter_body_is_corrupt(void **state)
 {
     (void)state;
     for (enum batch_codec codec = BATCH_NONE; codec <= BATCH_ZSTD; codec++) {
-        struct bytes whole = build_some(codec);
+        struct bytes whole = build_sample_batch(codec);
         enum err error;
-        assert_int_equal(walk_all(whole.data, whole.size, LIMIT_BYTES, &error), 20);
+        assert_int_equal(read_all_records(whole.data, whole.size, LIMIT_BYTES, &error), 20);
         assert_int_equal(error, ERR_NONE);
-        /* xerial's blocks have no end mark: without its only block the snappy data is empty. */
+        /* Xerial framing has no end marker, so a snappy header without blocks is an empty
+         * stream. */
         for (size_t size = BATCH_HEADER_BYTES; size < whole.size; size++) {
             struct bytes part = {0};
             bytes_append(&part, whole.data, size);
             put(&part, AT_LENGTH, 4, (int64_t)size - BATCH_PREFIX_BYTES);
-            void *data = exact(part.data, size);
-            assert_true(walk_all(data, size, LIMIT_BYTES, &error) < 20);
+            void *data = exact_copy(part.data, size);
+            assert_true(read_all_records(data, size, LIMIT_BYTES, &error) < 20);
             assert_true(error == ERR_CORRUPT || error == ERR_TRUNCATED);
             mem_free(data);
             bytes_free(&part);
@@ -138,13 +139,13 @@ static void test_every_shorter_body_is_corrupt(void **state)
 static void test_every_flipped_bit_is_caught(void **state)
 {
     (void)state;
-    struct bytes bytes = build_some(BATCH_NONE);
+    struct bytes bytes = build_sample_batch(BATCH_NONE);
     for (size_t bit = 0; bit < bytes.size * 8; bit++) {
         struct batch b;
         bytes.data[bit / 8] ^= (uint8_t)(1 << bit % 8);
         enum err error = batch_parse(bytes.data, bytes.size, &b, NULL);
         bool patched = bit / 8 < AT_LENGTH || (bit / 8 >= 12 && bit / 8 < AT_MAGIC);
-        if (patched) { /* base offset and leader epoch: outside the CRC */
+        if (patched) { /* the CRC does not cover the base offset and leader epoch */
             assert_true(error == ERR_CORRUPT || batch_crc_ok(bytes.data, &b));
         } else {
             assert_true(error != ERR_NONE || !batch_crc_ok(bytes.data, &b));
@@ -154,7 +155,7 @@ static void test_every_flipped_bit_is_caught(void **state)
     bytes_free(&bytes);
 }
 
-static void test_headers_refused(void **state)
+static void test_invalid_headers(void **state)
 {
     (void)state;
     static const struct {
@@ -162,7 +163,7 @@ static void test_headers_refused(void **state)
         size_t size;
         int64_t value;
         enum err error;
-        const char *words;
+        const char *message;
     } rows[] = {
         {AT_MAGIC, 1, 0, ERR_UNSUPPORTED, "magic 0"},
         {AT_MAGIC, 1, 1, ERR_UNSUPPORTED, "magic 1"},
@@ -185,28 +186,28 @@ static void test_headers_refused(void **state)
         struct err_text text = {""};
         put(&bytes, rows[i].at, rows[i].size, rows[i].value);
         assert_int_equal(batch_parse(bytes.data, bytes.size, &b, &text), rows[i].error);
-        assert_non_null(strstr(text.text, rows[i].words));
+        assert_non_null(strstr(text.text, rows[i].message));
         bytes_free(&bytes);
     }
 }
 
-/* Varints are zig-zag: 01 is -1, 02 is 1. */
-static void test_records_that_lie(void **state)
+/* Varints are zigzag-encoded: 01 is -1 and 02 is 1. */
+static void test_malformed_records(void **state)
 {
     (void)state;
     static const struct {
-        const char *what;
+        const char *name;
         const char *hex;
         int32_t count;
-        int walked;
-        bool sound;
+        int records_read;
+        bool valid;
     } rows[] = {
-        {"sound", "0c 00 00 00 01 01 00", 1, 1, true},
+        {"valid", "0c 00 00 00 01 01 00", 1, 1, true},
         {"none", "", 0, 0, true},
-        {"fewer than counted", "0c 00 00 00 01 01 00", 2, 1, false},
-        {"more than counted", "0c 00 00 00 01 01 00 0c 00 00 02 01 01 00", 1, 1, false},
+        {"fewer records than declared", "0c 00 00 00 01 01 00", 2, 1, false},
+        {"more records than declared", "0c 00 00 00 01 01 00 0c 00 00 02 01 01 00", 1, 1, false},
         {"bytes but no records", "00", 0, 0, false},
-        {"counted without end", "0c 00 00 00 01 01 00", INT32_MAX, 1, false},
+        {"record count of INT32_MAX", "0c 00 00 00 01 01 00", INT32_MAX, 1, false},
         {"negative length", "01 00 00 00 01 01 00", 1, 0, false},
         {"length past the end", "0e 00 00 00 01 01 00", 1, 0, false},
         {"length of 2^62", "feffffffffffffff7f 00 00 00 01 01 00", 1, 0, false},
@@ -215,33 +216,33 @@ static void test_records_that_lie(void **state)
         {"empty", "00", 1, 0, false},
         {"key past the end", "0c 00 00 00 10 01 00", 1, 0, false},
         {"value past the end", "0c 00 00 00 01 10 00", 1, 0, false},
-        {"value over the header count", "0c 00 00 00 01 02 00", 1, 0, false},
+        {"value overlaps the header count", "0c 00 00 00 01 02 00", 1, 0, false},
         {"negative header count", "0c 00 00 00 01 01 01", 1, 0, false},
-        {"headers that are not there", "0c 00 00 00 01 01 02", 1, 0, false},
+        {"declared header is missing", "0c 00 00 00 01 01 02", 1, 0, false},
         {"2^31 headers", "14 00 00 00 01 01 8080808010", 1, 0, false},
-        {"a header", "12 00 00 00 01 01 02 00 01", 1, 0, false},
-        {"a header, well sized", "10 00 00 00 01 01 02 00 01", 1, 1, true},
+        {"one header, wrong record length", "12 00 00 00 01 01 02 00 01", 1, 0, false},
+        {"one header, correct record length", "10 00 00 00 01 01 02 00 01", 1, 1, true},
         {"null header key", "10 00 00 00 01 01 02 01 01", 1, 0, false},
         {"header value past the end", "10 00 00 00 01 01 02 00 02", 1, 0, false},
         {"offset before the batch", "0c 00 00 01 01 01 00", 1, 0, false},
-        {"offset behind the batch", "0c 00 00 02 01 01 00", 1, 0, false},
-        {"varint without end", "18 00 ffffffffffffffffffffff", 1, 0, false},
+        {"offset after the batch", "0c 00 00 02 01 01 00", 1, 0, false},
+        {"unterminated varint", "18 00 ffffffffffffffffffffff", 1, 0, false},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct bytes bytes = batch_around(rows[i].hex, rows[i].count);
-        void *data = exact(bytes.data, bytes.size);
+        void *data = exact_copy(bytes.data, bytes.size);
         enum err error;
-        int walked = walk_all(data, bytes.size, LIMIT_BYTES, &error);
+        int records_read = read_all_records(data, bytes.size, LIMIT_BYTES, &error);
         assert_true(error == ERR_NONE || error == ERR_TRUNCATED || error == ERR_CORRUPT);
-        if (walked != rows[i].walked || (error == ERR_NONE) != rows[i].sound) {
-            fail_msg("%s: %d records, %s", rows[i].what, walked, err_name(error));
+        if (records_read != rows[i].records_read || (error == ERR_NONE) != rows[i].valid) {
+            fail_msg("%s: %d records, %s", rows[i].name, records_read, err_name(error));
         }
         mem_free(data);
         bytes_free(&bytes);
     }
 }
 
-static void test_what_producers_may_write(void **state)
+static void test_produce_header_validation(void **state)
 {
     (void)state;
     static const struct {
@@ -287,9 +288,9 @@ int main(void)
         cmocka_unit_test(test_every_prefix_is_truncated),
         cmocka_unit_test(test_every_shorter_body_is_corrupt),
         cmocka_unit_test(test_every_flipped_bit_is_caught),
-        cmocka_unit_test(test_headers_refused),
-        cmocka_unit_test(test_records_that_lie),
-        cmocka_unit_test(test_what_producers_may_write),
+        cmocka_unit_test(test_invalid_headers),
+        cmocka_unit_test(test_malformed_records),
+        cmocka_unit_test(test_produce_header_validation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* How connections begin and end: dialling, closing, accepting under stress. */
+/* Tests of connecting, closing, and accepting connections under load. */
 #include "tests/unit/net/fixture.h"
 
 #include <dlfcn.h>
@@ -9,9 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* ---- dialling ---- */
-
-/* In place of the C library's: names of two addresses, whatever the machine's hosts file says. */
+/* Overrides the C library's resolver to provide host names with two addresses. */
 int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints,
                 struct addrinfo **out)
 {
@@ -36,19 +34,19 @@ static void every_address_of_a_name_is_tried(void **state)
 {
     (void)state;
     struct fixture *f = fixture_new();
-    side_dial(&f->client, "second-listens", net_listener_port(f->listener));
+    side_connect(&f->client, "second-listens", net_listener_port(f->listener));
     UNTIL(f, f->client.connected && f->accepted);
     assert_int_equal(f->client.closed, 0);
     fixture_free(f);
 }
 
-static void one_refusal_outweighs_the_unreachable(void **state)
+static void refusal_takes_precedence_over_unreachable(void **state)
 {
     (void)state;
     static const char *const hosts[] = {"first-refuses", "first-unreachable"};
     for (int i = 0; i < 2; i++) {
         struct fixture *f = fixture_new();
-        side_dial(&f->client, hosts[i], net_listener_port(f->listener));
+        side_connect(&f->client, hosts[i], net_listener_port(f->listener));
         UNTIL(f, f->client.closed);
         assert_int_equal(f->client.reason, ERR_REFUSED);
         assert_non_null(strstr(f->client.why, "Connection refused"));
@@ -56,29 +54,30 @@ static void one_refusal_outweighs_the_unreachable(void **state)
     }
 }
 
-static void a_refused_dial_is_told_later_and_by_name(void **state)
+static void refusal_is_reported_asynchronously(void **state)
 {
     (void)state;
     struct fixture *f = fixture_new();
     uint16_t port = net_listener_port(f->listener);
     net_unlisten(f->listener);
-    side_dial(&f->client, "127.0.0.1", port);
+    side_connect(&f->client, "127.0.0.1", port);
     UNTIL(f, f->client.closed);
     assert_int_equal(f->client.connected, 0);
     assert_int_equal(f->client.reason, ERR_REFUSED);
-    char words[128];
-    snprintf(words, sizeof words, "connect to 127.0.0.1:%u: Connection refused", (unsigned)port);
-    assert_string_equal(f->client.why, words);
+    char message[128];
+    snprintf(message, sizeof message, "connect to 127.0.0.1:%u: Connection refused",
+             (unsigned)port);
+    assert_string_equal(f->client.why, message);
     fixture_free(f);
 }
 
-static void a_refused_dial_of_a_name_is_refused_too(void **state)
+static void refusal_is_reported_for_a_host_name(void **state)
 {
     (void)state;
     struct fixture *f = fixture_new();
     uint16_t port = net_listener_port(f->listener);
     net_unlisten(f->listener);
-    side_dial(&f->client, "localhost", port);
+    side_connect(&f->client, "localhost", port);
     UNTIL(f, f->client.closed);
     assert_int_equal(f->client.reason, ERR_REFUSED);
     fixture_free(f);
@@ -88,8 +87,8 @@ static void a_name_is_resolved(void **state)
 {
     (void)state;
     struct fixture *f = fixture_new();
-    side_dial(&f->client, "localhost", net_listener_port(f->listener));
-    side_send(&f->client, 5, 9); /* queued before the way is open */
+    side_connect(&f->client, "localhost", net_listener_port(f->listener));
+    side_send(&f->client, 5, 9); /* queued before the connection is established */
     UNTIL(f, f->client.connected && f->server.frames == 1);
     assert_pattern(f->server.kept[0]->data, 5, 0, 9);
     fixture_free(f);
@@ -99,51 +98,49 @@ static void an_unknown_name_is_unreachable(void **state)
 {
     (void)state;
     struct fixture *f = fixture_new();
-    side_dial(&f->client, "no such host", 9092);
+    side_connect(&f->client, "no such host", 9092);
     UNTIL(f, f->client.closed);
     assert_int_equal(f->client.reason, ERR_UNREACHABLE);
     assert_non_null(strstr(f->client.why, "connect to no such host:9092: "));
     fixture_free(f);
 }
 
-static struct side visitors[16]; /* accepted, and nobody looks at */
-static int visitor_count;
+static struct side idle_conns[16]; /* accepted connections that exchange no data */
+static int idle_count;
 
-static void *visit(struct fixture *f, struct net_conn *conn)
+static void *accept_idle(struct fixture *f, struct net_conn *conn)
 {
-    assert_true(visitor_count < 16);
-    struct side *side = &visitors[visitor_count++];
+    assert_true(idle_count < 16);
+    struct side *side = &idle_conns[idle_count++];
     *side = (struct side){.f = f, .conn = conn};
     return side;
 }
 
-static void a_dial_can_be_closed_at_any_stage(void **state)
+static void connect_can_be_cancelled_at_any_stage(void **state)
 {
     (void)state;
     static const char *const hosts[] = {"127.0.0.1", "localhost"};
     struct fixture *f = fixture_new();
-    visitor_count = 0;
-    f->on_accept = visit;
+    idle_count = 0;
+    f->on_accept = accept_idle;
     for (int stage = 0; stage < 8; stage++) {
         struct side *side = &f->client;
-        side_dial(side, hosts[stage % 2], net_listener_port(f->listener));
+        side_connect(side, hosts[stage % 2], net_listener_port(f->listener));
         fixture_spin(f, stage / 2);
         side_close(side, stage % 4 > 1);
         fixture_spin(f, 10);
         assert_int_equal(side->closed, 0);
         *side = (struct side){.f = f};
     }
-    for (int i = 0; i < visitor_count; i++) {
-        UNTIL(f, visitors[i].closed);
+    for (int i = 0; i < idle_count; i++) {
+        UNTIL(f, idle_conns[i].closed);
     }
-    assert_true(visitor_count > 0);
+    assert_true(idle_count > 0);
     fixture_free(f);
 }
 
-/* ---- closing ---- */
-
-/* The peer reads nothing before it has written everything: unless its bytes are taken, neither side
- * gets on; and a plain close on bytes nobody read would be a reset. */
+/* The peer reads only after it has written everything. The closing side must drain its input, or
+ * else the two would deadlock or the close would send a TCP reset. */
 static void a_flushing_close_loses_nothing_though_the_peer_still_sends(void **state)
 {
     (void)state;
@@ -215,7 +212,7 @@ static void draining_sends_what_is_queued(void **state)
     (void)state;
     struct fixture *f = fixture_new();
     int idle = fixture_raw(f);
-    f->server.conn = NULL; /* keep the second as `server` */
+    f->server.conn = NULL; /* the second connection becomes `server` */
     int fd = fixture_raw(f);
     side_send(&f->server, 1000, 4);
     net_drain(f->net, 5000);
@@ -236,16 +233,14 @@ static void draining_sends_what_is_queued(void **state)
     fixture_free(f);
 }
 
-/* ---- accepting ---- */
-
 enum { MANY = 1000 };
 
-struct crowd {
+struct echo_pool {
     struct side *sides;
     int count;
 };
 
-static struct crowd crowd;
+static struct echo_pool echo_pool;
 
 static void echo(struct side *side, struct buf *frame)
 {
@@ -255,9 +250,9 @@ static void echo(struct side *side, struct buf *frame)
     net_send(side->conn, pieces, 2);
 }
 
-static void *join_crowd(struct fixture *f, struct net_conn *conn)
+static void *accept_echo(struct fixture *f, struct net_conn *conn)
 {
-    struct side *side = &crowd.sides[crowd.count++];
+    struct side *side = &echo_pool.sides[echo_pool.count++];
     *side = (struct side){.f = f, .conn = conn, .on_frame = echo};
     return side;
 }
@@ -276,11 +271,11 @@ static void a_thousand_connections_echo(void **state)
     (void)state;
     struct fixture *f = fixture_new();
     struct side *clients = mem_array(MANY, sizeof *clients);
-    crowd = (struct crowd){.sides = mem_array(MANY, sizeof *clients)};
-    f->on_accept = join_crowd;
+    echo_pool = (struct echo_pool){.sides = mem_array(MANY, sizeof *clients)};
+    f->on_accept = accept_echo;
     for (int i = 0; i < MANY; i++) {
         clients[i].f = f;
-        side_dial(&clients[i], "127.0.0.1", net_listener_port(f->listener));
+        side_connect(&clients[i], "127.0.0.1", net_listener_port(f->listener));
         side_send(&clients[i], 100, (uint8_t)i);
     }
     UNTIL(f, echoed(clients) == MANY);
@@ -292,7 +287,7 @@ static void a_thousand_connections_echo(void **state)
     }
     fixture_free(f);
     mem_free(clients);
-    mem_free(crowd.sides);
+    mem_free(echo_pool.sides);
 }
 
 static int rounds_seen;
@@ -303,7 +298,7 @@ static void count_round(uv_check_t *check)
     rounds_seen++;
 }
 
-static void without_descriptors_accepting_rests_and_recovers(void **state)
+static void accept_pauses_at_fd_limit_and_recovers(void **state)
 {
     (void)state;
     struct fixture *f = fixture_new();
@@ -331,7 +326,7 @@ static void without_descriptors_accepting_rests_and_recovers(void **state)
     fixture_free(f);
 }
 
-static void *refuse(struct fixture *f, struct net_conn *conn)
+static void *close_on_accept(struct fixture *f, struct net_conn *conn)
 {
     (void)f;
     net_close(conn, false);
@@ -342,8 +337,8 @@ static void accepted_may_close(void **state)
 {
     (void)state;
     struct fixture *f = fixture_new();
-    f->on_accept = refuse;
-    side_dial(&f->client, "127.0.0.1", net_listener_port(f->listener));
+    f->on_accept = close_on_accept;
+    side_connect(&f->client, "127.0.0.1", net_listener_port(f->listener));
     UNTIL(f, f->client.closed);
     assert_int_equal(f->accepted, 1);
     fixture_free(f);
@@ -363,14 +358,14 @@ static void accepted_may_unlisten(void **state)
     struct fixture *f = fixture_new();
     uint16_t port = net_listener_port(f->listener);
     f->on_accept = unlisten_and_keep;
-    side_dial(&f->client, "127.0.0.1", port);
+    side_connect(&f->client, "127.0.0.1", port);
     UNTIL(f, f->client.connected && f->accepted == 1);
     side_send(&f->client, 3, 1);
     UNTIL(f, f->server.frames == 1);
     fixture_free(f);
 }
 
-static void a_port_in_use_is_told_by_name(void **state)
+static void listen_errors_name_the_address(void **state)
 {
     (void)state;
     struct fixture *f = fixture_new();
@@ -380,9 +375,10 @@ static void a_port_in_use_is_told_by_name(void **state)
     struct err_text text;
     uint16_t port = net_listener_port(f->listener);
     assert_int_equal(net_listen(f->net, "127.0.0.1", port, &service, &second, &text), ERR_IN_USE);
-    char words[128];
-    snprintf(words, sizeof words, "listen on 127.0.0.1:%u: Address already in use", (unsigned)port);
-    assert_string_equal(text.text, words);
+    char message[128];
+    snprintf(message, sizeof message, "listen on 127.0.0.1:%u: Address already in use",
+             (unsigned)port);
+    assert_string_equal(text.text, message);
     assert_int_equal(net_listen(f->net, "192.0.2.1", 0, &service, &second, &text), ERR_UNREACHABLE);
     assert_int_equal(net_listen(f->net, "no such host", 0, &service, &second, &text),
                      ERR_UNREACHABLE);
@@ -390,46 +386,46 @@ static void a_port_in_use_is_told_by_name(void **state)
     fixture_free(f);
 }
 
-static void every_interface_takes_ipv4_peers_by_their_ipv4_name(void **state)
+static void ipv4_peers_are_reported_as_ipv4(void **state)
 {
     (void)state;
     struct fixture *f = fixture_new();
     static const char *const hosts[] = {"", "0.0.0.0", "localhost"};
-    visitor_count = 0;
-    f->on_accept = visit;
+    idle_count = 0;
+    f->on_accept = accept_idle;
     for (int i = 0; i < 3; i++) {
         net_unlisten(f->listener);
         struct net_service service = {
             .events = &side_events, .max_frame_bytes = 100, .accepted = fixture_accepted, .ctx = f};
         struct err_text text;
         assert_int_equal(net_listen(f->net, hosts[i], 0, &service, &f->listener, &text), ERR_NONE);
-        int fd = fixture_raw(f); /* the fixture compares the peer's host */
+        int fd = fixture_raw(f); /* the fixture asserts that the peer is 127.0.0.1 */
         close(fd);
     }
-    assert_int_equal(visitor_count, 3);
+    assert_int_equal(idle_count, 3);
     fixture_free(f);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_refused_dial_is_told_later_and_by_name),
-        cmocka_unit_test(a_refused_dial_of_a_name_is_refused_too),
+        cmocka_unit_test(refusal_is_reported_asynchronously),
+        cmocka_unit_test(refusal_is_reported_for_a_host_name),
         cmocka_unit_test(a_name_is_resolved),
         cmocka_unit_test(every_address_of_a_name_is_tried),
-        cmocka_unit_test(one_refusal_outweighs_the_unreachable),
+        cmocka_unit_test(refusal_takes_precedence_over_unreachable),
         cmocka_unit_test(an_unknown_name_is_unreachable),
-        cmocka_unit_test(a_dial_can_be_closed_at_any_stage),
+        cmocka_unit_test(connect_can_be_cancelled_at_any_stage),
         cmocka_unit_test(a_flushing_close_loses_nothing_though_the_peer_still_sends),
         cmocka_unit_test(a_plain_close_drops_the_queue),
         cmocka_unit_test(no_event_follows_a_close_from_inside_an_event),
         cmocka_unit_test(draining_sends_what_is_queued),
         cmocka_unit_test(a_thousand_connections_echo),
-        cmocka_unit_test(without_descriptors_accepting_rests_and_recovers),
+        cmocka_unit_test(accept_pauses_at_fd_limit_and_recovers),
         cmocka_unit_test(accepted_may_close),
         cmocka_unit_test(accepted_may_unlisten),
-        cmocka_unit_test(a_port_in_use_is_told_by_name),
-        cmocka_unit_test(every_interface_takes_ipv4_peers_by_their_ipv4_name),
+        cmocka_unit_test(listen_errors_name_the_address),
+        cmocka_unit_test(ipv4_peers_are_reported_as_ipv4),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

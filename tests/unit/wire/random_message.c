@@ -1,4 +1,4 @@
-#include "tests/unit/wire/walk.h"
+#include "tests/unit/wire/random_message.h"
 
 #include <string.h>
 
@@ -24,14 +24,14 @@ static uint64_t draw_number(struct filler *f)
     return which < sizeof edges / sizeof edges[0] ? edges[which] : rng_next(f->rng);
 }
 
-/* -1, or the size of a new string of bytes at *data. */
+/* Generates random bytes at *data and returns their size, or -1 for null. */
 static int32_t draw_bytes(struct filler *f, bool may_be_null, const void **data)
 {
     *data = NULL;
     if (may_be_null && rng_below(f->rng, 4) == 0) {
         return -1;
     }
-    /* A hundred and more needs a second byte of compact length. */
+    /* Some sizes are large enough to need a two-byte compact length. */
     size_t size = (size_t)rng_below(f->rng, rng_below(f->rng, 8) == 0 ? 200 : 12);
     uint8_t *bytes = arena_alloc(f->arena, size + 1);
     for (size_t i = 0; i < size; i++) {
@@ -110,7 +110,7 @@ static void fill_struct(struct filler *f, const struct wire_struct *type, void *
     wire_struct_defaults(type, at);
     for (int i = 0; i < type->count; i++) {
         const struct wire_field *field = &type->fields[i];
-        /* Left at its default now and then: a tagged field is then not sent. */
+        /* Some fields keep their default, which omits them from the encoding if they are tagged. */
         if (in_range(f->version, field->min, field->max) && rng_below(f->rng, 8) != 0) {
             fill_field(f, field, (uint8_t *)at + field->offset);
         } else if (field->flags & WIRE_POINTER && field->tag < 0 &&
@@ -120,14 +120,12 @@ static void fill_struct(struct filler *f, const struct wire_struct *type, void *
     }
 }
 
-void walk_fill(const struct wire_message *m, int16_t version, void *msg, struct rng *rng,
-               struct arena *arena)
+void message_fill_random(const struct wire_message *m, int16_t version, void *msg, struct rng *rng,
+                         struct arena *arena)
 {
     struct filler f = {version, rng, arena};
     fill_struct(&f, &m->body, msg);
 }
-
-/* ---- comparing ---- */
 
 static const char *struct_difference(const struct wire_struct *type, const void *a, const void *b);
 
@@ -201,12 +199,10 @@ static const char *struct_difference(const struct wire_struct *type, const void 
     return found;
 }
 
-const char *walk_difference(const struct wire_message *m, const void *a, const void *b)
+const char *message_first_difference(const struct wire_message *m, const void *a, const void *b)
 {
     return struct_difference(&m->body, a, b);
 }
-
-/* ---- sizes ---- */
 
 static size_t worst_of(const struct wire_struct *type, const char **where)
 {
@@ -216,8 +212,8 @@ static size_t worst_of(const struct wire_struct *type, const char **where)
         size_t ratio = 0;
         const char *inner = f->name;
         if (f->flags & WIRE_ARRAY) {
-            ASSERT(f->least_bytes > 0);
-            ratio = (wire_element_size(f) + f->least_bytes - 1) / f->least_bytes;
+            ASSERT(f->min_element_bytes > 0);
+            ratio = (wire_element_size(f) + f->min_element_bytes - 1) / f->min_element_bytes;
         }
         if (ratio > worst) {
             worst = ratio;
@@ -234,7 +230,7 @@ static size_t worst_of(const struct wire_struct *type, const char **where)
     return worst;
 }
 
-size_t walk_worst_ratio(const struct wire_message *m, const char **where)
+size_t message_max_expansion(const struct wire_message *m, const char **where)
 {
     return worst_of(&m->body, where);
 }

@@ -1,5 +1,5 @@
-/* The codec's rules one by one: headers, versions, nulls, tags, limits, the tables of APIs and
- * errors. */
+/* Tests of individual protocol rules: headers, versions, nulls, tagged fields, size limits, and the
+ * API and error tables. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -25,8 +25,6 @@ static enum err decode_hex(const struct wire_message *m, int16_t version, const 
     bytes_free(&bytes);
     return error;
 }
-
-/* ---- headers ---- */
 
 static void check_request_header(int16_t key, int16_t version, const char *client, const char *hex)
 {
@@ -63,7 +61,7 @@ static enum err get_request_header(const char *hex, struct wire_request_header *
     return error;
 }
 
-static void test_request_headers_refused(void **state)
+static void test_invalid_request_headers(void **state)
 {
     (void)state;
     struct wire_request_header h;
@@ -77,7 +75,7 @@ static void test_request_headers_refused(void **state)
     assert_int_equal(get_request_header("0003 0009 000000", &h), ERR_TRUNCATED);
     assert_int_equal(get_request_header("0003 0001 00000007 0004 616263", &h), ERR_TRUNCATED);
     assert_int_equal(get_request_header("0003 0001 00000007 fffe", &h), ERR_CORRUPT);
-    /* Twenty million tags in a few bytes (CVE-2026-111115). */
+    /* A short header that declares twenty million tagged fields (CVE-2026-111115). */
     assert_int_equal(get_request_header("0003 0009 00000007 ffff 80dac409 0000 0100", &h),
                      ERR_CORRUPT);
     assert_int_equal(get_request_header("0003 0009 00000007 ffff 02 0500 0500", &h), ERR_CORRUPT);
@@ -109,9 +107,7 @@ static void test_response_headers(void **state)
     }
 }
 
-/* ---- what a version cannot carry ---- */
-
-static void test_encode_refuses(void **state)
+static void test_unencodable_messages(void **state)
 {
     (void)state;
     struct wire_out out = {0};
@@ -150,7 +146,7 @@ static void test_encode_refuses(void **state)
     wire_out_free(&out);
 }
 
-/* A range that is not in memory: its length is written, its place noted. */
+/* For records that are sent from a file, the encoder writes the length and records the position. */
 static void test_splices(void **state)
 {
     (void)state;
@@ -173,7 +169,7 @@ static void test_splices(void **state)
     size_t at = out.splices[0].at;
     hex_assert(out.bytes.data + at - 2, out.bytes.size - at + 2, "e907 00 00 00");
     size_t size = out.bytes.size;
-    /* Refused for another reason, behind the splice: nothing of it stays. */
+    /* If encoding fails after a splice, the splice is rolled back too. */
     response.node_endpoints.items = &(struct fetch_response_node_endpoint){.host = WIRE_STR_NULL};
     response.node_endpoints.count = 1;
     assert_int_equal(wire_encode(&wire_fetch_response, 16, &response, &out), ERR_UNSUPPORTED);
@@ -182,8 +178,6 @@ static void test_splices(void **state)
     assert_int_equal(out.bytes.size, size);
     wire_out_free(&out);
 }
-
-/* ---- what decoding refuses ---- */
 
 static void test_tags(void **state)
 {
@@ -199,7 +193,7 @@ static void test_tags(void **state)
     assert_int_equal(decode_hex(m, 0, TOPIC "01 05 02 aa", &topic), ERR_CORRUPT);
     assert_int_equal(decode_hex(m, 0, TOPIC "ffffffffffffffffff01", &topic), ERR_CORRUPT);
     assert_int_equal(decode_hex(m, 0, TOPIC "ffffffffffffffffff02", &topic), ERR_CORRUPT);
-    /* A known tag has to fill its size exactly. */
+    /* The value of a known tag must have exactly the declared size. */
     struct partition_change_record change;
     m = &wire_partition_change_record;
 #define CHANGE "00000001 00112233445566778899aabbccddeeff "
@@ -208,7 +202,7 @@ static void test_tags(void **state)
     assert_int_equal(change.isr.count, -1);
     assert_int_equal(decode_hex(m, 0, CHANGE "01 01 05 0000000200", &change), ERR_CORRUPT);
     assert_int_equal(decode_hex(m, 0, CHANGE "01 01 03 000000", &change), ERR_TRUNCATED);
-    /* Tag 7 begins at version 2: before, it is one we do not know. */
+    /* Tag 7 was added in version 2. Earlier versions skip it as unknown. */
     assert_int_equal(decode_hex(m, 0, CHANGE "01 07 05 02 00000003", &change), ERR_NONE);
     assert_int_equal(change.last_known_elr.count, -1);
     assert_int_equal(decode_hex(m, 2, CHANGE "01 07 05 02 00000003", &change), ERR_NONE);
@@ -222,20 +216,20 @@ static void test_lengths(void **state)
     const struct wire_message *m = &wire_metadata_request;
     assert_int_equal(decode_hex(m, 1, "ffffffff", &metadata), ERR_NONE);
     assert_int_equal(metadata.topics.count, -1);
-    assert_int_equal(decode_hex(m, 0, "ffffffff", &metadata), ERR_CORRUPT); /* no null yet */
+    assert_int_equal(decode_hex(m, 0, "ffffffff", &metadata), ERR_CORRUPT); /* v0 forbids null */
     assert_int_equal(decode_hex(m, 1, "fffffffe", &metadata), ERR_CORRUPT);
-    /* Three topics in five bytes: each takes two at least. */
+    /* Three topics cannot fit in five bytes, because each takes at least two. */
     assert_int_equal(decode_hex(m, 1, "00000003 0000 0000 00", &metadata), ERR_TRUNCATED);
     assert_int_equal(metadata.topics.count, 0);
     assert_int_equal(decode_hex(m, 1, "7fffffff 0000 0000", &metadata), ERR_TRUNCATED);
     assert_int_equal(decode_hex(m, 9, "8080808010 0000", &metadata), ERR_TRUNCATED);
     assert_int_equal(decode_hex(m, 9, "ffffffffffffffffff01 00", &metadata), ERR_TRUNCATED);
-    assert_int_equal(decode_hex(m, 1, "00000001 ffff", &metadata), ERR_CORRUPT); /* name null */
-    assert_int_equal(metadata.topics.count, 0); /* what was not read is not there */
+    assert_int_equal(decode_hex(m, 1, "00000001 ffff", &metadata), ERR_CORRUPT); /* null name */
+    assert_int_equal(metadata.topics.count, 0); /* a partly decoded array is left empty */
     assert_int_equal(decode_hex(m, 1, "00000001 8000", &metadata), ERR_CORRUPT);
 }
 
-/* Which configurations: all of them when the array is null; no element of it is. */
+/* The configuration_keys array may be null, which means all keys, but its elements may not. */
 static void test_nullable_arrays_have_no_null_elements(void **state)
 {
     (void)state;
@@ -264,7 +258,7 @@ static void test_nullable_arrays_have_no_null_elements(void **state)
 static void test_compact_strings_have_a_limit(void **state)
 {
     (void)state;
-    struct bytes bytes = hex_bytes("818002"); /* 32768 + 1 */
+    struct bytes bytes = hex_bytes("818002"); /* the compact length of a 32768-byte string */
     uint8_t *rest = bytes_extend(&bytes, 33000);
     memset(rest, 0, 33000);
     memset(rest, 'a', 32767);
@@ -280,15 +274,15 @@ static void test_compact_strings_have_a_limit(void **state)
     bytes_free(&bytes);
 }
 
-/* Groups as many as the bytes can hold, and the first of them claims the same bytes for its topics:
- * each count is possible, both together would be 35 bytes of memory for each that was sent. */
+/* The group count and the first group's topic count each fit the input size. Together they would
+ * allocate 35 bytes per input byte, which exceeds the limit. */
 static void test_nested_claims_are_bounded(void **state)
 {
     (void)state;
     enum { SIZE = 1 << 20, CLAIM = (SIZE - 16) / 3 };
     struct wire_out out = {0};
     wire_put_uvarint(&out, CLAIM + 1);
-    wire_put_uvarint(&out, 1); /* a group without a name */
+    wire_put_uvarint(&out, 1); /* an empty group ID */
     wire_put_uvarint(&out, CLAIM + 1);
     uint8_t *rest = bytes_extend(&out.bytes, SIZE - out.bytes.size);
     memset(rest, 0, SIZE - 16);
@@ -297,13 +291,13 @@ static void test_nested_claims_are_bounded(void **state)
     struct wire_in in = wire_in_of(out.bytes.data, SIZE);
     assert_int_equal(wire_decode(&wire_offset_fetch_request, 8, &in, &request, &arena),
                      ERR_TOO_LARGE);
-    size_t most = (size_t)SIZE * WIRE_DECODE_BYTES_PER_BYTE + WIRE_DECODE_BYTES_EXTRA;
-    assert_true(arena.used_bytes > (size_t)SIZE * 8 && arena.used_bytes <= most);
+    size_t max_bytes = (size_t)SIZE * WIRE_DECODE_BYTES_PER_BYTE + WIRE_DECODE_BYTES_EXTRA;
+    assert_true(arena.used_bytes > (size_t)SIZE * 8 && arena.used_bytes <= max_bytes);
     arena_free(&arena);
     wire_out_free(&out);
 }
 
-/* A count that the bytes left cannot hold allocates nothing. */
+/* An array count that exceeds the remaining input is rejected before any allocation. */
 static void test_false_counts_allocate_nothing(void **state)
 {
     (void)state;
@@ -342,8 +336,6 @@ static void test_varints(void **state)
     assert_true(wire_get_uvarint(&in) == 0);
     assert_int_equal(in.error, ERR_CORRUPT);
 }
-
-/* ---- tables ---- */
 
 static void test_apis(void **state)
 {
@@ -390,9 +382,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_request_headers),
-        cmocka_unit_test(test_request_headers_refused),
+        cmocka_unit_test(test_invalid_request_headers),
         cmocka_unit_test(test_response_headers),
-        cmocka_unit_test(test_encode_refuses),
+        cmocka_unit_test(test_unencodable_messages),
         cmocka_unit_test(test_splices),
         cmocka_unit_test(test_tags),
         cmocka_unit_test(test_lengths),

@@ -82,7 +82,7 @@ static void defaults(void **state)
     assert_string_equal(settings_origin(f->s, "words"), "default");
 }
 
-static void setting(void **state)
+static void valid_values_are_parsed(void **state)
 {
     struct fixture *f = *state;
     struct err_text text = {""};
@@ -113,7 +113,7 @@ static const struct {
     const char *name;
     const char *value;
     const char *text;
-} WRONG[] = {
+} INVALID[] = {
     {"size.bytes", "abc", "--set: size.bytes: 'abc' is not a number (expected 1..100 bytes)"},
     {"size.bytes", "", "--set: size.bytes: '' is not a number (expected 1..100 bytes)"},
     {"size.bytes", "1k", "--set: size.bytes: '1k' is not a number (expected 1..100 bytes)"},
@@ -134,18 +134,18 @@ static const struct {
     {"size.byte", "1", "--set: unknown setting 'size.byte': did you mean 'size.bytes'?"},
     {"wodrs", "1", "--set: unknown setting 'wodrs': did you mean 'words'?"},
     {"something.else", "1",
-     "--set: unknown setting 'something.else': no setting has a name like it"},
+     "--set: unknown setting 'something.else': no setting has a similar name"},
 };
 
-static void what_is_wrong_is_said(void **state)
+static void invalid_values_are_explained(void **state)
 {
     struct fixture *f = *state;
-    for (size_t i = 0; i < sizeof WRONG / sizeof WRONG[0]; i++) {
+    for (size_t i = 0; i < sizeof INVALID / sizeof INVALID[0]; i++) {
         struct err_text text = {""};
-        assert_int_not_equal(set(f, WRONG[i].name, WRONG[i].value, &text), ERR_NONE);
-        assert_string_equal(text.text, WRONG[i].text);
+        assert_int_not_equal(set(f, INVALID[i].name, INVALID[i].value, &text), ERR_NONE);
+        assert_string_equal(text.text, INVALID[i].text);
     }
-    assert_int_equal(settings_int(f->s, "size.bytes"), 10); /* a refused value changes nothing */
+    assert_int_equal(settings_int(f->s, "size.bytes"), 10); /* rejected values have no effect */
 }
 
 static enum err load(struct fixture *f, const char *data, struct err_text *text)
@@ -161,7 +161,7 @@ static void files(void **state)
     assert_int_equal(settings_int(f->s, "size.bytes"), 7);
     assert_int_equal(settings_list(f->s, "words").count, 2);
     assert_string_equal(settings_origin(f->s, "size.bytes"), "conf/b.ini:2");
-    /* a second file may say otherwise, one file may not say it twice */
+    /* A later file may override a key, but one file may not repeat it. */
     assert_int_equal(load(f, "size.bytes=8\n", &text), ERR_NONE);
     assert_int_equal(settings_int(f->s, "size.bytes"), 8);
     assert_int_equal(load(f, "size.bytes=8\non=true\nsize.bytes=9\n", &text), ERR_DUPLICATE);
@@ -175,7 +175,7 @@ static void files(void **state)
                                    "'size.bytes'?");
 }
 
-static void layers_win_while_they_last(void **state)
+static void dynamic_overrides_take_precedence(void **state)
 {
     struct fixture *f = *state;
     struct err_text text = {""};
@@ -184,7 +184,7 @@ static void layers_win_while_they_last(void **state)
     assert_int_equal(settings_override(f->s, "size.bytes", SETTING_LAYER_BROKER, "20", &text), 0);
     assert_int_equal(settings_override(f->s, "size.bytes", SETTING_LAYER_CLUSTER, "30", &text), 0);
     assert_int_equal(settings_int(f->s, "size.bytes"), 20);
-    assert_int_equal(set(f, "size.bytes", "8", &text), ERR_NONE); /* underneath */
+    assert_int_equal(set(f, "size.bytes", "8", &text), ERR_NONE); /* hidden by the overrides */
     assert_int_equal(settings_int(f->s, "size.bytes"), 20);
     assert_true(settings_info_of(f->s, "size.bytes", &info));
     assert_string_equal(info.text, "8");
@@ -199,7 +199,7 @@ static void layers_win_while_they_last(void **state)
     assert_int_equal(settings_int(f->s, "size.bytes"), 30);
     assert_int_equal(settings_override(f->s, "size.bytes", SETTING_LAYER_CLUSTER, NULL, &text), 0);
     assert_int_equal(settings_int(f->s, "size.bytes"), 8);
-    /* what has no value of its own gets one, a list another */
+    /* Overrides also apply to settings without a default, and to lists. */
     assert_int_equal(settings_override(f->s, "age.ms", SETTING_LAYER_CLUSTER, "5", &text), 0);
     assert_true(settings_has_value(f->s, "age.ms"));
     assert_true(settings_long(f->s, "age.ms") == 5);
@@ -214,10 +214,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(defaults, setup, teardown),
-        cmocka_unit_test_setup_teardown(setting, setup, teardown),
-        cmocka_unit_test_setup_teardown(what_is_wrong_is_said, setup, teardown),
+        cmocka_unit_test_setup_teardown(valid_values_are_parsed, setup, teardown),
+        cmocka_unit_test_setup_teardown(invalid_values_are_explained, setup, teardown),
         cmocka_unit_test_setup_teardown(files, setup, teardown),
-        cmocka_unit_test_setup_teardown(layers_win_while_they_last, setup, teardown),
+        cmocka_unit_test_setup_teardown(dynamic_overrides_take_precedence, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,11 @@
-#include "tests/unit/client/fake.h"
+#include "tests/unit/client/fake_broker.h"
 
 #include <stdlib.h>
 #include <stdio.h>
 #include <string.h>
 
-int told_total;
-bool told_forbidden;
+int completion_count;
+bool callbacks_forbidden;
 
 struct fake_request fake_read(struct buf *frame)
 {
@@ -30,8 +30,8 @@ void fake_decode(const struct fake_request *r, void *body, struct arena *arena)
     assert_int_equal(wire_in_left(&in), 0);
 }
 
-struct buf *fake_answer_at(int16_t api_key, int16_t version, int32_t correlation_id,
-                           const void *response)
+struct buf *fake_response_at(int16_t api_key, int16_t version, int32_t correlation_id,
+                             const void *response)
 {
     struct wire_out out = {0};
     wire_put_response_header(&out, api_key, version, correlation_id);
@@ -42,10 +42,10 @@ struct buf *fake_answer_at(int16_t api_key, int16_t version, int32_t correlation
     return b;
 }
 
-struct buf *fake_answer(const struct fake_request *r, const void *response)
+struct buf *fake_response(const struct fake_request *r, const void *response)
 {
-    return fake_answer_at(r->header.api_key, r->header.api_version, r->header.correlation_id,
-                          response);
+    return fake_response_at(r->header.api_key, r->header.api_version, r->header.correlation_id,
+                            response);
 }
 
 void fake_versions_init(struct fake_versions *v)
@@ -90,22 +90,22 @@ void fake_versions_remove(struct fake_versions *v, int16_t api_key)
     *find_key(v, api_key) = v->keys[--v->response.api_keys.count];
 }
 
-void told_done(void *ctx, const struct client_answer *answer)
+void record_completion(void *ctx, const struct client_answer *result)
 {
-    struct told *t = ctx;
-    assert_false(told_forbidden);
-    assert_true((answer->error == ERR_NONE) == (answer->why[0] == '\0'));
-    assert_true(answer->error == ERR_NONE || answer->response == NULL);
+    struct completion *t = ctx;
+    assert_false(callbacks_forbidden);
+    assert_true((result->error == ERR_NONE) == (result->why[0] == '\0'));
+    assert_true(result->error == ERR_NONE || result->response == NULL);
     t->count++;
-    t->order = ++told_total;
-    t->error = answer->error;
-    t->kafka_error = answer->kafka_error;
-    t->not_sent = answer->not_sent;
-    t->version = answer->version;
-    t->responded = answer->response != NULL;
-    snprintf(t->why, sizeof t->why, "%s", answer->why);
-    if (t->describes && answer->response != NULL) {
-        const struct describe_cluster_response *r = answer->response;
+    t->order = ++completion_count;
+    t->error = result->error;
+    t->kafka_error = result->kafka_error;
+    t->not_sent = result->not_sent;
+    t->version = result->version;
+    t->responded = result->response != NULL;
+    snprintf(t->why, sizeof t->why, "%s", result->why);
+    if (t->describes && result->response != NULL) {
+        const struct describe_cluster_response *r = result->response;
         snprintf(t->cluster, sizeof t->cluster, "%.*s", r->cluster_id.size, r->cluster_id.data);
     }
     if (t->then != NULL) {
@@ -113,12 +113,12 @@ void told_done(void *ctx, const struct client_answer *answer)
     }
 }
 
-void assert_told(const struct told *t, enum err error, const char *why_part)
+void assert_completed(const struct completion *t, enum err error, const char *why_part)
 {
     assert_int_equal(t->count, 1);
     if (t->error != error || strstr(t->why, why_part) == NULL) {
-        fail_msg("told %s '%s', expected %s '%s'", err_name(t->error), t->why, err_name(error),
-                 why_part);
+        fail_msg("request completed with %s '%s', expected %s '%s'", err_name(t->error), t->why,
+                 err_name(error), why_part);
     }
 }
 
@@ -129,7 +129,7 @@ struct describe_cluster_request *any_describe_cluster(void)
     return &request;
 }
 
-struct describe_cluster_response described(const char *cluster)
+struct describe_cluster_response describe_response(const char *cluster)
 {
     struct describe_cluster_response r;
     wire_defaults(&wire_describe_cluster_response, &r);

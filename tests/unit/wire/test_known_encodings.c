@@ -1,5 +1,5 @@
-/* Messages beside their bytes, written by hand from the rules of the protocol (KIP-482 and the
- * field lists of each API): the codec is held against something that is not the codec. */
+/* Tests of the codec against encodings written by hand from the protocol specification (KIP-482 and
+ * the field list of each API). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -8,7 +8,7 @@
 
 #include "common/wire/messages.h"
 #include "tests/unit/wire/hex.h"
-#include "tests/unit/wire/walk.h"
+#include "tests/unit/wire/random_message.h"
 
 #define ID    "00112233445566778899aabbccddeeff"
 #define NO_ID "00000000000000000000000000000000"
@@ -20,7 +20,7 @@
 static const struct uuid some_id = {{0x00, 0x11, 0x22, 0x33, 0x44, 0x55, 0x66, 0x77, 0x88, 0x99,
                                      0xaa, 0xbb, 0xcc, 0xdd, 0xee, 0xff}};
 
-/* Both ways: `msg` is those bytes, and those bytes are `msg`. */
+/* Asserts that `msg` encodes to `hex`, and that `hex` decodes to `msg`. */
 static void check(const struct wire_message *m, int16_t version, const void *msg, const char *hex)
 {
     struct wire_out out = {0};
@@ -32,9 +32,9 @@ static void check(const struct wire_message *m, int16_t version, const void *msg
     void *back = arena_alloc(&arena, wire_message_size(m));
     assert_int_equal(wire_decode(m, version, &in, back, &arena), ERR_NONE);
     assert_int_equal(wire_in_left(&in), 0);
-    const char *differs = walk_difference(m, msg, back);
+    const char *differs = message_first_difference(m, msg, back);
     if (differs != NULL) {
-        fail_msg("%s %d: %s", wire_message_name(m), version, differs);
+        fail_msg("%s v%d: field %s differs", wire_message_name(m), version, differs);
     }
     arena_free(&arena);
     bytes_free(&bytes);

@@ -1,0 +1,76 @@
+/* A fixture with a cluster client, a fake transport and a manual clock. The test acts as the
+ * brokers.
+ *
+ * Only fixture_run_until advances the clock, and it ticks only at the deadlines that the client
+ * reports. A missing deadline therefore fails the test. */
+#ifndef TESTS_UNIT_CLIENT_CLUSTER_FIXTURE_H
+#define TESTS_UNIT_CLIENT_CLUSTER_FIXTURE_H
+
+#include "common/client/cluster.h"
+#include "tests/unit/client/fake_broker.h"
+
+enum { MAX_CONNS = 64, FRAMES_WAITING = 32 };
+
+/* A connection opened through the fake transport. */
+struct fake_conn {
+    struct cluster_fixture *fixture;
+    struct cluster_link *link;
+    char name[128]; /* "host:port" */
+    int64_t opened_ms;
+    bool connected;
+    bool open; /* neither side closed it */
+    struct buf *sent[FRAMES_WAITING];
+    int sent_count;
+};
+
+struct cluster_fixture {
+    struct cluster *cluster;
+    int64_t now_ms;
+    struct fake_conn conns[MAX_CONNS]; /* in the order in which they were opened */
+    int conn_count;
+    struct fake_versions versions; /* the ApiVersions response of every broker */
+    /* The Metadata response of every broker. */
+    struct metadata_response_broker brokers[4];
+    struct metadata_response metadata;
+};
+
+struct cluster_fixture *fixture_new(const char *bootstrap);
+/* Creates a fixture whose connections use SASL sessions from the given factory. */
+struct cluster_fixture *fixture_new_sasl(const char *bootstrap,
+                                         struct client_sasl *(*create_sasl)(void *ctx),
+                                         void *sasl_ctx);
+void fixture_free(struct cluster_fixture *fx);
+void fixture_run_until(struct cluster_fixture *fx, int64_t to_ms);
+/* Runs the ticks that are due, without advancing the clock. */
+void fixture_settle(struct cluster_fixture *fx);
+/* Fills the Metadata response with brokers 1 to `count`, at b1:9092, b2:9092 and so on. */
+void fixture_set_brokers(struct cluster_fixture *fx, int count);
+
+/* Returns the open connection to an address. Fails the test if there is none. */
+struct fake_conn *fixture_conn(struct cluster_fixture *fx, const char *name);
+bool fixture_is_open(struct cluster_fixture *fx, const char *name);
+/* Completes the connection attempt and responds to ApiVersions. */
+void fixture_accept(struct cluster_fixture *fx, const char *name);
+/* Reports to the client that the connection was lost or could not be opened. */
+void fixture_disconnect(struct cluster_fixture *fx, const char *name, enum err reason,
+                        const char *why);
+/* Removes the oldest request sent to an address, and asserts that it has this API key. */
+struct fake_request fixture_take_request(struct cluster_fixture *fx, const char *name,
+                                         int16_t api_key);
+bool fixture_is_idle(struct cluster_fixture *fx,
+                     const char *name); /* true if no request is pending */
+void fixture_deliver(struct cluster_fixture *fx, const char *name, struct buf *frame);
+/* Responds to the oldest request sent to an address. */
+void fixture_respond(struct cluster_fixture *fx, const char *name, int16_t api_key,
+                     const void *response);
+void fixture_respond_metadata(struct cluster_fixture *fx, const char *name);
+void fixture_respond_describe(struct cluster_fixture *fx, const char *name, const char *cluster);
+
+/* Sends DescribeCluster. */
+void fixture_send(struct cluster_fixture *fx, struct cluster_target target, struct completion *t,
+                  int64_t timeout_ms);
+
+int fixture_setup(void **state); /* uses the bootstrap servers "a:1,b:2" */
+int fixture_teardown(void **state);
+
+#endif
