@@ -52,14 +52,6 @@ struct slice slice_of(struct buf *b, size_t offset, size_t size)
     return (struct slice){.owner = buf_ref(b), .data = b->data + offset, .size = size};
 }
 
-struct slice slice_ref(struct slice s)
-{
-    if (s.owner != NULL) {
-        buf_ref(s.owner);
-    }
-    return s;
-}
-
 void slice_unref(struct slice s)
 {
     buf_unref(s.owner);

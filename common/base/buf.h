@@ -35,7 +35,6 @@ struct slice {
 
 /* Takes a new reference on `b`. offset + size must lie within b->size. */
 struct slice slice_of(struct buf *b, size_t offset, size_t size);
-struct slice slice_ref(struct slice s);
 void slice_unref(struct slice s);
 
 /* A growable byte array with a single owner. A zeroed struct is empty. */

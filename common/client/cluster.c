@@ -257,13 +257,6 @@ int64_t cluster_next_deadline(const struct cluster *c)
     return first != NULL && first->key < links_ms ? first->key : links_ms;
 }
 
-void cluster_refresh(struct cluster *c)
-{
-    LIST_FOREACH(node, &c->links) {
-        CONTAINER_OF(node, struct cluster_link, node)->address_stale = true;
-    }
-}
-
 void cluster_forget_coordinator(struct cluster *c, const char *group)
 {
     struct coordinator *co = NULL;

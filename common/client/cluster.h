@@ -13,7 +13,7 @@
  * from a tick or a transport event, never from within cluster_send.
  *
  * `done` callbacks run only from cluster_tick and the three transport events. They may call
- * cluster_send, cluster_refresh and cluster_forget_coordinator, but must not free the cluster. */
+ * cluster_send and cluster_forget_coordinator, but must not free the cluster. */
 #ifndef COMMON_CLIENT_CLUSTER_H
 #define COMMON_CLIENT_CLUSTER_H
 
@@ -111,9 +111,6 @@ static inline struct cluster_target cluster_coordinator(const char *group)
  * Only client_answer.not_sent proves that the request had no effect. */
 void cluster_send(struct cluster *c, struct cluster_target target,
                   const struct client_request *request, int64_t now_ms);
-/* Marks the broker addresses as stale, so that they are refreshed before the next connection to a
- * specific broker. */
-void cluster_refresh(struct cluster *c);
 /* Discards the cached coordinator of a group. Call this after NOT_COORDINATOR. */
 void cluster_forget_coordinator(struct cluster *c, const char *group);
 

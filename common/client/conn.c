@@ -424,11 +424,6 @@ int64_t client_conn_next_deadline(const struct client_conn *c)
     return first != NULL && first->key < mute_ms ? first->key : mute_ms;
 }
 
-const struct api_versions_response *client_conn_versions(const struct client_conn *c)
-{
-    return c->versions_frame != NULL ? &c->versions : NULL;
-}
-
 bool client_conn_range(const struct client_conn *c, int16_t api_key, int16_t *min, int16_t *max)
 {
     for (int32_t i = 0; c->versions_frame != NULL && i < c->versions.api_keys.count; i++) {
@@ -436,20 +431,6 @@ bool client_conn_range(const struct client_conn *c, int16_t api_key, int16_t *mi
         if (key->api_key == api_key) {
             *min = key->min_version;
             *max = key->max_version;
-            return true;
-        }
-    }
-    return false;
-}
-
-bool client_conn_feature(const struct client_conn *c, const char *name, int16_t *level)
-{
-    for (int32_t i = 0; c->versions_frame != NULL && i < c->versions.finalized_features.count;
-         i++) {
-        const struct api_versions_response_finalized_feature *f =
-            &c->versions.finalized_features.items[i];
-        if (wire_str_is(f->name, name)) {
-            *level = f->max_version_level;
             return true;
         }
     }

@@ -111,14 +111,9 @@ bool client_conn_may_need_sasl(const struct client_conn *c);
 /* Returns the number of in-flight requests, including those that have timed out. */
 uint32_t client_conn_outstanding(const struct client_conn *c);
 
-/* Returns the broker's ApiVersions response, owned by the connection, or NULL before it arrives. */
-const struct api_versions_response *client_conn_versions(const struct client_conn *c);
 /* Gets the broker's version range for an API. Returns false if the API is unsupported or the
  * ApiVersions response has not arrived. */
 bool client_conn_range(const struct client_conn *c, int16_t api_key, int16_t *min, int16_t *max);
-/* Gets the level of a finalized feature, such as "metadata.version". Returns false if the broker
- * has not reported one. */
-bool client_conn_feature(const struct client_conn *c, const char *name, int16_t *level);
 /* Selects the highest common API version in [min, max], or returns ERR_UNSUPPORTED. Requires the
  * ApiVersions response. */
 enum err client_conn_version(const struct client_conn *c, int16_t api_key, int16_t min, int16_t max,

@@ -81,9 +81,7 @@ static void on_timer(uv_timer_t *timer)
 void net_deadline_set(struct net *net, struct net_deadline *deadline, int64_t after_ms)
 {
     ASSERT(deadline->fire != NULL && after_ms >= 0);
-    if (heap_node_linked(&deadline->node)) {
-        heap_remove(&net->deadlines, &deadline->node);
-    }
+    net_deadline_clear(net, deadline);
     heap_push(&net->deadlines, &deadline->node, (int64_t)uv_now(net->loop) + after_ms);
     if (heap_first(&net->deadlines) == &deadline->node) {
         arm_timer(net);

@@ -102,13 +102,6 @@ static bool handle_reply(struct socks_layer *s, enum err *reason, struct err_tex
     }
 }
 
-static enum net_step fail_errno(int errnum, enum err *reason, struct err_text *why)
-{
-    *reason = err_from_errno(errnum);
-    err_set(why, "SOCKS proxy: connection lost: %s", strerror(errnum));
-    return NET_STEP_FAILED;
-}
-
 static enum net_step socks_open(struct net_layer *l, int fd, enum err *reason, struct err_text *why)
 {
     struct socks_layer *s = CONTAINER_OF(l, struct socks_layer, layer);
@@ -123,7 +116,9 @@ static enum net_step socks_open(struct net_layer *l, int fd, enum err *reason, s
             return sends ? NET_STEP_WRITE : NET_STEP_READ;
         }
         if (n < 0) {
-            return fail_errno(errno, reason, why);
+            *reason = err_from_errno(errno);
+            err_set(why, "SOCKS proxy: connection lost: %s", strerror(errno));
+            return NET_STEP_FAILED;
         }
         if (n == 0) {
             return fail(ERR_CLOSED,

@@ -5,13 +5,6 @@
 #include "common/base/crc32c.h"
 #include "common/wire/kafka_error.h"
 
-static void put_be(uint8_t *at, uint64_t v, size_t size)
-{
-    for (size_t i = 0; i < size; i++) {
-        at[i] = (uint8_t)(v >> (8 * (size - 1 - i)));
-    }
-}
-
 int32_t batch_last_sequence(const struct batch *b)
 {
     if (b->base_sequence < 0) {
@@ -104,37 +97,37 @@ void batch_write_header(void *data, const struct batch *b)
 {
     uint8_t *at = data;
     ASSERT(b->size >= BATCH_HEADER_BYTES);
-    put_be(at, (uint64_t)b->base_offset, 8);
-    put_be(at + 8, b->size - BATCH_PREFIX_BYTES, 4);
-    put_be(at + 12, (uint32_t)b->partition_leader_epoch, 4);
-    put_be(at + 16, 2, 1);
-    put_be(at + 21, b->attributes, 2);
-    put_be(at + 23, (uint32_t)b->last_offset_delta, 4);
-    put_be(at + 27, (uint64_t)b->base_timestamp, 8);
-    put_be(at + 35, (uint64_t)b->max_timestamp, 8);
-    put_be(at + 43, (uint64_t)b->producer_id, 8);
-    put_be(at + 51, (uint16_t)b->producer_epoch, 2);
-    put_be(at + 53, (uint32_t)b->base_sequence, 4);
-    put_be(at + 57, (uint32_t)b->records_count, 4);
-    put_be(at + 17, crc32c(at + BATCH_CRC_START, b->size - BATCH_CRC_START), 4);
+    wire_store_be(at, (uint64_t)b->base_offset, 8);
+    wire_store_be(at + 8, b->size - BATCH_PREFIX_BYTES, 4);
+    wire_store_be(at + 12, (uint32_t)b->partition_leader_epoch, 4);
+    wire_store_be(at + 16, 2, 1);
+    wire_store_be(at + 21, b->attributes, 2);
+    wire_store_be(at + 23, (uint32_t)b->last_offset_delta, 4);
+    wire_store_be(at + 27, (uint64_t)b->base_timestamp, 8);
+    wire_store_be(at + 35, (uint64_t)b->max_timestamp, 8);
+    wire_store_be(at + 43, (uint64_t)b->producer_id, 8);
+    wire_store_be(at + 51, (uint16_t)b->producer_epoch, 2);
+    wire_store_be(at + 53, (uint32_t)b->base_sequence, 4);
+    wire_store_be(at + 57, (uint32_t)b->records_count, 4);
+    wire_store_be(at + 17, crc32c(at + BATCH_CRC_START, b->size - BATCH_CRC_START), 4);
 }
 
 void batch_set_base_offset(void *data, int64_t base_offset)
 {
     ASSERT(base_offset >= 0);
-    put_be(data, (uint64_t)base_offset, 8);
+    wire_store_be(data, (uint64_t)base_offset, 8);
 }
 
 void batch_set_leader_epoch(void *data, int32_t leader_epoch)
 {
-    put_be((uint8_t *)data + 12, (uint32_t)leader_epoch, 4);
+    wire_store_be((uint8_t *)data + 12, (uint32_t)leader_epoch, 4);
 }
 
 void batch_set_append_time(void *data, const struct batch *b, int64_t append_time_ms)
 {
     uint8_t *at = data;
     ASSERT(b->size >= BATCH_HEADER_BYTES);
-    put_be(at + 21, (uint64_t)(b->attributes | BATCH_LOG_APPEND_TIME), 2);
-    put_be(at + 35, (uint64_t)append_time_ms, 8);
-    put_be(at + 17, crc32c(at + BATCH_CRC_START, b->size - BATCH_CRC_START), 4);
+    wire_store_be(at + 21, (uint64_t)(b->attributes | BATCH_LOG_APPEND_TIME), 2);
+    wire_store_be(at + 35, (uint64_t)append_time_ms, 8);
+    wire_store_be(at + 17, crc32c(at + BATCH_CRC_START, b->size - BATCH_CRC_START), 4);
 }

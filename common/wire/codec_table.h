@@ -63,11 +63,6 @@ struct wire_array {
     int32_t count;
 };
 
-struct wire_record_row {
-    int16_t type;
-    const struct wire_message *message;
-};
-
 extern const struct wire_message *const wire_messages[];
 extern const size_t wire_message_count;
 extern const struct wire_api wire_apis[];
@@ -75,10 +70,23 @@ extern const size_t wire_api_count;
 /* The entries of wire_apis, indexed by API key. Unknown keys are NULL. */
 extern const struct wire_api *const wire_apis_by_key[];
 extern const size_t wire_key_count;
-extern const struct wire_record_row wire_records_table[];
-extern const size_t wire_record_count;
 
 /* Size of one element in memory. */
 size_t wire_element_size(const struct wire_field *field);
+
+static inline bool wire_field_exists(const struct wire_field *f, int16_t version)
+{
+    return version >= f->min && version <= f->max;
+}
+
+static inline bool wire_field_is_nullable(const struct wire_field *f, int16_t version)
+{
+    return version >= f->null_min && version <= f->null_max;
+}
+
+static inline bool wire_field_is_tagged(const struct wire_field *f, int16_t version)
+{
+    return f->tag >= 0 && version >= f->tag_min && version <= f->tag_max;
+}
 
 #endif

@@ -9,6 +9,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/wire/wire.h"
 #include "common/wire/xerial.h"
 
 enum { BLOCK_BYTES = 32 << 10, GZIP_WINDOW_BITS = 15 + 16, KAFKA_LZ4_DEFAULT_LEVEL = 9 };
@@ -47,9 +48,7 @@ static void snappy_block(struct compressor *c)
     snappy_status status =
         snappy_compress((const char *)c->block.data, c->block.size, (char *)to + 4, &size);
     ASSERT(status == SNAPPY_OK);
-    for (int i = 0; i < 4; i++) {
-        to[i] = (uint8_t)(size >> (24 - 8 * i));
-    }
+    wire_store_be(to, size, 4);
     c->out->size -= bound - size;
 }
 

@@ -115,10 +115,7 @@ void wire_out_free(struct wire_out *out)
 
 static void put_be(struct wire_out *out, uint64_t v, size_t size)
 {
-    uint8_t *at = bytes_extend(&out->bytes, size);
-    for (size_t i = 0; i < size; i++) {
-        at[i] = (uint8_t)(v >> (8 * (size - 1 - i)));
-    }
+    wire_store_be(bytes_extend(&out->bytes, size), v, size);
 }
 
 void wire_put_i8(struct wire_out *out, int8_t v)
@@ -171,9 +168,7 @@ void wire_put_uuid(struct wire_out *out, struct uuid u)
 void wire_patch_i32(struct wire_out *out, size_t at, int32_t v)
 {
     ASSERT(out->bytes.size >= 4 && at <= out->bytes.size - 4);
-    for (size_t i = 0; i < 4; i++) {
-        out->bytes.data[at + i] = (uint8_t)((uint32_t)v >> (24 - 8 * i));
-    }
+    wire_store_be(out->bytes.data + at, (uint32_t)v, 4);
 }
 
 struct wire_str wire_str(const char *s)

@@ -19,21 +19,11 @@ struct decoder {
 
 static void get_struct(struct decoder *d, const struct wire_struct *type, void *to);
 
-static bool in_range(int16_t version, int16_t min, int16_t max)
-{
-    return version >= min && version <= max;
-}
-
 static void fail(struct decoder *d, enum err error)
 {
     if (d->in->error == ERR_NONE) {
         d->in->error = error;
     }
-}
-
-static bool may_be_null(const struct decoder *d, const struct wire_field *f)
-{
-    return in_range(d->version, f->null_min, f->null_max);
 }
 
 /* Reads the length of a string, byte field or array whose elements take at least `min_bytes` each.
@@ -81,7 +71,7 @@ static const uint8_t *get_blob(struct decoder *d, const struct wire_field *f, si
                                int32_t *size)
 {
     /* In a nullable array, only the array itself may be null, not its elements. */
-    bool null = !(f->flags & WIRE_ARRAY) && may_be_null(d, f);
+    bool null = !(f->flags & WIRE_ARRAY) && wire_field_is_nullable(f, d->version);
     *size = get_length(d, null, d->flexible && !(f->flags & WIRE_OLD_STRING), width, 1);
     return *size >= 0 ? wire_get_raw(d->in, (size_t)*size) : NULL;
 }
@@ -155,7 +145,8 @@ static void get_array(struct decoder *d, const struct wire_field *f, struct wire
 {
     size_t step = wire_element_size(f);
     array->items = NULL;
-    array->count = get_length(d, may_be_null(d, f), d->flexible, 4, f->min_element_bytes);
+    array->count =
+        get_length(d, wire_field_is_nullable(f, d->version), d->flexible, 4, f->min_element_bytes);
     ASSERT(f->min_element_bytes > 0);
     if (array->count <= 0) {
         return;
@@ -177,7 +168,7 @@ static void get_field(struct decoder *d, const struct wire_field *f, void *at)
         void **target = at;
         int8_t presence = wire_get_i8(d->in);
         *target = NULL;
-        if (presence < 0 && !may_be_null(d, f)) {
+        if (presence < 0 && !wire_field_is_nullable(f, d->version)) {
             fail(d, ERR_CORRUPT);
         } else if (presence >= 0 && d->in->error == ERR_NONE) {
             *target = get_memory(d, 1, f->type->size_bytes);
@@ -240,17 +231,13 @@ static void set_default(const struct wire_field *f, void *at)
     }
 }
 
-static bool tagged(const struct decoder *d, const struct wire_field *f)
-{
-    return f->tag >= 0 && in_range(d->version, f->tag_min, f->tag_max);
-}
-
 static const struct wire_field *field_of_tag(const struct decoder *d,
                                              const struct wire_struct *type, uint64_t tag)
 {
     for (int i = 0; i < type->count; i++) {
         const struct wire_field *f = &type->fields[i];
-        if (tagged(d, f) && (uint64_t)f->tag == tag && in_range(d->version, f->min, f->max)) {
+        if (wire_field_is_tagged(f, d->version) && (uint64_t)f->tag == tag &&
+            wire_field_exists(f, d->version)) {
             return f;
         }
     }
@@ -297,7 +284,7 @@ static void get_struct(struct decoder *d, const struct wire_struct *type, void *
     ASSERT(to != NULL && d->in->at <= d->in->end);
     for (int i = 0; i < type->count; i++) {
         const struct wire_field *f = &type->fields[i];
-        if (!in_range(d->version, f->min, f->max) || tagged(d, f)) {
+        if (!wire_field_exists(f, d->version) || wire_field_is_tagged(f, d->version)) {
             set_default(f, base + f->offset);
         } else {
             get_field(d, f, base + f->offset);

@@ -16,11 +16,6 @@ struct encoder {
 
 static void put_struct(struct encoder *e, const struct wire_struct *type, const void *from);
 
-static bool in_range(int16_t version, int16_t min, int16_t max)
-{
-    return version >= min && version <= max;
-}
-
 static void put_length(struct encoder *e, int32_t size, bool compact, size_t width)
 {
     if (compact) {
@@ -39,18 +34,13 @@ static void fail_unsupported(struct encoder *e)
     }
 }
 
-static bool may_be_null(const struct encoder *e, const struct wire_field *f)
-{
-    return in_range(e->version, f->null_min, f->null_max);
-}
-
 static void put_bytes_of(struct encoder *e, const struct wire_field *f, const void *data,
                          int32_t size, size_t width)
 {
     bool compact = e->flexible && !(f->flags & WIRE_OLD_STRING);
     ASSERT(size >= -1 && (size <= 0 || data != NULL));
     /* In a nullable array, only the array itself may be null, not its elements. */
-    if (size < 0 && ((f->flags & WIRE_ARRAY) || !may_be_null(e, f))) {
+    if (size < 0 && ((f->flags & WIRE_ARRAY) || !wire_field_is_nullable(f, e->version))) {
         fail_unsupported(e);
         return;
     }
@@ -138,7 +128,7 @@ static void put_field(struct encoder *e, const struct wire_field *f, const void 
     if (f->flags & WIRE_ARRAY) {
         const struct wire_array *array = at;
         ASSERT(array->count >= -1 && (array->count <= 0 || array->items != NULL));
-        if (array->count < 0 && !may_be_null(e, f)) {
+        if (array->count < 0 && !wire_field_is_nullable(f, e->version)) {
             fail_unsupported(e);
             return;
         }
@@ -149,7 +139,7 @@ static void put_field(struct encoder *e, const struct wire_field *f, const void 
         }
     } else if (f->flags & WIRE_POINTER) {
         const void *target = *(const void *const *)at;
-        if (target == NULL && !may_be_null(e, f)) {
+        if (target == NULL && !wire_field_is_nullable(f, e->version)) {
             fail_unsupported(e);
             return;
         }
@@ -219,25 +209,21 @@ static bool struct_is_default(const struct wire_struct *type, const uint8_t *at)
     return true;
 }
 
-static bool tagged(const struct encoder *e, const struct wire_field *f)
-{
-    return f->tag >= 0 && in_range(e->version, f->tag_min, f->tag_max);
-}
-
 static void put_tags(struct encoder *e, const struct wire_struct *type, const uint8_t *from)
 {
     uint64_t count = 0;
     int16_t last = -1;
     for (int i = 0; i < type->count; i++) {
         const struct wire_field *f = &type->fields[i];
-        count += tagged(e, f) && !is_default(f, from + f->offset);
+        count += wire_field_is_tagged(f, e->version) && !is_default(f, from + f->offset);
         last = f->tag > last ? f->tag : last;
     }
     wire_put_uvarint(e->out, count);
     for (int16_t tag = 0; count > 0 && tag <= last; tag++) {
         for (int i = 0; i < type->count; i++) {
             const struct wire_field *f = &type->fields[i];
-            if (f->tag != tag || !tagged(e, f) || is_default(f, from + f->offset)) {
+            if (f->tag != tag || !wire_field_is_tagged(f, e->version) ||
+                is_default(f, from + f->offset)) {
                 continue;
             }
             struct wire_out inner = {0};
@@ -259,11 +245,11 @@ static void put_struct(struct encoder *e, const struct wire_struct *type, const 
     ASSERT(from != NULL);
     for (int i = 0; i < type->count; i++) {
         const struct wire_field *f = &type->fields[i];
-        if (!in_range(e->version, f->min, f->max)) {
+        if (!wire_field_exists(f, e->version)) {
             if (!(f->flags & WIRE_IGNORABLE) && !is_default(f, base + f->offset)) {
                 fail_unsupported(e);
             }
-        } else if (!tagged(e, f)) {
+        } else if (!wire_field_is_tagged(f, e->version)) {
             put_field(e, f, base + f->offset);
         }
     }

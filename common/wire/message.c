@@ -49,12 +49,6 @@ size_t wire_message_size(const struct wire_message *m)
     return m->body.size_bytes;
 }
 
-const struct wire_message *const *wire_message_all(size_t *count)
-{
-    *count = wire_message_count;
-    return wire_messages;
-}
-
 const struct wire_api *wire_api_of(int16_t key)
 {
     return key >= 0 && (size_t)key < wire_key_count ? wire_apis_by_key[key] : NULL;
@@ -75,16 +69,6 @@ int16_t wire_api_advertised_min(const struct wire_api *api)
 int16_t wire_api_advertised_max(const struct wire_api *api)
 {
     return api->latest_unstable >= 0 ? (int16_t)(api->latest_unstable - 1) : api->request->max;
-}
-
-const struct wire_message *wire_record_of(int16_t type)
-{
-    for (size_t i = 0; i < wire_record_count; i++) {
-        if (wire_records_table[i].type == type) {
-            return wire_records_table[i].message;
-        }
-    }
-    return NULL;
 }
 
 static struct wire_str get_client_id(struct wire_in *in)

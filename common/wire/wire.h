@@ -97,6 +97,14 @@ void wire_put_uuid(struct wire_out *out, struct uuid u);
 /* Overwrites four bytes at `at`. */
 void wire_patch_i32(struct wire_out *out, size_t at, int32_t v);
 
+/* Stores the low `size` bytes of `v` at `at`, in big-endian order. */
+static inline void wire_store_be(uint8_t *at, uint64_t v, size_t size)
+{
+    for (size_t i = 0; i < size; i++) {
+        at[i] = (uint8_t)(v >> (8 * (size - 1 - i)));
+    }
+}
+
 /* ---- messages ---------------------------------------------------------------------------------
  */
 
@@ -134,12 +142,6 @@ enum err wire_decode(const struct wire_message *m, int16_t version, struct wire_
 /* Like wire_decode, but returns ERR_TOO_LARGE instead of allocating more than `max_bytes`. */
 enum err wire_decode_within(const struct wire_message *m, int16_t version, struct wire_in *in,
                             void *msg, struct arena *arena, size_t max_bytes);
-
-/* Returns the schemas of all messages, and their number in *count. */
-const struct wire_message *const *wire_message_all(size_t *count);
-
-/* Returns the schema of a metadata record type (WIRE_RECORD_...), or NULL if it is unknown. */
-const struct wire_message *wire_record_of(int16_t type);
 
 /* ---- APIs -------------------------------------------------------------------------------------
  */

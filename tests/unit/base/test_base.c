@@ -52,7 +52,7 @@ static void slices_keep_their_buf(void **state)
     (void)state;
     struct buf *b = buf_copy("hello world", 11);
     struct slice s = slice_of(b, 6, 5);
-    struct slice again = slice_ref(s);
+    struct slice again = slice_of(b, 6, 5);
     buf_unref(b);
     slice_unref(s);
     assert_memory_equal(again.data, "world", 5);

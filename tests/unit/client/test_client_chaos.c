@@ -122,8 +122,6 @@ static void step(struct chaos *c)
     uint64_t choice = rng_below(&c->rng, 100);
     if (choice < 35) {
         send_random_request(c);
-    } else if (choice < 40) {
-        cluster_refresh(c->fx->cluster);
     } else if (choice < 45) {
         cluster_forget_coordinator(c->fx->cluster, "g");
     } else if (choice < 55) {
@@ -150,7 +148,6 @@ static void verify_recovery(struct chaos *c)
     struct completion t = {0}, u = {0}, v = {0};
     fixture_run_until(c->fx, c->fx->now_ms + 3 * LIMIT_MS);
     fixture_set_brokers(c->fx, 3);
-    cluster_refresh(c->fx->cluster);
     for (int i = 0; i < c->request_count; i++) {
         assert_int_equal(c->results[i].count, 1);
     }

@@ -291,20 +291,6 @@ static void rejected_lookup_reports_kafka_error(void **state)
     assert_int_equal(t.kafka_error, KAFKA_REBOOTSTRAP_REQUIRED);
 }
 
-static void refresh_fetches_metadata_before_connecting(void **state)
-{
-    struct cluster_fixture *fx = *state;
-    struct completion t = {0};
-    discover_two_brokers(fx);
-    cluster_refresh(fx->cluster);
-    fixture_send(fx, cluster_broker(1), &t, 5000);
-    assert_false(fixture_is_open(fx, "b1:9092"));
-    fixture_respond_metadata(fx, "a:1");
-    fixture_accept(fx, "b1:9092");
-    fixture_respond_describe(fx, "b1:9092", "c");
-    assert_completed(&t, ERR_NONE, "");
-}
-
 /* Verifies the FindCoordinator request that was sent to `name`, and responds to it. */
 static void respond_find_coordinator(struct cluster_fixture *fx, const char *name,
                                      const char *group, int32_t broker, int16_t error)
@@ -478,7 +464,6 @@ int main(void)
         TEST(known_brokers_replace_bootstrap_servers),
         TEST(failed_lookup_fails_waiting_requests),
         TEST(rejected_lookup_reports_kafka_error),
-        TEST(refresh_fetches_metadata_before_connecting),
         TEST(coordinator_is_found_by_batched_lookup),
         TEST(a_coordinator_is_found_by_one_key_on_older_brokers),
         TEST(a_group_without_coordinator_yet_is_busy),

@@ -7,13 +7,12 @@
 static void the_handshake_goes_first_at_our_highest_version(void **state)
 {
     struct conn_fixture *r = *state;
-    int16_t min, max, level;
+    int16_t min, max;
     assert_int_equal(r->sent_count, 0);
     conn_start(r);
     assert_int_equal(r->sent_count, 1);
     assert_false(client_conn_ready(r->conn));
     assert_false(client_conn_range(r->conn, WIRE_METADATA, &min, &max));
-    assert_null(client_conn_versions(r->conn));
 
     struct fake_request q = conn_take_request(r, WIRE_API_VERSIONS);
     assert_int_equal(q.header.api_version, 4);
@@ -33,10 +32,6 @@ static void the_handshake_goes_first_at_our_highest_version(void **state)
     assert_true(client_conn_range(r->conn, WIRE_METADATA, &min, &max));
     assert_int_equal(min, 2);
     assert_int_equal(max, 9);
-    assert_true(client_conn_feature(r->conn, "metadata.version", &level));
-    assert_int_equal(level, 29);
-    assert_false(client_conn_feature(r->conn, "kraft.version", &level));
-    assert_int_equal(client_conn_versions(r->conn)->finalized_features_epoch, 7);
     assert_int_equal(client_conn_next_deadline(r->conn), INT64_MAX);
 }
 

@@ -12,11 +12,6 @@ struct filler {
     struct arena *arena;
 };
 
-static bool in_range(int16_t version, int16_t min, int16_t max)
-{
-    return version >= min && version <= max;
-}
-
 static uint64_t draw_number(struct filler *f)
 {
     static const uint64_t edges[] = {0, 1, UINT64_MAX, INT64_MAX, (uint64_t)INT64_MIN, INT32_MAX};
@@ -81,7 +76,7 @@ static void fill_value(struct filler *f, const struct wire_field *field, void *a
 
 static void fill_field(struct filler *f, const struct wire_field *field, void *at)
 {
-    bool may_be_null = in_range(f->version, field->null_min, field->null_max);
+    bool may_be_null = wire_field_is_nullable(field, f->version);
     if (field->flags & WIRE_ARRAY) {
         struct wire_array *array = at;
         *array = (struct wire_array){NULL, (int32_t)rng_below(f->rng, 4)};
@@ -111,10 +106,10 @@ static void fill_struct(struct filler *f, const struct wire_struct *type, void *
     for (int i = 0; i < type->count; i++) {
         const struct wire_field *field = &type->fields[i];
         /* Some fields keep their default, which omits them from the encoding if they are tagged. */
-        if (in_range(f->version, field->min, field->max) && rng_below(f->rng, 8) != 0) {
+        if (wire_field_exists(field, f->version) && rng_below(f->rng, 8) != 0) {
             fill_field(f, field, (uint8_t *)at + field->offset);
         } else if (field->flags & WIRE_POINTER && field->tag < 0 &&
-                   in_range(f->version, field->min, field->max)) {
+                   wire_field_exists(field, f->version)) {
             fill_field(f, field, (uint8_t *)at + field->offset);
         }
     }

@@ -8,6 +8,7 @@
 
 #include "common/base/mem.h"
 #include "common/wire/messages.h"
+#include "common/wire/codec_table.h"
 #include "tests/unit/wire/random_message.h"
 
 enum { SEEDS = 12 };
@@ -42,12 +43,11 @@ static void sample_free(struct sample *s)
 
 static void each_version(void (*visit)(const struct wire_message *m, int16_t version))
 {
-    size_t count;
-    const struct wire_message *const *all = wire_message_all(&count);
-    assert_true(count > 100);
-    for (size_t i = 0; i < count; i++) {
-        for (int16_t v = wire_message_min(all[i]); v <= wire_message_max(all[i]); v++) {
-            visit(all[i], v);
+    assert_true(wire_message_count > 100);
+    for (size_t i = 0; i < wire_message_count; i++) {
+        for (int16_t v = wire_message_min(wire_messages[i]);
+             v <= wire_message_max(wire_messages[i]); v++) {
+            visit(wire_messages[i], v);
         }
     }
 }
@@ -194,14 +194,12 @@ static void test_runs(void **state)
 static void test_elements_fit_the_limit(void **state)
 {
     (void)state;
-    size_t count;
-    const struct wire_message *const *all = wire_message_all(&count);
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < wire_message_count; i++) {
         const char *where = "";
-        size_t ratio = message_max_expansion(all[i], &where);
+        size_t ratio = message_max_expansion(wire_messages[i], &where);
         if (ratio > WIRE_DECODE_BYTES_PER_BYTE) {
-            fail_msg("%s.%s: one input byte can allocate %zu bytes", wire_message_name(all[i]),
-                     where, ratio);
+            fail_msg("%s.%s: one input byte can allocate %zu bytes",
+                     wire_message_name(wire_messages[i]), where, ratio);
         }
     }
 }

@@ -359,8 +359,6 @@ static void test_apis(void **state)
     assert_int_equal(wire_api_advertised_min(wire_api_of(WIRE_FETCH)), 4);
     assert_int_equal(wire_api_advertised_max(wire_api_of(WIRE_FETCH)), 18);
     assert_int_equal(wire_api_advertised_max(wire_api_of(WIRE_INIT_PRODUCER_ID)), 5);
-    assert_ptr_equal(wire_record_of(WIRE_RECORD_TOPIC), &wire_topic_record);
-    assert_null(wire_record_of(1000));
 }
 
 static void test_errors(void **state)
