@@ -1,35 +1,40 @@
-/* AlterPartition (KIP-497, 841, 903): a leader asks for another ISR.
+/* AlterPartition (KIP-497, KIP-841, KIP-903): a partition leader requests an ISR change.
  *
- * Happy path: the sender is the broker it says, leads the partition in the epoch it says, knows the
- * partition as it is now, and every member it wants is alive in the life it has seen -> one record,
- * and the answer tells the partition as it then is.
+ * Happy path: the sender is the leader, its broker, leader and partition epochs are current, and
+ * every proposed member is eligible. The controller writes one record and responds with the new
+ * state.
  *
- * Failure modes, each partition on its own: it knows less than we do (FENCED_LEADER_EPOCH,
- * INVALID_UPDATE_VERSION: metadata is on its way to it); it knows more (NOT_CONTROLLER: somebody
- * else decides); a member is fenced, stopping, a former life or without the directory that it is to
- * be in (INELIGIBLE_REPLICA); what it asks for cannot be (INVALID_REQUEST); the change is made, but
- * takes leadership away from the sender, who has lost the directory that metadata names, or was to
- * go when the reassignment that this completes would, or has no room for records and asks for an
- * ISR without itself, which Apache Kafka refuses: its first member is to lead (NEW_LEADER_ELECTED).
- */
+ * Failure modes, per partition, checked in Kafka's order:
+ * - NOT_CONTROLLER: the sender's epochs are newer, so another controller must be active.
+ * - FENCED_LEADER_EPOCH, INVALID_UPDATE_VERSION: the sender's metadata is stale.
+ * - INVALID_REQUEST: the proposed ISR or recovery state is invalid.
+ * - INELIGIBLE_REPLICA: a member is fenced or shutting down, has restarted, or has lost its log
+ *   directory.
+ * - NEW_LEADER_ELECTED: the change was made, but the sender is no longer the leader. Its log
+ *   directory is lost, a completed reassignment removed it, or it left the ISR.
+ *
+ * A leader whose disk is full hands over leadership by proposing an ISR without itself; the first
+ * member becomes the leader. Apache Kafka rejects such a request. */
 #include <inttypes.h>
 #include <string.h>
 
 #include "broker/controller/controller_internal.h"
 #include "common/wire/messages.h"
 
-enum { MEMBERS_WITH_EPOCHS = 3 /* from this version on: KIP-903 */ };
+enum {
+    MEMBERS_WITH_EPOCHS = 3 /* first request version with broker epochs in the ISR (KIP-903) */
+};
 
 struct alteration {
     struct controller *controller;
     struct controller_call *call;
     struct record_list *records;
-    const struct image_topic *topic; /* NULL: unknown */
-    struct name_set seen;            /* a partition may be asked for once */
+    const struct image_topic *topic; /* NULL if the topic id is unknown */
+    struct name_set seen;            /* detects duplicate partitions in the request */
     int32_t changed;
-    struct err_text first; /* of those changed */
+    struct err_text first; /* describes the first ISR change, for the log */
     int32_t refused;
-    const char *why; /* of the first one refused */
+    const char *why; /* the reason for the first rejection, for the log */
 };
 
 void alter_partition_refuse(struct controller_call *call, int16_t error, const char *message)
@@ -48,23 +53,22 @@ static int16_t no(struct alteration *alteration, int16_t error, const char *why)
     return error;
 }
 
-/* ---- the checks, in Kafka's order ---- */
-
 static int16_t check_epochs(struct alteration *alteration, const struct image_partition *now,
                             const struct alter_partition_request_partition *asked)
 {
     const struct alter_partition_request *request = alteration->call->request;
     if (asked->leader_epoch > now->leader_epoch || asked->partition_epoch > now->partition_epoch) {
-        return no(alteration, KAFKA_NOT_CONTROLLER, "its epochs are ahead of what is decided here");
+        return no(alteration, KAFKA_NOT_CONTROLLER,
+                  "the request has a newer leader or partition epoch than this controller");
     }
     if (asked->leader_epoch < now->leader_epoch) {
-        return no(alteration, KAFKA_FENCED_LEADER_EPOCH, "another leader epoch has begun");
+        return no(alteration, KAFKA_FENCED_LEADER_EPOCH, "the leader epoch is stale");
     }
     if (request->broker_id != now->leader) {
-        return no(alteration, KAFKA_INVALID_REQUEST, "it does not lead the partition");
+        return no(alteration, KAFKA_INVALID_REQUEST, "the broker is not the partition leader");
     }
     if (asked->partition_epoch < now->partition_epoch) {
-        return no(alteration, KAFKA_INVALID_UPDATE_VERSION, "the partition has changed since");
+        return no(alteration, KAFKA_INVALID_UPDATE_VERSION, "the partition epoch is stale");
     }
     return 0;
 }
@@ -73,31 +77,34 @@ static int16_t check_isr(struct alteration *alteration, const struct image_parti
                          struct image_ids isr, int8_t recovery)
 {
     if (isr.count <= 0) {
-        return no(alteration, KAFKA_INVALID_REQUEST, "an ISR has a member");
+        return no(alteration, KAFKA_INVALID_REQUEST, "the proposed ISR is empty");
     }
     for (int32_t i = 0; i < isr.count; i++) {
         struct image_ids before = {isr.ids, i};
         if (!ids_hold(now->replicas, isr.ids[i]) || ids_hold(before, isr.ids[i])) {
-            return no(alteration, KAFKA_INVALID_REQUEST, "a member is no replica, or named twice");
+            return no(alteration, KAFKA_INVALID_REQUEST,
+                      "the proposed ISR contains a duplicate or a broker that is not a replica");
         }
     }
     if (!ids_hold(isr, now->leader) && recovery == IMAGE_RECOVERING) {
-        return no(alteration, KAFKA_INVALID_REQUEST, "a recovering leader is always in the ISR");
+        return no(alteration, KAFKA_INVALID_REQUEST, "a recovering leader must be in the ISR");
     }
     if (recovery != IMAGE_RECOVERED && recovery != IMAGE_RECOVERING) {
-        return no(alteration, KAFKA_INVALID_REQUEST, "an unknown recovery state");
+        return no(alteration, KAFKA_INVALID_REQUEST, "the leader recovery state is unknown");
     }
     if (recovery == IMAGE_RECOVERING && isr.count > 1) {
-        return no(alteration, KAFKA_INVALID_REQUEST, "a recovering leader is alone in the ISR");
+        return no(alteration, KAFKA_INVALID_REQUEST,
+                  "a recovering leader must be the only ISR member");
     }
     if (recovery == IMAGE_RECOVERING && now->recovery == IMAGE_RECOVERED) {
-        return no(alteration, KAFKA_INVALID_REQUEST, "a partition does not begin to recover so");
+        return no(alteration, KAFKA_INVALID_REQUEST,
+                  "the leader recovery state cannot change from RECOVERED to RECOVERING");
     }
     return 0;
 }
 
-/* KIP-858. What it had is out of reach since the leader asked. It says so when it has the partition
- * elsewhere (assign_directories.c). */
+/* Returns true if the log directory of the broker's replica is offline (KIP-858). This lasts until
+ * the broker reports a new directory with AssignReplicasToDirs. */
 static bool lost_its_directory(const struct image_partition *now, const struct image_broker *broker)
 {
     for (int32_t i = 0; i < now->replicas.count; i++) {
@@ -108,36 +115,36 @@ static bool lost_its_directory(const struct image_partition *now, const struct i
     return false;
 }
 
-/* `epoch` -1: the leader cannot say which life of the member it has seen. */
+/* `epoch` is the member's broker epoch as seen by the leader, or -1 if it is unknown. */
 static int16_t check_member(struct alteration *alteration, const struct image_partition *now,
                             int32_t id, int64_t epoch)
 {
     const struct image_broker *broker = image_broker(alteration->controller->image, id);
     if (broker == NULL) {
-        return no(alteration, KAFKA_INELIGIBLE_REPLICA, "a member is not registered");
+        return no(alteration, KAFKA_INELIGIBLE_REPLICA, "a proposed ISR member is not registered");
     }
     if (broker->in_controlled_shutdown || broker->fenced) {
-        return no(alteration, KAFKA_INELIGIBLE_REPLICA, "a member is fenced or about to stop");
+        return no(alteration, KAFKA_INELIGIBLE_REPLICA,
+                  "a proposed ISR member is fenced or in controlled shutdown");
     }
     if (epoch != -1 && epoch != broker->epoch) {
-        return no(alteration, KAFKA_INELIGIBLE_REPLICA, "a member has been restarted since");
+        return no(alteration, KAFKA_INELIGIBLE_REPLICA,
+                  "a proposed ISR member has a stale broker epoch");
     }
     if (!ids_hold(now->isr, id) && lost_its_directory(now, broker)) {
         return no(alteration, KAFKA_INELIGIBLE_REPLICA,
-                  "a member's log directory is offline, or is not there any more");
+                  "the log directory of a proposed ISR member is offline or missing");
     }
     return 0;
 }
 
-/* A leader that leaves names who is to lead first. */
+/* Returns true if broker `id` can take over from a leader that removes itself from the ISR. */
 static bool may_inherit(const struct alteration *alteration, const struct image_partition *now,
                         int32_t id)
 {
     return ids_hold(now->isr, id) &&
            !lost_its_directory(now, image_broker(alteration->controller->image, id));
 }
-
-/* ---- one partition ---- */
 
 static struct image_ids asked_isr(const struct alteration *alteration,
                                   const struct alter_partition_request_partition *asked)
@@ -167,7 +174,8 @@ static int16_t check(struct alteration *alteration, const struct image_partition
         error = check_member(alteration, now, isr.ids[i], epoch);
     }
     if (error == 0 && !ids_hold(isr, now->leader) && !may_inherit(alteration, now, isr.ids[0])) {
-        return no(alteration, KAFKA_INELIGIBLE_REPLICA, "who is to lead lacks its log directory");
+        return no(alteration, KAFKA_INELIGIBLE_REPLICA,
+                  "the proposed leader is not in the ISR or its log directory is offline");
     }
     return error;
 }
@@ -187,7 +195,7 @@ static int16_t alter(struct alteration *alteration,
         return no(alteration, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "the partition does not exist");
     }
     if (!name_set_add_partition(&alteration->seen, &topic->id, id)) {
-        return no(alteration, KAFKA_INVALID_REQUEST, "the request names a partition twice");
+        return no(alteration, KAFKA_INVALID_REQUEST, "the request contains a duplicate partition");
     }
     struct image_ids isr = asked_isr(alteration, asked);
     int16_t error = check(alteration, now, asked, isr);
@@ -206,8 +214,8 @@ static int16_t alter(struct alteration *alteration,
     }
     if (after.leader != now->leader) {
         return no(alteration, KAFKA_NEW_LEADER_ELECTED,
-                  "its log directory is not registered or is full, or it was to hold the partition "
-                  "no more");
+                  "a new leader was elected because of a reassignment, or an offline or full log "
+                  "directory");
     }
     ASSERT(after.leader_epoch >= now->leader_epoch && ids_hold(after.isr, after.leader));
     out->leader_id = after.leader;
@@ -219,8 +227,6 @@ static int16_t alter(struct alteration *alteration,
                                (size_t)after.isr.count * sizeof *after.isr.ids);
     return 0;
 }
-
-/* ---- the request ---- */
 
 static void alter_topic(struct alteration *alteration,
                         const struct alter_partition_request_topic *asked,
@@ -250,8 +256,8 @@ void alter_partition_handle(struct controller *controller, struct controller_cal
     if (broker == NULL || broker->epoch != request->broker_epoch) {
         response->error_code = KAFKA_STALE_BROKER_EPOCH;
         trace_info(controller_trace(controller),
-                   "controller: broker %" PRId32 " may change no ISR: it is not registered with "
-                   "epoch %" PRId64,
+                   "controller: broker %" PRId32
+                   " sent AlterPartition with a stale or unknown broker epoch %" PRId64,
                    request->broker_id, request->broker_epoch);
         return;
     }
@@ -266,10 +272,10 @@ void alter_partition_handle(struct controller *controller, struct controller_cal
     response->topics.count = request->topics.count;
     ASSERT((size_t)alteration.changed == records->count);
     trace_info(controller_trace(controller),
-               "controller: broker %" PRId32 " changes the ISR of %" PRId32
-               " partitions%s%s, %" PRId32 " refused%s%s",
+               "controller: broker %" PRId32 " changed the ISR of %" PRId32
+               " partition(s)%s%s; %" PRId32 " rejected%s%s",
                request->broker_id, alteration.changed, alteration.first.text,
-               alteration.changed > 1 ? " and so on" : "", alteration.refused,
+               alteration.changed > 1 ? " and others" : "", alteration.refused,
                alteration.refused > 0 ? ": " : "", alteration.refused > 0 ? alteration.why : "");
     name_set_free(&alteration.seen);
 }

@@ -1,14 +1,14 @@
-/* AssignReplicasToDirs (KIP-858): a broker of several log directories tells which holds what.
+/* AssignReplicasToDirs (KIP-858): a broker reports which log directory holds each replica.
  *
- * Happy path: the sender is registered with the epoch it says, the partition has a replica there,
- * and metadata names another directory for it -> one record. A directory that its registration does
- * not have is lost, or offline: the broker leaves the ISR as well, and another leads.
+ * Happy path: the controller writes one record for each replica whose directory changed. A
+ * directory that is not in the broker's registration is offline or lost, so the broker also leaves
+ * that partition's ISR and is replaced as leader.
  *
- * Failure modes: a former life asks (STALE_BROKER_EPOCH, for all of it); each on its own: no such
- * topic or partition; no replica of the sender (NOT_LEADER_OR_FOLLOWER); the request has named it
- * already, perhaps in another directory (INVALID_REQUEST); it was the last in the ISR and has lost
- * the directory that held the partition (KAFKA_STORAGE_ERROR): that another directory has taken its
- * place must not let it lead with nothing. Kafka's controller takes that. */
+ * Failure modes: a stale broker epoch fails the whole request. A single partition fails if it is
+ * unknown, has no replica on the sender (NOT_LEADER_OR_FOLLOWER), or is listed twice
+ * (INVALID_REQUEST). It fails with KAFKA_STORAGE_ERROR if the sender was the last in-sync replica
+ * and has lost the original directory, because it would become leader with an empty log. Kafka's
+ * controller accepts that assignment. */
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
@@ -26,7 +26,7 @@ struct assignment {
     struct controller_call *call;
     struct record_list *records;
     const struct image_broker *broker;
-    struct name_set seen; /* a partition lies in one directory */
+    struct name_set seen; /* detects duplicate partitions in the request */
     const struct uuid *directory;
     bool online;
     int32_t assigned;
@@ -61,8 +61,9 @@ static void put_directory(struct assignment *assignment, const struct image_topi
     arena_free(&arena);
 }
 
-/* Nobody else has what was in the directory, and it has not either: see partition_change.c. A broker that
- * said itself that it could not read its replica is believed when it says that it can. */
+/* Returns true if the broker is a leader candidate for an offline, replicated partition but no
+ * longer has the directory that held the data. A replica that the broker itself reported as LOST is
+ * exempt, because it may have become readable again. */
 static bool lost(const struct assignment *assignment, const struct image_partition *partition,
                  int32_t place)
 {
@@ -75,7 +76,7 @@ static bool lost(const struct assignment *assignment, const struct image_partiti
            !uuid_equal(directory, &unread) && !image_has_directory(assignment->broker, directory);
 }
 
-/* The partition as it is with the directory that is told. */
+/* Returns a copy of the partition with the newly assigned directory. */
 static struct image_partition placed_of(const struct assignment *assignment,
                                         const struct image_partition *partition, int32_t place,
                                         struct arena *arena)
@@ -89,7 +90,8 @@ static struct image_partition placed_of(const struct assignment *assignment,
     return placed;
 }
 
-/* Nobody leads it, perhaps since the directory of the only one who may was not there. */
+/* Retries the election of a leaderless partition, since the new directory may make the broker
+ * electable. */
 static void lead_again(struct assignment *assignment, const struct image_topic *topic,
                        const struct image_partition *partition, int32_t place)
 {
@@ -102,7 +104,7 @@ static void lead_again(struct assignment *assignment, const struct image_topic *
     arena_free(&arena);
 }
 
-/* It holds the partition where nothing can be read. */
+/* Removes the broker from the ISR because its replica is in an offline directory. */
 static void leave(struct assignment *assignment, const struct image_topic *topic,
                   const struct image_partition *partition, int32_t place)
 {
@@ -127,8 +129,8 @@ static void leave(struct assignment *assignment, const struct image_topic *topic
     arena_free(&arena);
 }
 
-/* It begins with nothing in another directory than the one that held the partition: it is no
- * eligible leader any more (KIP-966). */
+/* Removes the broker from the ELR (KIP-966) because its replica restarts empty in a new
+ * directory. */
 static void fall(struct assignment *assignment, const struct image_topic *topic,
                  const struct image_partition *partition)
 {
@@ -222,8 +224,8 @@ void assign_replicas_to_dirs_handle(struct controller *controller, struct contro
     if (broker == NULL || broker->epoch != request->broker_epoch) {
         response->error_code = KAFKA_STALE_BROKER_EPOCH;
         trace_info(controller_trace(controller),
-                   "controller: broker %" PRId32 " may assign no directory: it is not registered "
-                   "with epoch %" PRId64,
+                   "controller: broker %" PRId32
+                   " sent AssignReplicasToDirs with a stale or unknown broker epoch %" PRId64,
                    request->broker_id, request->broker_epoch);
         return;
     }
@@ -241,8 +243,8 @@ void assign_replicas_to_dirs_handle(struct controller *controller, struct contro
                          &response->directories.items[i]);
     }
     trace_info(controller_trace(controller),
-               "controller: broker %" PRId32 " tells the log directories of %" PRId32
-               " partitions, %" PRId32 " refused",
+               "controller: broker %" PRId32 " assigned log directories to %" PRId32
+               " replica(s); %" PRId32 " rejected",
                request->broker_id, assignment.assigned, assignment.refused);
     name_set_free(&assignment.seen);
 }

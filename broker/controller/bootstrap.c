@@ -1,4 +1,4 @@
-/* The first records of a cluster: its features, in one metadata transaction (KIP-868). */
+/* Writes the feature levels of a new cluster, in one metadata transaction (KIP-868). */
 #include <string.h>
 
 #include "broker/controller/controller_internal.h"
@@ -11,7 +11,7 @@ static void abort_left_over(const struct controller *controller, struct record_l
     abort.reason = wire_str("the controller changed");
     record_list_add(records, RECORD_ABORT_TRANSACTION, 0, &abort);
     trace_info(controller_trace(controller),
-               "controller: aborts the metadata transaction its predecessor left open");
+               "controller: aborting a metadata transaction left open by the previous controller");
 }
 
 void bootstrap_records(struct controller *controller, struct record_list *records)
@@ -41,7 +41,7 @@ void bootstrap_records(struct controller *controller, struct record_list *record
             elr_add_safe_settings(controller, records);
         }
         trace_info(controller_trace(controller),
-                   "controller: finalizes %s at %d: the cluster is new", feature->name,
+                   "controller: finalized %s at level %d for the new cluster", feature->name,
                    feature->bootstrap_level);
     }
     struct end_transaction_record end;

@@ -1,4 +1,4 @@
-/* Leaders and ISRs when a broker goes or comes back. */
+/* Updates leaders and ISRs when a broker or log directory goes offline, or a broker returns. */
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
@@ -7,16 +7,16 @@ struct walk {
     struct controller *controller;
     int32_t leaving;
     int32_t returning;
-    int32_t unclean; /* the one leaving, if it may have lost what it had; or NOBODY */
+    int32_t unclean; /* the leaving broker if it may have lost data, or NO_BROKER */
     struct record_list *records;
     size_t changed;
-    size_t starved;                 /* without a leader, for want of a directory */
-    size_t empty;                   /* led all the same */
-    const struct uuid *directories; /* of the one leaving; NULL: all */
+    size_t starved;                 /* partitions left leaderless by a missing log directory */
+    size_t empty;                   /* partitions whose new leader has an empty log */
+    const struct uuid *directories; /* the leaving broker's offline directories, or NULL for all */
     int32_t directory_count;
 };
 
-/* Puts a change record when this partition's leader or ISR has to change. */
+/* Adds a PartitionChangeRecord if the partition's leader or ISR must change. */
 static void visit(struct walk *walk, const struct image_topic *topic,
                   const struct image_partition *partition)
 {
@@ -116,15 +116,15 @@ size_t leaders_return(struct controller *controller, int32_t broker_id, struct r
     image_each_leaderless(controller->image, visit_partition, &walk);
     if (walk.empty > 0) {
         trace_warn(controller_trace(controller),
-                   "controller: %zu partitions begin again empty: broker %" PRId32
-                   " is back without the log directory that held them",
+                   "controller: %zu partition(s) restart with an empty log: broker %" PRId32
+                   " returned without the log directory that held them",
                    walk.empty, broker_id);
     }
     if (walk.starved > 0) {
         trace_warn(controller_trace(controller),
-                   "controller: %zu partitions stay without a leader: who held them last is alive "
-                   "without the log directory that held them; an unclean election would begin "
-                   "again with what there is",
+                   "controller: %zu partition(s) remain offline because their last in-sync replica "
+                   "lost its log directory; restore the directory, or run an unclean leader "
+                   "election and accept data loss",
                    walk.starved);
     }
     return walk.changed;
@@ -138,11 +138,8 @@ bool leaders_seek(struct controller *controller)
     image_each_leaderless(controller->image, visit_partition, &walk);
     bool going = true;
     if (walk.changed > 0) {
-        trace_info(
-            controller_trace(controller),
-            "controller: %zu partitions without a leader get one: a replica that may lead is "
-            "alive",
-            walk.changed);
+        trace_info(controller_trace(controller),
+                   "controller: elected leaders for %zu offline partition(s)", walk.changed);
         going = controller_append(controller, &records, false) == ERR_NONE;
     }
     record_list_free(&records);

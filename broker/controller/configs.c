@@ -11,11 +11,12 @@
 typedef struct incremental_alter_configs_request_resource incremental_resource;
 typedef struct alter_configs_request_resource whole_resource;
 
-enum { VALUE_BYTES_MAX = INT16_MAX }; /* as Kafka has it: it must fit into every answer */
+enum { VALUE_BYTES_MAX = INT16_MAX }; /* Kafka's limit: the maximum length of a protocol string */
 
 enum operation { SET = 0, DELETE = 1, APPEND = 2, SUBTRACT = 3 };
 
-/* ---- shared with create_topics.c ---------------------------------------------------------------------
+/* ---- shared with create_topics.c
+ * ---------------------------------------------------------------------
  */
 
 void add_config_record(struct record_list *records, enum image_resource type, struct wire_str name,
@@ -37,7 +38,7 @@ int16_t config_check(const struct controller *controller, enum image_resource ty
     const struct controller_settings_hooks *hooks = &controller->config.settings;
     size_t value_bytes = wire_str_encoded_size(wire_str(value));
     if (value_bytes > VALUE_BYTES_MAX) {
-        err_set(text, "%s: a value may have %d bytes, this one has %zu", key, VALUE_BYTES_MAX,
+        err_set(text, "%s: the value exceeds the limit of %d bytes (got %zu)", key, VALUE_BYTES_MAX,
                 value_bytes);
         return KAFKA_INVALID_CONFIG;
     }
@@ -64,7 +65,7 @@ int16_t configs_check_topic(const struct controller *controller, const char *top
 int16_t config_text_check(struct wire_str key, struct err_text *text)
 {
     if (key.size <= 0) {
-        err_set(text, "a setting without a name");
+        err_set(text, "the config name must not be empty");
         return KAFKA_INVALID_CONFIG;
     }
     return 0;
@@ -78,11 +79,12 @@ struct change {
     struct controller_call *call;
     enum image_resource type;
     struct wire_str resource;
-    const char *name; /* the resource's, NUL-terminated */
+    const char *name; /* a NUL-terminated copy of `resource` */
     struct record_list *records;
-    size_t before; /* records of other resources */
+    size_t before; /* the index of this resource's first record */
     struct err_text text;
-    struct name_set keys; /* seen so far; with terminators, because a key may be empty */
+    /* config names seen so far, including the NUL since a name may be empty */
+    struct name_set keys;
 };
 
 static int16_t check_broker(struct change *change)
@@ -102,7 +104,7 @@ static int16_t check_broker(struct change *change)
     return 0;
 }
 
-/* A resource as one name. */
+/* Combines a resource's type and name into one key for a name_set. */
 static struct wire_str resource_key(struct arena *arena, int8_t type, struct wire_str name)
 {
     size_t size = name.size > 0 ? (size_t)name.size : 0;
@@ -119,16 +121,16 @@ static int16_t check_resource(struct change *change, const struct name_set *repe
 {
     struct wire_str key = resource_key(change->call->arena, (int8_t)change->type, change->resource);
     if (name_set_has(repeated, key.data, (size_t)key.size)) {
-        err_set(&change->text, "the request names the resource twice: it is not changed");
+        err_set(&change->text, "the request contains this resource more than once");
         return KAFKA_INVALID_REQUEST;
     }
     if (change->type == IMAGE_RESOURCE_TOPIC) {
-        return 0; /* see check_topic_name */
+        return 0; /* check_topic_name validates the name later, to match Kafka's error order. */
     }
     if (change->type == IMAGE_RESOURCE_BROKER) {
         return change->name[0] == '\0' ? 0 : check_broker(change);
     }
-    err_set(&change->text, "this version of Barnabas has no settings of %s",
+    err_set(&change->text, "this version of Barnabas does not support configs for %s",
             image_resource_words((int)change->type));
     return KAFKA_INVALID_REQUEST;
 }
@@ -177,7 +179,8 @@ static const char *edit_list(struct arena *arena, const char *value, const char 
     struct bytes out = {0};
     copy_items(&out, value, add ? "" : items);
     if (add && items[0] == '\0' && out.size > 0) {
-        bytes_printf(&out, ","); /* as in Kafka, "" is an item, which most lists then reject */
+        /* As in Kafka, "" counts as an item, which most list configs then reject. */
+        bytes_printf(&out, ",");
     } else if (add) {
         copy_items(&out, items, NULL);
     }
@@ -201,15 +204,16 @@ static int16_t check_entry(struct change *change, struct wire_str key, enum oper
 {
     const char *name = key.size > 0 ? wire_str_dup(change->call->arena, key) : "";
     if (!name_set_add(&change->keys, name, strlen(name) + 1)) {
-        err_set(&change->text, "%s is named twice for one resource", name);
+        err_set(&change->text, "config %s appears more than once for the same resource", name);
         return KAFKA_INVALID_REQUEST;
     }
     if (operation < SET || operation > SUBTRACT) {
-        err_set(&change->text, "%s: there is no operation %d", name, (int)operation);
+        err_set(&change->text, "%s: unknown config operation %d", name, (int)operation);
         return KAFKA_INVALID_REQUEST;
     }
     if (operation != DELETE && value.size < 0) {
-        err_set(&change->text, "%s: a null value is not supported: delete the setting", name);
+        err_set(&change->text, "%s: a null value is not supported; delete the config instead",
+                name);
         return KAFKA_INVALID_REQUEST;
     }
     return 0;
@@ -261,7 +265,7 @@ static int16_t check_list_operation(struct change *change, const struct entry *e
 {
     const char *name = entry->key.size > 0 ? wire_str_dup(change->call->arena, entry->key) : "";
     if ((entry->operation == APPEND || entry->operation == SUBTRACT) && !is_list(change, name)) {
-        err_set(&change->text, "%s is not a list: it can be set or deleted only", name);
+        err_set(&change->text, "%s is not a list, so it does not support APPEND or SUBTRACT", name);
         return KAFKA_INVALID_CONFIG;
     }
     return 0;
@@ -310,12 +314,12 @@ static void note(const struct change *change, int16_t error, size_t changed, boo
                                                                : "resource";
     if (error != 0) {
         trace_info(controller_trace(change->controller),
-                   "controller: changes no setting of %s \"%s\": %s", kind, change->name,
+                   "controller: rejected a config change for %s \"%s\": %s", kind, change->name,
                    change->text.text);
     } else if (!validate_only) {
         trace_info(controller_trace(change->controller),
-                   "controller: changes %zu settings of %s \"%s\": %s asked for it", changed, kind,
-                   change->name,
+                   "controller: changed %zu config(s) of %s \"%s\" (requested by %s)", changed,
+                   kind, change->name,
                    change->call->principal == NULL ? "a client" : change->call->principal);
     }
 }
@@ -373,7 +377,8 @@ void incremental_alter_configs_refuse(struct controller_call *call, int16_t erro
     }
 }
 
-/* The end of one resource's change: what was decided, or nothing of it. Returns the words. */
+/* Logs the outcome for one resource, and discards its records on an error or with validate_only.
+ * Returns the error message for the response. */
 static struct wire_str conclude(struct change *change, int16_t error, bool validate_only)
 {
     note(change, error, change->records->count - change->before, validate_only);
@@ -440,7 +445,8 @@ void alter_configs_refuse(struct controller_call *call, int16_t error, const cha
     }
 }
 
-/* What the resource has and the request does not name goes back to its default, or it may not. */
+/* AlterConfigs replaces all configs, so this deletes those that the request omits. Fails if ELR
+ * requires one of them. */
 static int16_t unset_others(struct change *change)
 {
     const struct image_configs *now =

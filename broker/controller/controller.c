@@ -4,16 +4,15 @@
 
 #include "broker/controller/controller_internal.h"
 
-/* metadata.version 30 (4.3-IV0) is Kafka 4.3.1's own. Everything it brings to a metadata log we
- * write and read: directories in partitions, the fields of ELR, log directories in registrations; a
- * broker may report cordoned directories, and placement keeps away from them. What else a new Kafka
- * cluster finalizes: ELR (KIP-966), which is below; KIP-848, share and streams groups, transactions
- * V2, which are behaviour of their own and not claimed. */
+/* metadata.version 30 (4.3-IV0) is the default of Kafka 4.3.1. It includes log directory ids,
+ * eligible leader replicas (KIP-966) and cordoned directories. Kafka's other features (KIP-848
+ * groups, share groups, streams groups and transactions V2) are not implemented, so they are not
+ * advertised. */
 static const struct controller_feature default_features[] = {
     {"metadata.version", METADATA_VERSION_3_7_IV2, METADATA_VERSION_4_3_IV0,
      METADATA_VERSION_4_3_IV0, 0},
     {"eligible.leader.replicas.version", 0, 1, 1, METADATA_VERSION_4_0_IV1},
-    /* The quorum's (KIP-853): no metadata record says its level, see controller_writer. */
+    /* The quorum stores the level of kraft.version (KIP-853); it has no FeatureLevelRecord. */
     {"kraft.version", 0, 1, 0, 0},
 };
 
@@ -112,7 +111,7 @@ void controller_free(struct controller *controller)
         return;
     }
     while (list_pop(&controller->waiting) != NULL || list_pop(&controller->answered) != NULL) {
-        /* unlinked, so that their owners may free them */
+        /* Unlink the pending calls so that their owners can free them. */
     }
     env_post_cancel(controller->env, &controller->answer);
     sessions_end(controller);
@@ -174,15 +173,16 @@ void controller_activate(struct controller *controller, int32_t epoch)
     controller->appended_offset = -1;
     controller->image = image_clone(controller->committed);
     trace_info(controller_trace(controller),
-               "controller: node %" PRId32 " decides in epoch %" PRId32
-               ": %zu topics, %zu brokers at offset %" PRId64,
+               "controller: node %" PRId32 " is now the active controller (epoch %" PRId32
+               "): %zu topic(s), %zu broker(s) at offset %" PRId64,
                controller->config.node_id, epoch, image_topic_count(controller->image),
                image_broker_count(controller->image), image_offset(controller->image));
     struct record_list records = {0};
     bootstrap_records(controller, &records);
     bool going = records.count == 0 || controller_append(controller, &records, true) == ERR_NONE;
     record_list_free(&records);
-    /* Whoever decided before us may have stopped between a broker's return and what follows. */
+    /* The previous controller may have stopped after unfencing a broker but before electing
+     * leaders. */
     if (going && leaders_seek(controller)) {
         sessions_begin(controller);
         balance_begin(controller);
@@ -195,8 +195,8 @@ void controller_deactivate(struct controller *controller)
         return;
     }
     trace_info(controller_trace(controller),
-               "controller: node %" PRId32 " decides no more (epoch %" PRId32
-               "): back to the committed offset %" PRId64,
+               "controller: node %" PRId32 " is no longer the active controller (epoch %" PRId32
+               "); reverting to committed offset %" PRId64,
                controller->config.node_id, controller->epoch, image_offset(controller->committed));
     ASSERT(controller->image != NULL);
     controller->epoch = -1;

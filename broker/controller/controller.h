@@ -1,13 +1,15 @@
-/* controller: the decisions of the active controller. Events in, records out.
+/* The KRaft controller (KIP-631; Kafka's QuorumController). It turns requests and timer events into
+ * metadata records.
  *
- * It owns an image that runs ahead: records are applied to it as they are appended, and it falls
- * back to the committed one when leadership is lost. It decides only while active: from the moment
- * the quorum has committed and delivered this epoch's LeaderChange record. Answers leave after
- * commit. Each decision is one trace line that says what and why.
+ * The controller becomes active once the quorum has committed the LeaderChange record of its epoch.
+ * It applies records to its own image as it appends them, and reverts to the committed image if it
+ * loses leadership. A response is sent only after its records are committed. Each decision is
+ * logged with its reason.
  *
- * The quorum is connected from above: controller_writer carries records down, controller_committed
- * and controller_activate / _deactivate bring its news. None of the calls below re-enters the
- * caller: `done` of a call always comes in a later turn. */
+ * The server connects the controller to the quorum: records leave through controller_writer, and
+ * quorum events arrive through controller_committed, controller_activate and controller_deactivate.
+ * All functions run on the event-loop thread. A call's `done` callback is always deferred to a
+ * later event-loop iteration. */
 #ifndef BROKER_CONTROLLER_CONTROLLER_H
 #define BROKER_CONTROLLER_CONTROLLER_H
 
@@ -24,13 +26,13 @@
 
 struct controller;
 
-/* A feature this build implements, with the level a new cluster finalizes (0: not finalized). */
+/* A supported feature. A new cluster finalizes it at bootstrap_level, unless that is 0. */
 struct controller_feature {
     const char *name;
     int16_t min;
     int16_t max;
     int16_t bootstrap_level;
-    int16_t needs_metadata_version; /* the level of it from which on this can be above 0 */
+    int16_t needs_metadata_version; /* the minimum metadata.version for a level above 0 */
 };
 
 struct controller_record {
@@ -38,88 +40,99 @@ struct controller_record {
     size_t size_bytes;
 };
 
-/* Where records go. Both are called within controller calls; neither may call back. */
+/* The controller's interface to the quorum. These callbacks must not call back into the
+ * controller. */
 struct controller_writer {
-    /* One atomic batch in `epoch`. */
+    /* Appends the records as one atomic batch in `epoch`, and sets *last_offset. */
     enum err (*append)(void *ctx, int32_t epoch, const struct controller_record *records,
                        size_t count, int64_t *last_offset, struct err_text *text);
     int64_t (*next_offset)(void *ctx);
-    /* A record that was appended could not be applied to our own image, or an append failed: give
-     * up leadership of `epoch`. controller_deactivate follows, in a later turn. */
+    /* Resigns the leadership of `epoch` after a failed append. The owner must call
+     * controller_deactivate later, outside this callback. */
     void (*resign)(void *ctx, int32_t epoch, const char *why);
     void *ctx;
-    /* The level of kraft.version, and raising it in `epoch`, which the quorum does itself: Kafka's
-     * code with words, or 0. Both may be NULL: then there is none but 0. */
+    /* Read and upgrade kraft.version, which the quorum manages. upgrade_kraft returns 0, or a Kafka
+     * error code with a message in `text`. If they are NULL, the level is fixed at 0. */
     int16_t (*kraft_version)(void *ctx);
     int16_t (*upgrade_kraft)(void *ctx, int32_t epoch, int16_t level, bool validate_only,
                              struct err_text *text);
-    /* The quorum's voters; -1 past the last. May be NULL. */
+    /* Returns the node id of voter `index`, or -1 past the last voter. May be NULL. */
     int32_t (*voter_at)(void *ctx, int32_t index);
 };
 
-/* What holds for a topic that does not set it itself. Good during the call that asked. */
+/* The value of a config for topics that do not override it. The strings are valid only during the
+ * current request. */
 struct controller_topic_default {
     const char *key;
-    const char *value; /* NULL: none */
-    int8_t source;     /* Kafka's code of where it comes from, as DescribeConfigs has it */
+    const char *value; /* NULL if the config has no default */
+    int8_t source;     /* the ConfigSource code, as in DescribeConfigs */
 };
 
-/* Names and judges settings; the tables live elsewhere. Any may be NULL: every key is then
- * accepted. */
+/* Callbacks that describe and validate configs, whose definitions are in another module. Any
+ * callback may be NULL; a missing validator accepts everything. */
 struct controller_settings_hooks {
-    /* Kafka's code (INVALID_CONFIG) with words, or 0. `value` NULL: back to the default. */
+    /* Validates one config; a NULL `value` deletes it. Returns 0, or a Kafka error code with a
+     * message in `text`. */
     int16_t (*check)(void *ctx, enum image_resource type, const char *name, const char *key,
                      const char *value, struct err_text *text);
-    /* The same of all that `topic` will have together, in the image that will be. */
+    /* Validates the combination of all configs of `topic`. `image` includes the proposed
+     * changes. */
     int16_t (*check_topic)(void *ctx, const struct image *image, const char *topic,
                            struct err_text *text);
-    /* True when the setting is a list, which APPEND and SUBTRACT may change. */
+    /* Returns true if the config is a list, and so supports APPEND and SUBTRACT. */
     bool (*is_list)(void *ctx, enum image_resource type, const char *key);
-    /* The value `key` has where nothing overrides it; NULL when there is none. */
+    /* Returns the default value of `key`, or NULL if it has none. */
     const char *(*default_value)(void *ctx, enum image_resource type, const char *key);
-    /* Every topic setting in order, false past the last: what CreateTopics v5+ answers with. */
+    /* Enumerates the topic config defaults for CreateTopics v5+ responses. Returns false past the
+     * last one. */
     bool (*topic_default_at)(void *ctx, size_t index, struct controller_topic_default *out);
     void *ctx;
 };
 
 struct controller_config {
     int32_t node_id;
-    struct uuid incarnation_id; /* of this process; as a broker it registers with the same */
+    struct uuid incarnation_id; /* identifies this process; a co-located broker uses the same id */
     char cluster_id[64];
     int32_t num_partitions;             /* num.partitions */
     int32_t default_replication_factor; /* default.replication.factor */
     int32_t min_insync_replicas;        /* min.insync.replicas */
     int32_t session_timeout_ms;         /* broker.session.timeout.ms */
-    int32_t max_partitions_per_request; /* 0 = 10000, as Kafka has it */
+    int32_t max_partitions_per_request; /* 0 selects Kafka's limit of 10000 */
     bool delete_topic_enable;           /* delete.topic.enable */
-    /* leader.imbalance.check.interval.seconds; 0: never, as without auto.leader.rebalance.enable */
+    /* leader.imbalance.check.interval.seconds in milliseconds; 0 disables automatic leader
+     * rebalancing. */
     int64_t balance_interval_ms;
-    const struct controller_feature *features; /* static; NULL = controller_default_features */
+    /* An array with static lifetime. NULL selects controller_default_features. */
+    const struct controller_feature *features;
     size_t feature_count;
     struct controller_settings_hooks settings;
 };
 
-struct controller_config controller_config_default(void); /* Kafka 4.3.1's defaults */
+struct controller_config controller_config_default(void); /* Returns Kafka 4.3.1's defaults. */
 const struct controller_feature *controller_default_features(size_t *count);
 
+/* Creates an inactive controller with an empty image. Copies `config` and `writer`; `env` must
+ * outlive it. */
 struct controller *controller_new(struct env *env, const struct controller_config *config,
                                   const struct controller_writer *writer);
-/* Calls still waiting are dropped without `done`. */
+/* Frees the controller. Pending calls are dropped without running their `done` callbacks. */
 void controller_free(struct controller *controller);
 
 /* ---- news from the quorum ---------------------------------------------------------------------
  */
 
-/* Committed batches, in order, active or not. An error says that the log holds what we cannot read:
- * the node must stop. */
+/* Delivers committed batches in log order, whether or not the controller is active. An error means
+ * that a record cannot be applied, and the node must stop. */
 enum err controller_committed(struct controller *controller, const void *batches, size_t size_bytes,
                               int64_t last_offset, struct err_text *text);
-/* A snapshot took the place of all that was committed so far: `image` is what it says. While not
- * active only. */
+/* Replaces the committed image with a clone of `image`, which was loaded from a snapshot. The
+ * controller must be inactive. */
 void controller_restored(struct controller *controller, const struct image *image);
-/* quorum_events.activated. An empty cluster gets its bootstrap records now. */
+/* Makes this node the active controller for `epoch`. In a new cluster, it appends the bootstrap
+ * records. */
 void controller_activate(struct controller *controller, int32_t epoch);
-/* quorum_events.deactivated: reverts to the committed image; waiting calls get NOT_CONTROLLER. */
+/* Makes the controller inactive and reverts to the committed image. Calls that are waiting for a
+ * commit fail with NOT_CONTROLLER. */
 void controller_deactivate(struct controller *controller);
 
 /* ---- requests ---------------------------------------------------------------------------------
@@ -128,30 +141,29 @@ void controller_deactivate(struct controller *controller);
 /* Transitional alias; the struct is defined in common/wire/api_call.h. */
 #define controller_call api_call
 
-/* True when the controller answers this API (CreateTopics, DeleteTopics, CreatePartitions,
- * ElectLeaders, AlterConfigs, IncrementalAlterConfigs, AlterPartitionReassignments,
- * ListPartitionReassignments, UpdateFeatures, UnregisterBroker, AlterPartition, BrokerRegistration,
- * BrokerHeartbeat, AllocateProducerIds, ControllerRegistration, AssignReplicasToDirs). */
+/* Returns true if the controller handles this API. The table of APIs is in dispatch.c. */
 bool controller_handles(int16_t api_key);
-/* Fills the response of a call that is not submitted: refused as a whole, in its proper field. */
+/* Fills in an error response for the whole request, without submitting the call or running
+ * `done`. */
 void controller_refuse(struct controller_call *call, int16_t error, const char *message);
-/* While not active the response says NOT_CONTROLLER in its proper field.
- * controller_handles(api_key) must hold. */
+/* Handles a request, whose API must satisfy controller_handles. `done` runs once the resulting
+ * records are committed. An inactive controller responds with NOT_CONTROLLER. */
 void controller_submit(struct controller *controller, struct controller_call *call);
-/* `done` will not come; what was decided stays decided. Harmless when it is not waiting. */
+/* Prevents `done` from running. Appended records are not undone. Does nothing if the call is not
+ * pending. */
 void controller_cancel(struct controller *controller, struct controller_call *call);
 
-/* The connection that carried the heartbeats of this life of a broker has ended. */
+/* Reports that the connection that carried this broker epoch's heartbeats has closed. */
 void controller_broker_unheard(struct controller *controller, int32_t broker_id,
                                int64_t broker_epoch);
-/* To a controller that has just become active: this broker's process has not been heard of since
- * `since_ms`, for its node is a voter and has answered none. Its session goes on from there, but
- * keeps at least half of its time. */
+/* Notifies a newly active controller that a broker's node, which is also a voter, has been
+ * unresponsive since `since_ms` (monotonic clock). The broker's session is backdated to that time,
+ * by at most half the session timeout. */
 void controller_broker_silent(struct controller *controller, int32_t broker_id, int64_t since_ms);
-/* The process of this life of a broker is known to have ended, for it did not answer at `since_ms`
- * or later: it is fenced now and not when its session ends. Nothing happens, and false comes back,
- * when that life is over or fenced already, or has been heard of since. `why` ends the trace line.
- */
+/* Fences a broker without waiting for its session to expire, because a probe started at `since_ms`
+ * (monotonic clock) showed that its process has exited. `reason` is logged. Returns false and does
+ * nothing if the broker epoch is stale, the broker is already fenced, or it has sent a heartbeat
+ * since. */
 bool controller_broker_died(struct controller *controller, int32_t broker_id, int64_t broker_epoch,
                             int64_t since_ms, const char *why);
 
@@ -159,8 +171,9 @@ bool controller_broker_died(struct controller *controller, int32_t broker_id, in
  */
 
 bool controller_active(const struct controller *controller);
-int32_t controller_epoch(const struct controller *controller); /* -1 while not active */
-/* The image decisions are made on. Good until the next call into the controller. */
+int32_t controller_epoch(const struct controller *controller); /* -1 while inactive */
+/* Returns the latest image, which includes uncommitted records while the controller is active. It
+ * is valid until the next call into the controller. */
 const struct image *controller_image(const struct controller *controller);
 const struct image *controller_committed_image(const struct controller *controller);
 

@@ -1,11 +1,5 @@
-/* Inside room controller.
- *
- * Files: controller.c (life, news from the quorum), dispatch.c (requests in, answers out, appending),
- * bootstrap.c, registration.c (registration), heartbeat.c (sessions, fencing), partition_change.c (one partition's
- * leader and ISR), eligible_leaders.c (who else may lead), broker_failover.c (those of a broker that comes or goes),
- * alter_partition.c, assign_directories.c, elect_leaders.c, reassignment_state.c and reassignment_api.c (other
- * replicas for a partition), leader_rebalance.c, features.c, placement.c, create_topics.c, delete_topics.c,
- * create_partitions.c, topic_names.c, configs.c, producer_ids.c. */
+/* State and helpers shared by the files of the controller module. A request enters in dispatch.c,
+ * and every change to a partition's leader, ISR or replicas goes through partition_change.c. */
 #ifndef BROKER_CONTROLLER_CONTROLLER_INTERNAL_H
 #define BROKER_CONTROLLER_CONTROLLER_INTERNAL_H
 
@@ -19,39 +13,41 @@
 #include "common/wire/wire.h"
 
 enum {
-    CONTROLLER_RECORDS_PER_CALL_MAX = 10000, /* and per batch */
-    CONTROLLER_LOG_DIRS_MAX = 1000,          /* of a broker: each is compared with every other */
-    METADATA_VERSION_3_7_IV2 = 17,           /* directories: KIP-858 */
-    METADATA_VERSION_4_0_IV1 = 23,           /* ELR fields: KIP-966 */
-    METADATA_VERSION_4_3_IV0 = 30,           /* cordoned log directories */
+    /* also the size at which non-atomic appends are split */
+    CONTROLLER_RECORDS_PER_CALL_MAX = 10000,
+    CONTROLLER_LOG_DIRS_MAX = 1000, /* per broker; bounds the quadratic duplicate check */
+    METADATA_VERSION_3_7_IV2 = 17,  /* adds log directory ids (KIP-858) */
+    METADATA_VERSION_4_0_IV1 = 23,  /* adds eligible leader replicas (KIP-966) */
+    METADATA_VERSION_4_3_IV0 = 30,  /* adds cordoned log directories */
     PARTITION_VERSION_DIRECTORIES = 1,
-    PARTITION_VERSION_ELR = 2 /* of Partition- and PartitionChangeRecord */
+    PARTITION_VERSION_ELR = 2 /* first PartitionRecord version with ELR fields */
 };
 
-enum { NOBODY = -1 }; /* where a broker id is expected */
+enum { NOBODY = -1 };
 
-/* What our image was once the records up to `last_offset` were applied: the committed image of the
- * moment they commit. */
+/* The image after an uncommitted batch. It becomes the committed image when `last_offset` is
+ * committed. */
 struct appended {
     struct list node;
     int64_t last_offset;
     struct image *image;
 };
 
-/* A registered broker as its heartbeats show it. Gone with leadership. */
+/* A broker's heartbeat session. Sessions exist only in the active controller's memory. */
 struct session {
     int32_t broker_id;
     int64_t broker_epoch;
     int64_t heard_ms;
-    int64_t metadata_offset;            /* the highest it says it has */
-    int64_t controlled_shutdown_offset; /* -1, or where its request to stop was recorded */
-    /* It spoke to this very controller, and the connection it spoke over has not ended since. */
+    int64_t metadata_offset;            /* the offset reported in the latest heartbeat */
+    int64_t controlled_shutdown_offset; /* the offset at which controlled shutdown began, or -1 */
+    /* True if the broker has sent this controller a heartbeat on a connection that is still
+     * open. */
     bool in_touch;
     UT_hash_handle hh;
 };
 
-/* How many new partitions a broker has been given by this controller: see placement.c. Gone with
- * leadership. */
+/* The numbers of leaders and replicas that this controller has placed on a broker since it became
+ * active. See placement.c. */
 struct share {
     int32_t broker_id;
     int64_t leads;
@@ -64,13 +60,13 @@ struct controller {
     struct controller_config config;
     struct controller_writer writer;
     struct image *committed;
-    struct image *image;     /* ahead of committed while active, else NULL */
-    struct list appended;    /* struct appended, by offset */
-    int64_t appended_offset; /* last one we appended in this epoch; -1 none */
-    int32_t epoch;           /* -1: not active */
-    bool gave_up;            /* leadership of it: nothing more is decided, news of its end comes */
-    struct list waiting;     /* calls that wait for a commit, by offset */
-    struct list answered;    /* calls whose `done` is due */
+    struct image *image;     /* includes uncommitted records; NULL while inactive */
+    struct list appended;    /* struct uncommitted_batch, in offset order */
+    int64_t appended_offset; /* the last offset appended in this epoch, or -1 */
+    int32_t epoch;           /* -1 while inactive */
+    bool gave_up;         /* An append failed; requests are rejected until the next activation. */
+    struct list waiting;  /* calls that are waiting for a commit, in offset order */
+    struct list answered; /* calls whose `done` callback has yet to run */
     struct env_post answer;
     struct session *sessions;
     struct share *shares;
@@ -78,93 +74,98 @@ struct controller {
     struct env_timer balance_timer;
 };
 
-/* Who answers one API. `handle` fills the response and adds records; `refuse` fills a fresh
- * response with an error in its proper field. */
+/* The handlers of one API. `handle` fills in the response and adds records. `reject` fills in a
+ * default-initialised response with an error for the whole request. */
 struct controller_api {
     int16_t api_key;
     const char *name;
-    /* What a broker tells of itself must be carried out however much follows from it, in as many
-     * batches as it takes; what an operator asks for is one batch, or refused as too large. */
+    /* Broker state changes must succeed however many partitions they affect, so their records may
+     * span batches. Other requests must fit in one atomic batch or are rejected. */
     bool of_brokers;
     void (*handle)(struct controller *controller, struct controller_call *call,
                    struct record_list *records);
     void (*refuse)(struct controller_call *call, int16_t error, const char *message);
 };
 
-/* dispatch.c */
 void calls_committed(struct controller *controller, int64_t last_offset);
 void calls_refuse_waiting(struct controller *controller);
-/* Applies the records to our image and appends them, in one batch when `atomic`, else in as many as
- * it takes. Records our own image does not take are a bug, never appended: ERR_INVALID. A batch
- * that is larger than the log takes, or one record: ERR_TOO_LARGE, it is not appended, nor what
- * follows. Any other error: leadership is given up. */
+/* Applies the records to the controller's image and appends them to the metadata log: as one batch
+ * if `atomic`, otherwise in as many as needed. Stops at the first batch that fails.
+ *
+ * Returns ERR_INVALID if the image rejects a record, which is a bug, and ERR_TOO_LARGE if an atomic
+ * batch or a single record exceeds the log's limit. On any other error the controller resigns. */
 enum err controller_append(struct controller *controller, const struct record_list *records,
                            bool atomic);
-/* Our image as it will be with the records from `from` on, which are known to make sense; the
- * caller's. */
+/* Returns a clone of the controller's image with the records from index `from` onwards applied. The
+ * records must be valid. The caller frees the clone. */
 struct image *controller_image_with(const struct controller *controller,
                                     const struct record_list *records, size_t from);
 const struct trace *controller_trace(const struct controller *controller);
 
-/* Record versions by the finalized metadata.version. */
 int16_t register_broker_version(const struct image *image);
-int16_t
-partition_version(const struct image *image); /* PartitionRecord and PartitionChangeRecord */
+int16_t partition_version(const struct image *image);
 
-/* bootstrap.c */
+/* Adds the records needed on activation: an abort of any open metadata transaction, and the feature
+ * levels of a new cluster. */
 void bootstrap_records(struct controller *controller, struct record_list *records);
 
-/* heartbeat.c */
+/* Returns true if the broker is unfenced and its session has not expired. */
 bool session_valid(struct controller *controller, const struct image_broker *broker);
 bool session_in_touch(struct controller *controller, const struct image_broker *broker);
-void sessions_begin(
-    struct controller *controller); /* on activation: every unfenced broker gets one */
+/* Starts a session for every registered broker when the controller becomes active. */
+void sessions_begin(struct controller *controller);
 void sessions_end(struct controller *controller);
 
-/* partition_change.c */
 enum election {
-    ELECT_ONLINE,    /* somebody in the ISR or eligible; who leads stays if it may */
-    ELECT_PREFERRED, /* the first replica, if it may; else as above */
-    ELECT_UNCLEAN    /* anybody alive where the ISR has nobody */
+    ELECT_ONLINE,    /* Keep the leader if possible; otherwise elect from the ISR or ELR. */
+    ELECT_PREFERRED, /* Elect the preferred replica if possible; otherwise as ELECT_ONLINE. */
+    ELECT_UNCLEAN    /* As ELECT_ONLINE, but fall back to any live replica. */
 };
 
+/* A proposed change to one partition, like Kafka's PartitionChangeBuilder. Broker id fields are
+ * NO_BROKER when unused. */
 struct partition_change {
     struct controller *controller;
     const struct image_topic *topic;
-    const struct image_partition *partition; /* as it is */
+    const struct image_partition *partition; /* the current state */
     enum election election;
-    int32_t leaving;      /* may not lead, whatever the image says; or NOBODY */
-    int32_t returning;    /* may lead, whatever the image says; or NOBODY */
-    int32_t heir;         /* leads, if it may, in place of who does; or NOBODY */
-    struct image_ids isr; /* wanted; empty without KIP-966: as it is, but nobody of it leads */
-    enum image_recovery recovery; /* wanted */
-    struct image_ids replicas;    /* wanted: the ones to come first, those to go last */
-    struct image_ids adding;      /* wanted: of these, those that come by a reassignment */
-    struct image_ids removing;    /* wanted: of these, those that go when it is complete */
-    int32_t unclean;      /* not eligible from now on: it may have lost what it had; or NOBODY */
-    int32_t min_isr;      /* min.insync.replicas of the topic */
-    struct image_ids elr; /* those eligible once the ISR is as wanted: eligible_leaders.c fills it */
-    struct arena *arena;  /* for what it makes */
+    int32_t leaving;   /* a broker that cannot lead, even if the image shows it as active */
+    int32_t returning; /* a broker that can lead, even if the image shows it as fenced */
+    int32_t heir;      /* a broker that replaces the current leader, if it is electable */
+    /* The target ISR. If it is empty and ELR is disabled, the current ISR is kept but none of its
+     * members is elected. */
+    struct image_ids isr;
+    enum image_recovery recovery; /* the target leader recovery state */
+    struct image_ids replicas;    /* the target assignment; replicas being removed come last */
+    struct image_ids adding;      /* replicas that the reassignment adds */
+    struct image_ids removing;    /* replicas that are removed when the reassignment completes */
+    int32_t unclean;              /* a broker that leaves the ELR because it may have lost data */
+    int32_t min_isr;              /* the topic's min.insync.replicas */
+    struct image_ids elr;         /* the ELR for the target ISR; set by elr_before_election */
+    struct arena *arena;          /* holds the computed arrays */
 };
-/* Nothing wanted yet. `arena` lasts as long as the change and what it says of the partition. */
+/* Returns a change whose target is the partition's current state. `arena` must outlive the change
+ * and its result. */
 struct partition_change partition_change_of(struct controller *controller,
                                             const struct image_topic *topic,
                                             const struct image_partition *partition,
                                             struct arena *arena);
-/* Adds a record, or returns false when nothing changes. A reassignment that the wanted ISR makes
- * complete is completed by the same record. `after` is the partition as it will be, without its
- * directories, with arrays of the image, of the arena and of what was wanted. */
+/* Elects a leader and adds a PartitionChangeRecord, or returns false if nothing changes. The same
+ * record completes a reassignment if the target ISR allows it. `after` receives the resulting
+ * state, without directories. Its arrays point into the image, the arena or the change's inputs. */
 bool partition_change_add(struct partition_change *change, struct record_list *records,
                           struct image_partition *after);
-/* Of what partition_change_add said: the new leader is without the directory that held its replica;
- * nobody leads, since who is alive of the ISR is. */
+/* Returns true if the leader in `after` no longer has the log directory that held its replica. */
 bool partition_change_begins_empty(const struct partition_change *change,
                                    const struct image_partition *after);
+/* Returns true if `after` is leaderless and a live candidate was skipped because its log directory
+ * is missing. */
 bool partition_change_starved(const struct partition_change *change,
                               const struct image_partition *after);
+/* Returns true if the broker is registered, unfenced and not in controlled shutdown. */
 bool broker_active(const struct image *image, int32_t broker_id);
 bool unclean_allowed(const struct controller *controller, const struct image_topic *topic);
-/* "1,2,3", as much of it as there is room for; "nobody". For a line of the log. */
+/* Broker ids formatted for a log line, as "1,2,3" or "none". Long lists are truncated. */
 struct ids_text {
     char text[64];
 };
@@ -172,116 +173,121 @@ struct ids_text ids_text(struct image_ids ids);
 bool ids_hold_all(struct image_ids ids, struct image_ids of);
 struct image_ids ids_without(struct arena *arena, struct image_ids ids, struct image_ids those);
 bool uuids_hold(const struct uuid *ids, int32_t count, const struct uuid *id);
-/* KIP-858: a broker's only usable directory, or "unassigned", which the broker then resolves. */
+/* Returns the directory id for a new replica (KIP-858): the broker's only log directory, or
+ * UNASSIGNED to let the broker choose. */
 struct uuid directory_of(const struct image *image, int32_t broker_id);
 
-/* eligible_leaders.c */
+/* Returns true if the eligible leader replicas feature (ELR, KIP-966) is enabled. */
 bool elr_enabled(const struct image *image);
-/* min.insync.replicas of a topic, as `image` has it. */
+/* Returns the topic's effective min.insync.replicas in `image`. */
 int32_t elr_min_isr(const struct controller *controller, const struct image *image,
                     const char *topic);
-/* Fills the ELR of `change` and `after`, whose ISR and replicas are as they will be. */
+/* Computes the ELR of `change` and `after`. `after` must already have its target ISR and
+ * replicas. */
 void elr_before_election(struct partition_change *change, struct image_partition *after);
-/* Brings ELR and last known leader of `after` in line with who was elected. */
+/* Updates the ELR and the last known leader in `after` to reflect the election's result. */
 void elr_after_election(const struct partition_change *change, struct image_partition *after);
-/* Adds what the records before it make necessary: where min.insync.replicas is as low as the ISR
- * now the high watermark may pass those who are eligible, and they are no longer. */
+/* Adds records that clear the ELR of partitions whose ISR satisfies min.insync.replicas once
+ * `records` are applied. The high watermark of those partitions can advance past the ELR
+ * members. */
 void elr_add_cleared(struct controller *controller, struct record_list *records);
-/* Adds settings without which the feature is not safe: min.insync.replicas is said once, for all
- * brokers. */
+/* Adds the config records that ELR requires: min.insync.replicas is set cluster-wide, and
+ * per-broker overrides are removed. */
 void elr_add_safe_settings(struct controller *controller, struct record_list *records);
-/* What may not be said of min.insync.replicas while eligible leaders depend on it: 0, or Kafka's
- * code with words. */
+/* While ELR is enabled, rejects changing min.insync.replicas for one broker or deleting its
+ * cluster-wide value. Returns 0, or INVALID_CONFIG with a message in `text`. */
 int16_t elr_setting_check(const struct image *image, enum image_resource type, const char *name,
                           const char *key, const char *value, struct err_text *text);
 
-/* reassignment_state.c */
 bool reassigning(const struct image_partition *partition);
-/* Makes `change` want the end of its reassignment, when the ISR it wants allows that. */
+/* Updates `change` to complete the reassignment, if its target ISR allows that. */
 void reassign_complete(struct partition_change *change);
-/* Makes `change` want `target` in place of what holds the partition now. */
+/* Updates `change` to start a reassignment to `target`, or to redirect the one in progress. */
 void reassign_to(struct partition_change *change, struct image_ids target);
-/* Makes `change` want the replicas that were there before its reassignment. False when nobody of
- * them is in the ISR or eligible: what the new ones hold alone would be lost, and the first one
- * begins with what it has. */
+/* Updates `change` to restore the replicas from before the reassignment. Returns false if none of
+ * them is in the ISR or ELR. The revert is then unclean: the first replica becomes the ISR and data
+ * may be lost. */
 bool reassign_revert(struct partition_change *change);
-/* How many replicas the partition has when its reassignment is done. */
+/* Returns the replication factor that the partition will have after its reassignment. */
 int32_t reassign_target_count(const struct image_partition *partition);
 
-/* leader_rebalance.c: while active */
+/* These start and stop the periodic preferred leader election. */
 void balance_begin(struct controller *controller);
 void balance_end(struct controller *controller);
 
-/* broker_failover.c */
-/* Adds changes for every partition that has `broker_id` in its ISR, as if it were gone. Returns how
- * many. */
+/* Adds records that remove the broker from every ISR and replace it as leader. Like the next three
+ * functions, it returns the number of partitions changed. */
 size_t leaders_leave(struct controller *controller, int32_t broker_id, struct record_list *records);
-/* The same when it may have lost what it had: it is no eligible leader of any either. */
+/* Like failover_remove_broker, for a broker that may have lost data: also removes it from every
+ * ELR. */
 size_t leaders_fall(struct controller *controller, int32_t broker_id, struct record_list *records);
-/* As the first for those partitions that it keeps in one of these directories. */
+/* Like failover_remove_broker, but only for replicas in the given log directories. */
 size_t leaders_leave_directories(struct controller *controller, int32_t broker_id,
                                  const struct uuid *directories, int32_t count,
                                  struct record_list *records);
-/* Adds changes for every partition without leader that `broker_id`, now back, can lead. */
+/* Adds records that elect leaders for leaderless partitions, treating the broker as unfenced. */
 size_t leaders_return(struct controller *controller, int32_t broker_id,
                       struct record_list *records);
-/* Appends changes for every partition without leader that somebody can lead as things are. False
- * when leadership had to be given up. */
+/* Elects a leader for every leaderless partition that has a candidate, and appends the records.
+ * Returns false if the append failed. */
 bool leaders_seek(struct controller *controller);
 
-/* placement.c */
 struct placement {
-    int32_t *replicas; /* partition_count times replication_factor, in the arena */
+    int32_t *replicas; /* replication_factor broker ids per partition, allocated in the arena */
     int32_t partition_count;
     int32_t replication_factor;
 };
-/* For more partitions of `topic`; NULL: of a new one. False with words when it cannot be done. */
+/* Chooses replicas for new partitions of `topic`, which is NULL for a new topic. Returns false with
+ * a message in `text` if too few brokers are available. */
 bool placement_make(struct controller *controller, const struct image_topic *topic,
                     int32_t partition_count, int32_t replication_factor, struct arena *arena,
                     struct placement *out, struct err_text *text);
 void shares_end(struct controller *controller);
 
-/* create_partitions.c: what create_topics.c needs of it */
+/* The result of validating a manual replica assignment. */
 struct manual_check {
-    int16_t error; /* 0 or Kafka's code */
+    int16_t error; /* a Kafka error code, or 0 */
     struct err_text text;
 };
-/* Registered, distinct, `replication_factor` of them (-1: any number above zero). */
+/* Checks that the replicas are distinct, registered brokers and that there are `replication_factor`
+ * of them (-1 allows any positive count). */
 bool manual_replicas_valid(const struct image *image, const int32_t *replicas, int32_t count,
                            int32_t replication_factor, struct manual_check *check);
-/* The active ones of `replicas` become the ISR, the first of them the leader. False when none is
- * active. */
+/* Adds a PartitionRecord. The active replicas form the ISR, and the first of them is the leader.
+ * Returns false if no replica is active. */
 bool add_partition_record(struct controller *controller, const struct uuid *topic_id,
                           int32_t partition, const int32_t *replicas, int32_t count,
                           struct arena *arena, struct record_list *records);
 
-/* topic_names.c */
 bool topic_name_valid(struct wire_str name, struct err_text *text);
-/* True when a topic exists whose name differs in '.' and '_' only, or not at all; `name` is then
- * that name. */
+/* Returns true if `name` contains '.' or '_' and matches an existing topic when the two are treated
+ * as equal, as they are in metric names. `name` is then overwritten with that topic's name. */
 bool topic_name_collides(const struct image *image, char *name);
 
-struct name_set { /* zero-initialise */
+/* A set of byte strings, used to detect duplicates in requests. Zero-initialise it. */
+struct name_set {
     struct pmap members;
 };
-bool name_set_add(struct name_set *set, const void *data, size_t size); /* false: was in */
+/* Adds a copy of the name. Returns false if it was already in the set. */
+bool name_set_add(struct name_set *set, const void *data, size_t size);
 bool name_set_add_partition(struct name_set *set, const struct uuid *topic_id, int32_t partition);
-/* What is counted more than once is in `repeated`. */
+/* Adds the name to `seen`, or to `repeated` if `seen` already contains it. */
 void name_set_count(struct name_set *seen, struct name_set *repeated, const void *data,
                     size_t size);
 bool name_set_has(const struct name_set *set, const void *data, size_t size);
 void name_set_free(struct name_set *set);
 
-/* configs.c */
+/* Adds a ConfigRecord. A null `value` deletes the config. */
 void add_config_record(struct record_list *records, enum image_resource type, struct wire_str name,
                        struct wire_str key, struct wire_str value);
 /* Returns 0, or INVALID_CONFIG with a message in `text` if the config name is empty. */
 int16_t config_text_check(struct wire_str key, struct err_text *text);
-/* Whether a topic's settings go together once the records from `from` on are applied: 0 or Kafka's
- * code with words. */
+/* Validates the combination of a topic's configs with the records from index `from` onwards
+ * applied. Returns 0, or a Kafka error code with a message in `text`. */
 int16_t configs_check_topic(const struct controller *controller, const char *topic,
                             const struct record_list *records, size_t from, struct err_text *text);
-/* 0 or Kafka's code with words. `value` NULL unsets. */
+/* Validates one config; a NULL `value` deletes it. Returns 0, or a Kafka error code with a message
+ * in `text`. */
 int16_t config_check(const struct controller *controller, enum image_resource type,
                      const char *name, const char *key, const char *value, struct err_text *text);
 

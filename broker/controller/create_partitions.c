@@ -1,11 +1,12 @@
-/* Partition records, and CreatePartitions. */
+/* CreatePartitions, and the helpers for new partitions that CreateTopics also uses. */
 #include <inttypes.h>
 #include <string.h>
 
 #include "broker/controller/controller_internal.h"
 #include "common/wire/messages.h"
 
-/* ---- shared with create_topics.c ---------------------------------------------------------------------
+/* ---- shared with create_topics.c
+ * ---------------------------------------------------------------------
  */
 
 bool manual_replicas_valid(const struct image *image, const int32_t *replicas, int32_t count,
@@ -13,18 +14,21 @@ bool manual_replicas_valid(const struct image *image, const int32_t *replicas, i
 {
     check->error = KAFKA_INVALID_REPLICA_ASSIGNMENT;
     if (count <= 0) {
-        err_set(&check->text, "a partition is assigned to no broker");
+        err_set(&check->text, "the replica assignment of a partition is empty");
         return false;
     }
     for (int32_t i = 0; i < count; i++) {
         if (image_broker(image, replicas[i]) == NULL) {
-            err_set(&check->text, "broker %" PRId32 " is assigned a replica but not registered",
+            err_set(&check->text,
+                    "broker %" PRId32 " is in the replica assignment but is not registered",
                     replicas[i]);
             return false;
         }
         for (int32_t k = 0; k < i; k++) {
             if (replicas[k] == replicas[i]) {
-                err_set(&check->text, "broker %" PRId32 " is assigned the same partition twice",
+                err_set(&check->text,
+                        "broker %" PRId32
+                        " appears more than once in a partition's replica assignment",
                         replicas[i]);
                 return false;
             }
@@ -32,8 +36,9 @@ bool manual_replicas_valid(const struct image *image, const int32_t *replicas, i
     }
     if (replication_factor > 0 && count != replication_factor) {
         err_set(&check->text,
-                "a partition is assigned %" PRId32 " replicas, others of the topic %" PRId32, count,
-                replication_factor);
+                "a partition is assigned %" PRId32
+                " replica(s), but the topic's other partitions have %" PRId32,
+                count, replication_factor);
         return false;
     }
     check->error = 0;
@@ -122,7 +127,9 @@ static int16_t grow_by_hand(struct growth *growth, const struct image_topic *top
     int32_t first = topic->partition_count;
     int32_t factor = reassign_target_count(topic->partitions[0]);
     if (asked->assignments.count != asked->count - first) {
-        err_set(&growth->text, "%" PRId32 " partitions are added but %" PRId32 " are assigned",
+        err_set(&growth->text,
+                "%" PRId32 " partition(s) would be added, but the request has %" PRId32
+                " replica assignment(s)",
                 asked->count - first, asked->assignments.count);
         return KAFKA_INVALID_REPLICA_ASSIGNMENT;
     }
@@ -137,7 +144,8 @@ static int16_t grow_by_hand(struct growth *growth, const struct image_topic *top
         if (!add_partition_record(growth->controller, &topic->id, first + i, ids, count,
                                   growth->call->arena, growth->records)) {
             err_set(&growth->text,
-                    "every broker assigned partition %" PRId32 " is fenced or about to stop",
+                    "every broker assigned to partition %" PRId32
+                    " is fenced or in controlled shutdown",
                     first + i);
             return KAFKA_INVALID_REPLICA_ASSIGNMENT;
         }
@@ -157,28 +165,29 @@ static int16_t grow(struct growth *growth, const struct create_partitions_reques
         return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     }
     if (strcmp(topic->name, "__consumer_offsets") == 0) {
-        err_set(&growth->text,
-                "groups are found by the number of partitions: with more, none would "
-                "find what it has committed");
+        err_set(&growth->text, "cannot add partitions to __consumer_offsets: groups would map to "
+                               "different partitions and lose their committed offsets");
         return KAFKA_INVALID_PARTITIONS;
     }
     int32_t first = topic->partition_count;
     if (first == 0 || topic->partitions[0] == NULL) {
-        err_set(&growth->text, "the topic has no partition 0 to take the replica count from");
+        err_set(&growth->text,
+                "cannot determine the replication factor: the topic has no partition 0");
         return KAFKA_UNKNOWN_SERVER_ERROR;
     }
     if (asked->count <= first) {
         err_set(&growth->text,
-                "the topic has %" PRId32 " partitions, %" PRId32 " would not be more", first,
-                asked->count);
+                "the topic already has %" PRId32 " partition(s); the requested count of %" PRId32
+                " is not an increase",
+                first, asked->count);
         return KAFKA_INVALID_PARTITIONS;
     }
     if (asked->count > IMAGE_PARTITIONS_MAX) {
-        err_set(&growth->text, "a topic may have %d partitions", IMAGE_PARTITIONS_MAX);
+        err_set(&growth->text, "a topic can have at most %d partitions", IMAGE_PARTITIONS_MAX);
         return KAFKA_INVALID_PARTITIONS;
     }
     if (asked->count - first > controller->config.max_partitions_per_request) {
-        err_set(&growth->text, "one request may add %" PRId32 " partitions",
+        err_set(&growth->text, "one request can add at most %" PRId32 " partitions",
                 controller->config.max_partitions_per_request);
         return KAFKA_POLICY_VIOLATION;
     }
@@ -195,12 +204,12 @@ static int16_t grow(struct growth *growth, const struct create_partitions_reques
         bool added =
             add_partition_record(controller, &topic->id, first + i, &placement.replicas[i * factor],
                                  factor, growth->call->arena, growth->records);
-        ASSERT(added); /* placement gives every partition an active leader */
+        ASSERT(added); /* Placement always picks an active broker as the leader. */
     }
     return 0;
 }
 
-/* Names that the request holds more than once. */
+/* Collects the topic names that appear more than once in the request. */
 static void find_repeated(const struct create_partitions_request *request,
                           struct name_set *repeated)
 {
@@ -229,7 +238,7 @@ void create_partitions_handle(struct controller *controller, struct controller_c
         size_t before = records->count;
         int16_t error = KAFKA_INVALID_REQUEST;
         if (name_set_has(&repeated, asked->name.data, (size_t)asked->name.size)) {
-            err_set(&growth.text, "the request names the topic twice");
+            err_set(&growth.text, "the request contains this topic more than once");
         } else {
             error = grow(&growth, asked);
         }
@@ -237,11 +246,11 @@ void create_partitions_handle(struct controller *controller, struct controller_c
             record_list_cut(records, before);
         }
         trace_info(controller_trace(controller),
-                   "controller: topic %.*s to %" PRId32 " partitions: %s", (int)asked->name.size,
-                   asked->name.data, asked->count,
+                   "controller: request to grow topic %.*s to %" PRId32 " partitions: %s",
+                   (int)asked->name.size, asked->name.data, asked->count,
                    error != 0               ? growth.text.text
-                   : request->validate_only ? "valid, not done"
-                                            : "asked for");
+                   : request->validate_only ? "validated only"
+                                            : "accepted");
         add_result(call->response, asked->name, error, arena_strdup(call->arena, growth.text.text));
     }
     name_set_free(&reported);

@@ -1,5 +1,5 @@
-/* CreateTopics: each topic of a request succeeds or fails by itself; all that succeed are one
- * batch. */
+/* CreateTopics. Each topic succeeds or fails independently, and all successful topics are written
+ * in one batch. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -8,7 +8,7 @@
 
 #define METADATA_TOPIC "__cluster_metadata"
 
-enum { SOURCE_TOPIC = 1 }; /* of a setting's value */
+enum { SOURCE_TOPIC = 1 }; /* Kafka's ConfigSource.DYNAMIC_TOPIC_CONFIG */
 
 typedef __typeof__(((struct create_topics_response_topic *)0)->configs) told_configs;
 
@@ -19,7 +19,7 @@ struct creation {
     struct create_topics_response_topic *result;
     const told_configs *defaults;
     struct record_list *records;
-    size_t before; /* records of other topics */
+    size_t before; /* the index of this topic's first record */
     const char *name;
     struct uuid id;
     struct err_text text;
@@ -34,7 +34,7 @@ static void make_room(struct controller_call *call)
     response->topics.count = 0;
 }
 
-/* The shape of a topic's answer before anything is known. */
+/* Appends a result with default values for one topic to the response. */
 static struct create_topics_response_topic *add_result(struct controller_call *call,
                                                        struct wire_str name)
 {
@@ -59,14 +59,12 @@ void create_topics_refuse(struct controller_call *call, int16_t error, const cha
     }
 }
 
-/* ---- partitions ---- */
-
 static int16_t assign_by_hand(struct creation *creation)
 {
     const struct create_topics_request_topic *asked = creation->asked;
     int32_t count = asked->assignments.count;
     if (asked->num_partitions != -1 || asked->replication_factor != -1) {
-        err_set(&creation->text, "with an assignment by hand the partition count and the "
+        err_set(&creation->text, "with a manual replica assignment, the partition count and the "
                                  "replication factor must be -1");
         return KAFKA_INVALID_REQUEST;
     }
@@ -74,7 +72,9 @@ static int16_t assign_by_hand(struct creation *creation)
     for (int32_t i = 0; i < count; i++) {
         int32_t partition = asked->assignments.items[i].partition_index;
         if (partition < 0 || partition >= count || at[partition] != 0) {
-            err_set(&creation->text, "the assigned partitions must be 0 to %" PRId32 ", each once",
+            err_set(&creation->text,
+                    "the replica assignment must list partitions 0 to %" PRId32
+                    " exactly once each",
                     count - 1);
             return KAFKA_INVALID_REPLICA_ASSIGNMENT;
         }
@@ -93,7 +93,8 @@ static int16_t assign_by_hand(struct creation *creation)
         if (!add_partition_record(creation->controller, &creation->id, partition, ids, ids_count,
                                   creation->call->arena, creation->records)) {
             err_set(&creation->text,
-                    "every broker assigned partition %" PRId32 " is fenced or about to stop",
+                    "every broker assigned to partition %" PRId32
+                    " is fenced or in controlled shutdown",
                     partition);
             return KAFKA_INVALID_REPLICA_ASSIGNMENT;
         }
@@ -127,14 +128,12 @@ static int16_t assign_by_placement(struct creation *creation)
         bool added = add_partition_record(controller, &creation->id, i,
                                           &placement.replicas[(size_t)i * (size_t)factor], factor,
                                           creation->call->arena, creation->records);
-        ASSERT(added); /* placement gives every partition an active leader */
+        ASSERT(added); /* Placement always picks an active broker as the leader. */
     }
     creation->result->num_partitions = count;
     creation->result->replication_factor = (int16_t)factor;
     return 0;
 }
-
-/* ---- settings ---- */
 
 static int16_t add_configs(struct creation *creation)
 {
@@ -146,7 +145,8 @@ static int16_t add_configs(struct creation *creation)
             return error;
         }
         if (value.size < 0) {
-            err_set(&creation->text, "the setting %.*s has no value", (int)key.size, key.data);
+            err_set(&creation->text, "config %.*s must not have a null value", (int)key.size,
+                    key.data);
             return KAFKA_INVALID_CONFIG;
         }
         error = config_check(creation->controller, IMAGE_RESOURCE_TOPIC, creation->name,
@@ -164,8 +164,8 @@ static int16_t add_configs(struct creation *creation)
                                      creation->before, &creation->text);
 }
 
-/* What the settings of a topic are that asks for none, and where each comes from: many are made by
- * one request, and share this. */
+/* Returns the default topic configs and their sources. They are computed once and shared by all
+ * topics in the response. */
 static told_configs default_configs(const struct controller *controller,
                                     const struct controller_call *call)
 {
@@ -210,8 +210,6 @@ static void answer_configs(struct creation *creation)
     }
 }
 
-/* ---- one topic, and all ---- */
-
 static int16_t check_name(struct creation *creation)
 {
     struct wire_str name = creation->asked->name;
@@ -219,18 +217,19 @@ static int16_t check_name(struct creation *creation)
         return KAFKA_INVALID_TOPIC_EXCEPTION;
     }
     if (wire_str_is(name, METADATA_TOPIC)) {
-        err_set(&creation->text, "%s is the name of the cluster's own metadata log",
+        err_set(&creation->text, "the topic name %s is reserved for the metadata log",
                 METADATA_TOPIC);
         return KAFKA_INVALID_REQUEST;
     }
     creation->name = wire_str_dup(creation->call->arena, name);
     if (image_topic_by_name(creation->controller->image, creation->name) != NULL) {
-        err_set(&creation->text, "topic %s exists already", creation->name);
+        err_set(&creation->text, "topic %s already exists", creation->name);
         return KAFKA_TOPIC_ALREADY_EXISTS;
     }
     char *other = wire_str_dup(creation->call->arena, name);
     if (topic_name_collides(creation->controller->image, other)) {
-        err_set(&creation->text, "topic %s collides with topic %s: '.' and '_' count as one",
+        err_set(&creation->text,
+                "topic %s collides with topic %s: '.' and '_' are equivalent in metric names",
                 creation->name, other);
         return KAFKA_INVALID_TOPIC_EXCEPTION;
     }
@@ -250,7 +249,8 @@ static int16_t create(struct creation *creation)
     record.name = creation->asked->name;
     record.topic_id = creation->id;
     record_list_add(creation->records, RECORD_TOPIC, 0, &record);
-    error = add_configs(creation); /* Kafka: after the topic, before its partitions */
+    /* As in Kafka, config records go between the TopicRecord and the PartitionRecords. */
+    error = add_configs(creation);
     if (error != 0) {
         return error;
     }
@@ -281,13 +281,13 @@ static void note(const struct creation *creation, int16_t error)
     const struct create_topics_request *request = call->request;
     const struct trace *trace = controller_trace(creation->controller);
     if (error != 0) {
-        trace_info(trace, "controller: does not create topic %.*s: %s",
+        trace_info(trace, "controller: cannot create topic %.*s: %s",
                    (int)creation->asked->name.size, creation->asked->name.data,
                    creation->text.text);
     } else if (!request->validate_only) {
         trace_info(trace,
-                   "controller: creates topic %s with %" PRId32 " partitions of %d replicas: "
-                   "%s asked for it",
+                   "controller: created topic %s with %" PRId32
+                   " partition(s) and replication factor %d (requested by %s)",
                    creation->name, creation->result->num_partitions,
                    creation->result->replication_factor,
                    call->principal == NULL ? "a client" : call->principal);
@@ -301,7 +301,7 @@ static void create_one(struct creation *creation, const struct name_set *repeate
     struct wire_str name = creation->asked->name;
     int16_t error = KAFKA_INVALID_REQUEST;
     if (name_set_has(repeated, name.data, (size_t)name.size)) {
-        err_set(&creation->text, "the request names the topic twice");
+        err_set(&creation->text, "the request contains this topic more than once");
     } else {
         error = create(creation);
     }
@@ -329,7 +329,7 @@ void create_topics_handle(struct controller *controller, struct controller_call 
     const struct create_topics_request *request = call->request;
     if (too_many(controller, request)) {
         create_topics_refuse(call, KAFKA_POLICY_VIOLATION,
-                             "too many partitions in one request; split it");
+                             "too many partitions in one request; split it into smaller requests");
         return;
     }
     make_room(call);

@@ -6,7 +6,7 @@
 #include "common/wire/messages.h"
 
 struct asked_topic {
-    struct wire_str name; /* null: by id */
+    struct wire_str name; /* null if the topic is specified by id */
     struct uuid id;
 };
 
@@ -70,7 +70,7 @@ static const struct image_topic *find_topic(const struct controller *controller,
                : image_topic_by_id(controller->image, &asked->id);
 }
 
-/* The names, or the ids, in one request. */
+/* Tracks duplicates among the topic names, or the topic ids, of one request. */
 struct references {
     struct name_set seen;
     struct name_set repeated;
@@ -104,12 +104,13 @@ static struct references *references_of(struct deletion *deletion, const struct 
 static void delete_one(struct controller *controller, struct controller_call *call, int32_t index,
                        struct deletion *deletion, struct record_list *records)
 {
-    static const char repeated[] = "the request names the topic twice: it is not deleted";
+    static const char repeated[] =
+        "the request contains this topic more than once, so it was not deleted";
     struct asked_topic asked = asked_at(call, index);
     bool by_name = asked.name.size >= 0;
     if (!is_valid(&asked)) {
         add_result(call, asked.name, &asked.id, KAFKA_INVALID_REQUEST,
-                   "a topic is named by its name or by its id");
+                   "specify exactly one of the topic name and the topic id");
         return;
     }
     struct pmap_key key;
@@ -140,7 +141,7 @@ static void delete_one(struct controller *controller, struct controller_call *ca
     record.topic_id = topic->id;
     record_list_add(records, RECORD_REMOVE_TOPIC, 0, &record);
     trace_info(controller_trace(controller),
-               "controller: deletes topic %s with %" PRId32 " partitions: %s asked for it",
+               "controller: deleted topic %s with %" PRId32 " partition(s) (requested by %s)",
                topic->name, topic->partition_count,
                call->principal == NULL ? "a client" : call->principal);
     add_result(call, name, &topic->id, 0, NULL);
@@ -152,7 +153,7 @@ void delete_topics_handle(struct controller *controller, struct controller_call 
     if (!controller->config.delete_topic_enable) {
         delete_topics_refuse(
             call, call->version >= 3 ? KAFKA_TOPIC_DELETION_DISABLED : KAFKA_INVALID_REQUEST,
-            "delete.topic.enable is false");
+            "topic deletion is disabled: delete.topic.enable is false");
         return;
     }
     make_room(call);

@@ -1,7 +1,8 @@
-/* Requests in, answers out.
+/* Dispatches requests to their handlers and appends the resulting records.
  *
- * A call is decided at once, on our image; its records are appended and applied; its answer waits
- * until they are committed. A call that changes nothing still waits for what it was decided on. */
+ * A request is handled immediately against the controller's latest image, but its response is
+ * delayed until its records are committed. A request that writes no records also waits, because it
+ * may have read uncommitted state. */
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
@@ -70,21 +71,21 @@ static void refuse(struct controller *controller, struct controller_call *call, 
                    const char *message)
 {
     controller_refuse(call, error, message);
-    trace_debug(controller_trace(controller), "controller: %s refused with %d: %s",
+    trace_debug(controller_trace(controller), "controller: rejected %s with error code %d: %s",
                 wire_api_of(call->api_key)->name, error, message);
     answer_now(controller, call);
 }
 
-/* Its records were not appended. */
+/* Rejects a call whose records could not be appended. */
 static void refuse_unwritten(struct controller *controller, struct controller_call *call,
                              enum err error)
 {
     if (error == ERR_INVALID) {
         refuse(controller, call, KAFKA_UNKNOWN_SERVER_ERROR,
-               "the controller could not carry this out; its log says why");
+               "internal controller error; see the controller's log for details");
     } else if (error == ERR_TOO_LARGE) {
         refuse(controller, call, KAFKA_POLICY_VIOLATION,
-               "the request changes more than one batch of metadata takes; split it");
+               "the changes do not fit in one metadata batch; split the request");
     } else {
         refuse(controller, call, KAFKA_NOT_CONTROLLER, NOT_ACTIVE);
     }
@@ -108,8 +109,9 @@ void controller_submit(struct controller *controller, struct controller_call *ca
     api->handle(controller, call, &records);
     bool going = true;
     if (!api->of_brokers && records.count > 2 * CONTROLLER_RECORDS_PER_CALL_MAX) {
-        refuse(controller, call, KAFKA_POLICY_VIOLATION,
-               "one request may not change more than 10000 things; split it");
+        refuse(
+            controller, call, KAFKA_POLICY_VIOLATION,
+            "the request would generate too many metadata records; split it into smaller requests");
         going = false;
     } else if (records.count > 0) {
         enum err error = controller_append(controller, &records, !api->of_brokers);
@@ -123,7 +125,8 @@ void controller_submit(struct controller *controller, struct controller_call *ca
         return;
     }
     if (call->api_key == ALTER_CONFIGS || call->api_key == INCREMENTAL_ALTER_CONFIGS) {
-        leaders_seek(controller); /* unclean.leader.election.enable may have come to hold */
+        /* The request may have turned on unclean.leader.election.enable. */
+        leaders_seek(controller);
     }
     call->wait_offset = controller->appended_offset;
     if (list_empty(&controller->appended)) {
@@ -170,12 +173,15 @@ void calls_refuse_waiting(struct controller *controller)
 
 static void give_up(struct controller *controller, enum err error, const char *why)
 {
-    /* Who hung for a while, and was replaced, may decide something before it hears of that. */
+    /* A controller that stalled and was replaced may try to append before it learns of the new
+     * epoch. */
     if (error == ERR_STALE) {
-        trace_info(controller_trace(controller), "controller: epoch %" PRId32 " is over: %s",
+        trace_info(controller_trace(controller),
+                   "controller: epoch %" PRId32 " has ended, so this controller cannot append: %s",
                    controller->epoch, why);
     } else {
-        trace_error(controller_trace(controller), "controller: gives up epoch %" PRId32 ": %s",
+        trace_error(controller_trace(controller),
+                    "controller: resigning after a failed append in epoch %" PRId32 ": %s",
                     controller->epoch, why);
     }
     ASSERT(controller->epoch != -1);
@@ -183,8 +189,8 @@ static void give_up(struct controller *controller, enum err error, const char *w
     controller->writer.resign(controller->writer.ctx, controller->epoch, why);
 }
 
-/* What our image will be with these records at the next offsets; NULL with words when it refuses
- * one. */
+/* Returns a clone of the controller's image with the records applied, or NULL with a message in
+ * `text` if one is invalid. */
 static struct image *image_with(const struct controller *controller,
                                 const struct controller_record *records, size_t count,
                                 int64_t first_offset, struct err_text *text)
@@ -227,7 +233,7 @@ static void accept(struct controller *controller, struct image *ahead, int64_t l
     controller->appended_offset = last_offset;
 }
 
-/* Records [from, from + count) as one batch. */
+/* Appends records [from, from + count) as one batch. */
 static enum err append_some(struct controller *controller, const struct record_list *records,
                             size_t from, size_t count)
 {
@@ -241,7 +247,8 @@ static enum err append_some(struct controller *controller, const struct record_l
     struct image *ahead = image_with(controller, framed, count, first, &text);
     enum err error = ERR_INVALID;
     if (ahead == NULL) {
-        trace_error(controller_trace(controller), "controller: a decision makes no sense: %s",
+        trace_error(controller_trace(controller),
+                    "controller: internal error: generated an invalid metadata record: %s",
                     text.text);
     } else {
         int64_t last = -1;

@@ -1,12 +1,13 @@
-/* ElectLeaders (KIP-183, 460): an operator asks for the preferred leader back, or for any leader at
- * all where there is none, at the price of what only the absent replicas hold. */
+/* ElectLeaders (KIP-183, KIP-460). A preferred election moves leadership to the first replica. An
+ * unclean election gives a leaderless partition any live replica as its leader, and may lose
+ * data. */
 #include <inttypes.h>
 #include <string.h>
 
 #include "broker/controller/controller_internal.h"
 #include "common/wire/messages.h"
 
-/* ElectionType on the wire. */
+/* The ElectionType values of the protocol. */
 enum { TYPE_PREFERRED = 0, TYPE_UNCLEAN = 1 };
 
 static void add_result(struct elect_leaders_response_replica_election_result *topic,
@@ -44,7 +45,7 @@ static void make_room(struct controller_call *call, size_t topics)
         arena_array(call->arena, topics + 1, sizeof *response->replica_election_results.items);
 }
 
-/* Version 0 has no error of the whole: each partition carries it, in every version. */
+/* Version 0 has no top-level error code, so the error is also set on every partition. */
 void elect_leaders_refuse(struct controller_call *call, int16_t error, const char *message)
 {
     const struct elect_leaders_request *request = call->request;
@@ -69,10 +70,10 @@ struct ballot {
     struct controller_call *call;
     struct record_list *records;
     bool unclean;
-    struct name_set moved; /* elected by this very request */
+    struct name_set moved; /* partitions for which this request has already elected a leader */
     int32_t elected;
     int32_t failed;
-    const char *why; /* of the last election */
+    const char *why; /* the error message of the latest failed election */
     const struct image_topic *last;
     size_t topics;
 };
@@ -93,8 +94,8 @@ static int16_t elect(struct ballot *ballot, const struct image_topic *topic, int
     bool stands = ballot->unclean ? partition->leader != NOBODY
                                   : partition->leader == partition->replicas.ids[0];
     if (stands || name_set_has(&ballot->moved, key, sizeof key)) {
-        ballot->why =
-            ballot->unclean ? "the partition has a leader" : "the preferred replica leads already";
+        ballot->why = ballot->unclean ? "the partition already has a leader"
+                                      : "the preferred replica is already the leader";
         return KAFKA_ELECTION_NOT_NEEDED;
     }
     struct partition_change change =
@@ -103,9 +104,9 @@ static int16_t elect(struct ballot *ballot, const struct image_topic *topic, int
     struct image_partition after;
     bool changed = partition_change_add(&change, ballot->records, &after);
     if (!changed || after.leader == partition->leader) {
-        ballot->why = ballot->unclean ? "no replica is alive"
-                                      : "the preferred replica is not alive, not in the ISR, or "
-                                        "without the log directory that held it";
+        ballot->why = ballot->unclean ? "no replica is online"
+                                      : "the preferred replica is offline, is not in the ISR, or "
+                                        "has lost its log directory";
         return ballot->unclean ? KAFKA_ELIGIBLE_LEADERS_NOT_AVAILABLE
                                : KAFKA_PREFERRED_LEADER_NOT_AVAILABLE;
     }
@@ -143,8 +144,6 @@ static void elect_named(struct ballot *ballot)
     }
 }
 
-/* Of all partitions only those are told of that an election is needed for: who asks every minute
- * pays for what is astray, not for what there is. */
 static bool count_topic(void *ctx, const struct image_topic *topic,
                         const struct image_partition *partition)
 {
@@ -176,6 +175,8 @@ static bool elect_partition(void *ctx, const struct image_topic *topic,
     return true;
 }
 
+/* Visits and reports only the partitions that need an election, so that frequent requests stay
+ * cheap in a large cluster. */
 static void elect_all(struct ballot *ballot)
 {
     const struct image *image = ballot->controller->image;
@@ -194,7 +195,7 @@ void elect_leaders_handle(struct controller *controller, struct controller_call 
     bool is_known =
         request->election_type == TYPE_PREFERRED || request->election_type == TYPE_UNCLEAN;
     if (!is_known && request->topic_partitions.count != 0) { /* Kafka accepts any empty request. */
-        elect_leaders_refuse(call, KAFKA_INVALID_REQUEST, "an unknown type of election");
+        elect_leaders_refuse(call, KAFKA_INVALID_REQUEST, "unknown election type");
         return;
     }
     struct ballot ballot = {.controller = controller,
@@ -207,11 +208,12 @@ void elect_leaders_handle(struct controller *controller, struct controller_call 
     } else {
         elect_named(&ballot);
     }
-    ASSERT((size_t)ballot.elected <= records->count); /* one may change without a new leader */
+    /* A partition can get a record without getting a new leader. */
+    ASSERT((size_t)ballot.elected <= records->count);
     trace_info(controller_trace(controller),
-               "controller: %s election of %s partitions: %" PRId32 " have a new leader, %" PRId32
-               " not: %s asked",
-               ballot.unclean ? "unclean" : "preferred", all ? "all" : "named", ballot.elected,
+               "controller: %s leader election for %s partitions: %" PRId32 " elected, %" PRId32
+               " unchanged (requested by %s)",
+               ballot.unclean ? "unclean" : "preferred", all ? "all" : "selected", ballot.elected,
                ballot.failed, call->principal != NULL ? call->principal : "a client");
     name_set_free(&ballot.moved);
 }

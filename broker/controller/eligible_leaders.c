@@ -1,23 +1,27 @@
-/* Eligible leaders (KIP-966): who has everything below the high watermark without being in the ISR.
+/* Eligible leader replicas (ELR, KIP-966): replicas outside the ISR that are known to have every
+ * record below the high watermark.
  *
- * Happy path: the ISR falls below min.insync.replicas -> the high watermark stands still, so
- * whoever leaves the ISR from then on has all that is below it, and stays eligible (the ELR) -> the
- * ISR ends up empty -> the first of the eligible to come back leads, and nothing acknowledged is
- * lost -> the ISR is large enough again: the mark moves on, and nobody is eligible any more.
+ * Happy path: the ISR shrinks below min.insync.replicas, which stops the high watermark. Replicas
+ * that leave the ISR from then on join the ELR. If the ISR becomes empty, the first ELR member to
+ * return is elected without losing acknowledged records. The ELR is cleared once the ISR is large
+ * enough again.
  *
- * What makes it unsafe, and what is done: a broker's process ended without saying that its logs
- * were closed, so they may end earlier (leaders_fall: it is neither in the ISR nor eligible any
- * more); min.insync.replicas is lowered, so that the mark may move (cleared in the very batch that
- * lowers it); a leader and the controller take min.insync.replicas from different places (the
- * feature demands it of the cluster as a whole, and none of a broker's own); a leader hears that
- * its ISR is smaller before it hears that min.insync.replicas is larger (replicas take a smaller
- * ISR from the metadata log only); a replica is taken away and given back (only replicas are
- * eligible).
+ * Failure modes and their safeguards:
+ * - A broker may lose the end of its logs in an unclean shutdown. It is removed from every ISR and
+ *   ELR when it registers again.
+ * - Lowering min.insync.replicas may let the high watermark advance. The same batch clears the ELR.
+ * - A leader and the controller could disagree on min.insync.replicas. The feature requires a
+ *   cluster-wide value and forbids per-broker values.
+ * - A leader could see an ISR shrink before an earlier increase of min.insync.replicas. Leaders
+ *   therefore apply shrinks only from the metadata log.
+ * - A replica may be removed and added back empty. Leaving the assignment also removes it from the
+ *   ELR.
  *
- * Where the last of the eligible is no longer, who led last is remembered, and leads when it comes
- * back, for it lacks the least. LastKnownElr is that one broker, as in Kafka. Other than Kafka,
- * which clears every ELR of a topic whenever its min.insync.replicas is touched (ClearElrRecord),
- * only those are cleared that are not safe: where nobody leads the mark does not move. */
+ * If the ISR and ELR are both empty, the last leader is elected when it returns, since it probably
+ * has the most data. As in Kafka, LastKnownElr holds that one broker.
+ *
+ * Kafka clears all of a topic's ELRs whenever its min.insync.replicas changes (ClearElrRecord).
+ * This controller clears only those whose high watermark can then advance. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -48,7 +52,8 @@ int32_t elr_min_isr(const struct controller *controller, const struct image *ima
     return said ? (int32_t)number : controller->config.min_insync_replicas;
 }
 
-/* A leader asks for no more than there are replicas: nobody is left to be eligible then. */
+/* Leaders cap min.insync.replicas at the replica count. The cap does not matter here, because the
+ * ELR is empty when all replicas are in the ISR. */
 static bool mark_may_move(const struct partition_change *change,
                           const struct image_partition *partition)
 {
@@ -56,7 +61,8 @@ static bool mark_may_move(const struct partition_change *change,
     return partition->isr.count >= change->min_isr;
 }
 
-/* The same members: then `as_is`, so that their order alone is no change. */
+/* Returns `current` if `ids` has the same members, so that a different order alone does not produce
+ * a record. */
 static struct image_ids or_as_is(struct image_ids ids, struct image_ids as_is)
 {
     bool same = ids.count == as_is.count && ids_hold_all(ids, as_is);
@@ -83,8 +89,8 @@ void elr_before_election(struct partition_change *change, struct image_partition
     change->elr = after->elr;
 }
 
-/* Who led until now; or, of a partition that lost its leader before the feature, who was in sync.
- */
+/* Records the last known leader. For a partition that went offline before ELR was enabled, that is
+ * its last ISR member. */
 static void note_last_known(const struct partition_change *change, struct image_partition *after)
 {
     const struct image_partition *before = change->partition;
@@ -99,8 +105,8 @@ static void note_last_known(const struct partition_change *change, struct image_
     }
 }
 
-/* Who cannot read what it has is eligible only where nobody else leads: there it may be repaired.
- */
+/* Removes replicas whose directory is LOST from the ELR. They stay eligible only while the
+ * partition has no leader, since they may yet be repaired. */
 static struct image_ids without_lost(const struct partition_change *change, struct image_ids elr)
 {
     struct uuid lost = uuid_from_number(DIRECTORY_LOST);
@@ -135,11 +141,9 @@ void elr_after_election(const struct partition_change *change, struct image_part
     ASSERT(after->elr.count <= after->replicas.count);
 }
 
-/* ---- min.insync.replicas ---- */
-
 struct clearing {
     struct controller *controller;
-    const struct image *image; /* as it will be */
+    const struct image *image; /* the image with the pending records applied */
     struct record_list *records;
     int32_t cleared;
 };
@@ -181,8 +185,8 @@ void elr_add_cleared(struct controller *controller, struct record_list *records)
     image_free(ahead);
     if (clearing.cleared > 0) {
         trace_info(controller_trace(controller),
-                   "controller: %" PRId32 " partitions have eligible leaders no more: their ISR is "
-                   "large enough for the min.insync.replicas they get",
+                   "controller: cleared the eligible leader replicas of %" PRId32
+                   " partition(s) whose ISR satisfies the new min.insync.replicas",
                    clearing.cleared);
     }
 }
@@ -201,7 +205,8 @@ static bool unset_of_broker(void *ctx, const struct image_configs *configs)
         add_config_record(unsetting->records, configs->type, wire_str(configs->name),
                           wire_str(min_isr_key), WIRE_STR_NULL);
         trace_warn(controller_trace(unsetting->controller),
-                   "controller: %s of broker %s is unset: eligible leaders need one for all",
+                   "controller: removed the %s override of broker %s; eligible leader replicas "
+                   "require a cluster-wide value",
                    min_isr_key, configs->name);
     }
     return true;
@@ -216,7 +221,8 @@ void elr_add_safe_settings(struct controller *controller, struct record_list *re
         add_config_record(records, IMAGE_RESOURCE_BROKER, wire_str(""), wire_str(min_isr_key),
                           wire_str(value));
         trace_info(controller_trace(controller),
-                   "controller: %s is %s for the whole cluster: eligible leaders need one for all",
+                   "controller: set cluster-wide %s=%s (required by eligible leader replicas); it "
+                   "overrides local settings",
                    min_isr_key, value);
     }
     struct unsetting unsetting = {controller, records};
@@ -232,13 +238,15 @@ int16_t elr_setting_check(const struct image *image, enum image_resource type, c
     }
     if (name[0] != '\0') {
         err_set(text,
-                "%s of one broker cannot be changed while %s is above 0: set it for a topic, or "
-                "for all brokers",
+                "%s cannot be changed for a single broker while %s is enabled; set it for a topic "
+                "or for the whole cluster",
                 min_isr_key, feature);
         return KAFKA_INVALID_CONFIG;
     }
     if (value == NULL) {
-        err_set(text, "%s of all brokers cannot be removed while %s is above 0: set another value",
+        err_set(text,
+                "the cluster-wide %s cannot be removed while %s is enabled; set a different value "
+                "instead",
                 min_isr_key, feature);
         return KAFKA_INVALID_CONFIG;
     }

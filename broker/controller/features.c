@@ -1,11 +1,11 @@
-/* UpdateFeatures (KIP-584, 778, 1022): what the cluster's nodes all do is finalized, or no more.
+/* UpdateFeatures (KIP-584, KIP-778, KIP-1022) changes the finalized feature levels.
  *
- * Happy path: a level that this controller and every registered node support -> one record each.
- * All or nothing: where one is refused, nothing is changed. What is refused: a feature this build
- * does not have, above level 0; a level that some node does not support; a downgrade that is not
- * called one, and the reverse; a metadata.version below one that brought another form of records,
- * for what those say would be lost; a level that needs a later metadata.version. Eligible leaders
- * bring the settings with them without which they are not safe. */
+ * Happy path: this controller and every registered node support the new levels, and one record is
+ * written per feature. Enabling eligible leader replicas also writes the configs that it requires.
+ *
+ * Failure modes, each of which rejects the whole request: a node does not support a level; the
+ * upgrade type does not match the direction of the change; a metadata.version downgrade crosses a
+ * record format change and could lose metadata; a level requires a newer metadata.version. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -40,7 +40,7 @@ void update_features_refuse(struct controller_call *call, int16_t error, const c
 static void no(struct update *update, int16_t error, const char *why)
 {
     update->error = error;
-    err_set(&update->text, "%.60s to level %d: %s; nothing was changed", update->name,
+    err_set(&update->text, "cannot update %.60s to level %d: %s; nothing was changed", update->name,
             update->level, why);
 }
 
@@ -54,8 +54,6 @@ static const struct controller_feature *feature_of(const struct update *update)
     }
     return NULL;
 }
-
-/* ---- what the nodes say ---- */
 
 static bool supports(const struct update *update, const struct image_feature_range *ranges,
                      int32_t count)
@@ -73,7 +71,7 @@ static bool check_broker(void *ctx, const struct image_broker *broker)
     struct update *update = ctx;
     if (!supports(update, broker->features, broker->feature_count)) {
         char why[64];
-        snprintf(why, sizeof why, "broker %" PRId32 " does not support it", broker->id);
+        snprintf(why, sizeof why, "broker %" PRId32 " does not support this level", broker->id);
         no(update, KAFKA_INVALID_UPDATE_VERSION, why);
     }
     return update->error == 0;
@@ -84,13 +82,15 @@ static bool check_controller(void *ctx, const struct image_controller *controlle
     struct update *update = ctx;
     if (!supports(update, controller->features, controller->feature_count)) {
         char why[64];
-        snprintf(why, sizeof why, "controller %" PRId32 " does not support it", controller->id);
+        snprintf(why, sizeof why, "controller %" PRId32 " does not support this level",
+                 controller->id);
         no(update, KAFKA_INVALID_UPDATE_VERSION, why);
     }
     return update->error == 0;
 }
 
-/* A voter that has never registered may be of any version, and may lead one day. */
+/* Rejects the update if a voter has never registered. Its supported levels are unknown, and it
+ * could become the active controller. */
 static void check_voters(struct update *update)
 {
     const struct controller *controller = update->controller;
@@ -100,16 +100,17 @@ static void check_voters(struct update *update)
         if (id != controller->config.node_id && image_controller(controller->image, id) == NULL) {
             char why[96];
             snprintf(why, sizeof why,
-                     "controller %" PRId32 " has never registered, and may not support it", id);
+                     "controller %" PRId32
+                     " has never registered, so its supported levels are unknown",
+                     id);
             no(update, KAFKA_INVALID_UPDATE_VERSION, why);
         }
         id = writer->voter_at(writer->ctx, i);
     }
 }
 
-/* ---- one feature ---- */
-
-/* Levels of metadata.version from which records have another form (MetadataVersion.java). */
+/* Returns true if a metadata.version in (below, up_to] changed a record format (Kafka's
+ * MetadataVersion). */
 static bool records_changed(int16_t below, int16_t up_to)
 {
     static const int16_t levels[] = {METADATA_VERSION_3_7_IV2, METADATA_VERSION_4_0_IV1,
@@ -127,18 +128,19 @@ static void check_direction(struct update *update, int16_t now)
     bool metadata = strcmp(update->name, "metadata.version") == 0;
     if (update->level < now && update->type == UPGRADE) {
         no(update, KAFKA_INVALID_UPDATE_VERSION,
-           "that is a downgrade, and the request does not call it one");
+           "the level is lower than the current one, but the request is not a downgrade");
     } else if (update->level > now && update->type != UPGRADE) {
-        no(update, KAFKA_INVALID_UPDATE_VERSION, "that is an upgrade, not a downgrade");
+        no(update, KAFKA_INVALID_UPDATE_VERSION,
+           "the level is higher than the current one, but the request is a downgrade");
     } else if (metadata && update->level < now && records_changed(update->level, now)) {
         no(update, KAFKA_INVALID_UPDATE_VERSION,
            update->type == UNSAFE_DOWNGRADE
                ? "an unsafe downgrade of the metadata is not supported"
-               : "the downgrade might lose what newer metadata records say");
+               : "the downgrade might lose metadata stored in newer record formats");
     }
 }
 
-/* metadata.version as it is once all of the request is carried out. */
+/* Returns the metadata.version that will be in effect after the whole request is applied. */
 static int16_t metadata_version_after(const struct update *update)
 {
     const struct update_features_request *request = update->call->request;
@@ -155,7 +157,7 @@ static void check_needs(struct update *update, const struct controller_feature *
 {
     if (update->level > 0 && metadata_version_after(update) < feature->needs_metadata_version) {
         char why[64];
-        snprintf(why, sizeof why, "it needs metadata.version %d or later",
+        snprintf(why, sizeof why, "this level requires metadata.version %d or later",
                  feature->needs_metadata_version);
         no(update, KAFKA_INVALID_UPDATE_VERSION, why);
     }
@@ -175,12 +177,12 @@ static int16_t level_now(const struct update *update)
     return writer->kraft_version != NULL ? writer->kraft_version(writer->ctx) : 0;
 }
 
-/* What is said by no metadata record is done by the quorum (KIP-853). */
+/* Delegates a kraft.version upgrade to the quorum, which stores that level itself (KIP-853). */
 static void upgrade_quorum(struct update *update, bool validate_only)
 {
     const struct controller_writer *writer = &update->controller->writer;
     struct err_text why = {{0}};
-    err_set(&why, "this node has no quorum of its own");
+    err_set(&why, "this node does not support kraft.version upgrades");
     int16_t error = writer->upgrade_kraft == NULL
                         ? KAFKA_INVALID_UPDATE_VERSION
                         : writer->upgrade_kraft(writer->ctx, update->controller->epoch,
@@ -211,17 +213,18 @@ static void update_one(struct update *update)
     const struct controller_feature *feature = feature_of(update);
     int16_t now = level_now(update);
     if (update->type < UPGRADE || update->type > UNSAFE_DOWNGRADE) {
-        no(update, KAFKA_INVALID_UPDATE_VERSION, "an unknown type of upgrade");
+        no(update, KAFKA_INVALID_UPDATE_VERSION, "unknown upgrade type");
     } else if (update->level < 0) {
-        no(update, KAFKA_INVALID_UPDATE_VERSION, "a level is not below 0");
+        no(update, KAFKA_INVALID_UPDATE_VERSION, "the level must not be negative");
     } else if (feature == NULL && now == 0 && !is_kafka_feature(update->name)) {
         no(update, KAFKA_INVALID_UPDATE_VERSION, "there is no such feature; check its spelling");
     } else if (feature == NULL && update->level > 0) {
         no(update, KAFKA_INVALID_UPDATE_VERSION,
-           "this version of Barnabas does not have the feature: name the others with --feature");
+           "this version of Barnabas does not support the feature; select supported features with "
+           "--feature");
     } else if (feature != NULL && (update->level < feature->min || update->level > feature->max)) {
         no(update, KAFKA_INVALID_UPDATE_VERSION,
-           "this version of Barnabas does not have the level");
+           "this version of Barnabas does not support this level");
     } else {
         check_direction(update, now);
     }
@@ -245,7 +248,8 @@ static void update_one(struct update *update)
         return;
     }
     if (is_quorums(update)) {
-        upgrade_quorum(update, true); /* Applied later, if every update is valid. */
+        /* Only validate here. The upgrade is applied after every update has passed validation. */
+        upgrade_quorum(update, true);
         return;
     }
     struct feature_level_record record;
@@ -271,8 +275,6 @@ static struct update update_of(struct controller *controller, struct controller_
     };
 }
 
-/* ---- the request ---- */
-
 static void answer(struct controller_call *call)
 {
     const struct update_features_request *request = call->request;
@@ -295,14 +297,16 @@ void update_features_handle(struct controller *controller, struct controller_cal
     for (int32_t i = 0; i < request->feature_updates.count && error == 0; i++) {
         struct update update =
             update_of(controller, call, &request->feature_updates.items[i], records);
-        if (!name_set_add(&seen, update.name, strlen(update.name) + 1)) { /* it may be empty */
-            no(&update, KAFKA_INVALID_REQUEST, "the request names the feature twice");
+        /* The key includes the terminating NUL because the name may be empty. */
+        if (!name_set_add(&seen, update.name, strlen(update.name) + 1)) {
+            no(&update, KAFKA_INVALID_REQUEST, "the request contains this feature more than once");
         } else {
             update_one(&update);
         }
         error = update.error;
         if (error != 0) {
-            trace_info(controller_trace(controller), "controller: features: %s", update.text.text);
+            trace_info(controller_trace(controller), "controller: rejected UpdateFeatures: %s",
+                       update.text.text);
             update_features_refuse(call, error, arena_strdup(call->arena, update.text.text));
         }
     }
@@ -313,9 +317,10 @@ void update_features_handle(struct controller *controller, struct controller_cal
         if (update.level == now) {
             continue;
         }
-        trace_info(controller_trace(controller), "controller: %s %s from level %d to %d: %s asked",
-                   request->validate_only ? "could move" : "moves", update.name, now, update.level,
-                   call->principal != NULL ? call->principal : "a client");
+        trace_info(controller_trace(controller),
+                   "controller: %s %s from level %d to %d (requested by %s)",
+                   request->validate_only ? "validated an update of" : "updating", update.name, now,
+                   update.level, call->principal != NULL ? call->principal : "a client");
         if (is_quorums(&update) && !request->validate_only) {
             upgrade_quorum(&update, false);
             error = update.error;

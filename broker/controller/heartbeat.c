@@ -1,10 +1,9 @@
-/* Sessions: who was heard of when, and what follows: unfencing, fencing, a controlled stop
- * (KIP-631, 841).
+/* Broker heartbeats and sessions: fencing, unfencing and controlled shutdown (KIP-631, KIP-841).
  *
- * A broker is fenced when nothing was heard of it for session_timeout_ms. A new leader of the
- * quorum has heard nobody: it gives every unfenced broker one whole timeout, but for those whose
- * silence the quorum has noticed already (controller_broker_silent): the leader of before may hang
- * with all it leads. */
+ * A broker is fenced after session_timeout_ms without a heartbeat. A newly active controller gives
+ * each broker a full timeout, unless the quorum has already found that node unresponsive
+ * (controller_broker_silent). This speeds up failover when the previous controller's node hangs
+ * while it also leads partitions. */
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
@@ -42,8 +41,6 @@ void controller_broker_unheard(struct controller *controller, int32_t broker_id,
     }
 }
 
-/* ---- fencing ---- */
-
 static void add_fencing(struct record_list *records, int32_t broker_id, int64_t epoch,
                         int8_t fenced)
 {
@@ -56,8 +53,8 @@ static void add_fencing(struct record_list *records, int32_t broker_id, int64_t 
     record_list_add(records, RECORD_BROKER_REGISTRATION_CHANGE, 0, &record);
 }
 
-/* The moment the next session runs out. One that is over already, in a turn so busy that its timer
- * comes after what others sent, is due now; unless its consequence has been drawn. */
+/* Sets the timer to the earliest session expiry. A session that expired while the event loop was
+ * busy makes it fire immediately, unless that broker is already fenced or unregistered. */
 static void arm(struct controller *controller)
 {
     int64_t now_ms = env_now_ms(controller->env);
@@ -81,8 +78,8 @@ static void arm(struct controller *controller)
     }
 }
 
-/* A session that begins, or goes on, ends after every other: a timer that is armed is early enough.
- */
+/* A new or renewed session expires after all the others, so a timer that is already set needs no
+ * update. */
 static void keep_armed(struct controller *controller)
 {
     if (!env_timer_armed(&controller->session_timer)) {
@@ -97,7 +94,7 @@ static bool fence(struct controller *controller, const struct image_broker *brok
     size_t changed = leaders_leave(controller, broker->id, &records);
     add_fencing(&records, broker->id, broker->epoch, FENCE);
     trace_info(controller_trace(controller),
-               "controller: fences broker %" PRId32 ", %zu partitions change: %s", broker->id,
+               "controller: fenced broker %" PRId32 " (%zu partition(s) updated): %s", broker->id,
                changed, why);
     bool going = controller_append(controller, &records, false) == ERR_NONE;
     record_list_free(&records);
@@ -119,7 +116,7 @@ static void session_due(struct env_timer *timer)
             continue;
         }
         struct err_text why;
-        err_set(&why, "not heard of for %" PRId64 " ms", silent_ms);
+        err_set(&why, "session expired; no heartbeat for %" PRId64 " ms", silent_ms);
         if (!fence(controller, broker, why.text)) {
             return;
         }
@@ -154,8 +151,6 @@ void controller_broker_silent(struct controller *controller, int32_t broker_id, 
     arm(controller);
 }
 
-/* ---- sessions ---- */
-
 static struct session *session_start(struct controller *controller, int32_t broker_id,
                                      int64_t broker_epoch)
 {
@@ -179,7 +174,7 @@ static bool begin_session(void *ctx, const struct image_broker *broker)
 {
     struct controller *controller = ctx;
     struct session *session = session_start(controller, broker->id, broker->epoch);
-    session->in_touch = false; /* nothing was heard yet */
+    session->in_touch = false; /* This controller has not received a heartbeat yet. */
     if (broker->in_controlled_shutdown) {
         session->controlled_shutdown_offset = image_offset(controller->image);
     }
@@ -205,8 +200,6 @@ void sessions_end(struct controller *controller)
     }
 }
 
-/* ---- heartbeats ---- */
-
 void broker_heartbeat_refuse(struct controller_call *call, int16_t error, const char *message)
 {
     struct broker_heartbeat_response *response = call->response;
@@ -216,7 +209,7 @@ void broker_heartbeat_refuse(struct controller_call *call, int16_t error, const 
 
 enum state { FENCED, UNFENCED, CONTROLLED_SHUTDOWN, SHUTDOWN_NOW };
 
-/* The least metadata offset among the active brokers: what all of them have seen. */
+/* Returns the metadata offset that every active broker has reached. */
 static int64_t lowest_active_offset(struct controller *controller)
 {
     int64_t lowest = INT64_MAX;
@@ -261,11 +254,11 @@ static void enter(struct controller *controller, const struct image_broker *brok
     size_t changed = 0;
     const char *what = NULL;
     if (state == UNFENCED) {
-        what = "unfences broker";
+        what = "is unfenced";
         add_fencing(records, broker->id, broker->epoch, UNFENCE);
         changed = leaders_return(controller, broker->id, records);
     } else if (state == CONTROLLED_SHUTDOWN) {
-        what = "moves leadership away from broker";
+        what = "began controlled shutdown";
         struct broker_registration_change_record record;
         wire_defaults(&wire_broker_registration_change_record, &record);
         record.broker_id = broker->id;
@@ -274,13 +267,14 @@ static void enter(struct controller *controller, const struct image_broker *brok
         record_list_add(records, RECORD_BROKER_REGISTRATION_CHANGE, 1, &record);
         changed = leaders_leave(controller, broker->id, records);
     } else {
-        what = state == FENCED ? "fences broker" : "lets go and fences broker";
+        what = state == FENCED ? "is fenced at its own request"
+                               : "completed controlled shutdown and is fenced";
         changed = leaders_leave(controller, broker->id, records);
         add_fencing(records, broker->id, broker->epoch, FENCE);
     }
     trace_info(controller_trace(controller),
-               "controller: %s %" PRId32 ", %zu partitions change: it asked for it", what,
-               broker->id, changed);
+               "controller: broker %" PRId32 " %s; %zu partition(s) updated", broker->id, what,
+               changed);
 }
 
 static bool same_dirs(const struct uuid *a, int32_t a_count, const struct uuid *b, int32_t b_count)
@@ -292,7 +286,8 @@ static bool same_dirs(const struct uuid *a, int32_t a_count, const struct uuid *
     return same;
 }
 
-/* Those of its directories that it reports offline now; the others come after them in `out`. */
+/* Fills `out` with the broker's registered directories, those now reported offline first. Returns
+ * the number that are offline. */
 static int32_t newly_offline(const struct image_broker *broker,
                              const struct broker_heartbeat_request *request, struct uuid *out)
 {
@@ -311,7 +306,8 @@ static int32_t newly_offline(const struct image_broker *broker,
         }
     }
     ASSERT(offline == online);
-    /* One that has lost them all cannot be registered with none: it stops. */
+    /* A registration cannot have zero directories. A broker that loses them all shuts down
+     * instead. */
     return offline < broker->log_dir_count ? offline : 0;
 }
 
@@ -324,7 +320,7 @@ static struct broker_registration_change_record change_of(const struct image_bro
     return record;
 }
 
-/* Offline directories leave the registration, and their partitions the broker. */
+/* Removes offline directories from the registration, and fails over the partitions in them. */
 static void lose_directories(struct controller *controller, const struct image_broker *broker,
                              struct uuid *directories, int32_t offline, struct record_list *records)
 {
@@ -336,12 +332,12 @@ static void lose_directories(struct controller *controller, const struct image_b
     record.log_dirs.count = broker->log_dir_count - offline;
     record_list_add(records, RECORD_BROKER_REGISTRATION_CHANGE, 2, &record);
     trace_warn(controller_trace(controller),
-               "controller: broker %" PRId32 " has %" PRId32 " of %" PRId32
-               " log directories left, %zu partitions change: it reports the others offline",
+               "controller: broker %" PRId32 " reported a log directory failure; %" PRId32
+               " of %" PRId32 " log directories remain online; %zu partition(s) updated",
                broker->id, record.log_dirs.count, broker->log_dir_count, changed);
 }
 
-/* Cordoned directories are written down when they are others than before. */
+/* Adds a record if the broker's list of cordoned directories has changed. */
 static void note_cordoned(struct controller *controller, const struct image_broker *broker,
                           const struct broker_heartbeat_request *request,
                           struct record_list *records)
@@ -354,8 +350,8 @@ static void note_cordoned(struct controller *controller, const struct image_brok
         record.cordoned_log_dirs.count = request->cordoned_log_dirs.count;
         record_list_add(records, RECORD_BROKER_REGISTRATION_CHANGE, 3, &record);
         trace_info(controller_trace(controller),
-                   "controller: broker %" PRId32 " takes no new partitions in %" PRId32
-                   " of %" PRId32 " log directories: it reports them cordoned",
+                   "controller: broker %" PRId32 " has cordoned %" PRId32 " of %" PRId32
+                   " log directories; cordoned directories receive no new partitions",
                    broker->id, record.cordoned_log_dirs.count, broker->log_dir_count);
     }
 }
@@ -381,7 +377,8 @@ void broker_heartbeat_handle(struct controller *controller, struct controller_ca
         return;
     }
     if (session == NULL || session->broker_epoch != broker->epoch) {
-        session = session_start(controller, broker->id, broker->epoch); /* its first of this life */
+        /* This is the first heartbeat in this broker epoch. */
+        session = session_start(controller, broker->id, broker->epoch);
     }
     enum state now = broker->fenced                   ? FENCED
                      : broker->in_controlled_shutdown ? CONTROLLED_SHUTDOWN
@@ -391,7 +388,9 @@ void broker_heartbeat_handle(struct controller *controller, struct controller_ca
         arena_array(call->arena, (size_t)broker->log_dir_count + 1, sizeof *directories);
     int32_t offline = newly_offline(broker, request, directories);
     if (now == FENCED && next == UNFENCED && offline > 0) {
-        next = FENCED; /* what it may lead is decided once the registration says what it has */
+        /* Delay unfencing until the offline directories have left the registration, so that their
+         * replicas are not elected. */
+        next = FENCED;
     }
     session->heard_ms = env_now_ms(controller->env);
     session->in_touch = true;
@@ -400,7 +399,8 @@ void broker_heartbeat_handle(struct controller *controller, struct controller_ca
         enter(controller, broker, next, records);
     } else if (next == CONTROLLED_SHUTDOWN && image_leads_any(controller->image, broker->id)) {
         leaders_leave(controller, broker->id,
-                      records); /* an earlier controller did not get to it */
+                      /* A previous controller did not finish moving leadership off this broker. */
+                      records);
     }
     if (next == CONTROLLED_SHUTDOWN && session->controlled_shutdown_offset < 0) {
         session->controlled_shutdown_offset =

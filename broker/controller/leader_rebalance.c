@@ -1,9 +1,8 @@
-/* Leadership goes back to the first replicas by itself (auto.leader.rebalance.enable): now and
- * then, since every move interrupts those who produce, and a bounded number of partitions at a
- * time.
+/* Automatic preferred leader election (auto.leader.rebalance.enable). Leader changes interrupt
+ * producers, so it runs periodically and moves a limited number of partitions at a time.
  *
- * A first replica that is not in the ISR, or may not lead, is passed over; the next look may find
- * it there. Kafka's controller looks at all partitions too, whatever share of them is astray. */
+ * A preferred replica that is inactive or out of sync is skipped until the next check. As in
+ * Kafka's KRaft controller, there is no minimum imbalance threshold. */
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
@@ -15,7 +14,7 @@ struct balance {
     struct arena *arena;
     struct record_list *records;
     int32_t moved;
-    int32_t waiting; /* whose first replica cannot lead now */
+    int32_t waiting; /* partitions whose preferred replica cannot lead yet */
 };
 
 static bool visit(void *ctx, const struct image_topic *topic,
@@ -38,7 +37,7 @@ static bool visit(void *ctx, const struct image_topic *topic,
     return balance->moved < MOVES_MAX;
 }
 
-/* How many moved; -1 when leadership of the quorum had to be given up. */
+/* Returns the number of leaders moved, or -1 if the append failed. */
 static int32_t look(struct controller *controller)
 {
     struct arena arena = {0};
@@ -47,9 +46,9 @@ static int32_t look(struct controller *controller)
     image_each_imbalanced(controller->image, visit, &balance);
     if (balance.moved > 0) {
         trace_info(controller_trace(controller),
-                   "controller: %" PRId32
-                   " partitions are led by their first replica again, %" PRId32
-                   " not yet: it is in sync and leadership is given back by and by",
+                   "controller: automatic leader rebalance moved %" PRId32
+                   " partition(s) to their preferred leader; skipped %" PRId32
+                   " whose preferred replica is unavailable",
                    balance.moved, balance.waiting);
         if (controller_append(controller, &records, false) != ERR_NONE) {
             balance.moved = -1;

@@ -1,26 +1,27 @@
-/* One partition's change: who leads it, who is in its ISR and who holds it, as one record.
+/* Computes a change to one partition's leader, ISR and replicas, like Kafka's
+ * PartitionChangeBuilder.
  *
- * Happy path: somebody wants another ISR or other replicas, or a broker comes or goes -> a
- * reassignment that this completes is completed -> the leader is elected from the ISR that is
- * wanted -> one PartitionChangeRecord says what differs, and nothing is written when nothing does.
+ * Happy path: the caller sets a target ISR or assignment. Any reassignment that is ready is
+ * completed, a leader is elected, and one PartitionChangeRecord holds the fields that differ. No
+ * record is written if nothing changed.
  *
- * The leader stays if it may (in a preferred election: unless the first replica may lead); else the
- * first replica, in the order of assignment, that is in the ISR and may lead; else, where the ISR
- * is to be empty, the first that is eligible (KIP-966: see eligible_leaders.c) and may lead, alone in the ISR;
- * else, where nobody is eligible either, who led last; else, in an unclean election, the first
- * replica that is alive at all, with its directory if there is one, and not one that is only being
- * added if there is another; else nobody. The last two are alone in the ISR and recovering. Kafka's
- * PartitionChangeBuilder has the same rules, but for newcomers: they come first in the assignment,
- * and it takes them with the little they have copied. Without the feature of KIP-966 the last
- * member of an ISR stays in it. When a replica leaves the assignment the leader epoch rises even if
- * the leader stays: whatever that replica still sends is of another time.
+ * The leader is the first available of these, with ties broken by assignment order:
+ * 1. The designated successor, or the preferred replica in a preferred election.
+ * 2. The current leader.
+ * 3. An ISR member or, if the ISR is empty, an ELR member (see eligible_leaders.c).
+ * 4. The last known leader, if the ELR is empty too.
+ * 5. In an unclean election, any live replica.
  *
- * DIRECTORIES (KIP-858). A replica may lead while its broker has the directory that metadata says
- * holds it: a broker that comes back with an empty disk does not lead what it has lost, while
- * others may have more, nor does it join an ISR before it has said where its replica is now.
- * Whoever is elected unclean begins with what it has: metadata is then brought in line with the
- * directories the broker has. Where nobody else has a replica its broker may say that another
- * directory holds it now (assign_directories.c). */
+ * In cases 4 and 5 the leader is the only ISR member and is marked as recovering. Case 5 prefers
+ * replicas that still have their log directory and, unlike Kafka, avoids replicas that a
+ * reassignment is still adding, since they may have little data.
+ *
+ * Without ELR, the last ISR member stays in the ISR. Removing a replica from the assignment always
+ * increments the leader epoch, which fences that replica's remaining requests.
+ *
+ * A clean election requires that the broker still has the replica's log directory (KIP-858), so a
+ * broker that returns with an empty disk does not lead. After an unclean election, a missing
+ * directory of the new leader is replaced in the metadata. See also assign_directories.c. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -38,7 +39,7 @@ bool broker_active(const struct image *image, int32_t broker_id)
 
 struct ids_text ids_text(struct image_ids ids)
 {
-    struct ids_text out = {"nobody"};
+    struct ids_text out = {"none"};
     size_t used = 0;
     for (int32_t i = 0; i < ids.count && used < sizeof out.text; i++) {
         used += (size_t)snprintf(out.text + used, sizeof out.text - used, "%s%" PRId32,
@@ -114,8 +115,6 @@ struct partition_change partition_change_of(struct controller *controller,
     };
 }
 
-/* ---- directories ---- */
-
 struct uuid directory_of(const struct image *image, int32_t broker_id)
 {
     const struct image_broker *broker = image_broker(image, broker_id);
@@ -144,7 +143,7 @@ static int32_t place_of(struct image_ids ids, int32_t id)
     return -1;
 }
 
-/* Whether the broker has the directory that holds its replica, or nobody knows better. */
+/* Returns true if the replica's log directory is online or has not been assigned yet. */
 static bool has_directory(const struct partition_change *change, int32_t id)
 {
     int32_t place = place_of(change->partition->replicas, id);
@@ -152,8 +151,6 @@ static bool has_directory(const struct partition_change *change, int32_t id)
     return place >= 0 && broker != NULL &&
            image_has_directory(broker, &change->partition->directories[place]);
 }
-
-/* ---- election ---- */
 
 static bool may_lead(const struct partition_change *change, int32_t id)
 {
@@ -166,8 +163,8 @@ static bool may_lead_with_its_own(const struct partition_change *change, int32_t
     return may_lead(change, id) && has_directory(change, id);
 }
 
-/* Once the feature is no longer wanted nobody notes who loses what it had, nor does the high
- * watermark wait for that: who was eligible then counts where the ISR was empty already only. */
+/* Returns true if the broker can be elected without data loss. The ELR is not maintained once the
+ * feature is disabled, so it is then trusted only if the ISR was already empty. */
 static bool may_lead_clean(const struct partition_change *change, int32_t id)
 {
     bool eligible = change->isr.count == 0 &&
@@ -175,7 +172,8 @@ static bool may_lead_clean(const struct partition_change *change, int32_t id)
     return ids_hold(eligible ? change->elr : change->isr, id) && may_lead_with_its_own(change, id);
 }
 
-/* Who is being added has what it has copied so far, perhaps nothing. */
+/* Excludes replicas that a reassignment is still adding, because they may have little or no
+ * data. */
 static bool may_lead_unless_new(const struct partition_change *change, int32_t id)
 {
     return may_lead_with_its_own(change, id) && !ids_hold(change->adding, id);
@@ -226,7 +224,7 @@ static void begin_alone(struct partition_change *change, struct image_partition 
     after->isr.count = 1;
 }
 
-/* Fills leader, ISR, ELR and recovery of `after`. */
+/* Sets the leader, ISR, ELR and recovery state in `after`. */
 static void elect(struct partition_change *change, struct image_partition *after)
 {
     int32_t preferred = change->replicas.ids[0];
@@ -254,7 +252,7 @@ static void elect(struct partition_change *change, struct image_partition *after
         }
         if (after->leader != NOBODY) {
             begin_alone(change, after);
-            after->elr.count = 0; /* what they hold may be another history now */
+            after->elr.count = 0; /* The ELR members' logs may now diverge from the leader's. */
             after->recovery = IMAGE_RECOVERING;
         }
     }
@@ -262,8 +260,8 @@ static void elect(struct partition_change *change, struct image_partition *after
     ASSERT(after->leader == NOBODY || ids_hold(after->isr, after->leader));
 }
 
-/* Whoever is elected alone may be all that a reassignment waited for: if the others never come back
- * nobody asks for another ISR, and it would not end. */
+/* An election can put the last adding replica into the ISR. The reassignment must complete here,
+ * because no AlterPartition request will follow if the other replicas never return. */
 static void complete_when_elected(struct partition_change *change, struct image_partition *after)
 {
     if (after->leader == NOBODY || !reassigning(after)) {
@@ -281,10 +279,8 @@ static void complete_when_elected(struct partition_change *change, struct image_
     ASSERT(ids_hold(after->isr, after->leader));
 }
 
-/* ---- the record ---- */
-
-/* True when metadata is to name other directories than it does, or those of other replicas: `to`
- * gets all of them as they are. */
+/* Fills `to` with the directory of each replica in `after`. Returns true if the record must include
+ * them because the replicas or directories changed. */
 static bool directories_differ(const struct partition_change *change,
                                const struct image_partition *after, struct uuid *to)
 {
@@ -314,7 +310,7 @@ static int32_t *copy_of(struct arena *arena, struct image_ids ids)
     return copy;
 }
 
-/* An array field names these ids when they differ from those before. */
+/* Sets an array field of the record only if its value changed. */
 #define PUT_IDS(field, now, before)                                                                \
     if (!ids_equal(now, before)) {                                                                 \
         (field).items = copy_of(change->arena, now);                                               \
@@ -361,11 +357,12 @@ static void note(const struct partition_change *change, const struct image_parti
     if (reassigning(before) && !reassigning(after)) {
         bool adds = ids_hold_all(after->replicas, before->adding);
         trace_info(trace,
-                   "controller: %s-%" PRId32 ": its reassignment ends with %" PRId32
-                   " replicas, %" PRId32 " are dropped: %s",
+                   "controller: %s-%" PRId32 ": reassignment ended with %" PRId32
+                   " replica(s), %" PRId32 " removed: %s",
                    change->topic->name, before->partition, after->replicas.count,
                    before->replicas.count - after->replicas.count,
-                   adds ? "all that were added are in the ISR" : "those that were added go again");
+                   adds ? "all added replicas are in the ISR"
+                        : "the added replicas were removed again");
     }
     trace_debug(trace,
                 "controller: %s-%" PRId32 ": leader %" PRId32 " -> %" PRId32

@@ -1,13 +1,12 @@
-/* Which brokers hold a new partition.
+/* Replica placement for new partitions. The criteria, in order of priority:
+ * 1. A rack gets a second replica only when every rack has one.
+ * 2. Active brokers come before fenced ones, and the leader is always active.
+ * 3. Leaders and replicas are spread evenly within the topic.
+ * 4. They are also spread evenly over all topics created since this controller became active.
+ * 5. Remaining ties are broken randomly.
  *
- * What counts, in this order: a rack gets a second replica only when every rack has one; active
- * brokers come before fenced ones, and the leader is always active; within a topic every broker
- * leads as many partitions as the others, and holds as many; what is left open evens out over the
- * topics made since this controller began to decide, so that many small topics are spread as well
- * as one large one. Where all that is equal the lot decides.
- *
- * Who follows a leader first is another broker each time: its partitions go to all the others when
- * it dies, and not to one. */
+ * The second replica rotates for each leader, so a failed broker's leadership is spread over all
+ * the other brokers. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -15,26 +14,24 @@
 
 struct seat {
     int32_t id;
-    int32_t rack; /* the place of the first broker in it */
+    int32_t rack; /* identifies the rack by the index of its first broker */
     bool active;
-    bool taken;    /* by the present partition */
-    int32_t leads; /* of the topic's partitions */
+    bool taken;    /* already chosen for the current partition */
+    int32_t leads; /* This count and the next cover only the current topic. */
     int32_t holds;
-    int32_t second;      /* the place of who followed it first the last time */
-    struct share *share; /* NULL: fenced */
+    int32_t second;      /* the index of the second replica when this broker was last the leader */
+    struct share *share; /* NULL if the broker is not active */
 };
 
 struct placer {
     struct controller *controller;
-    struct seat *seats; /* by id */
-    const char **racks; /* their names, by place; "" for brokers that name none */
-    int32_t *in_rack;   /* replicas of the present partition, by rack */
+    struct seat *seats; /* sorted by broker id */
+    const char **racks; /* the rack name of each candidate, or "" if it has none */
+    int32_t *in_rack;   /* the current partition's replica count in each rack */
     int32_t count;
     int32_t active_count;
-    int32_t first; /* looked at first, so that the lot decides between equals */
+    int32_t first; /* a random start index, which breaks ties */
 };
-
-/* ---- shares: what earlier topics got ---- */
 
 static struct share *share_of(struct controller *controller, int32_t broker_id)
 {
@@ -43,7 +40,8 @@ static struct share *share_of(struct controller *controller, int32_t broker_id)
     return share;
 }
 
-/* Who is new, or back, is not flooded: it begins with the least that another has. */
+/* A new or returning broker starts at the lowest counts of the others, so that it does not receive
+ * all new partitions. */
 static struct share *share_begin(struct controller *controller, int32_t broker_id)
 {
     struct share *share = mem_zalloc(sizeof *share);
@@ -76,8 +74,6 @@ void shares_end(struct controller *controller)
         share_end(controller, share);
     }
 }
-
-/* ---- seats ---- */
 
 static bool all_dirs_cordoned(const struct image_broker *broker)
 {
@@ -131,7 +127,7 @@ static struct seat *seat_of(const struct placer *placer, int32_t id)
     return low < placer->count && placer->seats[low].id == id ? &placer->seats[low] : NULL;
 }
 
-/* What the topic has already. */
+/* Counts the replicas and preferred leaders of the topic's existing partitions. */
 static void count_present(const struct placer *placer, const struct image_topic *topic)
 {
     for (int32_t p = 0; topic != NULL && p < topic->partition_count; p++) {
@@ -146,9 +142,7 @@ static void count_present(const struct placer *placer, const struct image_topic 
     }
 }
 
-/* ---- one partition ---- */
-
-/* Below 0: `a` comes first; 0: the next pair decides. */
+/* Three-way comparison: negative if a < b, zero if they are equal, positive if a > b. */
 #define COMPARE(a, b) (((a) > (b)) - ((a) < (b)))
 
 static int compare_leaders(const struct seat *a, const struct seat *b)
@@ -159,7 +153,7 @@ static int compare_leaders(const struct seat *a, const struct seat *b)
     return order != 0 ? order : COMPARE(a->share->holds, b->share->holds);
 }
 
-/* How far behind the one that came last. */
+/* Returns how far the candidate is after index `last` in round-robin order. */
 static int32_t distance(const struct placer *placer, const struct seat *seat, int32_t last)
 {
     int32_t place = (int32_t)(seat - placer->seats);
@@ -229,7 +223,9 @@ bool placement_make(struct controller *controller, const struct image_topic *top
     int32_t usable = 0;
     image_each_broker(controller->image, count_usable, &usable);
     if (replication_factor > usable) {
-        err_set(text, "%" PRId32 " replicas need as many brokers, and %" PRId32 " can take one",
+        err_set(text,
+                "%" PRId32 " replica(s) per partition were requested, but only %" PRId32
+                " broker(s) can host them; lower the replication factor or add brokers",
                 replication_factor, usable);
         return false;
     }
@@ -239,7 +235,7 @@ bool placement_make(struct controller *controller, const struct image_topic *top
     placer.in_rack = arena_array(arena, (size_t)usable, sizeof *placer.in_rack);
     image_each_broker(controller->image, seat, &placer);
     if (placer.active_count == 0) {
-        err_set(text, "every broker is fenced or about to stop");
+        err_set(text, "every broker is fenced or in controlled shutdown");
         return false;
     }
     count_present(&placer, topic);

@@ -1,4 +1,4 @@
-/* AllocateProducerIds (KIP-730): blocks of a thousand, never handed out twice. */
+/* AllocateProducerIds (KIP-730) gives brokers unique blocks of 1000 producer ids. */
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
@@ -26,7 +26,8 @@ void allocate_producer_ids_handle(struct controller *controller, struct controll
     }
     int64_t first = image_next_producer_id(controller->image);
     if (first > INT64_MAX - PRODUCER_ID_BLOCK) {
-        trace_error(controller_trace(controller), "controller: producer ids are used up");
+        trace_error(controller_trace(controller),
+                    "controller: cannot allocate producer ids: the id space is exhausted");
         response->error_code = KAFKA_UNKNOWN_SERVER_ERROR;
         return;
     }
@@ -39,7 +40,6 @@ void allocate_producer_ids_handle(struct controller *controller, struct controll
     response->producer_id_start = first;
     response->producer_id_len = PRODUCER_ID_BLOCK;
     trace_info(controller_trace(controller),
-               "controller: gives producer ids %" PRId64 " to %" PRId64 " to broker %" PRId32
-               ": it asked",
+               "controller: allocated producer ids %" PRId64 " to %" PRId64 " to broker %" PRId32,
                first, first + PRODUCER_ID_BLOCK - 1, request->broker_id);
 }

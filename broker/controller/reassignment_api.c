@@ -1,14 +1,14 @@
-/* AlterPartitionReassignments and ListPartitionReassignments (KIP-455, 860): an operator wants
- * other replicas for a partition, takes that back, or asks what is under way.
+/* AlterPartitionReassignments and ListPartitionReassignments (KIP-455, KIP-860).
  *
- * Happy path: the partition exists and every broker named is registered -> one record that begins
- * the reassignment, or carries it out where there is nothing to wait for.
+ * Happy path: the partition exists and every target broker is registered, though it may be fenced.
+ * One record starts the reassignment, or completes it if no replica has to catch up.
  *
- * Failure modes, each partition on its own: unknown; brokers that are not registered or named twice
- * (INVALID_REPLICA_ASSIGNMENT); another number of replicas where the request does not allow that
- * (INVALID_REPLICATION_FACTOR); nothing to take back (NO_REASSIGNMENT_IN_PROGRESS); taking back
- * would leave nobody who has what was acknowledged (INVALID_REPLICA_ASSIGNMENT, unless the topic
- * allows unclean elections). A broker that is fenced may be named: it will come. */
+ * Failure modes, per partition:
+ * - UNKNOWN_TOPIC_OR_PARTITION: the partition does not exist.
+ * - INVALID_REPLICA_ASSIGNMENT: a broker is unregistered or listed twice, or cancelling would lose
+ *   acknowledged records and the topic does not allow unclean elections.
+ * - INVALID_REPLICATION_FACTOR: the replica count changes and the request does not allow that.
+ * - NO_REASSIGNMENT_IN_PROGRESS: there is nothing to cancel. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -24,13 +24,13 @@ struct wish {
     struct controller *controller;
     struct controller_call *call;
     struct record_list *records;
-    const struct image_topic *topic; /* NULL: unknown */
+    const struct image_topic *topic; /* NULL if the topic does not exist */
     struct name_set seen;
     int32_t begun;
-    int32_t carried_out; /* at once, or nothing was to be done */
+    int32_t carried_out; /* reassignments that completed immediately or changed nothing */
     int32_t taken_back;
     int32_t refused;
-    struct err_text text; /* of this partition */
+    struct err_text text; /* the error message for the current partition */
     struct err_text first;
 };
 
@@ -41,8 +41,6 @@ static int16_t no(struct wish *wish, int16_t error, const char *why)
     return error;
 }
 
-/* ---- answers ---- */
-
 static void answer(struct controller_call *call,
                    int16_t (*decide)(struct wish *wish, const asked_topic *topic,
                                      const asked_partition *asked),
@@ -52,7 +50,7 @@ static void answer(struct controller_call *call,
     struct alter_partition_reassignments_response *response = call->response;
     int32_t count = request->topics.count < 0 ? 0 : request->topics.count;
     response->error_message = WIRE_STR_NULL;
-    /* Kafka answers an empty request with the default. */
+    /* For an empty request, Kafka responds with the field's default value. */
     response->allow_replication_factor_change =
         count == 0 || request->allow_replication_factor_change;
     response->responses.items =
@@ -94,8 +92,6 @@ void alter_partition_reassignments_refuse(struct controller_call *call, int16_t 
     response->error_message = wire_str(message);
 }
 
-/* ---- one partition ---- */
-
 static int16_t check_target(struct wish *wish, const struct image_partition *now,
                             struct image_ids target)
 {
@@ -108,8 +104,8 @@ static int16_t check_target(struct wish *wish, const struct image_partition *now
     bool may_differ = wish->call->version < 1 || request->allow_replication_factor_change;
     if (!may_differ && target.count != reassign_target_count(now)) {
         err_set(&wish->text,
-                "the partition has %" PRId32 " replicas and would have %" PRId32
-                ": the request does not allow another replication factor",
+                "the replication factor would change from %" PRId32 " to %" PRId32
+                ", which the request does not allow",
                 reassign_target_count(now), target.count);
         return KAFKA_INVALID_REPLICATION_FACTOR;
     }
@@ -145,8 +141,8 @@ static int16_t take_back(struct wish *wish, const struct image_partition *now)
     bool clean = reassign_revert(&change);
     if (change.replicas.count == 0 || (!clean && !unclean)) {
         return no(wish, KAFKA_INVALID_REPLICA_ASSIGNMENT,
-                  "none of the replicas from before the reassignment is in the ISR: going back to "
-                  "them would need an unclean election, which the topic does not allow");
+                  "cannot cancel the reassignment: none of the original replicas is in the ISR, "
+                  "and the topic does not allow unclean leader election");
     }
     if (unclean) {
         change.election = ELECT_UNCLEAN;
@@ -174,7 +170,8 @@ static int16_t decide_one(struct wish *wish, const asked_topic *topic, const ask
         return no(wish, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "the partition does not exist");
     }
     if (!name_set_add_partition(&wish->seen, &wish->topic->id, id)) {
-        return no(wish, KAFKA_INVALID_REQUEST, "the request names the partition twice");
+        return no(wish, KAFKA_INVALID_REQUEST,
+                  "the request contains this partition more than once");
     }
     if (asked->replicas.count < 0) {
         return take_back(wish, now);
@@ -197,16 +194,14 @@ void alter_partition_reassignments_handle(struct controller *controller,
     struct wish wish = {.controller = controller, .call = call, .records = records};
     answer(call, decide, &wish);
     trace_info(controller_trace(controller),
-               "controller: reassignments: %" PRId32 " partitions begin one, %" PRId32
-               " are as wanted at once, %" PRId32 " are taken back, %" PRId32
-               " refused%s%s: %s asked",
+               "controller: reassignments: %" PRId32 " started, %" PRId32
+               " completed immediately, %" PRId32 " cancelled, %" PRId32
+               " rejected%s%s (requested by %s)",
                wish.begun, wish.carried_out, wish.taken_back, wish.refused,
                wish.refused > 0 ? ": " : "", wish.refused > 0 ? wish.first.text : "",
                call->principal != NULL ? call->principal : "a client");
     name_set_free(&wish.seen);
 }
-
-/* ---- what is under way ---- */
 
 void list_partition_reassignments_refuse(struct controller_call *call, int16_t error,
                                          const char *message)
@@ -225,7 +220,7 @@ struct listing {
     listed_topic *topics;
     size_t count;
     size_t capacity;
-    size_t partition_capacity; /* of the last topic */
+    size_t partition_capacity; /* the capacity of the last topic's partition array */
 };
 
 static void *grown(struct arena *arena, const void *items, size_t count, size_t *capacity,

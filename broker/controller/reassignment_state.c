@@ -1,18 +1,19 @@
-/* Other replicas for a partition (KIP-455), as wishes on one partition's change.
+/* The state transitions of a partition reassignment (KIP-455), expressed as edits to a
+ * partition_change.
  *
- * Happy path: the wanted replicas come first in the assignment, those to be given up after them ->
- * the new ones fetch -> the ISR that has all of the new ones completes it: who is to go goes, from
- * the assignment and from the ISR, by the record that takes the last one in. Where nothing is
- * added it is complete at once, unless the ISR would be nobody then.
+ * Happy path: the assignment becomes the target replicas followed by the replicas to remove. The
+ * new replicas catch up. The record that adds the last of them to the ISR also drops the old
+ * replicas from the assignment and the ISR. A reassignment that adds no replicas completes
+ * immediately if the remaining ones are in sync.
  *
- * Nothing acknowledged is lost: a record is acknowledged when all of the ISR has it, and the ISR
- * that remains is a part of that. So that it is not a small part, a reassignment that gives up more
- * than it adds waits for all the replicas that stay (Kafka's PartitionReassignmentReplicas).
+ * No acknowledged record is lost, because the final ISR is a subset of an ISR. To keep it from
+ * being too small, a reassignment that lowers the replication factor waits until all remaining
+ * replicas are in sync (Kafka's PartitionReassignmentReplicas).
  *
- * Redirected while it runs, it still waits for replicas that an earlier wish added and the new one
- * keeps: what is new is what was not there when it began. Those that the new wish does not keep go
- * at once, unless they may be needed. Kafka forgets that either was new: it may complete before
- * they have caught up, and a cancel keeps them. */
+ * If the target changes during a reassignment, adding replicas that are still in the target must
+ * still catch up. The others are removed immediately unless their data may be needed. Kafka treats
+ * both as original replicas, so it may complete before they catch up, and keeps them on
+ * cancellation. */
 #include "broker/controller/controller_internal.h"
 
 bool reassigning(const struct image_partition *partition)
@@ -42,14 +43,15 @@ void reassign_complete(struct partition_change *change)
     if (change->adding.count < change->removing.count && !ids_hold_all(isr, replicas)) {
         return;
     }
-    ASSERT(isr.count > 0); /* one was added, or all that stay are in */
+    ASSERT(isr.count > 0); /* The ISR has an added replica, or all remaining replicas. */
     change->isr = isr;
     change->replicas = replicas;
     change->adding.count = 0;
     change->removing.count = 0;
 }
 
-/* Whether the partition is no worse off without them: everyone else is in sync, or they are not. */
+/* Returns true if the replicas in `excluded` can be removed immediately: either none of them is a
+ * leader candidate, or all of `others` are in sync. */
 static bool can_spare(const struct image_partition *now, struct image_ids others,
                       struct image_ids those)
 {
@@ -69,7 +71,7 @@ void reassign_to(struct partition_change *change, struct image_ids target)
     struct image_ids original = ids_without(change->arena, now->replicas, now->adding);
     struct image_ids unwanted = ids_without(change->arena, now->adding, target);
     if (!can_spare(now, original, unwanted)) {
-        unwanted.count = 0; /* it goes with the others */
+        unwanted.count = 0; /* Keep these replicas until the reassignment completes. */
     }
     change->isr = ids_without(change->arena, now->isr, unwanted);
     change->adding = ids_without(change->arena, target, original);
@@ -97,7 +99,7 @@ bool reassign_revert(struct partition_change *change)
     }
     if (elr_enabled(change->controller->image) &&
         ids_without(change->arena, now->elr, now->adding).count > 0) {
-        return true; /* it has what was acknowledged, and leads as soon as it can */
+        return true; /* An original replica is in the ELR, so it has all acknowledged records. */
     }
     change->isr = (struct image_ids){change->replicas.ids, 1};
     change->recovery = IMAGE_RECOVERING;

@@ -4,8 +4,8 @@
 #include "broker/controller/controller_internal.h"
 #include "common/wire/messages.h"
 
-enum { VERSION_WITH_EPOCH = 3 /* of BrokerRegistration: KIP-966 */ };
-enum { VERSION_WITH_DIRECTORIES = 3 /* of the record: KIP-858 */ };
+enum { VERSION_WITH_EPOCH = 3 /* first request version with PreviousBrokerEpoch (KIP-966) */ };
+enum { VERSION_WITH_DIRECTORIES = 3 /* first record version with LogDirs (KIP-858) */ };
 
 void broker_registration_refuse(struct controller_call *call, int16_t error, const char *message)
 {
@@ -27,8 +27,6 @@ static void fail(struct check *check, int16_t error, const char *why)
     err_set(&check->text, "%s", why);
 }
 
-/* ---- features: what is finalized must be within what the broker can do ---- */
-
 static bool supports(const struct broker_registration_request *request,
                      const struct image_feature *feature)
 {
@@ -46,13 +44,12 @@ static bool check_feature(void *ctx, const struct image_feature *feature)
     struct check *check = ctx;
     if (!supports(check->request, feature)) {
         check->error = KAFKA_UNSUPPORTED_VERSION;
-        err_set(&check->text, "it does not support %s %d, which the cluster has finalized",
+        err_set(&check->text,
+                "the broker does not support %s level %d, which the cluster has finalized",
                 feature->name, feature->level);
     }
     return check->error == 0;
 }
-
-/* ---- directories ---- */
 
 static bool check_owner(void *ctx, const struct image_broker *broker)
 {
@@ -64,7 +61,9 @@ static bool check_owner(void *ctx, const struct image_broker *broker)
         for (int32_t k = 0; k < check->request->log_dirs.count; k++) {
             if (uuid_equal(&broker->log_dirs[i], &check->request->log_dirs.items[k])) {
                 check->error = KAFKA_INVALID_REGISTRATION;
-                err_set(&check->text, "broker %" PRId32 " holds one of its log directories",
+                err_set(&check->text,
+                        "broker %" PRId32
+                        " has already registered one of the same log directory ids",
                         broker->id);
             }
         }
@@ -72,7 +71,7 @@ static bool check_owner(void *ctx, const struct image_broker *broker)
     return check->error == 0;
 }
 
-/* Kafka keeps the first hundred numbers for itself. */
+/* Kafka reserves the first 100 directory ids. */
 static bool reserved(const struct uuid *id)
 {
     for (int i = 0; i < 15; i++) {
@@ -87,29 +86,30 @@ static void check_directories(struct check *check)
 {
     const struct broker_registration_request *request = check->request;
     if (request->log_dirs.count <= 0) {
-        fail(check, KAFKA_INVALID_REGISTRATION, "it names no log directory");
+        fail(check, KAFKA_INVALID_REGISTRATION, "the registration lists no log directories");
         return;
     }
     if (request->log_dirs.count > CONTROLLER_LOG_DIRS_MAX) {
-        fail(check, KAFKA_INVALID_REGISTRATION, "it names more than 1000 log directories");
+        fail(check, KAFKA_INVALID_REGISTRATION,
+             "the registration lists more than 1000 log directories");
         return;
     }
     for (int32_t i = 0; i < request->log_dirs.count; i++) {
         if (reserved(&request->log_dirs.items[i])) {
-            fail(check, KAFKA_INVALID_REGISTRATION, "it names a reserved log directory id");
+            fail(check, KAFKA_INVALID_REGISTRATION,
+                 "the registration lists a reserved log directory id");
             return;
         }
         for (int32_t k = 0; k < i; k++) {
             if (uuid_equal(&request->log_dirs.items[i], &request->log_dirs.items[k])) {
-                fail(check, KAFKA_INVALID_REGISTRATION, "it names a log directory twice");
+                fail(check, KAFKA_INVALID_REGISTRATION,
+                     "the registration lists a log directory twice");
                 return;
             }
         }
     }
     image_each_broker(check->controller->image, check_owner, check);
 }
-
-/* ---- who it is ---- */
 
 static bool listens_at(const struct broker_registration_request *request,
                        const struct image_endpoint *endpoint)
@@ -124,8 +124,8 @@ static bool listens_at(const struct broker_registration_request *request,
     return false;
 }
 
-/* It holds a log directory that the older life held, and listens where that did: of both there can
- * be but one at a time, a directory being locked by its process. */
+/* Returns true if the new incarnation has the same listeners as the registered one and shares a log
+ * directory with it. A process locks its directories, so the two cannot both be running. */
 static bool in_its_place(const struct broker_registration_request *request,
                          const struct image_broker *existing)
 {
@@ -142,10 +142,11 @@ static bool in_its_place(const struct broker_registration_request *request,
     return same && holds;
 }
 
-/* An older life of the broker is still heard of. Not so when the broker is this very process: its
- * older life ended when this one took the lock on the data directory. Nor when it is in the place
- * of the older one, with which we are not in touch; in touch, a request that a life sent before it
- * ended could put out the one after it. */
+/* Returns true if another incarnation of the broker still has a valid session. There are two
+ * exceptions, in which the old process must have exited. First, the new broker runs in this
+ * controller's process, which holds the directory lock. Second, it has the old one's listeners and
+ * directory, and the old heartbeat connection has closed. Without the connection check, a delayed
+ * request from a dead incarnation could evict its successor. */
 static bool old_life_lasts(struct check *check, const struct image_broker *existing)
 {
     const struct uuid *own_id = &check->controller->config.incarnation_id;
@@ -160,16 +161,17 @@ static void check_registration(struct check *check, const struct image_broker *e
 {
     const struct broker_registration_request *request = check->request;
     if (!wire_str_is(request->cluster_id, check->controller->config.cluster_id)) {
-        fail(check, KAFKA_INCONSISTENT_CLUSTER_ID, "it belongs to another cluster");
+        fail(check, KAFKA_INCONSISTENT_CLUSTER_ID,
+             "the broker's cluster id does not match this cluster");
     } else if (request->broker_id < 0) {
-        fail(check, KAFKA_INVALID_REQUEST, "its id is negative");
+        fail(check, KAFKA_INVALID_REQUEST, "the broker id is negative");
     } else if (request->is_migrating_zk_broker) {
-        fail(check, KAFKA_BROKER_ID_NOT_REGISTERED, "it migrates from ZooKeeper");
+        fail(check, KAFKA_BROKER_ID_NOT_REGISTERED, "migration from ZooKeeper is not supported");
     } else if (old_life_lasts(check, existing)) {
         fail(check, KAFKA_DUPLICATE_BROKER_REGISTRATION,
-             "another broker of that id is alive, or was until a moment ago");
+             "another broker with this id still has a valid session; check that node.id is unique");
     } else if (request->listeners.count <= 0) {
-        fail(check, KAFKA_INVALID_REGISTRATION, "it has no listener");
+        fail(check, KAFKA_INVALID_REGISTRATION, "the registration lists no listeners");
     }
     if (check->error == 0) {
         check_directories(check);
@@ -178,8 +180,6 @@ static void check_registration(struct check *check, const struct image_broker *e
         image_each_feature(check->controller->image, check_feature, check);
     }
 }
-
-/* ---- the record ---- */
 
 static void fill(struct register_broker_record *record, int16_t version,
                  const struct broker_registration_request *request, struct arena *arena)
@@ -214,8 +214,8 @@ static void fill(struct register_broker_record *record, int16_t version,
     }
 }
 
-/* The life before lost nothing it had acknowledged, and this one says which it was (KIP-966): it
- * has what that one had, in the directories that one had. */
+/* Returns true if the broker restarted without losing data (KIP-966): it reports its previous
+ * broker epoch and still has all its registered log directories. */
 static bool goes_on_cleanly(const struct controller_call *call, const struct image_broker *existing)
 {
     const struct broker_registration_request *request = call->request;
@@ -239,8 +239,8 @@ void broker_registration_handle(struct controller *controller, struct controller
     if (check.error != 0) {
         response->error_code = check.error;
         trace_warn(controller_trace(controller),
-                   "controller: refuses to register broker %" PRId32 ": %s", request->broker_id,
-                   check.text.text);
+                   "controller: rejected the registration of broker %" PRId32 ": %s",
+                   request->broker_id, check.text.text);
         return;
     }
     ASSERT(request->broker_id >= 0 && request->log_dirs.count > 0);
@@ -267,17 +267,14 @@ void broker_registration_handle(struct controller *controller, struct controller
     record_list_add(records, RECORD_REGISTER_BROKER, version, &record);
     response->broker_epoch = record.broker_epoch;
     trace_info(controller_trace(controller),
-               "controller: registers broker %" PRId32 " with epoch %" PRId64
-               ", %zu partitions change: %s",
-               request->broker_id, record.broker_epoch, changed,
-               amends             ? "it amends its registration"
-               : existing == NULL ? "it is new"
-               : fell             ? "it starts a new life, and does not say that it has all that "
-                                    "the one before had"
-                                  : "it starts a new life");
+               "controller: broker %" PRId32 " %s (epoch %" PRId64 "); %zu partition(s) updated",
+               request->broker_id,
+               amends             ? "updated its registration"
+               : existing == NULL ? "registered for the first time"
+               : fell ? "registered after an unclean shutdown or the loss of a log directory"
+                      : "registered after a restart",
+               record.broker_epoch, changed);
 }
-
-/* ---- leaving for good ---- */
 
 void unregister_broker_refuse(struct controller_call *call, int16_t error, const char *message)
 {
@@ -286,7 +283,8 @@ void unregister_broker_refuse(struct controller_call *call, int16_t error, const
     response->error_message = wire_str(message);
 }
 
-/* What it holds stays assigned to it, out of ISR and ELR, until it is reassigned. */
+/* An unregistered broker leaves every ISR and ELR, but its replicas stay assigned to it until they
+ * are reassigned. */
 void unregister_broker_handle(struct controller *controller, struct controller_call *call,
                               struct record_list *records)
 {
@@ -310,11 +308,9 @@ void unregister_broker_handle(struct controller *controller, struct controller_c
     record_list_add(records, RECORD_UNREGISTER_BROKER, 0, &record);
     trace_info(controller_trace(controller),
                "controller: broker %" PRId32
-               " is registered no more, %zu partitions change: %s asked",
+               " was unregistered; %zu partition(s) updated (requested by %s)",
                broker->id, changed, call->principal != NULL ? call->principal : "a client");
 }
-
-/* ---- controllers ---- */
 
 void controller_registration_refuse(struct controller_call *call, int16_t error,
                                     const char *message)
@@ -355,7 +351,6 @@ void controller_registration_handle(struct controller *controller, struct contro
             request->features.items[i].max_supported_version;
     }
     record_list_add(records, RECORD_REGISTER_CONTROLLER, 0, &record);
-    trace_info(controller_trace(controller),
-               "controller: registers controller %" PRId32 ": it says where it is",
+    trace_info(controller_trace(controller), "controller: registered controller %" PRId32,
                request->controller_id);
 }

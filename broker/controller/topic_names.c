@@ -1,4 +1,4 @@
-/* Topic names: what is allowed, what collides, and sets of them. */
+/* Topic name validation, collision detection, and the name_set container. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -15,17 +15,17 @@ static bool allowed(char c)
 bool topic_name_valid(struct wire_str name, struct err_text *text)
 {
     if (name.size <= 0) {
-        err_set(text, "a topic needs a name");
+        err_set(text, "the topic name must not be empty");
         return false;
     }
     if (name.size > TOPIC_NAME_BYTES_MAX) {
-        err_set(text, "a topic name may have %d characters, this one has %" PRId32,
+        err_set(text, "a topic name can have at most %d characters, but this one has %" PRId32,
                 TOPIC_NAME_BYTES_MAX, name.size);
         return false;
     }
     for (int32_t i = 0; i < name.size; i++) {
         if (!allowed(name.data[i])) {
-            err_set(text, "a topic name holds letters, digits, '.', '_' and '-' only");
+            err_set(text, "a topic name can contain only ASCII letters, digits, '.', '_' and '-'");
             return false;
         }
     }
@@ -35,8 +35,6 @@ bool topic_name_valid(struct wire_str name, struct err_text *text)
     }
     return true;
 }
-
-/* ---- collisions: '.' and '_' become the same character in the names of metrics ---- */
 
 struct prefix_search {
     const char *prefix;
@@ -51,7 +49,8 @@ static bool see_first(void *ctx, const struct image_topic *topic)
     return false;
 }
 
-/* Tries both characters at each place from `at` on, only where some topic begins that way. */
+/* Tries '.' and '_' at each separator from index `at` onwards, skipping prefixes that no topic
+ * has. */
 static bool collide(const struct image *image, char *name, size_t at)
 {
     size_t next = at + strcspn(name + at, "._");
@@ -68,7 +67,7 @@ static bool collide(const struct image *image, char *name, size_t at)
         image_each_topic_from(image, name, see_first, &search);
         name[next + 1] = after;
         if (search.found && collide(image, name, next + 1)) {
-            return true; /* `name` is the topic it collides with */
+            return true; /* `name` now holds the colliding topic's name. */
         }
     }
     name[next] = saved;
@@ -79,8 +78,6 @@ bool topic_name_collides(const struct image *image, char *name)
 {
     return strpbrk(name, "._") != NULL && collide(image, name, 0);
 }
-
-/* ---- sets ---- */
 
 static void member_free(struct pmap_value *value)
 {

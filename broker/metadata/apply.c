@@ -1,4 +1,5 @@
-/* Records into an image: batches, frames, transactions, and the table of what each record does. */
+/* Parses metadata batches, buffers metadata transactions (KIP-868), and dispatches each record to
+ * its handler. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -56,7 +57,7 @@ static void drop_pending(struct image *image)
     image->pending_count = 0;
 }
 
-/* Decodes the body `in` stands at and applies it. */
+/* Decodes the record body at the current position of `in` and applies it. */
 static enum err apply_body(struct image *image, struct image_delta *delta,
                            const struct record_type *type, int16_t version, struct wire_in *in,
                            struct err_text *text)
@@ -69,7 +70,7 @@ static enum err apply_body(struct image *image, struct image_delta *delta,
         error = ERR_CORRUPT;
     }
     if (error != ERR_NONE) {
-        err_set(text, "the body of a %s version %d is malformed", type->name, version);
+        err_set(text, "malformed %s (version %d)", type->name, version);
     } else {
         ASSERT(appliers[type->key] != NULL);
         error = appliers[type->key](&ctx, msg);
@@ -78,12 +79,10 @@ static enum err apply_body(struct image *image, struct image_delta *delta,
     return error;
 }
 
-/* ---- transactions (KIP-868) ---- */
-
 static enum err begin_transaction(struct image *image, struct err_text *text)
 {
     if (image->in_transaction) {
-        err_set(text, "a metadata transaction begins within another");
+        err_set(text, "BeginTransactionRecord found while a metadata transaction is already open");
         return ERR_INVALID;
     }
     image->in_transaction = true;
@@ -94,7 +93,7 @@ static enum err end_transaction(struct image *image, struct image_delta *delta,
                                 struct err_text *text)
 {
     if (!image->in_transaction) {
-        err_set(text, "a metadata transaction ends that did not begin");
+        err_set(text, "EndTransactionRecord found without an open metadata transaction");
         return ERR_INVALID;
     }
     image->in_transaction = false;
@@ -112,7 +111,7 @@ static enum err end_transaction(struct image *image, struct image_delta *delta,
 static enum err abort_transaction(struct image *image, struct err_text *text)
 {
     if (!image->in_transaction) {
-        err_set(text, "a metadata transaction is aborted that did not begin");
+        err_set(text, "AbortTransactionRecord found without an open metadata transaction");
         return ERR_INVALID;
     }
     image->in_transaction = false;
@@ -160,8 +159,6 @@ enum err image_apply_record(struct image *image, struct image_delta *delta, cons
     return ERR_NONE;
 }
 
-/* ---- batches ---- */
-
 struct batch {
     int64_t base_offset;
     int32_t epoch;
@@ -180,7 +177,7 @@ static enum err get_batch(struct wire_in *in, struct batch *batch, struct err_te
     int32_t length = wire_get_i32(in);
     if (in->error != ERR_NONE || length < BATCH_HEADER_BYTES - 12 ||
         (size_t)length > wire_in_left(in)) {
-        err_set(text, "a metadata batch is cut off");
+        err_set(text, "a metadata batch is truncated");
         return ERR_TRUNCATED;
     }
     size_t size = (size_t)length + 12;
@@ -193,7 +190,7 @@ static enum err get_batch(struct wire_in *in, struct batch *batch, struct err_te
     batch->last_delta = wire_get_i32(&body);
     batch->base_timestamp_ms = wire_get_i64(&body);
     batch->max_timestamp_ms = wire_get_i64(&body);
-    wire_get_raw(&body, 8 + 2 + 4); /* producer id, epoch, sequence */
+    wire_get_raw(&body, 8 + 2 + 4); /* Skip the producer id, epoch and base sequence. */
     batch->count = wire_get_i32(&body);
     batch->records = body;
     ASSERT(body.error == ERR_NONE);
@@ -204,17 +201,20 @@ static enum err get_batch(struct wire_in *in, struct batch *batch, struct err_te
     }
     if (batch->base_offset < 0 || batch->last_delta < 0 ||
         batch->base_offset > INT64_MAX - INT32_MAX || batch->count < 0) {
-        err_set(text, "a metadata batch has the offset %" PRId64, batch->base_offset);
+        err_set(text, "invalid offsets or record count in the metadata batch at offset %" PRId64,
+                batch->base_offset);
         return ERR_CORRUPT;
     }
     if ((batch->attributes & ATTRIBUTE_COMPRESSION) != 0) {
-        err_set(text, "the metadata batch at offset %" PRId64 " is compressed", batch->base_offset);
+        err_set(text,
+                "the metadata batch at offset %" PRId64 " is compressed, which is not supported",
+                batch->base_offset);
         return ERR_UNSUPPORTED;
     }
     return ERR_NONE;
 }
 
-/* The next record of a batch: its value and where it stands. */
+/* Reads the value, offset and timestamp of the next record in the batch. */
 static enum err get_record(struct batch *batch, struct wire_bytes *value, int64_t *offset,
                            int64_t *timestamp_ms)
 {

@@ -1,4 +1,4 @@
-/* Configs, features and producer ids, by their records. */
+/* Applies config, feature level and producer id records. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -18,7 +18,7 @@ enum err apply_config(struct apply_ctx *ctx, const void *msg)
     size_t size = size_of(record->resource_name);
     struct configs_node *node = configs_own(ctx->image, type, name, size);
     if (node == NULL && record->value.size < 0) {
-        return ERR_NONE; /* unsetting what was not set */
+        return ERR_NONE; /* The record deletes a config that is not set. */
     }
     if (node == NULL) {
         node = configs_new(type, name, size);
@@ -43,7 +43,8 @@ enum err apply_feature_level(struct apply_ctx *ctx, const void *msg)
 {
     const struct feature_level_record *record = msg;
     if (record->name.size <= 0 || record->feature_level < 0) {
-        err_set(ctx->text, "feature level %d", record->feature_level);
+        err_set(ctx->text, "FeatureLevelRecord has an empty name or a negative level (%d)",
+                record->feature_level);
         return ERR_INVALID;
     }
     struct pmap_key key = KEY_TEXT(record->name.data, size_of(record->name));
@@ -64,7 +65,8 @@ enum err apply_producer_ids(struct apply_ctx *ctx, const void *msg)
 {
     const struct producer_ids_record *record = msg;
     if (record->next_producer_id <= ctx->image->next_producer_id) {
-        err_set(ctx->text, "next producer id %" PRId64 " is not above %" PRId64,
+        err_set(ctx->text,
+                "next producer id %" PRId64 " must be greater than the current value %" PRId64,
                 record->next_producer_id, ctx->image->next_producer_id);
         return ERR_INVALID;
     }

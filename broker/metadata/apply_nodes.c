@@ -1,5 +1,5 @@
-/* Brokers and controllers, by their records. A change makes a new node: registrations are small and
- * rare. */
+/* Applies broker and controller registration records. Registrations are small and rarely change, so
+ * every change makes a full copy. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -65,7 +65,8 @@ enum err apply_register_broker(struct apply_ctx *ctx, const void *msg)
     return ERR_NONE;
 }
 
-/* The broker a change is about, whose epoch must be the one the record names. */
+/* Returns the broker that a record refers to. Returns NULL and sets the error text if the broker is
+ * not registered with that epoch. */
 static const struct image_broker *find_broker(const struct apply_ctx *ctx, int32_t id,
                                               int64_t epoch)
 {
@@ -75,7 +76,8 @@ static const struct image_broker *find_broker(const struct apply_ctx *ctx, int32
         return NULL;
     }
     if (broker->epoch != epoch) {
-        err_set(ctx->text, "broker %" PRId32 " has epoch %" PRId64 ", the record says %" PRId64, id,
+        err_set(ctx->text,
+                "broker %" PRId32 " has epoch %" PRId64 ", but the record has epoch %" PRId64, id,
                 broker->epoch, epoch);
         return NULL;
     }
@@ -153,7 +155,8 @@ enum err apply_broker_registration_change(struct apply_ctx *ctx, const void *msg
     }
     if (record->fenced < FLAG_UNFENCE || record->fenced > FLAG_FENCE ||
         record->in_controlled_shutdown < FLAG_NONE || record->in_controlled_shutdown > 1) {
-        err_set(ctx->text, "fenced %d, in controlled shutdown %d: not known to this build",
+        err_set(ctx->text,
+                "unsupported broker registration change: fenced=%d, inControlledShutdown=%d",
                 record->fenced, record->in_controlled_shutdown);
         return ERR_INVALID;
     }

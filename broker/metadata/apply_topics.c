@@ -1,4 +1,4 @@
-/* Topics and partitions, by their records. */
+/* Applies topic and partition records. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -7,7 +7,7 @@
 
 enum { LEADER_UNCHANGED = -2, RECOVERY_UNCHANGED = -1, TOPIC_NAME_BYTES_MAX = 249 };
 
-/* KIP-858: what a record without directories says of each replica. */
+/* The directory id of every replica in a record that lists no directories (KIP-858). */
 static struct uuid directory_migrating(void)
 {
     return uuid_from_number(DIRECTORY_MIGRATING);
@@ -25,14 +25,15 @@ enum err apply_topic(struct apply_ctx *ctx, const void *msg)
     const struct topic_record *record = msg;
     struct image *image = ctx->image;
     if (record->name.size <= 0 || record->name.size > TOPIC_NAME_BYTES_MAX) {
-        err_set(ctx->text, "a topic name of %" PRId32 " bytes", record->name.size);
+        err_set(ctx->text, "invalid topic name length: %" PRId32 " bytes", record->name.size);
         return ERR_INVALID;
     }
     size_t size = (size_t)record->name.size;
     struct pmap_key name = KEY_TEXT(record->name.data, size);
     if (pmap_get(&image->names, name) != NULL ||
         pmap_get(&image->topics, KEY_UUID(&record->topic_id)) != NULL) {
-        err_set(ctx->text, "topic %.*s or its id exists already", (int)size, record->name.data);
+        err_set(ctx->text, "topic %.*s, or another topic with the same id, already exists",
+                (int)size, record->name.data);
         return ERR_EXISTS;
     }
     struct topic_node *topic = topic_new(record->name.data, size, &record->topic_id);
@@ -68,8 +69,6 @@ enum err apply_remove_topic(struct apply_ctx *ctx, const void *msg)
     return ERR_NONE;
 }
 
-/* ---- partitions ---- */
-
 #define IDS_OF(array) ((struct image_ids){(array).items, (array).count < 0 ? 0 : (array).count})
 
 static bool all_migrating(const struct uuid *directories, int32_t count)
@@ -83,8 +82,8 @@ static bool all_migrating(const struct uuid *directories, int32_t count)
     return true;
 }
 
-/* Directories for `count` replicas: as said, or "migrating" for each where nothing else is. NULL
- * when the counts differ. */
+/* Returns one directory id for each of `count` replicas. A list of another length is accepted only
+ * if it is empty or all MIGRATING, and every replica is then MIGRATING. Otherwise returns NULL. */
 static const struct uuid *directories_for(const struct apply_ctx *ctx, const struct uuid *said,
                                           int32_t said_count, int32_t count)
 {
@@ -119,8 +118,8 @@ enum err apply_partition(struct apply_ctx *ctx, const void *msg)
     const struct partition_record *record = msg;
     if (record->partition_id < 0 || record->partition_id >= IMAGE_PARTITIONS_MAX ||
         record->replicas.count <= 0) {
-        err_set(ctx->text, "partition %" PRId32 " with %" PRId32 " replicas", record->partition_id,
-                record->replicas.count);
+        err_set(ctx->text, "partition %" PRId32 " has an invalid id or replica count (%" PRId32 ")",
+                record->partition_id, record->replicas.count);
         return ERR_INVALID;
     }
     struct image_partition partition = {
@@ -139,18 +138,19 @@ enum err apply_partition(struct apply_ctx *ctx, const void *msg)
                                        record->replicas.count),
     };
     if (partition.directories == NULL) {
-        err_set(ctx->text, "%" PRId32 " directories for %" PRId32 " replicas",
+        err_set(ctx->text, "%" PRId32 " log directories are listed for %" PRId32 " replicas",
                 record->directories.count, record->replicas.count);
         return ERR_INVALID;
     }
     return put_partition(ctx, &record->topic_id, &partition);
 }
 
-/* A partition whose epochs are used up takes no further change: they never run backwards. */
+/* Increments an epoch. Fails on overflow, because epochs must never decrease. */
 static enum err next_epoch(const struct apply_ctx *ctx, int32_t *epoch)
 {
     if (*epoch == INT32_MAX) {
-        err_set(ctx->text, "the partition's epoch cannot rise above %" PRId32, *epoch);
+        err_set(ctx->text, "the partition or leader epoch has reached its maximum of %" PRId32,
+                *epoch);
         return ERR_INVALID;
     }
     (*epoch)++;
@@ -198,14 +198,15 @@ enum err apply_partition_change(struct apply_ctx *ctx, const void *msg)
         ctx, said ? record->directories.items : old->directories,
         said ? record->directories.count : old->replicas.count, partition.replicas.count);
     if (partition.replicas.count == 0 || partition.directories == NULL) {
-        err_set(ctx->text, "%" PRId32 " replicas without a directory each",
-                partition.replicas.count);
+        err_set(
+            ctx->text,
+            "%" PRId32
+            " replicas after a partition change; expected at least one, each with a log directory",
+            partition.replicas.count);
         return ERR_INVALID;
     }
     return put_partition(ctx, &record->topic_id, &partition);
 }
-
-/* ---- ClearElr (KIP-966): of one topic, or of all when it names none ---- */
 
 static enum err clear_elr(struct apply_ctx *ctx, const struct image_topic *topic)
 {
@@ -223,7 +224,7 @@ static enum err clear_elr(struct apply_ctx *ctx, const struct image_topic *topic
         partition.last_known_elr.count = 0;
         struct topic_node *own = topic_own(ctx->image, &topic->id);
         ASSERT(own != NULL);
-        topic = &own->pub; /* the old one may have been another image's */
+        topic = &own->pub; /* The topic may have just been copied, so use the new node. */
         topic_set_partition(ctx->image, own, partition_new(&partition));
         delta_partition(ctx->delta, &topic->id, topic->name, i);
     }
@@ -243,6 +244,7 @@ static bool collect_id(void *ctx, const struct image_topic *topic)
     return true;
 }
 
+/* ClearElrRecord (KIP-966) applies to one topic, or to all topics if its topic name is empty. */
 enum err apply_clear_elr(struct apply_ctx *ctx, const void *msg)
 {
     const struct clear_elr_record *record = msg;

@@ -1,11 +1,10 @@
-/* From a broker to its partitions: those it is in the ISR of, those whose eligible leader it is,
- * and whether it leads any. Kept as partitions change, so that what a broker's coming and going
- * costs is in proportion to what that broker holds.
+/* An index from each broker to the partitions that have it as leader, in the ISR or in the ELR. It
+ * makes the cost of fencing or unfencing a broker proportional to that broker's partition count.
  *
- * One node per broker, topic and run of CHUNK partitions, under a key that sorts in that order;
- * negative numbers stand for what partitions have in common: no leader, another leader than the
- * first replica, a reassignment, eligible leaders; the lowest ones, for the brokers as eligible
- * leaders. Nodes are shared between images and copied before they change, like everything else. */
+ * Each node is a bitmap of CHUNK partitions, keyed by (broker id, topic id, chunk). Negative pseudo
+ * broker ids index other sets: -1 to -4 are the leaderless, reassigning, imbalanced and
+ * non-empty-ELR partitions, and INT32_MIN + id are the partitions with that broker in the ELR.
+ * Nodes are copy-on-write, like the rest of the image. */
 #include <string.h>
 
 #include "broker/metadata/image_internal.h"
@@ -17,9 +16,9 @@ struct members_node {
     struct pmap_value value;
     int32_t broker_id;
     struct uuid topic_id;
-    int32_t first;  /* partition of the first bit */
-    int32_t listed; /* bits set */
-    int32_t led;    /* partitions of these that the broker leads */
+    int32_t first;  /* the partition id of bit 0 */
+    int32_t listed; /* the number of bits set */
+    int32_t led;    /* the number of partitions in this chunk that the broker leads */
     uint64_t bits[CHUNK / WORD_BITS];
 };
 
@@ -43,7 +42,7 @@ static void members_free(struct pmap_value *value)
     mem_free(NODE_OF(value, members_node));
 }
 
-/* The node, private to this image. */
+/* Returns the node for modification. Creates it if it is missing and copies it if it is shared. */
 static struct members_node *members_own(struct image *image, struct pmap_key key, int32_t broker_id,
                                         const struct uuid *topic_id, int32_t partition)
 {
@@ -94,8 +93,8 @@ static void change(struct image *image, int32_t broker_id, const struct uuid *to
     }
 }
 
-/* The number under which the partitions are listed that a broker is an eligible leader of. The
- * last few ids that there can be have none. */
+/* Returns the pseudo broker id that indexes a broker's ELR memberships. The four highest broker ids
+ * would collide with other pseudo ids and are not indexed. */
 static int32_t as_eligible(int32_t broker_id)
 {
     ASSERT(broker_id >= 0);
@@ -107,7 +106,7 @@ static bool can_be_eligible(int32_t broker_id)
     return broker_id >= 0 && INT32_MIN + broker_id < WITH_ELR;
 }
 
-/* Lists the partition under those who are in `to` and were not in `from`, or unlists it. */
+/* Adds or removes the partition's index entry for each broker that is in `to` but not in `from`. */
 static void list_new(struct image *image, const struct uuid *topic_id, int32_t partition,
                      struct image_ids from, struct image_ids to, enum listing listing,
                      bool eligible)
@@ -178,13 +177,11 @@ void members_changed(struct image *image, const struct uuid *topic_id,
     }
 }
 
-/* ---- looking ---- */
-
 struct members_walk {
     const struct image *image;
     int32_t broker_id;
     bool leads;
-    image_partition_fn *each; /* NULL: only whether it leads any */
+    image_partition_fn *each; /* NULL to check only whether the broker leads any partition */
     void *ctx;
 };
 

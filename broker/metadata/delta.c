@@ -1,4 +1,4 @@
-/* What changed, collected while records are applied. */
+/* Accumulates an image_delta while records are applied. */
 #include <string.h>
 
 #include "common/base/hash.h"
@@ -22,7 +22,7 @@ struct image_delta_state {
     size_t controllers_capacity;
     const struct image_delta_configs **configs;
     size_t configs_capacity;
-    struct pmap configs_seen; /* type and name of those listed */
+    struct pmap configs_seen; /* the keys of the resources already in `configs` */
 };
 
 static struct image_delta_state *state_of(struct image_delta *delta)
@@ -53,7 +53,7 @@ void image_delta_clear(struct image_delta *delta)
         HASH_CLEAR(hh, state->by_id);
         for (size_t i = 0; i < delta->topic_count; i++) {
             const char *pub = (const char *)delta->topics[i];
-            topic_entry_free((struct delta_topic *)(uintptr_t)pub); /* pub is its first member */
+            topic_entry_free((struct delta_topic *)(uintptr_t)pub); /* pub is the first member. */
         }
         for (size_t i = 0; i < delta->configs_count; i++) {
             mem_free((void *)(uintptr_t)delta->configs[i]->name);
@@ -69,8 +69,6 @@ void image_delta_clear(struct image_delta *delta)
     ASSERT(state != NULL || delta->topic_count == 0);
     *delta = (struct image_delta){0};
 }
-
-/* ---- topics ---- */
 
 static struct delta_topic *topic_entry(struct image_delta *delta, const struct uuid *id,
                                        const char *name)
@@ -97,7 +95,8 @@ void delta_topic_created(struct image_delta *delta, const struct uuid *id, const
         return;
     }
     struct delta_topic *topic = topic_entry(delta, id, name);
-    topic->pub.created = !topic->pub.deleted; /* the same id again: a change of what was there */
+    /* A topic that is deleted and recreated with the same id counts as changed, not created. */
+    topic->pub.created = !topic->pub.deleted;
     topic->pub.deleted = false;
 }
 
@@ -157,9 +156,7 @@ void delta_partition(struct image_delta *delta, const struct uuid *id, const cha
     topic->pub.partition_count++;
 }
 
-/* ---- the rest ---- */
-
-/* Nodes are few: a scan will do. */
+/* A linear search is enough, because a cluster has few nodes. */
 static bool id_listed(const int32_t *ids, size_t count, int32_t id)
 {
     for (size_t i = 0; i < count; i++) {
@@ -212,8 +209,6 @@ void delta_configs(struct image_delta *delta, enum image_resource type, const ch
     }
     bytes_free(&scratch);
 }
-
-/* ---- everything ---- */
 
 static bool all_topic(void *ctx, const struct image_topic *topic)
 {

@@ -1,4 +1,4 @@
-/* Whether two images say the same. */
+/* Deep comparison of metadata images. */
 #include <string.h>
 
 #include "broker/metadata/image_internal.h"

@@ -144,7 +144,7 @@ bool image_has_directory(const struct image_broker *broker, const struct uuid *d
     struct uuid unassigned = uuid_from_number(DIRECTORY_UNASSIGNED);
     struct uuid lost = uuid_from_number(DIRECTORY_LOST);
     bool placed = !uuid_equal(directory, &migrating) && !uuid_equal(directory, &unassigned);
-    bool from_before = broker->log_dir_count == 0; /* registered before there were any */
+    bool from_before = broker->log_dir_count == 0; /* The registration predates KIP-858. */
     return !placed || (from_before && !uuid_equal(directory, &lost));
 }
 
@@ -160,7 +160,7 @@ const char *image_resource_words(int type)
     case IMAGE_RESOURCE_GROUP:
         return "groups";
     default:
-        return "such a resource";
+        return "this resource type";
     }
 }
 
@@ -245,7 +245,7 @@ size_t image_broker_count(const struct image *image)
 /* ---- iteration --------------------------------------------------------------------------------
  */
 
-/* One walk over a map; what `each` really is depends on the map. */
+/* Adapts pmap_each to a typed callback. Only the callback for the map being iterated is set. */
 struct walk {
     const struct image *image;
     bool (*topic)(void *ctx, const struct image_topic *topic);

@@ -1,11 +1,11 @@
-/* The nodes an image is made of: making, copying, freeing, and getting a private one to change. */
+/* Creates, copies and frees the reference-counted nodes of an image. */
 #include <string.h>
 
 #include "broker/metadata/image_internal.h"
 
 struct id_key id_key_of(int32_t id)
 {
-    uint32_t bits = (uint32_t)id ^ UINT32_C(0x80000000); /* negative ids sort first */
+    uint32_t bits = (uint32_t)id ^ UINT32_C(0x80000000); /* Negative ids must sort first. */
     return (struct id_key){
         {(uint8_t)(bits >> 24), (uint8_t)(bits >> 16), (uint8_t)(bits >> 8), (uint8_t)bits}};
 }
@@ -20,8 +20,7 @@ static char *text_dup(const char *data, size_t size)
     return text;
 }
 
-/* ---- partitions: one block each, arrays behind the struct ---- */
-
+/* A partition is a single allocation. Its directory and broker id arrays follow the struct. */
 struct partition_node {
     uint32_t refs;
     struct image_partition pub;
@@ -119,8 +118,6 @@ bool partition_equal(const struct image_partition *a, const struct image_partiti
                    (size_t)a->replicas.count * sizeof *a->directories) == 0);
 }
 
-/* ---- topics ---- */
-
 static void topic_free(struct pmap_value *value)
 {
     struct topic_node *node = NODE_OF(value, topic_node);
@@ -201,8 +198,6 @@ void topic_set_partition(struct image *image, struct topic_node *topic,
     topic->partitions[at] = partition;
 }
 
-/* ---- configs ---- */
-
 struct pmap_key configs_key(enum image_resource type, const char *name, size_t size,
                             struct bytes *scratch)
 {
@@ -260,7 +255,7 @@ struct configs_node *configs_own(struct image *image, enum image_resource type, 
     return copy;
 }
 
-/* The index of `key`, or where it belongs. */
+/* Returns the index of `key`, or its insertion point if it is absent. */
 static int32_t configs_find(const struct configs_node *node, const char *key, size_t size,
                             bool *found)
 {
@@ -328,8 +323,6 @@ bool configs_remove(struct image *image, enum image_resource type, const char *n
     bytes_free(&scratch);
     return removed;
 }
-
-/* ---- brokers, controllers, features ---- */
 
 static void broker_free(struct pmap_value *value)
 {

@@ -1,4 +1,4 @@
-/* From one image to another that does not stem from it: what a snapshot changes. */
+/* Computes the delta between two independent images, as needed after loading a snapshot. */
 #include <string.h>
 
 #include "broker/metadata/image_internal.h"
@@ -62,7 +62,8 @@ static bool come_topic(void *ctx, const struct image_topic *topic)
     return true;
 }
 
-/* Brokers, controllers and settings are few: each that is there counts as changed. */
+/* Brokers, controllers and configs are few, so all are reported as changed without comparing
+ * them. */
 static bool come_broker(void *ctx, const struct image_broker *broker)
 {
     delta_broker(((struct between *)ctx)->delta, broker->id);
@@ -87,7 +88,7 @@ void image_delta_between(struct image_delta *delta, const struct image *from,
     ASSERT(delta != NULL && from != to);
     struct between gone = {to, delta};
     struct between come = {from, delta};
-    /* A name may have passed to another topic: the old one goes first. */
+    /* List deletions first, because a new topic may reuse the name of a deleted one. */
     image_each_topic(from, gone_topic, &gone);
     image_each_broker(from, gone_broker, &gone);
     image_each_controller(from, gone_controller, &gone);

@@ -1,8 +1,8 @@
-/* Inside room metadata: how an image is held.
+/* The internal representation of the metadata image.
  *
- * A topic hangs in `topics` by id; `names` leads from name to id, so that a topic has one place
- * only. Each node below embeds its public shape as `pub` and owns the text and arrays that it
- * points to. Partitions are never changed: a change puts a new one in the topic's array. */
+ * `topics` maps a topic id to its node and `names` maps a name to the id, so each topic is stored
+ * once. Every node embeds its public struct as `pub` and owns the strings and arrays that it points
+ * to. Partitions are immutable: a change replaces the entry in the topic's array. */
 #ifndef BROKER_METADATA_IMAGE_INTERNAL_H
 #define BROKER_METADATA_IMAGE_INTERNAL_H
 
@@ -17,7 +17,7 @@
 struct topic_node {
     struct pmap_value value;
     struct image_topic pub;
-    const struct image_partition **partitions; /* = pub.partitions */
+    const struct image_partition **partitions; /* writable alias of pub.partitions */
     size_t capacity;
 };
 
@@ -41,7 +41,7 @@ struct controller_node {
 struct configs_node {
     struct pmap_value value;
     struct image_configs pub;
-    struct image_config *items; /* = pub.items */
+    struct image_config *items; /* writable alias of pub.items */
     size_t capacity;
 };
 
@@ -50,7 +50,7 @@ struct feature_node {
     struct image_feature pub;
 };
 
-/* A record that waits for its transaction's end. */
+/* A record that is buffered until its metadata transaction ends. */
 struct pending_record {
     struct buf *record;
     int64_t offset;
@@ -65,7 +65,7 @@ struct image {
     struct pmap controllers;
     struct pmap configs;
     struct pmap features;
-    struct pmap members; /* broker_index.c */
+    struct pmap members; /* index from brokers to their partitions; see broker_index.c */
     int64_t next_producer_id;
     size_t partition_count;
     int64_t offset;
@@ -77,15 +77,13 @@ struct image {
     size_t pending_capacity;
 };
 
-/* What one record is applied with. */
+/* The context for applying one record. */
 struct apply_ctx {
     struct image *image;
     struct image_delta *delta; /* may be NULL */
-    struct arena *arena;       /* of the decoded record */
+    struct arena *arena;       /* holds the decoded record */
     struct err_text *text;
 };
-
-/* ---- keys ---- */
 
 struct id_key {
     uint8_t bytes[4];
@@ -94,27 +92,28 @@ struct id_key id_key_of(int32_t id);
 #define KEY_ID(id)     ((struct pmap_key){id_key_of(id).bytes, 4})
 #define KEY_UUID(u)    ((struct pmap_key){(u)->bytes, 16})
 #define KEY_TEXT(s, n) ((struct pmap_key){(s), (n)})
-/* type, name: in `scratch`, which the caller frees. */
+/* Builds the map key of a config resource in `scratch`, which the caller frees. */
 struct pmap_key configs_key(enum image_resource type, const char *name, size_t size,
                             struct bytes *scratch);
 
-/* ---- nodes ---- */
-
 #define NODE_OF(value_ptr, type) CONTAINER_OF((value_ptr), struct type, value)
 
-/* One reference; arrays are copied. */
+/* Returns a deep copy of the partition, with a reference count of 1. */
 const struct image_partition *partition_new(const struct image_partition *of);
 bool partition_equal(const struct image_partition *a, const struct image_partition *b);
 
 struct topic_node *topic_new(const char *name, size_t size, const struct uuid *id);
 struct pmap_value *name_new(const struct uuid *id);
-/* The topic, private to this image: may be changed in place. NULL when absent. */
+/* Returns the topic's node for modification, copying it first if another image shares it. Returns
+ * NULL if the topic does not exist. */
 struct topic_node *topic_own(struct image *image, const struct uuid *id);
-/* Takes over the reference; grows the array. */
+/* Stores the partition in the topic, growing its array if needed. Takes over the caller's
+ * reference. */
 void topic_set_partition(struct image *image, struct topic_node *topic,
                          const struct image_partition *partition);
 
-/* broker_index.c: a partition was created (`before` NULL), changed, or is about to go (`after` NULL). */
+/* Updates the broker index when a partition is created (`before` is NULL), changed or deleted
+ * (`after` is NULL). */
 void members_changed(struct image *image, const struct uuid *topic_id,
                      const struct image_partition *before, const struct image_partition *after);
 
@@ -130,7 +129,7 @@ struct broker_node *broker_new(void);
 struct controller_node *controller_new_node(void);
 struct feature_node *feature_new(const char *name, size_t size, int16_t level);
 
-/* ---- the delta: every call takes a NULL delta for "nobody asks" ---- */
+/* These functions add a change to `delta`. They do nothing if `delta` is NULL. */
 
 void delta_topic_created(struct image_delta *delta, const struct uuid *id, const char *name);
 void delta_topic_deleted(struct image_delta *delta, const struct image_topic *gone);
@@ -140,7 +139,7 @@ void delta_broker(struct image_delta *delta, int32_t id);
 void delta_controller(struct image_delta *delta, int32_t id);
 void delta_configs(struct image_delta *delta, enum image_resource type, const char *name);
 
-/* ---- records, by concern: `msg` is the decoded struct ---- */
+/* One handler per record type. `msg` points to the decoded record. */
 
 enum err apply_topic(struct apply_ctx *ctx, const void *msg);
 enum err apply_remove_topic(struct apply_ctx *ctx, const void *msg);

@@ -1,13 +1,13 @@
-/* An image as records, in the order of Kafka's MetadataImage.write: features (metadata.version
- * first, since it says how to read what follows), brokers, controllers, each topic with its
- * partitions, settings, producer ids. Applied to an empty image they make the same one. */
+/* Serialises an image as records, in the order of Kafka's MetadataImage.write: features, brokers,
+ * controllers, each topic with its partitions, configs and producer ids. metadata.version comes
+ * first because it determines how the other records are read. */
 #include <string.h>
 
 #include "broker/metadata/image_internal.h"
 #include "broker/metadata/record.h"
 #include "common/wire/messages.h"
 
-/* metadata.version levels at which the records gained what they may say. */
+/* The metadata.version levels that added fields to the records. */
 enum { DIRECTORIES_SINCE = 17, ELR_SINCE = 23, CORDONED_SINCE = 30 };
 
 static const char version_feature[] = "metadata.version";
@@ -26,8 +26,8 @@ int16_t image_partition_record_version(const struct image *image)
 
 struct writing {
     const struct image *image;
-    struct record_list records; /* one at a time */
-    struct arena arena;         /* of that one */
+    struct record_list records; /* holds one record at a time */
+    struct arena arena;         /* scratch memory for the current record */
     image_put_fn *put;
     void *ctx;
     enum err error;
@@ -48,8 +48,6 @@ static void *copy(struct writing *w, const void *items, int32_t count, size_t si
 {
     return count <= 0 ? NULL : arena_dup(&w->arena, items, (size_t)count * size);
 }
-
-/* ---- features ---- */
 
 static bool put_level(struct writing *w, const char *name, int16_t level)
 {
@@ -73,8 +71,6 @@ static void write_features(struct writing *w)
         image_each_feature(w->image, each_feature, w);
     }
 }
-
-/* ---- nodes ---- */
 
 static bool each_broker(void *ctx, const struct image_broker *broker)
 {
@@ -143,9 +139,7 @@ static bool each_controller(void *ctx, const struct image_controller *controller
     return put(w, RECORD_REGISTER_CONTROLLER, 0, &record);
 }
 
-/* ---- topics ---- */
-
-/* Into an array field of a record. */
+/* Copies broker ids into an array field of a record. */
 #define PUT_IDS(field, of)                                                                         \
     do {                                                                                           \
         (field).items = copy(w, (of).ids, (of).count, sizeof(int32_t));                            \
@@ -198,8 +192,6 @@ static bool each_topic(void *ctx, const struct image_topic *topic)
     return ok;
 }
 
-/* ---- settings, producer ids ---- */
-
 static bool each_configs(void *ctx, const struct image_configs *configs)
 {
     struct writing *w = ctx;
@@ -223,7 +215,7 @@ static void write_producer_ids(struct writing *w)
     }
     struct producer_ids_record record;
     wire_defaults(&wire_producer_ids_record, &record);
-    record.broker_id = -1; /* whose block was the last is not remembered */
+    record.broker_id = -1; /* The image does not track which broker received the last block. */
     record.broker_epoch = -1;
     record.next_producer_id = w->image->next_producer_id;
     (void)put(w, RECORD_PRODUCER_IDS, 0, &record);

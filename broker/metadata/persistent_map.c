@@ -1,7 +1,7 @@
-/* A node's refs count its parents: roots and nodes. A node is private to a map when every node from
- * the root down to it has one reference, so whoever changes something walks down from the root and
- * copies each node with more (node_own). Copying a node shares its children, which makes their
- * counts say so. */
+/* A node's reference count is the number of maps and parent nodes that point to it. A node is
+ * private to a map only if every node on the path from the root has one reference. A modification
+ * therefore descends from the root and copies each shared node (node_unshare). Copying a node adds
+ * a reference to its children, which marks them as shared in turn. */
 #include "broker/metadata/persistent_map.h"
 
 #include <string.h>
@@ -53,7 +53,7 @@ static struct pmap_node *node_new(struct pmap_key key, struct pmap_value *value)
     return node;
 }
 
-/* Takes over the caller's reference; the result is the caller's alone. */
+/* Consumes the caller's reference and returns an unshared node, copying it if necessary. */
 static struct pmap_node *node_own(struct pmap_node *node)
 {
     ASSERT(node->refs > 0);
@@ -91,7 +91,7 @@ static void node_measure(struct pmap_node *node)
     node->height = (left > right ? left : right) + 1;
 }
 
-/* `node` is owned; so is the result. */
+/* `node` must be unshared. The returned subtree root is also unshared. */
 static struct pmap_node *rotate_right(struct pmap_node *node)
 {
     ASSERT(node->refs == 1 && node->left != NULL);
@@ -156,7 +156,8 @@ static struct pmap_node *insert(struct pmap_node *node, struct pmap_key key,
     return balance(node);
 }
 
-/* Unhooks the leftmost node of an owned or shared subtree into *first (owned, childless). */
+/* Detaches the leftmost node into *first, unshared and without children. Returns the remaining
+ * subtree. */
 static struct pmap_node *take_first(struct pmap_node *node, struct pmap_node **first)
 {
     node = node_own(node);

@@ -1,9 +1,9 @@
-/* pmap: an ordered map from byte keys to refcounted values, copied on write (a persistent AVL
- * tree).
+/* An ordered, copy-on-write map from byte strings to reference-counted values, implemented as a
+ * persistent AVL tree.
  *
- * pmap_clone is O(1); a change after it copies the path from the root, never the rest. Not for more
- * than one thread at a time where counts change (clone, put, own, remove, clear); lookups touch no
- * count. */
+ * pmap_clone is O(1). A later change copies only the path from the root to the changed node.
+ * Reference counts are not atomic, so all cloning and modification must happen on one thread.
+ * Lookups and iteration do not touch the counts. */
 #ifndef BROKER_METADATA_PERSISTENT_MAP_H
 #define BROKER_METADATA_PERSISTENT_MAP_H
 
@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* First member of every value. */
+/* Every value embeds this header as its first member. */
 struct pmap_value {
     uint32_t refs;
     void (*free)(struct pmap_value *value);
@@ -26,7 +26,7 @@ static inline void pmap_value_unref(struct pmap_value *value)
 
 struct pmap_node;
 
-/* Zero-initialise. */
+/* A zero-initialised map is empty. */
 struct pmap {
     struct pmap_node *root;
     size_t count;
@@ -39,17 +39,18 @@ struct pmap_key {
 
 struct pmap pmap_clone(const struct pmap *map);
 void pmap_clear(struct pmap *map);
-/* NULL when absent. */
+/* Returns the value without adding a reference, or NULL if the key is absent. */
 struct pmap_value *pmap_get(const struct pmap *map, struct pmap_key key);
-/* Takes over one reference of `value`; drops the one it replaces. */
+/* Takes over one reference to `value` and releases any value that it replaces. Copies the key. */
 void pmap_put(struct pmap *map, struct pmap_key key, struct pmap_value *value);
-/* Where the value of `key` hangs, after unsharing the way to it: when its refs are 1 nobody else
- * sees it and it may be changed in place, else the caller puts a copy there and drops one
- * reference. NULL when absent. Good until the next call on this map. */
+/* Copies any shared nodes on the path to `key` and returns the slot that holds its value, or NULL
+ * if the key is absent. If the value has one reference, the caller may modify it in place.
+ * Otherwise the caller must store a copy in the slot and release the original. The slot is valid
+ * until the next call on this map. */
 struct pmap_value **pmap_own(struct pmap *map, struct pmap_key key);
 bool pmap_remove(struct pmap *map, struct pmap_key key);
-/* In key order (bytes, shorter first), from the first key >= `from`. `each` returns false to stop.
- */
+/* Visits values in lexicographic key order, from the first key >= `from`. `each` returns false to
+ * stop. */
 void pmap_each(const struct pmap *map, struct pmap_key from,
                bool (*each)(void *ctx, struct pmap_value *value), void *ctx);
 

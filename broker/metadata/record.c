@@ -63,7 +63,7 @@ void record_list_add(struct record_list *list, enum record_key key, int16_t vers
     wire_put_uvarint(&list->out, (uint64_t)key);
     wire_put_uvarint(&list->out, (uint64_t)version);
     enum err error = wire_encode(type->message, version, msg, &list->out);
-    ASSERT(error == ERR_NONE); /* who chose the version knows its fields */
+    ASSERT(error == ERR_NONE); /* Callers set only fields that exist in `version`. */
     *MEM_PUSH(list->ends, list->count, list->capacity) = list->out.bytes.size;
 }
 
@@ -95,11 +95,11 @@ enum err record_get_frame(struct wire_in *in, const struct record_type **type, i
     uint64_t key = wire_get_uvarint(in);
     uint64_t wanted = wire_get_uvarint(in);
     if (in->error != ERR_NONE) {
-        err_set(text, "a record ends within its frame");
+        err_set(text, "the record's frame header is truncated");
         return in->error;
     }
     if (frame != RECORD_FRAME_VERSION) {
-        err_set(text, "frame version %" PRIu64 ", this build reads 1", frame);
+        err_set(text, "frame version %" PRIu64 " is not supported (expected 1)", frame);
         return ERR_UNSUPPORTED;
     }
     *type = record_type_of(key);
@@ -111,8 +111,8 @@ enum err record_get_frame(struct wire_in *in, const struct record_type **type, i
     int16_t min = wire_message_min((*type)->message);
     int16_t max = wire_message_max((*type)->message);
     if (wanted > INT16_MAX || (int16_t)wanted < min || (int16_t)wanted > max) {
-        err_set(text, "%s version %" PRIu64 ", this build reads %d to %d", (*type)->name, wanted,
-                min, max);
+        err_set(text, "%s version %" PRIu64 " is not supported (expected %d to %d)", (*type)->name,
+                wanted, min, max);
         return ERR_UNSUPPORTED;
     }
     *version = (int16_t)wanted;

@@ -1,5 +1,5 @@
-/* Metadata records as bytes: Kafka's frame (MetadataRecordSerde: uvarint frame version 1, uvarint
- * type, uvarint version) around a generated struct's body. */
+/* Serialisation of metadata records. As in Kafka's MetadataRecordSerde, the body is preceded by a
+ * frame of three unsigned varints: frame version (1), record type and record version. */
 #ifndef BROKER_METADATA_RECORD_H
 #define BROKER_METADATA_RECORD_H
 
@@ -12,7 +12,7 @@
 
 enum { RECORD_FRAME_VERSION = 1 };
 
-/* The api keys of the records in use. */
+/* The API keys of the supported record types. */
 enum record_key {
     RECORD_REGISTER_BROKER = 0,
     RECORD_UNREGISTER_BROKER = 1,
@@ -27,7 +27,7 @@ enum record_key {
     RECORD_PRODUCER_IDS = 15,
     RECORD_BROKER_REGISTRATION_CHANGE = 17,
     RECORD_NO_OP = 20,
-    RECORD_ZK_MIGRATION_STATE = 21, /* a cluster that began with Apache Kafka 3.4 to 3.9 has one */
+    RECORD_ZK_MIGRATION_STATE = 21, /* present in clusters created by Apache Kafka 3.4 to 3.9 */
     RECORD_BEGIN_TRANSACTION = 23,
     RECORD_END_TRANSACTION = 24,
     RECORD_ABORT_TRANSACTION = 25,
@@ -38,32 +38,33 @@ enum record_key {
 
 struct record_type {
     enum record_key key;
-    const char *name; /* Kafka's: "TopicRecord" */
+    const char *name; /* Kafka's name, such as "TopicRecord" */
     const struct wire_message *message;
 };
 
-/* NULL when it is not one of ours. */
+/* Returns NULL if the record type is not supported. */
 const struct record_type *record_type_of(uint64_t key);
 
-/* Framed records, one after the other. Zero-initialise; record_list_free when done. */
+/* A sequence of framed records. Zero-initialise it, and release it with record_list_free. */
 struct record_list {
     struct wire_out out;
-    size_t *ends; /* where each record ends in out.bytes */
+    size_t *ends; /* the end position of each record in out.bytes */
     size_t count;
     size_t capacity;
 };
 
-/* Encodes `msg`, the struct of `key`'s message. The version must be in range (ASSERT). */
+/* Appends `msg`, the generated struct for record type `key`. Asserts that `version` is
+ * supported. */
 void record_list_add(struct record_list *list, enum record_key key, int16_t version,
                      const void *msg);
-/* The framed bytes of record `index`; good until the next add. */
+/* Returns the framed bytes of record `index`. They are valid until the next record_list_add. */
 struct wire_bytes record_list_at(const struct record_list *list, size_t index);
-/* Forgets the records from `count` on. */
+/* Keeps the first `count` records and discards the rest. */
 void record_list_cut(struct record_list *list, size_t count);
 void record_list_free(struct record_list *list);
 
-/* Reads the frame: on success `in` stands at the body. ERR_UNSUPPORTED for what this build does not
- * read, with text. */
+/* Reads a record's frame and leaves `in` at the start of the body. Returns ERR_UNSUPPORTED, with a
+ * message in `text`, for an unknown frame version, record type or record version. */
 enum err record_get_frame(struct wire_in *in, const struct record_type **type, int16_t *version,
                           struct err_text *text);
 
