@@ -15,10 +15,6 @@ enum { VALUE_BYTES_MAX = INT16_MAX }; /* Kafka's limit: the maximum length of a 
 
 enum operation { SET = 0, DELETE = 1, APPEND = 2, SUBTRACT = 3 };
 
-/* ---- shared with create_topics.c
- * ---------------------------------------------------------------------
- */
-
 void add_config_record(struct record_list *records, enum image_resource type, struct wire_str name,
                        struct wire_str key, struct wire_str value)
 {
@@ -70,9 +66,6 @@ int16_t config_text_check(struct wire_str key, struct err_text *text)
     }
     return 0;
 }
-
-/* ---- one resource -----------------------------------------------------------------------------
- */
 
 struct change {
     struct controller *controller;
@@ -349,9 +342,6 @@ static struct change change_of(struct controller *controller, struct controller_
     };
 }
 
-/* ---- IncrementalAlterConfigs ------------------------------------------------------------------
- */
-
 static void make_room(struct controller_call *call)
 {
     const struct incremental_alter_configs_request *request = call->request;
@@ -417,9 +407,6 @@ void incremental_alter_configs_handle(struct controller *controller, struct cont
     elr_add_cleared(controller, records);
     name_set_free(&repeated);
 }
-
-/* ---- AlterConfigs -----------------------------------------------------------------------------
- */
 
 static void make_room_whole(struct controller_call *call)
 {

@@ -53,9 +53,6 @@ int16_t partition_version(const struct image *image)
     return image_partition_record_version(image);
 }
 
-/* ---- life -------------------------------------------------------------------------------------
- */
-
 static void run_answers(struct env_post *post)
 {
     struct controller *controller = CONTAINER_OF(post, struct controller, answer);
@@ -122,9 +119,6 @@ void controller_free(struct controller *controller)
     image_free(controller->committed);
     mem_free(controller);
 }
-
-/* ---- news from the quorum ---------------------------------------------------------------------
- */
 
 enum err controller_committed(struct controller *controller, const void *batches, size_t size_bytes,
                               int64_t last_offset, struct err_text *text)
@@ -208,9 +202,6 @@ void controller_deactivate(struct controller *controller)
     controller->image = NULL;
     calls_refuse_waiting(controller);
 }
-
-/* ---- looking ----------------------------------------------------------------------------------
- */
 
 bool controller_active(const struct controller *controller)
 {

@@ -118,9 +118,6 @@ struct controller *controller_new(struct env *env, const struct controller_confi
 /* Frees the controller. Pending calls are dropped without running their `done` callbacks. */
 void controller_free(struct controller *controller);
 
-/* ---- news from the quorum ---------------------------------------------------------------------
- */
-
 /* Delivers committed batches in log order, whether or not the controller is active. An error means
  * that a record cannot be applied, and the node must stop. */
 enum err controller_committed(struct controller *controller, const void *batches, size_t size_bytes,
@@ -134,9 +131,6 @@ void controller_activate(struct controller *controller, int32_t epoch);
 /* Makes the controller inactive and reverts to the committed image. Calls that are waiting for a
  * commit fail with NOT_CONTROLLER. */
 void controller_deactivate(struct controller *controller);
-
-/* ---- requests ---------------------------------------------------------------------------------
- */
 
 /* Transitional alias; the struct is defined in common/wire/api_call.h. */
 #define controller_call api_call
@@ -166,9 +160,6 @@ void controller_broker_silent(struct controller *controller, int32_t broker_id, 
  * since. */
 bool controller_broker_died(struct controller *controller, int32_t broker_id, int64_t broker_epoch,
                             int64_t since_ms, const char *why);
-
-/* ---- looking ----------------------------------------------------------------------------------
- */
 
 bool controller_active(const struct controller *controller);
 int32_t controller_epoch(const struct controller *controller); /* -1 while inactive */

@@ -5,10 +5,6 @@
 #include "broker/controller/controller_internal.h"
 #include "common/wire/messages.h"
 
-/* ---- shared with create_topics.c
- * ---------------------------------------------------------------------
- */
-
 bool manual_replicas_valid(const struct image *image, const int32_t *replicas, int32_t count,
                            int32_t replication_factor, struct manual_check *check)
 {
@@ -82,9 +78,6 @@ bool add_partition_record(struct controller *controller, const struct uuid *topi
     record_list_add(records, RECORD_PARTITION, version, &record);
     return true;
 }
-
-/* ---- CreatePartitions -------------------------------------------------------------------------
- */
 
 static void add_result(struct create_partitions_response *response, struct wire_str name,
                        int16_t error, const char *message)

@@ -168,9 +168,6 @@ void calls_refuse_waiting(struct controller *controller)
     }
 }
 
-/* ---- appending --------------------------------------------------------------------------------
- */
-
 static void give_up(struct controller *controller, enum err error, const char *why)
 {
     /* A controller that stalled and was replaced may try to append before it learns of the new

@@ -4,9 +4,6 @@
 
 #include "broker/metadata/image_internal.h"
 
-/* ---- life -------------------------------------------------------------------------------------
- */
-
 struct image *image_new(void)
 {
     struct image *image = mem_zalloc(sizeof *image);
@@ -71,9 +68,6 @@ void image_take(struct image *to, struct image *from)
     *to = *from;
     mem_free(from);
 }
-
-/* ---- lookup -----------------------------------------------------------------------------------
- */
 
 const struct image_topic *image_topic_by_text(const struct image *image, const char *name,
                                               size_t size)
@@ -241,9 +235,6 @@ size_t image_broker_count(const struct image *image)
 {
     return image->brokers.count;
 }
-
-/* ---- iteration --------------------------------------------------------------------------------
- */
 
 /* Adapts pmap_each to a typed callback. Only the callback for the map being iterated is set. */
 struct walk {

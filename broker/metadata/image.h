@@ -25,9 +25,6 @@
 
 struct image;
 
-/* ---- what it holds ----------------------------------------------------------------------------
- */
-
 /* The maximum number of partitions per topic. It limits the memory that one record can allocate. */
 enum { IMAGE_PARTITIONS_MAX = 1 << 20 };
 
@@ -132,17 +129,11 @@ struct image_feature {
     int16_t level;
 };
 
-/* ---- life -------------------------------------------------------------------------------------
- */
-
 /* Returns an empty image whose offset and epoch are -1. The caller frees new and cloned images. */
 struct image *image_new(void);
 struct image *image_clone(const struct image *image);
 void image_free(struct image *image); /* Accepts NULL. */
 bool image_equal(const struct image *a, const struct image *b);
-
-/* ---- lookup: NULL or -1 when absent -----------------------------------------------------------
- */
 
 const struct image_topic *image_topic_by_name(const struct image *image, const char *name);
 const struct image_topic *image_topic_by_text(const struct image *image, const char *name,
@@ -180,9 +171,6 @@ size_t image_topic_count(const struct image *image);
 size_t image_partition_count(const struct image *image);
 size_t image_broker_count(const struct image *image);
 
-/* ---- iteration --------------------------------------------------------------------------------
- */
-
 /* In all iterators, `each` returns false to stop. It must not modify or free the image. */
 void image_each_topic(const struct image *image,
                       bool (*each)(void *ctx, const struct image_topic *topic), void *ctx);
@@ -218,9 +206,6 @@ bool image_leads_any(const struct image *image, int32_t broker_id);
 void image_each_reassigning(const struct image *image, image_partition_fn *each, void *ctx);
 /* Visits the partitions that are not led by their preferred replica, including leaderless ones. */
 void image_each_imbalanced(const struct image *image, image_partition_fn *each, void *ctx);
-
-/* ---- what changed -----------------------------------------------------------------------------
- */
 
 struct image_delta_topic {
     struct uuid id;
@@ -263,9 +248,6 @@ void image_delta_all(struct image_delta *delta, const struct image *image);
 void image_delta_between(struct image_delta *delta, const struct image *from,
                          const struct image *to);
 
-/* ---- applying ---------------------------------------------------------------------------------
- */
-
 /* Applies whole, uncompressed v2 record batches from the metadata log and adds the changes to
  * `delta`, which may be NULL. Control batches only advance the offset. Records inside a metadata
  * transaction are buffered and applied together when it ends.
@@ -279,9 +261,6 @@ enum err image_apply_batches(struct image *image, struct image_delta *delta, con
 enum err image_apply_record(struct image *image, struct image_delta *delta, const void *record,
                             size_t size_bytes, int64_t offset, int32_t epoch, int64_t timestamp_ms,
                             struct err_text *text);
-
-/* ---- snapshots (KIP-630) ----------------------------------------------------------------------
- */
 
 /* Receives one framed record, which is valid only during the call. Returning an error stops
  * image_write. */

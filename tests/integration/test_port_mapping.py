@@ -11,7 +11,7 @@ SESSION = 'broker.session.timeout.ms=3600000'
 
 
 def fenced_by(controllers):
-    return sorted({int(n) for node in controllers for n in re.findall(r'controller: fences broker (\d+)', node.log())})
+    return sorted({int(n) for node in controllers for n in re.findall(r'controller: fenced broker (\d+)', node.log())})
 
 
 def wait_verified(controllers, brokers):
@@ -22,7 +22,7 @@ def wait_verified(controllers, brokers):
 
 
 def active_of(controllers):
-    epochs = {int(epoch): node for node in controllers for epoch in re.findall(r'decides in epoch (\d+)', node.log())}
+    epochs = {int(epoch): node for node in controllers for epoch in re.findall(r'is now the active controller \(epoch (\d+)', node.log())}
     return epochs[max(epochs)]
 
 

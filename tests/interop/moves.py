@@ -63,7 +63,7 @@ def moves_round():
     assert described(tools, at, 'moved') == targets
 
     # More replicas, and fewer (KIP-860).
-    tools('The replication factor is changed|another replication factor', *reassign, '--execute', '--disallow-replication-factor-change',
+    tools('The replication factor is changed|replication factor would change', *reassign, '--execute', '--disallow-replication-factor-change',
           *plan([1, 2, 3, 4]), code=1)
     for targets in ([[1, 2, 3, 4], [2, 3, 4, 1]], [[1, 2], [2, 3]]):
         tools('Successfully started', *reassign, '--execute', *plan(*targets))
@@ -99,9 +99,9 @@ def moves_round():
     features = ['FeatureCommand', *at]
     tools('(?i)upgraded|not changed|no updates|metadata.version was', *features, 'upgrade', '--metadata', '4.3-IV0')
     tools('(?i)upgraded|not changed|no updates|metadata.version was', *features, 'upgrade', '--feature', 'metadata.version=30')
-    tools('name the others with --feature', *features, 'upgrade', '--release-version', '4.3-IV0', code=1)
+    tools('select supported features with --feature', *features, 'upgrade', '--release-version', '4.3-IV0', code=1)
     tools('might lose', *features, 'downgrade', '--metadata', '4.2', code=1)
-    tools('does not have the feature', *features, 'upgrade', '--feature', 'group.version=1', code=1)
+    tools('does not support the feature', *features, 'upgrade', '--feature', 'group.version=1', code=1)
     tools('is not registered', 'ClusterTool', 'unregister', *at, '--id', '9', code=1)
     servers.broker(4).kill9()
     tools('Broker 4 is no longer registered', 'ClusterTool', 'unregister', *at, '--id', '4')

@@ -149,9 +149,9 @@ def tools_round():
         tools('', 'TopicCommand', *at, '--delete', '--topic', topic + '-[12]')
     names = tools('made-1-0', 'TopicCommand', *bootstrap, '--list').split()
     assert sorted(n for n in names if n.startswith('made')) == ['made-1-0', 'made-2-0', 'made-3-0'], names
-    tools('topic made-1-0 exists already', 'TopicCommand', *bootstrap, '--create', '--topic', 'made-1-0', code=1)
-    tools("own metadata log", 'TopicCommand', *bootstrap, '--create', '--topic', '__cluster_metadata', code=1)
-    tools('4 replicas need as many brokers', 'TopicCommand', *bootstrap, '--create', '--topic', 'four', '--replication-factor', '4', code=1)
+    tools('topic made-1-0 already exists', 'TopicCommand', *bootstrap, '--create', '--topic', 'made-1-0', code=1)
+    tools("reserved for the metadata log", 'TopicCommand', *bootstrap, '--create', '--topic', '__cluster_metadata', code=1)
+    tools('4 replica.s. per partition were requested', 'TopicCommand', *bootstrap, '--create', '--topic', 'four', '--replication-factor', '4', code=1)
 
     # One dies: its partitions are led by others, and are named as under-replicated until it is back.
     whole = tools.until('', 'TopicCommand', *bootstrap, '--describe', '--under-replicated-partitions').strip()
@@ -450,7 +450,7 @@ def apache_round():
                     for n in replicas])
     groups_round(tools, servers.bootstrap, 'mixed', count, '4')
     assert not apache.wrong(), apache.wrong()[:10]
-    assert any('broker 4 tells the log directories of' in said for broker in servers.brokers for said in logs_of(broker))
+    assert any('broker 4 assigned log directories to' in said for broker in servers.brokers for said in logs_of(broker))
     assert apache.stop() in (0, 143), apache.log()[-3000:]
     opens_here(apache, 'mixed', (0, 1), count)
     tools.close()

@@ -17,8 +17,8 @@ uint32_t keepers_bits(struct image_ids ids)
     return all;
 }
 
-/* A copy that is told of in another directory that is there, while the one it was in is gone, has
- * begun anew. */
+/* A replica that moves from a missing log directory to an online one has restarted with an empty
+ * log. */
 static void mind_directories(const struct image *image, const struct image_partition *p,
                              struct keepers *keepers)
 {
@@ -35,7 +35,7 @@ static void mind_directories(const struct image *image, const struct image_parti
     }
 }
 
-/* How many there are whenever a record is acknowledged. */
+/* Returns the smallest ISR with which the leader acknowledges acks=all writes. */
 static int32_t least_isr(const struct image *image, const struct image_topic *of,
                          const struct image_partition *p)
 {
@@ -52,7 +52,8 @@ bool keepers_check(struct keepers *keepers, const struct image *image, const str
     bool only = p->replicas.count == 1;
     bool unclean = p->recovery == IMAGE_RECOVERING || keepers->recovering || only || keepers->only;
     bool elected = false;
-    if (keepers->has_all != UINT32_MAX) { /* else it is new, and nothing is in it */
+    /* UINT32_MAX marks a new partition, which has no records to lose. */
+    if (keepers->has_all != UINT32_MAX) {
         keepers->has_all &= ~news->forgetful;
     }
     mind_directories(image, p, keepers);
@@ -68,9 +69,11 @@ bool keepers_check(struct keepers *keepers, const struct image *image, const str
     keepers->only = only;
     keepers->has_all = (keepers->has_all | keepers_bits(p->isr)) & keepers_bits(p->replicas);
     if (only) {
-        keepers->has_all = keepers_bits(p->replicas); /* there is no more than it has */
+        /* A sole replica is complete by definition. */
+        keepers->has_all = keepers_bits(p->replicas);
     } else if (p->leader >= 0 && p->isr.count >= least_isr(image, of, p)) {
-        keepers->has_all = keepers_bits(p->isr); /* the high watermark may move */
+        /* The high watermark can advance, so only the ISR is sure to have every record. */
+        keepers->has_all = keepers_bits(p->isr);
     }
     return elected;
 }

@@ -11,7 +11,7 @@ static enum err append(void *ctx, int32_t epoch, const struct controller_record 
     struct rig *rig = ctx;
     assert_int_equal(epoch, rig->epoch);
     if (rig->refuse_appends) {
-        err_set(text, "the test says no");
+        err_set(text, "append failure injected by the test");
         return ERR_STALE;
     }
     size_t bytes = 0;
@@ -19,7 +19,7 @@ static enum err append(void *ctx, int32_t epoch, const struct controller_record 
         bytes += records[i].size_bytes;
     }
     if (rig->batch_bytes_max > 0 && bytes > rig->batch_bytes_max) {
-        err_set(text, "the test's log takes less");
+        err_set(text, "the batch exceeds the test log's size limit");
         return ERR_TOO_LARGE;
     }
     struct record_list list = {0};
@@ -139,10 +139,10 @@ void rig_submit(struct rig *rig, struct rig_call *call, int16_t api_key, int16_t
         .ctx = call,
     };
     controller_submit(rig->controller, &call->call);
-    assert_int_equal(call->done, 0); /* never from within */
+    assert_int_equal(call->done, 0); /* `done` must not run inside controller_submit. */
 }
 
-/* A copy of `msg` as it comes out of the wire. */
+/* Returns a copy of `msg` that has been encoded and decoded again. */
 static void *over_the_wire(const struct wire_message *m, int16_t version, const void *msg,
                            struct arena *arena)
 {

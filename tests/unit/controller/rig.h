@@ -1,4 +1,4 @@
-/* A controller over a log in memory, whose commits the test grants. */
+/* A controller on top of an in-memory metadata log. The test decides when batches are committed. */
 #ifndef TESTS_UNIT_CONTROLLER_RIG_H
 #define TESTS_UNIT_CONTROLLER_RIG_H
 
@@ -32,25 +32,27 @@ struct rig {
     struct rig_batch *batches;
     size_t count;
     size_t capacity;
-    size_t committed; /* batches granted */
+    size_t committed; /* the number of committed batches */
     int64_t next_offset;
     int32_t epoch;
     int resigned;
     bool refuse_appends;
-    size_t batch_bytes_max; /* larger ones are refused; 0: none */
-    int32_t voter;          /* of the quorum, beside us; 0: none */
-    bool unclean;           /* brokers do not know which life of theirs was the one before */
+    size_t batch_bytes_max; /* Larger batches are rejected; 0 means no limit. */
+    int32_t voter;          /* the id of a second quorum voter, or 0 */
+    bool unclean;           /* Brokers register without a previous epoch, as after a crash. */
 };
 
-/* Active in epoch 1, bootstrap committed, when `active`. */
+/* Creates the controller. If `active`, activates it in epoch 1 and commits the bootstrap
+ * records. */
 void rig_start(struct rig *rig, const struct controller_config *config, bool active);
 void rig_stop(struct rig *rig);
-void rig_commit(struct rig *rig); /* everything appended so far */
-/* What an earlier controller left, while ours is not active; committed. Frees the list. */
+void rig_commit(struct rig *rig); /* Commits every appended batch. */
+/* Commits records as if a previous controller had written them, and frees the list. The controller
+ * must be inactive. */
 void rig_inherit(struct rig *rig, struct record_list *records);
-/* Active in a cluster whose metadata.version is `level`, which another controller wrote. */
+/* Starts an active controller in an existing cluster whose metadata.version is `level`. */
 void rig_start_at(struct rig *rig, int16_t level);
-void rig_turn(struct rig *rig); /* lets posts and due timers run */
+void rig_turn(struct rig *rig); /* Runs deferred callbacks and expired timers. */
 
 struct rig_call {
     struct controller_call call;
@@ -79,8 +81,8 @@ struct rig_call {
 void rig_submit(struct rig *rig, struct rig_call *call, int16_t api_key, int16_t version,
                 const void *request);
 void rig_call_free(struct rig_call *call);
-/* The whole way: the request goes over the wire, is handled, committed and answered, and the answer
- * goes over the wire. */
+/* Submits a request and commits its records. Both the request and the response are encoded and
+ * decoded on the way. */
 void rig_exchange(struct rig *rig, struct rig_call *call, int16_t api_key, int16_t version,
                   const void *request);
 
@@ -88,31 +90,31 @@ void rig_exchange(struct rig *rig, struct rig_call *call, int16_t api_key, int16
 int64_t rig_broker(struct rig *rig, int32_t id, const char *rack);
 int16_t rig_register(struct rig *rig, int32_t id, const char *rack, uint64_t incarnation,
                      int64_t *epoch);
-/* In these log directories. */
+/* Registers a broker with the given log directories. */
 int16_t rig_register_in(struct rig *rig, int32_t id, uint64_t incarnation, struct uuid *dirs,
                         int32_t dir_count, int64_t *epoch);
-/* One of another make than today's. */
+/* The capabilities of a broker, for simulating other Kafka releases. */
 struct rig_make {
-    int16_t version; /* of its BrokerRegistration */
-    int16_t lowest;  /* metadata.version that it knows ... */
+    int16_t version; /* the BrokerRegistration request version */
+    int16_t lowest;  /* the range of supported metadata.version levels */
     int16_t highest;
-    bool eligible_replicas; /* it knows them too */
+    bool eligible_replicas; /* The broker supports eligible.leader.replicas.version 1. */
 };
 int16_t rig_register_make(struct rig *rig, int32_t id, const struct rig_make *make, int64_t *epoch);
-/* One heartbeat, committed; the response's error or 0. `response` may be NULL. */
+/* Sends a heartbeat, commits, and returns the error code. `response` may be NULL. */
 int16_t rig_heartbeat(struct rig *rig, int32_t id, int64_t epoch, bool want_fence,
                       bool want_shut_down, struct broker_heartbeat_response *response);
-/* CreateTopics of one topic, committed; the topic's error. */
+/* Creates one topic, commits, and returns the topic's error code. */
 int16_t rig_create(struct rig *rig, const char *name, int32_t partitions, int16_t factor);
-/* CreatePartitions up to `count`, placed by the controller, committed; the topic's error. */
+/* Grows a topic to `count` partitions, commits, and returns the topic's error code. */
 int16_t rig_grow(struct rig *rig, const char *name, int32_t count);
-/* A topic of `partitions` partitions, each on `replicas` in that order. */
+/* Creates a topic in which every partition has the assignment `replicas`. */
 void rig_create_on(struct rig *rig, const char *name, int32_t partitions, int32_t *replicas,
                    int32_t count);
-/* The committed partition; NULL when there is none. */
+/* Returns the partition from the committed image, or NULL if it does not exist. */
 const struct image_partition *rig_partition(const struct rig *rig, const char *topic,
                                             int32_t partition);
-/* Sets one topic setting (`type` 2) or the cluster's default (`type` 4, name ""), committed. */
+/* Sets and commits a topic config (`type` 2) or a cluster-wide default (`type` 4, name ""). */
 void rig_configure(struct rig *rig, int8_t type, const char *name, const char *key,
                    const char *value);
 

@@ -1,4 +1,4 @@
-/* Leadership goes back to the first replicas by and by. */
+/* Tests automatic preferred leader election (auto.leader.rebalance.enable). */
 #include "tests/unit/controller/rig.h"
 
 enum { INTERVAL_MS = 60000, BROKERS = 3 };
@@ -13,7 +13,7 @@ static void house_start(struct house *house, int64_t interval_ms)
     struct controller_config config = controller_config_default();
     config.node_id = 100;
     snprintf(config.cluster_id, sizeof config.cluster_id, "cluster");
-    config.session_timeout_ms = 1000000000; /* nobody sends heartbeats here */
+    config.session_timeout_ms = 1000000000; /* These tests send no periodic heartbeats. */
     config.balance_interval_ms = interval_ms;
     rig_start(&house->rig, &config, true);
     for (int32_t id = 1; id <= BROKERS; id++) {
@@ -37,7 +37,7 @@ static void pass(struct house *house, int64_t ms)
     rig_commit(&house->rig);
 }
 
-/* As its leader asks: everybody is in sync again. */
+/* Sends AlterPartition as the leader to put every broker back in the ISR. */
 static void join(struct house *house, int32_t partition)
 {
     const struct image_partition *now = rig_partition(&house->rig, "a", partition);
@@ -81,9 +81,9 @@ static void who_is_back_and_in_sync_leads_again(void **state)
     fence(&house, 1, true);
     fence(&house, 1, false);
     assert_int_equal(leader(&house, "a", 0), 2);
-    join(&house, 0); /* 1 is not in the ISR of partition 1 yet */
+    join(&house, 0); /* Broker 1 rejoins the ISR of partition 0 only. */
     pass(&house, INTERVAL_MS / 2);
-    assert_int_equal(leader(&house, "a", 0), 2); /* not at once */
+    assert_int_equal(leader(&house, "a", 0), 2); /* The check interval has not elapsed yet. */
     pass(&house, INTERVAL_MS / 2);
     assert_int_equal(leader(&house, "a", 0), 1);
     assert_int_equal(leader(&house, "a", 1), 2);
@@ -93,7 +93,7 @@ static void who_is_back_and_in_sync_leads_again(void **state)
     assert_int_equal(leader(&house, "a", 1), 1);
     assert_int_equal(house.rig.count, before + 1);
     pass(&house, 3 * INTERVAL_MS);
-    assert_int_equal(house.rig.count, before + 1); /* nothing left to do */
+    assert_int_equal(house.rig.count, before + 1); /* Later checks write no records. */
     rig_stop(&house.rig);
 }
 
@@ -131,7 +131,7 @@ static void who_decides_no_more_moves_nothing(void **state)
     rig_stop(&house.rig);
 }
 
-/* A thousand a time, the rest right after. */
+/* The first batch moves 1000 leaders, and a second one follows shortly with the rest. */
 static void many_move_in_steps(void **state)
 {
     (void)state;

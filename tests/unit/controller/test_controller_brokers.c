@@ -1,4 +1,4 @@
-/* Brokers: registration, sessions, fencing, leaders that move, a controlled stop. */
+/* Tests broker registration, fencing, leader failover and controlled shutdown. */
 #include "tests/unit/controller/rig.h"
 
 #include "tests/unit/metadata/records.h"
@@ -26,7 +26,7 @@ static void a_broker_epoch_is_the_offset_of_its_record(void **state)
     assert_int_equal(broker->epoch, expected);
     assert_true(broker->fenced);
     assert_int_equal(broker->log_dir_count, 1);
-    /* the same life again keeps it */
+    /* Registering the same incarnation again keeps the broker epoch. */
     int64_t again = -1;
     assert_int_equal(rig_register(&rig, 1, "r", 7001, &again), 0);
     assert_int_equal(again, epoch);
@@ -70,7 +70,8 @@ static void a_second_life_waits_for_the_end_of_the_first(void **state)
     int64_t second = -1;
     assert_int_equal(rig_register(&rig, 1, NULL, 9999, &second),
                      KAFKA_DUPLICATE_BROKER_REGISTRATION);
-    controller_broker_unheard(rig.controller, 1, first - 1); /* somebody else */
+    /* A disconnect for another broker epoch has no effect. */
+    controller_broker_unheard(rig.controller, 1, first - 1);
     assert_int_equal(rig_register(&rig, 1, NULL, 9999, &second),
                      KAFKA_DUPLICATE_BROKER_REGISTRATION);
     sim_run_for(rig.sim, 9000);
@@ -78,7 +79,8 @@ static void a_second_life_waits_for_the_end_of_the_first(void **state)
     assert_true(image_broker(image_of(&rig), 1)->fenced);
     assert_int_equal(partition_of(&rig, "a")->leader, -1);
     assert_int_equal(partition_of(&rig, "a")->isr.count, 0);
-    assert_int_equal(partition_of(&rig, "a")->elr.ids[0], 1); /* the last one stays eligible */
+    /* The last ISR member moves to the ELR. */
+    assert_int_equal(partition_of(&rig, "a")->elr.ids[0], 1);
     assert_int_equal(partition_of(&rig, "a")->leader_epoch, 1);
     assert_int_equal(rig_register(&rig, 1, NULL, 9999, &second), 0);
     assert_true(second > first);
@@ -88,7 +90,7 @@ static void a_second_life_waits_for_the_end_of_the_first(void **state)
     rig_stop(&rig);
 }
 
-/* The older life's connection has ended, or was with an earlier controller. */
+/* The old incarnation's heartbeat connection has either closed or was to a previous controller. */
 static void one_in_its_former_place_need_not_wait(void **state)
 {
     (void)state;
@@ -104,7 +106,7 @@ static void one_in_its_former_place_need_not_wait(void **state)
         } else {
             controller_broker_unheard(rig.controller, 1, first);
         }
-        /* another directory: it may be another machine */
+        /* A broker with a different log directory could be another machine, so it must wait. */
         struct uuid other = uuid_from_number(6001);
         int64_t second = -1;
         assert_int_equal(rig_register_in(&rig, 1, 9999, &other, 1, &second),
@@ -116,10 +118,10 @@ static void one_in_its_former_place_need_not_wait(void **state)
         assert_int_equal(partition_of(&rig, "a")->leader, -1);
         assert_int_equal(rig_heartbeat(&rig, 1, second, false, false, NULL), 0);
         assert_int_equal(partition_of(&rig, "a")->leader_epoch, led_in + 2);
-        /* what the life before sent, and came late, does not put it out */
+        /* A delayed registration from an older incarnation does not evict the current one. */
         assert_int_equal(rig_register(&rig, 1, NULL, 9998, &first),
                          KAFKA_DUPLICATE_BROKER_REGISTRATION);
-        /* nor when its connection was lost and it has another */
+        /* The current incarnation is also protected after it reconnects. */
         controller_broker_unheard(rig.controller, 1, second);
         assert_int_equal(rig_heartbeat(&rig, 1, second, false, false, NULL), 0);
         assert_int_equal(rig_register(&rig, 1, NULL, 9998, &first),
@@ -187,13 +189,14 @@ static void the_controllers_own_broker_need_not_wait(void **state)
     rig_create(&rig, "a", 1, 1);
     int32_t leader_epoch = partition_of(&rig, "a")->leader_epoch;
     int64_t epoch = -1;
-    /* a stranger with the same id does not put it out */
+    /* Another process with the same broker id is still rejected. */
     assert_int_equal(rig_register(&rig, 1, NULL, 9998, &epoch),
                      KAFKA_DUPLICATE_BROKER_REGISTRATION);
     assert_int_equal(rig_register(&rig, 1, NULL, 9999, &epoch), 0);
     assert_int_equal(partition_of(&rig, "a")->leader, -1);
     assert_int_equal(epoch, image_broker(image_of(&rig), 1)->epoch);
-    assert_int_equal(epoch, rig.next_offset - 1); /* after the partition's change */
+    /* The registration record follows the partition change. */
+    assert_int_equal(epoch, rig.next_offset - 1);
     assert_int_equal(rig_heartbeat(&rig, 1, epoch, false, false, NULL), 0);
     assert_int_equal(partition_of(&rig, "a")->leader, 1);
     assert_int_equal(partition_of(&rig, "a")->leader_epoch, leader_epoch + 2);
@@ -218,7 +221,8 @@ static void a_controlled_stop_moves_leaders_first(void **state)
     }
     assert_true(image_broker(image_of(&rig), 1)->in_controlled_shutdown);
     assert_int_equal(rig_heartbeat(&rig, 1, one, false, true, &answer), 0);
-    assert_false(answer.should_shut_down); /* broker 2 has not said that it has seen it */
+    /* Broker 2 has not yet caught up with the leader changes. */
+    assert_false(answer.should_shut_down);
     assert_int_equal(rig_heartbeat(&rig, 2, two, false, false, NULL), 0);
     assert_int_equal(rig_heartbeat(&rig, 1, one, false, true, &answer), 0);
     assert_true(answer.should_shut_down);
@@ -249,7 +253,7 @@ static void unclean_election_happens_where_it_is_allowed(void **state)
     rig_submit(&rig, &call, 44, 1, &request);
     rig_commit(&rig);
     rig_call_free(&call);
-    /* 2 leaves the ISR, then 1 goes too, then 2 alone comes back */
+    /* Broker 2 is fenced, then broker 1. Only broker 2, which is out of sync, returns. */
     assert_int_equal(rig_heartbeat(&rig, 2, two, true, false, NULL), 0);
     assert_int_equal(rig_heartbeat(&rig, 1, one, true, false, NULL), 0);
     assert_int_equal(partition_of(&rig, "a")->leader, -1);
@@ -263,7 +267,7 @@ static void unclean_election_happens_where_it_is_allowed(void **state)
     rig_stop(&rig);
 }
 
-/* What a broker tells of itself is carried out however much follows from it. */
+/* Fencing and unfencing are not subject to the per-request record limit. */
 static void a_broker_with_very_many_partitions_goes_and_comes_back(void **state)
 {
     (void)state;
@@ -287,20 +291,21 @@ static void a_broker_with_very_many_partitions_goes_and_comes_back(void **state)
     rig_stop(&rig);
 }
 
-/* DESIGN: whatever a broker led, its next life does not lead it in the same epoch, and the records
- * that see to it come before the one that registers it. */
+/* A restarted broker must never lead a partition in the same leader epoch as before. The partition
+ * changes precede its registration record. */
 static void no_leader_keeps_its_epoch_across_a_restart(void **state)
 {
     (void)state;
     struct controller_config config = controller_config_default();
     config.node_id = 1;
-    config.incarnation_id = uuid_from_number(9999); /* it need not wait for its session to end */
+    /* The controller's own broker can register without waiting for its old session to expire. */
+    config.incarnation_id = uuid_from_number(9999);
     snprintf(config.cluster_id, sizeof config.cluster_id, "cluster");
     static const struct {
         int32_t replicas[2];
         int32_t count;
         bool fenced_before;
-        int32_t leader; /* while it is away */
+        int32_t leader; /* the expected leader while broker 1 is fenced */
     } cases[] = {
         {{1, 2}, 2, false, 2}, {{1, 2}, 2, true, 2}, {{1, 2}, 1, false, -1}, {{1, 2}, 1, true, -1}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -338,7 +343,7 @@ static void a_stop_waits_for_nobody_when_nobody_can_take_over(void **state)
     int32_t replicas[] = {1};
     rig_create_on(&rig, "a", 1, replicas, 1);
     struct broker_heartbeat_response answer;
-    /* 2 leads nothing: it may go at once */
+    /* Broker 2 leads no partitions, so it may shut down immediately. */
     assert_int_equal(rig_heartbeat(&rig, 2, two, false, true, &answer), 0);
     assert_true(answer.should_shut_down);
     assert_true(answer.is_fenced);
@@ -348,13 +353,13 @@ static void a_stop_waits_for_nobody_when_nobody_can_take_over(void **state)
     assert_int_equal(partition_of(&rig, "a")->elr.count, 1);
     assert_int_equal(rig_heartbeat(&rig, 1, one, false, true, &answer), 0);
     assert_true(answer.should_shut_down);
-    /* fenced by now: asking again is granted again */
+    /* The broker is now fenced, and a repeated shutdown request is granted too. */
     assert_int_equal(rig_heartbeat(&rig, 1, one, false, true, &answer), 0);
     assert_true(answer.should_shut_down);
     rig_stop(&rig);
 }
 
-/* A large change is made in several batches, and a controller may die between two. */
+/* A large change spans several batches, and the controller can fail between them. */
 static void what_an_earlier_controller_left_half_done_is_finished(void **state)
 {
     (void)state;
@@ -378,14 +383,16 @@ static void what_an_earlier_controller_left_half_done_is_finished(void **state)
     rig.epoch = 2;
     controller_activate(rig.controller, 2);
     rig_commit(&rig);
-    assert_int_equal(partition_of(&rig, "b")->leader, 2); /* 1 is about to stop */
+    /* Broker 1 is in controlled shutdown, so it is not elected. */
+    assert_int_equal(partition_of(&rig, "b")->leader, 2);
     assert_int_equal(partition_of(&rig, "a")->leader, 1);
     struct broker_heartbeat_response answer;
     assert_int_equal(rig_heartbeat(&rig, 2, two, false, false, NULL), 0);
     assert_int_equal(rig_heartbeat(&rig, 1, one, false, true, &answer), 0);
     assert_int_equal(partition_of(&rig, "a")->leader, 2);
     assert_int_equal(partition_of(&rig, "a")->isr.count, 1);
-    assert_false(answer.should_shut_down); /* it still led */
+    /* Broker 1 was still a leader when this heartbeat arrived. */
+    assert_false(answer.should_shut_down);
     assert_int_equal(rig_heartbeat(&rig, 1, one, false, true, &answer), 0);
     assert_true(answer.should_shut_down);
     rig_stop(&rig);

@@ -1,6 +1,6 @@
-/* Brokers, operators and whoever else can reach a controller, all at once and with little sense: it
- * never ends, never gives up, its images hold together (rig_commit looks), and nobody is elected
- * who may lack an acknowledged record, unless the partition says so by recovering. */
+/* Sends the controller random, often invalid broker and admin requests. The controller must not
+ * crash or resign without cause, and its images must stay consistent. A replica that may lack
+ * acknowledged records must not be elected unless the partition is marked as recovering. */
 #include "common/base/rng.h"
 #include "tests/unit/controller/keepers.h"
 #include "tests/unit/metadata/records.h"
@@ -11,13 +11,13 @@ struct chaos {
     struct rig rig;
     struct rng rng;
     int64_t epochs[BROKERS + 1];
-    struct arena arena; /* of one request */
-    bool eligible;      /* KIP-966 is never switched off; else brokers forget nothing */
+    struct arena arena; /* holds the requests of one step */
+    bool eligible;      /* If true, ELR stays enabled. If false, restarts lose no data. */
     struct news news;
     struct uuid topics[TOPICS];
     struct keepers known[TOPICS][PARTS_MAX];
-    int clean;    /* elections that were looked at */
-    bool holding; /* nothing commits */
+    int clean;    /* the number of clean elections checked */
+    bool holding; /* Commits are suspended. */
     struct rig_call held[HELD];
     int held_count;
 };
@@ -27,7 +27,7 @@ static uint64_t roll(struct chaos *c, uint64_t below)
     return rng_below(&c->rng, below);
 }
 
-/* Now and then one that makes no sense. */
+/* Returns a random broker id, which is occasionally invalid. */
 static int32_t broker(struct chaos *c)
 {
     static const int32_t odd[] = {-1, 0, 99, INT32_MAX, INT32_MIN};
@@ -63,7 +63,7 @@ static struct uuid directory(struct chaos *c, int32_t id)
                            : uuid_from_number(5000 + 10 * (uint64_t)id + roll(c, 3));
 }
 
-/* One to three of them, each once; now and then what makes no sense. */
+/* Returns one to three distinct broker ids, or occasionally an invalid list. */
 static int32_t *brokers(struct chaos *c, int32_t *count)
 {
     bool odd = roll(c, 16) == 0;
@@ -84,8 +84,6 @@ static int32_t *brokers(struct chaos *c, int32_t *count)
     ((array).count = (int32_t)(n),                                                                 \
      (array).items = arena_array(&c->arena, (size_t)(array).count + 1, sizeof *(array).items))
 
-/* ---- what must hold ---- */
-
 static bool holds(struct image_ids ids, int32_t id)
 {
     for (int32_t i = 0; i < ids.count; i++) {
@@ -96,7 +94,7 @@ static bool holds(struct image_ids ids, int32_t id)
     return false;
 }
 
-/* Each once, and of those. */
+/* Asserts that `ids` has no duplicates and is a subset of the second list. */
 static void are_of(struct image_ids ids, struct image_ids of)
 {
     for (int32_t i = 0; i < ids.count; i++) {
@@ -220,7 +218,7 @@ static void beats(struct chaos *c)
     send(c, WIRE_BROKER_HEARTBEAT, 1, r);
 }
 
-/* Version 3 says which life of each. */
+/* Converts the ISR to the version 3 format, which includes each member's broker epoch. */
 static void with_epochs(struct chaos *c, struct alter_partition_request_partition *p)
 {
     ROOM(p->new_isr_with_epochs, p->new_isr.count);
@@ -232,7 +230,7 @@ static void with_epochs(struct chaos *c, struct alter_partition_request_partitio
     p->new_isr.count = 0;
 }
 
-/* As its leader would ask, nearly always. */
+/* Fills in the request as the current leader would, with occasional errors. */
 static void as_leader(struct chaos *c, const struct image_partition *now,
                       struct alter_partition_request *r,
                       struct alter_partition_request_partition *p)
@@ -254,7 +252,9 @@ static void as_leader(struct chaos *c, const struct image_partition *now,
 static void alters(struct chaos *c)
 {
     if (c->holding) {
-        return; /* what is recovered and what is lost could not be told apart */
+        /* While commits are suspended, the durability checker could not order ISR expansions and
+         * data loss. */
+        return;
     }
     MAKE(alter_partition);
     int16_t version = (int16_t)(2 + roll(c, 2));
@@ -430,7 +430,7 @@ static enum err take(void *ctx, const void *record, size_t size_bytes)
                               &text);
 }
 
-/* What a snapshot of it says, and what the log says, is what it is. */
+/* Checks that loading a snapshot and replaying the log both reproduce the committed image. */
 static void check_copies(struct chaos *c)
 {
     const struct image *image = controller_committed_image(c->rig.controller);
@@ -480,7 +480,8 @@ static void one_is_gone(struct chaos *c)
     int32_t id = 1 + (int32_t)roll(c, BROKERS);
     int64_t now = env_now_ms(c->rig.env);
     controller_broker_silent(c->rig.controller, id, now - (int64_t)roll(c, 9000));
-    (void)controller_broker_died(c->rig.controller, id, c->epochs[id], now, "the test says so");
+    (void)controller_broker_died(c->rig.controller, id, c->epochs[id], now,
+                                 "crash simulated by the test");
     if (!c->holding) {
         rig_commit(&c->rig);
     }
@@ -504,7 +505,7 @@ static void act(struct chaos *c)
     acts[i].act(c);
 }
 
-/* The end of the log that was never committed is cut off: another leads, who does not have it. */
+/* Simulates failover to a controller that lacks the uncommitted batches, by truncating them. */
 static void lose_the_end(struct chaos *c)
 {
     struct rig *rig = &c->rig;
@@ -517,8 +518,8 @@ static void lose_the_end(struct chaos *c)
     controller_activate(rig->controller, ++rig->epoch);
 }
 
-/* Several at once, of which all is committed or nothing, by this controller or the next; each is
- * answered, also when the log takes little at a time, or nothing any more. */
+/* Submits several requests without committing, then commits or truncates all their records. Every
+ * request must get a response, even if appends fail or the batch size limit is small. */
 static void all_at_once(struct chaos *c)
 {
     int64_t epochs[BROKERS + 1];
@@ -550,7 +551,8 @@ static void all_at_once(struct chaos *c)
     }
 }
 
-/* Of older metadata at times. */
+/* Starts the controller. A quarter of the seeds use an existing cluster with a random
+ * metadata.version. */
 static void begin(struct chaos *c, uint64_t seed)
 {
     static const int16_t levels[] = {14, 17, 23, 30};

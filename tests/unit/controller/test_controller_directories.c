@@ -1,10 +1,11 @@
-/* KIP-858: who has lost the directory that held a replica does not lead it. */
+/* Tests log directory handling (KIP-858). A broker that lost a replica's directory must not lead
+ * that partition. */
 #include "tests/unit/controller/rig.h"
 
 #include "tests/unit/metadata/records.h"
 
-/* Brokers 1 and 2, each in a directory of its own; topic "alone" on 1, "both" on 1 and 2, "last" on
- * 1 and 2 with 1 alone in its ISR. */
+/* Brokers 1 and 2 have one log directory each. Topic "alone" is on broker 1. Topics "both" and
+ * "last" are on both brokers, but only broker 1 is in the ISR of "last". */
 struct house {
     struct rig rig;
     int64_t one;
@@ -24,7 +25,7 @@ static void beat(struct house *house, bool fence)
     assert_int_equal(rig_heartbeat(&house->rig, 1, house->one, fence, false, NULL), 0);
 }
 
-/* 1 goes and comes back with these directories. */
+/* Restarts broker 1 with the given log directories. */
 static void come_back(struct house *house, struct uuid *dirs, int32_t count)
 {
     beat(house, true);
@@ -52,7 +53,7 @@ static struct broker_heartbeat_response report_offline(struct house *house, stru
     return response;
 }
 
-/* The leader asks for this ISR. */
+/* Sends AlterPartition as `leader` and returns the partition's error code. */
 static int16_t alter(struct house *house, const char *name, int32_t leader, int32_t *isr,
                      int32_t count)
 {
@@ -132,7 +133,8 @@ static bool is_in(const struct house *house, const char *topic, int32_t place,
 static int16_t assign(struct house *house, int64_t epoch, const char *name, int32_t partition,
                       const struct uuid *directory);
 
-/* Nobody else could have what it lost: as soon as its broker says where it is now. */
+/* A sole replica leads again as soon as its broker reports a new directory, since no other broker
+ * has the lost data. */
 static void the_only_replica_begins_again(void **state)
 {
     (void)state;
@@ -162,12 +164,12 @@ static void an_empty_disk_does_not_lead_what_it_lost(void **state)
     assert_int_equal(partition_of(&house, "last")->last_known_elr.ids[0], 1);
     assert_int_equal(assign(&house, house.one, "last", 0, &house.anew), KAFKA_KAFKA_STORAGE_ERROR);
     assert_int_equal(partition_of(&house, "both")->leader, 2);
-    /* nor when it is fenced and comes back again */
+    /* Fencing and unfencing the broker does not make it electable. */
     beat(&house, true);
     beat(&house, false);
     assert_int_equal(partition_of(&house, "last")->leader, -1);
     assert_int_equal(elect(&house, "last", 0), KAFKA_PREFERRED_LEADER_NOT_AVAILABLE);
-    /* the old disk leads again */
+    /* The broker is elected once it returns with its original directory. */
     come_back(&house, &house.first, 1);
     assert_int_equal(partition_of(&house, "last")->leader, 1);
     assert_int_equal(partition_of(&house, "last")->recovery, IMAGE_RECOVERING);
@@ -180,7 +182,7 @@ static void an_operator_may_begin_again(void **state)
     struct house house;
     house_start(&house);
     come_back(&house, &house.anew, 1);
-    /* with one that has at least the directory of its replica, if there is such a one */
+    /* An unclean election prefers a replica that still has its log directory. */
     assert_int_equal(elect(&house, "last", 1), 0);
     assert_int_equal(partition_of(&house, "last")->leader, 2);
     assert_int_equal(partition_of(&house, "last")->recovery, IMAGE_RECOVERING);
@@ -199,7 +201,8 @@ static void an_operator_may_begin_again(void **state)
     rig_stop(&house.rig);
 }
 
-/* Its leader may have asked before the directory failed: what it had fetched is not there. */
+/* The leader may have proposed the ISR expansion before the follower's directory failed, so the
+ * follower must report a new directory first. */
 static void who_has_caught_up_may_lead_from_where_it_is(void **state)
 {
     (void)state;
@@ -209,14 +212,15 @@ static void who_has_caught_up_may_lead_from_where_it_is(void **state)
     struct uuid seconds = uuid_from_number(5002);
     come_back(&house, &house.anew, 1);
     assert_int_equal(alter(&house, "both", 2, isr, 2), KAFKA_INELIGIBLE_REPLICA);
-    assert_true(is_in(&house, "both", 0, &house.first)); /* nobody knows of another */
+    /* The metadata still has the old directory. */
+    assert_true(is_in(&house, "both", 0, &house.first));
     assert_int_equal(assign(&house, house.one, "both", 0, &house.anew), 0);
     join(&house);
     assert_true(is_in(&house, "both", 0, &house.anew));
     assert_true(is_in(&house, "both", 1, &seconds));
     assert_int_equal(elect(&house, "both", 0), 0);
     assert_int_equal(partition_of(&house, "both")->leader, 1);
-    /* of several it is the one that the broker names */
+    /* With several directories, the metadata gets the one that the broker reports. */
     struct uuid several[] = {uuid_from_number(8001), uuid_from_number(8002)};
     come_back(&house, several, 2);
     assert_int_equal(alter(&house, "both", 2, isr, 2), KAFKA_INELIGIBLE_REPLICA);
@@ -250,7 +254,8 @@ static void a_directory_that_fails_takes_its_partitions_along(void **state)
     come_back(&house, more, 2);
     join(&house);
     assert_int_equal(elect(&house, "both", 0), 0);
-    rig_create_on(&house.rig, "elsewhere", 1, (int32_t[]){1}, 1); /* not in that directory */
+    /* This topic is not assigned to the directory that fails. */
+    rig_create_on(&house.rig, "elsewhere", 1, (int32_t[]){1}, 1);
     report_offline(&house, &house.first, 1);
     const struct image *image = controller_committed_image(house.rig.controller);
     assert_int_equal(image_broker(image, 1)->log_dir_count, 1);
@@ -265,7 +270,8 @@ static void a_directory_that_fails_takes_its_partitions_along(void **state)
     assert_int_equal(assign(&house, house.one, "last", 0, &house.second),
                      KAFKA_KAFKA_STORAGE_ERROR);
     assert_int_equal(partition_of(&house, "elsewhere")->leader, 1);
-    /* said again it changes nothing; nor does the loss of all, which ends the broker itself */
+    /* Repeating the report writes no records. Neither does losing all directories, because the
+     * broker then shuts down. */
     size_t batches = house.rig.count;
     report_offline(&house, &house.first, 1);
     report_offline(&house, more, 2);
@@ -290,7 +296,8 @@ static void one_that_returns_says_first_what_it_has(void **state)
     rig_stop(&house.rig);
 }
 
-/* A log may hold what we would not have decided. */
+/* Another controller may have written a state that this one never produces: a leader whose
+ * directory is LOST. */
 static void a_leader_without_its_directory_is_replaced_when_it_speaks(void **state)
 {
     (void)state;
@@ -319,7 +326,8 @@ static void a_leader_without_its_directory_is_replaced_when_it_speaks(void **sta
     rig_stop(&house.rig);
 }
 
-/* Broker 1 tells that `directory` holds the partition; the request's error, or else its own. */
+/* Sends AssignReplicasToDirs as broker 1. Returns the top-level error if there is one, otherwise
+ * the partition's. */
 static int16_t assign(struct house *house, int64_t epoch, const char *name, int32_t partition,
                       const struct uuid *directory)
 {
@@ -368,10 +376,10 @@ static void a_broker_tells_which_directory_holds_what(void **state)
     struct uuid second = partition_of(&house, "both")->directories[1];
     assert_int_equal(assign(&house, house.one, "both", 0, &several[1]), 0);
     assert_true(is_in(&house, "both", 0, &several[1]));
-    assert_true(is_in(&house, "both", 1, &second)); /* the other's stays */
+    assert_true(is_in(&house, "both", 1, &second)); /* Broker 2's directory is unchanged. */
     assert_int_equal(partition_of(&house, "both")->partition_epoch, epoch + 1);
     assert_int_equal(partition_of(&house, "both")->isr.count, 2);
-    /* once more changes nothing */
+    /* Repeating the assignment changes nothing. */
     assert_int_equal(assign(&house, house.one, "both", 0, &several[1]), 0);
     assert_int_equal(partition_of(&house, "both")->partition_epoch, epoch + 1);
 
@@ -398,12 +406,12 @@ static void a_lost_directory_takes_leadership_away(void **state)
     assert_int_equal(partition_of(&house, "both")->leader, 2);
     assert_int_equal(partition_of(&house, "both")->isr.count, 1);
     assert_true(is_in(&house, "both", 0, &lost));
-    /* the last one of an ISR stays eligible, and leads no more */
+    /* The last ISR member loses leadership but stays in the ELR. */
     assert_int_equal(assign(&house, house.one, "last", 0, &lost), 0);
     assert_int_equal(partition_of(&house, "last")->leader, -1);
     assert_int_equal(partition_of(&house, "last")->isr.count, 0);
     assert_int_equal(partition_of(&house, "last")->elr.ids[0], 1);
-    /* until it can be read again, which the broker knows best */
+    /* The broker is elected again only after it reports that the replica is readable. */
     come_back(&house, &house.first, 1);
     assert_int_equal(partition_of(&house, "last")->leader, -1);
     assert_int_equal(assign(&house, house.one, "last", 0, &house.first), 0);
@@ -412,7 +420,8 @@ static void a_lost_directory_takes_leadership_away(void **state)
     rig_stop(&house.rig);
 }
 
-/* Here and out of reach: of two decisions on the same partition the first alone is made. */
+/* One request assigns the partition to both an online and an offline directory. Only the first
+ * assignment is applied. */
 static void a_partition_lies_in_one_directory(void **state)
 {
     (void)state;

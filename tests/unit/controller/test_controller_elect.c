@@ -1,15 +1,15 @@
-/* ElectLeaders: the preferred leader back; any leader at all. */
+/* Tests preferred and unclean elections through ElectLeaders. */
 #include "tests/unit/controller/rig.h"
 
 enum { ELECT_LEADERS = 43, REASSIGN = 45, PREFERRED = 0, UNCLEAN = 1 };
 
 struct house {
     struct rig rig;
-    int64_t epochs[4]; /* by broker id */
+    int64_t epochs[4]; /* broker epochs, indexed by broker id */
 };
 
-/* Brokers 1 to 3; topics "a" (2 partitions) and "b" on 1, 2, and "c" on 3; 1 has been away: "a" and
- * "b" are led by 2, and 1 is back in the ISR of a-0 only. */
+/* Creates topics "a" (two partitions) and "b" on brokers 1 and 2, and "c" on broker 3. Broker 1 is
+ * then fenced and unfenced, so broker 2 leads "a" and "b". Broker 1 rejoins only the ISR of a-0. */
 static void house_start(struct house *house)
 {
     rig_start(&house->rig, NULL, true);
@@ -53,7 +53,7 @@ static void fence(struct house *house, int32_t id)
     assert_int_equal(rig_heartbeat(&house->rig, id, house->epochs[id], true, false, NULL), 0);
 }
 
-/* One named partition; `topic` NULL: all of them. */
+/* Sends ElectLeaders for the given partitions, or for all partitions if `topic` is NULL. */
 static void ask(struct house *house, struct rig_call *call, int16_t version, int8_t type,
                 const char *topic, int32_t *partitions, int32_t count)
 {
@@ -115,9 +115,9 @@ static void why_a_preferred_election_fails(void **state)
     assert_int_equal(elect(&house, PREFERRED, "nowhere", 0), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     assert_int_equal(elect(&house, PREFERRED, "c", 0), KAFKA_ELECTION_NOT_NEEDED);
     assert_int_equal(house.rig.count, batches);
-    /* in the ISR, but not alive: the one who leads goes on */
-    fence(&house, 2); /* 1 takes over */
-    fence(&house, 1); /* the last stays eligible */
+    /* A fenced preferred replica cannot be elected. */
+    fence(&house, 2); /* Broker 1 becomes the leader. */
+    fence(&house, 1); /* Broker 1 moves to the ELR. */
     assert_int_equal(rig_partition(&house.rig, "a", 0)->leader, -1);
     assert_int_equal(elect(&house, PREFERRED, "a", 0), KAFKA_PREFERRED_LEADER_NOT_AVAILABLE);
     rig_stop(&house.rig);
@@ -132,10 +132,11 @@ static void of_all_partitions_only_those_that_matter_are_told(void **state)
     ask(&house, &call, 2, PREFERRED, NULL, NULL, 0);
     const struct elect_leaders_response *response = &call.response.elect_leaders;
     assert_int_equal(response->error_code, 0);
-    assert_int_equal(response->replica_election_results.count, 2); /* not "c" */
+    /* Topic "c" needs no election and is omitted. */
+    assert_int_equal(response->replica_election_results.count, 2);
     const __typeof__(response->replica_election_results.items[0]) *out =
         response->replica_election_results.items;
-    int a = wire_str_is(out[0].topic, "a") ? 0 : 1; /* in no order */
+    int a = wire_str_is(out[0].topic, "a") ? 0 : 1; /* The topic order is unspecified. */
     assert_true(wire_str_is(out[a].topic, "a"));
     assert_int_equal(out[a].partition_result.count, 2);
     assert_int_equal(out[a].partition_result.items[0].error_code, 0);
@@ -147,7 +148,7 @@ static void of_all_partitions_only_those_that_matter_are_told(void **state)
     assert_int_equal(out[1 - a].partition_result.count, 1);
     rig_call_free(&call);
     assert_int_equal(rig_partition(&house.rig, "a", 0)->leader, 1);
-    /* a-0 needs none any more */
+    /* Partition a-0 now has its preferred leader, so the next response omits it. */
     ask(&house, &call, 2, PREFERRED, NULL, NULL, 0);
     out = call.response.elect_leaders.replica_election_results.items;
     a = wire_str_is(out[0].topic, "a") ? 0 : 1;
@@ -181,7 +182,8 @@ static void an_unclean_election_takes_whoever_is_alive(void **state)
     struct house house;
     house_start(&house);
     assert_int_equal(elect(&house, UNCLEAN, "a", 1), KAFKA_ELECTION_NOT_NEEDED);
-    fence(&house, 2); /* it leads a-1 alone; 1 is alive but not in the ISR */
+    /* Broker 2 was the only ISR member of a-1. Broker 1 is live but out of sync. */
+    fence(&house, 2);
     assert_int_equal(rig_partition(&house.rig, "a", 1)->leader, -1);
     assert_int_equal(elect(&house, UNCLEAN, "a", 1), 0);
     const struct image_partition *partition = rig_partition(&house.rig, "a", 1);
@@ -189,13 +191,15 @@ static void an_unclean_election_takes_whoever_is_alive(void **state)
     assert_int_equal(partition->isr.count, 1);
     assert_int_equal(partition->isr.ids[0], 1);
     assert_int_equal(partition->recovery, IMAGE_RECOVERING);
-    assert_int_equal(rig_partition(&house.rig, "b", 0)->leader, -1); /* nobody asked */
+    /* No election was requested for b-0. */
+    assert_int_equal(rig_partition(&house.rig, "b", 0)->leader, -1);
     fence(&house, 1);
     assert_int_equal(elect(&house, UNCLEAN, "a", 1), KAFKA_ELIGIBLE_LEADERS_NOT_AVAILABLE);
     rig_stop(&house.rig);
 }
 
-/* To 3 and 1 instead of 1 and 2: 3 has hardly begun to copy, and comes first. */
+/* The partition is being reassigned from [1, 2] to [3, 1]. Broker 3 is first in the assignment but
+ * has little data. */
 static void an_unclean_election_takes_no_newcomer_if_it_can(void **state)
 {
     (void)state;
@@ -222,7 +226,8 @@ static void an_unclean_election_takes_no_newcomer_if_it_can(void **state)
     assert_int_equal(elect(&house, UNCLEAN, "a", 1), 0);
     assert_int_equal(rig_partition(&house.rig, "a", 1)->leader, 1);
     fence(&house, 1);
-    assert_int_equal(elect(&house, UNCLEAN, "a", 1), 0); /* rather than nobody */
+    /* The adding replica is elected as a last resort. */
+    assert_int_equal(elect(&house, UNCLEAN, "a", 1), 0);
     assert_int_equal(rig_partition(&house.rig, "a", 1)->leader, 3);
     rig_stop(&house.rig);
 }
@@ -245,7 +250,7 @@ static void an_unknown_election_is_refused(void **state)
     rig_stop(&house.rig);
 }
 
-/* Version 0 has no place for an error of the whole. */
+/* Version 0 has no top-level error code. */
 static void one_that_does_not_decide_says_so_in_every_version(void **state)
 {
     (void)state;

@@ -1,4 +1,5 @@
-/* KIP-966: who may lead without being in the ISR, and who may not any more. */
+/* Tests how replicas enter and leave the eligible leader replicas (ELR, KIP-966), and elections
+ * from the ELR. */
 #include "tests/unit/controller/eligible.h"
 
 enum { ELECT = 43, REASSIGN = 45, UNREGISTER = 64, ASSIGN_DIRECTORIES = 73 };
@@ -49,17 +50,18 @@ static void who_leaves_below_the_minimum_stays_eligible(void **state)
     struct house house;
     house_start(&house, "2");
     assert_int_equal(alter(&house, (int32_t[]){1, 3, 0}), 0);
-    IS(&house, 1, "1 3", "", ""); /* the mark moves on without 2 */
+    /* The ISR still meets the minimum, so broker 2 does not enter the ELR. */
+    IS(&house, 1, "1 3", "", "");
     assert_int_equal(alter(&house, (int32_t[]){1, 0}), 0);
     IS(&house, 1, "1", "3", "");
     fence(&house, 1);
-    IS(&house, 3, "3", "1", ""); /* 3 is alive */
+    IS(&house, 3, "3", "1", ""); /* Broker 3 is elected from the ELR. */
     fence(&house, 3);
     IS(&house, -1, "", "1 3", "3");
     unfence(&house, 3);
     IS(&house, 3, "3", "1", "");
     assert_int_equal(now(&house)->recovery, IMAGE_RECOVERED);
-    /* enough are in sync: nobody is eligible */
+    /* The ELR is cleared when the ISR reaches min.insync.replicas again. */
     assert_int_equal(alter(&house, (int32_t[]){3, 2, 0}), 0);
     IS(&house, 3, "3 2", "", "");
     rig_stop(&house.rig);
@@ -92,9 +94,10 @@ static void the_isr_comes_first_and_the_eligible_before_the_rest(void **state)
     assert_int_equal(alter(&house, (int32_t[]){1, 3, 0}), 0);
     IS(&house, 1, "1 3", "2", "");
     fence(&house, 1);
-    IS(&house, 3, "3", "1 2", ""); /* 2 is alive, and comes before 3 in the assignment */
+    /* ISR member 3 is preferred to ELR member 2, despite the assignment order. */
+    IS(&house, 3, "3", "1 2", "");
     fence(&house, 3);
-    IS(&house, 2, "2", "1 3", ""); /* 2 is eligible: no unclean election */
+    IS(&house, 2, "2", "1 3", ""); /* Broker 2 is in the ELR, so its election is clean. */
     assert_int_equal(now(&house)->recovery, IMAGE_RECOVERED);
     rig_stop(&house.rig);
 }
@@ -145,7 +148,7 @@ static void one_that_may_have_lost_something_is_not_eligible(void **state)
     unfence(&house, 1);
     IS(&house, 1, "1", "", "");
     assert_int_equal(now(&house)->recovery, IMAGE_RECOVERED);
-    /* one that leads, and is not known to be dead, falls too */
+    /* A leader that restarts uncleanly before it is fenced also leaves the ISR and ELR. */
     restart(&house, 1, false);
     IS(&house, -1, "", "", "1");
     rig_stop(&house.rig);
@@ -173,9 +176,11 @@ static void other_directories_are_no_clean_stop(void **state)
     }
     struct uuid dirs[] = {uuid_from_number(5002), uuid_from_number(8000)};
     int64_t epoch = -1;
-    assert_int_equal(rig_register_in(&house.rig, 2, 9901, dirs, 2, &epoch), 0); /* one more */
+    /* Adding a log directory keeps the broker in the ELR. */
+    assert_int_equal(rig_register_in(&house.rig, 2, 9901, dirs, 2, &epoch), 0);
     IS(&house, -1, "", "1 2", "1");
-    assert_int_equal(rig_register_in(&house.rig, 2, 9902, dirs, 1, &epoch), 0); /* one less */
+    /* Dropping a log directory removes the broker from the ELR. */
+    assert_int_equal(rig_register_in(&house.rig, 2, 9902, dirs, 1, &epoch), 0);
     IS(&house, -1, "", "1", "1");
     rig_stop(&house.rig);
 }
@@ -190,7 +195,8 @@ static void who_led_last_waits_for_those_who_are_eligible(void **state)
     }
     restart(&house, 1, false);
     unfence(&house, 1);
-    IS(&house, -1, "", "2", "1"); /* it may lack what 2 has */
+    /* Broker 1 is not elected, because it may lack records that broker 2 has. */
+    IS(&house, -1, "", "2", "1");
     unfence(&house, 2);
     IS(&house, 2, "2", "", "");
     assert_int_equal(now(&house)->recovery, IMAGE_RECOVERED);
@@ -210,7 +216,8 @@ static void who_led_last_leads_when_nobody_is_eligible(void **state)
     IS(&house, -1, "", "", "1");
     unfence(&house, 2);
     unfence(&house, 3);
-    IS(&house, -1, "", "", "1"); /* they may lack what 1 had */
+    /* Brokers 2 and 3 are not elected, because the last leader may have more records. */
+    IS(&house, -1, "", "", "1");
     unfence(&house, 1);
     IS(&house, 1, "1", "", "");
     assert_int_equal(now(&house)->recovery, IMAGE_RECOVERING);
@@ -242,15 +249,16 @@ static void a_lower_minimum_clears_where_the_mark_moves_again(void **state)
     IS(&house, 1, "1 3", "2", "");
     size_t batches = house.rig.count;
     assert_int_equal(configure(&house.rig, OF_TOPIC, "a", "2"), 0);
-    assert_int_equal(house.rig.count, batches + 1); /* both or nothing */
+    /* One atomic batch changes the config and clears the ELR. */
+    assert_int_equal(house.rig.count, batches + 1);
     IS(&house, 1, "1 3", "", "");
     assert_int_equal(alter(&house, (int32_t[]){1, 0}), 0);
     IS(&house, 1, "1", "3", "");
     assert_int_equal(configure(&house.rig, OF_BROKER, "", "1"), 0);
-    IS(&house, 1, "1", "3", ""); /* the topic has one of its own */
+    IS(&house, 1, "1", "3", ""); /* The topic config overrides the cluster-wide value. */
     assert_int_equal(configure(&house.rig, OF_TOPIC, "a", NULL), 0);
     IS(&house, 1, "1", "", "");
-    /* a minimum above the number of replicas is that number */
+    /* A min.insync.replicas above the replica count acts like the replica count. */
     assert_int_equal(configure(&house.rig, OF_BROKER, "", "9"), 0);
     assert_int_equal(alter(&house, (int32_t[]){1, 2, 3, 0}), 0);
     assert_int_equal(alter(&house, (int32_t[]){1, 2, 0}), 0);
@@ -270,7 +278,8 @@ static void without_a_leader_nothing_moves(void **state)
     assert_int_equal(configure(&house.rig, OF_TOPIC, "a", "1"), 0);
     IS(&house, -1, "", "1 2", "1");
     unfence(&house, 2);
-    IS(&house, 2, "2", "", ""); /* and from now on it moves without 1 */
+    /* The high watermark can now advance without broker 1, so the ELR is cleared. */
+    IS(&house, 2, "2", "", "");
     rig_stop(&house.rig);
 }
 
@@ -283,7 +292,8 @@ static void only_replicas_are_eligible(void **state)
     IS(&house, 1, "1 3", "2", "");
     assert_int_equal(reassign(&house, (int32_t[]){1, 3, 4}, 3), 0);
     IS(&house, 1, "1 3", "2", "");
-    assert_int_equal(alter(&house, (int32_t[]){1, 4, 0}), 0); /* 4 for 2: it is done */
+    /* Broker 4 joins the ISR, which completes the reassignment and removes broker 2. */
+    assert_int_equal(alter(&house, (int32_t[]){1, 4, 0}), 0);
     assert_int_equal(now(&house)->replicas.count, 3);
     IS(&house, 1, "1 4", "3", "");
     rig_stop(&house.rig);
@@ -296,7 +306,8 @@ static void a_reassignment_is_taken_back_to_the_eligible(void **state)
     house_start(&house, "3");
     fence(&house, 3);
     assert_int_equal(reassign(&house, (int32_t[]){4, 3}, 2), 0);
-    assert_int_equal(alter(&house, (int32_t[]){1, 2, 4, 0}), 0); /* waits for 3 */
+    /* The reassignment still waits for broker 3 to join the ISR. */
+    assert_int_equal(alter(&house, (int32_t[]){1, 2, 4, 0}), 0);
     assert_int_equal(now(&house)->adding.count, 1);
     unfence(&house, 3);
     assert_int_equal(configure(&house.rig, OF_TOPIC, "a", "4"), 0);
@@ -312,7 +323,7 @@ static void a_reassignment_is_taken_back_to_the_eligible(void **state)
     rig_stop(&house.rig);
 }
 
-/* The others are gone for good, and nobody will ask for another ISR. */
+/* The other replicas never return, so no AlterPartition request would complete the reassignment. */
 static void a_reassignment_ends_when_who_stays_is_elected(void **state)
 {
     (void)state;
@@ -338,7 +349,8 @@ static void a_replica_that_begins_elsewhere_is_not_eligible(void **state)
     house_start(&house, "2");
     assert_int_equal(alter(&house, (int32_t[]){1, 3, 0}), 0);
     assert_int_equal(alter(&house, (int32_t[]){1, 0}), 0);
-    /* 3 comes back in the same directory and another one, then without the first */
+    /* Broker 3 restarts with an extra log directory, then reports its original directory
+     * offline. */
     struct uuid dirs[] = {uuid_from_number(8000), uuid_from_number(5003)};
     controller_broker_unheard(house.rig.controller, 3, house.epochs[3]);
     assert_int_equal(rig_register_in(&house.rig, 3, 9901, dirs, 2, &house.epochs[3]), 0);
@@ -354,7 +366,8 @@ static void a_replica_that_begins_elsewhere_is_not_eligible(void **state)
     struct rig_call call;
     rig_exchange(&house.rig, &call, 63, 1, &beat);
     rig_call_free(&call);
-    IS(&house, 1, "1", "3", ""); /* should the directory come back */
+    /* Broker 3 stays in the ELR, because the directory may come back. */
+    IS(&house, 1, "1", "3", "");
     struct assign_replicas_to_dirs_request assign;
     wire_defaults(&wire_assign_replicas_to_dirs_request, &assign);
     assign.broker_id = 3;
@@ -375,7 +388,7 @@ static void a_replica_that_begins_elsewhere_is_not_eligible(void **state)
     rig_stop(&house.rig);
 }
 
-/* The broker says that it cannot read its replica. */
+/* Reports the broker's replica as unreadable by assigning it to the LOST directory. */
 static void lose(struct house *house, int32_t id)
 {
     struct assign_replicas_to_dirs_request request;
@@ -399,20 +412,21 @@ static void lose(struct house *house, int32_t id)
     rig_call_free(&call);
 }
 
-/* There it may be repaired; else it is to begin anew, and has nothing. */
+/* An unreadable replica may be repaired while the partition is offline. Once another broker leads,
+ * the replica is recreated empty. */
 static void who_cannot_read_is_eligible_only_where_nobody_leads(void **state)
 {
     (void)state;
     struct house house;
     house_start(&house, "2");
     assert_int_equal(alter(&house, (int32_t[]){1, 3, 0}), 0);
-    lose(&house, 3); /* in the ISR */
+    lose(&house, 3); /* Broker 3 is in the ISR at this point. */
     IS(&house, 1, "1", "", "");
     rig_stop(&house.rig);
     house_start(&house, "2");
     assert_int_equal(alter(&house, (int32_t[]){1, 3, 0}), 0);
     assert_int_equal(alter(&house, (int32_t[]){1, 0}), 0);
-    lose(&house, 3); /* eligible */
+    lose(&house, 3); /* Broker 3 is in the ELR at this point. */
     IS(&house, 1, "1", "", "");
     rig_stop(&house.rig);
     house_start(&house, "2");

@@ -1,4 +1,5 @@
-/* The feature of KIP-966, and what it asks of min.insync.replicas. */
+/* Tests enabling and disabling eligible leader replicas (KIP-966), and the feature's restrictions
+ * on min.insync.replicas. */
 #include "tests/unit/controller/eligible.h"
 #include "tests/unit/metadata/records.h"
 
@@ -31,7 +32,7 @@ static void a_brokers_own_minimum_is_not_allowed(void **state)
     assert_int_equal(configure(&house.rig, OF_BROKER, "1", "2"), KAFKA_INVALID_CONFIG);
     assert_int_equal(configure(&house.rig, OF_BROKER, "", NULL), KAFKA_INVALID_CONFIG);
     assert_int_equal(configure(&house.rig, OF_BROKER, "", "2"), 0);
-    /* nor when all that is not named goes */
+    /* AlterConfigs cannot delete the cluster-wide value by omitting it. */
     struct alter_configs_request request;
     wire_defaults(&wire_alter_configs_request, &request);
     __typeof__(request.resources.items[0]) resource = {.resource_type = OF_BROKER,
@@ -43,7 +44,7 @@ static void a_brokers_own_minimum_is_not_allowed(void **state)
     assert_int_equal(call.response.whole_configs.responses.items[0].error_code,
                      KAFKA_INVALID_CONFIG);
     rig_call_free(&call);
-    /* said so, a lower one clears as well */
+    /* Lowering min.insync.replicas through AlterConfigs also clears the ELR. */
     assert_int_equal(alter(&house, (int32_t[]){1, 3, 0}), 0);
     assert_int_equal(alter(&house, (int32_t[]){1, 0}), 0);
     IS(&house, 1, "1", "3", "");
@@ -79,7 +80,7 @@ static void an_older_cluster_has_it_when_it_is_asked_for(void **state)
     fence(&house, 1);
     fence(&house, 3);
     fence(&house, 2);
-    IS(&house, -1, "2", "", ""); /* as it was without */
+    IS(&house, -1, "2", "", ""); /* Without ELR, the last member stays in the ISR. */
     restart(&house, 2, false);
     unfence(&house, 2);
     IS(&house, 2, "2", "", "");
@@ -96,7 +97,7 @@ static void an_older_cluster_has_it_when_it_is_asked_for(void **state)
     assert_int_equal(alter(&house, (int32_t[]){2, 1, 0}), 0);
     assert_int_equal(alter(&house, (int32_t[]){2, 0}), 0);
     IS(&house, 2, "2", "1", "");
-    /* and goes with the next change once it is no longer wanted */
+    /* After the feature is disabled, the next partition change clears the ELR. */
     assert_int_equal(update(&house.rig, ELR, 0, DOWN), 0);
     IS(&house, 2, "2", "1", "");
     assert_int_equal(configure(&house.rig, OF_TOPIC, "a", "1"), 0);
@@ -106,7 +107,8 @@ static void an_older_cluster_has_it_when_it_is_asked_for(void **state)
     rig_stop(&house.rig);
 }
 
-/* Who was eligible when the feature went may have lost since what it had, and nobody noted it. */
+/* With the feature disabled, an unclean restart does not remove a broker from a leftover ELR, so
+ * the ELR cannot be trusted. */
 static void without_the_feature_nobody_leads_as_eligible(void **state)
 {
     (void)state;

@@ -1,4 +1,4 @@
-/* What a cluster finalizes, and who is a part of it no more. */
+/* Tests UpdateFeatures and UnregisterBroker. */
 #include "tests/unit/controller/rig.h"
 #include "tests/unit/metadata/records.h"
 
@@ -10,9 +10,9 @@ static int16_t level(const struct rig *rig, const char *name)
 }
 
 struct ask {
-    const char *name; /* NULL: metadata.version */
+    const char *name; /* the feature name; NULL means metadata.version */
     int16_t to;
-    int8_t type; /* OLD: version 0, a downgrade allowed */
+    int8_t type; /* the upgrade type; V0_DOWNGRADE sends version 0 with AllowDowngrade */
     bool only_look;
     bool twice;
 };
@@ -49,7 +49,7 @@ static void a_level_rises_and_falls_as_far_as_nothing_is_lost(void **state)
     (void)state;
     struct rig rig;
     rig_start_at(&rig, 20);
-    rig_broker(&rig, 1, NULL); /* 17 to 30 */
+    rig_broker(&rig, 1, NULL); /* The broker supports levels 17 to 30. */
     assert_int_equal(ASK(&rig, .to = 29, .type = UP, .only_look = true), 0);
     assert_int_equal(level(&rig, "metadata.version"), 20);
     assert_int_equal(ASK(&rig, .to = 29, .type = UP), 0);
@@ -57,16 +57,18 @@ static void a_level_rises_and_falls_as_far_as_nothing_is_lost(void **state)
     assert_int_equal(ASK(&rig, .to = 25, .type = UP), KAFKA_INVALID_UPDATE_VERSION);
     assert_int_equal(ASK(&rig, .to = 25, .type = DOWN), 0);
     assert_int_equal(level(&rig, "metadata.version"), 25);
-    assert_int_equal(ASK(&rig, .to = 23, .type = OLD), 0); /* as KIP-584's first version */
+    /* Version 0 of the request uses the AllowDowngrade flag. */
+    assert_int_equal(ASK(&rig, .to = 23, .type = OLD), 0);
     assert_int_equal(level(&rig, "metadata.version"), 23);
-    /* 23 brought other records */
+    /* Level 23 changed the record format, so a downgrade below it is rejected. */
     assert_int_equal(ASK(&rig, .to = 22, .type = DOWN), KAFKA_INVALID_UPDATE_VERSION);
     assert_int_equal(ASK(&rig, .to = 22, .type = UNSAFE), KAFKA_INVALID_UPDATE_VERSION);
     assert_int_equal(ASK(&rig, .to = 24, .type = DOWN), KAFKA_INVALID_UPDATE_VERSION);
     assert_int_equal(ASK(&rig, .to = 30, .type = UP), 0);
     assert_int_equal(ASK(&rig, .to = 29, .type = DOWN), KAFKA_INVALID_UPDATE_VERSION);
     size_t before = rig.count;
-    assert_int_equal(ASK(&rig, .to = 30, .type = UP), 0); /* as it is */
+    /* Requesting the current level writes no record. */
+    assert_int_equal(ASK(&rig, .to = 30, .type = UP), 0);
     assert_int_equal(rig.count, before);
     assert_int_equal(level(&rig, "metadata.version"), 30);
     rig_stop(&rig);
@@ -87,11 +89,13 @@ static void what_somebody_cannot_do_is_refused(void **state)
                      KAFKA_INVALID_UPDATE_VERSION);
     assert_int_equal(ASK(&rig, .name = "group.version", .to = 0, .type = DOWN), 0);
     assert_int_equal(ASK(&rig, .name = "gruop.version", .to = 0, .type = DOWN),
-                     KAFKA_INVALID_UPDATE_VERSION); /* as Kafka 4.4.0 */
+                     KAFKA_INVALID_UPDATE_VERSION); /* Kafka 4.4.0 returns the same error. */
     assert_int_equal(ASK(&rig, .to = 21, .type = UP, .twice = true), KAFKA_INVALID_REQUEST);
-    assert_int_equal(level(&rig, "metadata.version"), 20); /* the first of them neither */
+    /* Neither of the duplicate updates was applied. */
+    assert_int_equal(level(&rig, "metadata.version"), 20);
     controller_deactivate(rig.controller);
-    put_broker(&records, 7, rig.next_offset); /* says nothing of metadata.version */
+    /* This broker advertises no metadata.version range. */
+    put_broker(&records, 7, rig.next_offset);
     rig_inherit(&rig, &records);
     controller_activate(rig.controller, ++rig.epoch);
     assert_int_equal(ASK(&rig, .to = 21, .type = UP), KAFKA_INVALID_UPDATE_VERSION);
@@ -99,8 +103,8 @@ static void what_somebody_cannot_do_is_refused(void **state)
     rig_stop(&rig);
 }
 
-/* Of a metadata transaction (KIP-868) whose controller died within nothing takes effect: neither of
- * the one a cluster begins with, which is made again, nor of a later one. */
+/* A metadata transaction (KIP-868) left open by a failed controller has no effect. If it was the
+ * bootstrap transaction, the new controller writes it again. */
 static void a_transaction_left_open_is_given_up(void **state)
 {
     (void)state;
@@ -125,7 +129,8 @@ static void a_transaction_left_open_is_given_up(void **state)
     }
 }
 
-/* Another controller may lead one day: it must have said that it can do it. */
+/* Any voter can become the active controller, so each must have registered support for the new
+ * level. */
 static void a_voter_that_never_registered_is_waited_for(void **state)
 {
     (void)state;
@@ -149,8 +154,6 @@ static void a_voter_that_never_registered_is_waited_for(void **state)
     assert_int_equal(level(&rig, "metadata.version"), 21);
     rig_stop(&rig);
 }
-
-/* ---- leaving for good ---- */
 
 static int16_t unregister(struct rig *rig, int32_t id)
 {
@@ -187,9 +190,10 @@ static void a_broker_is_registered_no_more(void **state)
                      KAFKA_BROKER_ID_NOT_REGISTERED);
     assert_int_equal(unregister(&rig, 1), KAFKA_BROKER_ID_NOT_REGISTERED);
     sim_run_for(rig.sim,
-                20000); /* the sessions of the others end; of the one that is gone nothing */
+                /* All sessions expire, including the leftover one of the unregistered broker. */
+                20000);
     rig_commit(&rig);
-    rig_broker(&rig, 1, NULL); /* may come again */
+    rig_broker(&rig, 1, NULL); /* An unregistered broker can register again. */
     assert_int_equal(rig_partition(&rig, "b", 0)->leader, 1);
     rig_stop(&rig);
 }

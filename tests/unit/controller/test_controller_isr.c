@@ -1,12 +1,12 @@
-/* AlterPartition: what a leader may ask for, and what it is told. */
+/* Tests AlterPartition validation and responses. */
 #include "tests/unit/controller/rig.h"
 
 enum { ALTER_PARTITION = 56, MEMBERS_MAX = 4 };
 
-/* Brokers 1 to 4; topic "a", one partition on 1, 2, 3, led by 1 for the second time. */
+/* Four brokers, and topic "a" with one partition on brokers 1, 2 and 3. */
 struct house {
     struct rig rig;
-    int64_t epochs[5]; /* by broker id */
+    int64_t epochs[5]; /* broker epochs, indexed by broker id */
     struct uuid topic;
 };
 
@@ -32,21 +32,22 @@ static int16_t heartbeat(struct house *house, int32_t id, bool fence, bool stop)
     return rig_heartbeat(&house->rig, id, house->epochs[id], fence, stop, NULL);
 }
 
-/* What is asked of "a", by default by its leader, as it is now. */
+/* The parameters of an AlterPartition request for topic "a". Epochs default to the current ones. */
 struct ask {
     int16_t version;
     int32_t broker;
-    int64_t broker_epoch; /* 0: as registered */
+    int64_t broker_epoch; /* 0 selects the registered epoch */
     int32_t leader_epoch_off;
     int32_t partition_epoch_off;
     int8_t recovery;
-    int32_t isr[MEMBERS_MAX]; /* 0 ends it */
-    int64_t member_epoch;     /* of the last member; 0: as registered */
+    int32_t isr[MEMBERS_MAX]; /* terminated by 0 */
+    int64_t member_epoch;     /* the last ISR member's broker epoch; 0 selects the registered one */
     int32_t partition;
     bool other_topic;
 };
 
-/* The top-level error; `out` gets the partition's answer when there is none. */
+/* Sends the request and returns the top-level error. On success, `out` receives the partition's
+ * result. */
 static int16_t alter(struct house *house, const struct ask *ask,
                      struct alter_partition_response_partition *out)
 {
@@ -119,7 +120,8 @@ static void a_leader_shrinks_and_expands_its_isr(void **state)
         assert_int_equal(alter(&house, &shrink, &part), 0);
         assert_int_equal(part.error_code, 0);
         assert_int_equal(part.leader_id, 1);
-        assert_int_equal(part.leader_epoch, 0); /* an ISR is no new epoch of the leader */
+        /* An ISR change does not increment the leader epoch. */
+        assert_int_equal(part.leader_epoch, 0);
         assert_int_equal(part.partition_epoch, 1);
         assert_int_equal(now(&house)->leader_epoch, 0);
         assert_int_equal(now(&house)->partition_epoch, 1);
@@ -131,7 +133,7 @@ static void a_leader_shrinks_and_expands_its_isr(void **state)
         assert_int_equal(part.partition_epoch, 2);
         assert_int_equal(now(&house)->isr.count, 3);
         assert_int_equal(now(&house)->isr.ids[2], 2);
-        /* the same again changes nothing, and says how it is */
+        /* Proposing the same ISR again writes no record and returns the current state. */
         size_t batches = house.rig.count;
         assert_int_equal(alter(&house, &expand, &part), 0);
         assert_int_equal(part.error_code, 0);
@@ -162,26 +164,32 @@ static const struct {
      {.version = 3, .broker = 1, .partition_epoch_off = -1, .isr = {1}},
      KAFKA_INVALID_UPDATE_VERSION},
     {"not the leader", {.version = 3, .broker = 2, .isr = {1, 2}}, KAFKA_INVALID_REQUEST},
-    {"not the leader, and behind",
+    {"not the leader, with an older partition epoch",
      {.version = 3, .broker = 2, .partition_epoch_off = -1, .isr = {1, 2}},
      KAFKA_INVALID_REQUEST},
     {"an empty ISR", {.version = 3, .broker = 1}, KAFKA_INVALID_REQUEST},
-    {"an empty ISR of v2", {.version = 2, .broker = 1}, KAFKA_INVALID_REQUEST},
-    {"no replica", {.version = 3, .broker = 1, .isr = {1, 4}}, KAFKA_INVALID_REQUEST},
-    {"a member twice", {.version = 3, .broker = 1, .isr = {1, 2, 2}}, KAFKA_INVALID_REQUEST},
-    {"recovering with company",
+    {"an empty ISR, v2", {.version = 2, .broker = 1}, KAFKA_INVALID_REQUEST},
+    {"an ISR member that is not a replica",
+     {.version = 3, .broker = 1, .isr = {1, 4}},
+     KAFKA_INVALID_REQUEST},
+    {"a duplicate ISR member",
+     {.version = 3, .broker = 1, .isr = {1, 2, 2}},
+     KAFKA_INVALID_REQUEST},
+    {"a recovering leader with other ISR members",
      {.version = 3, .broker = 1, .recovery = 1, .isr = {1, 2}},
      KAFKA_INVALID_REQUEST},
-    {"begins to recover",
+    {"a change from RECOVERED to RECOVERING",
      {.version = 3, .broker = 1, .recovery = 1, .isr = {1}},
      KAFKA_INVALID_REQUEST},
-    {"no such state",
+    {"an unknown recovery state",
      {.version = 3, .broker = 1, .recovery = 2, .isr = {1}},
      KAFKA_INVALID_REQUEST},
-    {"another life of a member",
+    {"a member with a stale broker epoch",
      {.version = 3, .broker = 1, .isr = {1, 2}, .member_epoch = 1},
      KAFKA_INELIGIBLE_REPLICA},
-    {"any life of a member", {.version = 3, .broker = 1, .isr = {1, 2}, .member_epoch = -1}, 0},
+    {"a member with broker epoch -1",
+     {.version = 3, .broker = 1, .isr = {1, 2}, .member_epoch = -1},
+     0},
     {"a fenced member", {.version = 3, .broker = 1, .isr = {1, 3}}, KAFKA_INELIGIBLE_REPLICA},
     {"a fenced member, v2", {.version = 2, .broker = 1, .isr = {1, 3}}, KAFKA_INELIGIBLE_REPLICA},
     {"no such partition",
@@ -200,7 +208,8 @@ static void what_a_leader_may_not_ask_for(void **state)
     (void)state;
     struct house house;
     house_start(&house);
-    /* the epochs rise above zero: 1 goes and comes back, 3 goes for good */
+    /* Raise the epochs above zero by fencing and unfencing brokers 1 and 2. Broker 3 stays
+     * fenced. */
     assert_int_equal(heartbeat(&house, 1, true, false), 0);
     assert_int_equal(heartbeat(&house, 1, false, false), 0);
     struct ask back = {.version = 3, .broker = 2, .isr = {2, 3, 1}};
@@ -216,13 +225,14 @@ static void what_a_leader_may_not_ask_for(void **state)
         size_t batches = house.rig.count;
         int16_t error = alter_error(&house, &asks[i].ask);
         if (error != asks[i].error || (error != 0 && house.rig.count != batches)) {
-            fail_msg("%s: %d, not %d", asks[i].name, error, asks[i].error);
+            fail_msg("%s: got error code %d, expected %d", asks[i].name, error, asks[i].error);
         }
     }
     rig_stop(&house.rig);
 }
 
-/* It has no room for records, and names first who has some. */
+/* A leader whose disk is full proposes an ISR without itself. The first member becomes the
+ * leader. */
 static void a_leader_may_leave(void **state)
 {
     (void)state;
@@ -243,7 +253,8 @@ static void a_member_about_to_stop_is_not_taken_in(void **state)
     struct house house;
     house_start(&house);
     int32_t other[] = {2};
-    rig_create_on(&house.rig, "b", 1, other, 1); /* so that 2 has something to hand over */
+    /* Broker 2 must lead a partition, or it would skip controlled shutdown. */
+    rig_create_on(&house.rig, "b", 1, other, 1);
     assert_int_equal(heartbeat(&house, 2, false, true), 0);
     const struct image *image = controller_committed_image(house.rig.controller);
     assert_true(image_broker(image, 2)->in_controlled_shutdown);
@@ -301,7 +312,7 @@ static void each_partition_is_answered_for_itself(void **state)
     parts[0].partition_index = 7;
     topics[0].partitions.items = parts;
     topics[0].partitions.count = 2;
-    topics[1].partitions.items = &parts[1]; /* the same again */
+    topics[1].partitions.items = &parts[1]; /* a duplicate of partition 0 */
     topics[1].partitions.count = 1;
     request.topics.items = topics;
     request.topics.count = 2;

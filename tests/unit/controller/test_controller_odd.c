@@ -1,4 +1,4 @@
-/* Requests that no sensible client sends: they are refused, and the controller goes on. */
+/* Tests malformed and oversized requests, and failures to append to the metadata log. */
 #include "tests/unit/controller/eligible.h"
 #include "tests/unit/metadata/records.h"
 #include "common/base/utf8.h"
@@ -78,7 +78,8 @@ static void a_feature_without_a_name_is_none(void **state)
     rig_stop(&rig);
 }
 
-/* However little the log takes at a time, what follows from a broker's end is carried out. */
+/* Fencing succeeds even with a small batch size limit, because its records are split across
+ * batches. */
 static void a_death_is_written_in_as_many_batches_as_it_takes(void **state)
 {
     (void)state;
@@ -94,7 +95,7 @@ static void a_death_is_written_in_as_many_batches_as_it_takes(void **state)
     rig_stop(&house.rig);
 }
 
-/* One record that is larger than any batch may be is refused; nobody has to give up for it. */
+/* A record that exceeds the batch size limit is rejected, and the controller does not resign. */
 static void a_registration_that_no_log_takes_is_refused(void **state)
 {
     (void)state;
@@ -107,11 +108,11 @@ static void a_registration_that_no_log_takes_is_refused(void **state)
     controller_broker_unheard(house.rig.controller, 1, house.epochs[1]);
     assert_int_equal(rig_register(&house.rig, 1, rack, 1, &epoch), KAFKA_POLICY_VIOLATION);
     assert_int_equal(house.rig.resigned, 0);
-    unfence(&house, 1); /* it is who it was */
+    unfence(&house, 1); /* The previous registration is still valid. */
     rig_stop(&house.rig);
 }
 
-/* Each is compared with every other one. */
+/* The number of log directories is limited because the duplicate check is quadratic. */
 static void a_broker_has_only_so_many_directories(void **state)
 {
     (void)state;
@@ -142,8 +143,8 @@ static void a_broker_has_only_so_many_directories(void **state)
     rig_stop(&rig);
 }
 
-/* Metadata of before 3.7-IV2 knows no directories; Apache Kafka's brokers of then tell of theirs.
- */
+/* Records before metadata.version 3.7-IV2 have no directory fields, but brokers may still send log
+ * directories. */
 static void older_metadata_is_told_no_directories(void **state)
 {
     (void)state;
@@ -161,7 +162,7 @@ static void older_metadata_is_told_no_directories(void **state)
     rig_stop(&rig);
 }
 
-/* Between the end of its leadership and the news of that it may be asked for anything. */
+/* Requests can still arrive after the controller has resigned and before it is deactivated. */
 static void who_has_given_up_decides_nothing_more(void **state)
 {
     (void)state;

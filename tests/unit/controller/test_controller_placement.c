@@ -1,4 +1,4 @@
-/* Where new partitions go: over racks, over brokers, over topics. */
+/* Tests that replica placement is balanced across racks, brokers and topics. */
 #include "tests/unit/controller/rig.h"
 
 enum { BROKERS_MAX = 8 };
@@ -6,7 +6,7 @@ enum { BROKERS_MAX = 8 };
 struct spread {
     int leads[BROKERS_MAX];
     int holds[BROKERS_MAX];
-    int inherits[BROKERS_MAX][BROKERS_MAX]; /* from a leader that dies */
+    int inherits[BROKERS_MAX][BROKERS_MAX]; /* partition counts by [leader][second replica] */
 };
 
 static int range(const int *counts, int first, int count)
@@ -20,8 +20,8 @@ static int range(const int *counts, int first, int count)
     return most - least;
 }
 
-/* Adds what the topic's partitions from `from` on have; each must be spread over `racks` racks of
- * brokers in a row. */
+/* Adds the topic's partitions from index `from` to `spread`, and asserts that each is balanced
+ * across racks. Each rack has consecutive broker ids. */
 static void count_topic(const struct rig *rig, const char *name, int from, int brokers, int racks,
                         struct spread *spread)
 {
@@ -74,7 +74,7 @@ static void a_topic_is_spread_evenly_and_over_racks(void **state)
     }
 }
 
-/* Its partitions are everybody's when it dies. */
+/* When a leader fails, its partitions must be spread over all the other brokers. */
 static void who_follows_first_differs(void **state)
 {
     (void)state;
@@ -113,7 +113,7 @@ static void many_small_topics_are_spread_as_one_large_one(void **state)
     assert_int_equal(range(spread.leads, 0, 3), 0);
     assert_in_range(range(spread.holds, 0, 3), 0, 2);
 
-    /* One that comes later gets its part of what is new, and not all of it. */
+    /* A broker that joins later gets an equal share of the new partitions, not all of them. */
     rig_broker(&rig, 3, NULL);
     spread = (struct spread){0};
     make_many(&rig, "later", 40, 4, &spread);
@@ -129,7 +129,8 @@ static void what_a_topic_gets_later_fits_what_it_has(void **state)
     start(&rig, 4, 2);
     assert_int_equal(rig_create(&rig, "grows", 3, 2), 0);
     assert_int_equal(rig_grow(&rig, "grows", 8), 0);
-    /* A group is in the partition that its name and their number give. */
+    /* __consumer_offsets cannot grow, because a group's partition depends on the partition
+     * count. */
     assert_int_equal(rig_create(&rig, "__consumer_offsets", 3, 2), 0);
     assert_int_equal(rig_grow(&rig, "__consumer_offsets", 8), KAFKA_INVALID_PARTITIONS);
     count_topic(&rig, "grows", 0, 4, 2, &spread);
@@ -153,7 +154,7 @@ static void who_is_fenced_leads_nothing_and_comes_last(void **state)
     count_topic(&rig, "three", 0, 3, 1, &spread);
     assert_int_equal(spread.leads[1], 0);
     assert_int_equal(spread.inherits[0][1] + spread.inherits[2][1], 0);
-    /* back, it is one of three again */
+    /* Once unfenced, the broker gets an equal share of leaders again. */
     assert_int_equal(rig_heartbeat(&rig, 1, epoch, false, false, NULL), 0);
     spread = (struct spread){0};
     make_many(&rig, "back", 9, 3, &spread);

@@ -1,9 +1,9 @@
-/* Reassignments: what is asked for, what completes them, and what is taken back. */
+/* Tests starting, completing, redirecting and cancelling partition reassignments. */
 #include "tests/unit/controller/rig.h"
 
 enum { ALTER = 45, LIST = 46, ALTER_PARTITION = 56, IDS_MAX = 6, BROKERS = 6 };
 
-/* Brokers 1 to 6; topic "a", two partitions on 1, 2, 3. */
+/* Six brokers, and topic "a" with two partitions on brokers 1, 2 and 3. */
 struct house {
     struct rig rig;
     int64_t epochs[BROKERS + 1];
@@ -55,12 +55,13 @@ static int32_t split(const char *text, int32_t *ids)
     return count;
 }
 
-/* Of partition `partition` of "a": to these replicas, or back when NULL. */
+/* The parameters of a reassignment request. `to` lists the target replicas; NULL cancels the
+ * reassignment. */
 struct ask {
     const char *to;
     int32_t partition;
-    const char *topic; /* NULL: "a" */
-    bool fixed;        /* no other replication factor */
+    const char *topic; /* NULL selects topic "a" */
+    bool fixed;        /* forbids a change of the replication factor */
     bool twice;
 };
 
@@ -108,7 +109,7 @@ static int16_t back(struct house *house)
     return to(house, NULL);
 }
 
-/* The leader asks for this ISR; the error. */
+/* Sends AlterPartition as the leader and returns the partition's error code. */
 static int16_t isr(struct house *house, const char *wanted)
 {
     struct alter_partition_request request;
@@ -159,7 +160,8 @@ static void unfence(struct house *house, int32_t id)
     assert_int_equal(rig_heartbeat(&house->rig, id, house->epochs[id], false, false, NULL), 0);
 }
 
-/* "a-0: 4 1 2 3 +4 -1;" for each that is under way; `asked` NULL: of all. */
+/* Checks ListPartitionReassignments for one topic, or for all if the name is NULL. `expected` has
+ * the form "a-0: 4 1 2 3 +4 -1;" (replicas, +adding, -removing). */
 static void listed(struct house *house, const char *asked, const char *expected)
 {
     struct list_partition_reassignments_request request;
@@ -199,8 +201,6 @@ static void listed(struct house *house, const char *asked, const char *expected)
     rig_call_free(&call);
 }
 
-/* ---- the happy path ---- */
-
 static void a_replica_is_exchanged_when_the_new_one_is_in_sync(void **state)
 {
     (void)state;
@@ -210,7 +210,8 @@ static void a_replica_is_exchanged_when_the_new_one_is_in_sync(void **state)
     assert_int_equal(to(&house, "4 2 3"), 0);
     is(&house, "4 2 3 1", "1 2 3", "4", "1");
     assert_int_equal(now(&house)->leader, 1);
-    assert_int_equal(now(&house)->leader_epoch, leader_epoch); /* nobody has gone */
+    /* The leader epoch is unchanged because no replica has been removed yet. */
+    assert_int_equal(now(&house)->leader_epoch, leader_epoch);
     listed(&house, NULL, "a-0: 4 2 3 1 +4 -1;");
     listed(&house, "a", "a-0: 4 2 3 1 +4 -1;");
     listed(&house, "b", "");
@@ -236,7 +237,8 @@ static void a_leader_that_stays_begins_a_new_epoch_when_a_replica_goes(void **st
     struct rig *rig = &house.rig;
     size_t before = rig->count;
     assert_int_equal(isr(&house, "1 2 4"), 0);
-    assert_int_equal(rig->count, before + 1); /* one record does it all */
+    /* One record changes the ISR and completes the reassignment. */
+    assert_int_equal(rig->count, before + 1);
     is(&house, "1 2 4", "1 2 4", "", "");
     assert_int_equal(now(&house)->leader, 1);
     assert_int_equal(now(&house)->leader_epoch, leader_epoch + 1);
@@ -267,7 +269,8 @@ static void each_replica_keeps_its_directory(void **state)
     assert_int_equal(to(&house, "4 3 1"), 0);
     const uint64_t during[] = {4, 3, 1, 2};
     for (int i = 0; i < 4; i++) {
-        struct uuid dir = uuid_from_number(5000 + during[i]); /* as the rig registers them */
+        /* the fixture's directory id for the broker */
+        struct uuid dir = uuid_from_number(5000 + during[i]);
         assert_true(uuid_equal(&now(&house)->directories[i], &dir));
     }
     assert_int_equal(isr(&house, "1 3 4"), 0);
@@ -291,23 +294,22 @@ static void another_order_takes_effect_at_once(void **state)
     assert_int_equal(now(&house)->leader, 1);
     assert_int_equal(now(&house)->leader_epoch, leader_epoch);
     size_t before = house.rig.count;
-    assert_int_equal(to(&house, "3 1 2"), 0); /* nothing to do */
+    assert_int_equal(to(&house, "3 1 2"), 0); /* Repeating the request writes no record. */
     assert_int_equal(house.rig.count, before);
     rig_stop(&house.rig);
 }
-
-/* ---- more replicas, or fewer (KIP-860) ---- */
 
 static void fewer_replicas_wait_for_those_that_stay(void **state)
 {
     (void)state;
     struct house house;
     house_start(&house);
-    assert_int_equal(to(&house, "1 2"), 0); /* both are in sync */
+    /* The reassignment completes immediately because both target replicas are in sync. */
+    assert_int_equal(to(&house, "1 2"), 0);
     is(&house, "1 2", "1 2", "", "");
     assert_int_equal(isr(&house, "1"), 0);
     assert_int_equal(to(&house, "2"), 0);
-    is(&house, "2 1", "1", "", "1"); /* nobody in sync would be left */
+    is(&house, "2 1", "1", "", "1"); /* The reassignment waits because broker 2 is out of sync. */
     assert_int_equal(isr(&house, "1 2"), KAFKA_NEW_LEADER_ELECTED);
     is(&house, "2", "2", "", "");
     rig_stop(&house.rig);
@@ -322,7 +324,7 @@ static void a_small_isr_is_not_made_smaller(void **state)
     assert_int_equal(isr(&house, "1 2 3 4 5"), 0);
     is(&house, "1 2 3 4 5", "1 2 3 4 5", "", "");
     assert_int_equal(isr(&house, "1 2"), 0);
-    assert_int_equal(to(&house, "3 4 6"), 0); /* three go, one comes */
+    assert_int_equal(to(&house, "3 4 6"), 0); /* This removes three replicas and adds one. */
     assert_int_equal(isr(&house, "1 2 6"), 0);
     is(&house, "3 4 6 1 2 5", "1 2 6", "6", "1 2 5");
     assert_int_equal(isr(&house, "1 2 6 3"), 0);
@@ -345,12 +347,11 @@ static void another_factor_must_be_allowed(void **state)
     assert_int_equal(reassign(&house, &fewer), KAFKA_INVALID_REPLICATION_FACTOR);
     is(&house, "1 2 3", "1 2 3", "", "");
     assert_int_equal(reassign(&house, &same), 0);
-    assert_int_equal(reassign(&house, &more), KAFKA_INVALID_REPLICATION_FACTOR); /* in mid-way */
+    /* During a reassignment, the replication factor is that of the target. */
+    assert_int_equal(reassign(&house, &more), KAFKA_INVALID_REPLICATION_FACTOR);
     assert_int_equal(reassign(&house, &also), 0);
     rig_stop(&house.rig);
 }
-
-/* ---- redirected and taken back ---- */
 
 static void a_wish_in_mid_way_replaces_the_first(void **state)
 {
@@ -359,10 +360,11 @@ static void a_wish_in_mid_way_replaces_the_first(void **state)
     house_start(&house);
     assert_int_equal(to(&house, "1 2 4"), 0);
     assert_int_equal(to(&house, "1 4 5"), 0);
-    is(&house, "1 4 5 2 3", "1 2 3", "4 5", "2 3"); /* 4 is new still */
+    is(&house, "1 4 5 2 3", "1 2 3", "4 5", "2 3"); /* Broker 4 is still an adding replica. */
     assert_int_equal(isr(&house, "1 2 3 5"), 0);
     is(&house, "1 4 5 2 3", "1 2 3 5", "4 5", "2 3");
-    assert_int_equal(to(&house, "1 2 3"), 0); /* as it was: at once */
+    /* A reassignment back to the original replicas completes immediately. */
+    assert_int_equal(to(&house, "1 2 3"), 0);
     is(&house, "1 2 3", "1 2 3", "", "");
     rig_stop(&house.rig);
 }
@@ -374,11 +376,13 @@ static void what_only_an_earlier_wish_wanted_goes_at_once(void **state)
     house_start(&house);
     assert_int_equal(to(&house, "1 2 4"), 0);
     assert_int_equal(to(&house, "1 2 5"), 0);
-    is(&house, "1 2 5 3", "1 2 3", "5", "3"); /* 4 had not begun */
+    /* Broker 4 was not in the ISR, so it is removed immediately. */
+    is(&house, "1 2 5 3", "1 2 3", "5", "3");
     assert_int_equal(to(&house, "6 5 3"), 0);
     assert_int_equal(isr(&house, "1 2 3 5"), 0);
     assert_int_equal(to(&house, "6 4 3"), 0);
-    is(&house, "6 4 3 1 2", "1 2 3", "6 4", "1 2"); /* 5 had, as all the others have */
+    /* Broker 5 was in the ISR, but can be removed because all original replicas are in sync. */
+    is(&house, "6 4 3 1 2", "1 2 3", "6 4", "1 2");
     assert_int_equal(back(&house), 0);
     is(&house, "3 1 2", "1 2 3", "", "");
     rig_stop(&house.rig);
@@ -396,7 +400,8 @@ static void what_may_be_needed_does_not(void **state)
     rig_stop(&house.rig);
 }
 
-/* They have as many replicas as it will have, not those on their way out besides. */
+/* New partitions get the target replication factor, which excludes replicas that are being
+ * removed. */
 static void partitions_added_meanwhile_are_as_wide(void **state)
 {
     (void)state;
@@ -419,7 +424,8 @@ static void it_is_taken_back(void **state)
     assert_int_equal(isr(&house, "1 3 4"), 0);
     int32_t leader_epoch = now(&house)->leader_epoch;
     assert_int_equal(back(&house), 0);
-    is(&house, "3 1 2", "1 3", "", ""); /* as Kafka has it: those that were kept come first */
+    /* As in Kafka, cancelling does not restore the original replica order. */
+    is(&house, "3 1 2", "1 3", "", "");
     assert_int_equal(now(&house)->leader, 1);
     assert_int_equal(now(&house)->leader_epoch, leader_epoch + 1);
     rig_stop(&house.rig);
@@ -447,8 +453,6 @@ static void what_only_the_new_ones_have_is_not_given_up(void **state)
     rig_stop(&house.rig);
 }
 
-/* ---- what happens meanwhile ---- */
-
 static void who_is_kept_uncleanly_is_recovering(void **state)
 {
     (void)state;
@@ -472,7 +476,7 @@ static void a_new_replica_that_dies_does_not_count(void **state)
     (void)state;
     struct house house;
     house_start(&house);
-    fence(&house, 4); /* may be named all the same */
+    fence(&house, 4); /* A fenced broker is a valid reassignment target. */
     assert_int_equal(to(&house, "4 5 3"), 0);
     unfence(&house, 4);
     assert_int_equal(isr(&house, "1 2 3 4"), 0);
@@ -524,8 +528,6 @@ static void a_topic_that_goes_takes_its_reassignment_along(void **state)
     rig_stop(&house.rig);
 }
 
-/* ---- refusals ---- */
-
 static void what_cannot_be_is_refused(void **state)
 {
     (void)state;
@@ -545,7 +547,7 @@ static void what_cannot_be_is_refused(void **state)
     is(&house, "1 2 3", "1 2 3", "", "");
     struct ask twice = {.to = "1 2 4", .twice = true};
     assert_int_equal(reassign(&house, &twice), KAFKA_INVALID_REQUEST);
-    is(&house, "1 2 4 3", "1 2 3", "4", "3"); /* the first of them stands */
+    is(&house, "1 2 4 3", "1 2 3", "4", "3"); /* The first of the duplicate entries was applied. */
     rig_stop(&house.rig);
 }
 

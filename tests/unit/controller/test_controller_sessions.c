@@ -1,4 +1,4 @@
-/* Sessions: who was heard of when. */
+/* Tests broker session expiry and fencing. */
 #include "tests/unit/controller/rig.h"
 
 static const struct image *image_of(const struct rig *rig)
@@ -42,7 +42,8 @@ static void is_heard(void *ctx)
     rig_submit(heard->rig, &heard->call, WIRE_BROKER_HEARTBEAT, 1, &heard->request);
 }
 
-/* A busy turn: a heartbeat of another comes in before the timer of a session that is over. */
+/* After an event-loop stall, broker 1's heartbeat is handled before the timer for broker 2's
+ * expired session. */
 static void the_heartbeats_of_others_do_not_prolong_a_session(void **state)
 {
     (void)state;
@@ -83,7 +84,8 @@ static void a_new_leader_gives_every_broker_a_whole_session(void **state)
     rig_stop(&rig);
 }
 
-/* The quorum has missed the leader of before for a while: it may hang with all it leads. */
+/* A new controller shortens the sessions of brokers whose nodes the quorum has already found
+ * unresponsive. */
 static void who_was_silent_already_has_less_left(void **state)
 {
     (void)state;
@@ -98,15 +100,16 @@ static void who_was_silent_already_has_less_left(void **state)
     controller_activate(rig.controller, 2);
     int64_t now_ms = env_now_ms(rig.env);
     controller_broker_silent(rig.controller, 1, now_ms - 3000);
-    controller_broker_silent(rig.controller, 2, now_ms - 50000); /* half a session is left */
+    /* A session is shortened by at most half its timeout. */
+    controller_broker_silent(rig.controller, 2, now_ms - 50000);
     controller_broker_silent(rig.controller, 9, now_ms - 50000);
     static const int fenced_at_ms[] = {6000, 4500, 9000};
     for (int at_ms = 100; at_ms <= 9100; at_ms += 100) {
         sim_run_for(rig.sim, 100);
         for (int32_t id = 1; id <= 3; id++) {
             bool fenced = image_broker(controller_image(rig.controller), id)->fenced;
-            if (at_ms !=
-                fenced_at_ms[id - 1]) { /* the moment itself may be this turn or the next */
+            /* At the exact expiry time, the timer may or may not have fired. */
+            if (at_ms != fenced_at_ms[id - 1]) {
                 assert_int_equal(fenced, at_ms > fenced_at_ms[id - 1]);
             }
         }
@@ -129,20 +132,21 @@ static void a_broker_known_to_have_died_is_fenced_now(void **state)
     assert_int_equal(rig_heartbeat(&rig, 2, two, false, false, NULL), 0);
     size_t batches = rig.count;
     assert_false(controller_broker_died(rig.controller, 3, one, INT64_MAX, "unknown"));
-    assert_false(controller_broker_died(rig.controller, 1, one - 1, INT64_MAX, "a former life"));
-    assert_false(controller_broker_died(rig.controller, 2, two, heard_ms, "heard of since"));
+    assert_false(
+        controller_broker_died(rig.controller, 1, one - 1, INT64_MAX, "stale broker epoch"));
+    assert_false(controller_broker_died(rig.controller, 2, two, heard_ms, "newer heartbeat"));
     assert_int_equal(rig.count, batches);
     assert_true(controller_broker_died(rig.controller, 1, one, env_now_ms(rig.env), "dead"));
     rig_commit(&rig);
     assert_true(image_broker(image_of(&rig), 1)->fenced);
     assert_int_equal(rig_partition(&rig, "a", 0)->leader, 2);
     assert_int_equal(rig_partition(&rig, "a", 0)->isr.count, 1);
-    assert_false(controller_broker_died(rig.controller, 1, one, INT64_MAX, "fenced already"));
-    /* its next life registers at once; and a live one that was taken for dead comes back */
+    assert_false(controller_broker_died(rig.controller, 1, one, INT64_MAX, "already fenced"));
+    /* A live broker that was wrongly reported dead is unfenced by its next heartbeat. */
     assert_int_equal(rig_heartbeat(&rig, 1, one, false, false, NULL), 0);
     assert_false(image_broker(image_of(&rig), 1)->fenced);
     controller_deactivate(rig.controller);
-    assert_false(controller_broker_died(rig.controller, 1, one, INT64_MAX, "not ours to say"));
+    assert_false(controller_broker_died(rig.controller, 1, one, INT64_MAX, "inactive controller"));
     rig_stop(&rig);
 }
 

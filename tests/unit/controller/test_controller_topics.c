@@ -1,4 +1,4 @@
-/* Topics: created, refused, grown, deleted; settings; producer ids. */
+/* Tests creating, growing and deleting topics, changing configs, and allocating producer ids. */
 #include "tests/unit/controller/rig.h"
 
 static const struct image *image_of(const struct rig *rig)
@@ -21,7 +21,7 @@ static void a_new_cluster_gets_its_bootstrap_records(void **state)
     controller_deactivate(rig.controller);
     rig.epoch = 2;
     controller_activate(rig.controller, 2);
-    assert_int_equal(rig.count, 1); /* once only */
+    assert_int_equal(rig.count, 1); /* A later activation does not bootstrap again. */
     rig_stop(&rig);
 }
 
@@ -43,7 +43,7 @@ static void an_answer_waits_for_its_commit(void **state)
     assert_int_equal(call.done, 0);
     assert_non_null(image_topic_by_name(controller_image(rig.controller), "orders"));
     assert_null(image_topic_by_name(image_of(&rig), "orders"));
-    /* one that changes nothing waits for what it was decided on */
+    /* A request that writes no records still waits until the state that it read is committed. */
     struct rig_call again;
     rig_submit(&rig, &again, 19, 7, &request);
     rig_turn(&rig);
@@ -90,7 +90,7 @@ static void lost_leadership_takes_back_what_was_not_committed(void **state)
     rig_turn(&rig);
     assert_int_equal(call.response.create_topics.topics.items[0].error_code, KAFKA_NOT_CONTROLLER);
     rig_call_free(&call);
-    /* the next leader may have committed it all the same */
+    /* The next quorum leader may still commit the records. */
     rig_commit(&rig);
     assert_non_null(image_topic_by_name(image_of(&rig), "ghost"));
     rig.epoch = 2;
@@ -225,7 +225,8 @@ static void validate_only_changes_nothing(void **state)
     rig_submit(&rig, &call, 19, 7, &request);
     rig_commit(&rig);
     assert_int_equal(rig.count, before);
-    assert_int_equal(call.response.create_topics.topics.count, 3); /* Kafka 4.4.0: "d" once */
+    /* As in Kafka 4.4.0, the duplicate topic "d" gets one result. */
+    assert_int_equal(call.response.create_topics.topics.count, 3);
     for (int i = 0; i < 3; i++) {
         assert_int_equal(call.response.create_topics.topics.items[i].error_code, cases[i].error);
     }
@@ -251,7 +252,7 @@ static void topics_are_deleted_by_name_and_by_id(void **state)
         {.name = wire_str("b")},
         {.name = wire_str("none")},
         {.name = WIRE_STR_NULL, .topic_id = uuid_from_number(77)},
-        {.name = wire_str("c")}, /* named twice it stays */
+        {.name = wire_str("c")}, /* Topic "c" is listed twice, so it is not deleted. */
         {.name = WIRE_STR_NULL, .topic_id = c},
         {.name = wire_str("c"), .topic_id = c},
         {.name = WIRE_STR_NULL}};
@@ -342,7 +343,7 @@ static void settings_are_changed(void **state)
     assert_string_equal(
         image_config_value(image_of(&rig), IMAGE_RESOURCE_TOPIC, "a", "retention.ms"), "5");
     rig_call_free(&call);
-    /* all of a resource or nothing: the second setting is no list */
+    /* APPEND fails on a config that is not a list, so neither config of the resource changes. */
     configs[0].value = wire_str("6");
     resources[0].configs.count = 2;
     rig_submit(&rig, &call, 44, 1, &request);
@@ -354,7 +355,7 @@ static void settings_are_changed(void **state)
     rig_stop(&rig);
 }
 
-/* One setting each of two resources, the second of topic `second`; the errors. */
+/* Sets flush.ms on topics "a" and `second` in one request, and stores both error codes. */
 static void set_two(struct rig *rig, const char *second, struct wire_str value, int16_t errors[2])
 {
     struct incremental_alter_configs_request request;
@@ -394,7 +395,7 @@ static void what_a_request_names_twice_is_not_changed(void **state)
     rig_stop(&rig);
 }
 
-/* Neither costs the controller its leadership. */
+/* Neither an oversized value nor an oversized batch makes the controller resign. */
 static void what_the_log_does_not_take_is_refused(void **state)
 {
     (void)state;

@@ -1,4 +1,4 @@
-/* Records and batches for tests. */
+/* Builds metadata records and batches for tests. */
 #ifndef TESTS_UNIT_METADATA_RECORDS_H
 #define TESTS_UNIT_METADATA_RECORDS_H
 
@@ -12,7 +12,8 @@ void put_isr(struct record_list *list, struct uuid id, int32_t partition, const 
              int32_t count);
 void put_elr(struct record_list *list, struct uuid id, int32_t partition, const int32_t *elr,
              int32_t count);
-/* Other replicas; the first `adding` are being added, the last `removing` removed. */
+/* Adds an assignment change. The first `adding` replicas are being added and the last `removing`
+ * are being removed. */
 void put_replicas(struct record_list *list, struct uuid id, int32_t partition,
                   const int32_t *replicas, int32_t count, int32_t adding, int32_t removing);
 void put_leader(struct record_list *list, struct uuid id, int32_t partition, int32_t leader);
@@ -23,9 +24,10 @@ void put_feature(struct record_list *list, const char *name, int16_t level);
 void put_producer_ids(struct record_list *list, int64_t next);
 void put_broker(struct record_list *list, int32_t id, int64_t epoch);
 void put_fencing(struct record_list *list, int32_t id, int64_t epoch, int8_t fenced);
-void put_mark(struct record_list *list, enum record_key key); /* Begin, End, Abort, NoOp */
+/* Adds a record with default field values, such as a transaction marker or a NoOpRecord. */
+void put_mark(struct record_list *list, enum record_key key);
 
-/* One batch (magic 2) of the list's records; free with bytes_free. */
+/* Encodes the records as one v2 batch. The caller frees it with bytes_free. */
 struct bytes batch_of(const struct record_list *list, int64_t base_offset, int32_t epoch,
                       bool control);
 

@@ -6,10 +6,10 @@ enum { LEADERLESS = -1, REASSIGNING = -2, IMBALANCED = -3, WITH_ELR = -4, LAST_T
 
 struct tally {
     int32_t broker_id;
-    bool eligible; /* those it is in the ELR of */
+    bool eligible; /* Check ELR membership instead of ISR membership. */
     size_t count;
     bool leads;
-    bool wrong; /* something listed that does not belong, or out of order */
+    bool wrong; /* The index returned a partition that is out of order or does not match. */
     struct uuid last_topic;
     int32_t last_partition;
 };
@@ -98,12 +98,12 @@ static const char *differs(const struct image *image, int32_t id, bool eligible)
     image_each_topic(image, see_topic, &scanned);
     list(image, &listed);
     if (id >= 0 && listed.leads != scanned.leads) {
-        return "whether a broker leads any";
+        return "image_leads_any disagrees with a full scan";
     }
     if (listed.wrong) {
-        return "a partition is listed that should not be";
+        return "the broker index returned an unexpected partition";
     }
-    return listed.count != scanned.count ? "a partition is not listed" : NULL;
+    return listed.count != scanned.count ? "a partition is missing from the broker index" : NULL;
 }
 
 const char *scan_differs(const struct image *image, int32_t broker_count)

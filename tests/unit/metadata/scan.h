@@ -1,11 +1,11 @@
-/* What an image's index of brokers says, held against a scan of all its partitions. */
+/* Checks an image's broker index against a full scan of its partitions. */
 #ifndef TESTS_UNIT_METADATA_SCAN_H
 #define TESTS_UNIT_METADATA_SCAN_H
 
 #include "broker/metadata/image.h"
 
-/* For brokers 0 to `broker_count` - 1 and for partitions without a leader. NULL, or what differs.
- */
+/* Checks brokers 0 to broker_count - 1 and the cluster-wide partition sets. Returns a description
+ * of the first mismatch, or NULL. */
 const char *scan_differs(const struct image *image, int32_t broker_count);
 
 #endif

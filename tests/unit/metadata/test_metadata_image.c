@@ -1,4 +1,4 @@
-/* Records in, image and delta out. */
+/* Tests applying metadata records to an image, and the resulting deltas. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -73,7 +73,8 @@ static void a_topic_is_born_changes_and_dies(void **state)
     const struct image_partition *partition = image_partition_of(image, &id, 1);
     assert_int_equal(partition->isr.count, 2);
     assert_int_equal(partition->leader, -1);
-    assert_int_equal(partition->leader_epoch, 1); /* the ISR alone does not raise it */
+    /* Only the leader change increments the leader epoch, not the ISR change. */
+    assert_int_equal(partition->leader_epoch, 1);
     assert_int_equal(partition->partition_epoch, 2);
     assert_false(delta.topics[0]->created);
     assert_int_equal(delta.topics[0]->partition_count, 1);
@@ -134,7 +135,7 @@ static void a_transaction_shows_at_its_end_only(void **state)
     assert_non_null(image_topic_by_name(image, "a"));
     assert_true(delta.features);
     image_delta_clear(&delta);
-    /* the clone, in the middle of it, can go another way */
+    /* A clone taken during the transaction can abort it independently. */
     put_mark(&list, RECORD_ABORT_TRANSACTION);
     must_apply(early, &delta, &list);
     assert_false(image_in_transaction(early));
@@ -191,8 +192,8 @@ static void what_is_wrong_is_said(void **state)
     image_free(image);
 }
 
-/* Of Apache Kafka 3.4 to 3.6: partitions without directories, one of which got more replicas; and
- * a word about ZooKeeper, with which every such cluster began. */
+/* Logs from Apache Kafka 3.4 to 3.6 contain a ZkMigrationStateRecord, and partition records without
+ * log directories. */
 static void what_older_clusters_wrote_is_read(void **state)
 {
     (void)state;
@@ -224,7 +225,7 @@ static void what_older_clusters_wrote_is_read(void **state)
     const struct image_partition *found = image_partition_of(image, &id, 0);
     assert_int_equal(found->replicas.count, 3);
     for (int32_t i = 0; i < 3; i++) {
-        assert_true(uuid_is_zero(&found->directories[i])); /* "migrating" */
+        assert_true(uuid_is_zero(&found->directories[i])); /* The zero id is DIRECTORY_MIGRATING. */
     }
     record_list_free(&list);
     image_free(image);
@@ -308,9 +309,6 @@ static void settings_come_and_go(void **state)
     record_list_free(&list);
     image_free(image);
 }
-
-/* ---- random records against a plain model, with clones ----------------------------------------
- */
 
 enum { TOPICS = 40, PARTITIONS = 5, BATCHES = 3000, KEPT = 8 };
 
@@ -473,7 +471,7 @@ static void random_records_agree_with_a_model(void **state)
     image_free(image);
 }
 
-/* Records as a broken disk or a strange peer may have them: errors or not, never a crash. */
+/* Randomly corrupted records may be rejected, but must never cause a crash. */
 static void damaged_records_are_errors_at_worst(void **state)
 {
     (void)state;

@@ -1,4 +1,4 @@
-/* What a broker holds, without a scan. */
+/* Tests the index from brokers to their partitions. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -40,7 +40,7 @@ static uint32_t draw(uint64_t *seed, uint32_t below)
     return (uint32_t)(*seed >> 33) % below;
 }
 
-/* Up to four distinct brokers. */
+/* Picks one to four distinct broker ids and returns their count. */
 static int32_t draw_ids(uint64_t *seed, int32_t *ids)
 {
     int32_t count = 1 + (int32_t)draw(seed, 4);
@@ -53,7 +53,7 @@ static int32_t draw_ids(uint64_t *seed, int32_t *ids)
 
 static const char *const names[TOPICS] = {"a", "b", "c", "d", "e"};
 
-/* Numbers at the edges of words and runs, and in between. */
+/* Picks a partition id, favouring the boundaries of bitmap words and chunks. */
 static int32_t draw_partition(uint64_t *seed)
 {
     static const int32_t edges[] = {0, 1, 63, 64, 511, 512, 513, 1023, 1024, PARTITIONS - 1};
@@ -102,7 +102,7 @@ static void it_agrees_with_a_scan_whatever_happens(void **state)
             check(image);
             int at = step / 97 % CLONES;
             if (clones[at] != NULL) {
-                check(clones[at]); /* what came later did not reach it */
+                check(clones[at]); /* Later changes to the image must not affect the clone. */
                 image_free(clones[at]);
             }
             clones[at] = image_clone(image);
@@ -111,7 +111,7 @@ static void it_agrees_with_a_scan_whatever_happens(void **state)
     check(image);
     for (int i = 0; i < CLONES; i++) {
         check(clones[i]);
-        one_step(clones[i], &seed); /* and the other way */
+        one_step(clones[i], &seed); /* Changes to a clone must not affect the image. */
         check(clones[i]);
         image_free(clones[i]);
     }
@@ -149,7 +149,8 @@ static void a_walk_may_be_ended(void **state)
     image_free(image);
 }
 
-/* Records may come from others: odd ids do no harm. */
+/* Another controller may write negative or duplicate broker ids. They must not corrupt the
+ * index. */
 static void odd_members_do_no_harm(void **state)
 {
     (void)state;
@@ -158,7 +159,7 @@ static void odd_members_do_no_harm(void **state)
     struct uuid id = uuid_from_number(1000);
     put_topic(&records, "a", id);
     const int32_t odd[] = {-1, 2, 2, -7};
-    put_partition(&records, id, 0, 3, odd, 4); /* led by one outside of the ISR */
+    put_partition(&records, id, 0, 3, odd, 4); /* The leader is not in the ISR. */
     apply(image, &records);
     check(image);
     assert_true(image_leads_any(image, 3));

@@ -1,4 +1,5 @@
-/* The persistent map against a plain table, with clones that must not change. */
+/* Tests the persistent map against a plain array, and checks that clones are unaffected by later
+ * changes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -39,7 +40,7 @@ struct key {
     size_t size;
 };
 
-/* Of different lengths, some the beginning of others. */
+/* Returns a distinct key of three or four bytes for each index. */
 static struct key key_of(int index)
 {
     struct key key = {{(uint8_t)(index % 7), (uint8_t)(index / 7 % 7), (uint8_t)(index / 49), 0},
@@ -52,7 +53,7 @@ static struct key key_of(int index)
 #define KEY(k) ((struct pmap_key){(k).bytes, (k).size})
 
 struct model {
-    int64_t numbers[KEYS]; /* -1: absent */
+    int64_t numbers[KEYS]; /* -1 if the key is absent */
 };
 
 static int64_t lookup(const struct pmap *map, int index)

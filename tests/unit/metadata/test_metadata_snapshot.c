@@ -1,4 +1,4 @@
-/* An image written as records and read back, and what leads from one image to another. */
+/* Tests snapshot serialisation of an image, and the delta between two images. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -31,7 +31,7 @@ static void apply(struct image *image, const struct record_list *list)
     }
 }
 
-/* A partition that has something in every field. */
+/* Adds a partition with a non-default value in every field. */
 static void put_rich_partition(struct record_list *list, struct uuid id)
 {
     int32_t replicas[] = {3, 1, 2};
@@ -127,8 +127,8 @@ static struct image *rich_image(int topics)
 
 struct copy {
     struct image *image;
-    int left;         /* records until it refuses; -1 never */
-    uint64_t keys[8]; /* the first record types */
+    int left;         /* the number of records to accept before failing, or -1 for all */
+    uint64_t keys[8]; /* the types of the first records received */
     size_t count;
 };
 
@@ -160,7 +160,8 @@ static void what_is_written_is_read_back(void **state)
         struct image *image = rich_image(topics);
         struct copy copy = {.image = image_new(), .left = -1};
         assert_int_equal(image_write(image, take, &copy), ERR_NONE);
-        assert_false(image_equal(image, copy.image)); /* it stands elsewhere yet */
+        /* The copy's offset and epoch have not been set yet. */
+        assert_false(image_equal(image, copy.image));
         image_stand_at(copy.image, image_offset(image), image_epoch(image), 77);
         assert_true(image_equal(image, copy.image));
         assert_int_equal(image_timestamp_ms(copy.image), 77);
@@ -208,7 +209,7 @@ static struct image_delta_topic entry_of(const struct image_delta *delta, struct
             return *delta->topics[i];
         }
     }
-    fail_msg("a topic is not listed");
+    fail_msg("the topic is missing from the delta");
     return (struct image_delta_topic){.partition_count = -1};
 }
 
@@ -222,7 +223,7 @@ static void a_delta_leads_from_one_image_to_another(void **state)
     int32_t isr[] = {2};
     put_isr(&list, id_of(2), 0, isr, 1);
     put_remove(&list, id_of(3));
-    put_topic(&list, "topic3", id_of(33)); /* the name passes on */
+    put_topic(&list, "topic3", id_of(33)); /* A new topic reuses the deleted topic's name. */
     put_partition(&list, id_of(33), 0, 1, replicas, 2);
     apply(to, &list);
     struct image_delta delta = {0};
