@@ -107,12 +107,8 @@ static int16_t check_isr(struct alteration *alteration, const struct image_parti
  * the broker reports a new directory with AssignReplicasToDirs. */
 static bool lost_its_directory(const struct image_partition *now, const struct image_broker *broker)
 {
-    for (int32_t i = 0; i < now->replicas.count; i++) {
-        if (now->replicas.ids[i] == broker->id) {
-            return !image_has_directory(broker, &now->directories[i]);
-        }
-    }
-    return false;
+    int32_t place = ids_index_of(now->replicas, broker->id);
+    return place >= 0 && !image_has_directory(broker, &now->directories[place]);
 }
 
 /* `epoch` is the member's broker epoch as seen by the leader, or -1 if it is unknown. */

@@ -57,7 +57,7 @@ static void put_directory(struct assignment *assignment, const struct image_topi
     record.directories.items = directories;
     record.directories.count = partition->replicas.count;
     record_list_add(assignment->records, RECORD_PARTITION_CHANGE,
-                    partition_version(assignment->controller->image), &record);
+                    image_partition_record_version(assignment->controller->image), &record);
     arena_free(&arena);
 }
 
@@ -112,18 +112,7 @@ static void leave(struct assignment *assignment, const struct image_topic *topic
     struct arena arena = {0};
     struct image_partition placed = placed_of(assignment, partition, place, &arena);
     struct partition_change change = partition_change_of(controller, topic, &placed, &arena);
-    change.leaving = assignment->broker->id;
-    if (unclean_allowed(controller, topic)) {
-        change.election = ELECT_UNCLEAN;
-    }
-    int32_t *isr = arena_array(&arena, (size_t)partition->isr.count + 1, sizeof *isr);
-    int32_t count = 0;
-    for (int32_t i = 0; i < partition->isr.count; i++) {
-        if (partition->isr.ids[i] != assignment->broker->id) {
-            isr[count++] = partition->isr.ids[i];
-        }
-    }
-    change.isr = (struct image_ids){isr, count};
+    partition_change_exclude(&change, assignment->broker->id);
     struct image_partition after;
     (void)partition_change_add(&change, assignment->records, &after);
     arena_free(&arena);
@@ -153,12 +142,8 @@ static int16_t assign(struct assignment *assignment, const struct image_topic *t
     if (partition == NULL) {
         return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     }
-    int32_t place = 0;
-    while (place < partition->replicas.count &&
-           partition->replicas.ids[place] != assignment->broker->id) {
-        place++;
-    }
-    if (place == partition->replicas.count) {
+    int32_t place = ids_index_of(partition->replicas, assignment->broker->id);
+    if (place < 0) {
         return KAFKA_NOT_LEADER_OR_FOLLOWER;
     }
     if (!name_set_add_partition(&assignment->seen, &topic->id, id)) {
@@ -229,7 +214,7 @@ void assign_replicas_to_dirs_handle(struct controller *controller, struct contro
                    request->broker_id, request->broker_epoch);
         return;
     }
-    if (partition_version(controller->image) < PARTITION_VERSION_DIRECTORIES) {
+    if (image_partition_record_version(controller->image) < PARTITION_VERSION_DIRECTORIES) {
         response->error_code = KAFKA_UNSUPPORTED_VERSION;
         return;
     }

@@ -24,21 +24,9 @@ static void visit(struct walk *walk, const struct image_topic *topic,
     struct arena arena = {0};
     struct partition_change change =
         partition_change_of(walk->controller, topic, partition, &arena);
-    change.leaving = walk->leaving;
     change.returning = walk->returning;
     change.unclean = walk->unclean;
-    if (unclean_allowed(walk->controller, topic)) {
-        change.election = ELECT_UNCLEAN;
-    }
-    int32_t *isr = arena_array(&arena, (size_t)partition->isr.count + 1, sizeof *isr);
-    int32_t count = 0;
-    for (int32_t i = 0; i < partition->isr.count; i++) {
-        if (partition->isr.ids[i] != walk->leaving) {
-            isr[count++] = partition->isr.ids[i];
-        }
-    }
-    ASSERT(count <= partition->isr.count);
-    change.isr = (struct image_ids){isr, count};
+    partition_change_exclude(&change, walk->leaving);
     struct image_partition after;
     walk->changed += partition_change_add(&change, walk->records, &after);
     walk->starved += partition_change_starved(&change, &after);

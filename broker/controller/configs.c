@@ -8,9 +8,6 @@
 #include "common/wire/messages.h"
 #include "common/wire/string_codec.h"
 
-typedef struct incremental_alter_configs_request_resource incremental_resource;
-typedef struct alter_configs_request_resource whole_resource;
-
 enum { VALUE_BYTES_MAX = INT16_MAX }; /* Kafka's limit: the maximum length of a protocol string */
 
 enum operation { SET = 0, DELETE = 1, APPEND = 2, SUBTRACT = 3 };
@@ -317,121 +314,6 @@ static void note(const struct change *change, int16_t error, size_t changed, boo
     }
 }
 
-#define FIND_REPEATED(request, repeated, arena)                                                    \
-    do {                                                                                           \
-        struct name_set seen = {0};                                                                \
-        for (int32_t i = 0; i < (request)->resources.count; i++) {                                 \
-            struct wire_str key = resource_key(arena, (request)->resources.items[i].resource_type, \
-                                               (request)->resources.items[i].resource_name);       \
-            name_set_count(&seen, repeated, key.data, (size_t)key.size);                           \
-        }                                                                                          \
-        name_set_free(&seen);                                                                      \
-    } while (0)
-
-static struct change change_of(struct controller *controller, struct controller_call *call,
-                               int8_t type, struct wire_str name, struct record_list *records)
-{
-    return (struct change){
-        .controller = controller,
-        .call = call,
-        .type = (enum image_resource)type,
-        .resource = name.size < 0 ? wire_str("") : name,
-        .name = name.size < 0 ? "" : wire_str_dup(call->arena, name),
-        .records = records,
-        .before = records->count,
-    };
-}
-
-static void make_room(struct controller_call *call)
-{
-    const struct incremental_alter_configs_request *request = call->request;
-    struct incremental_alter_configs_response *response = call->response;
-    response->responses.items = arena_array(call->arena, (size_t)request->resources.count + 1,
-                                            sizeof *response->responses.items);
-    response->responses.count = request->resources.count;
-    for (int32_t i = 0; i < request->resources.count; i++) {
-        response->responses.items[i].resource_type = request->resources.items[i].resource_type;
-        response->responses.items[i].resource_name = request->resources.items[i].resource_name;
-        response->responses.items[i].error_message = WIRE_STR_NULL;
-    }
-}
-
-void incremental_alter_configs_refuse(struct controller_call *call, int16_t error,
-                                      const char *message)
-{
-    make_room(call);
-    struct incremental_alter_configs_response *response = call->response;
-    for (int32_t i = 0; i < response->responses.count; i++) {
-        response->responses.items[i].error_code = error;
-        response->responses.items[i].error_message = wire_str(message);
-    }
-}
-
-/* Logs the outcome for one resource, and discards its records on an error or with validate_only.
- * Returns the error message for the response. */
-static struct wire_str conclude(struct change *change, int16_t error, bool validate_only)
-{
-    note(change, error, change->records->count - change->before, validate_only);
-    if (error != 0 || validate_only) {
-        record_list_cut(change->records, change->before);
-    }
-    name_set_free(&change->keys);
-    return wire_str(error == 0 ? NULL : arena_strdup(change->call->arena, change->text.text));
-}
-
-void incremental_alter_configs_handle(struct controller *controller, struct controller_call *call,
-                                      struct record_list *records)
-{
-    const struct incremental_alter_configs_request *request = call->request;
-    struct incremental_alter_configs_response *response = call->response;
-    struct name_set repeated = {0};
-    FIND_REPEATED(request, &repeated, call->arena);
-    make_room(call);
-    for (int32_t i = 0; i < request->resources.count; i++) {
-        const incremental_resource *asked = &request->resources.items[i];
-        struct change change =
-            change_of(controller, call, asked->resource_type, asked->resource_name, records);
-        struct entry *entries =
-            arena_array(call->arena, (size_t)asked->configs.count + 1, sizeof *entries);
-        for (int32_t k = 0; k < asked->configs.count; k++) {
-            entries[k] = (struct entry){asked->configs.items[k].name,
-                                        (enum operation)asked->configs.items[k].config_operation,
-                                        asked->configs.items[k].value};
-        }
-        int16_t error = change_all(&change, &repeated, entries, asked->configs.count);
-        error = error != 0 ? error : check_together(&change);
-        response->responses.items[i].error_code = error;
-        response->responses.items[i].error_message =
-            conclude(&change, error, request->validate_only);
-    }
-    elr_add_cleared(controller, records);
-    name_set_free(&repeated);
-}
-
-static void make_room_whole(struct controller_call *call)
-{
-    const struct alter_configs_request *request = call->request;
-    struct alter_configs_response *response = call->response;
-    response->responses.items = arena_array(call->arena, (size_t)request->resources.count + 1,
-                                            sizeof *response->responses.items);
-    response->responses.count = request->resources.count;
-    for (int32_t i = 0; i < request->resources.count; i++) {
-        response->responses.items[i].resource_type = request->resources.items[i].resource_type;
-        response->responses.items[i].resource_name = request->resources.items[i].resource_name;
-        response->responses.items[i].error_message = WIRE_STR_NULL;
-    }
-}
-
-void alter_configs_refuse(struct controller_call *call, int16_t error, const char *message)
-{
-    struct alter_configs_response *response = call->response;
-    make_room_whole(call);
-    for (int32_t i = 0; i < response->responses.count; i++) {
-        response->responses.items[i].error_code = error;
-        response->responses.items[i].error_message = wire_str(message);
-    }
-}
-
 /* AlterConfigs replaces all configs, so this deletes those that the request omits. Fails if ELR
  * requires one of them. */
 static int16_t unset_others(struct change *change)
@@ -454,31 +336,154 @@ static int16_t unset_others(struct change *change)
     return 0;
 }
 
+/* Logs the outcome for one resource, and discards its records on an error or with validate_only.
+ * Returns the error message for the response. */
+static struct wire_str conclude(struct change *change, int16_t error, bool validate_only)
+{
+    note(change, error, change->records->count - change->before, validate_only);
+    if (error != 0 || validate_only) {
+        record_list_cut(change->records, change->before);
+    }
+    name_set_free(&change->keys);
+    return wire_str(error == 0 ? NULL : arena_strdup(change->call->arena, change->text.text));
+}
+
+/* One resource of either API: the requested entries, and where to store the result. */
+struct resource {
+    int8_t type;
+    struct wire_str name;
+    struct entry *entries;
+    int32_t entry_count;
+    int16_t *error_code;
+    struct wire_str *error_message;
+};
+
+static void alter_resources(struct controller *controller, struct controller_call *call,
+                            const struct resource *resources, int32_t count, bool validate_only,
+                            struct record_list *records)
+{
+    struct name_set seen = {0};
+    struct name_set repeated = {0};
+    for (int32_t i = 0; i < count; i++) {
+        struct wire_str key = resource_key(call->arena, resources[i].type, resources[i].name);
+        name_set_count(&seen, &repeated, key.data, (size_t)key.size);
+    }
+    for (int32_t i = 0; i < count; i++) {
+        const struct resource *resource = &resources[i];
+        struct change change = {
+            .controller = controller,
+            .call = call,
+            .type = (enum image_resource)resource->type,
+            .resource = resource->name.size < 0 ? wire_str("") : resource->name,
+            .name = resource->name.size < 0 ? "" : wire_str_dup(call->arena, resource->name),
+            .records = records,
+            .before = records->count,
+        };
+        int16_t error = change_all(&change, &repeated, resource->entries, resource->entry_count);
+        if (error == 0 && call->api_key == WIRE_ALTER_CONFIGS) {
+            error = unset_others(&change);
+        }
+        error = error != 0 ? error : check_together(&change);
+        *resource->error_code = error;
+        *resource->error_message = conclude(&change, error, validate_only);
+    }
+    elr_add_cleared(controller, records);
+    name_set_free(&seen);
+    name_set_free(&repeated);
+}
+
+static void reject_resources(const struct resource *resources, int32_t count, int16_t error,
+                             const char *message)
+{
+    for (int32_t i = 0; i < count; i++) {
+        *resources[i].error_code = error;
+        *resources[i].error_message = wire_str(message);
+    }
+}
+
+/* Allocates the IncrementalAlterConfigs results and returns the resources in the common form. */
+static struct resource *prepare_incremental(struct controller_call *call)
+{
+    const struct incremental_alter_configs_request *request = call->request;
+    struct incremental_alter_configs_response *response = call->response;
+    size_t capacity = (size_t)request->resources.count + 1;
+    struct resource *resources = arena_array(call->arena, capacity, sizeof *resources);
+    struct incremental_alter_configs_response_response *results =
+        arena_array(call->arena, capacity, sizeof *results);
+    response->responses.items = results;
+    response->responses.count = request->resources.count;
+    for (int32_t i = 0; i < request->resources.count; i++) {
+        const struct incremental_alter_configs_request_resource *item =
+            &request->resources.items[i];
+        struct entry *entries =
+            arena_array(call->arena, (size_t)item->configs.count + 1, sizeof *entries);
+        for (int32_t k = 0; k < item->configs.count; k++) {
+            entries[k] = (struct entry){item->configs.items[k].name,
+                                        (enum operation)item->configs.items[k].config_operation,
+                                        item->configs.items[k].value};
+        }
+        results[i].resource_type = item->resource_type;
+        results[i].resource_name = item->resource_name;
+        resources[i] = (struct resource){
+            item->resource_type, item->resource_name,    entries,
+            item->configs.count, &results[i].error_code, &results[i].error_message};
+    }
+    return resources;
+}
+
+void incremental_alter_configs_refuse(struct controller_call *call, int16_t error,
+                                      const char *message)
+{
+    const struct incremental_alter_configs_request *request = call->request;
+    reject_resources(prepare_incremental(call), request->resources.count, error, message);
+}
+
+void incremental_alter_configs_handle(struct controller *controller, struct controller_call *call,
+                                      struct record_list *records)
+{
+    const struct incremental_alter_configs_request *request = call->request;
+    alter_resources(controller, call, prepare_incremental(call), request->resources.count,
+                    request->validate_only, records);
+}
+
+/* The AlterConfigs equivalent of prepare_incremental. Every entry is a SET. */
+static struct resource *prepare_legacy(struct controller_call *call)
+{
+    const struct alter_configs_request *request = call->request;
+    struct alter_configs_response *response = call->response;
+    size_t capacity = (size_t)request->resources.count + 1;
+    struct resource *resources = arena_array(call->arena, capacity, sizeof *resources);
+    struct alter_configs_response_response *results =
+        arena_array(call->arena, capacity, sizeof *results);
+    response->responses.items = results;
+    response->responses.count = request->resources.count;
+    for (int32_t i = 0; i < request->resources.count; i++) {
+        const struct alter_configs_request_resource *item = &request->resources.items[i];
+        struct entry *entries =
+            arena_array(call->arena, (size_t)item->configs.count + 1, sizeof *entries);
+        for (int32_t k = 0; k < item->configs.count; k++) {
+            entries[k] =
+                (struct entry){item->configs.items[k].name, SET, item->configs.items[k].value};
+        }
+        results[i].resource_type = item->resource_type;
+        results[i].resource_name = item->resource_name;
+        resources[i] = (struct resource){
+            item->resource_type, item->resource_name,    entries,
+            item->configs.count, &results[i].error_code, &results[i].error_message};
+    }
+    return resources;
+}
+
+void alter_configs_refuse(struct controller_call *call, int16_t error, const char *message)
+{
+    const struct alter_configs_request *request = call->request;
+    reject_resources(prepare_legacy(call), request->resources.count, error, message);
+}
+
 void alter_configs_handle(struct controller *controller, struct controller_call *call,
                           struct record_list *records)
 {
     const struct alter_configs_request *request = call->request;
-    struct alter_configs_response *response = call->response;
-    struct name_set repeated = {0};
-    FIND_REPEATED(request, &repeated, call->arena);
-    make_room_whole(call);
-    for (int32_t i = 0; i < request->resources.count; i++) {
-        const whole_resource *asked = &request->resources.items[i];
-        struct change change =
-            change_of(controller, call, asked->resource_type, asked->resource_name, records);
-        struct entry *entries =
-            arena_array(call->arena, (size_t)asked->configs.count + 1, sizeof *entries);
-        for (int32_t k = 0; k < asked->configs.count; k++) {
-            entries[k] =
-                (struct entry){asked->configs.items[k].name, SET, asked->configs.items[k].value};
-        }
-        int16_t error = change_all(&change, &repeated, entries, asked->configs.count);
-        error = error != 0 ? error : unset_others(&change);
-        error = error != 0 ? error : check_together(&change);
-        response->responses.items[i].error_code = error;
-        response->responses.items[i].error_message =
-            conclude(&change, error, request->validate_only);
-    }
-    elr_add_cleared(controller, records);
-    name_set_free(&repeated);
+    alter_resources(controller, call, prepare_legacy(call), request->resources.count,
+                    request->validate_only, records);
 }

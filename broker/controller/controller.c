@@ -43,16 +43,6 @@ const struct trace *controller_trace(const struct controller *controller)
     return env_trace(controller->env);
 }
 
-int16_t register_broker_version(const struct image *image)
-{
-    return image_broker_record_version(image);
-}
-
-int16_t partition_version(const struct image *image)
-{
-    return image_partition_record_version(image);
-}
-
 static void run_answers(struct env_post *post)
 {
     struct controller *controller = CONTAINER_OF(post, struct controller, answer);
@@ -208,18 +198,8 @@ bool controller_active(const struct controller *controller)
     return controller->epoch != -1;
 }
 
-int32_t controller_epoch(const struct controller *controller)
-{
-    return controller->epoch;
-}
-
 const struct image *controller_image(const struct controller *controller)
 {
     ASSERT((controller->image != NULL) == (controller->epoch != -1));
     return controller->image != NULL ? controller->image : controller->committed;
-}
-
-const struct image *controller_committed_image(const struct controller *controller)
-{
-    return controller->committed;
 }

@@ -162,10 +162,8 @@ bool controller_broker_died(struct controller *controller, int32_t broker_id, in
                             int64_t since_ms, const char *why);
 
 bool controller_active(const struct controller *controller);
-int32_t controller_epoch(const struct controller *controller); /* -1 while inactive */
 /* Returns the latest image, which includes uncommitted records while the controller is active. It
  * is valid until the next call into the controller. */
 const struct image *controller_image(const struct controller *controller);
-const struct image *controller_committed_image(const struct controller *controller);
 
 #endif

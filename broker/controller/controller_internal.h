@@ -102,9 +102,6 @@ struct image *controller_image_with(const struct controller *controller,
                                     const struct record_list *records, size_t from);
 const struct trace *controller_trace(const struct controller *controller);
 
-int16_t register_broker_version(const struct image *image);
-int16_t partition_version(const struct image *image);
-
 /* Adds the records needed on activation: an abort of any open metadata transaction, and the feature
  * levels of a new cluster. */
 void bootstrap_records(struct controller *controller, struct record_list *records);
@@ -150,6 +147,9 @@ struct partition_change partition_change_of(struct controller *controller,
                                             const struct image_topic *topic,
                                             const struct image_partition *partition,
                                             struct arena *arena);
+/* Removes the broker, which may be NO_BROKER, from the target ISR and the leader candidates.
+ * Allows an unclean election if the topic does. */
+void partition_change_exclude(struct partition_change *change, int32_t broker_id);
 /* Elects a leader and adds a PartitionChangeRecord, or returns false if nothing changes. The same
  * record completes a reassignment if the target ISR allows it. `after` receives the resulting
  * state, without directories. Its arrays point into the image, the arena or the change's inputs. */
@@ -170,6 +170,7 @@ struct ids_text {
     char text[64];
 };
 struct ids_text ids_text(struct image_ids ids);
+int32_t ids_index_of(struct image_ids ids, int32_t id); /* -1 if `id` is absent */
 bool ids_hold_all(struct image_ids ids, struct image_ids of);
 struct image_ids ids_without(struct arena *arena, struct image_ids ids, struct image_ids those);
 bool uuids_hold(const struct uuid *ids, int32_t count, const struct uuid *id);

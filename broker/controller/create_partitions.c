@@ -70,7 +70,7 @@ bool add_partition_record(struct controller *controller, const struct uuid *topi
     record.leader = isr[0];
     record.leader_epoch = 0;
     record.partition_epoch = 0;
-    int16_t version = partition_version(controller->image);
+    int16_t version = image_partition_record_version(controller->image);
     if (version >= PARTITION_VERSION_DIRECTORIES) {
         record.directories.items = directories;
         record.directories.count = count;

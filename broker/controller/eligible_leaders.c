@@ -113,13 +113,8 @@ static struct image_ids without_lost(const struct partition_change *change, stru
     int32_t *ids = arena_array(change->arena, (size_t)elr.count + 1, sizeof *ids);
     int32_t count = 0;
     for (int32_t i = 0; i < elr.count; i++) {
-        int32_t place = 0;
-        while (place < change->partition->replicas.count &&
-               change->partition->replicas.ids[place] != elr.ids[i]) {
-            place++;
-        }
-        if (place == change->partition->replicas.count ||
-            !uuid_equal(&change->partition->directories[place], &lost)) {
+        int32_t place = ids_index_of(change->partition->replicas, elr.ids[i]);
+        if (place < 0 || !uuid_equal(&change->partition->directories[place], &lost)) {
             ids[count++] = elr.ids[i];
         }
     }

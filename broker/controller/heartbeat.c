@@ -41,14 +41,20 @@ void controller_broker_unheard(struct controller *controller, int32_t broker_id,
     }
 }
 
-static void add_fencing(struct record_list *records, int32_t broker_id, int64_t epoch,
+static struct broker_registration_change_record change_of(const struct image_broker *broker)
+{
+    struct broker_registration_change_record record;
+    wire_defaults(&wire_broker_registration_change_record, &record);
+    record.broker_id = broker->id;
+    record.broker_epoch = broker->epoch;
+    return record;
+}
+
+static void add_fencing(struct record_list *records, const struct image_broker *broker,
                         int8_t fenced)
 {
     ASSERT(fenced == FENCE || fenced == UNFENCE);
-    struct broker_registration_change_record record;
-    wire_defaults(&wire_broker_registration_change_record, &record);
-    record.broker_id = broker_id;
-    record.broker_epoch = epoch;
+    struct broker_registration_change_record record = change_of(broker);
     record.fenced = fenced;
     record_list_add(records, RECORD_BROKER_REGISTRATION_CHANGE, 0, &record);
 }
@@ -92,7 +98,7 @@ static bool fence(struct controller *controller, const struct image_broker *brok
     ASSERT(!broker->fenced && controller->epoch != -1);
     struct record_list records = {0};
     size_t changed = leaders_leave(controller, broker->id, &records);
-    add_fencing(&records, broker->id, broker->epoch, FENCE);
+    add_fencing(&records, broker, FENCE);
     trace_info(controller_trace(controller),
                "controller: fenced broker %" PRId32 " (%zu partition(s) updated): %s", broker->id,
                changed, why);
@@ -255,14 +261,11 @@ static void enter(struct controller *controller, const struct image_broker *brok
     const char *what = NULL;
     if (state == UNFENCED) {
         what = "is unfenced";
-        add_fencing(records, broker->id, broker->epoch, UNFENCE);
+        add_fencing(records, broker, UNFENCE);
         changed = leaders_return(controller, broker->id, records);
     } else if (state == CONTROLLED_SHUTDOWN) {
         what = "began controlled shutdown";
-        struct broker_registration_change_record record;
-        wire_defaults(&wire_broker_registration_change_record, &record);
-        record.broker_id = broker->id;
-        record.broker_epoch = broker->epoch;
+        struct broker_registration_change_record record = change_of(broker);
         record.in_controlled_shutdown = ENTER_CONTROLLED_SHUTDOWN;
         record_list_add(records, RECORD_BROKER_REGISTRATION_CHANGE, 1, &record);
         changed = leaders_leave(controller, broker->id, records);
@@ -270,7 +273,7 @@ static void enter(struct controller *controller, const struct image_broker *brok
         what = state == FENCED ? "is fenced at its own request"
                                : "completed controlled shutdown and is fenced";
         changed = leaders_leave(controller, broker->id, records);
-        add_fencing(records, broker->id, broker->epoch, FENCE);
+        add_fencing(records, broker, FENCE);
     }
     trace_info(controller_trace(controller),
                "controller: broker %" PRId32 " %s; %zu partition(s) updated", broker->id, what,
@@ -311,15 +314,6 @@ static int32_t newly_offline(const struct image_broker *broker,
     return offline < broker->log_dir_count ? offline : 0;
 }
 
-static struct broker_registration_change_record change_of(const struct image_broker *broker)
-{
-    struct broker_registration_change_record record;
-    wire_defaults(&wire_broker_registration_change_record, &record);
-    record.broker_id = broker->id;
-    record.broker_epoch = broker->epoch;
-    return record;
-}
-
 /* Removes offline directories from the registration, and fails over the partitions in them. */
 static void lose_directories(struct controller *controller, const struct image_broker *broker,
                              struct uuid *directories, int32_t offline, struct record_list *records)
@@ -342,7 +336,8 @@ static void note_cordoned(struct controller *controller, const struct image_brok
                           const struct broker_heartbeat_request *request,
                           struct record_list *records)
 {
-    if (request->cordoned_log_dirs.count >= 0 && register_broker_version(controller->image) >= 4 &&
+    if (request->cordoned_log_dirs.count >= 0 &&
+        image_broker_record_version(controller->image) >= 4 &&
         !same_dirs(request->cordoned_log_dirs.items, request->cordoned_log_dirs.count,
                    broker->cordoned_log_dirs, broker->cordoned_log_dir_count)) {
         struct broker_registration_change_record record = change_of(broker);

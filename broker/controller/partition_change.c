@@ -115,6 +115,15 @@ struct partition_change partition_change_of(struct controller *controller,
     };
 }
 
+void partition_change_exclude(struct partition_change *change, int32_t broker_id)
+{
+    change->leaving = broker_id;
+    change->isr = ids_without(change->arena, change->isr, (struct image_ids){&broker_id, 1});
+    if (unclean_allowed(change->controller, change->topic)) {
+        change->election = ELECT_UNCLEAN;
+    }
+}
+
 struct uuid directory_of(const struct image *image, int32_t broker_id)
 {
     const struct image_broker *broker = image_broker(image, broker_id);
@@ -133,7 +142,7 @@ bool uuids_hold(const struct uuid *ids, int32_t count, const struct uuid *id)
     return false;
 }
 
-static int32_t place_of(struct image_ids ids, int32_t id)
+int32_t ids_index_of(struct image_ids ids, int32_t id)
 {
     for (int32_t i = 0; i < ids.count; i++) {
         if (ids.ids[i] == id) {
@@ -146,7 +155,7 @@ static int32_t place_of(struct image_ids ids, int32_t id)
 /* Returns true if the replica's log directory is online or has not been assigned yet. */
 static bool has_directory(const struct partition_change *change, int32_t id)
 {
-    int32_t place = place_of(change->partition->replicas, id);
+    int32_t place = ids_index_of(change->partition->replicas, id);
     const struct image_broker *broker = image_broker(change->controller->image, id);
     return place >= 0 && broker != NULL &&
            image_has_directory(broker, &change->partition->directories[place]);
@@ -289,7 +298,7 @@ static bool directories_differ(const struct partition_change *change,
     ASSERT(before->directories != NULL);
     for (int32_t i = 0; i < after->replicas.count; i++) {
         int32_t id = after->replicas.ids[i];
-        int32_t place = place_of(before->replicas, id);
+        int32_t place = ids_index_of(before->replicas, id);
         bool begins = id == after->leader && id != before->leader;
         if (place < 0 || (begins && !has_directory(change, id))) {
             to[i] = directory_of(change->controller->image, id);
@@ -321,7 +330,7 @@ static void put_record(const struct partition_change *change, const struct image
                        struct record_list *records)
 {
     const struct image_partition *before = change->partition;
-    int16_t version = partition_version(change->controller->image);
+    int16_t version = image_partition_record_version(change->controller->image);
     struct partition_change_record record;
     wire_defaults(&wire_partition_change_record, &record);
     record.partition_id = before->partition;

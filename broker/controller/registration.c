@@ -246,7 +246,7 @@ void broker_registration_handle(struct controller *controller, struct controller
     ASSERT(request->broker_id >= 0 && request->log_dirs.count > 0);
     struct register_broker_record record;
     wire_defaults(&wire_register_broker_record, &record);
-    int16_t version = register_broker_version(controller->image);
+    int16_t version = image_broker_record_version(controller->image);
     fill(&record, version, request, call->arena);
     bool amends =
         existing != NULL && uuid_equal(&existing->incarnation_id, &request->incarnation_id);

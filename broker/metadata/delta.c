@@ -33,12 +33,6 @@ static struct image_delta_state *state_of(struct image_delta *delta)
     return delta->state;
 }
 
-bool image_delta_empty(const struct image_delta *delta)
-{
-    return delta->topic_count == 0 && delta->broker_count == 0 && delta->controller_count == 0 &&
-           delta->configs_count == 0 && !delta->features && !delta->producer_ids;
-}
-
 static void topic_entry_free(struct delta_topic *topic)
 {
     mem_free(topic->partitions);
@@ -208,44 +202,4 @@ void delta_configs(struct image_delta *delta, enum image_resource type, const ch
         delta->configs = state->configs;
     }
     bytes_free(&scratch);
-}
-
-static bool all_topic(void *ctx, const struct image_topic *topic)
-{
-    struct image_delta *delta = ctx;
-    delta_topic_created(delta, &topic->id, topic->name);
-    for (int32_t i = 0; i < topic->partition_count; i++) {
-        if (topic->partitions[i] != NULL) {
-            delta_partition(delta, &topic->id, topic->name, i);
-        }
-    }
-    return true;
-}
-
-static bool all_broker(void *ctx, const struct image_broker *broker)
-{
-    delta_broker(ctx, broker->id);
-    return true;
-}
-
-static bool all_controller(void *ctx, const struct image_controller *controller)
-{
-    delta_controller(ctx, controller->id);
-    return true;
-}
-
-static bool all_configs(void *ctx, const struct image_configs *configs)
-{
-    delta_configs(ctx, configs->type, configs->name);
-    return true;
-}
-
-void image_delta_all(struct image_delta *delta, const struct image *image)
-{
-    image_each_topic(image, all_topic, delta);
-    image_each_broker(image, all_broker, delta);
-    image_each_controller(image, all_controller, delta);
-    image_each_configs(image, all_configs, delta);
-    delta->features = true;
-    delta->producer_ids = true;
 }

@@ -206,11 +206,6 @@ int64_t image_offset(const struct image *image)
     return image->offset;
 }
 
-int32_t image_epoch(const struct image *image)
-{
-    return image->epoch;
-}
-
 int64_t image_timestamp_ms(const struct image *image)
 {
     return image->timestamp_ms;
@@ -224,11 +219,6 @@ bool image_in_transaction(const struct image *image)
 size_t image_topic_count(const struct image *image)
 {
     return image->topics.count;
-}
-
-size_t image_partition_count(const struct image *image)
-{
-    return image->partition_count;
 }
 
 size_t image_broker_count(const struct image *image)

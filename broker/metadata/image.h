@@ -133,7 +133,6 @@ struct image_feature {
 struct image *image_new(void);
 struct image *image_clone(const struct image *image);
 void image_free(struct image *image); /* Accepts NULL. */
-bool image_equal(const struct image *a, const struct image *b);
 
 const struct image_topic *image_topic_by_name(const struct image *image, const char *name);
 const struct image_topic *image_topic_by_text(const struct image *image, const char *name,
@@ -161,14 +160,11 @@ int64_t image_next_producer_id(const struct image *image);
 
 /* Returns the offset of the last applied record, or -1 if the image is empty. */
 int64_t image_offset(const struct image *image);
-/* Returns the leader epoch of the last applied record, or -1 if the image is empty. */
-int32_t image_epoch(const struct image *image);
 int64_t image_timestamp_ms(const struct image *image);
 /* Returns true while a metadata transaction (KIP-868) is open. */
 bool image_in_transaction(const struct image *image);
 
 size_t image_topic_count(const struct image *image);
-size_t image_partition_count(const struct image *image);
 size_t image_broker_count(const struct image *image);
 
 /* In all iterators, `each` returns false to stop. It must not modify or free the image. */
@@ -238,7 +234,6 @@ struct image_delta {
     struct image_delta_state *state; /* private to the metadata module */
 };
 
-bool image_delta_empty(const struct image_delta *delta);
 /* Frees the delta's memory and leaves it empty and ready for reuse. */
 void image_delta_clear(struct image_delta *delta);
 /* Adds all contents of `image` as newly created, for a listener that has no state yet. */

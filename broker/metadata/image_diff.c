@@ -100,3 +100,10 @@ void image_delta_between(struct image_delta *delta, const struct image *from,
     delta->features = true;
     delta->producer_ids = true;
 }
+
+void image_delta_all(struct image_delta *delta, const struct image *image)
+{
+    struct image *empty = image_new();
+    image_delta_between(delta, empty, image);
+    image_free(empty);
+}

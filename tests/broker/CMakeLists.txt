@@ -2,7 +2,7 @@ unit_test(test_node SOURCES test_node.c test_node_fetch.c test_node_topics.c tes
 unit_test(test_replica_client SOURCES test_replica_client.c USES server simenv)
 unit_test(test_node_follower SOURCES test_node_follower.c one_broker.c USES server simenv)
 unit_test(test_fetch_session SOURCES test_fetch_session.c one_broker.c USES server simenv)
-unit_test(test_liveness_probe SOURCES test_liveness_probe.c one_broker.c USES server simenv)
+unit_test(test_liveness_probe SOURCES test_liveness_probe.c one_broker.c USES metadata_inspect server simenv)
 unit_test(test_controller_listener SOURCES test_controller_listener.c one_broker.c USES server simenv)
 unit_test(test_controller_client SOURCES test_controller_client.c fake_voters.c one_broker.c USES server simenv)
 unit_test(test_registration SOURCES test_registration.c fake_voters.c one_broker.c USES server simenv)

@@ -10,6 +10,7 @@
 #include "broker/metadata/image.h"
 #include "common/base/assert.h"
 #include "common/wire/wire.h"
+#include "tests/support/metadata_inspect.h"
 
 enum { CLONES_MAX = 16 };
 

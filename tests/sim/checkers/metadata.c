@@ -6,6 +6,7 @@
 #include "broker/quorum/quorum_internal.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/replica_state_internal.h"
+#include "tests/support/metadata_inspect.h"
 
 struct point {
     int64_t next_offset; /* the image holds everything below it */

@@ -17,6 +17,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 #include "tests/sim/env/sim.h"
+#include "tests/support/metadata_inspect.h"
 
 struct rig_batch {
     struct bytes bytes;

@@ -12,6 +12,7 @@
 #include "common/base/rng.h"
 #include "common/wire/messages.h"
 #include "tests/unit/metadata/records.h"
+#include "tests/support/metadata_inspect.h"
 
 static int64_t next_offset;
 

@@ -1,6 +1,6 @@
 unit_test(test_quorum_life
   SOURCES test_quorum_life.c house.c
-  USES quorum controller metadata log simenv env wire base)
+  USES quorum controller metadata_inspect metadata log simenv env wire base)
 # The crew's requests go through the server's own links.
 set(crew crew.c crew_net.c crew_snapshot.c crew_voters.c
   ${PROJECT_SOURCE_DIR}/broker/server/quorum_client.c

@@ -1,6 +1,7 @@
 #include "tests/unit/quorum/house.h"
 
 #include "common/base/crc32c.h"
+#include "tests/support/metadata_inspect.h"
 
 static void on_registered(struct controller_call *call);
 

@@ -1,6 +1,8 @@
-/* Deep comparison of metadata images. */
+#include "tests/support/metadata_inspect.h"
+
 #include <string.h>
 
+#include "broker/controller/controller_internal.h"
 #include "broker/metadata/image_internal.h"
 
 struct compare {
@@ -129,4 +131,30 @@ bool image_equal(const struct image *a, const struct image *b)
         image_each_feature(a, compare_feature, &compare);
     }
     return compare.equal;
+}
+
+int32_t image_epoch(const struct image *image)
+{
+    return image->epoch;
+}
+
+size_t image_partition_count(const struct image *image)
+{
+    return image->partition_count;
+}
+
+bool image_delta_empty(const struct image_delta *delta)
+{
+    return delta->topic_count == 0 && delta->broker_count == 0 && delta->controller_count == 0 &&
+           delta->configs_count == 0 && !delta->features && !delta->producer_ids;
+}
+
+int32_t controller_epoch(const struct controller *controller)
+{
+    return controller->epoch;
+}
+
+const struct image *controller_committed_image(const struct controller *controller)
+{
+    return controller->committed;
 }

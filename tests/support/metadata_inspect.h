@@ -1,0 +1,20 @@
+/* Gives tests read access to internals of the metadata image and the controller. */
+#ifndef TESTS_SUPPORT_METADATA_INSPECT_H
+#define TESTS_SUPPORT_METADATA_INSPECT_H
+
+#include "broker/metadata/image.h"
+
+struct controller;
+
+/* Returns true if both images have the same contents, offset and epoch. */
+bool image_equal(const struct image *a, const struct image *b);
+/* Returns the leader epoch of the last applied record, or -1 if the image is empty. */
+int32_t image_epoch(const struct image *image);
+size_t image_partition_count(const struct image *image);
+bool image_delta_empty(const struct image_delta *delta);
+
+/* Returns the epoch in which the controller is active, or -1 if it is inactive. */
+int32_t controller_epoch(const struct controller *controller);
+const struct image *controller_committed_image(const struct controller *controller);
+
+#endif
