@@ -208,7 +208,7 @@ void assign_replicas_to_dirs_handle(struct controller *controller, struct contro
     const struct image_broker *broker = image_broker(controller->image, request->broker_id);
     if (broker == NULL || broker->epoch != request->broker_epoch) {
         response->error_code = KAFKA_STALE_BROKER_EPOCH;
-        trace_info(controller_trace(controller),
+        trace_warn(controller_trace(controller),
                    "controller: broker %" PRId32
                    " sent AssignReplicasToDirs with a stale or unknown broker epoch %" PRId64,
                    request->broker_id, request->broker_epoch);

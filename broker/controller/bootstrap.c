@@ -10,7 +10,7 @@ static void abort_left_over(const struct controller *controller, struct record_l
     wire_defaults(&wire_abort_transaction_record, &abort);
     abort.reason = wire_str("the controller changed");
     record_list_add(records, RECORD_ABORT_TRANSACTION, 0, &abort);
-    trace_info(controller_trace(controller),
+    trace_warn(controller_trace(controller),
                "controller: aborting a metadata transaction left open by the previous controller");
 }
 

@@ -178,7 +178,7 @@ void controller_deactivate(struct controller *controller)
     if (controller->epoch == -1) {
         return;
     }
-    trace_info(controller_trace(controller),
+    trace_warn(controller_trace(controller),
                "controller: node %" PRId32 " is no longer the active controller (epoch %" PRId32
                "); reverting to committed offset %" PRId64,
                controller->config.node_id, controller->epoch, image_offset(controller->committed));

@@ -55,6 +55,15 @@ struct share {
     UT_hash_handle hh;
 };
 
+/* Partitions that go offline or get an unclean leader in the records being built. They are logged
+ * as totals after the append, because one broker failure can affect thousands. */
+struct partition_failures {
+    size_t offline_count;
+    size_t unclean_count;
+    struct err_text first_offline;
+    struct err_text first_unclean;
+};
+
 struct controller {
     struct env *env;
     struct controller_config config;
@@ -68,6 +77,7 @@ struct controller {
     struct list waiting;  /* calls that are waiting for a commit, in offset order */
     struct list answered; /* calls whose `done` callback has yet to run */
     struct env_post answer;
+    struct partition_failures failures;
     struct session *sessions;
     struct share *shares;
     struct env_timer session_timer;

@@ -121,6 +121,7 @@ void controller_submit(struct controller *controller, struct controller_call *ca
         }
     }
     record_list_free(&records);
+    controller->failures = (struct partition_failures){0}; /* The records may have been rejected. */
     if (!going) {
         return;
     }
@@ -173,7 +174,7 @@ static void give_up(struct controller *controller, enum err error, const char *w
     /* A controller that stalled and was replaced may try to append before it learns of the new
      * epoch. */
     if (error == ERR_STALE) {
-        trace_info(controller_trace(controller),
+        trace_warn(controller_trace(controller),
                    "controller: epoch %" PRId32 " has ended, so this controller cannot append: %s",
                    controller->epoch, why);
     } else {
@@ -265,6 +266,23 @@ static enum err append_some(struct controller *controller, const struct record_l
     return error;
 }
 
+static void log_partition_failures(const struct controller *controller)
+{
+    const struct partition_failures *failures = &controller->failures;
+    if (failures->offline_count > 0) {
+        trace_warn(controller_trace(controller),
+                   "controller: %zu partition(s) went offline because no in-sync replica is "
+                   "available (first: %s)",
+                   failures->offline_count, failures->first_offline.text);
+    }
+    if (failures->unclean_count > 0) {
+        trace_warn(controller_trace(controller),
+                   "controller: unclean leader election for %zu partition(s); acknowledged records "
+                   "may be lost (first: %s)",
+                   failures->unclean_count, failures->first_unclean.text);
+    }
+}
+
 enum err controller_append(struct controller *controller, const struct record_list *records,
                            bool atomic)
 {
@@ -282,5 +300,9 @@ enum err controller_append(struct controller *controller, const struct record_li
             from += count;
         }
     }
+    if (error == ERR_NONE) {
+        log_partition_failures(controller);
+    }
+    controller->failures = (struct partition_failures){0};
     return error;
 }

@@ -99,7 +99,7 @@ static bool fence(struct controller *controller, const struct image_broker *brok
     struct record_list records = {0};
     size_t changed = leaders_leave(controller, broker->id, &records);
     add_fencing(&records, broker, FENCE);
-    trace_info(controller_trace(controller),
+    trace_warn(controller_trace(controller),
                "controller: fenced broker %" PRId32 " (%zu partition(s) updated): %s", broker->id,
                changed, why);
     bool going = controller_append(controller, &records, false) == ERR_NONE;

@@ -363,6 +363,16 @@ static void note(const struct partition_change *change, const struct image_parti
 {
     const struct image_partition *before = change->partition;
     const struct trace *trace = controller_trace(change->controller);
+    struct partition_failures *failures = &change->controller->failures;
+    bool elected = after->leader != NOBODY && after->leader != before->leader;
+    bool in_sync = ids_hold(before->isr, after->leader) || ids_hold(before->elr, after->leader);
+    if (after->leader == NOBODY && before->leader != NOBODY && failures->offline_count++ == 0) {
+        err_set(&failures->first_offline, "%s-%" PRId32, change->topic->name, before->partition);
+    }
+    if (elected && after->recovery == IMAGE_RECOVERING &&
+        (!in_sync || !has_directory(change, after->leader)) && failures->unclean_count++ == 0) {
+        err_set(&failures->first_unclean, "%s-%" PRId32, change->topic->name, before->partition);
+    }
     if (reassigning(before) && !reassigning(after)) {
         bool adds = ids_hold_all(after->replicas, before->adding);
         trace_info(trace,

@@ -266,7 +266,7 @@ void broker_registration_handle(struct controller *controller, struct controller
     }
     record_list_add(records, RECORD_REGISTER_BROKER, version, &record);
     response->broker_epoch = record.broker_epoch;
-    trace_info(controller_trace(controller),
+    trace_line(controller_trace(controller), fell && existing != NULL ? TRACE_WARN : TRACE_INFO,
                "controller: broker %" PRId32 " %s (epoch %" PRId64 "); %zu partition(s) updated",
                request->broker_id,
                amends             ? "updated its registration"

@@ -150,9 +150,38 @@ static void a_broker_known_to_have_died_is_fenced_now(void **state)
     rig_stop(&rig);
 }
 
+static void collect_line(void *ctx, enum trace_level level, const char *line)
+{
+    (void)level;
+    bytes_printf(ctx, "%s\n", line);
+}
+
+static void failures_are_logged_as_warnings(void **state)
+{
+    (void)state;
+    struct rig rig;
+    rig_start(&rig, NULL, true);
+    rig_broker(&rig, 1, NULL);
+    int64_t two = rig_broker(&rig, 2, NULL);
+    rig_create_on(&rig, "a", 2, (int32_t[]){1, 2}, 2);
+    assert_int_equal(rig_heartbeat(&rig, 2, two, true, false, NULL), 0);
+    struct bytes log = {0};
+    *(struct trace *)(uintptr_t)env_trace(rig.env) = (struct trace){TRACE_WARN, collect_line, &log};
+    sim_run_for(rig.sim, 9000);
+    assert_int_equal(rig_heartbeat(&rig, 2, two, false, false, NULL), 0);
+    assert_non_null(strstr((const char *)log.data, "fenced broker 1"));
+    assert_non_null(strstr((const char *)log.data, "2 partition(s) went offline"));
+    assert_null(strstr((const char *)log.data, "unclean"));
+    rig_configure(&rig, IMAGE_RESOURCE_TOPIC, "a", "unclean.leader.election.enable", "true");
+    assert_non_null(strstr((const char *)log.data, "unclean leader election for 2 partition(s)"));
+    rig_stop(&rig);
+    bytes_free(&log);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(failures_are_logged_as_warnings),
         cmocka_unit_test(heartbeats_keep_a_broker_alive),
         cmocka_unit_test(the_heartbeats_of_others_do_not_prolong_a_session),
         cmocka_unit_test(a_new_leader_gives_every_broker_a_whole_session),
