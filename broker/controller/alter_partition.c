@@ -22,228 +22,245 @@
 #include "common/wire/messages.h"
 
 enum {
-    MEMBERS_WITH_EPOCHS = 3 /* first request version with broker epochs in the ISR (KIP-903) */
+    VERSION_WITH_MEMBER_EPOCHS =
+        3 /* first request version with broker epochs in the ISR (KIP-903) */
 };
 
-struct alteration {
+struct isr_update {
     struct controller *controller;
-    struct controller_call *call;
+    struct api_call *call;
     struct record_list *records;
     const struct image_topic *topic; /* NULL if the topic id is unknown */
     struct name_set seen;            /* detects duplicate partitions in the request */
     int32_t changed;
     struct err_text first; /* describes the first ISR change, for the log */
-    int32_t refused;
-    const char *why; /* the reason for the first rejection, for the log */
+    int32_t rejected;
+    const char *reason; /* the reason for the first rejection, for the log */
 };
 
-void alter_partition_refuse(struct controller_call *call, int16_t error, const char *message)
+void alter_partition_reject(struct api_call *call, int16_t error, const char *message)
 {
     struct alter_partition_response *response = call->response;
     ASSERT(message != NULL && error != 0);
     response->error_code = error;
 }
 
-static int16_t no(struct alteration *alteration, int16_t error, const char *why)
+static int16_t reject_partition(struct isr_update *isr_update, int16_t error, const char *reason)
 {
     ASSERT(error != 0);
-    if (alteration->refused++ == 0) {
-        alteration->why = why;
+    if (isr_update->rejected++ == 0) {
+        isr_update->reason = reason;
     }
     return error;
 }
 
-static int16_t check_epochs(struct alteration *alteration, const struct image_partition *now,
-                            const struct alter_partition_request_partition *asked)
+static int16_t check_epochs(struct isr_update *isr_update, const struct image_partition *current,
+                            const struct alter_partition_request_partition *requested)
 {
-    const struct alter_partition_request *request = alteration->call->request;
-    if (asked->leader_epoch > now->leader_epoch || asked->partition_epoch > now->partition_epoch) {
-        return no(alteration, KAFKA_NOT_CONTROLLER,
-                  "the request has a newer leader or partition epoch than this controller");
+    const struct alter_partition_request *request = isr_update->call->request;
+    if (requested->leader_epoch > current->leader_epoch ||
+        requested->partition_epoch > current->partition_epoch) {
+        return reject_partition(
+            isr_update, KAFKA_NOT_CONTROLLER,
+            "the request has a newer leader or partition epoch than this controller");
     }
-    if (asked->leader_epoch < now->leader_epoch) {
-        return no(alteration, KAFKA_FENCED_LEADER_EPOCH, "the leader epoch is stale");
+    if (requested->leader_epoch < current->leader_epoch) {
+        return reject_partition(isr_update, KAFKA_FENCED_LEADER_EPOCH, "the leader epoch is stale");
     }
-    if (request->broker_id != now->leader) {
-        return no(alteration, KAFKA_INVALID_REQUEST, "the broker is not the partition leader");
+    if (request->broker_id != current->leader) {
+        return reject_partition(isr_update, KAFKA_INVALID_REQUEST,
+                                "the broker is not the partition leader");
     }
-    if (asked->partition_epoch < now->partition_epoch) {
-        return no(alteration, KAFKA_INVALID_UPDATE_VERSION, "the partition epoch is stale");
+    if (requested->partition_epoch < current->partition_epoch) {
+        return reject_partition(isr_update, KAFKA_INVALID_UPDATE_VERSION,
+                                "the partition epoch is stale");
     }
     return 0;
 }
 
-static int16_t check_isr(struct alteration *alteration, const struct image_partition *now,
+static int16_t check_isr(struct isr_update *isr_update, const struct image_partition *current,
                          struct image_ids isr, int8_t recovery)
 {
     if (isr.count <= 0) {
-        return no(alteration, KAFKA_INVALID_REQUEST, "the proposed ISR is empty");
+        return reject_partition(isr_update, KAFKA_INVALID_REQUEST, "the proposed ISR is empty");
     }
     for (int32_t i = 0; i < isr.count; i++) {
         struct image_ids before = {isr.ids, i};
-        if (!ids_hold(now->replicas, isr.ids[i]) || ids_hold(before, isr.ids[i])) {
-            return no(alteration, KAFKA_INVALID_REQUEST,
-                      "the proposed ISR contains a duplicate or a broker that is not a replica");
+        if (!ids_hold(current->replicas, isr.ids[i]) || ids_hold(before, isr.ids[i])) {
+            return reject_partition(
+                isr_update, KAFKA_INVALID_REQUEST,
+                "the proposed ISR contains a duplicate or a broker that is not a replica");
         }
     }
-    if (!ids_hold(isr, now->leader) && recovery == IMAGE_RECOVERING) {
-        return no(alteration, KAFKA_INVALID_REQUEST, "a recovering leader must be in the ISR");
+    if (!ids_hold(isr, current->leader) && recovery == IMAGE_RECOVERING) {
+        return reject_partition(isr_update, KAFKA_INVALID_REQUEST,
+                                "a recovering leader must be in the ISR");
     }
     if (recovery != IMAGE_RECOVERED && recovery != IMAGE_RECOVERING) {
-        return no(alteration, KAFKA_INVALID_REQUEST, "the leader recovery state is unknown");
+        return reject_partition(isr_update, KAFKA_INVALID_REQUEST,
+                                "the leader recovery state is unknown");
     }
     if (recovery == IMAGE_RECOVERING && isr.count > 1) {
-        return no(alteration, KAFKA_INVALID_REQUEST,
-                  "a recovering leader must be the only ISR member");
+        return reject_partition(isr_update, KAFKA_INVALID_REQUEST,
+                                "a recovering leader must be the only ISR member");
     }
-    if (recovery == IMAGE_RECOVERING && now->recovery == IMAGE_RECOVERED) {
-        return no(alteration, KAFKA_INVALID_REQUEST,
-                  "the leader recovery state cannot change from RECOVERED to RECOVERING");
+    if (recovery == IMAGE_RECOVERING && current->recovery == IMAGE_RECOVERED) {
+        return reject_partition(
+            isr_update, KAFKA_INVALID_REQUEST,
+            "the leader recovery state cannot change from RECOVERED to RECOVERING");
     }
     return 0;
 }
 
 /* Returns true if the log directory of the broker's replica is offline (KIP-858). This lasts until
  * the broker reports a new directory with AssignReplicasToDirs. */
-static bool lost_its_directory(const struct image_partition *now, const struct image_broker *broker)
+static bool directory_is_offline(const struct image_partition *current,
+                                 const struct image_broker *broker)
 {
-    int32_t place = ids_index_of(now->replicas, broker->id);
-    return place >= 0 && !image_has_directory(broker, &now->directories[place]);
+    int32_t index = ids_index_of(current->replicas, broker->id);
+    return index >= 0 && !image_has_directory(broker, &current->directories[index]);
 }
 
 /* `epoch` is the member's broker epoch as seen by the leader, or -1 if it is unknown. */
-static int16_t check_member(struct alteration *alteration, const struct image_partition *now,
+static int16_t check_member(struct isr_update *isr_update, const struct image_partition *current,
                             int32_t id, int64_t epoch)
 {
-    const struct image_broker *broker = image_broker(alteration->controller->image, id);
+    const struct image_broker *broker = image_broker(isr_update->controller->image, id);
     if (broker == NULL) {
-        return no(alteration, KAFKA_INELIGIBLE_REPLICA, "a proposed ISR member is not registered");
+        return reject_partition(isr_update, KAFKA_INELIGIBLE_REPLICA,
+                                "a proposed ISR member is not registered");
     }
     if (broker->in_controlled_shutdown || broker->fenced) {
-        return no(alteration, KAFKA_INELIGIBLE_REPLICA,
-                  "a proposed ISR member is fenced or in controlled shutdown");
+        return reject_partition(isr_update, KAFKA_INELIGIBLE_REPLICA,
+                                "a proposed ISR member is fenced or in controlled shutdown");
     }
     if (epoch != -1 && epoch != broker->epoch) {
-        return no(alteration, KAFKA_INELIGIBLE_REPLICA,
-                  "a proposed ISR member has a stale broker epoch");
+        return reject_partition(isr_update, KAFKA_INELIGIBLE_REPLICA,
+                                "a proposed ISR member has a stale broker epoch");
     }
-    if (!ids_hold(now->isr, id) && lost_its_directory(now, broker)) {
-        return no(alteration, KAFKA_INELIGIBLE_REPLICA,
-                  "the log directory of a proposed ISR member is offline or missing");
+    if (!ids_hold(current->isr, id) && directory_is_offline(current, broker)) {
+        return reject_partition(isr_update, KAFKA_INELIGIBLE_REPLICA,
+                                "the log directory of a proposed ISR member is offline or missing");
     }
     return 0;
 }
 
 /* Returns true if broker `id` can take over from a leader that removes itself from the ISR. */
-static bool may_inherit(const struct alteration *alteration, const struct image_partition *now,
-                        int32_t id)
+static bool can_take_over(const struct isr_update *isr_update,
+                          const struct image_partition *current, int32_t id)
 {
-    return ids_hold(now->isr, id) &&
-           !lost_its_directory(now, image_broker(alteration->controller->image, id));
+    return ids_hold(current->isr, id) &&
+           !directory_is_offline(current, image_broker(isr_update->controller->image, id));
 }
 
-static struct image_ids asked_isr(const struct alteration *alteration,
-                                  const struct alter_partition_request_partition *asked)
+static struct image_ids requested_isr(const struct isr_update *isr_update,
+                                      const struct alter_partition_request_partition *requested)
 {
-    if (alteration->call->version < MEMBERS_WITH_EPOCHS) {
-        return (struct image_ids){asked->new_isr.items, asked->new_isr.count};
+    if (isr_update->call->version < VERSION_WITH_MEMBER_EPOCHS) {
+        return (struct image_ids){requested->new_isr.items, requested->new_isr.count};
     }
-    int32_t count = asked->new_isr_with_epochs.count;
-    int32_t *ids = arena_array(alteration->call->arena, (size_t)count + 1, sizeof *ids);
+    int32_t count = requested->new_isr_with_epochs.count;
+    int32_t *ids = arena_array(isr_update->call->arena, (size_t)count + 1, sizeof *ids);
     for (int32_t i = 0; i < count; i++) {
-        ids[i] = asked->new_isr_with_epochs.items[i].broker_id;
+        ids[i] = requested->new_isr_with_epochs.items[i].broker_id;
     }
     return (struct image_ids){ids, count};
 }
 
-static int16_t check(struct alteration *alteration, const struct image_partition *now,
-                     const struct alter_partition_request_partition *asked, struct image_ids isr)
+static int16_t check_proposal(struct isr_update *isr_update, const struct image_partition *current,
+                              const struct alter_partition_request_partition *requested,
+                              struct image_ids isr)
 {
-    ASSERT(now->partition == asked->partition_index);
-    int16_t error = check_epochs(alteration, now, asked);
+    ASSERT(current->partition == requested->partition_index);
+    int16_t error = check_epochs(isr_update, current, requested);
     if (error == 0) {
-        error = check_isr(alteration, now, isr, asked->leader_recovery_state);
+        error = check_isr(isr_update, current, isr, requested->leader_recovery_state);
     }
-    bool epochs = alteration->call->version >= MEMBERS_WITH_EPOCHS;
+    bool epochs = isr_update->call->version >= VERSION_WITH_MEMBER_EPOCHS;
     for (int32_t i = 0; i < isr.count && error == 0; i++) {
-        int64_t epoch = epochs ? asked->new_isr_with_epochs.items[i].broker_epoch : -1;
-        error = check_member(alteration, now, isr.ids[i], epoch);
+        int64_t epoch = epochs ? requested->new_isr_with_epochs.items[i].broker_epoch : -1;
+        error = check_member(isr_update, current, isr.ids[i], epoch);
     }
-    if (error == 0 && !ids_hold(isr, now->leader) && !may_inherit(alteration, now, isr.ids[0])) {
-        return no(alteration, KAFKA_INELIGIBLE_REPLICA,
-                  "the proposed leader is not in the ISR or its log directory is offline");
+    if (error == 0 && !ids_hold(isr, current->leader) &&
+        !can_take_over(isr_update, current, isr.ids[0])) {
+        return reject_partition(
+            isr_update, KAFKA_INELIGIBLE_REPLICA,
+            "the proposed leader is not in the ISR or its log directory is offline");
     }
     return error;
 }
 
-static int16_t alter(struct alteration *alteration,
-                     const struct alter_partition_request_partition *asked,
-                     struct alter_partition_response_partition *out)
+static int16_t alter_isr(struct isr_update *isr_update,
+                         const struct alter_partition_request_partition *requested,
+                         struct alter_partition_response_partition *out)
 {
-    const struct image_topic *topic = alteration->topic;
-    int32_t id = asked->partition_index;
-    const struct image_partition *now = NULL;
+    const struct image_topic *topic = isr_update->topic;
+    int32_t id = requested->partition_index;
+    const struct image_partition *current = NULL;
     if (topic == NULL) {
-        return no(alteration, KAFKA_UNKNOWN_TOPIC_ID, "the topic does not exist");
+        return reject_partition(isr_update, KAFKA_UNKNOWN_TOPIC_ID, "the topic does not exist");
     }
-    now = id >= 0 && id < topic->partition_count ? topic->partitions[id] : NULL;
-    if (now == NULL) {
-        return no(alteration, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "the partition does not exist");
+    current = id >= 0 && id < topic->partition_count ? topic->partitions[id] : NULL;
+    if (current == NULL) {
+        return reject_partition(isr_update, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                                "the partition does not exist");
     }
-    if (!name_set_add_partition(&alteration->seen, &topic->id, id)) {
-        return no(alteration, KAFKA_INVALID_REQUEST, "the request contains a duplicate partition");
+    if (!name_set_add_partition(&isr_update->seen, &topic->id, id)) {
+        return reject_partition(isr_update, KAFKA_INVALID_REQUEST,
+                                "the request contains a duplicate partition");
     }
-    struct image_ids isr = asked_isr(alteration, asked);
-    int16_t error = check(alteration, now, asked, isr);
+    struct image_ids isr = requested_isr(isr_update, requested);
+    int16_t error = check_proposal(isr_update, current, requested, isr);
     if (error != 0) {
         return error;
     }
     struct partition_change change =
-        partition_change_of(alteration->controller, topic, now, alteration->call->arena);
+        partition_change_of(isr_update->controller, topic, current, isr_update->call->arena);
     change.isr = isr;
-    change.heir = ids_hold(isr, now->leader) ? NOBODY : isr.ids[0];
-    change.recovery = (enum image_recovery)asked->leader_recovery_state;
+    change.successor = ids_hold(isr, current->leader) ? NO_BROKER : isr.ids[0];
+    change.recovery = (enum image_recovery)requested->leader_recovery_state;
     struct image_partition after;
-    if (partition_change_add(&change, alteration->records, &after) && alteration->changed++ == 0) {
-        err_set(&alteration->first, ": %s-%" PRId32 " from %s to %s", topic->name, id,
-                ids_text(now->isr).text, ids_text(after.isr).text);
+    if (partition_change_add(&change, isr_update->records, &after) && isr_update->changed++ == 0) {
+        err_set(&isr_update->first, ": %s-%" PRId32 " from %s to %s", topic->name, id,
+                ids_text(current->isr).text, ids_text(after.isr).text);
     }
-    if (after.leader != now->leader) {
-        return no(alteration, KAFKA_NEW_LEADER_ELECTED,
-                  "a new leader was elected because of a reassignment, or an offline or full log "
-                  "directory");
+    if (after.leader != current->leader) {
+        return reject_partition(
+            isr_update, KAFKA_NEW_LEADER_ELECTED,
+            "a new leader was elected because of a reassignment, or an offline or full log "
+            "directory");
     }
-    ASSERT(after.leader_epoch >= now->leader_epoch && ids_hold(after.isr, after.leader));
+    ASSERT(after.leader_epoch >= current->leader_epoch && ids_hold(after.isr, after.leader));
     out->leader_id = after.leader;
     out->leader_epoch = after.leader_epoch;
     out->partition_epoch = after.partition_epoch;
     out->leader_recovery_state = (int8_t)after.recovery;
     out->isr.count = after.isr.count;
-    out->isr.items = arena_dup(alteration->call->arena, after.isr.ids,
+    out->isr.items = arena_dup(isr_update->call->arena, after.isr.ids,
                                (size_t)after.isr.count * sizeof *after.isr.ids);
     return 0;
 }
 
-static void alter_topic(struct alteration *alteration,
-                        const struct alter_partition_request_topic *asked,
+static void alter_topic(struct isr_update *isr_update,
+                        const struct alter_partition_request_topic *requested,
                         struct alter_partition_response_topic *out)
 {
     ASSERT(out->partitions.count == 0);
-    alteration->topic = image_topic_by_id(alteration->controller->image, &asked->topic_id);
-    out->topic_id = asked->topic_id;
+    isr_update->topic = image_topic_by_id(isr_update->controller->image, &requested->topic_id);
+    out->topic_id = requested->topic_id;
     out->partitions.items =
-        arena_array(alteration->call->arena, (size_t)asked->partitions.count + 1,
+        arena_array(isr_update->call->arena, (size_t)requested->partitions.count + 1,
                     sizeof *out->partitions.items);
-    for (int32_t i = 0; i < asked->partitions.count; i++) {
+    for (int32_t i = 0; i < requested->partitions.count; i++) {
         struct alter_partition_response_partition *part = &out->partitions.items[i];
         wire_struct_defaults(&wire_struct_alter_partition_response_partition, part);
-        part->partition_index = asked->partitions.items[i].partition_index;
-        part->error_code = alter(alteration, &asked->partitions.items[i], part);
+        part->partition_index = requested->partitions.items[i].partition_index;
+        part->error_code = alter_isr(isr_update, &requested->partitions.items[i], part);
     }
-    out->partitions.count = asked->partitions.count;
+    out->partitions.count = requested->partitions.count;
 }
 
-void alter_partition_handle(struct controller *controller, struct controller_call *call,
+void alter_partition_handle(struct controller *controller, struct api_call *call,
                             struct record_list *records)
 {
     const struct alter_partition_request *request = call->request;
@@ -257,21 +274,22 @@ void alter_partition_handle(struct controller *controller, struct controller_cal
                    request->broker_id, request->broker_epoch);
         return;
     }
-    struct alteration alteration = {.controller = controller, .call = call, .records = records};
+    struct isr_update isr_update = {.controller = controller, .call = call, .records = records};
     response->topics.items =
         arena_array(call->arena, (size_t)request->topics.count + 1, sizeof *response->topics.items);
     for (int32_t i = 0; i < request->topics.count; i++) {
         wire_struct_defaults(&wire_struct_alter_partition_response_topic,
                              &response->topics.items[i]);
-        alter_topic(&alteration, &request->topics.items[i], &response->topics.items[i]);
+        alter_topic(&isr_update, &request->topics.items[i], &response->topics.items[i]);
     }
     response->topics.count = request->topics.count;
-    ASSERT((size_t)alteration.changed == records->count);
+    ASSERT((size_t)isr_update.changed == records->count);
     trace_info(controller_trace(controller),
                "controller: broker %" PRId32 " changed the ISR of %" PRId32
                " partition(s)%s%s; %" PRId32 " rejected%s%s",
-               request->broker_id, alteration.changed, alteration.first.text,
-               alteration.changed > 1 ? " and others" : "", alteration.refused,
-               alteration.refused > 0 ? ": " : "", alteration.refused > 0 ? alteration.why : "");
-    name_set_free(&alteration.seen);
+               request->broker_id, isr_update.changed, isr_update.first.text,
+               isr_update.changed > 1 ? " and others" : "", isr_update.rejected,
+               isr_update.rejected > 0 ? ": " : "",
+               isr_update.rejected > 0 ? isr_update.reason : "");
+    name_set_free(&isr_update.seen);
 }

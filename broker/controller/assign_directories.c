@@ -15,26 +15,25 @@
 #include "common/wire/messages.h"
 
 typedef __typeof__(((struct assign_replicas_to_dirs_request *)0)
-                       ->directories.items[0]) asked_directory;
-typedef __typeof__(((asked_directory *)0)->topics.items[0]) asked_topic;
+                       ->directories.items[0]) requested_directory;
+typedef __typeof__(((requested_directory *)0)->topics.items[0]) requested_topic;
 typedef __typeof__(((struct assign_replicas_to_dirs_response *)0)
-                       ->directories.items[0]) told_directory;
-typedef __typeof__(((told_directory *)0)->topics.items[0]) told_topic;
+                       ->directories.items[0]) response_directory;
+typedef __typeof__(((response_directory *)0)->topics.items[0]) response_topic;
 
 struct assignment {
     struct controller *controller;
-    struct controller_call *call;
+    struct api_call *call;
     struct record_list *records;
     const struct image_broker *broker;
     struct name_set seen; /* detects duplicate partitions in the request */
     const struct uuid *directory;
     bool online;
     int32_t assigned;
-    int32_t refused;
+    int32_t rejected;
 };
 
-void assign_replicas_to_dirs_refuse(struct controller_call *call, int16_t error,
-                                    const char *message)
+void assign_replicas_to_dirs_reject(struct api_call *call, int16_t error, const char *message)
 {
     struct assign_replicas_to_dirs_response *response = call->response;
     ASSERT(message != NULL && error != 0);
@@ -42,9 +41,9 @@ void assign_replicas_to_dirs_refuse(struct controller_call *call, int16_t error,
 }
 
 static void put_directory(struct assignment *assignment, const struct image_topic *topic,
-                          const struct image_partition *partition, int32_t place)
+                          const struct image_partition *partition, int32_t index)
 {
-    ASSERT(place >= 0 && place < partition->replicas.count);
+    ASSERT(index >= 0 && index < partition->replicas.count);
     struct partition_change_record record;
     wire_defaults(&wire_partition_change_record, &record);
     record.partition_id = partition->partition;
@@ -53,7 +52,7 @@ static void put_directory(struct assignment *assignment, const struct image_topi
     struct arena arena = {0};
     struct uuid *directories =
         arena_dup(&arena, partition->directories, count * sizeof *directories);
-    directories[place] = *assignment->directory;
+    directories[index] = *assignment->directory;
     record.directories.items = directories;
     record.directories.count = partition->replicas.count;
     record_list_add(assignment->records, RECORD_PARTITION_CHANGE,
@@ -64,39 +63,39 @@ static void put_directory(struct assignment *assignment, const struct image_topi
 /* Returns true if the broker is a leader candidate for an offline, replicated partition but no
  * longer has the directory that held the data. A replica that the broker itself reported as LOST is
  * exempt, because it may have become readable again. */
-static bool lost(const struct assignment *assignment, const struct image_partition *partition,
-                 int32_t place)
+static bool would_lead_with_empty_log(const struct assignment *assignment,
+                                      const struct image_partition *partition, int32_t index)
 {
-    const struct uuid *directory = &partition->directories[place];
-    struct uuid unread = uuid_from_number(DIRECTORY_LOST);
+    const struct uuid *directory = &partition->directories[index];
+    struct uuid lost_id = uuid_from_number(DIRECTORY_LOST);
     int32_t id = assignment->broker->id;
-    bool held = ids_hold(partition->isr, id) || ids_hold(partition->elr, id) ||
-                ids_hold(partition->last_known_elr, id);
-    return partition->leader == NOBODY && partition->replicas.count > 1 && held &&
-           !uuid_equal(directory, &unread) && !image_has_directory(assignment->broker, directory);
+    bool is_candidate = ids_hold(partition->isr, id) || ids_hold(partition->elr, id) ||
+                        ids_hold(partition->last_known_elr, id);
+    return partition->leader == NO_BROKER && partition->replicas.count > 1 && is_candidate &&
+           !uuid_equal(directory, &lost_id) && !image_has_directory(assignment->broker, directory);
 }
 
 /* Returns a copy of the partition with the newly assigned directory. */
-static struct image_partition placed_of(const struct assignment *assignment,
-                                        const struct image_partition *partition, int32_t place,
-                                        struct arena *arena)
+static struct image_partition with_new_directory(const struct assignment *assignment,
+                                                 const struct image_partition *partition,
+                                                 int32_t index, struct arena *arena)
 {
     size_t count = (size_t)partition->replicas.count;
     struct uuid *directories =
         arena_dup(arena, partition->directories, count * sizeof *directories);
     struct image_partition placed = *partition;
-    directories[place] = *assignment->directory;
+    directories[index] = *assignment->directory;
     placed.directories = directories;
     return placed;
 }
 
 /* Retries the election of a leaderless partition, since the new directory may make the broker
  * electable. */
-static void lead_again(struct assignment *assignment, const struct image_topic *topic,
-                       const struct image_partition *partition, int32_t place)
+static void retry_election(struct assignment *assignment, const struct image_topic *topic,
+                           const struct image_partition *partition, int32_t index)
 {
     struct arena arena = {0};
-    struct image_partition placed = placed_of(assignment, partition, place, &arena);
+    struct image_partition placed = with_new_directory(assignment, partition, index, &arena);
     struct partition_change change =
         partition_change_of(assignment->controller, topic, &placed, &arena);
     struct image_partition after;
@@ -105,12 +104,12 @@ static void lead_again(struct assignment *assignment, const struct image_topic *
 }
 
 /* Removes the broker from the ISR because its replica is in an offline directory. */
-static void leave(struct assignment *assignment, const struct image_topic *topic,
-                  const struct image_partition *partition, int32_t place)
+static void remove_from_isr(struct assignment *assignment, const struct image_topic *topic,
+                            const struct image_partition *partition, int32_t index)
 {
     struct controller *controller = assignment->controller;
     struct arena arena = {0};
-    struct image_partition placed = placed_of(assignment, partition, place, &arena);
+    struct image_partition placed = with_new_directory(assignment, partition, index, &arena);
     struct partition_change change = partition_change_of(controller, topic, &placed, &arena);
     partition_change_exclude(&change, assignment->broker->id);
     struct image_partition after;
@@ -120,8 +119,8 @@ static void leave(struct assignment *assignment, const struct image_topic *topic
 
 /* Removes the broker from the ELR (KIP-966) because its replica restarts empty in a new
  * directory. */
-static void fall(struct assignment *assignment, const struct image_topic *topic,
-                 const struct image_partition *partition)
+static void remove_from_elr(struct assignment *assignment, const struct image_topic *topic,
+                            const struct image_partition *partition)
 {
     struct arena arena = {0};
     struct partition_change change =
@@ -142,65 +141,66 @@ static int16_t assign(struct assignment *assignment, const struct image_topic *t
     if (partition == NULL) {
         return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     }
-    int32_t place = ids_index_of(partition->replicas, assignment->broker->id);
-    if (place < 0) {
+    int32_t index = ids_index_of(partition->replicas, assignment->broker->id);
+    if (index < 0) {
         return KAFKA_NOT_LEADER_OR_FOLLOWER;
     }
     if (!name_set_add_partition(&assignment->seen, &topic->id, id)) {
         return KAFKA_INVALID_REQUEST;
     }
-    if (assignment->online && lost(assignment, partition, place)) {
+    if (assignment->online && would_lead_with_empty_log(assignment, partition, index)) {
         return KAFKA_KAFKA_STORAGE_ERROR;
     }
-    if (!uuid_equal(&partition->directories[place], assignment->directory)) {
-        put_directory(assignment, topic, partition, place);
+    if (!uuid_equal(&partition->directories[index], assignment->directory)) {
+        put_directory(assignment, topic, partition, index);
         assignment->assigned++;
     }
     if (!assignment->online && (ids_hold(partition->isr, assignment->broker->id) ||
                                 ids_hold(partition->elr, assignment->broker->id))) {
-        leave(assignment, topic, partition, place);
-    } else if (assignment->online && partition->leader == NOBODY) {
-        lead_again(assignment, topic, partition, place);
+        remove_from_isr(assignment, topic, partition, index);
+    } else if (assignment->online && partition->leader == NO_BROKER) {
+        retry_election(assignment, topic, partition, index);
     } else if (assignment->online && ids_hold(partition->elr, assignment->broker->id) &&
-               !image_has_directory(assignment->broker, &partition->directories[place])) {
-        fall(assignment, topic, partition);
+               !image_has_directory(assignment->broker, &partition->directories[index])) {
+        remove_from_elr(assignment, topic, partition);
     }
     return 0;
 }
 
-static void assign_topic(struct assignment *assignment, const asked_topic *asked, told_topic *told)
+static void assign_topic(struct assignment *assignment, const requested_topic *requested,
+                         response_topic *result)
 {
     const struct image_topic *topic =
-        image_topic_by_id(assignment->controller->image, &asked->topic_id);
-    int32_t count = asked->partitions.count;
-    told->topic_id = asked->topic_id;
-    told->partitions.items =
-        arena_array(assignment->call->arena, (size_t)count + 1, sizeof *told->partitions.items);
-    told->partitions.count = count;
+        image_topic_by_id(assignment->controller->image, &requested->topic_id);
+    int32_t count = requested->partitions.count;
+    result->topic_id = requested->topic_id;
+    result->partitions.items =
+        arena_array(assignment->call->arena, (size_t)count + 1, sizeof *result->partitions.items);
+    result->partitions.count = count;
     for (int32_t i = 0; i < count; i++) {
-        int32_t id = asked->partitions.items[i].partition_index;
+        int32_t id = requested->partitions.items[i].partition_index;
         int16_t error = assign(assignment, topic, id);
-        told->partitions.items[i].partition_index = id;
-        told->partitions.items[i].error_code = error;
-        assignment->refused += error != 0;
+        result->partitions.items[i].partition_index = id;
+        result->partitions.items[i].error_code = error;
+        assignment->rejected += error != 0;
     }
 }
 
-static void assign_directory(struct assignment *assignment, const asked_directory *asked,
-                             told_directory *told)
+static void assign_directory(struct assignment *assignment, const requested_directory *requested,
+                             response_directory *result)
 {
-    assignment->directory = &asked->id;
-    assignment->online = image_has_directory(assignment->broker, &asked->id);
-    told->id = asked->id;
-    told->topics.items = arena_array(assignment->call->arena, (size_t)asked->topics.count + 1,
-                                     sizeof *told->topics.items);
-    told->topics.count = asked->topics.count;
-    for (int32_t i = 0; i < asked->topics.count; i++) {
-        assign_topic(assignment, &asked->topics.items[i], &told->topics.items[i]);
+    assignment->directory = &requested->id;
+    assignment->online = image_has_directory(assignment->broker, &requested->id);
+    result->id = requested->id;
+    result->topics.items = arena_array(assignment->call->arena, (size_t)requested->topics.count + 1,
+                                       sizeof *result->topics.items);
+    result->topics.count = requested->topics.count;
+    for (int32_t i = 0; i < requested->topics.count; i++) {
+        assign_topic(assignment, &requested->topics.items[i], &result->topics.items[i]);
     }
 }
 
-void assign_replicas_to_dirs_handle(struct controller *controller, struct controller_call *call,
+void assign_replicas_to_dirs_handle(struct controller *controller, struct api_call *call,
                                     struct record_list *records)
 {
     const struct assign_replicas_to_dirs_request *request = call->request;
@@ -230,6 +230,6 @@ void assign_replicas_to_dirs_handle(struct controller *controller, struct contro
     trace_info(controller_trace(controller),
                "controller: broker %" PRId32 " assigned log directories to %" PRId32
                " replica(s); %" PRId32 " rejected",
-               request->broker_id, assignment.assigned, assignment.refused);
+               request->broker_id, assignment.assigned, assignment.rejected);
     name_set_free(&assignment.seen);
 }

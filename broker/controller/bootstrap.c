@@ -4,7 +4,7 @@
 #include "broker/controller/controller_internal.h"
 #include "common/wire/messages.h"
 
-static void abort_left_over(const struct controller *controller, struct record_list *records)
+static void abort_open_transaction(const struct controller *controller, struct record_list *records)
 {
     struct abort_transaction_record abort;
     wire_defaults(&wire_abort_transaction_record, &abort);
@@ -18,7 +18,7 @@ void bootstrap_records(struct controller *controller, struct record_list *record
 {
     const struct image *image = controller->image;
     if (image_in_transaction(image)) {
-        abort_left_over(controller, records);
+        abort_open_transaction(controller, records);
     }
     if (image_feature_level(image, "metadata.version") > 0) {
         return;
@@ -38,7 +38,7 @@ void bootstrap_records(struct controller *controller, struct record_list *record
         level.feature_level = feature->bootstrap_level;
         record_list_add(records, RECORD_FEATURE_LEVEL, 0, &level);
         if (strcmp(feature->name, "eligible.leader.replicas.version") == 0) {
-            elr_add_safe_settings(controller, records);
+            elr_add_required_configs(controller, records);
         }
         trace_info(controller_trace(controller),
                    "controller: finalized %s at level %d for the new cluster", feature->name,

@@ -35,7 +35,7 @@ int16_t config_check(const struct controller *controller, enum image_resource ty
                 value_bytes);
         return KAFKA_INVALID_CONFIG;
     }
-    int16_t error = elr_setting_check(controller->image, type, name, key, value, text);
+    int16_t error = elr_check_config(controller->image, type, name, key, value, text);
     if (error != 0 || hooks->check == NULL) {
         return error;
     }
@@ -49,13 +49,13 @@ int16_t configs_check_topic(const struct controller *controller, const char *top
     if (hooks->check_topic == NULL || records->count == from) {
         return 0;
     }
-    struct image *ahead = controller_image_with(controller, records, from);
-    int16_t error = hooks->check_topic(hooks->ctx, ahead, topic, text);
-    image_free(ahead);
+    struct image *next_image = controller_image_with(controller, records, from);
+    int16_t error = hooks->check_topic(hooks->ctx, next_image, topic, text);
+    image_free(next_image);
     return error;
 }
 
-int16_t config_text_check(struct wire_str key, struct err_text *text)
+int16_t config_check_name(struct wire_str key, struct err_text *text)
 {
     if (key.size <= 0) {
         err_set(text, "the config name must not be empty");
@@ -66,12 +66,12 @@ int16_t config_text_check(struct wire_str key, struct err_text *text)
 
 struct change {
     struct controller *controller;
-    struct controller_call *call;
+    struct api_call *call;
     enum image_resource type;
     struct wire_str resource;
     const char *name; /* a NUL-terminated copy of `resource` */
     struct record_list *records;
-    size_t before; /* the index of this resource's first record */
+    size_t first_record; /* the index of this resource's first record */
     struct err_text text;
     /* config names seen so far, including the NUL since a name may be empty */
     struct name_set keys;
@@ -125,7 +125,7 @@ static int16_t check_resource(struct change *change, const struct name_set *repe
     return KAFKA_INVALID_REQUEST;
 }
 
-static const char *present_value(const struct change *change, const char *key)
+static const char *current_value(const struct change *change, const char *key)
 {
     const char *value =
         image_config_value(change->controller->image, change->type, change->name, key);
@@ -136,7 +136,7 @@ static const char *present_value(const struct change *change, const char *key)
     return value == NULL ? "" : value;
 }
 
-static bool list_holds(const char *list, const char *item, size_t size)
+static bool list_contains(const char *list, const char *item, size_t size)
 {
     for (const char *at = list; *at != '\0';) {
         size_t part = strcspn(at, ",");
@@ -155,7 +155,7 @@ static void copy_items(struct bytes *out, const char *list, const char *excluded
     for (const char *at = list; *at != '\0';) {
         size_t part = strcspn(at, ",");
         const char *copied = out->size > 0 ? (const char *)out->data : "";
-        if (part > 0 && !list_holds(excluded != NULL ? excluded : copied, at, part)) {
+        if (part > 0 && !list_contains(excluded != NULL ? excluded : copied, at, part)) {
             bytes_printf(out, "%s%.*s", out->size > 0 ? "," : "", (int)part, at);
         }
         at += part + (at[part] == ',');
@@ -210,29 +210,31 @@ static int16_t check_entry(struct change *change, struct wire_str key, enum oper
 }
 
 /* Validates the value of an entry that passed check_entry, and adds a record if it changes. */
-static int16_t change_one(struct change *change, struct wire_str key, enum operation operation,
-                          struct wire_str value)
+static int16_t apply_entry(struct change *change, struct wire_str key, enum operation operation,
+                           struct wire_str value)
 {
     struct arena *arena = change->call->arena;
-    int16_t error = config_text_check(key, &change->text);
+    int16_t error = config_check_name(key, &change->text);
     if (error != 0) {
         return error;
     }
     const char *name = wire_str_dup(arena, key);
-    const char *wanted = operation == DELETE ? NULL : wire_str_dup(arena, value);
+    const char *new_value = operation == DELETE ? NULL : wire_str_dup(arena, value);
     if (operation == APPEND || operation == SUBTRACT) {
-        wanted = edit_list(arena, present_value(change, name), wanted, operation == APPEND);
+        new_value = edit_list(arena, current_value(change, name), new_value, operation == APPEND);
     }
-    error =
-        config_check(change->controller, change->type, change->name, name, wanted, &change->text);
+    error = config_check(change->controller, change->type, change->name, name, new_value,
+                         &change->text);
     if (error != 0) {
         return error;
     }
-    const char *now =
+    const char *current =
         image_config_value(change->controller->image, change->type, change->name, name);
-    bool same = wanted == NULL ? now == NULL : now != NULL && strcmp(now, wanted) == 0;
+    bool same =
+        new_value == NULL ? current == NULL : current != NULL && strcmp(current, new_value) == 0;
     if (!same) {
-        add_config_record(change->records, change->type, change->resource, key, wire_str(wanted));
+        add_config_record(change->records, change->type, change->resource, key,
+                          wire_str(new_value));
     }
     return 0;
 }
@@ -263,8 +265,8 @@ static int16_t check_list_operation(struct change *change, const struct entry *e
 
 /* Each kind of check covers all entries before the next begins, so that a request with several
  * mistakes gets the same error as from Kafka. */
-static int16_t change_all(struct change *change, const struct name_set *repeated,
-                          const struct entry *entries, int32_t count)
+static int16_t apply_entries(struct change *change, const struct name_set *repeated,
+                             const struct entry *entries, int32_t count)
 {
     int16_t error = check_resource(change, repeated);
     for (int32_t i = 0; i < count && error == 0; i++) {
@@ -277,19 +279,19 @@ static int16_t change_all(struct change *change, const struct name_set *repeated
     for (int32_t i = 0; i < count && error == 0; i++) {
         /* The empty name is never set, so deleting it changes nothing. */
         if (entries[i].key.size > 0 || entries[i].operation != DELETE) {
-            error = change_one(change, entries[i].key, entries[i].operation, entries[i].value);
+            error = apply_entry(change, entries[i].key, entries[i].operation, entries[i].value);
         }
     }
     return error;
 }
 
-static int16_t check_together(struct change *change)
+static int16_t check_combination(struct change *change)
 {
     if (change->type != IMAGE_RESOURCE_TOPIC) {
         return 0;
     }
     int16_t error = configs_check_topic(change->controller, change->name, change->records,
-                                        change->before, &change->text);
+                                        change->first_record, &change->text);
     if (error == 0 && image_topic_by_name(change->controller->image, change->name) == NULL) {
         err_set(&change->text, "topic %s does not exist", change->name);
         return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
@@ -297,7 +299,8 @@ static int16_t check_together(struct change *change)
     return error;
 }
 
-static void note(const struct change *change, int16_t error, size_t changed, bool validate_only)
+static void log_result(const struct change *change, int16_t error, size_t changed,
+                       bool validate_only)
 {
     const char *kind = change->type == IMAGE_RESOURCE_TOPIC    ? "topic"
                        : change->type == IMAGE_RESOURCE_BROKER ? "broker"
@@ -316,17 +319,17 @@ static void note(const struct change *change, int16_t error, size_t changed, boo
 
 /* AlterConfigs replaces all configs, so this deletes those that the request omits. Fails if ELR
  * requires one of them. */
-static int16_t unset_others(struct change *change)
+static int16_t delete_omitted_configs(struct change *change)
 {
-    const struct image_configs *now =
+    const struct image_configs *current =
         image_configs(change->controller->image, change->type, change->name);
-    for (int32_t i = 0; now != NULL && i < now->count; i++) {
-        const char *key = now->items[i].key;
+    for (int32_t i = 0; current != NULL && i < current->count; i++) {
+        const char *key = current->items[i].key;
         if (name_set_has(&change->keys, key, strlen(key) + 1)) {
             continue;
         }
-        int16_t error = elr_setting_check(change->controller->image, change->type, change->name,
-                                          key, NULL, &change->text);
+        int16_t error = elr_check_config(change->controller->image, change->type, change->name, key,
+                                         NULL, &change->text);
         if (error != 0) {
             return error;
         }
@@ -338,11 +341,11 @@ static int16_t unset_others(struct change *change)
 
 /* Logs the outcome for one resource, and discards its records on an error or with validate_only.
  * Returns the error message for the response. */
-static struct wire_str conclude(struct change *change, int16_t error, bool validate_only)
+static struct wire_str finish_resource(struct change *change, int16_t error, bool validate_only)
 {
-    note(change, error, change->records->count - change->before, validate_only);
+    log_result(change, error, change->records->count - change->first_record, validate_only);
     if (error != 0 || validate_only) {
-        record_list_cut(change->records, change->before);
+        record_list_cut(change->records, change->first_record);
     }
     name_set_free(&change->keys);
     return wire_str(error == 0 ? NULL : arena_strdup(change->call->arena, change->text.text));
@@ -358,7 +361,7 @@ struct resource {
     struct wire_str *error_message;
 };
 
-static void alter_resources(struct controller *controller, struct controller_call *call,
+static void alter_resources(struct controller *controller, struct api_call *call,
                             const struct resource *resources, int32_t count, bool validate_only,
                             struct record_list *records)
 {
@@ -377,17 +380,17 @@ static void alter_resources(struct controller *controller, struct controller_cal
             .resource = resource->name.size < 0 ? wire_str("") : resource->name,
             .name = resource->name.size < 0 ? "" : wire_str_dup(call->arena, resource->name),
             .records = records,
-            .before = records->count,
+            .first_record = records->count,
         };
-        int16_t error = change_all(&change, &repeated, resource->entries, resource->entry_count);
+        int16_t error = apply_entries(&change, &repeated, resource->entries, resource->entry_count);
         if (error == 0 && call->api_key == WIRE_ALTER_CONFIGS) {
-            error = unset_others(&change);
+            error = delete_omitted_configs(&change);
         }
-        error = error != 0 ? error : check_together(&change);
+        error = error != 0 ? error : check_combination(&change);
         *resource->error_code = error;
-        *resource->error_message = conclude(&change, error, validate_only);
+        *resource->error_message = finish_resource(&change, error, validate_only);
     }
-    elr_add_cleared(controller, records);
+    elr_clear_unsafe(controller, records);
     name_set_free(&seen);
     name_set_free(&repeated);
 }
@@ -402,7 +405,7 @@ static void reject_resources(const struct resource *resources, int32_t count, in
 }
 
 /* Allocates the IncrementalAlterConfigs results and returns the resources in the common form. */
-static struct resource *prepare_incremental(struct controller_call *call)
+static struct resource *prepare_incremental(struct api_call *call)
 {
     const struct incremental_alter_configs_request *request = call->request;
     struct incremental_alter_configs_response *response = call->response;
@@ -431,14 +434,13 @@ static struct resource *prepare_incremental(struct controller_call *call)
     return resources;
 }
 
-void incremental_alter_configs_refuse(struct controller_call *call, int16_t error,
-                                      const char *message)
+void incremental_alter_configs_reject(struct api_call *call, int16_t error, const char *message)
 {
     const struct incremental_alter_configs_request *request = call->request;
     reject_resources(prepare_incremental(call), request->resources.count, error, message);
 }
 
-void incremental_alter_configs_handle(struct controller *controller, struct controller_call *call,
+void incremental_alter_configs_handle(struct controller *controller, struct api_call *call,
                                       struct record_list *records)
 {
     const struct incremental_alter_configs_request *request = call->request;
@@ -447,7 +449,7 @@ void incremental_alter_configs_handle(struct controller *controller, struct cont
 }
 
 /* The AlterConfigs equivalent of prepare_incremental. Every entry is a SET. */
-static struct resource *prepare_legacy(struct controller_call *call)
+static struct resource *prepare_legacy(struct api_call *call)
 {
     const struct alter_configs_request *request = call->request;
     struct alter_configs_response *response = call->response;
@@ -474,13 +476,13 @@ static struct resource *prepare_legacy(struct controller_call *call)
     return resources;
 }
 
-void alter_configs_refuse(struct controller_call *call, int16_t error, const char *message)
+void alter_configs_reject(struct api_call *call, int16_t error, const char *message)
 {
     const struct alter_configs_request *request = call->request;
     reject_resources(prepare_legacy(call), request->resources.count, error, message);
 }
 
-void alter_configs_handle(struct controller *controller, struct controller_call *call,
+void alter_configs_handle(struct controller *controller, struct api_call *call,
                           struct record_list *records)
 {
     const struct alter_configs_request *request = call->request;

@@ -43,14 +43,14 @@ const struct trace *controller_trace(const struct controller *controller)
     return env_trace(controller->env);
 }
 
-static void run_answers(struct env_post *post)
+static void run_completions(struct env_post *post)
 {
-    struct controller *controller = CONTAINER_OF(post, struct controller, answer);
+    struct controller *controller = CONTAINER_OF(post, struct controller, completion);
     struct list due;
     list_init(&due);
-    list_splice(&due, &controller->answered);
+    list_splice(&due, &controller->completed);
     while (!list_empty(&due)) {
-        struct controller_call *call = CONTAINER_OF(list_pop(&due), struct controller_call, node);
+        struct api_call *call = CONTAINER_OF(list_pop(&due), struct api_call, node);
         ASSERT(call->submitted && call->done != NULL);
         call->submitted = false;
         call->done(call);
@@ -75,18 +75,18 @@ struct controller *controller_new(struct env *env, const struct controller_confi
     controller->committed = image_new();
     controller->epoch = -1;
     controller->appended_offset = -1;
-    list_init(&controller->appended);
+    list_init(&controller->uncommitted);
     list_init(&controller->waiting);
-    list_init(&controller->answered);
-    env_post_init(&controller->answer, run_answers);
+    list_init(&controller->completed);
+    env_post_init(&controller->completion, run_completions);
     return controller;
 }
 
-static void drop_appended(struct controller *controller)
+static void drop_uncommitted(struct controller *controller)
 {
-    while (!list_empty(&controller->appended)) {
-        struct appended *appended =
-            CONTAINER_OF(list_pop(&controller->appended), struct appended, node);
+    while (!list_empty(&controller->uncommitted)) {
+        struct uncommitted_batch *appended =
+            CONTAINER_OF(list_pop(&controller->uncommitted), struct uncommitted_batch, node);
         image_free(appended->image);
         mem_free(appended);
     }
@@ -97,14 +97,14 @@ void controller_free(struct controller *controller)
     if (controller == NULL) {
         return;
     }
-    while (list_pop(&controller->waiting) != NULL || list_pop(&controller->answered) != NULL) {
+    while (list_pop(&controller->waiting) != NULL || list_pop(&controller->completed) != NULL) {
         /* Unlink the pending calls so that their owners can free them. */
     }
-    env_post_cancel(controller->env, &controller->answer);
+    env_post_cancel(controller->env, &controller->completion);
     sessions_end(controller);
-    shares_end(controller);
-    balance_end(controller);
-    drop_appended(controller);
+    placement_reset(controller);
+    leader_rebalance_stop(controller);
+    drop_uncommitted(controller);
     image_free(controller->image);
     image_free(controller->committed);
     mem_free(controller);
@@ -114,9 +114,10 @@ enum err controller_committed(struct controller *controller, const void *batches
                               int64_t last_offset, struct err_text *text)
 {
     ASSERT(size_bytes > 0 && last_offset >= 0);
-    bool ours = false;
-    while (!list_empty(&controller->appended)) {
-        struct appended *first = CONTAINER_OF(controller->appended.next, struct appended, node);
+    bool appended_locally = false;
+    while (!list_empty(&controller->uncommitted)) {
+        struct uncommitted_batch *first =
+            CONTAINER_OF(controller->uncommitted.next, struct uncommitted_batch, node);
         if (first->last_offset > last_offset) {
             break;
         }
@@ -124,9 +125,9 @@ enum err controller_committed(struct controller *controller, const void *batches
         controller->committed = first->image;
         list_remove(&first->node);
         mem_free(first);
-        ours = true;
+        appended_locally = true;
     }
-    if (!ours) {
+    if (!appended_locally) {
         enum err error =
             image_apply_batches(controller->committed, NULL, batches, size_bytes, text);
         if (error != ERR_NONE) {
@@ -142,7 +143,7 @@ enum err controller_committed(struct controller *controller, const void *batches
 void controller_restored(struct controller *controller, const struct image *image)
 {
     ASSERT(controller->epoch == -1 && controller->image == NULL);
-    ASSERT(list_empty(&controller->appended));
+    ASSERT(list_empty(&controller->uncommitted));
     image_free(controller->committed);
     controller->committed = image_clone(image);
 }
@@ -150,10 +151,10 @@ void controller_restored(struct controller *controller, const struct image *imag
 void controller_activate(struct controller *controller, int32_t epoch)
 {
     ASSERT(controller->epoch == -1 && controller->image == NULL);
-    ASSERT(list_empty(&controller->appended));
+    ASSERT(list_empty(&controller->uncommitted));
     ASSERT(epoch >= 0 && controller->sessions == NULL && list_empty(&controller->waiting));
     controller->epoch = epoch;
-    controller->gave_up = false;
+    controller->resigned = false;
     controller->appended_offset = -1;
     controller->image = image_clone(controller->committed);
     trace_info(controller_trace(controller),
@@ -163,13 +164,13 @@ void controller_activate(struct controller *controller, int32_t epoch)
                image_broker_count(controller->image), image_offset(controller->image));
     struct record_list records = {0};
     bootstrap_records(controller, &records);
-    bool going = records.count == 0 || controller_append(controller, &records, true) == ERR_NONE;
+    bool ok = records.count == 0 || controller_append(controller, &records, true) == ERR_NONE;
     record_list_free(&records);
     /* The previous controller may have stopped after unfencing a broker but before electing
      * leaders. */
-    if (going && leaders_seek(controller)) {
+    if (ok && failover_elect_leaderless(controller)) {
         sessions_begin(controller);
-        balance_begin(controller);
+        leader_rebalance_start(controller);
     }
 }
 
@@ -185,12 +186,12 @@ void controller_deactivate(struct controller *controller)
     ASSERT(controller->image != NULL);
     controller->epoch = -1;
     sessions_end(controller);
-    shares_end(controller);
-    balance_end(controller);
-    drop_appended(controller);
+    placement_reset(controller);
+    leader_rebalance_stop(controller);
+    drop_uncommitted(controller);
     image_free(controller->image);
     controller->image = NULL;
-    calls_refuse_waiting(controller);
+    calls_reject_waiting(controller);
 }
 
 bool controller_active(const struct controller *controller)

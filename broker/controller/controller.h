@@ -49,7 +49,7 @@ struct controller_writer {
     int64_t (*next_offset)(void *ctx);
     /* Resigns the leadership of `epoch` after a failed append. The owner must call
      * controller_deactivate later, outside this callback. */
-    void (*resign)(void *ctx, int32_t epoch, const char *why);
+    void (*resign)(void *ctx, int32_t epoch, const char *reason);
     void *ctx;
     /* Read and upgrade kraft.version, which the quorum manages. upgrade_kraft returns 0, or a Kafka
      * error code with a message in `text`. If they are NULL, the level is fixed at 0. */
@@ -139,13 +139,13 @@ void controller_deactivate(struct controller *controller);
 bool controller_handles(int16_t api_key);
 /* Fills in an error response for the whole request, without submitting the call or running
  * `done`. */
-void controller_refuse(struct controller_call *call, int16_t error, const char *message);
+void controller_refuse(struct api_call *call, int16_t error, const char *message);
 /* Handles a request, whose API must satisfy controller_handles. `done` runs once the resulting
  * records are committed. An inactive controller responds with NOT_CONTROLLER. */
-void controller_submit(struct controller *controller, struct controller_call *call);
+void controller_submit(struct controller *controller, struct api_call *call);
 /* Prevents `done` from running. Appended records are not undone. Does nothing if the call is not
  * pending. */
-void controller_cancel(struct controller *controller, struct controller_call *call);
+void controller_cancel(struct controller *controller, struct api_call *call);
 
 /* Reports that the connection that carried this broker epoch's heartbeats has closed. */
 void controller_broker_unheard(struct controller *controller, int32_t broker_id,
@@ -159,7 +159,7 @@ void controller_broker_silent(struct controller *controller, int32_t broker_id, 
  * nothing if the broker epoch is stale, the broker is already fenced, or it has sent a heartbeat
  * since. */
 bool controller_broker_died(struct controller *controller, int32_t broker_id, int64_t broker_epoch,
-                            int64_t since_ms, const char *why);
+                            int64_t since_ms, const char *reason);
 
 bool controller_active(const struct controller *controller);
 /* Returns the latest image, which includes uncommitted records while the controller is active. It

@@ -23,11 +23,11 @@ enum {
     PARTITION_VERSION_ELR = 2 /* first PartitionRecord version with ELR fields */
 };
 
-enum { NOBODY = -1 };
+enum { NO_BROKER = -1 };
 
 /* The image after an uncommitted batch. It becomes the committed image when `last_offset` is
  * committed. */
-struct appended {
+struct uncommitted_batch {
     struct list node;
     int64_t last_offset;
     struct image *image;
@@ -37,21 +37,21 @@ struct appended {
 struct session {
     int32_t broker_id;
     int64_t broker_epoch;
-    int64_t heard_ms;
+    int64_t last_heartbeat_ms;
     int64_t metadata_offset;            /* the offset reported in the latest heartbeat */
     int64_t controlled_shutdown_offset; /* the offset at which controlled shutdown began, or -1 */
     /* True if the broker has sent this controller a heartbeat on a connection that is still
      * open. */
-    bool in_touch;
+    bool connected;
     UT_hash_handle hh;
 };
 
 /* The numbers of leaders and replicas that this controller has placed on a broker since it became
  * active. See placement.c. */
-struct share {
+struct broker_load {
     int32_t broker_id;
-    int64_t leads;
-    int64_t holds;
+    int64_t leader_count;
+    int64_t replica_count;
     UT_hash_handle hh;
 };
 
@@ -70,16 +70,16 @@ struct controller {
     struct controller_writer writer;
     struct image *committed;
     struct image *image;     /* includes uncommitted records; NULL while inactive */
-    struct list appended;    /* struct uncommitted_batch, in offset order */
+    struct list uncommitted; /* struct uncommitted_batch, in offset order */
     int64_t appended_offset; /* the last offset appended in this epoch, or -1 */
     int32_t epoch;           /* -1 while inactive */
-    bool gave_up;         /* An append failed; requests are rejected until the next activation. */
-    struct list waiting;  /* calls that are waiting for a commit, in offset order */
-    struct list answered; /* calls whose `done` callback has yet to run */
-    struct env_post answer;
+    bool resigned;         /* An append failed; requests are rejected until the next activation. */
+    struct list waiting;   /* calls that are waiting for a commit, in offset order */
+    struct list completed; /* calls whose `done` callback has yet to run */
+    struct env_post completion;
     struct partition_failures failures;
     struct session *sessions;
-    struct share *shares;
+    struct broker_load *loads;
     struct env_timer session_timer;
     struct env_timer balance_timer;
 };
@@ -91,14 +91,14 @@ struct controller_api {
     const char *name;
     /* Broker state changes must succeed however many partitions they affect, so their records may
      * span batches. Other requests must fit in one atomic batch or are rejected. */
-    bool of_brokers;
-    void (*handle)(struct controller *controller, struct controller_call *call,
+    bool may_span_batches;
+    void (*handle)(struct controller *controller, struct api_call *call,
                    struct record_list *records);
-    void (*refuse)(struct controller_call *call, int16_t error, const char *message);
+    void (*reject)(struct api_call *call, int16_t error, const char *message);
 };
 
 void calls_committed(struct controller *controller, int64_t last_offset);
-void calls_refuse_waiting(struct controller *controller);
+void calls_reject_waiting(struct controller *controller);
 /* Applies the records to the controller's image and appends them to the metadata log: as one batch
  * if `atomic`, otherwise in as many as needed. Stops at the first batch that fails.
  *
@@ -117,8 +117,8 @@ const struct trace *controller_trace(const struct controller *controller);
 void bootstrap_records(struct controller *controller, struct record_list *records);
 
 /* Returns true if the broker is unfenced and its session has not expired. */
-bool session_valid(struct controller *controller, const struct image_broker *broker);
-bool session_in_touch(struct controller *controller, const struct image_broker *broker);
+bool session_is_valid(struct controller *controller, const struct image_broker *broker);
+bool session_is_connected(struct controller *controller, const struct image_broker *broker);
 /* Starts a session for every registered broker when the controller becomes active. */
 void sessions_begin(struct controller *controller);
 void sessions_end(struct controller *controller);
@@ -138,7 +138,7 @@ struct partition_change {
     enum election election;
     int32_t leaving;   /* a broker that cannot lead, even if the image shows it as active */
     int32_t returning; /* a broker that can lead, even if the image shows it as fenced */
-    int32_t heir;      /* a broker that replaces the current leader, if it is electable */
+    int32_t successor; /* a broker that replaces the current leader, if it is electable */
     /* The target ISR. If it is empty and ELR is disabled, the current ISR is kept but none of its
      * members is elected. */
     struct image_ids isr;
@@ -166,12 +166,12 @@ void partition_change_exclude(struct partition_change *change, int32_t broker_id
 bool partition_change_add(struct partition_change *change, struct record_list *records,
                           struct image_partition *after);
 /* Returns true if the leader in `after` no longer has the log directory that held its replica. */
-bool partition_change_begins_empty(const struct partition_change *change,
-                                   const struct image_partition *after);
+bool partition_change_leader_is_empty(const struct partition_change *change,
+                                      const struct image_partition *after);
 /* Returns true if `after` is leaderless and a live candidate was skipped because its log directory
  * is missing. */
-bool partition_change_starved(const struct partition_change *change,
-                              const struct image_partition *after);
+bool partition_change_blocked_by_directory(const struct partition_change *change,
+                                           const struct image_partition *after);
 /* Returns true if the broker is registered, unfenced and not in controlled shutdown. */
 bool broker_active(const struct image *image, int32_t broker_id);
 bool unclean_allowed(const struct controller *controller, const struct image_topic *topic);
@@ -181,12 +181,12 @@ struct ids_text {
 };
 struct ids_text ids_text(struct image_ids ids);
 int32_t ids_index_of(struct image_ids ids, int32_t id); /* -1 if `id` is absent */
-bool ids_hold_all(struct image_ids ids, struct image_ids of);
-struct image_ids ids_without(struct arena *arena, struct image_ids ids, struct image_ids those);
-bool uuids_hold(const struct uuid *ids, int32_t count, const struct uuid *id);
+bool ids_contain_all(struct image_ids ids, struct image_ids of);
+struct image_ids ids_without(struct arena *arena, struct image_ids ids, struct image_ids excluded);
+bool uuids_contain(const struct uuid *ids, int32_t count, const struct uuid *id);
 /* Returns the directory id for a new replica (KIP-858): the broker's only log directory, or
  * UNASSIGNED to let the broker choose. */
-struct uuid directory_of(const struct image *image, int32_t broker_id);
+struct uuid default_directory(const struct image *image, int32_t broker_id);
 
 /* Returns true if the eligible leader replicas feature (ELR, KIP-966) is enabled. */
 bool elr_enabled(const struct image *image);
@@ -201,16 +201,16 @@ void elr_after_election(const struct partition_change *change, struct image_part
 /* Adds records that clear the ELR of partitions whose ISR satisfies min.insync.replicas once
  * `records` are applied. The high watermark of those partitions can advance past the ELR
  * members. */
-void elr_add_cleared(struct controller *controller, struct record_list *records);
+void elr_clear_unsafe(struct controller *controller, struct record_list *records);
 /* Adds the config records that ELR requires: min.insync.replicas is set cluster-wide, and
  * per-broker overrides are removed. */
-void elr_add_safe_settings(struct controller *controller, struct record_list *records);
+void elr_add_required_configs(struct controller *controller, struct record_list *records);
 /* While ELR is enabled, rejects changing min.insync.replicas for one broker or deleting its
  * cluster-wide value. Returns 0, or INVALID_CONFIG with a message in `text`. */
-int16_t elr_setting_check(const struct image *image, enum image_resource type, const char *name,
-                          const char *key, const char *value, struct err_text *text);
+int16_t elr_check_config(const struct image *image, enum image_resource type, const char *name,
+                         const char *key, const char *value, struct err_text *text);
 
-bool reassigning(const struct image_partition *partition);
+bool is_reassigning(const struct image_partition *partition);
 /* Updates `change` to complete the reassignment, if its target ISR allows that. */
 void reassign_complete(struct partition_change *change);
 /* Updates `change` to start a reassignment to `target`, or to redirect the one in progress. */
@@ -223,25 +223,27 @@ bool reassign_revert(struct partition_change *change);
 int32_t reassign_target_count(const struct image_partition *partition);
 
 /* These start and stop the periodic preferred leader election. */
-void balance_begin(struct controller *controller);
-void balance_end(struct controller *controller);
+void leader_rebalance_start(struct controller *controller);
+void leader_rebalance_stop(struct controller *controller);
 
 /* Adds records that remove the broker from every ISR and replace it as leader. Like the next three
  * functions, it returns the number of partitions changed. */
-size_t leaders_leave(struct controller *controller, int32_t broker_id, struct record_list *records);
+size_t failover_remove_broker(struct controller *controller, int32_t broker_id,
+                              struct record_list *records);
 /* Like failover_remove_broker, for a broker that may have lost data: also removes it from every
  * ELR. */
-size_t leaders_fall(struct controller *controller, int32_t broker_id, struct record_list *records);
+size_t failover_remove_unclean_broker(struct controller *controller, int32_t broker_id,
+                                      struct record_list *records);
 /* Like failover_remove_broker, but only for replicas in the given log directories. */
-size_t leaders_leave_directories(struct controller *controller, int32_t broker_id,
-                                 const struct uuid *directories, int32_t count,
-                                 struct record_list *records);
+size_t failover_remove_directories(struct controller *controller, int32_t broker_id,
+                                   const struct uuid *directories, int32_t count,
+                                   struct record_list *records);
 /* Adds records that elect leaders for leaderless partitions, treating the broker as unfenced. */
-size_t leaders_return(struct controller *controller, int32_t broker_id,
-                      struct record_list *records);
+size_t failover_restore_broker(struct controller *controller, int32_t broker_id,
+                               struct record_list *records);
 /* Elects a leader for every leaderless partition that has a candidate, and appends the records.
  * Returns false if the append failed. */
-bool leaders_seek(struct controller *controller);
+bool failover_elect_leaderless(struct controller *controller);
 
 struct placement {
     int32_t *replicas; /* replication_factor broker ids per partition, allocated in the arena */
@@ -250,10 +252,10 @@ struct placement {
 };
 /* Chooses replicas for new partitions of `topic`, which is NULL for a new topic. Returns false with
  * a message in `text` if too few brokers are available. */
-bool placement_make(struct controller *controller, const struct image_topic *topic,
-                    int32_t partition_count, int32_t replication_factor, struct arena *arena,
-                    struct placement *out, struct err_text *text);
-void shares_end(struct controller *controller);
+bool placement_assign(struct controller *controller, const struct image_topic *topic,
+                      int32_t partition_count, int32_t replication_factor, struct arena *arena,
+                      struct placement *out, struct err_text *text);
+void placement_reset(struct controller *controller);
 
 /* The result of validating a manual replica assignment. */
 struct manual_check {
@@ -292,7 +294,7 @@ void name_set_free(struct name_set *set);
 void add_config_record(struct record_list *records, enum image_resource type, struct wire_str name,
                        struct wire_str key, struct wire_str value);
 /* Returns 0, or INVALID_CONFIG with a message in `text` if the config name is empty. */
-int16_t config_text_check(struct wire_str key, struct err_text *text);
+int16_t config_check_name(struct wire_str key, struct err_text *text);
 /* Validates the combination of a topic's configs with the records from index `from` onwards
  * applied. Returns 0, or a Kafka error code with a message in `text`. */
 int16_t configs_check_topic(const struct controller *controller, const char *topic,
@@ -303,9 +305,9 @@ int16_t config_check(const struct controller *controller, enum image_resource ty
                      const char *name, const char *key, const char *value, struct err_text *text);
 
 #define HANDLERS(concern)                                                                          \
-    void concern##_handle(struct controller *controller, struct controller_call *call,             \
+    void concern##_handle(struct controller *controller, struct api_call *call,                    \
                           struct record_list *records);                                            \
-    void concern##_refuse(struct controller_call *call, int16_t error, const char *message)
+    void concern##_reject(struct api_call *call, int16_t error, const char *message)
 
 HANDLERS(alter_partition);
 HANDLERS(assign_replicas_to_dirs);

@@ -53,7 +53,7 @@ bool add_partition_record(struct controller *controller, const struct uuid *topi
     struct uuid *directories = arena_array(arena, (size_t)count, sizeof *directories);
     int32_t isr_count = 0;
     for (int32_t i = 0; i < count; i++) {
-        directories[i] = directory_of(controller->image, replicas[i]);
+        directories[i] = default_directory(controller->image, replicas[i]);
         if (broker_active(controller->image, replicas[i])) {
             isr[isr_count++] = replicas[i];
         }
@@ -89,7 +89,7 @@ static void add_result(struct create_partitions_response *response, struct wire_
     result->error_message = wire_str(error == 0 ? NULL : message);
 }
 
-static void make_room(struct controller_call *call)
+static void allocate_results(struct api_call *call)
 {
     const struct create_partitions_request *request = call->request;
     struct create_partitions_response *response = call->response;
@@ -98,10 +98,10 @@ static void make_room(struct controller_call *call)
     response->results.count = 0;
 }
 
-void create_partitions_refuse(struct controller_call *call, int16_t error, const char *message)
+void create_partitions_reject(struct api_call *call, int16_t error, const char *message)
 {
     const struct create_partitions_request *request = call->request;
-    make_room(call);
+    allocate_results(call);
     for (int32_t i = 0; i < request->topics.count; i++) {
         add_result(call->response, request->topics.items[i].name, error, message);
     }
@@ -109,26 +109,26 @@ void create_partitions_refuse(struct controller_call *call, int16_t error, const
 
 struct growth {
     struct controller *controller;
-    struct controller_call *call;
+    struct api_call *call;
     struct record_list *records;
     struct err_text text;
 };
 
-static int16_t grow_by_hand(struct growth *growth, const struct image_topic *topic,
-                            const struct create_partitions_request_topic *asked)
+static int16_t add_assigned_partitions(struct growth *growth, const struct image_topic *topic,
+                                       const struct create_partitions_request_topic *requested)
 {
     int32_t first = topic->partition_count;
     int32_t factor = reassign_target_count(topic->partitions[0]);
-    if (asked->assignments.count != asked->count - first) {
+    if (requested->assignments.count != requested->count - first) {
         err_set(&growth->text,
                 "%" PRId32 " partition(s) would be added, but the request has %" PRId32
                 " replica assignment(s)",
-                asked->count - first, asked->assignments.count);
+                requested->count - first, requested->assignments.count);
         return KAFKA_INVALID_REPLICA_ASSIGNMENT;
     }
-    for (int32_t i = 0; i < asked->assignments.count; i++) {
-        const int32_t *ids = asked->assignments.items[i].broker_ids.items;
-        int32_t count = asked->assignments.items[i].broker_ids.count;
+    for (int32_t i = 0; i < requested->assignments.count; i++) {
+        const int32_t *ids = requested->assignments.items[i].broker_ids.items;
+        int32_t count = requested->assignments.items[i].broker_ids.count;
         struct manual_check check = {0};
         if (!manual_replicas_valid(growth->controller->image, ids, count, factor, &check)) {
             growth->text = check.text;
@@ -146,13 +146,14 @@ static int16_t grow_by_hand(struct growth *growth, const struct image_topic *top
     return 0;
 }
 
-static int16_t grow(struct growth *growth, const struct create_partitions_request_topic *asked)
+static int16_t add_partitions(struct growth *growth,
+                              const struct create_partitions_request_topic *requested)
 {
     struct controller *controller = growth->controller;
     const struct image_topic *topic =
-        asked->name.size < 0
-            ? NULL
-            : image_topic_by_text(controller->image, asked->name.data, (size_t)asked->name.size);
+        requested->name.size < 0 ? NULL
+                                 : image_topic_by_text(controller->image, requested->name.data,
+                                                       (size_t)requested->name.size);
     if (topic == NULL) {
         err_set(&growth->text, "the topic does not exist");
         return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
@@ -168,29 +169,29 @@ static int16_t grow(struct growth *growth, const struct create_partitions_reques
                 "cannot determine the replication factor: the topic has no partition 0");
         return KAFKA_UNKNOWN_SERVER_ERROR;
     }
-    if (asked->count <= first) {
+    if (requested->count <= first) {
         err_set(&growth->text,
                 "the topic already has %" PRId32 " partition(s); the requested count of %" PRId32
                 " is not an increase",
-                first, asked->count);
+                first, requested->count);
         return KAFKA_INVALID_PARTITIONS;
     }
-    if (asked->count > IMAGE_PARTITIONS_MAX) {
+    if (requested->count > IMAGE_PARTITIONS_MAX) {
         err_set(&growth->text, "a topic can have at most %d partitions", IMAGE_PARTITIONS_MAX);
         return KAFKA_INVALID_PARTITIONS;
     }
-    if (asked->count - first > controller->config.max_partitions_per_request) {
+    if (requested->count - first > controller->config.max_partitions_per_request) {
         err_set(&growth->text, "one request can add at most %" PRId32 " partitions",
                 controller->config.max_partitions_per_request);
         return KAFKA_POLICY_VIOLATION;
     }
-    if (asked->assignments.count >= 0) {
-        return grow_by_hand(growth, topic, asked);
+    if (requested->assignments.count >= 0) {
+        return add_assigned_partitions(growth, topic, requested);
     }
     struct placement placement;
     int32_t factor = reassign_target_count(topic->partitions[0]);
-    if (!placement_make(controller, topic, asked->count - first, factor, growth->call->arena,
-                        &placement, &growth->text)) {
+    if (!placement_assign(controller, topic, requested->count - first, factor, growth->call->arena,
+                          &placement, &growth->text)) {
         return KAFKA_INVALID_REPLICATION_FACTOR;
     }
     for (int32_t i = 0; i < placement.partition_count; i++) {
@@ -214,37 +215,38 @@ static void find_repeated(const struct create_partitions_request *request,
     name_set_free(&seen);
 }
 
-void create_partitions_handle(struct controller *controller, struct controller_call *call,
+void create_partitions_handle(struct controller *controller, struct api_call *call,
                               struct record_list *records)
 {
     const struct create_partitions_request *request = call->request;
-    make_room(call);
+    allocate_results(call);
     struct name_set repeated = {0};
     struct name_set reported = {0};
     find_repeated(request, &repeated);
     for (int32_t i = 0; i < request->topics.count; i++) {
-        const struct create_partitions_request_topic *asked = &request->topics.items[i];
-        if (!name_set_add(&reported, asked->name.data, (size_t)asked->name.size)) {
+        const struct create_partitions_request_topic *requested = &request->topics.items[i];
+        if (!name_set_add(&reported, requested->name.data, (size_t)requested->name.size)) {
             continue;
         }
         struct growth growth = {controller, call, records, {{0}}};
         size_t before = records->count;
         int16_t error = KAFKA_INVALID_REQUEST;
-        if (name_set_has(&repeated, asked->name.data, (size_t)asked->name.size)) {
+        if (name_set_has(&repeated, requested->name.data, (size_t)requested->name.size)) {
             err_set(&growth.text, "the request contains this topic more than once");
         } else {
-            error = grow(&growth, asked);
+            error = add_partitions(&growth, requested);
         }
         if (error != 0 || request->validate_only) {
             record_list_cut(records, before);
         }
         trace_info(controller_trace(controller),
                    "controller: request to grow topic %.*s to %" PRId32 " partitions: %s",
-                   (int)asked->name.size, asked->name.data, asked->count,
+                   (int)requested->name.size, requested->name.data, requested->count,
                    error != 0               ? growth.text.text
                    : request->validate_only ? "validated only"
                                             : "accepted");
-        add_result(call->response, asked->name, error, arena_strdup(call->arena, growth.text.text));
+        add_result(call->response, requested->name, error,
+                   arena_strdup(call->arena, growth.text.text));
     }
     name_set_free(&reported);
     name_set_free(&repeated);

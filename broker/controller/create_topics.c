@@ -10,22 +10,22 @@
 
 enum { SOURCE_TOPIC = 1 }; /* Kafka's ConfigSource.DYNAMIC_TOPIC_CONFIG */
 
-typedef __typeof__(((struct create_topics_response_topic *)0)->configs) told_configs;
+typedef __typeof__(((struct create_topics_response_topic *)0)->configs) response_configs;
 
 struct creation {
     struct controller *controller;
-    struct controller_call *call;
-    const struct create_topics_request_topic *asked;
+    struct api_call *call;
+    const struct create_topics_request_topic *requested;
     struct create_topics_response_topic *result;
-    const told_configs *defaults;
+    const response_configs *defaults;
     struct record_list *records;
-    size_t before; /* the index of this topic's first record */
+    size_t first_record; /* the index of this topic's first record */
     const char *name;
     struct uuid id;
     struct err_text text;
 };
 
-static void make_room(struct controller_call *call)
+static void allocate_results(struct api_call *call)
 {
     const struct create_topics_request *request = call->request;
     struct create_topics_response *response = call->response;
@@ -35,8 +35,7 @@ static void make_room(struct controller_call *call)
 }
 
 /* Appends a result with default values for one topic to the response. */
-static struct create_topics_response_topic *add_result(struct controller_call *call,
-                                                       struct wire_str name)
+static struct create_topics_response_topic *add_result(struct api_call *call, struct wire_str name)
 {
     struct create_topics_response *response = call->response;
     struct create_topics_response_topic *result = &response->topics.items[response->topics.count++];
@@ -47,10 +46,10 @@ static struct create_topics_response_topic *add_result(struct controller_call *c
     return result;
 }
 
-void create_topics_refuse(struct controller_call *call, int16_t error, const char *message)
+void create_topics_reject(struct api_call *call, int16_t error, const char *message)
 {
     const struct create_topics_request *request = call->request;
-    make_room(call);
+    allocate_results(call);
     for (int32_t i = 0; i < request->topics.count; i++) {
         struct create_topics_response_topic *result =
             add_result(call, request->topics.items[i].name);
@@ -59,18 +58,18 @@ void create_topics_refuse(struct controller_call *call, int16_t error, const cha
     }
 }
 
-static int16_t assign_by_hand(struct creation *creation)
+static int16_t assign_manually(struct creation *creation)
 {
-    const struct create_topics_request_topic *asked = creation->asked;
-    int32_t count = asked->assignments.count;
-    if (asked->num_partitions != -1 || asked->replication_factor != -1) {
+    const struct create_topics_request_topic *requested = creation->requested;
+    int32_t count = requested->assignments.count;
+    if (requested->num_partitions != -1 || requested->replication_factor != -1) {
         err_set(&creation->text, "with a manual replica assignment, the partition count and the "
                                  "replication factor must be -1");
         return KAFKA_INVALID_REQUEST;
     }
     int32_t *at = arena_array(creation->call->arena, (size_t)count, sizeof *at);
     for (int32_t i = 0; i < count; i++) {
-        int32_t partition = asked->assignments.items[i].partition_index;
+        int32_t partition = requested->assignments.items[i].partition_index;
         if (partition < 0 || partition >= count || at[partition] != 0) {
             err_set(&creation->text,
                     "the replica assignment must list partitions 0 to %" PRId32
@@ -81,10 +80,10 @@ static int16_t assign_by_hand(struct creation *creation)
         at[partition] = i + 1;
     }
     ASSERT(count > 0);
-    int32_t factor = asked->assignments.items[0].broker_ids.count;
+    int32_t factor = requested->assignments.items[0].broker_ids.count;
     for (int32_t partition = 0; partition < count; partition++) {
-        const int32_t *ids = asked->assignments.items[at[partition] - 1].broker_ids.items;
-        int32_t ids_count = asked->assignments.items[at[partition] - 1].broker_ids.count;
+        const int32_t *ids = requested->assignments.items[at[partition] - 1].broker_ids.items;
+        int32_t ids_count = requested->assignments.items[at[partition] - 1].broker_ids.count;
         struct manual_check check = {0};
         if (!manual_replicas_valid(creation->controller->image, ids, ids_count, factor, &check)) {
             creation->text = check.text;
@@ -107,8 +106,8 @@ static int16_t assign_by_hand(struct creation *creation)
 static int16_t assign_by_placement(struct creation *creation)
 {
     struct controller *controller = creation->controller;
-    int32_t count = creation->asked->num_partitions;
-    int32_t factor = creation->asked->replication_factor;
+    int32_t count = creation->requested->num_partitions;
+    int32_t factor = creation->requested->replication_factor;
     if (factor == 0 || factor < -1) {
         err_set(&creation->text, "the replication factor must be above 0, or -1 for the default");
         return KAFKA_INVALID_REPLICATION_FACTOR;
@@ -120,8 +119,8 @@ static int16_t assign_by_placement(struct creation *creation)
     count = count == -1 ? controller->config.num_partitions : count;
     factor = factor == -1 ? controller->config.default_replication_factor : factor;
     struct placement placement;
-    if (!placement_make(controller, NULL, count, factor, creation->call->arena, &placement,
-                        &creation->text)) {
+    if (!placement_assign(controller, NULL, count, factor, creation->call->arena, &placement,
+                          &creation->text)) {
         return KAFKA_INVALID_REPLICATION_FACTOR;
     }
     for (int32_t i = 0; i < count; i++) {
@@ -137,10 +136,10 @@ static int16_t assign_by_placement(struct creation *creation)
 
 static int16_t add_configs(struct creation *creation)
 {
-    for (int32_t i = 0; i < creation->asked->configs.count; i++) {
-        struct wire_str key = creation->asked->configs.items[i].name;
-        struct wire_str value = creation->asked->configs.items[i].value;
-        int16_t error = config_text_check(key, &creation->text);
+    for (int32_t i = 0; i < creation->requested->configs.count; i++) {
+        struct wire_str key = creation->requested->configs.items[i].name;
+        struct wire_str value = creation->requested->configs.items[i].value;
+        int16_t error = config_check_name(key, &creation->text);
         if (error != 0) {
             return error;
         }
@@ -155,55 +154,55 @@ static int16_t add_configs(struct creation *creation)
         if (error != 0) {
             return error;
         }
-        add_config_record(creation->records, IMAGE_RESOURCE_TOPIC, creation->asked->name, key,
+        add_config_record(creation->records, IMAGE_RESOURCE_TOPIC, creation->requested->name, key,
                           value);
     }
-    return creation->asked->configs.count == 0
+    return creation->requested->configs.count == 0
                ? 0
                : configs_check_topic(creation->controller, creation->name, creation->records,
-                                     creation->before, &creation->text);
+                                     creation->first_record, &creation->text);
 }
 
 /* Returns the default topic configs and their sources. They are computed once and shared by all
  * topics in the response. */
-static told_configs default_configs(const struct controller *controller,
-                                    const struct controller_call *call)
+static response_configs default_configs(const struct controller *controller,
+                                        const struct api_call *call)
 {
     const struct controller_settings_hooks *hooks = &controller->config.settings;
-    struct controller_topic_default holds;
+    struct controller_topic_default entry;
     size_t count = 0;
-    told_configs configs = {0};
+    response_configs configs = {0};
     if (hooks->topic_default_at == NULL || call->version < 5) {
         return configs;
     }
-    while (hooks->topic_default_at(hooks->ctx, count, &holds)) {
+    while (hooks->topic_default_at(hooks->ctx, count, &entry)) {
         count++;
     }
     configs.items = arena_array(call->arena, count + 1, sizeof *configs.items);
     configs.count = (int32_t)count;
-    for (size_t i = 0; i < count && hooks->topic_default_at(hooks->ctx, i, &holds); i++) {
-        configs.items[i].name = wire_str(holds.key);
+    for (size_t i = 0; i < count && hooks->topic_default_at(hooks->ctx, i, &entry); i++) {
+        configs.items[i].name = wire_str(entry.key);
         configs.items[i].value =
-            wire_str(holds.value == NULL ? NULL : arena_strdup(call->arena, holds.value));
-        configs.items[i].config_source = holds.source;
+            wire_str(entry.value == NULL ? NULL : arena_strdup(call->arena, entry.value));
+        configs.items[i].config_source = entry.source;
     }
     return configs;
 }
 
-static void answer_configs(struct creation *creation)
+static void fill_response_configs(struct creation *creation)
 {
-    const struct create_topics_request_topic *asked = creation->asked;
-    told_configs *out = &creation->result->configs;
+    const struct create_topics_request_topic *requested = creation->requested;
+    response_configs *out = &creation->result->configs;
     *out = *creation->defaults;
-    if (asked->configs.count <= 0 || out->count == 0) {
+    if (requested->configs.count <= 0 || out->count == 0) {
         return;
     }
     out->items =
         arena_dup(creation->call->arena, out->items, (size_t)out->count * sizeof *out->items);
     for (int32_t i = 0; i < out->count; i++) {
-        for (int32_t k = 0; k < asked->configs.count; k++) {
-            if (wire_str_equal(asked->configs.items[k].name, out->items[i].name)) {
-                out->items[i].value = asked->configs.items[k].value;
+        for (int32_t k = 0; k < requested->configs.count; k++) {
+            if (wire_str_equal(requested->configs.items[k].name, out->items[i].name)) {
+                out->items[i].value = requested->configs.items[k].value;
                 out->items[i].config_source = SOURCE_TOPIC;
             }
         }
@@ -212,7 +211,7 @@ static void answer_configs(struct creation *creation)
 
 static int16_t check_name(struct creation *creation)
 {
-    struct wire_str name = creation->asked->name;
+    struct wire_str name = creation->requested->name;
     if (!topic_name_valid(name, &creation->text)) {
         return KAFKA_INVALID_TOPIC_EXCEPTION;
     }
@@ -246,7 +245,7 @@ static int16_t create(struct creation *creation)
     creation->id = env_random_uuid(creation->controller->env);
     struct topic_record record;
     wire_defaults(&wire_topic_record, &record);
-    record.name = creation->asked->name;
+    record.name = creation->requested->name;
     record.topic_id = creation->id;
     record_list_add(creation->records, RECORD_TOPIC, 0, &record);
     /* As in Kafka, config records go between the TopicRecord and the PartitionRecords. */
@@ -254,20 +253,20 @@ static int16_t create(struct creation *creation)
     if (error != 0) {
         return error;
     }
-    return creation->asked->assignments.count > 0 ? assign_by_hand(creation)
-                                                  : assign_by_placement(creation);
+    return creation->requested->assignments.count > 0 ? assign_manually(creation)
+                                                      : assign_by_placement(creation);
 }
 
-static bool too_many(const struct controller *controller,
-                     const struct create_topics_request *request)
+static bool exceeds_partition_limit(const struct controller *controller,
+                                    const struct create_topics_request *request)
 {
     int64_t total = 0;
     for (int32_t i = 0; i < request->topics.count; i++) {
-        const struct create_topics_request_topic *asked = &request->topics.items[i];
-        if (asked->assignments.count > 0) {
-            total += asked->assignments.count;
-        } else if (asked->num_partitions > 0) {
-            total += asked->num_partitions;
+        const struct create_topics_request_topic *requested = &request->topics.items[i];
+        if (requested->assignments.count > 0) {
+            total += requested->assignments.count;
+        } else if (requested->num_partitions > 0) {
+            total += requested->num_partitions;
         } else {
             total += controller->config.num_partitions;
         }
@@ -275,14 +274,14 @@ static bool too_many(const struct controller *controller,
     return total > controller->config.max_partitions_per_request;
 }
 
-static void note(const struct creation *creation, int16_t error)
+static void log_result(const struct creation *creation, int16_t error)
 {
-    const struct controller_call *call = creation->call;
+    const struct api_call *call = creation->call;
     const struct create_topics_request *request = call->request;
     const struct trace *trace = controller_trace(creation->controller);
     if (error != 0) {
         trace_info(trace, "controller: cannot create topic %.*s: %s",
-                   (int)creation->asked->name.size, creation->asked->name.data,
+                   (int)creation->requested->name.size, creation->requested->name.data,
                    creation->text.text);
     } else if (!request->validate_only) {
         trace_info(trace,
@@ -297,8 +296,8 @@ static void note(const struct creation *creation, int16_t error)
 static void create_one(struct creation *creation, const struct name_set *repeated)
 {
     const struct create_topics_request *request = creation->call->request;
-    creation->before = creation->records->count;
-    struct wire_str name = creation->asked->name;
+    creation->first_record = creation->records->count;
+    struct wire_str name = creation->requested->name;
     int16_t error = KAFKA_INVALID_REQUEST;
     if (name_set_has(repeated, name.data, (size_t)name.size)) {
         err_set(&creation->text, "the request contains this topic more than once");
@@ -306,9 +305,9 @@ static void create_one(struct creation *creation, const struct name_set *repeate
         error = create(creation);
     }
     if (error != 0 || request->validate_only) {
-        record_list_cut(creation->records, creation->before);
+        record_list_cut(creation->records, creation->first_record);
     }
-    note(creation, error);
+    log_result(creation, error);
     struct create_topics_response_topic *result = creation->result;
     ASSERT(error != 0 || !uuid_is_zero(&creation->id));
     ASSERT(error == 0 || creation->text.text[0] != '\0');
@@ -320,20 +319,20 @@ static void create_one(struct creation *creation, const struct name_set *repeate
         return;
     }
     result->topic_id = creation->id;
-    answer_configs(creation);
+    fill_response_configs(creation);
 }
 
-void create_topics_handle(struct controller *controller, struct controller_call *call,
+void create_topics_handle(struct controller *controller, struct api_call *call,
                           struct record_list *records)
 {
     const struct create_topics_request *request = call->request;
-    if (too_many(controller, request)) {
-        create_topics_refuse(call, KAFKA_POLICY_VIOLATION,
+    if (exceeds_partition_limit(controller, request)) {
+        create_topics_reject(call, KAFKA_POLICY_VIOLATION,
                              "too many partitions in one request; split it into smaller requests");
         return;
     }
-    make_room(call);
-    told_configs defaults = default_configs(controller, call);
+    allocate_results(call);
+    response_configs defaults = default_configs(controller, call);
     struct name_set seen = {0};
     struct name_set repeated = {0};
     for (int32_t i = 0; i < request->topics.count; i++) {
@@ -349,7 +348,7 @@ void create_topics_handle(struct controller *controller, struct controller_call 
         struct creation creation = {
             .controller = controller,
             .call = call,
-            .asked = &request->topics.items[i],
+            .requested = &request->topics.items[i],
             .records = records,
             .result = add_result(call, name),
             .defaults = &defaults,

@@ -5,29 +5,29 @@
 #include "broker/controller/controller_internal.h"
 #include "common/wire/messages.h"
 
-struct asked_topic {
+struct requested_topic {
     struct wire_str name; /* null if the topic is specified by id */
     struct uuid id;
 };
 
-static int32_t asked_count(const struct controller_call *call)
+static int32_t requested_count(const struct api_call *call)
 {
     const struct delete_topics_request *request = call->request;
     int32_t count = call->version >= 6 ? request->topics.count : request->topic_names.count;
     return count < 0 ? 0 : count;
 }
 
-static struct asked_topic asked_at(const struct controller_call *call, int32_t index)
+static struct requested_topic requested_at(const struct api_call *call, int32_t index)
 {
     const struct delete_topics_request *request = call->request;
     if (call->version >= 6) {
-        return (struct asked_topic){request->topics.items[index].name,
-                                    request->topics.items[index].topic_id};
+        return (struct requested_topic){request->topics.items[index].name,
+                                        request->topics.items[index].topic_id};
     }
-    return (struct asked_topic){request->topic_names.items[index], uuid_zero()};
+    return (struct requested_topic){request->topic_names.items[index], uuid_zero()};
 }
 
-static void add_result(struct controller_call *call, struct wire_str name, const struct uuid *id,
+static void add_result(struct api_call *call, struct wire_str name, const struct uuid *id,
                        int16_t error, const char *message)
 {
     struct delete_topics_response *response = call->response;
@@ -39,35 +39,35 @@ static void add_result(struct controller_call *call, struct wire_str name, const
     result->error_message = wire_str(error == 0 ? NULL : message);
 }
 
-static void make_room(struct controller_call *call)
+static void allocate_results(struct api_call *call)
 {
     struct delete_topics_response *response = call->response;
-    response->responses.items =
-        arena_array(call->arena, (size_t)asked_count(call) + 1, sizeof *response->responses.items);
+    response->responses.items = arena_array(call->arena, (size_t)requested_count(call) + 1,
+                                            sizeof *response->responses.items);
     response->responses.count = 0;
 }
 
-void delete_topics_refuse(struct controller_call *call, int16_t error, const char *message)
+void delete_topics_reject(struct api_call *call, int16_t error, const char *message)
 {
-    make_room(call);
-    for (int32_t i = 0; i < asked_count(call); i++) {
-        struct asked_topic asked = asked_at(call, i);
-        add_result(call, asked.name, &asked.id, error, message);
+    allocate_results(call);
+    for (int32_t i = 0; i < requested_count(call); i++) {
+        struct requested_topic requested = requested_at(call, i);
+        add_result(call, requested.name, &requested.id, error, message);
     }
 }
 
 /* A valid entry has either a name or an id. */
-static bool is_valid(const struct asked_topic *asked)
+static bool is_valid(const struct requested_topic *requested)
 {
-    return (asked->name.size >= 0) == uuid_is_zero(&asked->id);
+    return (requested->name.size >= 0) == uuid_is_zero(&requested->id);
 }
 
 static const struct image_topic *find_topic(const struct controller *controller,
-                                            const struct asked_topic *asked)
+                                            const struct requested_topic *requested)
 {
-    return asked->name.size >= 0
-               ? image_topic_by_text(controller->image, asked->name.data, (size_t)asked->name.size)
-               : image_topic_by_id(controller->image, &asked->id);
+    return requested->name.size >= 0 ? image_topic_by_text(controller->image, requested->name.data,
+                                                           (size_t)requested->name.size)
+                                     : image_topic_by_id(controller->image, &requested->id);
 }
 
 /* Tracks duplicates among the topic names, or the topic ids, of one request. */
@@ -90,40 +90,41 @@ static void references_free(struct references *references)
 }
 
 /* Returns the sets that a valid entry belongs to, and its key in them. */
-static struct references *references_of(struct deletion *deletion, const struct asked_topic *asked,
+static struct references *references_of(struct deletion *deletion,
+                                        const struct requested_topic *requested,
                                         struct pmap_key *key)
 {
-    if (asked->name.size >= 0) {
-        *key = (struct pmap_key){asked->name.data, (size_t)asked->name.size};
+    if (requested->name.size >= 0) {
+        *key = (struct pmap_key){requested->name.data, (size_t)requested->name.size};
         return &deletion->names;
     }
-    *key = (struct pmap_key){&asked->id, sizeof asked->id};
+    *key = (struct pmap_key){&requested->id, sizeof requested->id};
     return &deletion->ids;
 }
 
-static void delete_one(struct controller *controller, struct controller_call *call, int32_t index,
+static void delete_one(struct controller *controller, struct api_call *call, int32_t index,
                        struct deletion *deletion, struct record_list *records)
 {
     static const char repeated[] =
         "the request contains this topic more than once, so it was not deleted";
-    struct asked_topic asked = asked_at(call, index);
-    bool by_name = asked.name.size >= 0;
-    if (!is_valid(&asked)) {
-        add_result(call, asked.name, &asked.id, KAFKA_INVALID_REQUEST,
+    struct requested_topic requested = requested_at(call, index);
+    bool by_name = requested.name.size >= 0;
+    if (!is_valid(&requested)) {
+        add_result(call, requested.name, &requested.id, KAFKA_INVALID_REQUEST,
                    "specify exactly one of the topic name and the topic id");
         return;
     }
     struct pmap_key key;
-    struct references *references = references_of(deletion, &asked, &key);
+    struct references *references = references_of(deletion, &requested, &key);
     if (name_set_has(&references->repeated, key.data, key.size)) {
         if (name_set_add(&references->reported, key.data, key.size)) {
-            add_result(call, asked.name, &asked.id, KAFKA_INVALID_REQUEST, repeated);
+            add_result(call, requested.name, &requested.id, KAFKA_INVALID_REQUEST, repeated);
         }
         return;
     }
-    const struct image_topic *topic = find_topic(controller, &asked);
+    const struct image_topic *topic = find_topic(controller, &requested);
     if (topic == NULL) {
-        add_result(call, asked.name, &asked.id,
+        add_result(call, requested.name, &requested.id,
                    by_name ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_UNKNOWN_TOPIC_ID,
                    "the topic does not exist");
         return;
@@ -147,26 +148,26 @@ static void delete_one(struct controller *controller, struct controller_call *ca
     add_result(call, name, &topic->id, 0, NULL);
 }
 
-void delete_topics_handle(struct controller *controller, struct controller_call *call,
+void delete_topics_handle(struct controller *controller, struct api_call *call,
                           struct record_list *records)
 {
     if (!controller->config.delete_topic_enable) {
-        delete_topics_refuse(
+        delete_topics_reject(
             call, call->version >= 3 ? KAFKA_TOPIC_DELETION_DISABLED : KAFKA_INVALID_REQUEST,
             "topic deletion is disabled: delete.topic.enable is false");
         return;
     }
-    make_room(call);
+    allocate_results(call);
     struct deletion deletion = {0};
-    for (int32_t i = 0; i < asked_count(call); i++) {
-        struct asked_topic asked = asked_at(call, i);
-        if (is_valid(&asked)) {
+    for (int32_t i = 0; i < requested_count(call); i++) {
+        struct requested_topic requested = requested_at(call, i);
+        if (is_valid(&requested)) {
             struct pmap_key key;
-            struct references *references = references_of(&deletion, &asked, &key);
+            struct references *references = references_of(&deletion, &requested, &key);
             name_set_count(&references->seen, &references->repeated, key.data, key.size);
         }
     }
-    for (int32_t i = 0; i < asked_count(call); i++) {
+    for (int32_t i = 0; i < requested_count(call); i++) {
         delete_one(controller, call, i, &deletion, records);
     }
     references_free(&deletion.names);

@@ -12,27 +12,27 @@
 enum { ALTER_CONFIGS = 33, INCREMENTAL_ALTER_CONFIGS = 44 };
 
 static const struct controller_api apis[] = {
-    {19, "CreateTopics", false, create_topics_handle, create_topics_refuse},
-    {20, "DeleteTopics", false, delete_topics_handle, delete_topics_refuse},
-    {ALTER_CONFIGS, "AlterConfigs", false, alter_configs_handle, alter_configs_refuse},
-    {37, "CreatePartitions", false, create_partitions_handle, create_partitions_refuse},
-    {43, "ElectLeaders", false, elect_leaders_handle, elect_leaders_refuse},
+    {19, "CreateTopics", false, create_topics_handle, create_topics_reject},
+    {20, "DeleteTopics", false, delete_topics_handle, delete_topics_reject},
+    {ALTER_CONFIGS, "AlterConfigs", false, alter_configs_handle, alter_configs_reject},
+    {37, "CreatePartitions", false, create_partitions_handle, create_partitions_reject},
+    {43, "ElectLeaders", false, elect_leaders_handle, elect_leaders_reject},
     {INCREMENTAL_ALTER_CONFIGS, "IncrementalAlterConfigs", false, incremental_alter_configs_handle,
-     incremental_alter_configs_refuse},
+     incremental_alter_configs_reject},
     {45, "AlterPartitionReassignments", false, alter_partition_reassignments_handle,
-     alter_partition_reassignments_refuse},
+     alter_partition_reassignments_reject},
     {46, "ListPartitionReassignments", false, list_partition_reassignments_handle,
-     list_partition_reassignments_refuse},
-    {56, "AlterPartition", true, alter_partition_handle, alter_partition_refuse},
-    {57, "UpdateFeatures", false, update_features_handle, update_features_refuse},
-    {62, "BrokerRegistration", true, broker_registration_handle, broker_registration_refuse},
-    {63, "BrokerHeartbeat", true, broker_heartbeat_handle, broker_heartbeat_refuse},
-    {64, "UnregisterBroker", true, unregister_broker_handle, unregister_broker_refuse},
-    {67, "AllocateProducerIds", true, allocate_producer_ids_handle, allocate_producer_ids_refuse},
+     list_partition_reassignments_reject},
+    {56, "AlterPartition", true, alter_partition_handle, alter_partition_reject},
+    {57, "UpdateFeatures", false, update_features_handle, update_features_reject},
+    {62, "BrokerRegistration", true, broker_registration_handle, broker_registration_reject},
+    {63, "BrokerHeartbeat", true, broker_heartbeat_handle, broker_heartbeat_reject},
+    {64, "UnregisterBroker", true, unregister_broker_handle, unregister_broker_reject},
+    {67, "AllocateProducerIds", true, allocate_producer_ids_handle, allocate_producer_ids_reject},
     {70, "ControllerRegistration", true, controller_registration_handle,
-     controller_registration_refuse},
+     controller_registration_reject},
     {73, "AssignReplicasToDirs", true, assign_replicas_to_dirs_handle,
-     assign_replicas_to_dirs_refuse},
+     assign_replicas_to_dirs_reject},
 };
 
 static const struct controller_api *api_of(int16_t api_key)
@@ -50,48 +50,48 @@ bool controller_handles(int16_t api_key)
     return api_of(api_key) != NULL;
 }
 
-static void answer_now(struct controller *controller, struct controller_call *call)
+static void complete_call(struct controller *controller, struct api_call *call)
 {
     ASSERT(call->submitted && call->node.next == &call->node);
-    list_push(&controller->answered, &call->node);
-    env_post(controller->env, &controller->answer);
+    list_push(&controller->completed, &call->node);
+    env_post(controller->env, &controller->completion);
 }
 
-void controller_refuse(struct controller_call *call, int16_t error, const char *message)
+void controller_refuse(struct api_call *call, int16_t error, const char *message)
 {
     const struct wire_api *wire = wire_api_of(call->api_key);
     const struct controller_api *api = api_of(call->api_key);
     ASSERT(wire != NULL && api != NULL && error != 0);
     wire_defaults(wire->response, call->response);
-    api->refuse(call, error, message);
+    api->reject(call, error, message);
     call->refused = error;
 }
 
-static void refuse(struct controller *controller, struct controller_call *call, int16_t error,
-                   const char *message)
+static void reject_call(struct controller *controller, struct api_call *call, int16_t error,
+                        const char *message)
 {
     controller_refuse(call, error, message);
     trace_debug(controller_trace(controller), "controller: rejected %s with error code %d: %s",
                 wire_api_of(call->api_key)->name, error, message);
-    answer_now(controller, call);
+    complete_call(controller, call);
 }
 
 /* Rejects a call whose records could not be appended. */
-static void refuse_unwritten(struct controller *controller, struct controller_call *call,
-                             enum err error)
+static void reject_failed_append(struct controller *controller, struct api_call *call,
+                                 enum err error)
 {
     if (error == ERR_INVALID) {
-        refuse(controller, call, KAFKA_UNKNOWN_SERVER_ERROR,
-               "internal controller error; see the controller's log for details");
+        reject_call(controller, call, KAFKA_UNKNOWN_SERVER_ERROR,
+                    "internal controller error; see the controller's log for details");
     } else if (error == ERR_TOO_LARGE) {
-        refuse(controller, call, KAFKA_POLICY_VIOLATION,
-               "the changes do not fit in one metadata batch; split the request");
+        reject_call(controller, call, KAFKA_POLICY_VIOLATION,
+                    "the changes do not fit in one metadata batch; split the request");
     } else {
-        refuse(controller, call, KAFKA_NOT_CONTROLLER, NOT_ACTIVE);
+        reject_call(controller, call, KAFKA_NOT_CONTROLLER, NOT_ACTIVE);
     }
 }
 
-void controller_submit(struct controller *controller, struct controller_call *call)
+void controller_submit(struct controller *controller, struct api_call *call)
 {
     const struct controller_api *api = api_of(call->api_key);
     const struct wire_api *wire = wire_api_of(call->api_key);
@@ -100,44 +100,44 @@ void controller_submit(struct controller *controller, struct controller_call *ca
     call->submitted = true;
     call->wait_offset = -1;
     call->refused = 0;
-    if (controller->epoch == -1 || controller->gave_up) {
-        refuse(controller, call, KAFKA_NOT_CONTROLLER, NOT_ACTIVE);
+    if (controller->epoch == -1 || controller->resigned) {
+        reject_call(controller, call, KAFKA_NOT_CONTROLLER, NOT_ACTIVE);
         return;
     }
     wire_defaults(wire->response, call->response);
     struct record_list records = {0};
     api->handle(controller, call, &records);
-    bool going = true;
-    if (!api->of_brokers && records.count > 2 * CONTROLLER_RECORDS_PER_CALL_MAX) {
-        refuse(
+    bool ok = true;
+    if (!api->may_span_batches && records.count > 2 * CONTROLLER_RECORDS_PER_CALL_MAX) {
+        reject_call(
             controller, call, KAFKA_POLICY_VIOLATION,
             "the request would generate too many metadata records; split it into smaller requests");
-        going = false;
+        ok = false;
     } else if (records.count > 0) {
-        enum err error = controller_append(controller, &records, !api->of_brokers);
-        going = error == ERR_NONE;
-        if (!going) {
-            refuse_unwritten(controller, call, error);
+        enum err error = controller_append(controller, &records, !api->may_span_batches);
+        ok = error == ERR_NONE;
+        if (!ok) {
+            reject_failed_append(controller, call, error);
         }
     }
     record_list_free(&records);
     controller->failures = (struct partition_failures){0}; /* The records may have been rejected. */
-    if (!going) {
+    if (!ok) {
         return;
     }
     if (call->api_key == ALTER_CONFIGS || call->api_key == INCREMENTAL_ALTER_CONFIGS) {
         /* The request may have turned on unclean.leader.election.enable. */
-        leaders_seek(controller);
+        failover_elect_leaderless(controller);
     }
     call->wait_offset = controller->appended_offset;
-    if (list_empty(&controller->appended)) {
-        answer_now(controller, call);
+    if (list_empty(&controller->uncommitted)) {
+        complete_call(controller, call);
     } else {
         list_push(&controller->waiting, &call->node);
     }
 }
 
-void controller_cancel(struct controller *controller, struct controller_call *call)
+void controller_cancel(struct controller *controller, struct api_call *call)
 {
     if (call->submitted) {
         ASSERT(controller != NULL);
@@ -149,42 +149,40 @@ void controller_cancel(struct controller *controller, struct controller_call *ca
 void calls_committed(struct controller *controller, int64_t last_offset)
 {
     while (!list_empty(&controller->waiting)) {
-        struct controller_call *call =
-            CONTAINER_OF(controller->waiting.next, struct controller_call, node);
+        struct api_call *call = CONTAINER_OF(controller->waiting.next, struct api_call, node);
         if (call->wait_offset > last_offset) {
             return;
         }
         list_remove(&call->node);
-        answer_now(controller, call);
+        complete_call(controller, call);
     }
 }
 
-void calls_refuse_waiting(struct controller *controller)
+void calls_reject_waiting(struct controller *controller)
 {
     ASSERT(controller->epoch == -1);
     while (!list_empty(&controller->waiting)) {
-        struct controller_call *call =
-            CONTAINER_OF(list_pop(&controller->waiting), struct controller_call, node);
-        refuse(controller, call, KAFKA_NOT_CONTROLLER, NOT_ACTIVE);
+        struct api_call *call = CONTAINER_OF(list_pop(&controller->waiting), struct api_call, node);
+        reject_call(controller, call, KAFKA_NOT_CONTROLLER, NOT_ACTIVE);
     }
 }
 
-static void give_up(struct controller *controller, enum err error, const char *why)
+static void resign(struct controller *controller, enum err error, const char *reason)
 {
     /* A controller that stalled and was replaced may try to append before it learns of the new
      * epoch. */
     if (error == ERR_STALE) {
         trace_warn(controller_trace(controller),
                    "controller: epoch %" PRId32 " has ended, so this controller cannot append: %s",
-                   controller->epoch, why);
+                   controller->epoch, reason);
     } else {
         trace_error(controller_trace(controller),
                     "controller: resigning after a failed append in epoch %" PRId32 ": %s",
-                    controller->epoch, why);
+                    controller->epoch, reason);
     }
     ASSERT(controller->epoch != -1);
-    controller->gave_up = true;
-    controller->writer.resign(controller->writer.ctx, controller->epoch, why);
+    controller->resigned = true;
+    controller->writer.resign(controller->writer.ctx, controller->epoch, reason);
 }
 
 /* Returns a clone of the controller's image with the records applied, or NULL with a message in
@@ -193,47 +191,49 @@ static struct image *image_with(const struct controller *controller,
                                 const struct controller_record *records, size_t count,
                                 int64_t first_offset, struct err_text *text)
 {
-    struct image *ahead = image_clone(controller->image);
+    struct image *next_image = image_clone(controller->image);
     for (size_t i = 0; i < count; i++) {
-        if (image_apply_record(ahead, NULL, records[i].data, records[i].size_bytes,
+        if (image_apply_record(next_image, NULL, records[i].data, records[i].size_bytes,
                                first_offset + (int64_t)i, controller->epoch,
                                env_wall_ms(controller->env), text) != ERR_NONE) {
-            image_free(ahead);
+            image_free(next_image);
             return NULL;
         }
     }
-    return ahead;
+    return next_image;
 }
 
 struct image *controller_image_with(const struct controller *controller,
                                     const struct record_list *records, size_t from)
 {
-    struct image *ahead = image_clone(controller->image);
+    struct image *next_image = image_clone(controller->image);
     for (size_t i = from; i < records->count; i++) {
         struct wire_bytes record = record_list_at(records, i);
         struct err_text text;
-        enum err error = image_apply_record(ahead, NULL, record.data, (size_t)record.size,
-                                            image_offset(ahead) + 1, controller->epoch, 0, &text);
+        enum err error =
+            image_apply_record(next_image, NULL, record.data, (size_t)record.size,
+                               image_offset(next_image) + 1, controller->epoch, 0, &text);
         ASSERT(error == ERR_NONE);
     }
-    return ahead;
+    return next_image;
 }
 
-static void accept(struct controller *controller, struct image *ahead, int64_t last_offset)
+static void track_uncommitted(struct controller *controller, struct image *next_image,
+                              int64_t last_offset)
 {
     ASSERT(last_offset > controller->appended_offset);
     image_free(controller->image);
-    controller->image = ahead;
-    struct appended *appended = mem_zalloc(sizeof *appended);
+    controller->image = next_image;
+    struct uncommitted_batch *appended = mem_zalloc(sizeof *appended);
     appended->last_offset = last_offset;
-    appended->image = image_clone(ahead);
-    list_push(&controller->appended, &appended->node);
+    appended->image = image_clone(next_image);
+    list_push(&controller->uncommitted, &appended->node);
     controller->appended_offset = last_offset;
 }
 
 /* Appends records [from, from + count) as one batch. */
-static enum err append_some(struct controller *controller, const struct record_list *records,
-                            size_t from, size_t count)
+static enum err append_batch(struct controller *controller, const struct record_list *records,
+                             size_t from, size_t count)
 {
     struct controller_record *framed = mem_array(count, sizeof *framed);
     for (size_t i = 0; i < count; i++) {
@@ -242,9 +242,9 @@ static enum err append_some(struct controller *controller, const struct record_l
     }
     struct err_text text = {{0}};
     int64_t first = controller->writer.next_offset(controller->writer.ctx);
-    struct image *ahead = image_with(controller, framed, count, first, &text);
+    struct image *next_image = image_with(controller, framed, count, first, &text);
     enum err error = ERR_INVALID;
-    if (ahead == NULL) {
+    if (next_image == NULL) {
         trace_error(controller_trace(controller),
                     "controller: internal error: generated an invalid metadata record: %s",
                     text.text);
@@ -254,11 +254,11 @@ static enum err append_some(struct controller *controller, const struct record_l
                                           &last, &text);
         if (error == ERR_NONE) {
             ASSERT(last == first + (int64_t)count - 1);
-            accept(controller, ahead, last);
+            track_uncommitted(controller, next_image, last);
         } else {
-            image_free(ahead);
+            image_free(next_image);
             if (error != ERR_TOO_LARGE) {
-                give_up(controller, error, text.text);
+                resign(controller, error, text.text);
             }
         }
     }
@@ -292,7 +292,7 @@ enum err controller_append(struct controller *controller, const struct record_li
     for (size_t from = 0; from < records->count && error == ERR_NONE;) {
         size_t left = records->count - from;
         size_t count = left < step ? left : step;
-        error = append_some(controller, records, from, count);
+        error = append_batch(controller, records, from, count);
         if (error == ERR_TOO_LARGE && !atomic && count > 1) {
             step = count / 2;
             error = ERR_NONE;

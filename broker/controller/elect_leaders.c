@@ -23,7 +23,7 @@ static void add_result(struct elect_leaders_response_replica_election_result *to
 }
 
 static struct elect_leaders_response_replica_election_result *
-add_topic(struct controller_call *call, struct wire_str name, int32_t partitions)
+add_topic(struct api_call *call, struct wire_str name, int32_t partitions)
 {
     struct elect_leaders_response *response = call->response;
     ASSERT(partitions >= 0 && response->replica_election_results.items != NULL);
@@ -37,7 +37,7 @@ add_topic(struct controller_call *call, struct wire_str name, int32_t partitions
     return topic;
 }
 
-static void make_room(struct controller_call *call, size_t topics)
+static void allocate_results(struct api_call *call, size_t topics)
 {
     struct elect_leaders_response *response = call->response;
     response->replica_election_results.count = 0;
@@ -46,100 +46,101 @@ static void make_room(struct controller_call *call, size_t topics)
 }
 
 /* Version 0 has no top-level error code, so the error is also set on every partition. */
-void elect_leaders_refuse(struct controller_call *call, int16_t error, const char *message)
+void elect_leaders_reject(struct api_call *call, int16_t error, const char *message)
 {
     const struct elect_leaders_request *request = call->request;
     struct elect_leaders_response *response = call->response;
     int32_t count = request->topic_partitions.count;
     ASSERT(error != 0 && message != NULL);
     response->error_code = call->version > 0 ? error : 0;
-    make_room(call, count < 0 ? 0 : (size_t)count);
+    allocate_results(call, count < 0 ? 0 : (size_t)count);
     for (int32_t i = 0; i < count; i++) {
-        const struct elect_leaders_request_topic_partition *asked =
+        const struct elect_leaders_request_topic_partition *requested =
             &request->topic_partitions.items[i];
         struct elect_leaders_response_replica_election_result *topic =
-            add_topic(call, asked->topic, asked->partitions.count);
-        for (int32_t k = 0; k < asked->partitions.count; k++) {
-            add_result(topic, asked->partitions.items[k], error, message);
+            add_topic(call, requested->topic, requested->partitions.count);
+        for (int32_t k = 0; k < requested->partitions.count; k++) {
+            add_result(topic, requested->partitions.items[k], error, message);
         }
     }
 }
 
-struct ballot {
+struct election_request {
     struct controller *controller;
-    struct controller_call *call;
+    struct api_call *call;
     struct record_list *records;
     bool unclean;
     struct name_set moved; /* partitions for which this request has already elected a leader */
     int32_t elected;
     int32_t failed;
-    const char *why; /* the error message of the latest failed election */
+    const char *reason; /* the error message of the latest failed election */
     const struct image_topic *last;
     size_t topics;
 };
 
-static int16_t elect(struct ballot *ballot, const struct image_topic *topic, int32_t id)
+static int16_t elect(struct election_request *election, const struct image_topic *topic, int32_t id)
 {
     const struct image_partition *partition = NULL;
     if (topic != NULL && id >= 0 && id < topic->partition_count) {
         partition = topic->partitions[id];
     }
     if (partition == NULL) {
-        ballot->why = "the partition does not exist";
+        election->reason = "the partition does not exist";
         return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     }
     uint8_t key[sizeof(struct uuid) + sizeof id];
     memcpy(key, topic->id.bytes, sizeof(struct uuid));
     memcpy(key + sizeof(struct uuid), &id, sizeof id);
-    bool stands = ballot->unclean ? partition->leader != NOBODY
-                                  : partition->leader == partition->replicas.ids[0];
-    if (stands || name_set_has(&ballot->moved, key, sizeof key)) {
-        ballot->why = ballot->unclean ? "the partition already has a leader"
-                                      : "the preferred replica is already the leader";
+    bool not_needed = election->unclean ? partition->leader != NO_BROKER
+                                        : partition->leader == partition->replicas.ids[0];
+    if (not_needed || name_set_has(&election->moved, key, sizeof key)) {
+        election->reason = election->unclean ? "the partition already has a leader"
+                                             : "the preferred replica is already the leader";
         return KAFKA_ELECTION_NOT_NEEDED;
     }
     struct partition_change change =
-        partition_change_of(ballot->controller, topic, partition, ballot->call->arena);
-    change.election = ballot->unclean ? ELECT_UNCLEAN : ELECT_PREFERRED;
+        partition_change_of(election->controller, topic, partition, election->call->arena);
+    change.election = election->unclean ? ELECT_UNCLEAN : ELECT_PREFERRED;
     struct image_partition after;
-    bool changed = partition_change_add(&change, ballot->records, &after);
+    bool changed = partition_change_add(&change, election->records, &after);
     if (!changed || after.leader == partition->leader) {
-        ballot->why = ballot->unclean ? "no replica is online"
-                                      : "the preferred replica is offline, is not in the ISR, or "
-                                        "has lost its log directory";
-        return ballot->unclean ? KAFKA_ELIGIBLE_LEADERS_NOT_AVAILABLE
-                               : KAFKA_PREFERRED_LEADER_NOT_AVAILABLE;
+        election->reason = election->unclean
+                               ? "no replica is online"
+                               : "the preferred replica is offline, is not in the ISR, or "
+                                 "has lost its log directory";
+        return election->unclean ? KAFKA_ELIGIBLE_LEADERS_NOT_AVAILABLE
+                                 : KAFKA_PREFERRED_LEADER_NOT_AVAILABLE;
     }
     ASSERT(after.leader != partition->leader && after.leader_epoch > partition->leader_epoch);
-    name_set_add(&ballot->moved, key, sizeof key);
+    name_set_add(&election->moved, key, sizeof key);
     return 0;
 }
 
-static void count(struct ballot *ballot, int16_t error)
+static void count(struct election_request *election, int16_t error)
 {
-    ballot->elected += error == 0;
-    ballot->failed += error != 0;
+    election->elected += error == 0;
+    election->failed += error != 0;
 }
 
-static void elect_named(struct ballot *ballot)
+static void elect_named(struct election_request *election)
 {
-    const struct elect_leaders_request *request = ballot->call->request;
+    const struct elect_leaders_request *request = election->call->request;
     ASSERT(request->topic_partitions.count >= 0);
-    make_room(ballot->call, (size_t)request->topic_partitions.count);
+    allocate_results(election->call, (size_t)request->topic_partitions.count);
     for (int32_t i = 0; i < request->topic_partitions.count; i++) {
-        const struct elect_leaders_request_topic_partition *asked =
+        const struct elect_leaders_request_topic_partition *requested =
             &request->topic_partitions.items[i];
         const struct image_topic *topic =
-            asked->topic.size < 0
+            requested->topic.size < 0
                 ? NULL
-                : image_topic_by_text(ballot->controller->image, asked->topic.data,
-                                      (size_t)asked->topic.size);
+                : image_topic_by_text(election->controller->image, requested->topic.data,
+                                      (size_t)requested->topic.size);
         struct elect_leaders_response_replica_election_result *out =
-            add_topic(ballot->call, asked->topic, asked->partitions.count);
-        for (int32_t k = 0; k < asked->partitions.count; k++) {
-            int16_t error = elect(ballot, topic, asked->partitions.items[k]);
-            count(ballot, error);
-            add_result(out, asked->partitions.items[k], error, ballot->why);
+            add_topic(election->call, requested->topic, requested->partitions.count);
+        for (int32_t k = 0; k < requested->partitions.count; k++) {
+            int16_t error = elect(election, topic, requested->partitions.items[k]);
+            count(election, error);
+            add_result(out, requested->partitions.items[k], error, election->reason);
         }
     }
 }
@@ -147,73 +148,74 @@ static void elect_named(struct ballot *ballot)
 static bool count_topic(void *ctx, const struct image_topic *topic,
                         const struct image_partition *partition)
 {
-    struct ballot *ballot = ctx;
+    struct election_request *election = ctx;
     ASSERT(partition != NULL);
-    ballot->topics += ballot->last != topic;
-    ballot->last = topic;
+    election->topics += election->last != topic;
+    election->last = topic;
     return true;
 }
 
 static bool elect_partition(void *ctx, const struct image_topic *topic,
                             const struct image_partition *partition)
 {
-    struct ballot *ballot = ctx;
-    struct elect_leaders_response *response = ballot->call->response;
-    int16_t error = elect(ballot, topic, partition->partition);
+    struct election_request *election = ctx;
+    struct elect_leaders_response *response = election->call->response;
+    int16_t error = elect(election, topic, partition->partition);
     if (error == KAFKA_ELECTION_NOT_NEEDED) {
         return true;
     }
-    if (ballot->last != topic) {
-        const char *name = arena_strdup(ballot->call->arena, topic->name);
-        add_topic(ballot->call, wire_str(name), topic->partition_count);
-        ballot->last = topic;
+    if (election->last != topic) {
+        const char *name = arena_strdup(election->call->arena, topic->name);
+        add_topic(election->call, wire_str(name), topic->partition_count);
+        election->last = topic;
     }
-    count(ballot, error);
+    count(election, error);
     add_result(
         &response->replica_election_results.items[response->replica_election_results.count - 1],
-        partition->partition, error, ballot->why);
+        partition->partition, error, election->reason);
     return true;
 }
 
 /* Visits and reports only the partitions that need an election, so that frequent requests stay
  * cheap in a large cluster. */
-static void elect_all(struct ballot *ballot)
+static void elect_all(struct election_request *election)
 {
-    const struct image *image = ballot->controller->image;
+    const struct image *image = election->controller->image;
     void (*each)(const struct image *, image_partition_fn *, void *) =
-        ballot->unclean ? image_each_leaderless : image_each_imbalanced;
-    each(image, count_topic, ballot);
-    make_room(ballot->call, ballot->topics);
-    ballot->last = NULL;
-    each(image, elect_partition, ballot);
+        election->unclean ? image_each_leaderless : image_each_imbalanced;
+    each(image, count_topic, election);
+    allocate_results(election->call, election->topics);
+    election->last = NULL;
+    each(image, elect_partition, election);
 }
 
-void elect_leaders_handle(struct controller *controller, struct controller_call *call,
+void elect_leaders_handle(struct controller *controller, struct api_call *call,
                           struct record_list *records)
 {
     const struct elect_leaders_request *request = call->request;
     bool is_known =
         request->election_type == TYPE_PREFERRED || request->election_type == TYPE_UNCLEAN;
     if (!is_known && request->topic_partitions.count != 0) { /* Kafka accepts any empty request. */
-        elect_leaders_refuse(call, KAFKA_INVALID_REQUEST, "unknown election type");
+        elect_leaders_reject(call, KAFKA_INVALID_REQUEST, "unknown election type");
         return;
     }
-    struct ballot ballot = {.controller = controller,
-                            .call = call,
-                            .records = records,
-                            .unclean = request->election_type == TYPE_UNCLEAN};
+    struct election_request election = {.controller = controller,
+                                        .call = call,
+                                        .records = records,
+                                        .unclean = request->election_type == TYPE_UNCLEAN};
     bool all = request->topic_partitions.count < 0;
     if (all) {
-        elect_all(&ballot);
+        elect_all(&election);
     } else {
-        elect_named(&ballot);
+        elect_named(&election);
     }
     /* A partition can get a record without getting a new leader. */
-    ASSERT((size_t)ballot.elected <= records->count);
+    ASSERT((size_t)election.elected <= records->count);
     trace_info(controller_trace(controller),
                "controller: %s leader election for %s partitions: %" PRId32 " elected, %" PRId32
                " unchanged (requested by %s)",
-               ballot.unclean ? "unclean" : "preferred", all ? "all" : "selected", ballot.elected,
-               ballot.failed, call->principal != NULL ? call->principal : "a client");
-    name_set_free(&ballot.moved);
+               election.unclean ? "unclean" : "preferred", all ? "all" : "selected",
+               election.elected, election.failed,
+               call->principal != NULL ? call->principal : "a client");
+    name_set_free(&election.moved);
 }

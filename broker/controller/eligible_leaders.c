@@ -48,14 +48,14 @@ int32_t elr_min_isr(const struct controller *controller, const struct image *ima
     }
     char *end = NULL;
     long number = value == NULL ? 0 : strtol(value, &end, 10);
-    bool said = value != NULL && end != value && number >= 1 && number <= INT32_MAX;
-    return said ? (int32_t)number : controller->config.min_insync_replicas;
+    bool is_valid = value != NULL && end != value && number >= 1 && number <= INT32_MAX;
+    return is_valid ? (int32_t)number : controller->config.min_insync_replicas;
 }
 
 /* Leaders cap min.insync.replicas at the replica count. The cap does not matter here, because the
  * ELR is empty when all replicas are in the ISR. */
-static bool mark_may_move(const struct partition_change *change,
-                          const struct image_partition *partition)
+static bool high_watermark_can_advance(const struct partition_change *change,
+                                       const struct image_partition *partition)
 {
     ASSERT(change->min_isr > 0);
     return partition->isr.count >= change->min_isr;
@@ -63,10 +63,10 @@ static bool mark_may_move(const struct partition_change *change,
 
 /* Returns `current` if `ids` has the same members, so that a different order alone does not produce
  * a record. */
-static struct image_ids or_as_is(struct image_ids ids, struct image_ids as_is)
+static struct image_ids keep_order_if_same(struct image_ids ids, struct image_ids current)
 {
-    bool same = ids.count == as_is.count && ids_hold_all(ids, as_is);
-    return same ? as_is : ids;
+    bool same = ids.count == current.count && ids_contain_all(ids, current);
+    return same ? current : ids;
 }
 
 void elr_before_election(struct partition_change *change, struct image_partition *after)
@@ -76,7 +76,7 @@ void elr_before_election(struct partition_change *change, struct image_partition
     if (elr_enabled(change->controller->image)) {
         int32_t *ids = arena_array(change->arena, (size_t)after->replicas.count, sizeof *ids);
         int32_t count = 0;
-        int32_t end = mark_may_move(change, after) ? 0 : after->replicas.count;
+        int32_t end = high_watermark_can_advance(change, after) ? 0 : after->replicas.count;
         for (int32_t i = 0; i < end; i++) {
             int32_t id = after->replicas.ids[i];
             bool has_all = ids_hold(before->isr, id) || ids_hold(before->elr, id);
@@ -84,22 +84,23 @@ void elr_before_election(struct partition_change *change, struct image_partition
                 ids[count++] = id;
             }
         }
-        after->elr = or_as_is((struct image_ids){ids, count}, before->elr);
+        after->elr = keep_order_if_same((struct image_ids){ids, count}, before->elr);
     }
     change->elr = after->elr;
 }
 
 /* Records the last known leader. For a partition that went offline before ELR was enabled, that is
  * its last ISR member. */
-static void note_last_known(const struct partition_change *change, struct image_partition *after)
+static void set_last_known_leader(const struct partition_change *change,
+                                  struct image_partition *after)
 {
     const struct image_partition *before = change->partition;
     int32_t last = before->leader;
-    if (last == NOBODY && before->isr.count == 1 && after->isr.count == 0 &&
+    if (last == NO_BROKER && before->isr.count == 1 && after->isr.count == 0 &&
         after->elr.count == 0) {
         last = before->isr.ids[0];
     }
-    if (last != NOBODY) {
+    if (last != NO_BROKER) {
         after->last_known_elr.ids = arena_dup(change->arena, &last, sizeof last);
         after->last_known_elr.count = 1;
     }
@@ -113,25 +114,25 @@ static struct image_ids without_lost(const struct partition_change *change, stru
     int32_t *ids = arena_array(change->arena, (size_t)elr.count + 1, sizeof *ids);
     int32_t count = 0;
     for (int32_t i = 0; i < elr.count; i++) {
-        int32_t place = ids_index_of(change->partition->replicas, elr.ids[i]);
-        if (place < 0 || !uuid_equal(&change->partition->directories[place], &lost)) {
+        int32_t index = ids_index_of(change->partition->replicas, elr.ids[i]);
+        if (index < 0 || !uuid_equal(&change->partition->directories[index], &lost)) {
             ids[count++] = elr.ids[i];
         }
     }
-    return or_as_is((struct image_ids){ids, count}, elr);
+    return keep_order_if_same((struct image_ids){ids, count}, elr);
 }
 
 void elr_after_election(const struct partition_change *change, struct image_partition *after)
 {
     bool enabled = elr_enabled(change->controller->image);
-    if (!enabled || mark_may_move(change, after)) {
+    if (!enabled || high_watermark_can_advance(change, after)) {
         after->elr.count = 0;
     }
-    if (after->leader != NOBODY) {
+    if (after->leader != NO_BROKER) {
         after->elr = without_lost(change, after->elr);
         after->last_known_elr.count = 0;
     } else if (enabled) {
-        note_last_known(change, after);
+        set_last_known_leader(change, after);
     }
     ASSERT(after->elr.count <= after->replicas.count);
 }
@@ -152,7 +153,7 @@ static bool clear_where_unsafe(void *ctx, const struct image_topic *topic,
         partition_change_of(clearing->controller, topic, partition, &arena);
     change.min_isr = elr_min_isr(clearing->controller, clearing->image, topic->name);
     struct image_partition after;
-    if (mark_may_move(&change, partition)) {
+    if (high_watermark_can_advance(&change, partition)) {
         clearing->cleared += partition_change_add(&change, clearing->records, &after);
     }
     arena_free(&arena);
@@ -167,17 +168,17 @@ static bool stop_at_first(void *ctx, const struct image_topic *topic,
     return false;
 }
 
-void elr_add_cleared(struct controller *controller, struct record_list *records)
+void elr_clear_unsafe(struct controller *controller, struct record_list *records)
 {
     bool any = false;
     image_each_with_elr(controller->image, stop_at_first, &any);
     if (!any || records->count == 0) {
         return;
     }
-    struct image *ahead = controller_image_with(controller, records, 0);
-    struct clearing clearing = {controller, ahead, records, 0};
+    struct image *next_image = controller_image_with(controller, records, 0);
+    struct clearing clearing = {controller, next_image, records, 0};
     image_each_with_elr(controller->image, clear_where_unsafe, &clearing);
-    image_free(ahead);
+    image_free(next_image);
     if (clearing.cleared > 0) {
         trace_info(controller_trace(controller),
                    "controller: cleared the eligible leader replicas of %" PRId32
@@ -191,12 +192,12 @@ struct unsetting {
     struct record_list *records;
 };
 
-static bool unset_of_broker(void *ctx, const struct image_configs *configs)
+static bool remove_broker_override(void *ctx, const struct image_configs *configs)
 {
     struct unsetting *unsetting = ctx;
-    bool own = configs->type == IMAGE_RESOURCE_BROKER && configs->name[0] != '\0';
-    if (own && image_config_value(unsetting->controller->image, configs->type, configs->name,
-                                  min_isr_key) != NULL) {
+    bool is_per_broker = configs->type == IMAGE_RESOURCE_BROKER && configs->name[0] != '\0';
+    if (is_per_broker && image_config_value(unsetting->controller->image, configs->type,
+                                            configs->name, min_isr_key) != NULL) {
         add_config_record(unsetting->records, configs->type, wire_str(configs->name),
                           wire_str(min_isr_key), WIRE_STR_NULL);
         trace_warn(controller_trace(unsetting->controller),
@@ -207,7 +208,7 @@ static bool unset_of_broker(void *ctx, const struct image_configs *configs)
     return true;
 }
 
-void elr_add_safe_settings(struct controller *controller, struct record_list *records)
+void elr_add_required_configs(struct controller *controller, struct record_list *records)
 {
     const struct image *image = controller->image;
     if (image_config_value(image, IMAGE_RESOURCE_BROKER, "", min_isr_key) == NULL) {
@@ -221,11 +222,11 @@ void elr_add_safe_settings(struct controller *controller, struct record_list *re
                    min_isr_key, value);
     }
     struct unsetting unsetting = {controller, records};
-    image_each_configs(image, unset_of_broker, &unsetting);
+    image_each_configs(image, remove_broker_override, &unsetting);
 }
 
-int16_t elr_setting_check(const struct image *image, enum image_resource type, const char *name,
-                          const char *key, const char *value, struct err_text *text)
+int16_t elr_check_config(const struct image *image, enum image_resource type, const char *name,
+                         const char *key, const char *value, struct err_text *text)
 {
     ASSERT(name != NULL && key != NULL);
     if (type != IMAGE_RESOURCE_BROKER || strcmp(key, min_isr_key) != 0 || !elr_enabled(image)) {

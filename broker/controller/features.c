@@ -16,11 +16,11 @@
 enum { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
 enum { VERSION_WITH_TYPES = 1 };
 
-typedef struct update_features_request_feature_update asked_update;
+typedef struct update_features_request_feature_update requested_update;
 
 struct update {
     struct controller *controller;
-    struct controller_call *call;
+    struct api_call *call;
     struct record_list *records;
     const char *name;
     int16_t level;
@@ -29,7 +29,7 @@ struct update {
     int16_t error;
 };
 
-void update_features_refuse(struct controller_call *call, int16_t error, const char *message)
+void update_features_reject(struct api_call *call, int16_t error, const char *message)
 {
     struct update_features_response *response = call->response;
     ASSERT(error != 0);
@@ -37,11 +37,11 @@ void update_features_refuse(struct controller_call *call, int16_t error, const c
     response->error_message = wire_str(message);
 }
 
-static void no(struct update *update, int16_t error, const char *why)
+static void reject_update(struct update *update, int16_t error, const char *reason)
 {
     update->error = error;
     err_set(&update->text, "cannot update %.60s to level %d: %s; nothing was changed", update->name,
-            update->level, why);
+            update->level, reason);
 }
 
 static const struct controller_feature *feature_of(const struct update *update)
@@ -70,9 +70,10 @@ static bool check_broker(void *ctx, const struct image_broker *broker)
 {
     struct update *update = ctx;
     if (!supports(update, broker->features, broker->feature_count)) {
-        char why[64];
-        snprintf(why, sizeof why, "broker %" PRId32 " does not support this level", broker->id);
-        no(update, KAFKA_INVALID_UPDATE_VERSION, why);
+        char reason[64];
+        snprintf(reason, sizeof reason, "broker %" PRId32 " does not support this level",
+                 broker->id);
+        reject_update(update, KAFKA_INVALID_UPDATE_VERSION, reason);
     }
     return update->error == 0;
 }
@@ -81,10 +82,10 @@ static bool check_controller(void *ctx, const struct image_controller *controlle
 {
     struct update *update = ctx;
     if (!supports(update, controller->features, controller->feature_count)) {
-        char why[64];
-        snprintf(why, sizeof why, "controller %" PRId32 " does not support this level",
+        char reason[64];
+        snprintf(reason, sizeof reason, "controller %" PRId32 " does not support this level",
                  controller->id);
-        no(update, KAFKA_INVALID_UPDATE_VERSION, why);
+        reject_update(update, KAFKA_INVALID_UPDATE_VERSION, reason);
     }
     return update->error == 0;
 }
@@ -98,12 +99,12 @@ static void check_voters(struct update *update)
     int32_t id = writer->voter_at == NULL ? -1 : writer->voter_at(writer->ctx, 0);
     for (int32_t i = 1; id >= 0 && update->error == 0; i++) {
         if (id != controller->config.node_id && image_controller(controller->image, id) == NULL) {
-            char why[96];
-            snprintf(why, sizeof why,
+            char reason[96];
+            snprintf(reason, sizeof reason,
                      "controller %" PRId32
                      " has never registered, so its supported levels are unknown",
                      id);
-            no(update, KAFKA_INVALID_UPDATE_VERSION, why);
+            reject_update(update, KAFKA_INVALID_UPDATE_VERSION, reason);
         }
         id = writer->voter_at(writer->ctx, i);
     }
@@ -123,20 +124,21 @@ static bool records_changed(int16_t below, int16_t up_to)
     return false;
 }
 
-static void check_direction(struct update *update, int16_t now)
+static void check_direction(struct update *update, int16_t current)
 {
     bool metadata = strcmp(update->name, "metadata.version") == 0;
-    if (update->level < now && update->type == UPGRADE) {
-        no(update, KAFKA_INVALID_UPDATE_VERSION,
-           "the level is lower than the current one, but the request is not a downgrade");
-    } else if (update->level > now && update->type != UPGRADE) {
-        no(update, KAFKA_INVALID_UPDATE_VERSION,
-           "the level is higher than the current one, but the request is a downgrade");
-    } else if (metadata && update->level < now && records_changed(update->level, now)) {
-        no(update, KAFKA_INVALID_UPDATE_VERSION,
-           update->type == UNSAFE_DOWNGRADE
-               ? "an unsafe downgrade of the metadata is not supported"
-               : "the downgrade might lose metadata stored in newer record formats");
+    if (update->level < current && update->type == UPGRADE) {
+        reject_update(
+            update, KAFKA_INVALID_UPDATE_VERSION,
+            "the level is lower than the current one, but the request is not a downgrade");
+    } else if (update->level > current && update->type != UPGRADE) {
+        reject_update(update, KAFKA_INVALID_UPDATE_VERSION,
+                      "the level is higher than the current one, but the request is a downgrade");
+    } else if (metadata && update->level < current && records_changed(update->level, current)) {
+        reject_update(update, KAFKA_INVALID_UPDATE_VERSION,
+                      update->type == UNSAFE_DOWNGRADE
+                          ? "an unsafe downgrade of the metadata is not supported"
+                          : "the downgrade might lose metadata stored in newer record formats");
     }
 }
 
@@ -153,25 +155,25 @@ static int16_t metadata_version_after(const struct update *update)
     return level;
 }
 
-static void check_needs(struct update *update, const struct controller_feature *feature)
+static void check_dependencies(struct update *update, const struct controller_feature *feature)
 {
     if (update->level > 0 && metadata_version_after(update) < feature->needs_metadata_version) {
-        char why[64];
-        snprintf(why, sizeof why, "this level requires metadata.version %d or later",
+        char reason[64];
+        snprintf(reason, sizeof reason, "this level requires metadata.version %d or later",
                  feature->needs_metadata_version);
-        no(update, KAFKA_INVALID_UPDATE_VERSION, why);
+        reject_update(update, KAFKA_INVALID_UPDATE_VERSION, reason);
     }
 }
 
-static bool is_quorums(const struct update *update)
+static bool is_kraft_version(const struct update *update)
 {
     return strcmp(update->name, "kraft.version") == 0;
 }
 
-static int16_t level_now(const struct update *update)
+static int16_t current_level(const struct update *update)
 {
     const struct controller_writer *writer = &update->controller->writer;
-    if (!is_quorums(update)) {
+    if (!is_kraft_version(update)) {
         return image_feature_level(update->controller->image, update->name);
     }
     return writer->kraft_version != NULL ? writer->kraft_version(writer->ctx) : 0;
@@ -181,14 +183,14 @@ static int16_t level_now(const struct update *update)
 static void upgrade_quorum(struct update *update, bool validate_only)
 {
     const struct controller_writer *writer = &update->controller->writer;
-    struct err_text why = {{0}};
-    err_set(&why, "this node does not support kraft.version upgrades");
+    struct err_text reason = {{0}};
+    err_set(&reason, "this node does not support kraft.version upgrades");
     int16_t error = writer->upgrade_kraft == NULL
                         ? KAFKA_INVALID_UPDATE_VERSION
                         : writer->upgrade_kraft(writer->ctx, update->controller->epoch,
-                                                update->level, validate_only, &why);
+                                                update->level, validate_only, &reason);
     if (error != 0) {
-        no(update, error, why.text);
+        reject_update(update, error, reason.text);
     }
 }
 
@@ -211,25 +213,27 @@ static void update_one(struct update *update)
 {
     const struct image *image = update->controller->image;
     const struct controller_feature *feature = feature_of(update);
-    int16_t now = level_now(update);
+    int16_t current = current_level(update);
     if (update->type < UPGRADE || update->type > UNSAFE_DOWNGRADE) {
-        no(update, KAFKA_INVALID_UPDATE_VERSION, "unknown upgrade type");
+        reject_update(update, KAFKA_INVALID_UPDATE_VERSION, "unknown upgrade type");
     } else if (update->level < 0) {
-        no(update, KAFKA_INVALID_UPDATE_VERSION, "the level must not be negative");
-    } else if (feature == NULL && now == 0 && !is_kafka_feature(update->name)) {
-        no(update, KAFKA_INVALID_UPDATE_VERSION, "there is no such feature; check its spelling");
+        reject_update(update, KAFKA_INVALID_UPDATE_VERSION, "the level must not be negative");
+    } else if (feature == NULL && current == 0 && !is_kafka_feature(update->name)) {
+        reject_update(update, KAFKA_INVALID_UPDATE_VERSION,
+                      "there is no such feature; check its spelling");
     } else if (feature == NULL && update->level > 0) {
-        no(update, KAFKA_INVALID_UPDATE_VERSION,
-           "this version of Barnabas does not support the feature; select supported features with "
-           "--feature");
+        reject_update(
+            update, KAFKA_INVALID_UPDATE_VERSION,
+            "this version of Barnabas does not support the feature; select supported features with "
+            "--feature");
     } else if (feature != NULL && (update->level < feature->min || update->level > feature->max)) {
-        no(update, KAFKA_INVALID_UPDATE_VERSION,
-           "this version of Barnabas does not support this level");
+        reject_update(update, KAFKA_INVALID_UPDATE_VERSION,
+                      "this version of Barnabas does not support this level");
     } else {
-        check_direction(update, now);
+        check_direction(update, current);
     }
     if (update->error == 0 && feature != NULL) {
-        check_needs(update, feature);
+        check_dependencies(update, feature);
     }
     if (update->error == 0) {
         image_each_broker(image, check_broker, update);
@@ -242,12 +246,12 @@ static void update_one(struct update *update)
     }
     bool elr = strcmp(update->name, "eligible.leader.replicas.version") == 0;
     if (update->error == 0 && elr && update->level > 0) {
-        elr_add_safe_settings(update->controller, update->records);
+        elr_add_required_configs(update->controller, update->records);
     }
-    if (update->error != 0 || update->level == now) {
+    if (update->error != 0 || update->level == current) {
         return;
     }
-    if (is_quorums(update)) {
+    if (is_kraft_version(update)) {
         /* Only validate here. The upgrade is applied after every update has passed validation. */
         upgrade_quorum(update, true);
         return;
@@ -259,23 +263,23 @@ static void update_one(struct update *update)
     record_list_add(update->records, RECORD_FEATURE_LEVEL, 0, &record);
 }
 
-static struct update update_of(struct controller *controller, struct controller_call *call,
-                               const asked_update *asked, struct record_list *records)
+static struct update update_of(struct controller *controller, struct api_call *call,
+                               const requested_update *requested, struct record_list *records)
 {
     bool typed = call->version >= VERSION_WITH_TYPES;
     return (struct update){
         .controller = controller,
         .call = call,
         .records = records,
-        .name = asked->feature.size < 0 ? "" : wire_str_dup(call->arena, asked->feature),
-        .level = asked->max_version_level,
-        .type = typed                    ? asked->upgrade_type
-                : asked->allow_downgrade ? SAFE_DOWNGRADE
-                                         : UPGRADE,
+        .name = requested->feature.size < 0 ? "" : wire_str_dup(call->arena, requested->feature),
+        .level = requested->max_version_level,
+        .type = typed                        ? requested->upgrade_type
+                : requested->allow_downgrade ? SAFE_DOWNGRADE
+                                             : UPGRADE,
     };
 }
 
-static void answer(struct controller_call *call)
+static void fill_response(struct api_call *call)
 {
     const struct update_features_request *request = call->request;
     struct update_features_response *response = call->response;
@@ -288,7 +292,7 @@ static void answer(struct controller_call *call)
     }
 }
 
-void update_features_handle(struct controller *controller, struct controller_call *call,
+void update_features_handle(struct controller *controller, struct api_call *call,
                             struct record_list *records)
 {
     const struct update_features_request *request = call->request;
@@ -299,7 +303,8 @@ void update_features_handle(struct controller *controller, struct controller_cal
             update_of(controller, call, &request->feature_updates.items[i], records);
         /* The key includes the terminating NUL because the name may be empty. */
         if (!name_set_add(&seen, update.name, strlen(update.name) + 1)) {
-            no(&update, KAFKA_INVALID_REQUEST, "the request contains this feature more than once");
+            reject_update(&update, KAFKA_INVALID_REQUEST,
+                          "the request contains this feature more than once");
         } else {
             update_one(&update);
         }
@@ -307,28 +312,28 @@ void update_features_handle(struct controller *controller, struct controller_cal
         if (error != 0) {
             trace_info(controller_trace(controller), "controller: rejected UpdateFeatures: %s",
                        update.text.text);
-            update_features_refuse(call, error, arena_strdup(call->arena, update.text.text));
+            update_features_reject(call, error, arena_strdup(call->arena, update.text.text));
         }
     }
     for (int32_t i = 0; i < request->feature_updates.count && error == 0; i++) {
         struct update update =
             update_of(controller, call, &request->feature_updates.items[i], records);
-        int16_t now = level_now(&update);
-        if (update.level == now) {
+        int16_t current = current_level(&update);
+        if (update.level == current) {
             continue;
         }
         trace_info(controller_trace(controller),
                    "controller: %s %s from level %d to %d (requested by %s)",
-                   request->validate_only ? "validated an update of" : "updating", update.name, now,
-                   update.level, call->principal != NULL ? call->principal : "a client");
-        if (is_quorums(&update) && !request->validate_only) {
+                   request->validate_only ? "validated an update of" : "updating", update.name,
+                   current, update.level, call->principal != NULL ? call->principal : "a client");
+        if (is_kraft_version(&update) && !request->validate_only) {
             upgrade_quorum(&update, false);
             error = update.error;
         }
     }
     if (error == 0) {
-        elr_add_cleared(controller, records);
-        answer(call);
+        elr_clear_unsafe(controller, records);
+        fill_response(call);
     }
     if (error != 0 || request->validate_only) {
         record_list_cut(records, 0);

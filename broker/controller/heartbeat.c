@@ -18,17 +18,18 @@ static struct session *session_of(struct controller *controller, int32_t broker_
     return session;
 }
 
-bool session_valid(struct controller *controller, const struct image_broker *broker)
+bool session_is_valid(struct controller *controller, const struct image_broker *broker)
 {
     const struct session *session = session_of(controller, broker->id);
     return session != NULL && session->broker_epoch == broker->epoch && !broker->fenced &&
-           env_now_ms(controller->env) - session->heard_ms < controller->config.session_timeout_ms;
+           env_now_ms(controller->env) - session->last_heartbeat_ms <
+               controller->config.session_timeout_ms;
 }
 
-bool session_in_touch(struct controller *controller, const struct image_broker *broker)
+bool session_is_connected(struct controller *controller, const struct image_broker *broker)
 {
     const struct session *session = session_of(controller, broker->id);
-    return session != NULL && session->broker_epoch == broker->epoch && session->in_touch;
+    return session != NULL && session->broker_epoch == broker->epoch && session->connected;
 }
 
 void controller_broker_unheard(struct controller *controller, int32_t broker_id,
@@ -37,11 +38,12 @@ void controller_broker_unheard(struct controller *controller, int32_t broker_id,
     struct session *session = session_of(controller, broker_id);
     ASSERT(session == NULL || controller->epoch != -1);
     if (session != NULL && session->broker_epoch == broker_epoch) {
-        session->in_touch = false;
+        session->connected = false;
     }
 }
 
-static struct broker_registration_change_record change_of(const struct image_broker *broker)
+static struct broker_registration_change_record
+registration_change(const struct image_broker *broker)
 {
     struct broker_registration_change_record record;
     wire_defaults(&wire_broker_registration_change_record, &record);
@@ -54,14 +56,14 @@ static void add_fencing(struct record_list *records, const struct image_broker *
                         int8_t fenced)
 {
     ASSERT(fenced == FENCE || fenced == UNFENCE);
-    struct broker_registration_change_record record = change_of(broker);
+    struct broker_registration_change_record record = registration_change(broker);
     record.fenced = fenced;
     record_list_add(records, RECORD_BROKER_REGISTRATION_CHANGE, 0, &record);
 }
 
 /* Sets the timer to the earliest session expiry. A session that expired while the event loop was
  * busy makes it fire immediately, unless that broker is already fenced or unregistered. */
-static void arm(struct controller *controller)
+static void schedule_expiry(struct controller *controller)
 {
     int64_t now_ms = env_now_ms(controller->env);
     int64_t due_ms = INT64_MAX;
@@ -69,10 +71,10 @@ static void arm(struct controller *controller)
     struct session *next = NULL;
     HASH_ITER(hh, controller->sessions, session, next)
     {
-        int64_t end_ms = session->heard_ms + controller->config.session_timeout_ms;
+        int64_t end_ms = session->last_heartbeat_ms + controller->config.session_timeout_ms;
         const struct image_broker *broker = image_broker(controller->image, session->broker_id);
-        bool over = end_ms <= now_ms && (broker == NULL || broker->fenced);
-        if (!over && end_ms < due_ms) {
+        bool already_handled = end_ms <= now_ms && (broker == NULL || broker->fenced);
+        if (!already_handled && end_ms < due_ms) {
             due_ms = end_ms;
         }
     }
@@ -86,28 +88,29 @@ static void arm(struct controller *controller)
 
 /* A new or renewed session expires after all the others, so a timer that is already set needs no
  * update. */
-static void keep_armed(struct controller *controller)
+static void ensure_expiry_scheduled(struct controller *controller)
 {
     if (!env_timer_armed(&controller->session_timer)) {
-        arm(controller);
+        schedule_expiry(controller);
     }
 }
 
-static bool fence(struct controller *controller, const struct image_broker *broker, const char *why)
+static bool fence(struct controller *controller, const struct image_broker *broker,
+                  const char *reason)
 {
     ASSERT(!broker->fenced && controller->epoch != -1);
     struct record_list records = {0};
-    size_t changed = leaders_leave(controller, broker->id, &records);
+    size_t changed = failover_remove_broker(controller, broker->id, &records);
     add_fencing(&records, broker, FENCE);
     trace_warn(controller_trace(controller),
                "controller: fenced broker %" PRId32 " (%zu partition(s) updated): %s", broker->id,
-               changed, why);
-    bool going = controller_append(controller, &records, false) == ERR_NONE;
+               changed, reason);
+    bool ok = controller_append(controller, &records, false) == ERR_NONE;
     record_list_free(&records);
-    return going;
+    return ok;
 }
 
-static void session_due(struct env_timer *timer)
+static void expire_sessions(struct env_timer *timer)
 {
     struct controller *controller = CONTAINER_OF(timer, struct controller, session_timer);
     ASSERT(controller->epoch != -1);
@@ -117,23 +120,23 @@ static void session_due(struct env_timer *timer)
     HASH_ITER(hh, controller->sessions, session, next)
     {
         const struct image_broker *broker = image_broker(controller->image, session->broker_id);
-        int64_t silent_ms = now_ms - session->heard_ms;
+        int64_t silent_ms = now_ms - session->last_heartbeat_ms;
         if (broker == NULL || broker->fenced || silent_ms < controller->config.session_timeout_ms) {
             continue;
         }
-        struct err_text why;
-        err_set(&why, "session expired; no heartbeat for %" PRId64 " ms", silent_ms);
-        if (!fence(controller, broker, why.text)) {
+        struct err_text reason;
+        err_set(&reason, "session expired; no heartbeat for %" PRId64 " ms", silent_ms);
+        if (!fence(controller, broker, reason.text)) {
             return;
         }
     }
-    arm(controller);
+    schedule_expiry(controller);
 }
 
 bool controller_broker_died(struct controller *controller, int32_t broker_id, int64_t broker_epoch,
-                            int64_t since_ms, const char *why)
+                            int64_t since_ms, const char *reason)
 {
-    if (controller->epoch == -1 || controller->gave_up) {
+    if (controller->epoch == -1 || controller->resigned) {
         return false;
     }
     const struct image_broker *broker = image_broker(controller->image, broker_id);
@@ -142,19 +145,19 @@ bool controller_broker_died(struct controller *controller, int32_t broker_id, in
         return false;
     }
     ASSERT(session != NULL && session->broker_epoch == broker_epoch);
-    return session->heard_ms <= since_ms && fence(controller, broker, why);
+    return session->last_heartbeat_ms <= since_ms && fence(controller, broker, reason);
 }
 
 void controller_broker_silent(struct controller *controller, int32_t broker_id, int64_t since_ms)
 {
     struct session *session = session_of(controller, broker_id);
-    if (session == NULL || session->in_touch || since_ms >= session->heard_ms) {
+    if (session == NULL || session->connected || since_ms >= session->last_heartbeat_ms) {
         return;
     }
     ASSERT(controller->epoch != -1);
-    int64_t least_ms = session->heard_ms - controller->config.session_timeout_ms / 2;
-    session->heard_ms = since_ms > least_ms ? since_ms : least_ms;
-    arm(controller);
+    int64_t earliest_ms = session->last_heartbeat_ms - controller->config.session_timeout_ms / 2;
+    session->last_heartbeat_ms = since_ms > earliest_ms ? since_ms : earliest_ms;
+    schedule_expiry(controller);
 }
 
 static struct session *session_start(struct controller *controller, int32_t broker_id,
@@ -168,11 +171,11 @@ static struct session *session_start(struct controller *controller, int32_t brok
     }
     ASSERT(broker_epoch >= 0 && controller->epoch != -1);
     session->broker_epoch = broker_epoch;
-    session->heard_ms = env_now_ms(controller->env);
+    session->last_heartbeat_ms = env_now_ms(controller->env);
     session->metadata_offset = -1;
     session->controlled_shutdown_offset = -1;
-    session->in_touch = true;
-    keep_armed(controller);
+    session->connected = true;
+    ensure_expiry_scheduled(controller);
     return session;
 }
 
@@ -180,7 +183,7 @@ static bool begin_session(void *ctx, const struct image_broker *broker)
 {
     struct controller *controller = ctx;
     struct session *session = session_start(controller, broker->id, broker->epoch);
-    session->in_touch = false; /* This controller has not received a heartbeat yet. */
+    session->connected = false; /* This controller has not received a heartbeat yet. */
     if (broker->in_controlled_shutdown) {
         session->controlled_shutdown_offset = image_offset(controller->image);
     }
@@ -190,7 +193,7 @@ static bool begin_session(void *ctx, const struct image_broker *broker)
 void sessions_begin(struct controller *controller)
 {
     ASSERT(controller->sessions == NULL);
-    controller->session_timer.fire = session_due;
+    controller->session_timer.fire = expire_sessions;
     image_each_broker(controller->image, begin_session, controller);
 }
 
@@ -206,7 +209,7 @@ void sessions_end(struct controller *controller)
     }
 }
 
-void broker_heartbeat_refuse(struct controller_call *call, int16_t error, const char *message)
+void broker_heartbeat_reject(struct api_call *call, int16_t error, const char *message)
 {
     struct broker_heartbeat_response *response = call->response;
     ASSERT(message != NULL);
@@ -243,40 +246,41 @@ static enum state next_state(struct controller *controller, const struct image_b
         return !request->want_fence && caught_up ? UNFENCED : FENCED;
     }
     if (broker->in_controlled_shutdown) {
-        bool free_to_go = !image_leads_any(controller->image, broker->id) &&
-                          session->controlled_shutdown_offset <= lowest_active_offset(controller);
-        return free_to_go ? SHUTDOWN_NOW : CONTROLLED_SHUTDOWN;
+        bool can_shut_down =
+            !image_leads_any(controller->image, broker->id) &&
+            session->controlled_shutdown_offset <= lowest_active_offset(controller);
+        return can_shut_down ? SHUTDOWN_NOW : CONTROLLED_SHUTDOWN;
     }
     if (request->want_shut_down) {
-        bool at_once = request->want_fence || !image_leads_any(controller->image, broker->id);
-        return at_once ? SHUTDOWN_NOW : CONTROLLED_SHUTDOWN;
+        bool immediate = request->want_fence || !image_leads_any(controller->image, broker->id);
+        return immediate ? SHUTDOWN_NOW : CONTROLLED_SHUTDOWN;
     }
     return request->want_fence ? FENCED : UNFENCED;
 }
 
-static void enter(struct controller *controller, const struct image_broker *broker,
-                  enum state state, struct record_list *records)
+static void enter_state(struct controller *controller, const struct image_broker *broker,
+                        enum state state, struct record_list *records)
 {
     size_t changed = 0;
-    const char *what = NULL;
+    const char *event = NULL;
     if (state == UNFENCED) {
-        what = "is unfenced";
+        event = "is unfenced";
         add_fencing(records, broker, UNFENCE);
-        changed = leaders_return(controller, broker->id, records);
+        changed = failover_restore_broker(controller, broker->id, records);
     } else if (state == CONTROLLED_SHUTDOWN) {
-        what = "began controlled shutdown";
-        struct broker_registration_change_record record = change_of(broker);
+        event = "began controlled shutdown";
+        struct broker_registration_change_record record = registration_change(broker);
         record.in_controlled_shutdown = ENTER_CONTROLLED_SHUTDOWN;
         record_list_add(records, RECORD_BROKER_REGISTRATION_CHANGE, 1, &record);
-        changed = leaders_leave(controller, broker->id, records);
+        changed = failover_remove_broker(controller, broker->id, records);
     } else {
-        what = state == FENCED ? "is fenced at its own request"
-                               : "completed controlled shutdown and is fenced";
-        changed = leaders_leave(controller, broker->id, records);
+        event = state == FENCED ? "is fenced at its own request"
+                                : "completed controlled shutdown and is fenced";
+        changed = failover_remove_broker(controller, broker->id, records);
         add_fencing(records, broker, FENCE);
     }
     trace_info(controller_trace(controller),
-               "controller: broker %" PRId32 " %s; %zu partition(s) updated", broker->id, what,
+               "controller: broker %" PRId32 " %s; %zu partition(s) updated", broker->id, event,
                changed);
 }
 
@@ -297,14 +301,14 @@ static int32_t newly_offline(const struct image_broker *broker,
     int32_t offline = 0;
     int32_t online = broker->log_dir_count;
     for (int32_t i = broker->log_dir_count - 1; i >= 0; i--) {
-        if (!uuids_hold(request->offline_log_dirs.items, request->offline_log_dirs.count,
-                        &broker->log_dirs[i])) {
+        if (!uuids_contain(request->offline_log_dirs.items, request->offline_log_dirs.count,
+                           &broker->log_dirs[i])) {
             out[--online] = broker->log_dirs[i];
         }
     }
     for (int32_t i = 0; i < broker->log_dir_count; i++) {
-        if (uuids_hold(request->offline_log_dirs.items, request->offline_log_dirs.count,
-                       &broker->log_dirs[i])) {
+        if (uuids_contain(request->offline_log_dirs.items, request->offline_log_dirs.count,
+                          &broker->log_dirs[i])) {
             out[offline++] = broker->log_dirs[i];
         }
     }
@@ -315,13 +319,14 @@ static int32_t newly_offline(const struct image_broker *broker,
 }
 
 /* Removes offline directories from the registration, and fails over the partitions in them. */
-static void lose_directories(struct controller *controller, const struct image_broker *broker,
-                             struct uuid *directories, int32_t offline, struct record_list *records)
+static void remove_offline_directories(struct controller *controller,
+                                       const struct image_broker *broker, struct uuid *directories,
+                                       int32_t offline, struct record_list *records)
 {
     ASSERT(offline > 0 && offline < broker->log_dir_count);
     size_t changed =
-        leaders_leave_directories(controller, broker->id, directories, offline, records);
-    struct broker_registration_change_record record = change_of(broker);
+        failover_remove_directories(controller, broker->id, directories, offline, records);
+    struct broker_registration_change_record record = registration_change(broker);
     record.log_dirs.items = &directories[offline];
     record.log_dirs.count = broker->log_dir_count - offline;
     record_list_add(records, RECORD_BROKER_REGISTRATION_CHANGE, 2, &record);
@@ -332,15 +337,15 @@ static void lose_directories(struct controller *controller, const struct image_b
 }
 
 /* Adds a record if the broker's list of cordoned directories has changed. */
-static void note_cordoned(struct controller *controller, const struct image_broker *broker,
-                          const struct broker_heartbeat_request *request,
-                          struct record_list *records)
+static void update_cordoned(struct controller *controller, const struct image_broker *broker,
+                            const struct broker_heartbeat_request *request,
+                            struct record_list *records)
 {
     if (request->cordoned_log_dirs.count >= 0 &&
         image_broker_record_version(controller->image) >= 4 &&
         !same_dirs(request->cordoned_log_dirs.items, request->cordoned_log_dirs.count,
                    broker->cordoned_log_dirs, broker->cordoned_log_dir_count)) {
-        struct broker_registration_change_record record = change_of(broker);
+        struct broker_registration_change_record record = registration_change(broker);
         record.cordoned_log_dirs.items = request->cordoned_log_dirs.items;
         record.cordoned_log_dirs.count = request->cordoned_log_dirs.count;
         record_list_add(records, RECORD_BROKER_REGISTRATION_CHANGE, 3, &record);
@@ -351,7 +356,7 @@ static void note_cordoned(struct controller *controller, const struct image_brok
     }
 }
 
-void broker_heartbeat_handle(struct controller *controller, struct controller_call *call,
+void broker_heartbeat_handle(struct controller *controller, struct api_call *call,
                              struct record_list *records)
 {
     const struct broker_heartbeat_request *request = call->request;
@@ -375,38 +380,39 @@ void broker_heartbeat_handle(struct controller *controller, struct controller_ca
         /* This is the first heartbeat in this broker epoch. */
         session = session_start(controller, broker->id, broker->epoch);
     }
-    enum state now = broker->fenced                   ? FENCED
-                     : broker->in_controlled_shutdown ? CONTROLLED_SHUTDOWN
-                                                      : UNFENCED;
+    enum state current = broker->fenced                   ? FENCED
+                         : broker->in_controlled_shutdown ? CONTROLLED_SHUTDOWN
+                                                          : UNFENCED;
     enum state next = next_state(controller, broker, session, request);
     struct uuid *directories =
         arena_array(call->arena, (size_t)broker->log_dir_count + 1, sizeof *directories);
     int32_t offline = newly_offline(broker, request, directories);
-    if (now == FENCED && next == UNFENCED && offline > 0) {
+    if (current == FENCED && next == UNFENCED && offline > 0) {
         /* Delay unfencing until the offline directories have left the registration, so that their
          * replicas are not elected. */
         next = FENCED;
     }
-    session->heard_ms = env_now_ms(controller->env);
-    session->in_touch = true;
+    session->last_heartbeat_ms = env_now_ms(controller->env);
+    session->connected = true;
     session->metadata_offset = request->current_metadata_offset;
-    if (next != now && !(now == FENCED && next == SHUTDOWN_NOW)) {
-        enter(controller, broker, next, records);
+    if (next != current && !(current == FENCED && next == SHUTDOWN_NOW)) {
+        enter_state(controller, broker, next, records);
     } else if (next == CONTROLLED_SHUTDOWN && image_leads_any(controller->image, broker->id)) {
-        leaders_leave(controller, broker->id,
-                      /* A previous controller did not finish moving leadership off this broker. */
-                      records);
+        failover_remove_broker(
+            controller, broker->id,
+            /* A previous controller did not finish moving leadership off this broker. */
+            records);
     }
     if (next == CONTROLLED_SHUTDOWN && session->controlled_shutdown_offset < 0) {
         session->controlled_shutdown_offset =
             controller->writer.next_offset(controller->writer.ctx);
     }
     if (offline > 0) {
-        lose_directories(controller, broker, directories, offline, records);
+        remove_offline_directories(controller, broker, directories, offline, records);
     }
-    note_cordoned(controller, broker, request, records);
+    update_cordoned(controller, broker, request, records);
     response->is_caught_up = request->current_metadata_offset >= broker->epoch;
     response->is_fenced = next == FENCED || next == SHUTDOWN_NOW;
     response->should_shut_down = next == SHUTDOWN_NOW;
-    keep_armed(controller);
+    ensure_expiry_scheduled(controller);
 }

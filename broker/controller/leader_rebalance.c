@@ -7,7 +7,7 @@
 
 #include "broker/controller/controller_internal.h"
 
-enum { MOVES_MAX = 1000, AGAIN_MS = 10 };
+enum { MOVES_MAX = 1000, NEXT_BATCH_DELAY_MS = 10 };
 
 struct balance {
     struct controller *controller;
@@ -17,8 +17,8 @@ struct balance {
     int32_t waiting; /* partitions whose preferred replica cannot lead yet */
 };
 
-static bool visit(void *ctx, const struct image_topic *topic,
-                  const struct image_partition *partition)
+static bool elect_preferred(void *ctx, const struct image_topic *topic,
+                            const struct image_partition *partition)
 {
     struct balance *balance = ctx;
     int32_t preferred = partition->replicas.ids[0];
@@ -38,12 +38,12 @@ static bool visit(void *ctx, const struct image_topic *topic,
 }
 
 /* Returns the number of leaders moved, or -1 if the append failed. */
-static int32_t look(struct controller *controller)
+static int32_t rebalance_leaders(struct controller *controller)
 {
     struct arena arena = {0};
     struct record_list records = {0};
     struct balance balance = {controller, &arena, &records, 0, 0};
-    image_each_imbalanced(controller->image, visit, &balance);
+    image_each_imbalanced(controller->image, elect_preferred, &balance);
     if (balance.moved > 0) {
         trace_info(controller_trace(controller),
                    "controller: automatic leader rebalance moved %" PRId32
@@ -59,27 +59,28 @@ static int32_t look(struct controller *controller)
     return balance.moved;
 }
 
-static void due(struct env_timer *timer)
+static void on_rebalance_timer(struct env_timer *timer)
 {
     struct controller *controller = CONTAINER_OF(timer, struct controller, balance_timer);
     ASSERT(controller->epoch != -1);
-    int32_t moved = look(controller);
-    int64_t wait_ms = moved == MOVES_MAX ? AGAIN_MS : controller->config.balance_interval_ms;
+    int32_t moved = rebalance_leaders(controller);
+    int64_t wait_ms =
+        moved == MOVES_MAX ? NEXT_BATCH_DELAY_MS : controller->config.balance_interval_ms;
     if (moved >= 0) {
         env_timer_after(controller->env, timer, wait_ms);
     }
 }
 
-void balance_begin(struct controller *controller)
+void leader_rebalance_start(struct controller *controller)
 {
-    controller->balance_timer.fire = due;
+    controller->balance_timer.fire = on_rebalance_timer;
     if (controller->config.balance_interval_ms > 0) {
         env_timer_after(controller->env, &controller->balance_timer,
                         controller->config.balance_interval_ms);
     }
 }
 
-void balance_end(struct controller *controller)
+void leader_rebalance_stop(struct controller *controller)
 {
     env_timer_cancel(controller->env, &controller->balance_timer);
 }

@@ -48,7 +48,7 @@ struct ids_text ids_text(struct image_ids ids)
     return out;
 }
 
-bool ids_hold_all(struct image_ids ids, struct image_ids of)
+bool ids_contain_all(struct image_ids ids, struct image_ids of)
 {
     for (int32_t i = 0; i < of.count; i++) {
         if (!ids_hold(ids, of.ids[i])) {
@@ -58,12 +58,12 @@ bool ids_hold_all(struct image_ids ids, struct image_ids of)
     return true;
 }
 
-struct image_ids ids_without(struct arena *arena, struct image_ids ids, struct image_ids those)
+struct image_ids ids_without(struct arena *arena, struct image_ids ids, struct image_ids excluded)
 {
     int32_t *left = arena_array(arena, (size_t)ids.count + 1, sizeof *left);
     int32_t count = 0;
     for (int32_t i = 0; i < ids.count; i++) {
-        if (!ids_hold(those, ids.ids[i])) {
+        if (!ids_hold(excluded, ids.ids[i])) {
             left[count++] = ids.ids[i];
         }
     }
@@ -100,15 +100,15 @@ struct partition_change partition_change_of(struct controller *controller,
         .topic = topic,
         .partition = partition,
         .election = ELECT_ONLINE,
-        .leaving = NOBODY,
-        .returning = NOBODY,
-        .heir = NOBODY,
+        .leaving = NO_BROKER,
+        .returning = NO_BROKER,
+        .successor = NO_BROKER,
         .isr = partition->isr,
         .recovery = partition->recovery,
         .replicas = partition->replicas,
         .adding = partition->adding,
         .removing = partition->removing,
-        .unclean = NOBODY,
+        .unclean = NO_BROKER,
         .min_isr = elr_min_isr(controller, controller->image, topic->name),
         .elr = partition->elr,
         .arena = arena,
@@ -124,7 +124,7 @@ void partition_change_exclude(struct partition_change *change, int32_t broker_id
     }
 }
 
-struct uuid directory_of(const struct image *image, int32_t broker_id)
+struct uuid default_directory(const struct image *image, int32_t broker_id)
 {
     const struct image_broker *broker = image_broker(image, broker_id);
     ASSERT(broker != NULL);
@@ -132,7 +132,7 @@ struct uuid directory_of(const struct image *image, int32_t broker_id)
     return one ? broker->log_dirs[0] : uuid_from_number(DIRECTORY_UNASSIGNED);
 }
 
-bool uuids_hold(const struct uuid *ids, int32_t count, const struct uuid *id)
+bool uuids_contain(const struct uuid *ids, int32_t count, const struct uuid *id)
 {
     for (int32_t i = 0; i < count; i++) {
         if (uuid_equal(&ids[i], id)) {
@@ -155,19 +155,19 @@ int32_t ids_index_of(struct image_ids ids, int32_t id)
 /* Returns true if the replica's log directory is online or has not been assigned yet. */
 static bool has_directory(const struct partition_change *change, int32_t id)
 {
-    int32_t place = ids_index_of(change->partition->replicas, id);
+    int32_t index = ids_index_of(change->partition->replicas, id);
     const struct image_broker *broker = image_broker(change->controller->image, id);
-    return place >= 0 && broker != NULL &&
-           image_has_directory(broker, &change->partition->directories[place]);
+    return index >= 0 && broker != NULL &&
+           image_has_directory(broker, &change->partition->directories[index]);
 }
 
 static bool may_lead(const struct partition_change *change, int32_t id)
 {
-    return id != NOBODY && id != change->leaving &&
+    return id != NO_BROKER && id != change->leaving &&
            (id == change->returning || broker_active(change->controller->image, id));
 }
 
-static bool may_lead_with_its_own(const struct partition_change *change, int32_t id)
+static bool may_lead_with_directory(const struct partition_change *change, int32_t id)
 {
     return may_lead(change, id) && has_directory(change, id);
 }
@@ -178,14 +178,15 @@ static bool may_lead_clean(const struct partition_change *change, int32_t id)
 {
     bool eligible = change->isr.count == 0 &&
                     (change->partition->isr.count == 0 || elr_enabled(change->controller->image));
-    return ids_hold(eligible ? change->elr : change->isr, id) && may_lead_with_its_own(change, id);
+    return ids_hold(eligible ? change->elr : change->isr, id) &&
+           may_lead_with_directory(change, id);
 }
 
 /* Excludes replicas that a reassignment is still adding, because they may have little or no
  * data. */
-static bool may_lead_unless_new(const struct partition_change *change, int32_t id)
+static bool may_lead_unless_adding(const struct partition_change *change, int32_t id)
 {
-    return may_lead_with_its_own(change, id) && !ids_hold(change->adding, id);
+    return may_lead_with_directory(change, id) && !ids_hold(change->adding, id);
 }
 
 static bool may_lead_as_last_known(const struct partition_change *change, int32_t id)
@@ -193,42 +194,42 @@ static bool may_lead_as_last_known(const struct partition_change *change, int32_
     struct image_ids last = change->partition->last_known_elr;
     return last.count == 1 && last.ids[0] == id && change->isr.count == 0 &&
            change->elr.count == 0 && elr_enabled(change->controller->image) &&
-           may_lead_with_its_own(change, id);
+           may_lead_with_directory(change, id);
 }
 
-static int32_t first_that(const struct partition_change *change,
-                          bool (*may)(const struct partition_change *change, int32_t id))
+static int32_t find_replica(const struct partition_change *change,
+                            bool (*predicate)(const struct partition_change *change, int32_t id))
 {
     for (int32_t i = 0; i < change->replicas.count; i++) {
-        if (may(change, change->replicas.ids[i])) {
+        if (predicate(change, change->replicas.ids[i])) {
             return change->replicas.ids[i];
         }
     }
-    return NOBODY;
+    return NO_BROKER;
 }
 
-bool partition_change_begins_empty(const struct partition_change *change,
-                                   const struct image_partition *after)
+bool partition_change_leader_is_empty(const struct partition_change *change,
+                                      const struct image_partition *after)
 {
-    return after->leader != NOBODY && !has_directory(change, after->leader);
+    return after->leader != NO_BROKER && !has_directory(change, after->leader);
 }
 
-bool partition_change_starved(const struct partition_change *change,
-                              const struct image_partition *after)
+bool partition_change_blocked_by_directory(const struct partition_change *change,
+                                           const struct image_partition *after)
 {
-    bool starved = false;
-    for (int32_t i = 0; i < after->replicas.count && after->leader == NOBODY; i++) {
+    bool blocked = false;
+    for (int32_t i = 0; i < after->replicas.count && after->leader == NO_BROKER; i++) {
         int32_t id = after->replicas.ids[i];
-        bool held = ids_hold(after->isr, id) || ids_hold(after->elr, id) ||
-                    ids_hold(after->last_known_elr, id);
-        starved = starved || (held && may_lead(change, id) && !has_directory(change, id));
+        bool is_candidate = ids_hold(after->isr, id) || ids_hold(after->elr, id) ||
+                            ids_hold(after->last_known_elr, id);
+        blocked = blocked || (is_candidate && may_lead(change, id) && !has_directory(change, id));
     }
-    return starved;
+    return blocked;
 }
 
-static void begin_alone(struct partition_change *change, struct image_partition *after)
+static void reset_isr_to_leader(struct partition_change *change, struct image_partition *after)
 {
-    ASSERT(after->leader != NOBODY);
+    ASSERT(after->leader != NO_BROKER);
     after->isr.ids = arena_dup(change->arena, &after->leader, sizeof after->leader);
     after->isr.count = 1;
 }
@@ -237,43 +238,43 @@ static void begin_alone(struct partition_change *change, struct image_partition 
 static void elect(struct partition_change *change, struct image_partition *after)
 {
     int32_t preferred = change->replicas.ids[0];
-    if (may_lead_clean(change, change->heir)) {
-        after->leader = change->heir;
+    if (may_lead_clean(change, change->successor)) {
+        after->leader = change->successor;
     } else if (change->election == ELECT_PREFERRED && may_lead_clean(change, preferred)) {
         after->leader = preferred;
     } else if (!may_lead_clean(change, after->leader)) {
-        after->leader = first_that(change, may_lead_clean);
+        after->leader = find_replica(change, may_lead_clean);
     }
-    if (after->leader != NOBODY && change->isr.count == 0) {
-        begin_alone(change, after);
+    if (after->leader != NO_BROKER && change->isr.count == 0) {
+        reset_isr_to_leader(change, after);
         after->elr = ids_without(change->arena, change->elr, after->isr);
     }
-    if (after->leader == NOBODY) {
-        after->leader = first_that(change, may_lead_as_last_known);
-        if (after->leader == NOBODY && change->election == ELECT_UNCLEAN) {
-            after->leader = first_that(change, may_lead_unless_new);
+    if (after->leader == NO_BROKER) {
+        after->leader = find_replica(change, may_lead_as_last_known);
+        if (after->leader == NO_BROKER && change->election == ELECT_UNCLEAN) {
+            after->leader = find_replica(change, may_lead_unless_adding);
         }
-        if (after->leader == NOBODY && change->election == ELECT_UNCLEAN) {
-            after->leader = first_that(change, may_lead_with_its_own);
+        if (after->leader == NO_BROKER && change->election == ELECT_UNCLEAN) {
+            after->leader = find_replica(change, may_lead_with_directory);
         }
-        if (after->leader == NOBODY && change->election == ELECT_UNCLEAN) {
-            after->leader = first_that(change, may_lead);
+        if (after->leader == NO_BROKER && change->election == ELECT_UNCLEAN) {
+            after->leader = find_replica(change, may_lead);
         }
-        if (after->leader != NOBODY) {
-            begin_alone(change, after);
+        if (after->leader != NO_BROKER) {
+            reset_isr_to_leader(change, after);
             after->elr.count = 0; /* The ELR members' logs may now diverge from the leader's. */
             after->recovery = IMAGE_RECOVERING;
         }
     }
-    ASSERT(after->leader == NOBODY || may_lead(change, after->leader));
-    ASSERT(after->leader == NOBODY || ids_hold(after->isr, after->leader));
+    ASSERT(after->leader == NO_BROKER || may_lead(change, after->leader));
+    ASSERT(after->leader == NO_BROKER || ids_hold(after->isr, after->leader));
 }
 
 /* An election can put the last adding replica into the ISR. The reassignment must complete here,
  * because no AlterPartition request will follow if the other replicas never return. */
 static void complete_when_elected(struct partition_change *change, struct image_partition *after)
 {
-    if (after->leader == NOBODY || !reassigning(after)) {
+    if (after->leader == NO_BROKER || !is_reassigning(after)) {
         return;
     }
     change->isr = after->isr;
@@ -298,13 +299,13 @@ static bool directories_differ(const struct partition_change *change,
     ASSERT(before->directories != NULL);
     for (int32_t i = 0; i < after->replicas.count; i++) {
         int32_t id = after->replicas.ids[i];
-        int32_t place = ids_index_of(before->replicas, id);
-        bool begins = id == after->leader && id != before->leader;
-        if (place < 0 || (begins && !has_directory(change, id))) {
-            to[i] = directory_of(change->controller->image, id);
+        int32_t index = ids_index_of(before->replicas, id);
+        bool newly_elected = id == after->leader && id != before->leader;
+        if (index < 0 || (newly_elected && !has_directory(change, id))) {
+            to[i] = default_directory(change->controller->image, id);
             differ = true;
         } else {
-            to[i] = before->directories[place];
+            to[i] = before->directories[index];
         }
     }
     return differ;
@@ -320,10 +321,10 @@ static int32_t *copy_of(struct arena *arena, struct image_ids ids)
 }
 
 /* Sets an array field of the record only if its value changed. */
-#define PUT_IDS(field, now, before)                                                                \
-    if (!ids_equal(now, before)) {                                                                 \
-        (field).items = copy_of(change->arena, now);                                               \
-        (field).count = (now).count;                                                               \
+#define PUT_IDS(field, current, before)                                                            \
+    if (!ids_equal(current, before)) {                                                             \
+        (field).items = copy_of(change->arena, current);                                           \
+        (field).count = (current).count;                                                           \
     }
 
 static void put_record(const struct partition_change *change, const struct image_partition *after,
@@ -359,22 +360,23 @@ static void put_record(const struct partition_change *change, const struct image
     record_list_add(records, RECORD_PARTITION_CHANGE, version, &record);
 }
 
-static void note(const struct partition_change *change, const struct image_partition *after)
+static void log_change(const struct partition_change *change, const struct image_partition *after)
 {
     const struct image_partition *before = change->partition;
     const struct trace *trace = controller_trace(change->controller);
     struct partition_failures *failures = &change->controller->failures;
-    bool elected = after->leader != NOBODY && after->leader != before->leader;
+    bool elected = after->leader != NO_BROKER && after->leader != before->leader;
     bool in_sync = ids_hold(before->isr, after->leader) || ids_hold(before->elr, after->leader);
-    if (after->leader == NOBODY && before->leader != NOBODY && failures->offline_count++ == 0) {
+    if (after->leader == NO_BROKER && before->leader != NO_BROKER &&
+        failures->offline_count++ == 0) {
         err_set(&failures->first_offline, "%s-%" PRId32, change->topic->name, before->partition);
     }
     if (elected && after->recovery == IMAGE_RECOVERING &&
         (!in_sync || !has_directory(change, after->leader)) && failures->unclean_count++ == 0) {
         err_set(&failures->first_unclean, "%s-%" PRId32, change->topic->name, before->partition);
     }
-    if (reassigning(before) && !reassigning(after)) {
-        bool adds = ids_hold_all(after->replicas, before->adding);
+    if (is_reassigning(before) && !is_reassigning(after)) {
+        bool adds = ids_contain_all(after->replicas, before->adding);
         trace_info(trace,
                    "controller: %s-%" PRId32 ": reassignment ended with %" PRId32
                    " replica(s), %" PRId32 " removed: %s",
@@ -394,7 +396,7 @@ static void note(const struct partition_change *change, const struct image_parti
                     : "");
 }
 
-static bool same(const struct image_partition *a, const struct image_partition *b)
+static bool same_state(const struct image_partition *a, const struct image_partition *b)
 {
     return a->leader == b->leader && a->recovery == b->recovery && ids_equal(a->isr, b->isr) &&
            ids_equal(a->replicas, b->replicas) && ids_equal(a->adding, b->adding) &&
@@ -407,7 +409,7 @@ bool partition_change_add(struct partition_change *change, struct record_list *r
 {
     const struct image_partition *before = change->partition;
     ASSERT(before->replicas.count > 0);
-    ASSERT(change->leaving == NOBODY || change->leaving != change->returning);
+    ASSERT(change->leaving == NO_BROKER || change->leaving != change->returning);
     reassign_complete(change);
     *after = *before;
     after->directories = NULL;
@@ -423,15 +425,15 @@ bool partition_change_add(struct partition_change *change, struct record_list *r
     elect(change, after);
     complete_when_elected(change, after);
     elr_after_election(change, after);
-    if (same(before, after)) {
+    if (same_state(before, after)) {
         return false;
     }
-    bool dropped = !ids_hold_all(after->replicas, before->replicas);
+    bool dropped = !ids_contain_all(after->replicas, before->replicas);
     after->partition_epoch++;
     after->leader_epoch += dropped || after->leader != before->leader;
     put_record(change, after, records);
     ASSERT(enabled || after->isr.count > 0 || before->isr.count == 0);
-    ASSERT(after->replicas.count > 0 && (after->leader == NOBODY || after->isr.count > 0));
-    note(change, after);
+    ASSERT(after->replicas.count > 0 && (after->leader == NO_BROKER || after->isr.count > 0));
+    log_change(change, after);
     return true;
 }

@@ -12,66 +12,69 @@
 
 #include "broker/controller/controller_internal.h"
 
-struct seat {
+struct candidate {
     int32_t id;
     int32_t rack; /* identifies the rack by the index of its first broker */
     bool active;
-    bool taken;    /* already chosen for the current partition */
-    int32_t leads; /* This count and the next cover only the current topic. */
-    int32_t holds;
-    int32_t second;      /* the index of the second replica when this broker was last the leader */
-    struct share *share; /* NULL if the broker is not active */
+    bool taken;           /* already chosen for the current partition */
+    int32_t leader_count; /* This count and the next cover only the current topic. */
+    int32_t replica_count;
+    int32_t second; /* the index of the second replica when this broker was last the leader */
+    struct broker_load *load; /* NULL if the broker is not active */
 };
 
 struct placer {
     struct controller *controller;
-    struct seat *seats; /* sorted by broker id */
-    const char **racks; /* the rack name of each candidate, or "" if it has none */
-    int32_t *in_rack;   /* the current partition's replica count in each rack */
+    struct candidate *candidates; /* sorted by broker id */
+    const char **racks;           /* the rack name of each candidate, or "" if it has none */
+    int32_t *in_rack;             /* the current partition's replica count in each rack */
     int32_t count;
     int32_t active_count;
     int32_t first; /* a random start index, which breaks ties */
 };
 
-static struct share *share_of(struct controller *controller, int32_t broker_id)
+static struct broker_load *find_load(struct controller *controller, int32_t broker_id)
 {
-    struct share *share = NULL;
-    HASH_FIND(hh, controller->shares, &broker_id, sizeof broker_id, share);
-    return share;
+    struct broker_load *load = NULL;
+    HASH_FIND(hh, controller->loads, &broker_id, sizeof broker_id, load);
+    return load;
 }
 
 /* A new or returning broker starts at the lowest counts of the others, so that it does not receive
  * all new partitions. */
-static struct share *share_begin(struct controller *controller, int32_t broker_id)
+static struct broker_load *add_load(struct controller *controller, int32_t broker_id)
 {
-    struct share *share = mem_zalloc(sizeof *share);
-    share->broker_id = broker_id;
+    struct broker_load *load = mem_zalloc(sizeof *load);
+    load->broker_id = broker_id;
     bool any = false;
-    struct share *other = NULL;
-    struct share *next = NULL;
-    HASH_ITER(hh, controller->shares, other, next)
+    struct broker_load *other = NULL;
+    struct broker_load *next = NULL;
+    HASH_ITER(hh, controller->loads, other, next)
     {
-        share->leads = any && share->leads < other->leads ? share->leads : other->leads;
-        share->holds = any && share->holds < other->holds ? share->holds : other->holds;
+        load->leader_count = any && load->leader_count < other->leader_count ? load->leader_count
+                                                                             : other->leader_count;
+        load->replica_count = any && load->replica_count < other->replica_count
+                                  ? load->replica_count
+                                  : other->replica_count;
         any = true;
     }
-    HASH_ADD(hh, controller->shares, broker_id, sizeof share->broker_id, share);
-    return share;
+    HASH_ADD(hh, controller->loads, broker_id, sizeof load->broker_id, load);
+    return load;
 }
 
-static void share_end(struct controller *controller, struct share *share)
+static void remove_load(struct controller *controller, struct broker_load *load)
 {
-    HASH_DEL(controller->shares, share);
-    mem_free(share);
+    HASH_DEL(controller->loads, load);
+    mem_free(load);
 }
 
-void shares_end(struct controller *controller)
+void placement_reset(struct controller *controller)
 {
-    struct share *share = NULL;
-    struct share *next = NULL;
-    HASH_ITER(hh, controller->shares, share, next)
+    struct broker_load *load = NULL;
+    struct broker_load *next = NULL;
+    HASH_ITER(hh, controller->loads, load, next)
     {
-        share_end(controller, share);
+        remove_load(controller, load);
     }
 }
 
@@ -86,57 +89,58 @@ static bool count_usable(void *ctx, const struct image_broker *broker)
     return true;
 }
 
-static bool seat(void *ctx, const struct image_broker *broker)
+static bool add_candidate(void *ctx, const struct image_broker *broker)
 {
     struct placer *placer = ctx;
-    struct share *share = share_of(placer->controller, broker->id);
+    struct broker_load *load = find_load(placer->controller, broker->id);
     bool usable = !all_dirs_cordoned(broker);
     bool active = usable && !broker->fenced && !broker->in_controlled_shutdown;
-    if (!active && share != NULL) {
-        share_end(placer->controller, share);
-    } else if (active && share == NULL) {
-        share = share_begin(placer->controller, broker->id);
+    if (!active && load != NULL) {
+        remove_load(placer->controller, load);
+    } else if (active && load == NULL) {
+        load = add_load(placer->controller, broker->id);
     }
     if (!usable) {
         return true;
     }
-    int32_t place = placer->count++;
+    int32_t index = placer->count++;
     int32_t rack = 0;
-    placer->racks[place] = broker->rack == NULL ? "" : broker->rack;
-    while (strcmp(placer->racks[rack], placer->racks[place]) != 0) {
+    placer->racks[index] = broker->rack == NULL ? "" : broker->rack;
+    while (strcmp(placer->racks[rack], placer->racks[index]) != 0) {
         rack++;
     }
-    placer->seats[place] = (struct seat){
-        .id = broker->id, .rack = rack, .active = active, .share = active ? share : NULL};
+    placer->candidates[index] = (struct candidate){
+        .id = broker->id, .rack = rack, .active = active, .load = active ? load : NULL};
     placer->active_count += active;
     return true;
 }
 
-static struct seat *seat_of(const struct placer *placer, int32_t id)
+static struct candidate *find_candidate(const struct placer *placer, int32_t id)
 {
     int32_t low = 0;
     int32_t high = placer->count;
     while (low < high) {
         int32_t middle = low + (high - low) / 2;
-        if (placer->seats[middle].id < id) {
+        if (placer->candidates[middle].id < id) {
             low = middle + 1;
         } else {
             high = middle;
         }
     }
-    return low < placer->count && placer->seats[low].id == id ? &placer->seats[low] : NULL;
+    return low < placer->count && placer->candidates[low].id == id ? &placer->candidates[low]
+                                                                   : NULL;
 }
 
 /* Counts the replicas and preferred leaders of the topic's existing partitions. */
-static void count_present(const struct placer *placer, const struct image_topic *topic)
+static void count_existing(const struct placer *placer, const struct image_topic *topic)
 {
     for (int32_t p = 0; topic != NULL && p < topic->partition_count; p++) {
         struct image_ids replicas = topic->partitions[p]->replicas;
         for (int32_t i = 0; i < replicas.count; i++) {
-            struct seat *holder = seat_of(placer, replicas.ids[i]);
+            struct candidate *holder = find_candidate(placer, replicas.ids[i]);
             if (holder != NULL) {
-                holder->holds++;
-                holder->leads += i == 0;
+                holder->replica_count++;
+                holder->leader_count += i == 0;
             }
         }
     }
@@ -145,79 +149,82 @@ static void count_present(const struct placer *placer, const struct image_topic 
 /* Three-way comparison: negative if a < b, zero if they are equal, positive if a > b. */
 #define COMPARE(a, b) (((a) > (b)) - ((a) < (b)))
 
-static int compare_leaders(const struct seat *a, const struct seat *b)
+static int compare_leaders(const struct candidate *a, const struct candidate *b)
 {
-    int order = COMPARE(a->leads, b->leads);
-    order = order != 0 ? order : COMPARE(a->holds, b->holds);
-    order = order != 0 ? order : COMPARE(a->share->leads, b->share->leads);
-    return order != 0 ? order : COMPARE(a->share->holds, b->share->holds);
+    int order = COMPARE(a->leader_count, b->leader_count);
+    order = order != 0 ? order : COMPARE(a->replica_count, b->replica_count);
+    order = order != 0 ? order : COMPARE(a->load->leader_count, b->load->leader_count);
+    return order != 0 ? order : COMPARE(a->load->replica_count, b->load->replica_count);
 }
 
 /* Returns how far the candidate is after index `last` in round-robin order. */
-static int32_t distance(const struct placer *placer, const struct seat *seat, int32_t last)
+static int32_t distance(const struct placer *placer, const struct candidate *candidate,
+                        int32_t last)
 {
-    int32_t place = (int32_t)(seat - placer->seats);
-    return (place - last - 1 + placer->count) % placer->count;
+    int32_t index = (int32_t)(candidate - placer->candidates);
+    return (index - last - 1 + placer->count) % placer->count;
 }
 
-static int compare_followers(const struct placer *placer, const struct seat *a,
-                             const struct seat *b, int32_t last)
+static int compare_followers(const struct placer *placer, const struct candidate *a,
+                             const struct candidate *b, int32_t last)
 {
     int order = COMPARE(placer->in_rack[a->rack], placer->in_rack[b->rack]);
     order = order != 0 ? order : COMPARE(b->active, a->active);
-    order = order != 0 ? order : COMPARE(a->holds, b->holds);
+    order = order != 0 ? order : COMPARE(a->replica_count, b->replica_count);
     if (order == 0 && a->active) {
-        order = COMPARE(a->share->holds, b->share->holds);
+        order = COMPARE(a->load->replica_count, b->load->replica_count);
     }
     return order != 0 ? order : COMPARE(distance(placer, a, last), distance(placer, b, last));
 }
 
-static struct seat *take(struct placer *placer, const struct seat *leader, int32_t last)
+static struct candidate *choose_replica(struct placer *placer, const struct candidate *leader,
+                                        int32_t last)
 {
-    struct seat *best = NULL;
+    struct candidate *best = NULL;
     for (int32_t i = 0; i < placer->count; i++) {
-        struct seat *seat = &placer->seats[(placer->first + i) % placer->count];
-        if (seat->taken || (leader == NULL && !seat->active)) {
+        struct candidate *candidate = &placer->candidates[(placer->first + i) % placer->count];
+        if (candidate->taken || (leader == NULL && !candidate->active)) {
             continue;
         }
-        if (best == NULL || (leader == NULL ? compare_leaders(seat, best)
-                                            : compare_followers(placer, seat, best, last)) < 0) {
-            best = seat;
+        if (best == NULL ||
+            (leader == NULL ? compare_leaders(candidate, best)
+                            : compare_followers(placer, candidate, best, last)) < 0) {
+            best = candidate;
         }
     }
     ASSERT(best != NULL);
     best->taken = true;
-    best->holds++;
+    best->replica_count++;
     placer->in_rack[best->rack]++;
     if (best->active) {
-        best->share->holds++;
+        best->load->replica_count++;
     }
     return best;
 }
 
-static void place_one(struct placer *placer, int32_t *replicas, int32_t count)
+static void place_partition(struct placer *placer, int32_t *replicas, int32_t count)
 {
     ASSERT(count > 0 && count <= placer->count && placer->active_count > 0);
     memset(placer->in_rack, 0, (size_t)placer->count * sizeof *placer->in_rack);
     for (int32_t i = 0; i < placer->count; i++) {
-        placer->seats[i].taken = false;
+        placer->candidates[i].taken = false;
     }
-    struct seat *leader = take(placer, NULL, 0);
-    leader->leads++;
-    leader->share->leads++;
+    struct candidate *leader = choose_replica(placer, NULL, 0);
+    leader->leader_count++;
+    leader->load->leader_count++;
     replicas[0] = leader->id;
     int32_t last = leader->second;
     for (int32_t i = 1; i < count; i++) {
-        const struct seat *follower = take(placer, leader, last);
-        last = (int32_t)(follower - placer->seats);
+        const struct candidate *follower = choose_replica(placer, leader, last);
+        last = (int32_t)(follower - placer->candidates);
         leader->second = i == 1 ? last : leader->second;
         replicas[i] = follower->id;
     }
 }
 
-bool placement_make(struct controller *controller, const struct image_topic *topic,
-                    int32_t partition_count, int32_t replication_factor, struct arena *arena,
-                    struct placement *out, struct err_text *text)
+bool placement_assign(struct controller *controller, const struct image_topic *topic,
+                      int32_t partition_count, int32_t replication_factor, struct arena *arena,
+                      struct placement *out, struct err_text *text)
 {
     ASSERT(partition_count > 0 && replication_factor > 0);
     int32_t usable = 0;
@@ -230,17 +237,17 @@ bool placement_make(struct controller *controller, const struct image_topic *top
         return false;
     }
     struct placer placer = {.controller = controller};
-    placer.seats = arena_array(arena, (size_t)usable, sizeof *placer.seats);
+    placer.candidates = arena_array(arena, (size_t)usable, sizeof *placer.candidates);
     placer.racks = arena_array(arena, (size_t)usable, sizeof *placer.racks);
     placer.in_rack = arena_array(arena, (size_t)usable, sizeof *placer.in_rack);
-    image_each_broker(controller->image, seat, &placer);
+    image_each_broker(controller->image, add_candidate, &placer);
     if (placer.active_count == 0) {
         err_set(text, "every broker is fenced or in controlled shutdown");
         return false;
     }
-    count_present(&placer, topic);
+    count_existing(&placer, topic);
     for (int32_t i = 0; i < usable; i++) {
-        placer.seats[i].second = (int32_t)(env_random(controller->env) % (uint64_t)usable);
+        placer.candidates[i].second = (int32_t)(env_random(controller->env) % (uint64_t)usable);
     }
     out->partition_count = partition_count;
     out->replication_factor = replication_factor;
@@ -248,8 +255,8 @@ bool placement_make(struct controller *controller, const struct image_topic *top
                                 sizeof *out->replicas);
     for (int32_t i = 0; i < partition_count; i++) {
         placer.first = (int32_t)(env_random(controller->env) % (uint64_t)usable);
-        place_one(&placer, &out->replicas[(size_t)i * (size_t)replication_factor],
-                  replication_factor);
+        place_partition(&placer, &out->replicas[(size_t)i * (size_t)replication_factor],
+                        replication_factor);
     }
     return true;
 }

@@ -6,14 +6,14 @@
 
 enum { PRODUCER_ID_BLOCK = 1000 };
 
-void allocate_producer_ids_refuse(struct controller_call *call, int16_t error, const char *message)
+void allocate_producer_ids_reject(struct api_call *call, int16_t error, const char *message)
 {
     struct allocate_producer_ids_response *response = call->response;
     ASSERT(message != NULL);
     response->error_code = error;
 }
 
-void allocate_producer_ids_handle(struct controller *controller, struct controller_call *call,
+void allocate_producer_ids_handle(struct controller *controller, struct api_call *call,
                                   struct record_list *records)
 {
     const struct allocate_producer_ids_request *request = call->request;

@@ -16,7 +16,7 @@
  * cancellation. */
 #include "broker/controller/controller_internal.h"
 
-bool reassigning(const struct image_partition *partition)
+bool is_reassigning(const struct image_partition *partition)
 {
     return partition->adding.count > 0 || partition->removing.count > 0;
 }
@@ -37,10 +37,10 @@ void reassign_complete(struct partition_change *change)
     }
     struct image_ids isr = ids_without(change->arena, change->isr, change->removing);
     struct image_ids replicas = ids_without(change->arena, change->replicas, change->removing);
-    if (replicas.count == 0 || !ids_hold_all(isr, change->adding)) {
+    if (replicas.count == 0 || !ids_contain_all(isr, change->adding)) {
         return;
     }
-    if (change->adding.count < change->removing.count && !ids_hold_all(isr, replicas)) {
+    if (change->adding.count < change->removing.count && !ids_contain_all(isr, replicas)) {
         return;
     }
     ASSERT(isr.count > 0); /* The ISR has an added replica, or all remaining replicas. */
@@ -52,30 +52,30 @@ void reassign_complete(struct partition_change *change)
 
 /* Returns true if the replicas in `excluded` can be removed immediately: either none of them is a
  * leader candidate, or all of `others` are in sync. */
-static bool can_spare(const struct image_partition *now, struct image_ids others,
-                      struct image_ids those)
+static bool can_remove_now(const struct image_partition *current, struct image_ids others,
+                           struct image_ids excluded)
 {
     bool needed = false;
-    for (int32_t i = 0; i < those.count; i++) {
-        int32_t id = those.ids[i];
-        needed = needed || ids_hold(now->isr, id) || ids_hold(now->elr, id) ||
-                 ids_hold(now->last_known_elr, id);
+    for (int32_t i = 0; i < excluded.count; i++) {
+        int32_t id = excluded.ids[i];
+        needed = needed || ids_hold(current->isr, id) || ids_hold(current->elr, id) ||
+                 ids_hold(current->last_known_elr, id);
     }
-    return !needed || ids_hold_all(now->isr, others);
+    return !needed || ids_contain_all(current->isr, others);
 }
 
 void reassign_to(struct partition_change *change, struct image_ids target)
 {
-    const struct image_partition *now = change->partition;
+    const struct image_partition *current = change->partition;
     ASSERT(target.count > 0);
-    struct image_ids original = ids_without(change->arena, now->replicas, now->adding);
-    struct image_ids unwanted = ids_without(change->arena, now->adding, target);
-    if (!can_spare(now, original, unwanted)) {
+    struct image_ids original = ids_without(change->arena, current->replicas, current->adding);
+    struct image_ids unwanted = ids_without(change->arena, current->adding, target);
+    if (!can_remove_now(current, original, unwanted)) {
         unwanted.count = 0; /* Keep these replicas until the reassignment completes. */
     }
-    change->isr = ids_without(change->arena, now->isr, unwanted);
+    change->isr = ids_without(change->arena, current->isr, unwanted);
     change->adding = ids_without(change->arena, target, original);
-    change->removing = ids_without(change->arena, now->replicas, target);
+    change->removing = ids_without(change->arena, current->replicas, target);
     change->removing = ids_without(change->arena, change->removing, unwanted);
     int32_t count = target.count + change->removing.count;
     int32_t *replicas = arena_array(change->arena, (size_t)count, sizeof *replicas);
@@ -83,22 +83,22 @@ void reassign_to(struct partition_change *change, struct image_ids target)
         replicas[i] = i < target.count ? target.ids[i] : change->removing.ids[i - target.count];
     }
     change->replicas = (struct image_ids){replicas, count};
-    ASSERT(ids_hold_all(change->replicas, original));
+    ASSERT(ids_contain_all(change->replicas, original));
 }
 
 bool reassign_revert(struct partition_change *change)
 {
-    const struct image_partition *now = change->partition;
-    ASSERT(reassigning(now));
-    change->replicas = ids_without(change->arena, now->replicas, now->adding);
-    change->isr = ids_without(change->arena, now->isr, now->adding);
+    const struct image_partition *current = change->partition;
+    ASSERT(is_reassigning(current));
+    change->replicas = ids_without(change->arena, current->replicas, current->adding);
+    change->isr = ids_without(change->arena, current->isr, current->adding);
     change->adding.count = 0;
     change->removing.count = 0;
     if (change->isr.count > 0 || change->replicas.count == 0) {
         return change->isr.count > 0;
     }
     if (elr_enabled(change->controller->image) &&
-        ids_without(change->arena, now->elr, now->adding).count > 0) {
+        ids_without(change->arena, current->elr, current->adding).count > 0) {
         return true; /* An original replica is in the ELR, so it has all acknowledged records. */
     }
     change->isr = (struct image_ids){change->replicas.ids, 1};

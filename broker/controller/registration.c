@@ -7,7 +7,7 @@
 enum { VERSION_WITH_EPOCH = 3 /* first request version with PreviousBrokerEpoch (KIP-966) */ };
 enum { VERSION_WITH_DIRECTORIES = 3 /* first record version with LogDirs (KIP-858) */ };
 
-void broker_registration_refuse(struct controller_call *call, int16_t error, const char *message)
+void broker_registration_reject(struct api_call *call, int16_t error, const char *message)
 {
     struct broker_registration_response *response = call->response;
     ASSERT(message != NULL);
@@ -21,10 +21,10 @@ struct check {
     struct err_text text;
 };
 
-static void fail(struct check *check, int16_t error, const char *why)
+static void fail(struct check *check, int16_t error, const char *reason)
 {
     check->error = error;
-    err_set(&check->text, "%s", why);
+    err_set(&check->text, "%s", reason);
 }
 
 static bool supports(const struct broker_registration_request *request,
@@ -72,7 +72,7 @@ static bool check_owner(void *ctx, const struct image_broker *broker)
 }
 
 /* Kafka reserves the first 100 directory ids. */
-static bool reserved(const struct uuid *id)
+static bool is_reserved(const struct uuid *id)
 {
     for (int i = 0; i < 15; i++) {
         if (id->bytes[i] != 0) {
@@ -95,7 +95,7 @@ static void check_directories(struct check *check)
         return;
     }
     for (int32_t i = 0; i < request->log_dirs.count; i++) {
-        if (reserved(&request->log_dirs.items[i])) {
+        if (is_reserved(&request->log_dirs.items[i])) {
             fail(check, KAFKA_INVALID_REGISTRATION,
                  "the registration lists a reserved log directory id");
             return;
@@ -126,20 +126,20 @@ static bool listens_at(const struct broker_registration_request *request,
 
 /* Returns true if the new incarnation has the same listeners as the registered one and shares a log
  * directory with it. A process locks its directories, so the two cannot both be running. */
-static bool in_its_place(const struct broker_registration_request *request,
-                         const struct image_broker *existing)
+static bool replaces_same_process(const struct broker_registration_request *request,
+                                  const struct image_broker *existing)
 {
     ASSERT(existing->id == request->broker_id);
     bool same = existing->endpoint_count == request->listeners.count;
     for (int32_t i = 0; i < existing->endpoint_count && same; i++) {
         same = listens_at(request, &existing->endpoints[i]);
     }
-    bool holds = false;
-    for (int32_t i = 0; i < existing->log_dir_count && same && !holds; i++) {
-        holds =
-            uuids_hold(request->log_dirs.items, request->log_dirs.count, &existing->log_dirs[i]);
+    bool shares_directory = false;
+    for (int32_t i = 0; i < existing->log_dir_count && same && !shares_directory; i++) {
+        shares_directory =
+            uuids_contain(request->log_dirs.items, request->log_dirs.count, &existing->log_dirs[i]);
     }
-    return same && holds;
+    return same && shares_directory;
 }
 
 /* Returns true if another incarnation of the broker still has a valid session. There are two
@@ -147,14 +147,14 @@ static bool in_its_place(const struct broker_registration_request *request,
  * controller's process, which holds the directory lock. Second, it has the old one's listeners and
  * directory, and the old heartbeat connection has closed. Without the connection check, a delayed
  * request from a dead incarnation could evict its successor. */
-static bool old_life_lasts(struct check *check, const struct image_broker *existing)
+static bool old_incarnation_is_live(struct check *check, const struct image_broker *existing)
 {
     const struct uuid *own_id = &check->controller->config.incarnation_id;
     return existing != NULL && !uuid_equal(&check->request->incarnation_id, own_id) &&
-           session_valid(check->controller, existing) &&
+           session_is_valid(check->controller, existing) &&
            !uuid_equal(&existing->incarnation_id, &check->request->incarnation_id) &&
-           (session_in_touch(check->controller, existing) ||
-            !in_its_place(check->request, existing));
+           (session_is_connected(check->controller, existing) ||
+            !replaces_same_process(check->request, existing));
 }
 
 static void check_registration(struct check *check, const struct image_broker *existing)
@@ -167,7 +167,7 @@ static void check_registration(struct check *check, const struct image_broker *e
         fail(check, KAFKA_INVALID_REQUEST, "the broker id is negative");
     } else if (request->is_migrating_zk_broker) {
         fail(check, KAFKA_BROKER_ID_NOT_REGISTERED, "migration from ZooKeeper is not supported");
-    } else if (old_life_lasts(check, existing)) {
+    } else if (old_incarnation_is_live(check, existing)) {
         fail(check, KAFKA_DUPLICATE_BROKER_REGISTRATION,
              "another broker with this id still has a valid session; check that node.id is unique");
     } else if (request->listeners.count <= 0) {
@@ -181,8 +181,8 @@ static void check_registration(struct check *check, const struct image_broker *e
     }
 }
 
-static void fill(struct register_broker_record *record, int16_t version,
-                 const struct broker_registration_request *request, struct arena *arena)
+static void fill_record(struct register_broker_record *record, int16_t version,
+                        const struct broker_registration_request *request, struct arena *arena)
 {
     record->broker_id = request->broker_id;
     record->incarnation_id = request->incarnation_id;
@@ -216,19 +216,19 @@ static void fill(struct register_broker_record *record, int16_t version,
 
 /* Returns true if the broker restarted without losing data (KIP-966): it reports its previous
  * broker epoch and still has all its registered log directories. */
-static bool goes_on_cleanly(const struct controller_call *call, const struct image_broker *existing)
+static bool restarted_cleanly(const struct api_call *call, const struct image_broker *existing)
 {
     const struct broker_registration_request *request = call->request;
     bool clean = existing != NULL && call->version >= VERSION_WITH_EPOCH &&
                  request->previous_broker_epoch == existing->epoch;
     for (int32_t i = 0; clean && i < existing->log_dir_count; i++) {
         clean =
-            uuids_hold(request->log_dirs.items, request->log_dirs.count, &existing->log_dirs[i]);
+            uuids_contain(request->log_dirs.items, request->log_dirs.count, &existing->log_dirs[i]);
     }
     return clean;
 }
 
-void broker_registration_handle(struct controller *controller, struct controller_call *call,
+void broker_registration_handle(struct controller *controller, struct api_call *call,
                                 struct record_list *records)
 {
     const struct broker_registration_request *request = call->request;
@@ -247,36 +247,36 @@ void broker_registration_handle(struct controller *controller, struct controller
     struct register_broker_record record;
     wire_defaults(&wire_register_broker_record, &record);
     int16_t version = image_broker_record_version(controller->image);
-    fill(&record, version, request, call->arena);
-    bool amends =
+    fill_record(&record, version, request, call->arena);
+    bool same_incarnation =
         existing != NULL && uuid_equal(&existing->incarnation_id, &request->incarnation_id);
     size_t changed = 0;
-    bool fell = false;
-    if (amends) {
+    bool unclean = false;
+    if (same_incarnation) {
         record.broker_epoch = existing->epoch;
         record.fenced = existing->fenced;
         record.in_controlled_shutdown = existing->in_controlled_shutdown;
     } else {
-        fell = elr_enabled(controller->image) && !goes_on_cleanly(call, existing);
-        changed = fell ? leaders_fall(controller, request->broker_id, records)
-                       : leaders_leave(controller, request->broker_id, records);
+        unclean = elr_enabled(controller->image) && !restarted_cleanly(call, existing);
+        changed = unclean ? failover_remove_unclean_broker(controller, request->broker_id, records)
+                          : failover_remove_broker(controller, request->broker_id, records);
         record.fenced = true;
         record.broker_epoch =
             controller->writer.next_offset(controller->writer.ctx) + (int64_t)records->count;
     }
     record_list_add(records, RECORD_REGISTER_BROKER, version, &record);
     response->broker_epoch = record.broker_epoch;
-    trace_line(controller_trace(controller), fell && existing != NULL ? TRACE_WARN : TRACE_INFO,
+    trace_line(controller_trace(controller), unclean && existing != NULL ? TRACE_WARN : TRACE_INFO,
                "controller: broker %" PRId32 " %s (epoch %" PRId64 "); %zu partition(s) updated",
                request->broker_id,
-               amends             ? "updated its registration"
+               same_incarnation   ? "updated its registration"
                : existing == NULL ? "registered for the first time"
-               : fell ? "registered after an unclean shutdown or the loss of a log directory"
-                      : "registered after a restart",
+               : unclean ? "registered after an unclean shutdown or the loss of a log directory"
+                         : "registered after a restart",
                record.broker_epoch, changed);
 }
 
-void unregister_broker_refuse(struct controller_call *call, int16_t error, const char *message)
+void unregister_broker_reject(struct api_call *call, int16_t error, const char *message)
 {
     struct unregister_broker_response *response = call->response;
     response->error_code = error;
@@ -285,7 +285,7 @@ void unregister_broker_refuse(struct controller_call *call, int16_t error, const
 
 /* An unregistered broker leaves every ISR and ELR, but its replicas stay assigned to it until they
  * are reassigned. */
-void unregister_broker_handle(struct controller *controller, struct controller_call *call,
+void unregister_broker_handle(struct controller *controller, struct api_call *call,
                               struct record_list *records)
 {
     const struct unregister_broker_request *request = call->request;
@@ -299,8 +299,8 @@ void unregister_broker_handle(struct controller *controller, struct controller_c
         return;
     }
     size_t changed = elr_enabled(controller->image)
-                         ? leaders_fall(controller, broker->id, records)
-                         : leaders_leave(controller, broker->id, records);
+                         ? failover_remove_unclean_broker(controller, broker->id, records)
+                         : failover_remove_broker(controller, broker->id, records);
     struct unregister_broker_record record;
     wire_defaults(&wire_unregister_broker_record, &record);
     record.broker_id = broker->id;
@@ -312,15 +312,14 @@ void unregister_broker_handle(struct controller *controller, struct controller_c
                broker->id, changed, call->principal != NULL ? call->principal : "a client");
 }
 
-void controller_registration_refuse(struct controller_call *call, int16_t error,
-                                    const char *message)
+void controller_registration_reject(struct api_call *call, int16_t error, const char *message)
 {
     struct controller_registration_response *response = call->response;
     response->error_code = error;
     response->error_message = wire_str(message);
 }
 
-void controller_registration_handle(struct controller *controller, struct controller_call *call,
+void controller_registration_handle(struct controller *controller, struct api_call *call,
                                     struct record_list *records)
 {
     const struct controller_registration_request *request = call->request;

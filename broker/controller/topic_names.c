@@ -6,7 +6,7 @@
 
 enum { TOPIC_NAME_BYTES_MAX = 249 };
 
-static bool allowed(char c)
+static bool is_legal_char(char c)
 {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
            c == '_' || c == '-';
@@ -24,7 +24,7 @@ bool topic_name_valid(struct wire_str name, struct err_text *text)
         return false;
     }
     for (int32_t i = 0; i < name.size; i++) {
-        if (!allowed(name.data[i])) {
+        if (!is_legal_char(name.data[i])) {
             err_set(text, "a topic name can contain only ASCII letters, digits, '.', '_' and '-'");
             return false;
         }
@@ -42,7 +42,7 @@ struct prefix_search {
     bool found;
 };
 
-static bool see_first(void *ctx, const struct image_topic *topic)
+static bool check_prefix(void *ctx, const struct image_topic *topic)
 {
     struct prefix_search *search = ctx;
     search->found = strncmp(topic->name, search->prefix, search->size) == 0;
@@ -64,7 +64,7 @@ static bool collide(const struct image *image, char *name, size_t at)
         name[next] = both[i];
         name[next + 1] = '\0';
         struct prefix_search search = {name, next + 1, false};
-        image_each_topic_from(image, name, see_first, &search);
+        image_each_topic_from(image, name, check_prefix, &search);
         name[next + 1] = after;
         if (search.found && collide(image, name, next + 1)) {
             return true; /* `name` now holds the colliding topic's name. */

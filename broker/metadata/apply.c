@@ -119,8 +119,8 @@ static enum err abort_transaction(struct image *image, struct err_text *text)
     return ERR_NONE;
 }
 
-static void keep_aside(struct image *image, const void *record, size_t size, int64_t offset,
-                       int32_t epoch, int64_t timestamp_ms)
+static void buffer_record(struct image *image, const void *record, size_t size, int64_t offset,
+                          int32_t epoch, int64_t timestamp_ms)
 {
     ASSERT(image->in_transaction);
     struct pending_record *pending =
@@ -147,7 +147,7 @@ enum err image_apply_record(struct image *image, struct image_delta *delta, cons
     } else if (type->key == RECORD_ABORT_TRANSACTION) {
         error = abort_transaction(image, text);
     } else if (image->in_transaction) {
-        keep_aside(image, record, size_bytes, offset, epoch, timestamp_ms);
+        buffer_record(image, record, size_bytes, offset, epoch, timestamp_ms);
     } else {
         error = apply_body(image, delta, type, version, &in, text);
     }

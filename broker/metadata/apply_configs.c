@@ -16,7 +16,7 @@ enum err apply_config(struct apply_ctx *ctx, const void *msg)
     enum image_resource type = (enum image_resource)record->resource_type;
     const char *name = record->resource_name.data;
     size_t size = size_of(record->resource_name);
-    struct configs_node *node = configs_own(ctx->image, type, name, size);
+    struct configs_node *node = configs_unshare(ctx->image, type, name, size);
     if (node == NULL && record->value.size < 0) {
         return ERR_NONE; /* The record deletes a config that is not set. */
     }

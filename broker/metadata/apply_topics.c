@@ -13,7 +13,7 @@ static struct uuid directory_migrating(void)
     return uuid_from_number(DIRECTORY_MIGRATING);
 }
 
-static enum err no_topic(const struct apply_ctx *ctx, const struct uuid *id)
+static enum err topic_not_found(const struct apply_ctx *ctx, const struct uuid *id)
 {
     char text[UUID_TEXT_BYTES];
     err_set(ctx->text, "topic id %s does not exist", uuid_format(id, text));
@@ -49,13 +49,13 @@ enum err apply_remove_topic(struct apply_ctx *ctx, const void *msg)
     struct image *image = ctx->image;
     const struct image_topic *topic = image_topic_by_id(image, &record->topic_id);
     if (topic == NULL) {
-        return no_topic(ctx, &record->topic_id);
+        return topic_not_found(ctx, &record->topic_id);
     }
     char *name = mem_strdup(topic->name);
     for (int32_t i = 0; i < topic->partition_count; i++) {
         if (topic->partitions[i] != NULL) {
             image->partition_count--;
-            members_changed(image, &topic->id, topic->partitions[i], NULL);
+            broker_index_update(image, &topic->id, topic->partitions[i], NULL);
         }
     }
     delta_topic_deleted(ctx->delta, topic);
@@ -84,29 +84,29 @@ static bool all_migrating(const struct uuid *directories, int32_t count)
 
 /* Returns one directory id for each of `count` replicas. A list of another length is accepted only
  * if it is empty or all MIGRATING, and every replica is then MIGRATING. Otherwise returns NULL. */
-static const struct uuid *directories_for(const struct apply_ctx *ctx, const struct uuid *said,
-                                          int32_t said_count, int32_t count)
+static const struct uuid *directories_for(const struct apply_ctx *ctx, const struct uuid *given,
+                                          int32_t given_count, int32_t count)
 {
-    if (said_count == count) {
-        return said;
+    if (given_count == count) {
+        return given;
     }
-    if (!all_migrating(said, said_count)) {
+    if (!all_migrating(given, given_count)) {
         return NULL;
     }
-    struct uuid *made = arena_array(ctx->arena, (size_t)count + 1, sizeof *made);
+    struct uuid *directories = arena_array(ctx->arena, (size_t)count + 1, sizeof *directories);
     for (int32_t i = 0; i < count; i++) {
-        made[i] = directory_migrating();
+        directories[i] = directory_migrating();
     }
-    return made;
+    return directories;
 }
 
 static enum err put_partition(struct apply_ctx *ctx, const struct uuid *topic_id,
                               const struct image_partition *partition)
 {
     ASSERT(partition->replicas.count > 0 && partition->directories != NULL);
-    struct topic_node *topic = topic_own(ctx->image, topic_id);
+    struct topic_node *topic = topic_unshare(ctx->image, topic_id);
     if (topic == NULL) {
-        return no_topic(ctx, topic_id);
+        return topic_not_found(ctx, topic_id);
     }
     topic_set_partition(ctx->image, topic, partition_new(partition));
     delta_partition(ctx->delta, topic_id, topic->pub.name, partition->partition);
@@ -146,7 +146,7 @@ enum err apply_partition(struct apply_ctx *ctx, const void *msg)
 }
 
 /* Increments an epoch. Fails on overflow, because epochs must never decrease. */
-static enum err next_epoch(const struct apply_ctx *ctx, int32_t *epoch)
+static enum err increment_epoch(const struct apply_ctx *ctx, int32_t *epoch)
 {
     if (*epoch == INT32_MAX) {
         err_set(ctx->text, "the partition or leader epoch has reached its maximum of %" PRId32,
@@ -170,10 +170,10 @@ enum err apply_partition_change(struct apply_ctx *ctx, const void *msg)
     }
     ASSERT(old->partition == record->partition_id);
     struct image_partition partition = *old;
-    enum err error = next_epoch(ctx, &partition.partition_epoch);
+    enum err error = increment_epoch(ctx, &partition.partition_epoch);
     if (error == ERR_NONE && record->leader != LEADER_UNCHANGED) {
         partition.leader = record->leader;
-        error = next_epoch(ctx, &partition.leader_epoch);
+        error = increment_epoch(ctx, &partition.leader_epoch);
     }
     if (error != ERR_NONE) {
         return error;
@@ -193,10 +193,10 @@ enum err apply_partition_change(struct apply_ctx *ctx, const void *msg)
     CHANGE(elr, eligible_leader_replicas)
     CHANGE(last_known_elr, last_known_elr)
 #undef CHANGE
-    bool said = record->directories.count >= 0;
+    bool given = record->directories.count >= 0;
     partition.directories = directories_for(
-        ctx, said ? record->directories.items : old->directories,
-        said ? record->directories.count : old->replicas.count, partition.replicas.count);
+        ctx, given ? record->directories.items : old->directories,
+        given ? record->directories.count : old->replicas.count, partition.replicas.count);
     if (partition.replicas.count == 0 || partition.directories == NULL) {
         err_set(
             ctx->text,
@@ -216,16 +216,16 @@ static enum err clear_elr(struct apply_ctx *ctx, const struct image_topic *topic
             continue;
         }
         struct image_partition partition = *old;
-        enum err error = next_epoch(ctx, &partition.partition_epoch);
+        enum err error = increment_epoch(ctx, &partition.partition_epoch);
         if (error != ERR_NONE) {
             return error;
         }
         partition.elr.count = 0;
         partition.last_known_elr.count = 0;
-        struct topic_node *own = topic_own(ctx->image, &topic->id);
-        ASSERT(own != NULL);
-        topic = &own->pub; /* The topic may have just been copied, so use the new node. */
-        topic_set_partition(ctx->image, own, partition_new(&partition));
+        struct topic_node *writable = topic_unshare(ctx->image, &topic->id);
+        ASSERT(writable != NULL);
+        topic = &writable->pub; /* The topic may have just been copied, so use the new node. */
+        topic_set_partition(ctx->image, writable, partition_new(&partition));
         delta_partition(ctx->delta, &topic->id, topic->name, i);
     }
     return ERR_NONE;

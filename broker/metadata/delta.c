@@ -94,14 +94,14 @@ void delta_topic_created(struct image_delta *delta, const struct uuid *id, const
     topic->pub.deleted = false;
 }
 
-void delta_topic_deleted(struct image_delta *delta, const struct image_topic *gone)
+void delta_topic_deleted(struct image_delta *delta, const struct image_topic *deleted)
 {
     if (delta == NULL) {
         return;
     }
-    struct delta_topic *topic = topic_entry(delta, &gone->id, gone->name);
+    struct delta_topic *topic = topic_entry(delta, &deleted->id, deleted->name);
     topic->pub.partition_count = 0;
-    topic->pub.deleted_count = gone->partition_count;
+    topic->pub.deleted_count = deleted->partition_count;
     if (!topic->pub.created) {
         topic->pub.deleted = true;
         return;

@@ -25,7 +25,7 @@ struct image *image_clone(const struct image *image)
     clone->controllers = pmap_clone(&image->controllers);
     clone->configs = pmap_clone(&image->configs);
     clone->features = pmap_clone(&image->features);
-    clone->members = pmap_clone(&image->members);
+    clone->broker_index = pmap_clone(&image->broker_index);
     clone->pending = NULL;
     clone->pending_count = 0;
     clone->pending_capacity = 0;
@@ -46,7 +46,7 @@ static void clear(struct image *image)
     pmap_clear(&image->controllers);
     pmap_clear(&image->configs);
     pmap_clear(&image->features);
-    pmap_clear(&image->members);
+    pmap_clear(&image->broker_index);
     for (size_t i = 0; i < image->pending_count; i++) {
         buf_unref(image->pending[i].record);
     }
@@ -138,8 +138,8 @@ bool image_has_directory(const struct image_broker *broker, const struct uuid *d
     struct uuid unassigned = uuid_from_number(DIRECTORY_UNASSIGNED);
     struct uuid lost = uuid_from_number(DIRECTORY_LOST);
     bool placed = !uuid_equal(directory, &migrating) && !uuid_equal(directory, &unassigned);
-    bool from_before = broker->log_dir_count == 0; /* The registration predates KIP-858. */
-    return !placed || (from_before && !uuid_equal(directory, &lost));
+    bool is_legacy = broker->log_dir_count == 0; /* The registration predates KIP-858. */
+    return !placed || (is_legacy && !uuid_equal(directory, &lost));
 }
 
 const char *image_resource_words(int type)
@@ -227,7 +227,7 @@ size_t image_broker_count(const struct image *image)
 }
 
 /* Adapts pmap_each to a typed callback. Only the callback for the map being iterated is set. */
-struct walk {
+struct iterator {
     const struct image *image;
     bool (*topic)(void *ctx, const struct image_topic *topic);
     bool (*broker)(void *ctx, const struct image_broker *broker);
@@ -237,37 +237,37 @@ struct walk {
     void *ctx;
 };
 
-static bool walk_name(void *ctx, struct pmap_value *value)
+static bool visit_name(void *ctx, struct pmap_value *value)
 {
-    struct walk *walk = ctx;
+    struct iterator *iterator = ctx;
     const struct image_topic *topic =
-        image_topic_by_id(walk->image, &NODE_OF(value, name_node)->id);
+        image_topic_by_id(iterator->image, &NODE_OF(value, name_node)->id);
     ASSERT(topic != NULL);
-    return walk->topic(walk->ctx, topic);
+    return iterator->topic(iterator->ctx, topic);
 }
 
-static bool walk_broker(void *ctx, struct pmap_value *value)
+static bool visit_broker(void *ctx, struct pmap_value *value)
 {
-    struct walk *walk = ctx;
-    return walk->broker(walk->ctx, &NODE_OF(value, broker_node)->pub);
+    struct iterator *iterator = ctx;
+    return iterator->broker(iterator->ctx, &NODE_OF(value, broker_node)->pub);
 }
 
-static bool walk_controller(void *ctx, struct pmap_value *value)
+static bool visit_controller(void *ctx, struct pmap_value *value)
 {
-    struct walk *walk = ctx;
-    return walk->controller(walk->ctx, &NODE_OF(value, controller_node)->pub);
+    struct iterator *iterator = ctx;
+    return iterator->controller(iterator->ctx, &NODE_OF(value, controller_node)->pub);
 }
 
-static bool walk_configs(void *ctx, struct pmap_value *value)
+static bool visit_configs(void *ctx, struct pmap_value *value)
 {
-    struct walk *walk = ctx;
-    return walk->configs(walk->ctx, &NODE_OF(value, configs_node)->pub);
+    struct iterator *iterator = ctx;
+    return iterator->configs(iterator->ctx, &NODE_OF(value, configs_node)->pub);
 }
 
-static bool walk_feature(void *ctx, struct pmap_value *value)
+static bool visit_feature(void *ctx, struct pmap_value *value)
 {
-    struct walk *walk = ctx;
-    return walk->feature(walk->ctx, &NODE_OF(value, feature_node)->pub);
+    struct iterator *iterator = ctx;
+    return iterator->feature(iterator->ctx, &NODE_OF(value, feature_node)->pub);
 }
 
 #define FROM_START ((struct pmap_key){NULL, 0})
@@ -276,8 +276,8 @@ void image_each_topic_from(const struct image *image, const char *from,
                            bool (*each)(void *ctx, const struct image_topic *topic), void *ctx)
 {
     ASSERT(each != NULL && from != NULL);
-    struct walk walk = {.image = image, .topic = each, .ctx = ctx};
-    pmap_each(&image->names, KEY_TEXT(from, strlen(from)), walk_name, &walk);
+    struct iterator iterator = {.image = image, .topic = each, .ctx = ctx};
+    pmap_each(&image->names, KEY_TEXT(from, strlen(from)), visit_name, &iterator);
 }
 
 void image_each_topic(const struct image *image,
@@ -289,28 +289,28 @@ void image_each_topic(const struct image *image,
 void image_each_broker(const struct image *image,
                        bool (*each)(void *ctx, const struct image_broker *broker), void *ctx)
 {
-    struct walk walk = {.broker = each, .ctx = ctx};
-    pmap_each(&image->brokers, FROM_START, walk_broker, &walk);
+    struct iterator iterator = {.broker = each, .ctx = ctx};
+    pmap_each(&image->brokers, FROM_START, visit_broker, &iterator);
 }
 
 void image_each_controller(const struct image *image,
                            bool (*each)(void *ctx, const struct image_controller *controller),
                            void *ctx)
 {
-    struct walk walk = {.controller = each, .ctx = ctx};
-    pmap_each(&image->controllers, FROM_START, walk_controller, &walk);
+    struct iterator iterator = {.controller = each, .ctx = ctx};
+    pmap_each(&image->controllers, FROM_START, visit_controller, &iterator);
 }
 
 void image_each_configs(const struct image *image,
                         bool (*each)(void *ctx, const struct image_configs *configs), void *ctx)
 {
-    struct walk walk = {.configs = each, .ctx = ctx};
-    pmap_each(&image->configs, FROM_START, walk_configs, &walk);
+    struct iterator iterator = {.configs = each, .ctx = ctx};
+    pmap_each(&image->configs, FROM_START, visit_configs, &iterator);
 }
 
 void image_each_feature(const struct image *image,
                         bool (*each)(void *ctx, const struct image_feature *feature), void *ctx)
 {
-    struct walk walk = {.feature = each, .ctx = ctx};
-    pmap_each(&image->features, FROM_START, walk_feature, &walk);
+    struct iterator iterator = {.feature = each, .ctx = ctx};
+    pmap_each(&image->features, FROM_START, visit_feature, &iterator);
 }

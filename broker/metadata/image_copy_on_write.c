@@ -33,39 +33,39 @@ static struct partition_node *partition_node_of(const struct image_partition *pa
     return (struct partition_node *)(uintptr_t)at;
 }
 
-static struct image_ids ids_copy(int32_t **at, struct image_ids of)
+static struct image_ids ids_copy(int32_t **at, struct image_ids source)
 {
-    ASSERT(of.count >= 0);
-    struct image_ids copy = {*at, of.count};
-    if (of.count > 0) {
-        memcpy(*at, of.ids, (size_t)of.count * sizeof **at);
+    ASSERT(source.count >= 0);
+    struct image_ids copy = {*at, source.count};
+    if (source.count > 0) {
+        memcpy(*at, source.ids, (size_t)source.count * sizeof **at);
     }
-    *at += of.count;
+    *at += source.count;
     return copy;
 }
 
-const struct image_partition *partition_new(const struct image_partition *of)
+const struct image_partition *partition_new(const struct image_partition *source)
 {
-    ASSERT(of->partition >= 0 && of->partition < IMAGE_PARTITIONS_MAX);
-    ASSERT(of->replicas.count > 0 && of->directories != NULL);
-    size_t id_count = (size_t)of->replicas.count + (size_t)of->isr.count + (size_t)of->elr.count +
-                      (size_t)of->last_known_elr.count + (size_t)of->adding.count +
-                      (size_t)of->removing.count;
-    size_t dir_bytes = (size_t)of->replicas.count * sizeof(struct uuid);
+    ASSERT(source->partition >= 0 && source->partition < IMAGE_PARTITIONS_MAX);
+    ASSERT(source->replicas.count > 0 && source->directories != NULL);
+    size_t id_count = (size_t)source->replicas.count + (size_t)source->isr.count +
+                      (size_t)source->elr.count + (size_t)source->last_known_elr.count +
+                      (size_t)source->adding.count + (size_t)source->removing.count;
+    size_t dir_bytes = (size_t)source->replicas.count * sizeof(struct uuid);
     struct partition_node *node = mem_alloc(sizeof *node + dir_bytes + id_count * sizeof(int32_t));
     node->refs = 1;
-    node->pub = *of;
+    node->pub = *source;
     if (dir_bytes > 0) {
-        memcpy(node->directories, of->directories, dir_bytes);
+        memcpy(node->directories, source->directories, dir_bytes);
     }
     node->pub.directories = node->directories;
     int32_t *at = (int32_t *)(void *)((char *)node->directories + dir_bytes);
-    node->pub.replicas = ids_copy(&at, of->replicas);
-    node->pub.isr = ids_copy(&at, of->isr);
-    node->pub.elr = ids_copy(&at, of->elr);
-    node->pub.last_known_elr = ids_copy(&at, of->last_known_elr);
-    node->pub.adding = ids_copy(&at, of->adding);
-    node->pub.removing = ids_copy(&at, of->removing);
+    node->pub.replicas = ids_copy(&at, source->replicas);
+    node->pub.isr = ids_copy(&at, source->isr);
+    node->pub.elr = ids_copy(&at, source->elr);
+    node->pub.last_known_elr = ids_copy(&at, source->last_known_elr);
+    node->pub.adding = ids_copy(&at, source->adding);
+    node->pub.removing = ids_copy(&at, source->removing);
     return &node->pub;
 }
 
@@ -152,9 +152,9 @@ struct pmap_value *name_new(const struct uuid *id)
     return &node->value;
 }
 
-struct topic_node *topic_own(struct image *image, const struct uuid *id)
+struct topic_node *topic_unshare(struct image *image, const struct uuid *id)
 {
-    struct pmap_value **slot = pmap_own(&image->topics, KEY_UUID(id));
+    struct pmap_value **slot = pmap_unshare(&image->topics, KEY_UUID(id));
     if (slot == NULL) {
         return NULL;
     }
@@ -193,7 +193,7 @@ void topic_set_partition(struct image *image, struct topic_node *topic,
     if (topic->partitions[at] == NULL) {
         image->partition_count++;
     }
-    members_changed(image, &topic->pub.id, topic->partitions[at], partition);
+    broker_index_update(image, &topic->pub.id, topic->partitions[at], partition);
     partition_unref(topic->partitions[at]);
     topic->partitions[at] = partition;
 }
@@ -231,11 +231,12 @@ struct configs_node *configs_new(enum image_resource type, const char *name, siz
     return node;
 }
 
-struct configs_node *configs_own(struct image *image, enum image_resource type, const char *name,
-                                 size_t size)
+struct configs_node *configs_unshare(struct image *image, enum image_resource type,
+                                     const char *name, size_t size)
 {
     struct bytes scratch = {0};
-    struct pmap_value **slot = pmap_own(&image->configs, configs_key(type, name, size, &scratch));
+    struct pmap_value **slot =
+        pmap_unshare(&image->configs, configs_key(type, name, size, &scratch));
     bytes_free(&scratch);
     if (slot == NULL) {
         return NULL;

@@ -3,60 +3,60 @@
 
 #include "broker/metadata/image_internal.h"
 
-struct between {
+struct diff {
     const struct image *other;
     struct image_delta *delta;
 };
 
-static bool gone_topic(void *ctx, const struct image_topic *topic)
+static bool add_deleted_topic(void *ctx, const struct image_topic *topic)
 {
-    struct between *b = ctx;
-    if (image_topic_by_id(b->other, &topic->id) == NULL) {
-        delta_topic_deleted(b->delta, topic);
+    struct diff *diff = ctx;
+    if (image_topic_by_id(diff->other, &topic->id) == NULL) {
+        delta_topic_deleted(diff->delta, topic);
     }
     return true;
 }
 
-static bool gone_broker(void *ctx, const struct image_broker *broker)
+static bool add_deleted_broker(void *ctx, const struct image_broker *broker)
 {
-    struct between *b = ctx;
-    if (image_broker(b->other, broker->id) == NULL) {
-        delta_broker(b->delta, broker->id);
+    struct diff *diff = ctx;
+    if (image_broker(diff->other, broker->id) == NULL) {
+        delta_broker(diff->delta, broker->id);
     }
     return true;
 }
 
-static bool gone_controller(void *ctx, const struct image_controller *controller)
+static bool add_deleted_controller(void *ctx, const struct image_controller *controller)
 {
-    struct between *b = ctx;
-    if (image_controller(b->other, controller->id) == NULL) {
-        delta_controller(b->delta, controller->id);
+    struct diff *diff = ctx;
+    if (image_controller(diff->other, controller->id) == NULL) {
+        delta_controller(diff->delta, controller->id);
     }
     return true;
 }
 
-static bool gone_configs(void *ctx, const struct image_configs *configs)
+static bool add_deleted_configs(void *ctx, const struct image_configs *configs)
 {
-    struct between *b = ctx;
-    if (image_configs(b->other, configs->type, configs->name) == NULL) {
-        delta_configs(b->delta, configs->type, configs->name);
+    struct diff *diff = ctx;
+    if (image_configs(diff->other, configs->type, configs->name) == NULL) {
+        delta_configs(diff->delta, configs->type, configs->name);
     }
     return true;
 }
 
-static bool come_topic(void *ctx, const struct image_topic *topic)
+static bool add_current_topic(void *ctx, const struct image_topic *topic)
 {
-    struct between *b = ctx;
-    const struct image_topic *before = image_topic_by_id(b->other, &topic->id);
+    struct diff *diff = ctx;
+    const struct image_topic *before = image_topic_by_id(diff->other, &topic->id);
     if (before == NULL) {
-        delta_topic_created(b->delta, &topic->id, topic->name);
+        delta_topic_created(diff->delta, &topic->id, topic->name);
     }
     for (int32_t i = 0; i < topic->partition_count; i++) {
-        const struct image_partition *is = topic->partitions[i];
-        const struct image_partition *was =
+        const struct image_partition *new_state = topic->partitions[i];
+        const struct image_partition *old_state =
             before != NULL && i < before->partition_count ? before->partitions[i] : NULL;
-        if (is != NULL && (was == NULL || !partition_equal(is, was))) {
-            delta_partition(b->delta, &topic->id, topic->name, i);
+        if (new_state != NULL && (old_state == NULL || !partition_equal(new_state, old_state))) {
+            delta_partition(diff->delta, &topic->id, topic->name, i);
         }
     }
     return true;
@@ -64,21 +64,21 @@ static bool come_topic(void *ctx, const struct image_topic *topic)
 
 /* Brokers, controllers and configs are few, so all are reported as changed without comparing
  * them. */
-static bool come_broker(void *ctx, const struct image_broker *broker)
+static bool add_current_broker(void *ctx, const struct image_broker *broker)
 {
-    delta_broker(((struct between *)ctx)->delta, broker->id);
+    delta_broker(((struct diff *)ctx)->delta, broker->id);
     return true;
 }
 
-static bool come_controller(void *ctx, const struct image_controller *controller)
+static bool add_current_controller(void *ctx, const struct image_controller *controller)
 {
-    delta_controller(((struct between *)ctx)->delta, controller->id);
+    delta_controller(((struct diff *)ctx)->delta, controller->id);
     return true;
 }
 
-static bool come_configs(void *ctx, const struct image_configs *configs)
+static bool add_current_configs(void *ctx, const struct image_configs *configs)
 {
-    delta_configs(((struct between *)ctx)->delta, configs->type, configs->name);
+    delta_configs(((struct diff *)ctx)->delta, configs->type, configs->name);
     return true;
 }
 
@@ -86,17 +86,17 @@ void image_delta_between(struct image_delta *delta, const struct image *from,
                          const struct image *to)
 {
     ASSERT(delta != NULL && from != to);
-    struct between gone = {to, delta};
-    struct between come = {from, delta};
+    struct diff deleted = {to, delta};
+    struct diff current = {from, delta};
     /* List deletions first, because a new topic may reuse the name of a deleted one. */
-    image_each_topic(from, gone_topic, &gone);
-    image_each_broker(from, gone_broker, &gone);
-    image_each_controller(from, gone_controller, &gone);
-    image_each_configs(from, gone_configs, &gone);
-    image_each_topic(to, come_topic, &come);
-    image_each_broker(to, come_broker, &come);
-    image_each_controller(to, come_controller, &come);
-    image_each_configs(to, come_configs, &come);
+    image_each_topic(from, add_deleted_topic, &deleted);
+    image_each_broker(from, add_deleted_broker, &deleted);
+    image_each_controller(from, add_deleted_controller, &deleted);
+    image_each_configs(from, add_deleted_configs, &deleted);
+    image_each_topic(to, add_current_topic, &current);
+    image_each_broker(to, add_current_broker, &current);
+    image_each_controller(to, add_current_controller, &current);
+    image_each_configs(to, add_current_configs, &current);
     delta->features = true;
     delta->producer_ids = true;
 }

@@ -65,7 +65,7 @@ struct image {
     struct pmap controllers;
     struct pmap configs;
     struct pmap features;
-    struct pmap members; /* index from brokers to their partitions; see broker_index.c */
+    struct pmap broker_index; /* index from brokers to their partitions; see broker_index.c */
     int64_t next_producer_id;
     size_t partition_count;
     int64_t offset;
@@ -99,14 +99,14 @@ struct pmap_key configs_key(enum image_resource type, const char *name, size_t s
 #define NODE_OF(value_ptr, type) CONTAINER_OF((value_ptr), struct type, value)
 
 /* Returns a deep copy of the partition, with a reference count of 1. */
-const struct image_partition *partition_new(const struct image_partition *of);
+const struct image_partition *partition_new(const struct image_partition *source);
 bool partition_equal(const struct image_partition *a, const struct image_partition *b);
 
 struct topic_node *topic_new(const char *name, size_t size, const struct uuid *id);
 struct pmap_value *name_new(const struct uuid *id);
 /* Returns the topic's node for modification, copying it first if another image shares it. Returns
  * NULL if the topic does not exist. */
-struct topic_node *topic_own(struct image *image, const struct uuid *id);
+struct topic_node *topic_unshare(struct image *image, const struct uuid *id);
 /* Stores the partition in the topic, growing its array if needed. Takes over the caller's
  * reference. */
 void topic_set_partition(struct image *image, struct topic_node *topic,
@@ -114,12 +114,12 @@ void topic_set_partition(struct image *image, struct topic_node *topic,
 
 /* Updates the broker index when a partition is created (`before` is NULL), changed or deleted
  * (`after` is NULL). */
-void members_changed(struct image *image, const struct uuid *topic_id,
-                     const struct image_partition *before, const struct image_partition *after);
+void broker_index_update(struct image *image, const struct uuid *topic_id,
+                         const struct image_partition *before, const struct image_partition *after);
 
 struct configs_node *configs_new(enum image_resource type, const char *name, size_t size);
-struct configs_node *configs_own(struct image *image, enum image_resource type, const char *name,
-                                 size_t size);
+struct configs_node *configs_unshare(struct image *image, enum image_resource type,
+                                     const char *name, size_t size);
 void configs_set(struct configs_node *node, const char *key, size_t key_size, const char *value,
                  size_t value_size);
 void configs_unset(struct configs_node *node, const char *key, size_t key_size);
@@ -132,7 +132,7 @@ struct feature_node *feature_new(const char *name, size_t size, int16_t level);
 /* These functions add a change to `delta`. They do nothing if `delta` is NULL. */
 
 void delta_topic_created(struct image_delta *delta, const struct uuid *id, const char *name);
-void delta_topic_deleted(struct image_delta *delta, const struct image_topic *gone);
+void delta_topic_deleted(struct image_delta *delta, const struct image_topic *deleted);
 void delta_partition(struct image_delta *delta, const struct uuid *id, const char *name,
                      int32_t partition);
 void delta_broker(struct image_delta *delta, int32_t id);

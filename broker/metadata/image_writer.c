@@ -24,7 +24,7 @@ int16_t image_partition_record_version(const struct image *image)
     return level >= ELR_SINCE ? 2 : level >= DIRECTORIES_SINCE ? 1 : 0;
 }
 
-struct writing {
+struct writer {
     const struct image *image;
     struct record_list records; /* holds one record at a time */
     struct arena arena;         /* scratch memory for the current record */
@@ -33,7 +33,7 @@ struct writing {
     enum err error;
 };
 
-static bool put(struct writing *w, enum record_key key, int16_t version, const void *msg)
+static bool put(struct writer *w, enum record_key key, int16_t version, const void *msg)
 {
     ASSERT(w->error == ERR_NONE && w->records.count == 0);
     record_list_add(&w->records, key, version, msg);
@@ -44,12 +44,12 @@ static bool put(struct writing *w, enum record_key key, int16_t version, const v
     return w->error == ERR_NONE;
 }
 
-static void *copy(struct writing *w, const void *items, int32_t count, size_t size)
+static void *copy(struct writer *w, const void *items, int32_t count, size_t size)
 {
     return count <= 0 ? NULL : arena_dup(&w->arena, items, (size_t)count * size);
 }
 
-static bool put_level(struct writing *w, const char *name, int16_t level)
+static bool put_level(struct writer *w, const char *name, int16_t level)
 {
     struct feature_level_record record;
     wire_defaults(&wire_feature_level_record, &record);
@@ -58,23 +58,23 @@ static bool put_level(struct writing *w, const char *name, int16_t level)
     return put(w, RECORD_FEATURE_LEVEL, 0, &record);
 }
 
-static bool each_feature(void *ctx, const struct image_feature *feature)
+static bool write_feature(void *ctx, const struct image_feature *feature)
 {
     return strcmp(feature->name, version_feature) == 0 ||
            put_level(ctx, feature->name, feature->level);
 }
 
-static void write_features(struct writing *w)
+static void write_features(struct writer *w)
 {
     int16_t level = image_feature_level(w->image, version_feature);
     if (level == 0 || put_level(w, version_feature, level)) {
-        image_each_feature(w->image, each_feature, w);
+        image_each_feature(w->image, write_feature, w);
     }
 }
 
-static bool each_broker(void *ctx, const struct image_broker *broker)
+static bool write_broker(void *ctx, const struct image_broker *broker)
 {
-    struct writing *w = ctx;
+    struct writer *w = ctx;
     int16_t version = image_broker_record_version(w->image);
     struct register_broker_record record;
     wire_defaults(&wire_register_broker_record, &record);
@@ -88,17 +88,18 @@ static bool each_broker(void *ctx, const struct image_broker *broker)
     record.end_points.items =
         arena_array(&w->arena, (size_t)broker->endpoint_count, sizeof *record.end_points.items);
     for (int32_t i = 0; i < broker->endpoint_count; i++) {
-        const struct image_endpoint *of = &broker->endpoints[i];
+        const struct image_endpoint *source = &broker->endpoints[i];
         record.end_points.items[i] = (struct register_broker_record_end_point){
-            wire_str(of->listener), wire_str(of->host), of->port, of->security_protocol};
+            wire_str(source->listener), wire_str(source->host), source->port,
+            source->security_protocol};
     }
     record.features.count = broker->feature_count;
     record.features.items =
         arena_array(&w->arena, (size_t)broker->feature_count, sizeof *record.features.items);
     for (int32_t i = 0; i < broker->feature_count; i++) {
-        const struct image_feature_range *of = &broker->features[i];
-        record.features.items[i] =
-            (struct register_broker_record_feature){wire_str(of->name), of->min, of->max};
+        const struct image_feature_range *source = &broker->features[i];
+        record.features.items[i] = (struct register_broker_record_feature){
+            wire_str(source->name), source->min, source->max};
     }
     if (version >= 3 && broker->log_dir_count > 0) {
         record.log_dirs.items =
@@ -113,9 +114,9 @@ static bool each_broker(void *ctx, const struct image_broker *broker)
     return put(w, RECORD_REGISTER_BROKER, version, &record);
 }
 
-static bool each_controller(void *ctx, const struct image_controller *controller)
+static bool write_controller(void *ctx, const struct image_controller *controller)
 {
-    struct writing *w = ctx;
+    struct writer *w = ctx;
     struct register_controller_record record;
     wire_defaults(&wire_register_controller_record, &record);
     record.controller_id = controller->id;
@@ -124,29 +125,30 @@ static bool each_controller(void *ctx, const struct image_controller *controller
     record.end_points.items =
         arena_array(&w->arena, (size_t)controller->endpoint_count, sizeof *record.end_points.items);
     for (int32_t i = 0; i < controller->endpoint_count; i++) {
-        const struct image_endpoint *of = &controller->endpoints[i];
+        const struct image_endpoint *source = &controller->endpoints[i];
         record.end_points.items[i] = (struct register_controller_record_end_point){
-            wire_str(of->listener), wire_str(of->host), of->port, of->security_protocol};
+            wire_str(source->listener), wire_str(source->host), source->port,
+            source->security_protocol};
     }
     record.features.count = controller->feature_count;
     record.features.items =
         arena_array(&w->arena, (size_t)controller->feature_count, sizeof *record.features.items);
     for (int32_t i = 0; i < controller->feature_count; i++) {
-        const struct image_feature_range *of = &controller->features[i];
-        record.features.items[i] =
-            (struct register_controller_record_feature){wire_str(of->name), of->min, of->max};
+        const struct image_feature_range *source = &controller->features[i];
+        record.features.items[i] = (struct register_controller_record_feature){
+            wire_str(source->name), source->min, source->max};
     }
     return put(w, RECORD_REGISTER_CONTROLLER, 0, &record);
 }
 
 /* Copies broker ids into an array field of a record. */
-#define PUT_IDS(field, of)                                                                         \
+#define PUT_IDS(field, source)                                                                     \
     do {                                                                                           \
-        (field).items = copy(w, (of).ids, (of).count, sizeof(int32_t));                            \
-        (field).count = (of).count;                                                                \
+        (field).items = copy(w, (source).ids, (source).count, sizeof(int32_t));                    \
+        (field).count = (source).count;                                                            \
     } while (0)
 
-static bool put_partition(struct writing *w, const struct uuid *topic_id,
+static bool put_partition(struct writer *w, const struct uuid *topic_id,
                           const struct image_partition *partition)
 {
     int16_t version = image_partition_record_version(w->image);
@@ -176,9 +178,9 @@ static bool put_partition(struct writing *w, const struct uuid *topic_id,
     return put(w, RECORD_PARTITION, version, &record);
 }
 
-static bool each_topic(void *ctx, const struct image_topic *topic)
+static bool write_topic(void *ctx, const struct image_topic *topic)
 {
-    struct writing *w = ctx;
+    struct writer *w = ctx;
     struct topic_record record;
     wire_defaults(&wire_topic_record, &record);
     record.name = wire_str(topic->name);
@@ -192,9 +194,9 @@ static bool each_topic(void *ctx, const struct image_topic *topic)
     return ok;
 }
 
-static bool each_configs(void *ctx, const struct image_configs *configs)
+static bool write_configs(void *ctx, const struct image_configs *configs)
 {
-    struct writing *w = ctx;
+    struct writer *w = ctx;
     bool ok = true;
     for (int32_t i = 0; ok && i < configs->count; i++) {
         struct config_record record;
@@ -208,7 +210,7 @@ static bool each_configs(void *ctx, const struct image_configs *configs)
     return ok;
 }
 
-static void write_producer_ids(struct writing *w)
+static void write_producer_ids(struct writer *w)
 {
     if (w->image->next_producer_id <= 0) {
         return;
@@ -224,19 +226,19 @@ static void write_producer_ids(struct writing *w)
 enum err image_write(const struct image *image, image_put_fn *each, void *ctx)
 {
     ASSERT(!image->in_transaction && each != NULL);
-    struct writing w = {.image = image, .put = each, .ctx = ctx, .error = ERR_NONE};
+    struct writer w = {.image = image, .put = each, .ctx = ctx, .error = ERR_NONE};
     write_features(&w);
     if (w.error == ERR_NONE) {
-        image_each_broker(image, each_broker, &w);
+        image_each_broker(image, write_broker, &w);
     }
     if (w.error == ERR_NONE) {
-        image_each_controller(image, each_controller, &w);
+        image_each_controller(image, write_controller, &w);
     }
     if (w.error == ERR_NONE) {
-        image_each_topic(image, each_topic, &w);
+        image_each_topic(image, write_topic, &w);
     }
     if (w.error == ERR_NONE) {
-        image_each_configs(image, each_configs, &w);
+        image_each_configs(image, write_configs, &w);
     }
     if (w.error == ERR_NONE) {
         write_producer_ids(&w);

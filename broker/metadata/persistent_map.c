@@ -54,7 +54,7 @@ static struct pmap_node *node_new(struct pmap_key key, struct pmap_value *value)
 }
 
 /* Consumes the caller's reference and returns an unshared node, copying it if necessary. */
-static struct pmap_node *node_own(struct pmap_node *node)
+static struct pmap_node *node_unshare(struct pmap_node *node)
 {
     ASSERT(node->refs > 0);
     if (node->refs == 1) {
@@ -84,7 +84,7 @@ static int32_t node_height(const struct pmap_node *node)
     return node == NULL ? 0 : node->height;
 }
 
-static void node_measure(struct pmap_node *node)
+static void update_height(struct pmap_node *node)
 {
     int32_t left = node_height(node->left);
     int32_t right = node_height(node->right);
@@ -95,42 +95,42 @@ static void node_measure(struct pmap_node *node)
 static struct pmap_node *rotate_right(struct pmap_node *node)
 {
     ASSERT(node->refs == 1 && node->left != NULL);
-    struct pmap_node *up = node_own(node->left);
-    node->left = up->right;
-    up->right = node;
-    node_measure(node);
-    node_measure(up);
-    return up;
+    struct pmap_node *new_root = node_unshare(node->left);
+    node->left = new_root->right;
+    new_root->right = node;
+    update_height(node);
+    update_height(new_root);
+    return new_root;
 }
 
 static struct pmap_node *rotate_left(struct pmap_node *node)
 {
     ASSERT(node->refs == 1 && node->right != NULL);
-    struct pmap_node *up = node_own(node->right);
-    node->right = up->left;
-    up->left = node;
-    node_measure(node);
-    node_measure(up);
-    return up;
+    struct pmap_node *new_root = node_unshare(node->right);
+    node->right = new_root->left;
+    new_root->left = node;
+    update_height(node);
+    update_height(new_root);
+    return new_root;
 }
 
 static struct pmap_node *balance(struct pmap_node *node)
 {
-    int32_t lean = node_height(node->left) - node_height(node->right);
-    ASSERT(lean >= -2 && lean <= 2);
-    if (lean > 1) {
+    int32_t balance_factor = node_height(node->left) - node_height(node->right);
+    ASSERT(balance_factor >= -2 && balance_factor <= 2);
+    if (balance_factor > 1) {
         if (node_height(node->left->left) < node_height(node->left->right)) {
-            node->left = rotate_left(node_own(node->left));
+            node->left = rotate_left(node_unshare(node->left));
         }
         return rotate_right(node);
     }
-    if (lean < -1) {
+    if (balance_factor < -1) {
         if (node_height(node->right->right) < node_height(node->right->left)) {
-            node->right = rotate_right(node_own(node->right));
+            node->right = rotate_right(node_unshare(node->right));
         }
         return rotate_left(node);
     }
-    node_measure(node);
+    update_height(node);
     return node;
 }
 
@@ -141,7 +141,7 @@ static struct pmap_node *insert(struct pmap_node *node, struct pmap_key key,
         *added = true;
         return node_new(key, value);
     }
-    node = node_own(node);
+    node = node_unshare(node);
     int order = key_compare(key, node);
     if (order == 0) {
         pmap_value_unref(node->value);
@@ -158,23 +158,23 @@ static struct pmap_node *insert(struct pmap_node *node, struct pmap_key key,
 
 /* Detaches the leftmost node into *first, unshared and without children. Returns the remaining
  * subtree. */
-static struct pmap_node *take_first(struct pmap_node *node, struct pmap_node **first)
+static struct pmap_node *detach_first(struct pmap_node *node, struct pmap_node **first)
 {
-    node = node_own(node);
+    node = node_unshare(node);
     if (node->left == NULL) {
         struct pmap_node *rest = node->right;
         node->right = NULL;
         *first = node;
         return rest;
     }
-    node->left = take_first(node->left, first);
+    node->left = detach_first(node->left, first);
     return balance(node);
 }
 
 static struct pmap_node *erase(struct pmap_node *node, struct pmap_key key)
 {
     ASSERT(node != NULL);
-    node = node_own(node);
+    node = node_unshare(node);
     int order = key_compare(key, node);
     if (order < 0) {
         node->left = erase(node->left, key);
@@ -192,11 +192,11 @@ static struct pmap_node *erase(struct pmap_node *node, struct pmap_key key)
     if (right == NULL) {
         return left;
     }
-    struct pmap_node *up = NULL;
-    right = take_first(right, &up);
-    up->left = left;
-    up->right = right;
-    return balance(up);
+    struct pmap_node *new_root = NULL;
+    right = detach_first(right, &new_root);
+    new_root->left = left;
+    new_root->right = right;
+    return balance(new_root);
 }
 
 struct pmap pmap_clone(const struct pmap *map)
@@ -232,14 +232,14 @@ void pmap_put(struct pmap *map, struct pmap_key key, struct pmap_value *value)
     ASSERT(map->root->refs == 1 && map->root->height < 64);
 }
 
-struct pmap_value **pmap_own(struct pmap *map, struct pmap_key key)
+struct pmap_value **pmap_unshare(struct pmap *map, struct pmap_key key)
 {
     if (pmap_get(map, key) == NULL) {
         return NULL;
     }
     struct pmap_node **at = &map->root;
     for (;;) {
-        *at = node_own(*at);
+        *at = node_unshare(*at);
         int order = key_compare(key, *at);
         if (order == 0) {
             return &(*at)->value;
@@ -259,22 +259,22 @@ bool pmap_remove(struct pmap *map, struct pmap_key key)
     return true;
 }
 
-static bool walk(const struct pmap_node *node, struct pmap_key from,
-                 bool (*each)(void *ctx, struct pmap_value *value), void *ctx)
+static bool visit_subtree(const struct pmap_node *node, struct pmap_key from,
+                          bool (*each)(void *ctx, struct pmap_value *value), void *ctx)
 {
     if (node == NULL) {
         return true;
     }
     if (key_compare(from, node) <= 0) {
-        if (!walk(node->left, from, each, ctx) || !each(ctx, node->value)) {
+        if (!visit_subtree(node->left, from, each, ctx) || !each(ctx, node->value)) {
             return false;
         }
     }
-    return walk(node->right, from, each, ctx);
+    return visit_subtree(node->right, from, each, ctx);
 }
 
 void pmap_each(const struct pmap *map, struct pmap_key from,
                bool (*each)(void *ctx, struct pmap_value *value), void *ctx)
 {
-    walk(map->root, from, each, ctx);
+    visit_subtree(map->root, from, each, ctx);
 }

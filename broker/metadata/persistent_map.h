@@ -47,7 +47,7 @@ void pmap_put(struct pmap *map, struct pmap_key key, struct pmap_value *value);
  * if the key is absent. If the value has one reference, the caller may modify it in place.
  * Otherwise the caller must store a copy in the slot and release the original. The slot is valid
  * until the next call on this map. */
-struct pmap_value **pmap_own(struct pmap *map, struct pmap_key key);
+struct pmap_value **pmap_unshare(struct pmap *map, struct pmap_key key);
 bool pmap_remove(struct pmap *map, struct pmap_key key);
 /* Visits values in lexicographic key order, from the first key >= `from`. `each` returns false to
  * stop. */

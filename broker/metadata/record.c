@@ -93,7 +93,7 @@ enum err record_get_frame(struct wire_in *in, const struct record_type **type, i
 {
     uint64_t frame = wire_get_uvarint(in);
     uint64_t key = wire_get_uvarint(in);
-    uint64_t wanted = wire_get_uvarint(in);
+    uint64_t record_version = wire_get_uvarint(in);
     if (in->error != ERR_NONE) {
         err_set(text, "the record's frame header is truncated");
         return in->error;
@@ -110,11 +110,12 @@ enum err record_get_frame(struct wire_in *in, const struct record_type **type, i
     }
     int16_t min = wire_message_min((*type)->message);
     int16_t max = wire_message_max((*type)->message);
-    if (wanted > INT16_MAX || (int16_t)wanted < min || (int16_t)wanted > max) {
+    if (record_version > INT16_MAX || (int16_t)record_version < min ||
+        (int16_t)record_version > max) {
         err_set(text, "%s version %" PRIu64 " is not supported (expected %d to %d)", (*type)->name,
-                wanted, min, max);
+                record_version, min, max);
         return ERR_UNSUPPORTED;
     }
-    *version = (int16_t)wanted;
+    *version = (int16_t)record_version;
     return ERR_NONE;
 }

@@ -1,110 +1,111 @@
 /* Tests log directory handling (KIP-858). A broker that lost a replica's directory must not lead
  * that partition. */
-#include "tests/unit/controller/rig.h"
+#include "tests/unit/controller/fixture.h"
 
 #include "tests/unit/metadata/records.h"
 
 /* Brokers 1 and 2 have one log directory each. Topic "alone" is on broker 1. Topics "both" and
  * "last" are on both brokers, but only broker 1 is in the ISR of "last". */
-struct house {
-    struct rig rig;
+struct cluster {
+    struct fixture fixture;
     int64_t one;
     int64_t two;
     struct uuid first;
     struct uuid second;
-    struct uuid anew;
+    struct uuid replacement;
 };
 
-static const struct image_partition *partition_of(const struct house *house, const char *topic)
+static const struct image_partition *partition_of(const struct cluster *cluster, const char *topic)
 {
-    return rig_partition(&house->rig, topic, 0);
+    return fixture_partition(&cluster->fixture, topic, 0);
 }
 
-static void beat(struct house *house, bool fence)
+static void heartbeat(struct cluster *cluster, bool fence)
 {
-    assert_int_equal(rig_heartbeat(&house->rig, 1, house->one, fence, false, NULL), 0);
+    assert_int_equal(fixture_heartbeat(&cluster->fixture, 1, cluster->one, fence, false, NULL), 0);
 }
 
 /* Restarts broker 1 with the given log directories. */
-static void come_back(struct house *house, struct uuid *dirs, int32_t count)
+static void restart_with_dirs(struct cluster *cluster, struct uuid *dirs, int32_t count)
 {
-    beat(house, true);
-    uint64_t incarnation = 9000 + (uint64_t)house->rig.next_offset;
-    assert_int_equal(rig_register_in(&house->rig, 1, incarnation, dirs, count, &house->one), 0);
-    beat(house, false);
-    assert_false(image_broker(controller_committed_image(house->rig.controller), 1)->fenced);
+    heartbeat(cluster, true);
+    uint64_t incarnation = 9000 + (uint64_t)cluster->fixture.next_offset;
+    assert_int_equal(
+        fixture_register_dirs(&cluster->fixture, 1, incarnation, dirs, count, &cluster->one), 0);
+    heartbeat(cluster, false);
+    assert_false(image_broker(controller_committed_image(cluster->fixture.controller), 1)->fenced);
 }
 
-static struct broker_heartbeat_response report_offline(struct house *house, struct uuid *dirs,
+static struct broker_heartbeat_response report_offline(struct cluster *cluster, struct uuid *dirs,
                                                        int32_t count)
 {
     struct broker_heartbeat_request request;
     wire_defaults(&wire_broker_heartbeat_request, &request);
     request.broker_id = 1;
-    request.broker_epoch = house->one;
-    request.current_metadata_offset = house->rig.next_offset - 1;
+    request.broker_epoch = cluster->one;
+    request.current_metadata_offset = cluster->fixture.next_offset - 1;
     request.offline_log_dirs.items = dirs;
     request.offline_log_dirs.count = count;
-    struct rig_call call;
-    rig_exchange(&house->rig, &call, 63, 1, &request);
+    struct fixture_call call;
+    fixture_exchange(&cluster->fixture, &call, 63, 1, &request);
     struct broker_heartbeat_response response = call.response.heartbeat;
     assert_int_equal(response.error_code, 0);
-    rig_call_free(&call);
+    fixture_call_free(&call);
     return response;
 }
 
 /* Sends AlterPartition as `leader` and returns the partition's error code. */
-static int16_t alter(struct house *house, const char *name, int32_t leader, int32_t *isr,
-                     int32_t count)
+static int16_t alter_isr(struct cluster *cluster, const char *name, int32_t leader, int32_t *isr,
+                         int32_t count)
 {
     struct alter_partition_request request;
     wire_defaults(&wire_alter_partition_request, &request);
     request.broker_id = leader;
-    request.broker_epoch = leader == 1 ? house->one : house->two;
-    const struct image *image = controller_committed_image(house->rig.controller);
+    request.broker_epoch = leader == 1 ? cluster->one : cluster->two;
+    const struct image *image = controller_committed_image(cluster->fixture.controller);
     __typeof__(request.topics.items[0]) topic = {.topic_id = image_topic_by_name(image, name)->id};
     __typeof__(topic.partitions.items[0]) part;
     wire_struct_defaults(&wire_struct_alter_partition_request_partition, &part);
-    part.leader_epoch = partition_of(house, name)->leader_epoch;
-    part.partition_epoch = partition_of(house, name)->partition_epoch;
+    part.leader_epoch = partition_of(cluster, name)->leader_epoch;
+    part.partition_epoch = partition_of(cluster, name)->partition_epoch;
     part.new_isr.items = isr;
     part.new_isr.count = count;
     topic.partitions.items = &part;
     topic.partitions.count = 1;
     request.topics.items = &topic;
     request.topics.count = 1;
-    struct rig_call call;
-    rig_exchange(&house->rig, &call, 56, 2, &request);
+    struct fixture_call call;
+    fixture_exchange(&cluster->fixture, &call, 56, 2, &request);
     int16_t error = call.response.alter_partition.topics.items[0].partitions.items[0].error_code;
-    rig_call_free(&call);
+    fixture_call_free(&call);
     return error;
 }
 
-static void house_start(struct house *house)
+static void cluster_start(struct cluster *cluster)
 {
-    rig_start(&house->rig, NULL, true);
-    house->first = uuid_from_number(5001);
-    house->second = uuid_from_number(6001);
-    house->anew = uuid_from_number(7001);
-    house->one = rig_broker(&house->rig, 1, NULL);
-    house->two = rig_broker(&house->rig, 2, NULL);
+    fixture_start(&cluster->fixture, NULL, true);
+    cluster->first = uuid_from_number(5001);
+    cluster->second = uuid_from_number(6001);
+    cluster->replacement = uuid_from_number(7001);
+    cluster->one = fixture_add_broker(&cluster->fixture, 1, NULL);
+    cluster->two = fixture_add_broker(&cluster->fixture, 2, NULL);
     int32_t replicas[] = {1, 2};
-    rig_create_on(&house->rig, "alone", 1, replicas, 1);
-    rig_create_on(&house->rig, "both", 1, replicas, 2);
-    rig_create_on(&house->rig, "last", 1, replicas, 2);
+    fixture_create_topic_on(&cluster->fixture, "alone", 1, replicas, 1);
+    fixture_create_topic_on(&cluster->fixture, "both", 1, replicas, 2);
+    fixture_create_topic_on(&cluster->fixture, "last", 1, replicas, 2);
     int32_t one = 1;
-    assert_int_equal(alter(house, "last", 1, &one, 1), 0);
-    assert_true(uuid_equal(&partition_of(house, "alone")->directories[0], &house->first));
+    assert_int_equal(alter_isr(cluster, "last", 1, &one, 1), 0);
+    assert_true(uuid_equal(&partition_of(cluster, "alone")->directories[0], &cluster->first));
 }
 
-static void join(struct house *house)
+static void expand_isr(struct cluster *cluster)
 {
     int32_t isr[] = {2, 1};
-    assert_int_equal(alter(house, "both", 2, isr, 2), 0);
-    assert_int_equal(partition_of(house, "both")->isr.count, 2);
+    assert_int_equal(alter_isr(cluster, "both", 2, isr, 2), 0);
+    assert_int_equal(partition_of(cluster, "both")->isr.count, 2);
 }
 
-static int16_t elect(struct house *house, const char *topic, int8_t type)
+static int16_t elect(struct cluster *cluster, const char *topic, int8_t type)
 {
     struct elect_leaders_request request;
     wire_defaults(&wire_elect_leaders_request, &request);
@@ -115,364 +116,369 @@ static int16_t elect(struct house *house, const char *topic, int8_t type)
     named.partitions.count = 1;
     request.topic_partitions.items = &named;
     request.topic_partitions.count = 1;
-    struct rig_call call;
-    rig_exchange(&house->rig, &call, 43, 2, &request);
+    struct fixture_call call;
+    fixture_exchange(&cluster->fixture, &call, 43, 2, &request);
     int16_t error = call.response.elect_leaders.replica_election_results.items[0]
                         .partition_result.items[0]
                         .error_code;
-    rig_call_free(&call);
+    fixture_call_free(&call);
     return error;
 }
 
-static bool is_in(const struct house *house, const char *topic, int32_t place,
-                  const struct uuid *directory)
+static bool replica_is_in_dir(const struct cluster *cluster, const char *topic, int32_t index,
+                              const struct uuid *directory)
 {
-    return uuid_equal(&partition_of(house, topic)->directories[place], directory);
+    return uuid_equal(&partition_of(cluster, topic)->directories[index], directory);
 }
 
-static int16_t assign(struct house *house, int64_t epoch, const char *name, int32_t partition,
+static int16_t assign(struct cluster *cluster, int64_t epoch, const char *name, int32_t partition,
                       const struct uuid *directory);
 
 /* A sole replica leads again as soon as its broker reports a new directory, since no other broker
  * has the lost data. */
-static void the_only_replica_begins_again(void **state)
+static void sole_replica_restarts_in_a_new_directory(void **state)
 {
     (void)state;
-    struct house house;
-    house_start(&house);
-    int32_t led_in = partition_of(&house, "alone")->leader_epoch;
-    come_back(&house, &house.anew, 1);
-    assert_int_equal(partition_of(&house, "alone")->leader, -1);
-    assert_int_equal(assign(&house, house.one, "alone", 0, &house.anew), 0);
-    assert_int_equal(partition_of(&house, "alone")->leader, 1);
-    assert_true(partition_of(&house, "alone")->leader_epoch > led_in);
-    assert_true(is_in(&house, "alone", 0, &house.anew));
-    assert_int_equal(partition_of(&house, "last")->leader, -1);
-    assert_true(is_in(&house, "last", 0, &house.first));
-    rig_stop(&house.rig);
+    struct cluster cluster;
+    cluster_start(&cluster);
+    int32_t old_leader_epoch = partition_of(&cluster, "alone")->leader_epoch;
+    restart_with_dirs(&cluster, &cluster.replacement, 1);
+    assert_int_equal(partition_of(&cluster, "alone")->leader, -1);
+    assert_int_equal(assign(&cluster, cluster.one, "alone", 0, &cluster.replacement), 0);
+    assert_int_equal(partition_of(&cluster, "alone")->leader, 1);
+    assert_true(partition_of(&cluster, "alone")->leader_epoch > old_leader_epoch);
+    assert_true(replica_is_in_dir(&cluster, "alone", 0, &cluster.replacement));
+    assert_int_equal(partition_of(&cluster, "last")->leader, -1);
+    assert_true(replica_is_in_dir(&cluster, "last", 0, &cluster.first));
+    fixture_stop(&cluster.fixture);
 }
 
-static void an_empty_disk_does_not_lead_what_it_lost(void **state)
+static void broker_with_empty_disk_is_not_elected(void **state)
 {
     (void)state;
-    struct house house;
-    house_start(&house);
-    come_back(&house, &house.anew, 1);
-    assert_int_equal(partition_of(&house, "last")->leader, -1);
-    assert_int_equal(partition_of(&house, "last")->isr.count, 0);
-    assert_int_equal(partition_of(&house, "last")->elr.count, 0);
-    assert_int_equal(partition_of(&house, "last")->last_known_elr.ids[0], 1);
-    assert_int_equal(assign(&house, house.one, "last", 0, &house.anew), KAFKA_KAFKA_STORAGE_ERROR);
-    assert_int_equal(partition_of(&house, "both")->leader, 2);
+    struct cluster cluster;
+    cluster_start(&cluster);
+    restart_with_dirs(&cluster, &cluster.replacement, 1);
+    assert_int_equal(partition_of(&cluster, "last")->leader, -1);
+    assert_int_equal(partition_of(&cluster, "last")->isr.count, 0);
+    assert_int_equal(partition_of(&cluster, "last")->elr.count, 0);
+    assert_int_equal(partition_of(&cluster, "last")->last_known_elr.ids[0], 1);
+    assert_int_equal(assign(&cluster, cluster.one, "last", 0, &cluster.replacement),
+                     KAFKA_KAFKA_STORAGE_ERROR);
+    assert_int_equal(partition_of(&cluster, "both")->leader, 2);
     /* Fencing and unfencing the broker does not make it electable. */
-    beat(&house, true);
-    beat(&house, false);
-    assert_int_equal(partition_of(&house, "last")->leader, -1);
-    assert_int_equal(elect(&house, "last", 0), KAFKA_PREFERRED_LEADER_NOT_AVAILABLE);
+    heartbeat(&cluster, true);
+    heartbeat(&cluster, false);
+    assert_int_equal(partition_of(&cluster, "last")->leader, -1);
+    assert_int_equal(elect(&cluster, "last", 0), KAFKA_PREFERRED_LEADER_NOT_AVAILABLE);
     /* The broker is elected once it returns with its original directory. */
-    come_back(&house, &house.first, 1);
-    assert_int_equal(partition_of(&house, "last")->leader, 1);
-    assert_int_equal(partition_of(&house, "last")->recovery, IMAGE_RECOVERING);
-    rig_stop(&house.rig);
+    restart_with_dirs(&cluster, &cluster.first, 1);
+    assert_int_equal(partition_of(&cluster, "last")->leader, 1);
+    assert_int_equal(partition_of(&cluster, "last")->recovery, IMAGE_RECOVERING);
+    fixture_stop(&cluster.fixture);
 }
 
-static void an_operator_may_begin_again(void **state)
+static void unclean_election_recovers_from_a_lost_directory(void **state)
 {
     (void)state;
-    struct house house;
-    house_start(&house);
-    come_back(&house, &house.anew, 1);
+    struct cluster cluster;
+    cluster_start(&cluster);
+    restart_with_dirs(&cluster, &cluster.replacement, 1);
     /* An unclean election prefers a replica that still has its log directory. */
-    assert_int_equal(elect(&house, "last", 1), 0);
-    assert_int_equal(partition_of(&house, "last")->leader, 2);
-    assert_int_equal(partition_of(&house, "last")->recovery, IMAGE_RECOVERING);
-    rig_stop(&house.rig);
-    house_start(&house);
-    come_back(&house, &house.anew, 1);
-    assert_int_equal(rig_heartbeat(&house.rig, 2, house.two, true, false, NULL), 0);
-    assert_int_equal(elect(&house, "last", 1), 0);
-    assert_int_equal(partition_of(&house, "last")->leader, 1);
-    assert_int_equal(partition_of(&house, "last")->recovery, IMAGE_RECOVERING);
-    assert_true(is_in(&house, "last", 0, &house.anew));
-    beat(&house, true);
-    assert_int_equal(partition_of(&house, "last")->leader, -1);
-    beat(&house, false);
-    assert_int_equal(partition_of(&house, "last")->leader, 1);
-    rig_stop(&house.rig);
+    assert_int_equal(elect(&cluster, "last", 1), 0);
+    assert_int_equal(partition_of(&cluster, "last")->leader, 2);
+    assert_int_equal(partition_of(&cluster, "last")->recovery, IMAGE_RECOVERING);
+    fixture_stop(&cluster.fixture);
+    cluster_start(&cluster);
+    restart_with_dirs(&cluster, &cluster.replacement, 1);
+    assert_int_equal(fixture_heartbeat(&cluster.fixture, 2, cluster.two, true, false, NULL), 0);
+    assert_int_equal(elect(&cluster, "last", 1), 0);
+    assert_int_equal(partition_of(&cluster, "last")->leader, 1);
+    assert_int_equal(partition_of(&cluster, "last")->recovery, IMAGE_RECOVERING);
+    assert_true(replica_is_in_dir(&cluster, "last", 0, &cluster.replacement));
+    heartbeat(&cluster, true);
+    assert_int_equal(partition_of(&cluster, "last")->leader, -1);
+    heartbeat(&cluster, false);
+    assert_int_equal(partition_of(&cluster, "last")->leader, 1);
+    fixture_stop(&cluster.fixture);
 }
 
 /* The leader may have proposed the ISR expansion before the follower's directory failed, so the
  * follower must report a new directory first. */
-static void who_has_caught_up_may_lead_from_where_it_is(void **state)
+static void follower_must_report_new_directory_before_joining_isr(void **state)
 {
     (void)state;
-    struct house house;
-    house_start(&house);
+    struct cluster cluster;
+    cluster_start(&cluster);
     int32_t isr[] = {2, 1};
-    struct uuid seconds = uuid_from_number(5002);
-    come_back(&house, &house.anew, 1);
-    assert_int_equal(alter(&house, "both", 2, isr, 2), KAFKA_INELIGIBLE_REPLICA);
+    struct uuid broker2_dir = uuid_from_number(5002);
+    restart_with_dirs(&cluster, &cluster.replacement, 1);
+    assert_int_equal(alter_isr(&cluster, "both", 2, isr, 2), KAFKA_INELIGIBLE_REPLICA);
     /* The metadata still has the old directory. */
-    assert_true(is_in(&house, "both", 0, &house.first));
-    assert_int_equal(assign(&house, house.one, "both", 0, &house.anew), 0);
-    join(&house);
-    assert_true(is_in(&house, "both", 0, &house.anew));
-    assert_true(is_in(&house, "both", 1, &seconds));
-    assert_int_equal(elect(&house, "both", 0), 0);
-    assert_int_equal(partition_of(&house, "both")->leader, 1);
+    assert_true(replica_is_in_dir(&cluster, "both", 0, &cluster.first));
+    assert_int_equal(assign(&cluster, cluster.one, "both", 0, &cluster.replacement), 0);
+    expand_isr(&cluster);
+    assert_true(replica_is_in_dir(&cluster, "both", 0, &cluster.replacement));
+    assert_true(replica_is_in_dir(&cluster, "both", 1, &broker2_dir));
+    assert_int_equal(elect(&cluster, "both", 0), 0);
+    assert_int_equal(partition_of(&cluster, "both")->leader, 1);
     /* With several directories, the metadata gets the one that the broker reports. */
     struct uuid several[] = {uuid_from_number(8001), uuid_from_number(8002)};
-    come_back(&house, several, 2);
-    assert_int_equal(alter(&house, "both", 2, isr, 2), KAFKA_INELIGIBLE_REPLICA);
-    assert_true(is_in(&house, "both", 0, &house.anew));
-    assert_int_equal(assign(&house, house.one, "both", 0, &several[1]), 0);
-    join(&house);
-    assert_true(is_in(&house, "both", 0, &several[1]));
-    assert_int_equal(elect(&house, "both", 0), 0);
-    rig_stop(&house.rig);
+    restart_with_dirs(&cluster, several, 2);
+    assert_int_equal(alter_isr(&cluster, "both", 2, isr, 2), KAFKA_INELIGIBLE_REPLICA);
+    assert_true(replica_is_in_dir(&cluster, "both", 0, &cluster.replacement));
+    assert_int_equal(assign(&cluster, cluster.one, "both", 0, &several[1]), 0);
+    expand_isr(&cluster);
+    assert_true(replica_is_in_dir(&cluster, "both", 0, &several[1]));
+    assert_int_equal(elect(&cluster, "both", 0), 0);
+    fixture_stop(&cluster.fixture);
 }
 
-static void who_kept_its_directory_is_not_moved(void **state)
+static void adding_a_directory_keeps_existing_assignments(void **state)
 {
     (void)state;
-    struct house house;
-    house_start(&house);
-    struct uuid more[] = {house.first, house.second};
-    come_back(&house, more, 2);
-    assert_int_equal(partition_of(&house, "alone")->leader, 1);
-    join(&house);
-    assert_true(is_in(&house, "both", 0, &house.first));
-    rig_stop(&house.rig);
+    struct cluster cluster;
+    cluster_start(&cluster);
+    struct uuid more[] = {cluster.first, cluster.second};
+    restart_with_dirs(&cluster, more, 2);
+    assert_int_equal(partition_of(&cluster, "alone")->leader, 1);
+    expand_isr(&cluster);
+    assert_true(replica_is_in_dir(&cluster, "both", 0, &cluster.first));
+    fixture_stop(&cluster.fixture);
 }
 
-static void a_directory_that_fails_takes_its_partitions_along(void **state)
+static void directory_failure_fails_over_its_partitions(void **state)
 {
     (void)state;
-    struct house house;
-    house_start(&house);
-    struct uuid more[] = {house.second, house.first};
-    come_back(&house, more, 2);
-    join(&house);
-    assert_int_equal(elect(&house, "both", 0), 0);
+    struct cluster cluster;
+    cluster_start(&cluster);
+    struct uuid more[] = {cluster.second, cluster.first};
+    restart_with_dirs(&cluster, more, 2);
+    expand_isr(&cluster);
+    assert_int_equal(elect(&cluster, "both", 0), 0);
     /* This topic is not assigned to the directory that fails. */
-    rig_create_on(&house.rig, "elsewhere", 1, (int32_t[]){1}, 1);
-    report_offline(&house, &house.first, 1);
-    const struct image *image = controller_committed_image(house.rig.controller);
+    fixture_create_topic_on(&cluster.fixture, "elsewhere", 1, (int32_t[]){1}, 1);
+    report_offline(&cluster, &cluster.first, 1);
+    const struct image *image = controller_committed_image(cluster.fixture.controller);
     assert_int_equal(image_broker(image, 1)->log_dir_count, 1);
-    assert_true(uuid_equal(&image_broker(image, 1)->log_dirs[0], &house.second));
-    assert_int_equal(partition_of(&house, "both")->leader, 2);
-    assert_int_equal(partition_of(&house, "both")->isr.count, 1);
-    assert_int_equal(partition_of(&house, "alone")->leader, -1);
-    assert_int_equal(partition_of(&house, "alone")->isr.count, 0);
-    assert_int_equal(partition_of(&house, "alone")->elr.ids[0], 1);
-    assert_int_equal(partition_of(&house, "last")->leader, -1);
-    assert_int_equal(partition_of(&house, "last")->elr.ids[0], 1);
-    assert_int_equal(assign(&house, house.one, "last", 0, &house.second),
+    assert_true(uuid_equal(&image_broker(image, 1)->log_dirs[0], &cluster.second));
+    assert_int_equal(partition_of(&cluster, "both")->leader, 2);
+    assert_int_equal(partition_of(&cluster, "both")->isr.count, 1);
+    assert_int_equal(partition_of(&cluster, "alone")->leader, -1);
+    assert_int_equal(partition_of(&cluster, "alone")->isr.count, 0);
+    assert_int_equal(partition_of(&cluster, "alone")->elr.ids[0], 1);
+    assert_int_equal(partition_of(&cluster, "last")->leader, -1);
+    assert_int_equal(partition_of(&cluster, "last")->elr.ids[0], 1);
+    assert_int_equal(assign(&cluster, cluster.one, "last", 0, &cluster.second),
                      KAFKA_KAFKA_STORAGE_ERROR);
-    assert_int_equal(partition_of(&house, "elsewhere")->leader, 1);
+    assert_int_equal(partition_of(&cluster, "elsewhere")->leader, 1);
     /* Repeating the report writes no records. Neither does losing all directories, because the
      * broker then shuts down. */
-    size_t batches = house.rig.count;
-    report_offline(&house, &house.first, 1);
-    report_offline(&house, more, 2);
-    assert_int_equal(house.rig.count, batches);
-    assert_int_equal(assign(&house, house.one, "both", 0, &house.second), 0);
-    join(&house);
-    assert_true(is_in(&house, "both", 0, &house.second));
-    rig_stop(&house.rig);
+    size_t batches = cluster.fixture.count;
+    report_offline(&cluster, &cluster.first, 1);
+    report_offline(&cluster, more, 2);
+    assert_int_equal(cluster.fixture.count, batches);
+    assert_int_equal(assign(&cluster, cluster.one, "both", 0, &cluster.second), 0);
+    expand_isr(&cluster);
+    assert_true(replica_is_in_dir(&cluster, "both", 0, &cluster.second));
+    fixture_stop(&cluster.fixture);
 }
 
-static void one_that_returns_says_first_what_it_has(void **state)
+static void offline_directories_are_recorded_before_unfencing(void **state)
 {
     (void)state;
-    struct house house;
-    house_start(&house);
-    struct uuid more[] = {house.first, house.second};
-    come_back(&house, more, 2);
-    beat(&house, true);
-    assert_true(report_offline(&house, &house.first, 1).is_fenced);
-    assert_false(report_offline(&house, &house.first, 1).is_fenced);
-    assert_int_equal(partition_of(&house, "last")->leader, -1);
-    rig_stop(&house.rig);
+    struct cluster cluster;
+    cluster_start(&cluster);
+    struct uuid more[] = {cluster.first, cluster.second};
+    restart_with_dirs(&cluster, more, 2);
+    heartbeat(&cluster, true);
+    assert_true(report_offline(&cluster, &cluster.first, 1).is_fenced);
+    assert_false(report_offline(&cluster, &cluster.first, 1).is_fenced);
+    assert_int_equal(partition_of(&cluster, "last")->leader, -1);
+    fixture_stop(&cluster.fixture);
 }
 
 /* Another controller may have written a state that this one never produces: a leader whose
  * directory is LOST. */
-static void a_leader_without_its_directory_is_replaced_when_it_speaks(void **state)
+static void alter_partition_replaces_leader_with_lost_directory(void **state)
 {
     (void)state;
-    struct house house;
-    house_start(&house);
-    controller_deactivate(house.rig.controller);
+    struct cluster cluster;
+    cluster_start(&cluster);
+    controller_deactivate(cluster.fixture.controller);
     struct partition_change_record lost;
     wire_defaults(&wire_partition_change_record, &lost);
     lost.topic_id =
-        image_topic_by_name(controller_committed_image(house.rig.controller), "both")->id;
+        image_topic_by_name(controller_committed_image(cluster.fixture.controller), "both")->id;
     lost.partition_id = 0;
     struct uuid directories[] = {uuid_from_number(DIRECTORY_LOST), uuid_from_number(5002)};
     lost.directories.items = directories;
     lost.directories.count = 2;
     struct record_list records = {0};
     record_list_add(&records, RECORD_PARTITION_CHANGE, 2, &lost);
-    rig_inherit(&house.rig, &records);
-    house.rig.epoch = 2;
-    controller_activate(house.rig.controller, 2);
-    rig_commit(&house.rig);
-    assert_int_equal(partition_of(&house, "both")->leader, 1);
+    fixture_preload(&cluster.fixture, &records);
+    cluster.fixture.epoch = 2;
+    controller_activate(cluster.fixture.controller, 2);
+    fixture_commit(&cluster.fixture);
+    assert_int_equal(partition_of(&cluster, "both")->leader, 1);
     int32_t same[] = {1, 2};
-    assert_int_equal(alter(&house, "both", 1, same, 2), KAFKA_NEW_LEADER_ELECTED);
-    assert_int_equal(partition_of(&house, "both")->leader, 2);
-    assert_int_equal(partition_of(&house, "both")->leader_epoch, 1);
-    rig_stop(&house.rig);
+    assert_int_equal(alter_isr(&cluster, "both", 1, same, 2), KAFKA_NEW_LEADER_ELECTED);
+    assert_int_equal(partition_of(&cluster, "both")->leader, 2);
+    assert_int_equal(partition_of(&cluster, "both")->leader_epoch, 1);
+    fixture_stop(&cluster.fixture);
 }
 
 /* Sends AssignReplicasToDirs as broker 1. Returns the top-level error if there is one, otherwise
  * the partition's. */
-static int16_t assign(struct house *house, int64_t epoch, const char *name, int32_t partition,
+static int16_t assign(struct cluster *cluster, int64_t epoch, const char *name, int32_t partition,
                       const struct uuid *directory)
 {
-    const struct image *image = controller_committed_image(house->rig.controller);
+    const struct image *image = controller_committed_image(cluster->fixture.controller);
     const struct image_topic *topic = image_topic_by_name(image, name);
     struct assign_replicas_to_dirs_request request;
     wire_defaults(&wire_assign_replicas_to_dirs_request, &request);
     request.broker_id = 1;
     request.broker_epoch = epoch;
     __typeof__(request.directories.items[0].topics.items[0].partitions.items[0]) part = {partition};
-    __typeof__(request.directories.items[0].topics.items[0]) asked = {
+    __typeof__(request.directories.items[0].topics.items[0]) requested = {
         .topic_id = topic == NULL ? uuid_from_number(77) : topic->id};
-    asked.partitions.items = &part;
-    asked.partitions.count = 1;
+    requested.partitions.items = &part;
+    requested.partitions.count = 1;
     __typeof__(request.directories.items[0]) named = {.id = *directory};
-    named.topics.items = &asked;
+    named.topics.items = &requested;
     named.topics.count = 1;
     request.directories.items = &named;
     request.directories.count = 1;
-    struct rig_call call;
-    rig_exchange(&house->rig, &call, 73, 0, &request);
+    struct fixture_call call;
+    fixture_exchange(&cluster->fixture, &call, 73, 0, &request);
     const struct assign_replicas_to_dirs_response *response = &call.response.assign_dirs;
     int16_t error = response->error_code;
     if (error == 0) {
         assert_true(uuid_equal(&response->directories.items[0].id, directory));
-        assert_true(
-            uuid_equal(&response->directories.items[0].topics.items[0].topic_id, &asked.topic_id));
+        assert_true(uuid_equal(&response->directories.items[0].topics.items[0].topic_id,
+                               &requested.topic_id));
         assert_int_equal(
             response->directories.items[0].topics.items[0].partitions.items[0].partition_index,
             partition);
         error = response->directories.items[0].topics.items[0].partitions.items[0].error_code;
     }
-    rig_call_free(&call);
+    fixture_call_free(&call);
     return error;
 }
 
-static void a_broker_tells_which_directory_holds_what(void **state)
+static void assign_replicas_to_dirs_updates_the_directory(void **state)
 {
     (void)state;
-    struct house house;
-    house_start(&house);
-    struct uuid several[] = {house.first, uuid_from_number(8002)};
-    come_back(&house, several, 2);
-    join(&house);
-    int32_t epoch = partition_of(&house, "both")->partition_epoch;
-    struct uuid second = partition_of(&house, "both")->directories[1];
-    assert_int_equal(assign(&house, house.one, "both", 0, &several[1]), 0);
-    assert_true(is_in(&house, "both", 0, &several[1]));
-    assert_true(is_in(&house, "both", 1, &second)); /* Broker 2's directory is unchanged. */
-    assert_int_equal(partition_of(&house, "both")->partition_epoch, epoch + 1);
-    assert_int_equal(partition_of(&house, "both")->isr.count, 2);
+    struct cluster cluster;
+    cluster_start(&cluster);
+    struct uuid several[] = {cluster.first, uuid_from_number(8002)};
+    restart_with_dirs(&cluster, several, 2);
+    expand_isr(&cluster);
+    int32_t epoch = partition_of(&cluster, "both")->partition_epoch;
+    struct uuid second = partition_of(&cluster, "both")->directories[1];
+    assert_int_equal(assign(&cluster, cluster.one, "both", 0, &several[1]), 0);
+    assert_true(replica_is_in_dir(&cluster, "both", 0, &several[1]));
+    assert_true(
+        replica_is_in_dir(&cluster, "both", 1, &second)); /* Broker 2's directory is unchanged. */
+    assert_int_equal(partition_of(&cluster, "both")->partition_epoch, epoch + 1);
+    assert_int_equal(partition_of(&cluster, "both")->isr.count, 2);
     /* Repeating the assignment changes nothing. */
-    assert_int_equal(assign(&house, house.one, "both", 0, &several[1]), 0);
-    assert_int_equal(partition_of(&house, "both")->partition_epoch, epoch + 1);
+    assert_int_equal(assign(&cluster, cluster.one, "both", 0, &several[1]), 0);
+    assert_int_equal(partition_of(&cluster, "both")->partition_epoch, epoch + 1);
 
-    assert_int_equal(assign(&house, house.one, "both", 1, &house.first),
+    assert_int_equal(assign(&cluster, cluster.one, "both", 1, &cluster.first),
                      KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
-    assert_int_equal(assign(&house, house.one, "nowhere", 0, &house.first), KAFKA_UNKNOWN_TOPIC_ID);
-    assert_int_equal(assign(&house, house.one - 1, "both", 0, &house.first),
+    assert_int_equal(assign(&cluster, cluster.one, "nowhere", 0, &cluster.first),
+                     KAFKA_UNKNOWN_TOPIC_ID);
+    assert_int_equal(assign(&cluster, cluster.one - 1, "both", 0, &cluster.first),
                      KAFKA_STALE_BROKER_EPOCH);
     int32_t two = 2;
-    rig_create_on(&house.rig, "hers", 1, &two, 1);
-    assert_int_equal(assign(&house, house.one, "hers", 0, &house.first),
+    fixture_create_topic_on(&cluster.fixture, "hers", 1, &two, 1);
+    assert_int_equal(assign(&cluster, cluster.one, "hers", 0, &cluster.first),
                      KAFKA_NOT_LEADER_OR_FOLLOWER);
-    rig_stop(&house.rig);
+    fixture_stop(&cluster.fixture);
 }
 
 static void a_lost_directory_takes_leadership_away(void **state)
 {
     (void)state;
-    struct house house;
-    house_start(&house);
+    struct cluster cluster;
+    cluster_start(&cluster);
     struct uuid lost = uuid_from_number(DIRECTORY_LOST);
-    assert_int_equal(partition_of(&house, "both")->leader, 1);
-    assert_int_equal(assign(&house, house.one, "both", 0, &lost), 0);
-    assert_int_equal(partition_of(&house, "both")->leader, 2);
-    assert_int_equal(partition_of(&house, "both")->isr.count, 1);
-    assert_true(is_in(&house, "both", 0, &lost));
+    assert_int_equal(partition_of(&cluster, "both")->leader, 1);
+    assert_int_equal(assign(&cluster, cluster.one, "both", 0, &lost), 0);
+    assert_int_equal(partition_of(&cluster, "both")->leader, 2);
+    assert_int_equal(partition_of(&cluster, "both")->isr.count, 1);
+    assert_true(replica_is_in_dir(&cluster, "both", 0, &lost));
     /* The last ISR member loses leadership but stays in the ELR. */
-    assert_int_equal(assign(&house, house.one, "last", 0, &lost), 0);
-    assert_int_equal(partition_of(&house, "last")->leader, -1);
-    assert_int_equal(partition_of(&house, "last")->isr.count, 0);
-    assert_int_equal(partition_of(&house, "last")->elr.ids[0], 1);
+    assert_int_equal(assign(&cluster, cluster.one, "last", 0, &lost), 0);
+    assert_int_equal(partition_of(&cluster, "last")->leader, -1);
+    assert_int_equal(partition_of(&cluster, "last")->isr.count, 0);
+    assert_int_equal(partition_of(&cluster, "last")->elr.ids[0], 1);
     /* The broker is elected again only after it reports that the replica is readable. */
-    come_back(&house, &house.first, 1);
-    assert_int_equal(partition_of(&house, "last")->leader, -1);
-    assert_int_equal(assign(&house, house.one, "last", 0, &house.first), 0);
-    assert_int_equal(partition_of(&house, "last")->leader, 1);
-    assert_true(is_in(&house, "last", 0, &house.first));
-    rig_stop(&house.rig);
+    restart_with_dirs(&cluster, &cluster.first, 1);
+    assert_int_equal(partition_of(&cluster, "last")->leader, -1);
+    assert_int_equal(assign(&cluster, cluster.one, "last", 0, &cluster.first), 0);
+    assert_int_equal(partition_of(&cluster, "last")->leader, 1);
+    assert_true(replica_is_in_dir(&cluster, "last", 0, &cluster.first));
+    fixture_stop(&cluster.fixture);
 }
 
 /* One request assigns the partition to both an online and an offline directory. Only the first
  * assignment is applied. */
-static void a_partition_lies_in_one_directory(void **state)
+static void duplicate_directory_assignment_is_rejected(void **state)
 {
     (void)state;
-    struct house house;
-    house_start(&house);
-    beat(&house, true);
-    assert_int_equal(partition_of(&house, "last")->leader, -1);
-    come_back(&house, (struct uuid[]){house.first, house.anew}, 2);
-    const struct image *image = controller_committed_image(house.rig.controller);
+    struct cluster cluster;
+    cluster_start(&cluster);
+    heartbeat(&cluster, true);
+    assert_int_equal(partition_of(&cluster, "last")->leader, -1);
+    restart_with_dirs(&cluster, (struct uuid[]){cluster.first, cluster.replacement}, 2);
+    const struct image *image = controller_committed_image(cluster.fixture.controller);
     struct assign_replicas_to_dirs_request request;
     wire_defaults(&wire_assign_replicas_to_dirs_request, &request);
     request.broker_id = 1;
-    request.broker_epoch = house.one;
+    request.broker_epoch = cluster.one;
     __typeof__(request.directories.items[0].topics.items[0].partitions.items[0]) part = {0};
-    __typeof__(request.directories.items[0].topics.items[0]) asked = {
+    __typeof__(request.directories.items[0].topics.items[0]) requested = {
         .topic_id = image_topic_by_name(image, "last")->id};
-    asked.partitions.items = &part;
-    asked.partitions.count = 1;
-    __typeof__(request.directories.items[0]) named[] = {{.id = house.anew}, {.id = house.second}};
-    named[0].topics.items = named[1].topics.items = &asked;
+    requested.partitions.items = &part;
+    requested.partitions.count = 1;
+    __typeof__(request.directories.items[0]) named[] = {{.id = cluster.replacement},
+                                                        {.id = cluster.second}};
+    named[0].topics.items = named[1].topics.items = &requested;
     named[0].topics.count = named[1].topics.count = 1;
     request.directories.items = named;
     request.directories.count = 2;
-    struct rig_call call;
-    rig_exchange(&house.rig, &call, 73, 0, &request);
-    const struct assign_replicas_to_dirs_response *told = &call.response.assign_dirs;
+    struct fixture_call call;
+    fixture_exchange(&cluster.fixture, &call, 73, 0, &request);
+    const struct assign_replicas_to_dirs_response *result = &call.response.assign_dirs;
     for (int32_t i = 0; i < 2; i++) {
-        assert_int_equal(told->directories.items[i].topics.items[0].partitions.items[0].error_code,
-                         i == 0 ? 0 : KAFKA_INVALID_REQUEST);
+        assert_int_equal(
+            result->directories.items[i].topics.items[0].partitions.items[0].error_code,
+            i == 0 ? 0 : KAFKA_INVALID_REQUEST);
     }
-    rig_call_free(&call);
-    assert_true(is_in(&house, "last", 0, &house.anew));
-    assert_int_equal(partition_of(&house, "last")->leader, 1);
-    assert_int_equal(partition_of(&house, "last")->isr.count, 1);
-    rig_stop(&house.rig);
+    fixture_call_free(&call);
+    assert_true(replica_is_in_dir(&cluster, "last", 0, &cluster.replacement));
+    assert_int_equal(partition_of(&cluster, "last")->leader, 1);
+    assert_int_equal(partition_of(&cluster, "last")->isr.count, 1);
+    fixture_stop(&cluster.fixture);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_empty_disk_does_not_lead_what_it_lost),
-        cmocka_unit_test(an_operator_may_begin_again),
-        cmocka_unit_test(the_only_replica_begins_again),
-        cmocka_unit_test(who_has_caught_up_may_lead_from_where_it_is),
-        cmocka_unit_test(who_kept_its_directory_is_not_moved),
-        cmocka_unit_test(a_directory_that_fails_takes_its_partitions_along),
-        cmocka_unit_test(a_leader_without_its_directory_is_replaced_when_it_speaks),
-        cmocka_unit_test(one_that_returns_says_first_what_it_has),
-        cmocka_unit_test(a_broker_tells_which_directory_holds_what),
+        cmocka_unit_test(broker_with_empty_disk_is_not_elected),
+        cmocka_unit_test(unclean_election_recovers_from_a_lost_directory),
+        cmocka_unit_test(sole_replica_restarts_in_a_new_directory),
+        cmocka_unit_test(follower_must_report_new_directory_before_joining_isr),
+        cmocka_unit_test(adding_a_directory_keeps_existing_assignments),
+        cmocka_unit_test(directory_failure_fails_over_its_partitions),
+        cmocka_unit_test(alter_partition_replaces_leader_with_lost_directory),
+        cmocka_unit_test(offline_directories_are_recorded_before_unfencing),
+        cmocka_unit_test(assign_replicas_to_dirs_updates_the_directory),
         cmocka_unit_test(a_lost_directory_takes_leadership_away),
-        cmocka_unit_test(a_partition_lies_in_one_directory),
+        cmocka_unit_test(duplicate_directory_assignment_is_rejected),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,44 +1,44 @@
 /* Tests AlterPartition validation and responses. */
-#include "tests/unit/controller/rig.h"
+#include "tests/unit/controller/fixture.h"
 
 enum { ALTER_PARTITION = 56, MEMBERS_MAX = 4 };
 
 /* Four brokers, and topic "a" with one partition on brokers 1, 2 and 3. */
-struct house {
-    struct rig rig;
+struct cluster {
+    struct fixture fixture;
     int64_t epochs[5]; /* broker epochs, indexed by broker id */
     struct uuid topic;
 };
 
-static void house_start(struct house *house)
+static void cluster_start(struct cluster *cluster)
 {
-    struct rig *rig = &house->rig;
-    rig_start(rig, NULL, true);
+    struct fixture *fixture = &cluster->fixture;
+    fixture_start(fixture, NULL, true);
     for (int32_t id = 1; id <= 4; id++) {
-        house->epochs[id] = rig_broker(rig, id, NULL);
+        cluster->epochs[id] = fixture_add_broker(fixture, id, NULL);
     }
     int32_t replicas[] = {1, 2, 3};
-    rig_create_on(rig, "a", 1, replicas, 3);
-    house->topic = image_topic_by_name(controller_committed_image(rig->controller), "a")->id;
+    fixture_create_topic_on(fixture, "a", 1, replicas, 3);
+    cluster->topic = image_topic_by_name(controller_committed_image(fixture->controller), "a")->id;
 }
 
-static const struct image_partition *now(const struct house *house)
+static const struct image_partition *partition_state(const struct cluster *cluster)
 {
-    return rig_partition(&house->rig, "a", 0);
+    return fixture_partition(&cluster->fixture, "a", 0);
 }
 
-static int16_t heartbeat(struct house *house, int32_t id, bool fence, bool stop)
+static int16_t heartbeat(struct cluster *cluster, int32_t id, bool fence, bool stop)
 {
-    return rig_heartbeat(&house->rig, id, house->epochs[id], fence, stop, NULL);
+    return fixture_heartbeat(&cluster->fixture, id, cluster->epochs[id], fence, stop, NULL);
 }
 
 /* The parameters of an AlterPartition request for topic "a". Epochs default to the current ones. */
-struct ask {
+struct request_params {
     int16_t version;
     int32_t broker;
     int64_t broker_epoch; /* 0 selects the registered epoch */
-    int32_t leader_epoch_off;
-    int32_t partition_epoch_off;
+    int32_t leader_epoch_delta;
+    int32_t partition_epoch_delta;
     int8_t recovery;
     int32_t isr[MEMBERS_MAX]; /* terminated by 0 */
     int64_t member_epoch;     /* the last ISR member's broker epoch; 0 selects the registered one */
@@ -48,32 +48,34 @@ struct ask {
 
 /* Sends the request and returns the top-level error. On success, `out` receives the partition's
  * result. */
-static int16_t alter(struct house *house, const struct ask *ask,
-                     struct alter_partition_response_partition *out)
+static int16_t alter_isr(struct cluster *cluster, const struct request_params *params,
+                         struct alter_partition_response_partition *out)
 {
     struct alter_partition_request request;
     wire_defaults(&wire_alter_partition_request, &request);
-    request.broker_id = ask->broker;
-    request.broker_epoch = ask->broker_epoch != 0 ? ask->broker_epoch : house->epochs[ask->broker];
-    __typeof__(request.topics.items[0]) topic = {.topic_id = house->topic};
-    topic.topic_id.bytes[3] ^= ask->other_topic;
+    request.broker_id = params->broker;
+    request.broker_epoch =
+        params->broker_epoch != 0 ? params->broker_epoch : cluster->epochs[params->broker];
+    __typeof__(request.topics.items[0]) topic = {.topic_id = cluster->topic};
+    topic.topic_id.bytes[3] ^= params->other_topic;
     __typeof__(topic.partitions.items[0]) part;
     wire_struct_defaults(&wire_struct_alter_partition_request_partition, &part);
-    part.partition_index = ask->partition;
-    part.leader_epoch = now(house)->leader_epoch + ask->leader_epoch_off;
-    part.partition_epoch = now(house)->partition_epoch + ask->partition_epoch_off;
-    part.leader_recovery_state = ask->recovery;
+    part.partition_index = params->partition;
+    part.leader_epoch = partition_state(cluster)->leader_epoch + params->leader_epoch_delta;
+    part.partition_epoch =
+        partition_state(cluster)->partition_epoch + params->partition_epoch_delta;
+    part.leader_recovery_state = params->recovery;
     int32_t count = 0;
     int32_t ids[MEMBERS_MAX] = {0};
     __typeof__(part.new_isr_with_epochs.items[0]) members[MEMBERS_MAX] = {{0}};
-    for (; count < MEMBERS_MAX && ask->isr[count] != 0; count++) {
-        ids[count] = members[count].broker_id = ask->isr[count];
-        members[count].broker_epoch = house->epochs[ask->isr[count]];
+    for (; count < MEMBERS_MAX && params->isr[count] != 0; count++) {
+        ids[count] = members[count].broker_id = params->isr[count];
+        members[count].broker_epoch = cluster->epochs[params->isr[count]];
     }
-    if (ask->member_epoch != 0) {
-        members[count - 1].broker_epoch = ask->member_epoch;
+    if (params->member_epoch != 0) {
+        members[count - 1].broker_epoch = params->member_epoch;
     }
-    if (ask->version >= 3) {
+    if (params->version >= 3) {
         part.new_isr_with_epochs.items = members;
         part.new_isr_with_epochs.count = count;
     } else {
@@ -84,28 +86,28 @@ static int16_t alter(struct house *house, const struct ask *ask,
     topic.partitions.count = 1;
     request.topics.items = &topic;
     request.topics.count = 1;
-    struct rig_call call;
-    rig_exchange(&house->rig, &call, ALTER_PARTITION, ask->version, &request);
+    struct fixture_call call;
+    fixture_exchange(&cluster->fixture, &call, ALTER_PARTITION, params->version, &request);
     const struct alter_partition_response *response = &call.response.alter_partition;
     if (response->error_code == 0) {
         assert_int_equal(response->topics.count, 1);
         assert_true(uuid_equal(&response->topics.items[0].topic_id, &topic.topic_id));
         assert_int_equal(response->topics.items[0].partitions.count, 1);
         *out = response->topics.items[0].partitions.items[0];
-        assert_int_equal(out->partition_index, ask->partition);
+        assert_int_equal(out->partition_index, params->partition);
         assert_int_equal(out->isr.count == 0, out->error_code != 0);
     } else {
         assert_int_equal(response->topics.count, 0);
     }
     int16_t error = response->error_code;
-    rig_call_free(&call);
+    fixture_call_free(&call);
     return error;
 }
 
-static int16_t alter_error(struct house *house, const struct ask *ask)
+static int16_t alter_error(struct cluster *cluster, const struct request_params *params)
 {
     struct alter_partition_response_partition part;
-    assert_int_equal(alter(house, ask, &part), 0);
+    assert_int_equal(alter_isr(cluster, params, &part), 0);
     return part.error_code;
 }
 
@@ -113,59 +115,59 @@ static void a_leader_shrinks_and_expands_its_isr(void **state)
 {
     (void)state;
     for (int16_t version = 2; version <= 3; version++) {
-        struct house house;
-        house_start(&house);
+        struct cluster cluster;
+        cluster_start(&cluster);
         struct alter_partition_response_partition part;
-        struct ask shrink = {.version = version, .broker = 1, .isr = {1, 3}};
-        assert_int_equal(alter(&house, &shrink, &part), 0);
+        struct request_params shrink = {.version = version, .broker = 1, .isr = {1, 3}};
+        assert_int_equal(alter_isr(&cluster, &shrink, &part), 0);
         assert_int_equal(part.error_code, 0);
         assert_int_equal(part.leader_id, 1);
         /* An ISR change does not increment the leader epoch. */
         assert_int_equal(part.leader_epoch, 0);
         assert_int_equal(part.partition_epoch, 1);
-        assert_int_equal(now(&house)->leader_epoch, 0);
-        assert_int_equal(now(&house)->partition_epoch, 1);
-        assert_int_equal(now(&house)->isr.count, 2);
-        assert_int_equal(now(&house)->isr.ids[1], 3);
-        struct ask expand = {.version = version, .broker = 1, .isr = {1, 3, 2}};
-        assert_int_equal(alter(&house, &expand, &part), 0);
+        assert_int_equal(partition_state(&cluster)->leader_epoch, 0);
+        assert_int_equal(partition_state(&cluster)->partition_epoch, 1);
+        assert_int_equal(partition_state(&cluster)->isr.count, 2);
+        assert_int_equal(partition_state(&cluster)->isr.ids[1], 3);
+        struct request_params expand = {.version = version, .broker = 1, .isr = {1, 3, 2}};
+        assert_int_equal(alter_isr(&cluster, &expand, &part), 0);
         assert_int_equal(part.error_code, 0);
         assert_int_equal(part.partition_epoch, 2);
-        assert_int_equal(now(&house)->isr.count, 3);
-        assert_int_equal(now(&house)->isr.ids[2], 2);
+        assert_int_equal(partition_state(&cluster)->isr.count, 3);
+        assert_int_equal(partition_state(&cluster)->isr.ids[2], 2);
         /* Proposing the same ISR again writes no record and returns the current state. */
-        size_t batches = house.rig.count;
-        assert_int_equal(alter(&house, &expand, &part), 0);
+        size_t batches = cluster.fixture.count;
+        assert_int_equal(alter_isr(&cluster, &expand, &part), 0);
         assert_int_equal(part.error_code, 0);
         assert_int_equal(part.partition_epoch, 2);
-        assert_int_equal(house.rig.count, batches);
-        rig_stop(&house.rig);
+        assert_int_equal(cluster.fixture.count, batches);
+        fixture_stop(&cluster.fixture);
     }
 }
 
 static const struct {
     const char *name;
-    struct ask ask;
+    struct request_params params;
     int16_t error;
-} asks[] = {
+} cases[] = {
     {"newer leader epoch",
-     {.version = 3, .broker = 1, .leader_epoch_off = 1, .isr = {1}},
+     {.version = 3, .broker = 1, .leader_epoch_delta = 1, .isr = {1}},
      KAFKA_NOT_CONTROLLER},
     {"newer partition epoch",
-     {.version = 3, .broker = 1, .partition_epoch_off = 1, .isr = {1}},
+     {.version = 3, .broker = 1, .partition_epoch_delta = 1, .isr = {1}},
      KAFKA_NOT_CONTROLLER},
     {"older leader epoch",
-     {.version = 3, .broker = 1, .leader_epoch_off = -1, .isr = {1}},
+     {.version = 3, .broker = 1, .leader_epoch_delta = -1, .isr = {1}},
      KAFKA_FENCED_LEADER_EPOCH},
     {"older leader epoch, newer partition epoch",
-     {.version = 3, .broker = 1, .leader_epoch_off = -1, .partition_epoch_off = 1, .isr = {1}},
+     {.version = 3, .broker = 1, .leader_epoch_delta = -1, .partition_epoch_delta = 1, .isr = {1}},
      KAFKA_NOT_CONTROLLER},
     {"older partition epoch",
-     {.version = 3, .broker = 1, .partition_epoch_off = -1, .isr = {1}},
+     {.version = 3, .broker = 1, .partition_epoch_delta = -1, .isr = {1}},
      KAFKA_INVALID_UPDATE_VERSION},
     {"not the leader", {.version = 3, .broker = 2, .isr = {1, 2}}, KAFKA_INVALID_REQUEST},
     {"not the leader, with an older partition epoch",
-     {.version = 3, .broker = 2, .partition_epoch_off = -1, .isr = {1, 2}},
+     {.version = 3, .broker = 2, .partition_epoch_delta = -1, .isr = {1, 2}},
      KAFKA_INVALID_REQUEST},
     {"an empty ISR", {.version = 3, .broker = 1}, KAFKA_INVALID_REQUEST},
     {"an empty ISR, v2", {.version = 2, .broker = 1}, KAFKA_INVALID_REQUEST},
@@ -203,104 +205,105 @@ static const struct {
      KAFKA_UNKNOWN_TOPIC_ID},
 };
 
-static void what_a_leader_may_not_ask_for(void **state)
+static void invalid_isr_changes_are_rejected(void **state)
 {
     (void)state;
-    struct house house;
-    house_start(&house);
+    struct cluster cluster;
+    cluster_start(&cluster);
     /* Raise the epochs above zero by fencing and unfencing brokers 1 and 2. Broker 3 stays
      * fenced. */
-    assert_int_equal(heartbeat(&house, 1, true, false), 0);
-    assert_int_equal(heartbeat(&house, 1, false, false), 0);
-    struct ask back = {.version = 3, .broker = 2, .isr = {2, 3, 1}};
-    assert_int_equal(alter_error(&house, &back), 0);
-    assert_int_equal(heartbeat(&house, 2, true, false), 0);
-    assert_int_equal(heartbeat(&house, 2, false, false), 0);
-    struct ask again = {.version = 3, .broker = 1, .isr = {3, 1, 2}};
-    assert_int_equal(alter_error(&house, &again), 0);
-    assert_int_equal(heartbeat(&house, 3, true, false), 0);
-    assert_int_equal(now(&house)->leader, 1);
-    assert_true(now(&house)->leader_epoch > 0 && now(&house)->partition_epoch > 0);
-    for (size_t i = 0; i < sizeof asks / sizeof asks[0]; i++) {
-        size_t batches = house.rig.count;
-        int16_t error = alter_error(&house, &asks[i].ask);
-        if (error != asks[i].error || (error != 0 && house.rig.count != batches)) {
-            fail_msg("%s: got error code %d, expected %d", asks[i].name, error, asks[i].error);
+    assert_int_equal(heartbeat(&cluster, 1, true, false), 0);
+    assert_int_equal(heartbeat(&cluster, 1, false, false), 0);
+    struct request_params back = {.version = 3, .broker = 2, .isr = {2, 3, 1}};
+    assert_int_equal(alter_error(&cluster, &back), 0);
+    assert_int_equal(heartbeat(&cluster, 2, true, false), 0);
+    assert_int_equal(heartbeat(&cluster, 2, false, false), 0);
+    struct request_params again = {.version = 3, .broker = 1, .isr = {3, 1, 2}};
+    assert_int_equal(alter_error(&cluster, &again), 0);
+    assert_int_equal(heartbeat(&cluster, 3, true, false), 0);
+    assert_int_equal(partition_state(&cluster)->leader, 1);
+    assert_true(partition_state(&cluster)->leader_epoch > 0 &&
+                partition_state(&cluster)->partition_epoch > 0);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        size_t batches = cluster.fixture.count;
+        int16_t error = alter_error(&cluster, &cases[i].params);
+        if (error != cases[i].error || (error != 0 && cluster.fixture.count != batches)) {
+            fail_msg("%s: got error code %d, expected %d", cases[i].name, error, cases[i].error);
         }
     }
-    rig_stop(&house.rig);
+    fixture_stop(&cluster.fixture);
 }
 
 /* A leader whose disk is full proposes an ISR without itself. The first member becomes the
  * leader. */
-static void a_leader_may_leave(void **state)
+static void leader_can_hand_over_by_leaving_isr(void **state)
 {
     (void)state;
-    struct house house;
-    house_start(&house);
-    int32_t epoch = now(&house)->leader_epoch;
-    struct ask leaving = {.version = 3, .broker = 1, .isr = {3, 2}};
-    assert_int_equal(alter_error(&house, &leaving), KAFKA_NEW_LEADER_ELECTED);
-    assert_int_equal(now(&house)->leader, 3);
-    assert_int_equal(now(&house)->leader_epoch, epoch + 1);
-    assert_int_equal(now(&house)->isr.count, 2);
-    rig_stop(&house.rig);
+    struct cluster cluster;
+    cluster_start(&cluster);
+    int32_t epoch = partition_state(&cluster)->leader_epoch;
+    struct request_params leaving = {.version = 3, .broker = 1, .isr = {3, 2}};
+    assert_int_equal(alter_error(&cluster, &leaving), KAFKA_NEW_LEADER_ELECTED);
+    assert_int_equal(partition_state(&cluster)->leader, 3);
+    assert_int_equal(partition_state(&cluster)->leader_epoch, epoch + 1);
+    assert_int_equal(partition_state(&cluster)->isr.count, 2);
+    fixture_stop(&cluster.fixture);
 }
 
-static void a_member_about_to_stop_is_not_taken_in(void **state)
+static void broker_in_controlled_shutdown_cannot_join_isr(void **state)
 {
     (void)state;
-    struct house house;
-    house_start(&house);
+    struct cluster cluster;
+    cluster_start(&cluster);
     int32_t other[] = {2};
     /* Broker 2 must lead a partition, or it would skip controlled shutdown. */
-    rig_create_on(&house.rig, "b", 1, other, 1);
-    assert_int_equal(heartbeat(&house, 2, false, true), 0);
-    const struct image *image = controller_committed_image(house.rig.controller);
+    fixture_create_topic_on(&cluster.fixture, "b", 1, other, 1);
+    assert_int_equal(heartbeat(&cluster, 2, false, true), 0);
+    const struct image *image = controller_committed_image(cluster.fixture.controller);
     assert_true(image_broker(image, 2)->in_controlled_shutdown);
     assert_false(image_broker(image, 2)->fenced);
-    struct ask ask = {.version = 3, .broker = 1, .isr = {1, 3, 2}};
-    assert_int_equal(alter_error(&house, &ask), KAFKA_INELIGIBLE_REPLICA);
-    rig_stop(&house.rig);
+    struct request_params params = {.version = 3, .broker = 1, .isr = {1, 3, 2}};
+    assert_int_equal(alter_error(&cluster, &params), KAFKA_INELIGIBLE_REPLICA);
+    fixture_stop(&cluster.fixture);
 }
 
-static void a_sender_that_is_not_who_it_says_is_refused(void **state)
+static void stale_broker_epoch_is_rejected(void **state)
 {
     (void)state;
-    struct house house;
-    house_start(&house);
+    struct cluster cluster;
+    cluster_start(&cluster);
     struct alter_partition_response_partition part;
-    struct ask former = {.version = 3, .broker = 1, .broker_epoch = 1, .isr = {1}};
-    assert_int_equal(alter(&house, &former, &part), KAFKA_STALE_BROKER_EPOCH);
-    struct ask unknown = {.version = 3, .broker = 0, .broker_epoch = 1, .isr = {1}};
-    assert_int_equal(alter(&house, &unknown, &part), KAFKA_STALE_BROKER_EPOCH);
-    assert_int_equal(now(&house)->isr.count, 3);
-    rig_stop(&house.rig);
+    struct request_params former = {.version = 3, .broker = 1, .broker_epoch = 1, .isr = {1}};
+    assert_int_equal(alter_isr(&cluster, &former, &part), KAFKA_STALE_BROKER_EPOCH);
+    struct request_params unknown = {.version = 3, .broker = 0, .broker_epoch = 1, .isr = {1}};
+    assert_int_equal(alter_isr(&cluster, &unknown, &part), KAFKA_STALE_BROKER_EPOCH);
+    assert_int_equal(partition_state(&cluster)->isr.count, 3);
+    fixture_stop(&cluster.fixture);
 }
 
-static void one_that_does_not_decide_says_so(void **state)
+static void inactive_controller_returns_not_controller(void **state)
 {
     (void)state;
-    struct house house;
-    house_start(&house);
-    controller_deactivate(house.rig.controller);
+    struct cluster cluster;
+    cluster_start(&cluster);
+    controller_deactivate(cluster.fixture.controller);
     struct alter_partition_response_partition part;
-    struct ask ask = {.version = 3, .broker = 1, .isr = {1}};
-    assert_int_equal(alter(&house, &ask, &part), KAFKA_NOT_CONTROLLER);
-    rig_stop(&house.rig);
+    struct request_params params = {.version = 3, .broker = 1, .isr = {1}};
+    assert_int_equal(alter_isr(&cluster, &params, &part), KAFKA_NOT_CONTROLLER);
+    fixture_stop(&cluster.fixture);
 }
 
-static void each_partition_is_answered_for_itself(void **state)
+static void partitions_succeed_or_fail_independently(void **state)
 {
     (void)state;
-    struct house house;
-    house_start(&house);
+    struct cluster cluster;
+    cluster_start(&cluster);
     struct alter_partition_request request;
     wire_defaults(&wire_alter_partition_request, &request);
     request.broker_id = 1;
-    request.broker_epoch = house.epochs[1];
-    __typeof__(request.topics.items[0]) topics[2] = {{.topic_id = house.topic},
-                                                     {.topic_id = house.topic}};
+    request.broker_epoch = cluster.epochs[1];
+    __typeof__(request.topics.items[0]) topics[2] = {{.topic_id = cluster.topic},
+                                                     {.topic_id = cluster.topic}};
     __typeof__(topics[0].partitions.items[0]) parts[2];
     __typeof__(parts[0].new_isr_with_epochs.items[0]) members[2] = {
         {.broker_id = 1, .broker_epoch = -1}, {.broker_id = 2, .broker_epoch = -1}};
@@ -316,8 +319,8 @@ static void each_partition_is_answered_for_itself(void **state)
     topics[1].partitions.count = 1;
     request.topics.items = topics;
     request.topics.count = 2;
-    struct rig_call call;
-    rig_exchange(&house.rig, &call, ALTER_PARTITION, 3, &request);
+    struct fixture_call call;
+    fixture_exchange(&cluster.fixture, &call, ALTER_PARTITION, 3, &request);
     const struct alter_partition_response *response = &call.response.alter_partition;
     assert_int_equal(response->error_code, 0);
     assert_int_equal(response->topics.count, 2);
@@ -326,48 +329,48 @@ static void each_partition_is_answered_for_itself(void **state)
     assert_int_equal(response->topics.items[0].partitions.items[1].error_code, 0);
     assert_int_equal(response->topics.items[1].partitions.items[0].error_code,
                      KAFKA_INVALID_REQUEST);
-    assert_int_equal(now(&house)->partition_epoch, 1);
-    assert_int_equal(now(&house)->isr.count, 2);
-    rig_call_free(&call);
-    rig_stop(&house.rig);
+    assert_int_equal(partition_state(&cluster)->partition_epoch, 1);
+    assert_int_equal(partition_state(&cluster)->isr.count, 2);
+    fixture_call_free(&call);
+    fixture_stop(&cluster.fixture);
 }
 
 static void a_leader_elected_unclean_recovers(void **state)
 {
     (void)state;
-    struct house house;
-    house_start(&house);
-    rig_configure(&house.rig, 2, "a", "unclean.leader.election.enable", " True ");
-    struct ask alone = {.version = 3, .broker = 1, .isr = {1}};
-    assert_int_equal(alter_error(&house, &alone), 0);
-    assert_int_equal(heartbeat(&house, 1, true, false), 0);
-    assert_int_equal(now(&house)->leader, 2);
-    assert_int_equal(now(&house)->recovery, IMAGE_RECOVERING);
-    struct ask still = {.version = 3, .broker = 2, .recovery = 1, .isr = {2}};
-    assert_int_equal(alter_error(&house, &still), 0);
-    assert_int_equal(now(&house)->recovery, IMAGE_RECOVERING);
-    struct ask company = {.version = 3, .broker = 2, .recovery = 1, .isr = {2, 3}};
-    assert_int_equal(alter_error(&house, &company), KAFKA_INVALID_REQUEST);
+    struct cluster cluster;
+    cluster_start(&cluster);
+    fixture_configure(&cluster.fixture, 2, "a", "unclean.leader.election.enable", " True ");
+    struct request_params alone = {.version = 3, .broker = 1, .isr = {1}};
+    assert_int_equal(alter_error(&cluster, &alone), 0);
+    assert_int_equal(heartbeat(&cluster, 1, true, false), 0);
+    assert_int_equal(partition_state(&cluster)->leader, 2);
+    assert_int_equal(partition_state(&cluster)->recovery, IMAGE_RECOVERING);
+    struct request_params still = {.version = 3, .broker = 2, .recovery = 1, .isr = {2}};
+    assert_int_equal(alter_error(&cluster, &still), 0);
+    assert_int_equal(partition_state(&cluster)->recovery, IMAGE_RECOVERING);
+    struct request_params with_follower = {.version = 3, .broker = 2, .recovery = 1, .isr = {2, 3}};
+    assert_int_equal(alter_error(&cluster, &with_follower), KAFKA_INVALID_REQUEST);
     struct alter_partition_response_partition part;
-    struct ask expand = {.version = 3, .broker = 2, .isr = {2, 3}};
-    assert_int_equal(alter(&house, &expand, &part), 0);
+    struct request_params expand = {.version = 3, .broker = 2, .isr = {2, 3}};
+    assert_int_equal(alter_isr(&cluster, &expand, &part), 0);
     assert_int_equal(part.error_code, 0);
     assert_int_equal(part.leader_recovery_state, IMAGE_RECOVERED);
-    assert_int_equal(now(&house)->recovery, IMAGE_RECOVERED);
-    assert_int_equal(now(&house)->isr.count, 2);
-    rig_stop(&house.rig);
+    assert_int_equal(partition_state(&cluster)->recovery, IMAGE_RECOVERED);
+    assert_int_equal(partition_state(&cluster)->isr.count, 2);
+    fixture_stop(&cluster.fixture);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_leader_shrinks_and_expands_its_isr),
-        cmocka_unit_test(what_a_leader_may_not_ask_for),
-        cmocka_unit_test(a_leader_may_leave),
-        cmocka_unit_test(a_member_about_to_stop_is_not_taken_in),
-        cmocka_unit_test(a_sender_that_is_not_who_it_says_is_refused),
-        cmocka_unit_test(one_that_does_not_decide_says_so),
-        cmocka_unit_test(each_partition_is_answered_for_itself),
+        cmocka_unit_test(invalid_isr_changes_are_rejected),
+        cmocka_unit_test(leader_can_hand_over_by_leaving_isr),
+        cmocka_unit_test(broker_in_controlled_shutdown_cannot_join_isr),
+        cmocka_unit_test(stale_broker_epoch_is_rejected),
+        cmocka_unit_test(inactive_controller_returns_not_controller),
+        cmocka_unit_test(partitions_succeed_or_fail_independently),
         cmocka_unit_test(a_leader_elected_unclean_recovers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,155 +1,160 @@
 /* Tests creating, growing and deleting topics, changing configs, and allocating producer ids. */
-#include "tests/unit/controller/rig.h"
+#include "tests/unit/controller/fixture.h"
 
-static const struct image *image_of(const struct rig *rig)
+static const struct image *image_of(const struct fixture *fixture)
 {
-    return controller_committed_image(rig->controller);
+    return controller_committed_image(fixture->controller);
 }
 
 static void a_new_cluster_gets_its_bootstrap_records(void **state)
 {
     (void)state;
-    struct rig rig;
-    rig_start(&rig, NULL, true);
-    assert_int_equal(rig.count, 1);
-    assert_int_equal(rig.batches[0].records, 5);
-    assert_int_equal(image_feature_level(image_of(&rig), "metadata.version"), 30);
-    assert_int_equal(image_feature_level(image_of(&rig), "eligible.leader.replicas.version"), 1);
+    struct fixture fixture;
+    fixture_start(&fixture, NULL, true);
+    assert_int_equal(fixture.count, 1);
+    assert_int_equal(fixture.batches[0].records, 5);
+    assert_int_equal(image_feature_level(image_of(&fixture), "metadata.version"), 30);
+    assert_int_equal(image_feature_level(image_of(&fixture), "eligible.leader.replicas.version"),
+                     1);
     assert_string_equal(
-        image_config_value(image_of(&rig), IMAGE_RESOURCE_BROKER, "", "min.insync.replicas"), "1");
-    assert_false(image_in_transaction(image_of(&rig)));
-    controller_deactivate(rig.controller);
-    rig.epoch = 2;
-    controller_activate(rig.controller, 2);
-    assert_int_equal(rig.count, 1); /* A later activation does not bootstrap again. */
-    rig_stop(&rig);
+        image_config_value(image_of(&fixture), IMAGE_RESOURCE_BROKER, "", "min.insync.replicas"),
+        "1");
+    assert_false(image_in_transaction(image_of(&fixture)));
+    controller_deactivate(fixture.controller);
+    fixture.epoch = 2;
+    controller_activate(fixture.controller, 2);
+    assert_int_equal(fixture.count, 1); /* A later activation does not bootstrap again. */
+    fixture_stop(&fixture);
 }
 
-static void an_answer_waits_for_its_commit(void **state)
+static void response_waits_for_commit(void **state)
 {
     (void)state;
-    struct rig rig;
-    rig_start(&rig, NULL, true);
-    rig_broker(&rig, 1, NULL);
+    struct fixture fixture;
+    fixture_start(&fixture, NULL, true);
+    fixture_add_broker(&fixture, 1, NULL);
     struct create_topics_request request;
     wire_defaults(&wire_create_topics_request, &request);
     __typeof__(request.topics.items[0]) topic = {
         .name = wire_str("orders"), .num_partitions = 3, .replication_factor = 1};
     request.topics.items = &topic;
     request.topics.count = 1;
-    struct rig_call call;
-    rig_submit(&rig, &call, 19, 7, &request);
-    rig_turn(&rig);
+    struct fixture_call call;
+    fixture_submit(&fixture, &call, 19, 7, &request);
+    fixture_run_pending(&fixture);
     assert_int_equal(call.done, 0);
-    assert_non_null(image_topic_by_name(controller_image(rig.controller), "orders"));
-    assert_null(image_topic_by_name(image_of(&rig), "orders"));
+    assert_non_null(image_topic_by_name(controller_image(fixture.controller), "orders"));
+    assert_null(image_topic_by_name(image_of(&fixture), "orders"));
     /* A request that writes no records still waits until the state that it read is committed. */
-    struct rig_call again;
-    rig_submit(&rig, &again, 19, 7, &request);
-    rig_turn(&rig);
+    struct fixture_call again;
+    fixture_submit(&fixture, &again, 19, 7, &request);
+    fixture_run_pending(&fixture);
     assert_int_equal(again.done, 0);
-    rig_commit(&rig);
+    fixture_commit(&fixture);
     assert_int_equal(call.done, 1);
     assert_int_equal(again.done, 1);
     assert_int_equal(call.response.create_topics.topics.items[0].error_code, 0);
     assert_int_equal(call.response.create_topics.topics.items[0].num_partitions, 3);
     assert_int_equal(again.response.create_topics.topics.items[0].error_code,
                      KAFKA_TOPIC_ALREADY_EXISTS);
-    const struct image_topic *made = image_topic_by_name(image_of(&rig), "orders");
-    assert_true(uuid_equal(&made->id, &call.response.create_topics.topics.items[0].topic_id));
-    assert_int_equal(made->partitions[2]->leader, 1);
-    assert_int_equal(made->partitions[2]->leader_epoch, 0);
+    const struct image_topic *created = image_topic_by_name(image_of(&fixture), "orders");
+    assert_true(uuid_equal(&created->id, &call.response.create_topics.topics.items[0].topic_id));
+    assert_int_equal(created->partitions[2]->leader, 1);
+    assert_int_equal(created->partitions[2]->leader_epoch, 0);
     struct uuid dir = uuid_from_number(5001);
-    assert_true(uuid_equal(&made->partitions[2]->directories[0], &dir));
-    rig_call_free(&call);
-    rig_call_free(&again);
-    rig_stop(&rig);
+    assert_true(uuid_equal(&created->partitions[2]->directories[0], &dir));
+    fixture_call_free(&call);
+    fixture_call_free(&again);
+    fixture_stop(&fixture);
 }
 
-static void lost_leadership_takes_back_what_was_not_committed(void **state)
+static void deactivation_reverts_uncommitted_records(void **state)
 {
     (void)state;
-    struct rig rig;
-    rig_start(&rig, NULL, true);
-    rig_broker(&rig, 1, NULL);
+    struct fixture fixture;
+    fixture_start(&fixture, NULL, true);
+    fixture_add_broker(&fixture, 1, NULL);
     struct create_topics_request request;
     wire_defaults(&wire_create_topics_request, &request);
     __typeof__(request.topics.items[0]) topic = {
         .name = wire_str("ghost"), .num_partitions = 1, .replication_factor = 1};
     request.topics.items = &topic;
     request.topics.count = 1;
-    struct rig_call call;
-    rig_submit(&rig, &call, 19, 7, &request);
-    controller_deactivate(rig.controller);
-    assert_null(image_topic_by_name(controller_image(rig.controller), "ghost"));
-    rig_turn(&rig);
+    struct fixture_call call;
+    fixture_submit(&fixture, &call, 19, 7, &request);
+    controller_deactivate(fixture.controller);
+    assert_null(image_topic_by_name(controller_image(fixture.controller), "ghost"));
+    fixture_run_pending(&fixture);
     assert_int_equal(call.done, 1);
     assert_int_equal(call.response.create_topics.topics.items[0].error_code, KAFKA_NOT_CONTROLLER);
-    rig_call_free(&call);
-    rig_submit(&rig, &call, 19, 7, &request);
-    rig_turn(&rig);
+    fixture_call_free(&call);
+    fixture_submit(&fixture, &call, 19, 7, &request);
+    fixture_run_pending(&fixture);
     assert_int_equal(call.response.create_topics.topics.items[0].error_code, KAFKA_NOT_CONTROLLER);
-    rig_call_free(&call);
+    fixture_call_free(&call);
     /* The next quorum leader may still commit the records. */
-    rig_commit(&rig);
-    assert_non_null(image_topic_by_name(image_of(&rig), "ghost"));
-    rig.epoch = 2;
-    controller_activate(rig.controller, 2);
-    assert_int_equal(rig_create(&rig, "ghost", 1, 1), KAFKA_TOPIC_ALREADY_EXISTS);
-    rig_stop(&rig);
+    fixture_commit(&fixture);
+    assert_non_null(image_topic_by_name(image_of(&fixture), "ghost"));
+    fixture.epoch = 2;
+    controller_activate(fixture.controller, 2);
+    assert_int_equal(fixture_create_topic(&fixture, "ghost", 1, 1), KAFKA_TOPIC_ALREADY_EXISTS);
+    fixture_stop(&fixture);
 }
 
 static void a_failed_append_gives_up_leadership(void **state)
 {
     (void)state;
-    struct rig rig;
-    rig_start(&rig, NULL, true);
-    rig_broker(&rig, 1, NULL);
-    rig.refuse_appends = true;
-    assert_int_equal(rig_create(&rig, "x", 1, 1), KAFKA_NOT_CONTROLLER);
-    assert_int_equal(rig.resigned, 1);
-    rig_stop(&rig);
+    struct fixture fixture;
+    fixture_start(&fixture, NULL, true);
+    fixture_add_broker(&fixture, 1, NULL);
+    fixture.fail_appends = true;
+    assert_int_equal(fixture_create_topic(&fixture, "x", 1, 1), KAFKA_NOT_CONTROLLER);
+    assert_int_equal(fixture.resigned, 1);
+    fixture_stop(&fixture);
 }
 
-static void bad_topics_are_refused(void **state)
+static void invalid_topics_are_rejected(void **state)
 {
     (void)state;
-    struct rig rig;
-    rig_start(&rig, NULL, true);
-    assert_int_equal(rig_create(&rig, "early", 1, 1), KAFKA_INVALID_REPLICATION_FACTOR);
-    rig_broker(&rig, 1, NULL);
-    assert_int_equal(rig_create(&rig, "", 1, 1), KAFKA_INVALID_TOPIC_EXCEPTION);
-    assert_int_equal(rig_create(&rig, ".", 1, 1), KAFKA_INVALID_TOPIC_EXCEPTION);
-    assert_int_equal(rig_create(&rig, "..", 1, 1), KAFKA_INVALID_TOPIC_EXCEPTION);
-    assert_int_equal(rig_create(&rig, "a b", 1, 1), KAFKA_INVALID_TOPIC_EXCEPTION);
+    struct fixture fixture;
+    fixture_start(&fixture, NULL, true);
+    assert_int_equal(fixture_create_topic(&fixture, "early", 1, 1),
+                     KAFKA_INVALID_REPLICATION_FACTOR);
+    fixture_add_broker(&fixture, 1, NULL);
+    assert_int_equal(fixture_create_topic(&fixture, "", 1, 1), KAFKA_INVALID_TOPIC_EXCEPTION);
+    assert_int_equal(fixture_create_topic(&fixture, ".", 1, 1), KAFKA_INVALID_TOPIC_EXCEPTION);
+    assert_int_equal(fixture_create_topic(&fixture, "..", 1, 1), KAFKA_INVALID_TOPIC_EXCEPTION);
+    assert_int_equal(fixture_create_topic(&fixture, "a b", 1, 1), KAFKA_INVALID_TOPIC_EXCEPTION);
     char longest[251];
     memset(longest, 'x', 250);
     longest[250] = '\0';
-    assert_int_equal(rig_create(&rig, longest, 1, 1), KAFKA_INVALID_TOPIC_EXCEPTION);
-    assert_int_equal(rig_create(&rig, longest + 1, 1, 1), 0);
-    assert_int_equal(rig_create(&rig, "__cluster_metadata", 1, 1), KAFKA_INVALID_REQUEST);
-    assert_int_equal(rig_create(&rig, "a", 0, 1), KAFKA_INVALID_PARTITIONS);
-    assert_int_equal(rig_create(&rig, "a", -2, 1), KAFKA_INVALID_PARTITIONS);
-    assert_int_equal(rig_create(&rig, "a", 1, 0), KAFKA_INVALID_REPLICATION_FACTOR);
-    assert_int_equal(rig_create(&rig, "a", 1, 2), KAFKA_INVALID_REPLICATION_FACTOR);
-    assert_int_equal(rig_create(&rig, "a", 10001, 1), KAFKA_POLICY_VIOLATION);
-    assert_int_equal(rig_create(&rig, "a", -1, -1), 0);
-    assert_int_equal(image_topic_by_name(image_of(&rig), "a")->partition_count, 1);
-    assert_int_equal(rig_create(&rig, "a.b_c.d", 1, 1), 0);
-    assert_int_equal(rig_create(&rig, "a.b_c.d", 1, 1), KAFKA_TOPIC_ALREADY_EXISTS);
-    assert_int_equal(rig_create(&rig, "a_b.c_d", 1, 1), KAFKA_INVALID_TOPIC_EXCEPTION);
-    assert_int_equal(rig_create(&rig, "a_b.c_d2", 1, 1), 0);
-    assert_int_equal(rig_create(&rig, "a_b.cxd", 1, 1), 0);
-    rig_stop(&rig);
+    assert_int_equal(fixture_create_topic(&fixture, longest, 1, 1), KAFKA_INVALID_TOPIC_EXCEPTION);
+    assert_int_equal(fixture_create_topic(&fixture, longest + 1, 1, 1), 0);
+    assert_int_equal(fixture_create_topic(&fixture, "__cluster_metadata", 1, 1),
+                     KAFKA_INVALID_REQUEST);
+    assert_int_equal(fixture_create_topic(&fixture, "a", 0, 1), KAFKA_INVALID_PARTITIONS);
+    assert_int_equal(fixture_create_topic(&fixture, "a", -2, 1), KAFKA_INVALID_PARTITIONS);
+    assert_int_equal(fixture_create_topic(&fixture, "a", 1, 0), KAFKA_INVALID_REPLICATION_FACTOR);
+    assert_int_equal(fixture_create_topic(&fixture, "a", 1, 2), KAFKA_INVALID_REPLICATION_FACTOR);
+    assert_int_equal(fixture_create_topic(&fixture, "a", 10001, 1), KAFKA_POLICY_VIOLATION);
+    assert_int_equal(fixture_create_topic(&fixture, "a", -1, -1), 0);
+    assert_int_equal(image_topic_by_name(image_of(&fixture), "a")->partition_count, 1);
+    assert_int_equal(fixture_create_topic(&fixture, "a.b_c.d", 1, 1), 0);
+    assert_int_equal(fixture_create_topic(&fixture, "a.b_c.d", 1, 1), KAFKA_TOPIC_ALREADY_EXISTS);
+    assert_int_equal(fixture_create_topic(&fixture, "a_b.c_d", 1, 1),
+                     KAFKA_INVALID_TOPIC_EXCEPTION);
+    assert_int_equal(fixture_create_topic(&fixture, "a_b.c_d2", 1, 1), 0);
+    assert_int_equal(fixture_create_topic(&fixture, "a_b.cxd", 1, 1), 0);
+    fixture_stop(&fixture);
 }
 
-static void assignments_by_hand_are_checked(void **state)
+static void manual_assignments_are_validated(void **state)
 {
     (void)state;
-    struct rig rig;
-    rig_start(&rig, NULL, true);
+    struct fixture fixture;
+    fixture_start(&fixture, NULL, true);
     for (int32_t id = 1; id <= 3; id++) {
-        rig_broker(&rig, id, NULL);
+        fixture_add_broker(&fixture, id, NULL);
     }
     static const struct {
         int32_t parts[2];
@@ -184,27 +189,27 @@ static void assignments_by_hand_are_checked(void **state)
         topic.assignments.count = 2;
         request.topics.items = &topic;
         request.topics.count = 1;
-        struct rig_call call;
-        rig_submit(&rig, &call, 19, 7, &request);
-        rig_commit(&rig);
+        struct fixture_call call;
+        fixture_submit(&fixture, &call, 19, 7, &request);
+        fixture_commit(&fixture);
         assert_int_equal(call.response.create_topics.topics.items[0].error_code, cases[c].error);
-        const struct image_topic *made = image_topic_by_name(image_of(&rig), name);
-        assert_true((made != NULL) == (cases[c].error == 0));
-        if (made != NULL) {
-            assert_int_equal(made->partitions[0]->leader, 3);
-            assert_int_equal(made->partitions[1]->leader, 2);
+        const struct image_topic *created = image_topic_by_name(image_of(&fixture), name);
+        assert_true((created != NULL) == (cases[c].error == 0));
+        if (created != NULL) {
+            assert_int_equal(created->partitions[0]->leader, 3);
+            assert_int_equal(created->partitions[1]->leader, 2);
         }
-        rig_call_free(&call);
+        fixture_call_free(&call);
     }
-    rig_stop(&rig);
+    fixture_stop(&fixture);
 }
 
 static void validate_only_changes_nothing(void **state)
 {
     (void)state;
-    struct rig rig;
-    rig_start(&rig, NULL, true);
-    rig_broker(&rig, 1, NULL);
+    struct fixture fixture;
+    fixture_start(&fixture, NULL, true);
+    fixture_add_broker(&fixture, 1, NULL);
     struct create_topics_request request;
     wire_defaults(&wire_create_topics_request, &request);
     static const struct {
@@ -220,31 +225,31 @@ static void validate_only_changes_nothing(void **state)
     request.topics.items = topics;
     request.topics.count = 4;
     request.validate_only = true;
-    size_t before = rig.count;
-    struct rig_call call;
-    rig_submit(&rig, &call, 19, 7, &request);
-    rig_commit(&rig);
-    assert_int_equal(rig.count, before);
+    size_t before = fixture.count;
+    struct fixture_call call;
+    fixture_submit(&fixture, &call, 19, 7, &request);
+    fixture_commit(&fixture);
+    assert_int_equal(fixture.count, before);
     /* As in Kafka 4.4.0, the duplicate topic "d" gets one result. */
     assert_int_equal(call.response.create_topics.topics.count, 3);
     for (int i = 0; i < 3; i++) {
         assert_int_equal(call.response.create_topics.topics.items[i].error_code, cases[i].error);
     }
-    rig_call_free(&call);
-    rig_stop(&rig);
+    fixture_call_free(&call);
+    fixture_stop(&fixture);
 }
 
 static void topics_are_deleted_by_name_and_by_id(void **state)
 {
     (void)state;
-    struct rig rig;
-    rig_start(&rig, NULL, true);
-    rig_broker(&rig, 1, NULL);
-    assert_int_equal(rig_create(&rig, "a", 1, 1), 0);
-    assert_int_equal(rig_create(&rig, "b", 1, 1), 0);
-    assert_int_equal(rig_create(&rig, "c", 1, 1), 0);
-    struct uuid a = image_topic_by_name(image_of(&rig), "a")->id;
-    struct uuid c = image_topic_by_name(image_of(&rig), "c")->id;
+    struct fixture fixture;
+    fixture_start(&fixture, NULL, true);
+    fixture_add_broker(&fixture, 1, NULL);
+    assert_int_equal(fixture_create_topic(&fixture, "a", 1, 1), 0);
+    assert_int_equal(fixture_create_topic(&fixture, "b", 1, 1), 0);
+    assert_int_equal(fixture_create_topic(&fixture, "c", 1, 1), 0);
+    struct uuid a = image_topic_by_name(image_of(&fixture), "a")->id;
+    struct uuid c = image_topic_by_name(image_of(&fixture), "c")->id;
     struct delete_topics_request request;
     wire_defaults(&wire_delete_topics_request, &request);
     __typeof__(request.topics.items[0]) topics[] = {
@@ -259,9 +264,9 @@ static void topics_are_deleted_by_name_and_by_id(void **state)
     int32_t count = sizeof topics / sizeof topics[0];
     request.topics.items = topics;
     request.topics.count = count;
-    struct rig_call call;
-    rig_submit(&rig, &call, 20, 6, &request);
-    rig_commit(&rig);
+    struct fixture_call call;
+    fixture_submit(&fixture, &call, 20, 6, &request);
+    fixture_commit(&fixture);
     static const int16_t errors[] = {0,
                                      0,
                                      KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
@@ -275,20 +280,20 @@ static void topics_are_deleted_by_name_and_by_id(void **state)
         assert_int_equal(call.response.delete_topics.responses.items[i].error_code, errors[i]);
     }
     assert_true(wire_str_is(call.response.delete_topics.responses.items[0].name, "a"));
-    assert_int_equal(image_topic_count(image_of(&rig)), 1);
-    assert_non_null(image_topic_by_name(image_of(&rig), "c"));
-    rig_call_free(&call);
-    rig_stop(&rig);
+    assert_int_equal(image_topic_count(image_of(&fixture)), 1);
+    assert_non_null(image_topic_by_name(image_of(&fixture), "c"));
+    fixture_call_free(&call);
+    fixture_stop(&fixture);
 }
 
 static void partitions_are_added(void **state)
 {
     (void)state;
-    struct rig rig;
-    rig_start(&rig, NULL, true);
-    rig_broker(&rig, 1, NULL);
-    rig_broker(&rig, 2, NULL);
-    assert_int_equal(rig_create(&rig, "a", 2, 2), 0);
+    struct fixture fixture;
+    fixture_start(&fixture, NULL, true);
+    fixture_add_broker(&fixture, 1, NULL);
+    fixture_add_broker(&fixture, 2, NULL);
+    assert_int_equal(fixture_create_topic(&fixture, "a", 2, 2), 0);
     struct create_partitions_request request;
     wire_defaults(&wire_create_partitions_request, &request);
     __typeof__(request.topics.items[0]) topics[2] = {{.name = wire_str("a"), .count = 5},
@@ -297,30 +302,31 @@ static void partitions_are_added(void **state)
     topics[1].assignments.count = -1;
     request.topics.items = topics;
     request.topics.count = 2;
-    struct rig_call call;
-    rig_submit(&rig, &call, 37, 3, &request);
-    rig_commit(&rig);
+    struct fixture_call call;
+    fixture_submit(&fixture, &call, 37, 3, &request);
+    fixture_commit(&fixture);
     assert_int_equal(call.response.create_partitions.results.items[0].error_code, 0);
     assert_int_equal(call.response.create_partitions.results.items[1].error_code,
                      KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
-    assert_int_equal(image_topic_by_name(image_of(&rig), "a")->partition_count, 5);
-    assert_int_equal(image_topic_by_name(image_of(&rig), "a")->partitions[4]->replicas.count, 2);
-    rig_call_free(&call);
-    rig_submit(&rig, &call, 37, 3, &request);
-    rig_commit(&rig);
+    assert_int_equal(image_topic_by_name(image_of(&fixture), "a")->partition_count, 5);
+    assert_int_equal(image_topic_by_name(image_of(&fixture), "a")->partitions[4]->replicas.count,
+                     2);
+    fixture_call_free(&call);
+    fixture_submit(&fixture, &call, 37, 3, &request);
+    fixture_commit(&fixture);
     assert_int_equal(call.response.create_partitions.results.items[0].error_code,
                      KAFKA_INVALID_PARTITIONS);
-    rig_call_free(&call);
-    rig_stop(&rig);
+    fixture_call_free(&call);
+    fixture_stop(&fixture);
 }
 
-static void settings_are_changed(void **state)
+static void configs_are_changed(void **state)
 {
     (void)state;
-    struct rig rig;
-    rig_start(&rig, NULL, true);
-    rig_broker(&rig, 1, NULL);
-    assert_int_equal(rig_create(&rig, "a", 1, 1), 0);
+    struct fixture fixture;
+    fixture_start(&fixture, NULL, true);
+    fixture_add_broker(&fixture, 1, NULL);
+    assert_int_equal(fixture_create_topic(&fixture, "a", 1, 1), 0);
     struct incremental_alter_configs_request request;
     wire_defaults(&wire_incremental_alter_configs_request, &request);
     __typeof__(request.resources.items[0]) resources[2] = {
@@ -334,29 +340,30 @@ static void settings_are_changed(void **state)
     resources[1].configs = resources[0].configs;
     request.resources.items = resources;
     request.resources.count = 2;
-    struct rig_call call;
-    rig_submit(&rig, &call, 44, 1, &request);
-    rig_commit(&rig);
+    struct fixture_call call;
+    fixture_submit(&fixture, &call, 44, 1, &request);
+    fixture_commit(&fixture);
     assert_int_equal(call.response.configs.responses.items[0].error_code, 0);
     assert_int_equal(call.response.configs.responses.items[1].error_code,
                      KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     assert_string_equal(
-        image_config_value(image_of(&rig), IMAGE_RESOURCE_TOPIC, "a", "retention.ms"), "5");
-    rig_call_free(&call);
+        image_config_value(image_of(&fixture), IMAGE_RESOURCE_TOPIC, "a", "retention.ms"), "5");
+    fixture_call_free(&call);
     /* APPEND fails on a config that is not a list, so neither config of the resource changes. */
     configs[0].value = wire_str("6");
     resources[0].configs.count = 2;
-    rig_submit(&rig, &call, 44, 1, &request);
-    rig_commit(&rig);
+    fixture_submit(&fixture, &call, 44, 1, &request);
+    fixture_commit(&fixture);
     assert_int_equal(call.response.configs.responses.items[0].error_code, KAFKA_INVALID_CONFIG);
     assert_string_equal(
-        image_config_value(image_of(&rig), IMAGE_RESOURCE_TOPIC, "a", "retention.ms"), "5");
-    rig_call_free(&call);
-    rig_stop(&rig);
+        image_config_value(image_of(&fixture), IMAGE_RESOURCE_TOPIC, "a", "retention.ms"), "5");
+    fixture_call_free(&call);
+    fixture_stop(&fixture);
 }
 
 /* Sets flush.ms on topics "a" and `second` in one request, and stores both error codes. */
-static void set_two(struct rig *rig, const char *second, struct wire_str value, int16_t errors[2])
+static void set_two(struct fixture *fixture, const char *second, struct wire_str value,
+                    int16_t errors[2])
 {
     struct incremental_alter_configs_request request;
     wire_defaults(&wire_incremental_alter_configs_request, &request);
@@ -371,62 +378,62 @@ static void set_two(struct rig *rig, const char *second, struct wire_str value, 
     }
     request.resources.items = resources;
     request.resources.count = 2;
-    struct rig_call call;
-    rig_submit(rig, &call, 44, 1, &request);
-    rig_commit(rig);
+    struct fixture_call call;
+    fixture_submit(fixture, &call, 44, 1, &request);
+    fixture_commit(fixture);
     for (int i = 0; i < 2; i++) {
         errors[i] = call.response.configs.responses.items[i].error_code;
     }
-    rig_call_free(&call);
+    fixture_call_free(&call);
 }
 
-static void what_a_request_names_twice_is_not_changed(void **state)
+static void duplicate_config_resource_is_rejected(void **state)
 {
     (void)state;
-    struct rig rig;
-    rig_start(&rig, NULL, true);
-    rig_broker(&rig, 1, NULL);
-    assert_int_equal(rig_create(&rig, "a", 1, 1), 0);
+    struct fixture fixture;
+    fixture_start(&fixture, NULL, true);
+    fixture_add_broker(&fixture, 1, NULL);
+    assert_int_equal(fixture_create_topic(&fixture, "a", 1, 1), 0);
     int16_t errors[2];
-    set_two(&rig, "a", wire_str("5"), errors);
+    set_two(&fixture, "a", wire_str("5"), errors);
     assert_int_equal(errors[0], KAFKA_INVALID_REQUEST);
     assert_int_equal(errors[1], KAFKA_INVALID_REQUEST);
-    assert_null(image_config_value(image_of(&rig), IMAGE_RESOURCE_TOPIC, "a", "flush.ms"));
-    rig_stop(&rig);
+    assert_null(image_config_value(image_of(&fixture), IMAGE_RESOURCE_TOPIC, "a", "flush.ms"));
+    fixture_stop(&fixture);
 }
 
 /* Neither an oversized value nor an oversized batch makes the controller resign. */
-static void what_the_log_does_not_take_is_refused(void **state)
+static void oversized_config_changes_are_rejected(void **state)
 {
     (void)state;
-    struct rig rig;
-    rig_start(&rig, NULL, true);
-    rig_broker(&rig, 1, NULL);
-    assert_int_equal(rig_create(&rig, "a", 1, 1), 0);
-    assert_int_equal(rig_create(&rig, "b", 1, 1), 0);
+    struct fixture fixture;
+    fixture_start(&fixture, NULL, true);
+    fixture_add_broker(&fixture, 1, NULL);
+    assert_int_equal(fixture_create_topic(&fixture, "a", 1, 1), 0);
+    assert_int_equal(fixture_create_topic(&fixture, "b", 1, 1), 0);
     char *value = mem_alloc(INT16_MAX + 1);
     memset(value, 'x', INT16_MAX + 1);
     int16_t errors[2];
-    set_two(&rig, "b", (struct wire_str){value, INT16_MAX + 1}, errors);
+    set_two(&fixture, "b", (struct wire_str){value, INT16_MAX + 1}, errors);
     assert_int_equal(errors[0], KAFKA_INVALID_CONFIG);
-    rig.batch_bytes_max = 2 * INT16_MAX;
-    set_two(&rig, "b", (struct wire_str){value, INT16_MAX}, errors);
+    fixture.batch_bytes_max = 2 * INT16_MAX;
+    set_two(&fixture, "b", (struct wire_str){value, INT16_MAX}, errors);
     assert_int_equal(errors[0], KAFKA_POLICY_VIOLATION);
     assert_int_equal(errors[1], KAFKA_POLICY_VIOLATION);
-    assert_int_equal(rig.resigned, 0);
-    assert_null(image_config_value(image_of(&rig), IMAGE_RESOURCE_TOPIC, "a", "flush.ms"));
-    set_two(&rig, "none", (struct wire_str){value, INT16_MAX}, errors);
+    assert_int_equal(fixture.resigned, 0);
+    assert_null(image_config_value(image_of(&fixture), IMAGE_RESOURCE_TOPIC, "a", "flush.ms"));
+    set_two(&fixture, "none", (struct wire_str){value, INT16_MAX}, errors);
     assert_int_equal(errors[0], 0);
     mem_free(value);
-    rig_stop(&rig);
+    fixture_stop(&fixture);
 }
 
-static void a_setting_no_image_takes_is_refused_before_the_log(void **state)
+static void empty_config_name_is_rejected_before_append(void **state)
 {
     (void)state;
-    struct rig rig;
-    rig_start(&rig, NULL, true);
-    rig_broker(&rig, 1, NULL);
+    struct fixture fixture;
+    fixture_start(&fixture, NULL, true);
+    fixture_add_broker(&fixture, 1, NULL);
     struct create_topics_request request;
     wire_defaults(&wire_create_topics_request, &request);
     __typeof__(request.topics.items[0]) topic = {
@@ -436,84 +443,84 @@ static void a_setting_no_image_takes_is_refused_before_the_log(void **state)
     topic.configs.count = 1;
     request.topics.items = &topic;
     request.topics.count = 1;
-    size_t before = rig.count;
-    struct rig_call call;
-    rig_submit(&rig, &call, 19, 7, &request);
-    rig_commit(&rig);
+    size_t before = fixture.count;
+    struct fixture_call call;
+    fixture_submit(&fixture, &call, 19, 7, &request);
+    fixture_commit(&fixture);
     assert_int_equal(call.response.create_topics.topics.items[0].error_code, KAFKA_INVALID_CONFIG);
-    assert_int_equal(rig.count, before);
-    assert_int_equal(rig.resigned, 0);
-    rig_call_free(&call);
-    rig_stop(&rig);
+    assert_int_equal(fixture.count, before);
+    assert_int_equal(fixture.resigned, 0);
+    fixture_call_free(&call);
+    fixture_stop(&fixture);
 }
 
-static void producer_ids_are_given_once(void **state)
+static void producer_id_blocks_are_unique(void **state)
 {
     (void)state;
-    struct rig rig;
-    rig_start(&rig, NULL, true);
-    int64_t epoch = rig_broker(&rig, 1, NULL);
+    struct fixture fixture;
+    fixture_start(&fixture, NULL, true);
+    int64_t epoch = fixture_add_broker(&fixture, 1, NULL);
     struct allocate_producer_ids_request request = {.broker_id = 1, .broker_epoch = epoch};
     for (int i = 0; i < 3; i++) {
-        struct rig_call call;
-        rig_submit(&rig, &call, 67, 0, &request);
-        rig_commit(&rig);
+        struct fixture_call call;
+        fixture_submit(&fixture, &call, 67, 0, &request);
+        fixture_commit(&fixture);
         assert_int_equal(call.response.producer_ids.error_code, 0);
         assert_int_equal(call.response.producer_ids.producer_id_start, 1000 * i);
         assert_int_equal(call.response.producer_ids.producer_id_len, 1000);
-        rig_call_free(&call);
-        controller_deactivate(rig.controller);
-        controller_activate(rig.controller, ++rig.epoch);
+        fixture_call_free(&call);
+        controller_deactivate(fixture.controller);
+        controller_activate(fixture.controller, ++fixture.epoch);
     }
     request.broker_epoch--;
-    struct rig_call call;
-    rig_submit(&rig, &call, 67, 0, &request);
-    rig_commit(&rig);
+    struct fixture_call call;
+    fixture_submit(&fixture, &call, 67, 0, &request);
+    fixture_commit(&fixture);
     assert_int_equal(call.response.producer_ids.error_code, KAFKA_STALE_BROKER_EPOCH);
-    rig_call_free(&call);
-    rig_stop(&rig);
+    fixture_call_free(&call);
+    fixture_stop(&fixture);
 }
 
-static void a_cancelled_call_is_silent(void **state)
+static void cancelled_call_gets_no_callback(void **state)
 {
     (void)state;
-    struct rig rig;
-    rig_start(&rig, NULL, true);
-    rig_broker(&rig, 1, NULL);
+    struct fixture fixture;
+    fixture_start(&fixture, NULL, true);
+    fixture_add_broker(&fixture, 1, NULL);
     struct create_topics_request request;
     wire_defaults(&wire_create_topics_request, &request);
     __typeof__(request.topics.items[0]) topic = {
         .name = wire_str("a"), .num_partitions = 1, .replication_factor = 1};
     request.topics.items = &topic;
     request.topics.count = 1;
-    struct rig_call call;
-    rig_submit(&rig, &call, 19, 7, &request);
-    controller_cancel(rig.controller, &call.call);
-    rig_commit(&rig);
+    struct fixture_call call;
+    fixture_submit(&fixture, &call, 19, 7, &request);
+    controller_cancel(fixture.controller, &call.call);
+    fixture_commit(&fixture);
     assert_int_equal(call.done, 0);
-    assert_non_null(image_topic_by_name(image_of(&rig), "a"));
-    rig_call_free(&call);
-    rig_stop(&rig);
+    assert_non_null(image_topic_by_name(image_of(&fixture), "a"));
+    fixture_call_free(&call);
+    fixture_stop(&fixture);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_cluster_gets_its_bootstrap_records),
-        cmocka_unit_test(an_answer_waits_for_its_commit),
-        cmocka_unit_test(lost_leadership_takes_back_what_was_not_committed),
+        cmocka_unit_test(response_waits_for_commit),
+        cmocka_unit_test(deactivation_reverts_uncommitted_records),
         cmocka_unit_test(a_failed_append_gives_up_leadership),
-        cmocka_unit_test(bad_topics_are_refused),
-        cmocka_unit_test(assignments_by_hand_are_checked),
+        cmocka_unit_test(invalid_topics_are_rejected),
+        cmocka_unit_test(manual_assignments_are_validated),
         cmocka_unit_test(validate_only_changes_nothing),
         cmocka_unit_test(topics_are_deleted_by_name_and_by_id),
         cmocka_unit_test(partitions_are_added),
-        cmocka_unit_test(settings_are_changed),
-        cmocka_unit_test(what_a_request_names_twice_is_not_changed),
-        cmocka_unit_test(what_the_log_does_not_take_is_refused),
-        cmocka_unit_test(a_setting_no_image_takes_is_refused_before_the_log),
-        cmocka_unit_test(producer_ids_are_given_once),
-        cmocka_unit_test(a_cancelled_call_is_silent),
+        cmocka_unit_test(configs_are_changed),
+        cmocka_unit_test(duplicate_config_resource_is_rejected),
+        cmocka_unit_test(oversized_config_changes_are_rejected),
+        cmocka_unit_test(empty_config_name_is_rejected_before_append),
+        cmocka_unit_test(producer_id_blocks_are_unique),
+        cmocka_unit_test(cancelled_call_gets_no_callback),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -38,7 +38,7 @@ static void must_apply(struct image *image, struct image_delta *delta, struct re
 
 static const int32_t three[] = {1, 2, 3};
 
-static void a_topic_is_born_changes_and_dies(void **state)
+static void topic_is_created_changed_and_deleted(void **state)
 {
     (void)state;
     next_offset = 0;
@@ -96,7 +96,7 @@ static void a_topic_is_born_changes_and_dies(void **state)
     image_free(image);
 }
 
-static void a_topic_within_one_delta_leaves_no_trace(void **state)
+static void topic_created_and_deleted_in_one_delta_is_omitted(void **state)
 {
     (void)state;
     next_offset = 0;
@@ -114,7 +114,7 @@ static void a_topic_within_one_delta_leaves_no_trace(void **state)
     image_free(image);
 }
 
-static void a_transaction_shows_at_its_end_only(void **state)
+static void transaction_is_applied_when_it_ends(void **state)
 {
     (void)state;
     next_offset = 0;
@@ -150,7 +150,7 @@ static void a_transaction_shows_at_its_end_only(void **state)
     image_free(image);
 }
 
-static void what_is_wrong_is_said(void **state)
+static void invalid_records_return_errors(void **state)
 {
     (void)state;
     next_offset = 40;
@@ -168,9 +168,9 @@ static void what_is_wrong_is_said(void **state)
     static const uint8_t frame[] = {0, 2, 0};
     assert_int_equal(image_apply_record(image, NULL, frame, sizeof frame, 40, 1, 0, &text),
                      ERR_UNSUPPORTED);
-    static const uint8_t cut[] = {1, 2, 0, 5, 'a'};
-    assert_int_not_equal(image_apply_record(image, NULL, cut, sizeof cut, 40, 1, 0, &text),
-                         ERR_NONE);
+    static const uint8_t truncated[] = {1, 2, 0, 5, 'a'};
+    assert_int_not_equal(
+        image_apply_record(image, NULL, truncated, sizeof truncated, 40, 1, 0, &text), ERR_NONE);
     struct record_list list = {0};
     put_isr(&list, uuid_from_number(5), 0, three, 1);
     assert_int_equal(apply(image, NULL, &list, &text), ERR_NOT_FOUND);
@@ -195,7 +195,7 @@ static void what_is_wrong_is_said(void **state)
 
 /* Logs from Apache Kafka 3.4 to 3.6 contain a ZkMigrationStateRecord, and partition records without
  * log directories. */
-static void what_older_clusters_wrote_is_read(void **state)
+static void records_from_older_kafka_are_applied(void **state)
 {
     (void)state;
     next_offset = 0;
@@ -249,7 +249,7 @@ static void a_control_batch_moves_the_offset_only(void **state)
     image_free(image);
 }
 
-static void a_broker_comes_is_unfenced_and_fenced(void **state)
+static void broker_is_registered_unfenced_and_fenced(void **state)
 {
     (void)state;
     next_offset = 0;
@@ -281,7 +281,7 @@ static void a_broker_comes_is_unfenced_and_fenced(void **state)
     image_free(image);
 }
 
-static void settings_come_and_go(void **state)
+static void configs_are_set_and_deleted(void **state)
 {
     (void)state;
     next_offset = 0;
@@ -345,19 +345,19 @@ static void change_topic(struct model *model, struct rng *rng, struct record_lis
         id = uuid_from_number(topic->id);
         put_topic(list, name_of(index, name), id);
     }
-    uint64_t what = rng_below(rng, 10);
-    if (what == 0) {
+    uint64_t choice = rng_below(rng, 10);
+    if (choice == 0) {
         put_remove(list, id);
         topic->exists = false;
-    } else if (what < 4 && topic->partitions < PARTITIONS) {
+    } else if (choice < 4 && topic->partitions < PARTITIONS) {
         int32_t p = topic->partitions++;
         put_partition(list, id, p, 1, three, 3);
         topic->leader[p] = 1;
         topic->isr[p] = 3;
         topic->leader_epoch[p] = 0;
-    } else if (what < 9 && topic->partitions > 0) {
+    } else if (choice < 9 && topic->partitions > 0) {
         int32_t p = (int32_t)rng_below(rng, (uint64_t)topic->partitions);
-        if (what < 6) {
+        if (choice < 6) {
             topic->isr[p] = 1 + (int32_t)rng_below(rng, 3);
             put_isr(list, id, p, three, topic->isr[p]);
         } else {
@@ -377,7 +377,7 @@ struct names {
     size_t count;
 };
 
-static bool see_name(void *ctx, const struct image_topic *topic)
+static bool check_name_order(void *ctx, const struct image_topic *topic)
 {
     struct names *names = ctx;
     assert_true(strcmp(names->last, topic->name) < 0);
@@ -413,7 +413,7 @@ static void check(const struct image *image, const struct model *model)
     assert_int_equal(image_topic_count(image), count);
     assert_int_equal(image_partition_count(image), partitions);
     struct names names = {"", 0};
-    image_each_topic(image, see_name, &names);
+    image_each_topic(image, check_name_order, &names);
     assert_int_equal(names.count, count);
 }
 
@@ -473,7 +473,7 @@ static void random_records_agree_with_a_model(void **state)
 }
 
 /* Randomly corrupted records may be rejected, but must never cause a crash. */
-static void damaged_records_are_errors_at_worst(void **state)
+static void corrupt_records_do_not_crash(void **state)
 {
     (void)state;
     struct rng rng;
@@ -519,16 +519,16 @@ static void damaged_records_are_errors_at_worst(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_topic_is_born_changes_and_dies),
-        cmocka_unit_test(a_topic_within_one_delta_leaves_no_trace),
-        cmocka_unit_test(a_transaction_shows_at_its_end_only),
-        cmocka_unit_test(what_is_wrong_is_said),
-        cmocka_unit_test(what_older_clusters_wrote_is_read),
+        cmocka_unit_test(topic_is_created_changed_and_deleted),
+        cmocka_unit_test(topic_created_and_deleted_in_one_delta_is_omitted),
+        cmocka_unit_test(transaction_is_applied_when_it_ends),
+        cmocka_unit_test(invalid_records_return_errors),
+        cmocka_unit_test(records_from_older_kafka_are_applied),
         cmocka_unit_test(a_control_batch_moves_the_offset_only),
-        cmocka_unit_test(a_broker_comes_is_unfenced_and_fenced),
-        cmocka_unit_test(settings_come_and_go),
+        cmocka_unit_test(broker_is_registered_unfenced_and_fenced),
+        cmocka_unit_test(configs_are_set_and_deleted),
         cmocka_unit_test(random_records_agree_with_a_model),
-        cmocka_unit_test(damaged_records_are_errors_at_worst),
+        cmocka_unit_test(corrupt_records_do_not_crash),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

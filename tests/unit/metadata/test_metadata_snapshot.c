@@ -133,7 +133,7 @@ struct copy {
     size_t count;
 };
 
-static enum err take(void *ctx, const void *record, size_t size)
+static enum err apply_to_copy(void *ctx, const void *record, size_t size)
 {
     struct copy *copy = ctx;
     struct err_text text = {""};
@@ -154,13 +154,13 @@ static enum err take(void *ctx, const void *record, size_t size)
     return error;
 }
 
-static void what_is_written_is_read_back(void **state)
+static void snapshot_round_trips(void **state)
 {
     (void)state;
     for (int topics = 1; topics < 40; topics += 13) {
         struct image *image = rich_image(topics);
         struct copy copy = {.image = image_new(), .left = -1};
-        assert_int_equal(image_write(image, take, &copy), ERR_NONE);
+        assert_int_equal(image_write(image, apply_to_copy, &copy), ERR_NONE);
         /* The copy's offset and epoch have not been set yet. */
         assert_false(image_equal(image, copy.image));
         image_stand_at(copy.image, image_offset(image), image_epoch(image), 77);
@@ -176,26 +176,26 @@ static void what_is_written_is_read_back(void **state)
     }
 }
 
-static void an_empty_image_is_no_record(void **state)
+static void empty_image_writes_no_records(void **state)
 {
     (void)state;
     struct image *image = image_new();
     struct copy copy = {.image = image_new(), .left = -1};
-    assert_int_equal(image_write(image, take, &copy), ERR_NONE);
+    assert_int_equal(image_write(image, apply_to_copy, &copy), ERR_NONE);
     assert_int_equal(copy.count, 0);
     image_free(copy.image);
     image_free(image);
 }
 
-static void a_refusal_ends_the_writing(void **state)
+static void callback_error_stops_the_writer(void **state)
 {
     (void)state;
     struct image *image = rich_image(3);
     struct copy all = {.image = image_new(), .left = -1};
-    assert_int_equal(image_write(image, take, &all), ERR_NONE);
+    assert_int_equal(image_write(image, apply_to_copy, &all), ERR_NONE);
     for (int left = 0; left < (int)all.count; left++) {
         struct copy copy = {.image = image_new(), .left = left};
-        assert_int_equal(image_write(image, take, &copy), ERR_NO_SPACE);
+        assert_int_equal(image_write(image, apply_to_copy, &copy), ERR_NO_SPACE);
         assert_int_equal(copy.count, left);
         image_free(copy.image);
     }
@@ -214,7 +214,7 @@ static struct image_delta_topic entry_of(const struct image_delta *delta, struct
     return (struct image_delta_topic){.partition_count = -1};
 }
 
-static void a_delta_leads_from_one_image_to_another(void **state)
+static void delta_between_images_lists_all_changes(void **state)
 {
     (void)state;
     struct image *from = rich_image(4);
@@ -261,10 +261,10 @@ static void a_delta_leads_from_one_image_to_another(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_written_is_read_back),
-        cmocka_unit_test(an_empty_image_is_no_record),
-        cmocka_unit_test(a_refusal_ends_the_writing),
-        cmocka_unit_test(a_delta_leads_from_one_image_to_another),
+        cmocka_unit_test(snapshot_round_trips),
+        cmocka_unit_test(empty_image_writes_no_records),
+        cmocka_unit_test(callback_error_stops_the_writer),
+        cmocka_unit_test(delta_between_images_lists_all_changes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

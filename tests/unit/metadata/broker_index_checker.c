@@ -1,8 +1,8 @@
-#include "tests/unit/metadata/scan.h"
+#include "tests/unit/metadata/broker_index_checker.h"
 
 #include <string.h>
 
-enum { LEADERLESS = -1, REASSIGNING = -2, IMBALANCED = -3, WITH_ELR = -4, LAST_TRAIT = -4 };
+enum { LEADERLESS = -1, REASSIGNING = -2, IMBALANCED = -3, WITH_ELR = -4, LOWEST_PSEUDO_ID = -4 };
 
 struct tally {
     int32_t broker_id;
@@ -38,8 +38,8 @@ static bool belongs(const struct image_partition *partition, const struct tally 
     return false;
 }
 
-static bool see_listed(void *ctx, const struct image_topic *topic,
-                       const struct image_partition *partition)
+static bool visit_indexed(void *ctx, const struct image_topic *topic,
+                          const struct image_partition *partition)
 {
     struct tally *tally = ctx;
     int order = memcmp(tally->last_topic.bytes, topic->id.bytes, sizeof topic->id.bytes);
@@ -52,7 +52,7 @@ static bool see_listed(void *ctx, const struct image_topic *topic,
     return true;
 }
 
-static bool see_topic(void *ctx, const struct image_topic *topic)
+static bool scan_topic(void *ctx, const struct image_topic *topic)
 {
     struct tally *tally = ctx;
     for (int32_t i = 0; i < topic->partition_count; i++) {
@@ -65,38 +65,38 @@ static bool see_topic(void *ctx, const struct image_topic *topic)
     return true;
 }
 
-static void list(const struct image *image, struct tally *tally)
+static void iterate_index(const struct image *image, struct tally *tally)
 {
     switch (tally->broker_id) {
     case LEADERLESS:
-        image_each_leaderless(image, see_listed, tally);
+        image_each_leaderless(image, visit_indexed, tally);
         break;
     case REASSIGNING:
-        image_each_reassigning(image, see_listed, tally);
+        image_each_reassigning(image, visit_indexed, tally);
         break;
     case IMBALANCED:
-        image_each_imbalanced(image, see_listed, tally);
+        image_each_imbalanced(image, visit_indexed, tally);
         break;
     case WITH_ELR:
-        image_each_with_elr(image, see_listed, tally);
+        image_each_with_elr(image, visit_indexed, tally);
         break;
     default:
         if (tally->eligible) {
-            image_each_elr_partition(image, tally->broker_id, see_listed, tally);
+            image_each_elr_partition(image, tally->broker_id, visit_indexed, tally);
         } else {
-            image_each_isr_partition(image, tally->broker_id, see_listed, tally);
+            image_each_isr_partition(image, tally->broker_id, visit_indexed, tally);
         }
         tally->leads = image_leads_any(image, tally->broker_id);
         break;
     }
 }
 
-static const char *differs(const struct image *image, int32_t id, bool eligible)
+static const char *find_mismatch(const struct image *image, int32_t id, bool eligible)
 {
     struct tally listed = {.broker_id = id, .eligible = eligible};
     struct tally scanned = listed;
-    image_each_topic(image, see_topic, &scanned);
-    list(image, &listed);
+    image_each_topic(image, scan_topic, &scanned);
+    iterate_index(image, &listed);
     if (id >= 0 && listed.leads != scanned.leads) {
         return "image_leads_any disagrees with a full scan";
     }
@@ -106,14 +106,14 @@ static const char *differs(const struct image *image, int32_t id, bool eligible)
     return listed.count != scanned.count ? "a partition is missing from the broker index" : NULL;
 }
 
-const char *scan_differs(const struct image *image, int32_t broker_count)
+const char *broker_index_find_mismatch(const struct image *image, int32_t broker_count)
 {
-    const char *what = NULL;
-    for (int32_t id = LAST_TRAIT; id < broker_count && what == NULL; id++) {
-        what = differs(image, id, false);
-        if (what == NULL && id >= 0) {
-            what = differs(image, id, true);
+    const char *mismatch = NULL;
+    for (int32_t id = LOWEST_PSEUDO_ID; id < broker_count && mismatch == NULL; id++) {
+        mismatch = find_mismatch(image, id, false);
+        if (mismatch == NULL && id >= 0) {
+            mismatch = find_mismatch(image, id, true);
         }
     }
-    return what;
+    return mismatch;
 }

@@ -95,30 +95,30 @@ enum err apply_unregister_broker(struct apply_ctx *ctx, const void *msg)
     return ERR_NONE;
 }
 
-static struct broker_node *copy_broker(const struct image_broker *of)
+static struct broker_node *copy_broker(const struct image_broker *source)
 {
     struct broker_node *node = broker_new();
     struct arena *arena = &node->arena;
-    node->pub = *of;
-    node->pub.rack = of->rack == NULL ? NULL : arena_strdup(arena, of->rack);
+    node->pub = *source;
+    node->pub.rack = source->rack == NULL ? NULL : arena_strdup(arena, source->rack);
     struct image_endpoint *endpoints =
-        arena_array(arena, (size_t)of->endpoint_count, sizeof *endpoints);
-    for (int32_t i = 0; i < of->endpoint_count; i++) {
-        endpoints[i] = of->endpoints[i];
-        endpoints[i].listener = arena_strdup(arena, of->endpoints[i].listener);
-        endpoints[i].host = arena_strdup(arena, of->endpoints[i].host);
+        arena_array(arena, (size_t)source->endpoint_count, sizeof *endpoints);
+    for (int32_t i = 0; i < source->endpoint_count; i++) {
+        endpoints[i] = source->endpoints[i];
+        endpoints[i].listener = arena_strdup(arena, source->endpoints[i].listener);
+        endpoints[i].host = arena_strdup(arena, source->endpoints[i].host);
     }
     node->pub.endpoints = endpoints;
     struct image_feature_range *features =
-        arena_array(arena, (size_t)of->feature_count, sizeof *features);
-    for (int32_t i = 0; i < of->feature_count; i++) {
-        features[i] = of->features[i];
-        features[i].name = arena_strdup(arena, of->features[i].name);
+        arena_array(arena, (size_t)source->feature_count, sizeof *features);
+    for (int32_t i = 0; i < source->feature_count; i++) {
+        features[i] = source->features[i];
+        features[i].name = arena_strdup(arena, source->features[i].name);
     }
     node->pub.features = features;
-    node->pub.log_dirs = uuids_copy(arena, of->log_dirs, of->log_dir_count);
+    node->pub.log_dirs = uuids_copy(arena, source->log_dirs, source->log_dir_count);
     node->pub.cordoned_log_dirs =
-        uuids_copy(arena, of->cordoned_log_dirs, of->cordoned_log_dir_count);
+        uuids_copy(arena, source->cordoned_log_dirs, source->cordoned_log_dir_count);
     return node;
 }
 

@@ -9,7 +9,7 @@
 #include "broker/metadata/image.h"
 #include "common/wire/messages.h"
 #include "tests/unit/metadata/records.h"
-#include "tests/unit/metadata/scan.h"
+#include "tests/unit/metadata/broker_index_checker.h"
 
 enum { BROKERS = 6, TOPICS = 5, PARTITIONS = 1300, STEPS = 3000, CLONES = 8 };
 
@@ -28,9 +28,9 @@ static void apply(struct image *image, struct record_list *records)
 
 static void check(const struct image *image)
 {
-    const char *what = scan_differs(image, BROKERS);
-    if (what != NULL) {
-        fail_msg("%s", what);
+    const char *mismatch = broker_index_find_mismatch(image, BROKERS);
+    if (mismatch != NULL) {
+        fail_msg("%s", mismatch);
     }
 }
 
@@ -90,7 +90,7 @@ static void one_step(struct image *image, uint64_t *seed)
     apply(image, &records);
 }
 
-static void it_agrees_with_a_scan_whatever_happens(void **state)
+static void index_matches_full_scan_after_random_changes(void **state)
 {
     (void)state;
     uint64_t seed = 11;
@@ -127,7 +127,7 @@ static bool stop_at_third(void *ctx, const struct image_topic *topic,
     return ++*(int *)ctx < 3;
 }
 
-static void a_walk_may_be_ended(void **state)
+static void iteration_can_stop_early(void **state)
 {
     (void)state;
     struct image *image = image_new();
@@ -151,15 +151,15 @@ static void a_walk_may_be_ended(void **state)
 
 /* Another controller may write negative or duplicate broker ids. They must not corrupt the
  * index. */
-static void odd_members_do_no_harm(void **state)
+static void invalid_broker_ids_do_not_corrupt_the_index(void **state)
 {
     (void)state;
     struct image *image = image_new();
     struct record_list records = {0};
     struct uuid id = uuid_from_number(1000);
     put_topic(&records, "a", id);
-    const int32_t odd[] = {-1, 2, 2, -7};
-    put_partition(&records, id, 0, 3, odd, 4); /* The leader is not in the ISR. */
+    const int32_t invalid[] = {-1, 2, 2, -7};
+    put_partition(&records, id, 0, 3, invalid, 4); /* The leader is not in the ISR. */
     apply(image, &records);
     check(image);
     assert_true(image_leads_any(image, 3));
@@ -181,9 +181,9 @@ static void odd_members_do_no_harm(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_agrees_with_a_scan_whatever_happens),
-        cmocka_unit_test(a_walk_may_be_ended),
-        cmocka_unit_test(odd_members_do_no_harm),
+        cmocka_unit_test(index_matches_full_scan_after_random_changes),
+        cmocka_unit_test(iteration_can_stop_early),
+        cmocka_unit_test(invalid_broker_ids_do_not_corrupt_the_index),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -70,7 +70,7 @@ struct order {
     const struct pmap *map;
 };
 
-static bool see(void *ctx, struct pmap_value *value)
+static bool check_order(void *ctx, struct pmap_value *value)
 {
     struct order *order = ctx;
     int64_t n = ((struct number *)value)->number;
@@ -95,14 +95,14 @@ static void check(const struct pmap *map, const struct model *model)
     }
     assert_int_equal(map->count, count);
     struct order order = {.map = map};
-    pmap_each(map, (struct pmap_key){NULL, 0}, see, &order);
+    pmap_each(map, (struct pmap_key){NULL, 0}, check_order, &order);
     assert_int_equal(order.count, count);
 }
 
-static void own_and_change(struct pmap *map, struct model *model, int index, int64_t n)
+static void unshare_and_change(struct pmap *map, struct model *model, int index, int64_t n)
 {
     struct key key = key_of(index);
-    struct pmap_value **slot = pmap_own(map, KEY(key));
+    struct pmap_value **slot = pmap_unshare(map, KEY(key));
     assert_true((slot != NULL) == (model->numbers[index] >= 0));
     if (slot == NULL) {
         return;
@@ -145,7 +145,7 @@ static void random_changes_agree_with_a_table(void **state)
             break;
         case 5:
         case 6:
-            own_and_change(&map, &model, index, n);
+            unshare_and_change(&map, &model, index, n);
             break;
         default:
             if (rng_below(&rng, 20) == 0) {

@@ -1,24 +1,24 @@
-#include "tests/unit/controller/eligible.h"
+#include "tests/unit/controller/elr_fixture.h"
 
 enum { ALTER_PARTITION = 56, INCREMENTAL = 44, SET = 0, UNSET = 1 };
 
-void house_start(struct house *house, const char *min_isr)
+void cluster_start(struct cluster *cluster, const char *min_isr)
 {
-    house->lives = 0;
-    rig_start(&house->rig, NULL, true);
+    cluster->restart_count = 0;
+    fixture_start(&cluster->fixture, NULL, true);
     for (int32_t id = 1; id <= 4; id++) {
-        house->epochs[id] = rig_broker(&house->rig, id, NULL);
+        cluster->epochs[id] = fixture_add_broker(&cluster->fixture, id, NULL);
     }
-    rig_create_on(&house->rig, "a", 1, (int32_t[]){1, 2, 3}, 3);
-    rig_configure(&house->rig, OF_TOPIC, "a", MIN_ISR, min_isr);
+    fixture_create_topic_on(&cluster->fixture, "a", 1, (int32_t[]){1, 2, 3}, 3);
+    fixture_configure(&cluster->fixture, TOPIC_RESOURCE, "a", MIN_ISR, min_isr);
 }
 
-const struct image_partition *now(const struct house *house)
+const struct image_partition *partition_state(const struct cluster *cluster)
 {
-    return rig_partition(&house->rig, "a", 0);
+    return fixture_partition(&cluster->fixture, "a", 0);
 }
 
-const char *text_of(struct image_ids ids)
+const char *format_ids(struct image_ids ids)
 {
     static char texts[3][32];
     static int next;
@@ -30,36 +30,39 @@ const char *text_of(struct image_ids ids)
     return text;
 }
 
-void fence(struct house *house, int32_t id)
+void fence(struct cluster *cluster, int32_t id)
 {
-    assert_int_equal(rig_heartbeat(&house->rig, id, house->epochs[id], true, false, NULL), 0);
+    assert_int_equal(
+        fixture_heartbeat(&cluster->fixture, id, cluster->epochs[id], true, false, NULL), 0);
 }
 
-void unfence(struct house *house, int32_t id)
+void unfence(struct cluster *cluster, int32_t id)
 {
-    assert_int_equal(rig_heartbeat(&house->rig, id, house->epochs[id], false, false, NULL), 0);
+    assert_int_equal(
+        fixture_heartbeat(&cluster->fixture, id, cluster->epochs[id], false, false, NULL), 0);
 }
 
-void restart(struct house *house, int32_t id, bool clean)
+void restart(struct cluster *cluster, int32_t id, bool clean)
 {
-    house->rig.unclean = !clean;
-    controller_broker_unheard(house->rig.controller, id, house->epochs[id]);
-    assert_int_equal(rig_register(&house->rig, id, NULL, 9000 + ++house->lives, &house->epochs[id]),
+    cluster->fixture.unclean = !clean;
+    controller_broker_unheard(cluster->fixture.controller, id, cluster->epochs[id]);
+    assert_int_equal(fixture_register(&cluster->fixture, id, NULL, 9000 + ++cluster->restart_count,
+                                      &cluster->epochs[id]),
                      0);
 }
 
-int16_t alter(struct house *house, const int32_t *isr)
+int16_t alter_isr(struct cluster *cluster, const int32_t *isr)
 {
     struct alter_partition_request request;
     wire_defaults(&wire_alter_partition_request, &request);
-    request.broker_id = now(house)->leader;
-    request.broker_epoch = house->epochs[now(house)->leader];
-    const struct image *image = controller_committed_image(house->rig.controller);
+    request.broker_id = partition_state(cluster)->leader;
+    request.broker_epoch = cluster->epochs[partition_state(cluster)->leader];
+    const struct image *image = controller_committed_image(cluster->fixture.controller);
     __typeof__(request.topics.items[0]) topic = {.topic_id = image_topic_by_name(image, "a")->id};
     __typeof__(topic.partitions.items[0]) part;
     wire_struct_defaults(&wire_struct_alter_partition_request_partition, &part);
-    part.leader_epoch = now(house)->leader_epoch;
-    part.partition_epoch = now(house)->partition_epoch;
+    part.leader_epoch = partition_state(cluster)->leader_epoch;
+    part.partition_epoch = partition_state(cluster)->partition_epoch;
     int32_t ids[4];
     for (part.new_isr.count = 0; isr[part.new_isr.count] != 0; part.new_isr.count++) {
         ids[part.new_isr.count] = isr[part.new_isr.count];
@@ -69,14 +72,14 @@ int16_t alter(struct house *house, const int32_t *isr)
     topic.partitions.count = 1;
     request.topics.items = &topic;
     request.topics.count = 1;
-    struct rig_call call;
-    rig_exchange(&house->rig, &call, ALTER_PARTITION, 2, &request);
+    struct fixture_call call;
+    fixture_exchange(&cluster->fixture, &call, ALTER_PARTITION, 2, &request);
     int16_t error = call.response.alter_partition.topics.items[0].partitions.items[0].error_code;
-    rig_call_free(&call);
+    fixture_call_free(&call);
     return error;
 }
 
-int16_t configure(struct rig *rig, int8_t type, const char *name, const char *value)
+int16_t configure(struct fixture *fixture, int8_t type, const char *name, const char *value)
 {
     struct incremental_alter_configs_request request;
     wire_defaults(&wire_incremental_alter_configs_request, &request);
@@ -90,9 +93,9 @@ int16_t configure(struct rig *rig, int8_t type, const char *name, const char *va
     resource.configs.count = 1;
     request.resources.items = &resource;
     request.resources.count = 1;
-    struct rig_call call;
-    rig_exchange(rig, &call, INCREMENTAL, 1, &request);
+    struct fixture_call call;
+    fixture_exchange(fixture, &call, INCREMENTAL, 1, &request);
     int16_t error = call.response.configs.responses.items[0].error_code;
-    rig_call_free(&call);
+    fixture_call_free(&call);
     return error;
 }

@@ -1,6 +1,6 @@
 /* A controller on top of an in-memory metadata log. The test decides when batches are committed. */
-#ifndef TESTS_UNIT_CONTROLLER_RIG_H
-#define TESTS_UNIT_CONTROLLER_RIG_H
+#ifndef TESTS_UNIT_CONTROLLER_FIXTURE_H
+#define TESTS_UNIT_CONTROLLER_FIXTURE_H
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -19,25 +19,25 @@
 #include "tests/sim/env/sim.h"
 #include "tests/support/metadata_inspect.h"
 
-struct rig_batch {
+struct fixture_batch {
     struct bytes bytes;
     int64_t last_offset;
     size_t records;
 };
 
-struct rig {
+struct fixture {
     struct sim *sim;
     struct sim_node *node;
     struct env *env;
     struct controller *controller;
-    struct rig_batch *batches;
+    struct fixture_batch *batches;
     size_t count;
     size_t capacity;
     size_t committed; /* the number of committed batches */
     int64_t next_offset;
     int32_t epoch;
     int resigned;
-    bool refuse_appends;
+    bool fail_appends;
     size_t batch_bytes_max; /* Larger batches are rejected; 0 means no limit. */
     int32_t voter;          /* the id of a second quorum voter, or 0 */
     bool unclean;           /* Brokers register without a previous epoch, as after a crash. */
@@ -45,18 +45,18 @@ struct rig {
 
 /* Creates the controller. If `active`, activates it in epoch 1 and commits the bootstrap
  * records. */
-void rig_start(struct rig *rig, const struct controller_config *config, bool active);
-void rig_stop(struct rig *rig);
-void rig_commit(struct rig *rig); /* Commits every appended batch. */
+void fixture_start(struct fixture *fixture, const struct controller_config *config, bool active);
+void fixture_stop(struct fixture *fixture);
+void fixture_commit(struct fixture *fixture); /* Commits every appended batch. */
 /* Commits records as if a previous controller had written them, and frees the list. The controller
  * must be inactive. */
-void rig_inherit(struct rig *rig, struct record_list *records);
+void fixture_preload(struct fixture *fixture, struct record_list *records);
 /* Starts an active controller in an existing cluster whose metadata.version is `level`. */
-void rig_start_at(struct rig *rig, int16_t level);
-void rig_turn(struct rig *rig); /* Runs deferred callbacks and expired timers. */
+void fixture_start_at(struct fixture *fixture, int16_t level);
+void fixture_run_pending(struct fixture *fixture); /* Runs deferred callbacks and expired timers. */
 
-struct rig_call {
-    struct controller_call call;
+struct fixture_call {
+    struct api_call call;
     struct arena arena;
     int done;
     union {
@@ -67,7 +67,7 @@ struct rig_call {
         struct broker_heartbeat_response heartbeat;
         struct allocate_producer_ids_response producer_ids;
         struct incremental_alter_configs_response configs;
-        struct alter_configs_response whole_configs;
+        struct alter_configs_response legacy_configs;
         struct alter_partition_response alter_partition;
         struct elect_leaders_response elect_leaders;
         struct assign_replicas_to_dirs_response assign_dirs;
@@ -79,44 +79,46 @@ struct rig_call {
     } response;
 };
 
-void rig_submit(struct rig *rig, struct rig_call *call, int16_t api_key, int16_t version,
-                const void *request);
-void rig_call_free(struct rig_call *call);
+void fixture_submit(struct fixture *fixture, struct fixture_call *call, int16_t api_key,
+                    int16_t version, const void *request);
+void fixture_call_free(struct fixture_call *call);
 /* Submits a request and commits its records. Both the request and the response are encoded and
  * decoded on the way. */
-void rig_exchange(struct rig *rig, struct rig_call *call, int16_t api_key, int16_t version,
-                  const void *request);
+void fixture_exchange(struct fixture *fixture, struct fixture_call *call, int16_t api_key,
+                      int16_t version, const void *request);
 
 /* Registers and unfences broker `id` in `rack`; returns its epoch. */
-int64_t rig_broker(struct rig *rig, int32_t id, const char *rack);
-int16_t rig_register(struct rig *rig, int32_t id, const char *rack, uint64_t incarnation,
-                     int64_t *epoch);
+int64_t fixture_add_broker(struct fixture *fixture, int32_t id, const char *rack);
+int16_t fixture_register(struct fixture *fixture, int32_t id, const char *rack,
+                         uint64_t incarnation, int64_t *epoch);
 /* Registers a broker with the given log directories. */
-int16_t rig_register_in(struct rig *rig, int32_t id, uint64_t incarnation, struct uuid *dirs,
-                        int32_t dir_count, int64_t *epoch);
+int16_t fixture_register_dirs(struct fixture *fixture, int32_t id, uint64_t incarnation,
+                              struct uuid *dirs, int32_t dir_count, int64_t *epoch);
 /* The capabilities of a broker, for simulating other Kafka releases. */
-struct rig_make {
+struct broker_release {
     int16_t version; /* the BrokerRegistration request version */
     int16_t lowest;  /* the range of supported metadata.version levels */
     int16_t highest;
     bool eligible_replicas; /* The broker supports eligible.leader.replicas.version 1. */
 };
-int16_t rig_register_make(struct rig *rig, int32_t id, const struct rig_make *make, int64_t *epoch);
+int16_t fixture_register_release(struct fixture *fixture, int32_t id,
+                                 const struct broker_release *release, int64_t *epoch);
 /* Sends a heartbeat, commits, and returns the error code. `response` may be NULL. */
-int16_t rig_heartbeat(struct rig *rig, int32_t id, int64_t epoch, bool want_fence,
-                      bool want_shut_down, struct broker_heartbeat_response *response);
+int16_t fixture_heartbeat(struct fixture *fixture, int32_t id, int64_t epoch, bool want_fence,
+                          bool want_shut_down, struct broker_heartbeat_response *response);
 /* Creates one topic, commits, and returns the topic's error code. */
-int16_t rig_create(struct rig *rig, const char *name, int32_t partitions, int16_t factor);
+int16_t fixture_create_topic(struct fixture *fixture, const char *name, int32_t partitions,
+                             int16_t factor);
 /* Grows a topic to `count` partitions, commits, and returns the topic's error code. */
-int16_t rig_grow(struct rig *rig, const char *name, int32_t count);
+int16_t fixture_grow(struct fixture *fixture, const char *name, int32_t count);
 /* Creates a topic in which every partition has the assignment `replicas`. */
-void rig_create_on(struct rig *rig, const char *name, int32_t partitions, int32_t *replicas,
-                   int32_t count);
+void fixture_create_topic_on(struct fixture *fixture, const char *name, int32_t partitions,
+                             int32_t *replicas, int32_t count);
 /* Returns the partition from the committed image, or NULL if it does not exist. */
-const struct image_partition *rig_partition(const struct rig *rig, const char *topic,
-                                            int32_t partition);
+const struct image_partition *fixture_partition(const struct fixture *fixture, const char *topic,
+                                                int32_t partition);
 /* Sets and commits a topic config (`type` 2) or a cluster-wide default (`type` 4, name ""). */
-void rig_configure(struct rig *rig, int8_t type, const char *name, const char *key,
-                   const char *value);
+void fixture_configure(struct fixture *fixture, int8_t type, const char *name, const char *key,
+                       const char *value);
 
 #endif

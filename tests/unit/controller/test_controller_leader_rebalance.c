@@ -1,0 +1,182 @@
+/* Tests automatic preferred leader election (auto.leader.rebalance.enable). */
+#include "tests/unit/controller/fixture.h"
+
+enum { INTERVAL_MS = 60000, BROKERS = 3 };
+
+struct cluster {
+    struct fixture fixture;
+    int64_t epochs[BROKERS + 1];
+};
+
+static void cluster_start(struct cluster *cluster, int64_t interval_ms)
+{
+    struct controller_config config = controller_config_default();
+    config.node_id = 100;
+    snprintf(config.cluster_id, sizeof config.cluster_id, "cluster");
+    config.session_timeout_ms = 1000000000; /* These tests send no periodic heartbeats. */
+    config.balance_interval_ms = interval_ms;
+    fixture_start(&cluster->fixture, &config, true);
+    for (int32_t id = 1; id <= BROKERS; id++) {
+        cluster->epochs[id] = fixture_add_broker(&cluster->fixture, id, NULL);
+    }
+}
+
+static void fence(struct cluster *cluster, int32_t id, bool fence)
+{
+    assert_int_equal(
+        fixture_heartbeat(&cluster->fixture, id, cluster->epochs[id], fence, false, NULL), 0);
+}
+
+static int32_t leader(const struct cluster *cluster, const char *topic, int32_t partition)
+{
+    return fixture_partition(&cluster->fixture, topic, partition)->leader;
+}
+
+static void advance_time(struct cluster *cluster, int64_t ms)
+{
+    sim_run_for(cluster->fixture.sim, ms);
+    fixture_commit(&cluster->fixture);
+}
+
+/* Sends AlterPartition as the leader to put every broker back in the ISR. */
+static void expand_isr(struct cluster *cluster, int32_t partition)
+{
+    const struct image_partition *current = fixture_partition(&cluster->fixture, "a", partition);
+    struct alter_partition_request request;
+    wire_defaults(&wire_alter_partition_request, &request);
+    request.broker_id = current->leader;
+    request.broker_epoch = cluster->epochs[current->leader];
+    struct alter_partition_request_topic topic = {
+        .topic_id =
+            image_topic_by_name(controller_committed_image(cluster->fixture.controller), "a")->id};
+    struct alter_partition_request_partition part;
+    wire_struct_defaults(&wire_struct_alter_partition_request_partition, &part);
+    part.partition_index = partition;
+    part.leader_epoch = current->leader_epoch;
+    part.partition_epoch = current->partition_epoch;
+    __typeof__(part.new_isr_with_epochs.items[0]) members[BROKERS] = {{0}};
+    for (int32_t i = 0; i < BROKERS; i++) {
+        members[i].broker_id = i + 1;
+        members[i].broker_epoch = cluster->epochs[i + 1];
+    }
+    part.new_isr_with_epochs.items = members;
+    part.new_isr_with_epochs.count = BROKERS;
+    topic.partitions.items = &part;
+    topic.partitions.count = 1;
+    request.topics.items = &topic;
+    request.topics.count = 1;
+    struct fixture_call call;
+    fixture_exchange(&cluster->fixture, &call, 56, 3, &request);
+    assert_int_equal(call.response.alter_partition.topics.items[0].partitions.items[0].error_code,
+                     0);
+    fixture_call_free(&call);
+}
+
+static void preferred_replica_leads_again_once_in_sync(void **state)
+{
+    (void)state;
+    struct cluster cluster;
+    cluster_start(&cluster, INTERVAL_MS);
+    int32_t replicas[] = {1, 2, 3};
+    fixture_create_topic_on(&cluster.fixture, "a", 2, replicas, BROKERS);
+    fence(&cluster, 1, true);
+    fence(&cluster, 1, false);
+    assert_int_equal(leader(&cluster, "a", 0), 2);
+    expand_isr(&cluster, 0); /* Broker 1 rejoins the ISR of partition 0 only. */
+    advance_time(&cluster, INTERVAL_MS / 2);
+    assert_int_equal(leader(&cluster, "a", 0), 2); /* The check interval has not elapsed yet. */
+    advance_time(&cluster, INTERVAL_MS / 2);
+    assert_int_equal(leader(&cluster, "a", 0), 1);
+    assert_int_equal(leader(&cluster, "a", 1), 2);
+    expand_isr(&cluster, 1);
+    size_t before = cluster.fixture.count;
+    advance_time(&cluster, INTERVAL_MS);
+    assert_int_equal(leader(&cluster, "a", 1), 1);
+    assert_int_equal(cluster.fixture.count, before + 1);
+    advance_time(&cluster, 3 * INTERVAL_MS);
+    assert_int_equal(cluster.fixture.count, before + 1); /* Later checks write no records. */
+    fixture_stop(&cluster.fixture);
+}
+
+static void disabled_rebalance_moves_no_leaders(void **state)
+{
+    (void)state;
+    struct cluster cluster;
+    cluster_start(&cluster, 0);
+    int32_t replicas[] = {1, 2, 3};
+    fixture_create_topic_on(&cluster.fixture, "a", 1, replicas, BROKERS);
+    fence(&cluster, 1, true);
+    fence(&cluster, 1, false);
+    expand_isr(&cluster, 0);
+    advance_time(&cluster, 10 * INTERVAL_MS);
+    assert_int_equal(leader(&cluster, "a", 0), 2);
+    fixture_stop(&cluster.fixture);
+}
+
+static void inactive_controller_moves_no_leaders(void **state)
+{
+    (void)state;
+    struct cluster cluster;
+    cluster_start(&cluster, INTERVAL_MS);
+    int32_t replicas[] = {1, 2, 3};
+    fixture_create_topic_on(&cluster.fixture, "a", 1, replicas, BROKERS);
+    fence(&cluster, 1, true);
+    fence(&cluster, 1, false);
+    expand_isr(&cluster, 0);
+    controller_deactivate(cluster.fixture.controller);
+    advance_time(&cluster, 10 * INTERVAL_MS);
+    assert_int_equal(leader(&cluster, "a", 0), 2);
+    controller_activate(cluster.fixture.controller, ++cluster.fixture.epoch);
+    advance_time(&cluster, INTERVAL_MS);
+    assert_int_equal(leader(&cluster, "a", 0), 1);
+    fixture_stop(&cluster.fixture);
+}
+
+/* The first batch moves 1000 leaders, and a second one follows shortly with the rest. */
+static void large_rebalance_is_split_into_batches(void **state)
+{
+    (void)state;
+    struct cluster cluster;
+    cluster_start(&cluster, INTERVAL_MS);
+    int32_t order[] = {1, 2};
+    fixture_create_topic_on(&cluster.fixture, "a", 1500, order, 2);
+    struct alter_partition_reassignments_request request;
+    wire_defaults(&wire_alter_partition_reassignments_request, &request);
+    struct alter_partition_reassignments_request_topic topic = {.name = wire_str("a")};
+    int32_t other[] = {2, 1};
+    topic.partitions.count = 1500;
+    topic.partitions.items = mem_array(1500, sizeof *topic.partitions.items);
+    for (int32_t i = 0; i < 1500; i++) {
+        topic.partitions.items[i].partition_index = i;
+        topic.partitions.items[i].replicas.items = other;
+        topic.partitions.items[i].replicas.count = 2;
+    }
+    request.topics.items = &topic;
+    request.topics.count = 1;
+    struct fixture_call call;
+    fixture_submit(&cluster.fixture, &call, 45, 1, &request);
+    fixture_commit(&cluster.fixture);
+    fixture_call_free(&call);
+    mem_free(topic.partitions.items);
+    assert_int_equal(leader(&cluster, "a", 1499), 1);
+    size_t before = cluster.fixture.count;
+    advance_time(&cluster, INTERVAL_MS);
+    assert_int_equal(cluster.fixture.batches[before].records, 1000);
+    advance_time(&cluster, 20);
+    assert_int_equal(cluster.fixture.batches[before + 1].records, 500);
+    for (int32_t i = 0; i < 1500; i++) {
+        assert_int_equal(leader(&cluster, "a", i), 2);
+    }
+    fixture_stop(&cluster.fixture);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(preferred_replica_leads_again_once_in_sync),
+        cmocka_unit_test(disabled_rebalance_moves_no_leaders),
+        cmocka_unit_test(inactive_controller_moves_no_leaders),
+        cmocka_unit_test(large_rebalance_is_split_into_batches),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
