@@ -151,7 +151,7 @@ static void what_cannot_be_done_is_refused(void **state)
     bytes_free(&file);
     file = file_of("metadata.version", 16);
     refuse(file.data, file.size, "metadata.version=16");
-    refuse(file.data, file.size - 1, "cut off");
+    refuse(file.data, file.size - 1, "truncated");
     file.data[file.size - 1] ^= 1;
     refuse(file.data, file.size, "corrupt");
     bytes_free(&file);

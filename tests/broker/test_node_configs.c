@@ -208,9 +208,9 @@ void test_configs_refused(void **state)
     assert_int_equal(alter_by(l, TOPIC, "a b", "flush.ms", APPEND, "1", "not a list"),
                      KAFKA_INVALID_CONFIG);
     assert_int_equal(alter(l, TOPIC, "t", "", NULL, NULL), 0);
-    assert_int_equal(alter(l, 16, "m", "interval.ms", "3", "no settings of client metrics"),
+    assert_int_equal(alter(l, 16, "m", "interval.ms", "3", "configs for client metrics"),
                      KAFKA_INVALID_REQUEST);
-    assert_int_equal(alter(l, 32, "g", "consumer.session.timeout.ms", "3", "settings of groups"),
+    assert_int_equal(alter(l, 32, "g", "consumer.session.timeout.ms", "3", "configs for groups"),
                      KAFKA_INVALID_REQUEST);
     shows(l, BROKER, "1", "num.partitions", "1@5 1@5");
     /* each is right by itself, both are not */

@@ -219,7 +219,7 @@ def the_rest_round(servers, tools):
 
     # min.insync.replicas belongs to the cluster or to a topic, as long as there are eligible leaders.
     configs = ['ConfigCommand', *at, '--alter', '--entity-type', 'brokers']
-    tools('min.insync.replicas of one broker cannot be changed', *configs, '--entity-name', '1', '--add-config', 'min.insync.replicas=1', code=1)
+    tools('min.insync.replicas cannot be changed for a single broker', *configs, '--entity-name', '1', '--add-config', 'min.insync.replicas=1', code=1)
     tools('cannot be removed', *configs, '--entity-default', '--delete-config', 'min.insync.replicas', code=1)
     tools('Completed updating', *configs, '--entity-default', '--add-config', 'min.insync.replicas=2')
 

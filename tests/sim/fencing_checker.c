@@ -17,8 +17,8 @@ static void check_fencing(const struct server *active, const struct server *fenc
     if (session == NULL) {
         return;
     }
-    int64_t silent_ms = env_now_ms(controller->env) - session->heard_ms;
-    bool requested = session->in_touch && silent_ms == 0;
+    int64_t silent_ms = env_now_ms(controller->env) - session->last_heartbeat_ms;
+    bool requested = session->connected && silent_ms == 0;
     if (!requested && silent_ms < controller->config.session_timeout_ms) {
         verdict_fail(&active->universe->verdict,
                      "fencing: controller %d fenced running broker %d after %lld ms of a %d ms "
