@@ -347,7 +347,7 @@ class ConsoleOnAMock(unittest.TestCase):
             terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, mock.bootstrap))
             terminal.keys('4')
             terminal.expect('^orders +0 +1 ')
-            terminal.expect('ListOffsets cannot be read')
+            terminal.expect('malformed header in the response to ListOffsets')
             terminal.keys('5')
             terminal.expect('^barnabas groups')
             terminal.keys('q')
