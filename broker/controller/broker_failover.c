@@ -17,9 +17,10 @@ struct failover {
 };
 
 /* Adds a PartitionChangeRecord if the partition's leader or ISR must change. */
-static void update_partition(struct failover *failover, const struct image_topic *topic,
+static bool update_partition(void *ctx, const struct image_topic *topic,
                              const struct image_partition *partition)
 {
+    struct failover *failover = ctx;
     ASSERT(failover->leaving == NO_BROKER || failover->returning == NO_BROKER);
     struct arena arena = {0};
     struct partition_change change =
@@ -32,12 +33,6 @@ static void update_partition(struct failover *failover, const struct image_topic
     failover->blocked += partition_change_blocked_by_directory(&change, &after);
     failover->empty += partition_change_leader_is_empty(&change, &after);
     arena_free(&arena);
-}
-
-static bool visit_partition(void *ctx, const struct image_topic *topic,
-                            const struct image_partition *partition)
-{
-    update_partition(ctx, topic, partition);
     return true;
 }
 
@@ -56,7 +51,7 @@ size_t failover_remove_broker(struct controller *controller, int32_t broker_id,
     ASSERT(broker_id >= 0);
     struct failover failover = failover_init(controller, records);
     failover.leaving = broker_id;
-    image_each_isr_partition(controller->image, broker_id, visit_partition, &failover);
+    image_each_isr_partition(controller->image, broker_id, update_partition, &failover);
     return failover.changed;
 }
 
@@ -67,8 +62,8 @@ size_t failover_remove_unclean_broker(struct controller *controller, int32_t bro
     struct failover failover = failover_init(controller, records);
     failover.leaving = broker_id;
     failover.unclean = broker_id;
-    image_each_isr_partition(controller->image, broker_id, visit_partition, &failover);
-    image_each_elr_partition(controller->image, broker_id, visit_partition, &failover);
+    image_each_isr_partition(controller->image, broker_id, update_partition, &failover);
+    image_each_elr_partition(controller->image, broker_id, update_partition, &failover);
     return failover.changed;
 }
 
@@ -105,7 +100,7 @@ size_t failover_restore_broker(struct controller *controller, int32_t broker_id,
     ASSERT(broker_id >= 0);
     struct failover failover = failover_init(controller, records);
     failover.returning = broker_id;
-    image_each_leaderless(controller->image, visit_partition, &failover);
+    image_each_leaderless(controller->image, update_partition, &failover);
     if (failover.empty > 0) {
         trace_warn(controller_trace(controller),
                    "controller: %zu partition(s) restart with an empty log: broker %" PRId32
@@ -127,7 +122,7 @@ bool failover_elect_leaderless(struct controller *controller)
     ASSERT(controller->epoch != -1);
     struct record_list records = {0};
     struct failover failover = failover_init(controller, &records);
-    image_each_leaderless(controller->image, visit_partition, &failover);
+    image_each_leaderless(controller->image, update_partition, &failover);
     bool ok = true;
     if (failover.changed > 0) {
         trace_info(controller_trace(controller),

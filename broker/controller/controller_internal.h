@@ -88,7 +88,6 @@ struct controller {
  * default-initialised response with an error for the whole request. */
 struct controller_api {
     int16_t api_key;
-    const char *name;
     /* Broker state changes must succeed however many partitions they affect, so their records may
      * span batches. Other requests must fit in one atomic batch or are rejected. */
     bool may_span_batches;
@@ -257,21 +256,22 @@ bool placement_assign(struct controller *controller, const struct image_topic *t
                       struct placement *out, struct err_text *text);
 void placement_reset(struct controller *controller);
 
-/* The result of validating a manual replica assignment. */
-struct manual_check {
-    int16_t error; /* a Kafka error code, or 0 */
-    struct err_text text;
-};
 /* Checks that the replicas are distinct, registered brokers and that there are `replication_factor`
  * of them (-1 allows any positive count). */
 bool manual_replicas_valid(const struct image *image, const int32_t *replicas, int32_t count,
-                           int32_t replication_factor, struct manual_check *check);
-/* Adds a PartitionRecord. The active replicas form the ISR, and the first of them is the leader.
- * Returns false if no replica is active. */
-bool add_partition_record(struct controller *controller, const struct uuid *topic_id,
-                          int32_t partition, const int32_t *replicas, int32_t count,
-                          struct arena *arena, struct record_list *records);
+                           int32_t replication_factor, struct err_text *text);
+/* Validates a manual assignment and adds the partition's record. Returns false with a message in
+ * `text` if the assignment is invalid or has no active broker. */
+bool add_manual_partition(struct controller *controller, const struct uuid *topic_id,
+                          int32_t partition, struct image_ids replicas, int32_t replication_factor,
+                          struct arena *arena, struct record_list *records, struct err_text *text);
+/* Adds a PartitionRecord for each partition in `placement`, numbered from `first`. */
+void add_placed_partitions(struct controller *controller, const struct uuid *topic_id,
+                           int32_t first, const struct placement *placement, struct arena *arena,
+                           struct record_list *records);
 
+/* Returns the named topic, or NULL if it does not exist or `name` is null. */
+const struct image_topic *topic_lookup(const struct image *image, struct wire_str name);
 bool topic_name_valid(struct wire_str name, struct err_text *text);
 /* Returns true if `name` contains '.' or '_' and matches an existing topic when the two are treated
  * as equal, as they are in metric names. `name` is then overwritten with that topic's name. */

@@ -6,23 +6,21 @@
 #include "common/wire/messages.h"
 
 bool manual_replicas_valid(const struct image *image, const int32_t *replicas, int32_t count,
-                           int32_t replication_factor, struct manual_check *check)
+                           int32_t replication_factor, struct err_text *text)
 {
-    check->error = KAFKA_INVALID_REPLICA_ASSIGNMENT;
     if (count <= 0) {
-        err_set(&check->text, "the replica assignment of a partition is empty");
+        err_set(text, "the replica assignment of a partition is empty");
         return false;
     }
     for (int32_t i = 0; i < count; i++) {
         if (image_broker(image, replicas[i]) == NULL) {
-            err_set(&check->text,
-                    "broker %" PRId32 " is in the replica assignment but is not registered",
+            err_set(text, "broker %" PRId32 " is in the replica assignment but is not registered",
                     replicas[i]);
             return false;
         }
         for (int32_t k = 0; k < i; k++) {
             if (replicas[k] == replicas[i]) {
-                err_set(&check->text,
+                err_set(text,
                         "broker %" PRId32
                         " appears more than once in a partition's replica assignment",
                         replicas[i]);
@@ -31,19 +29,19 @@ bool manual_replicas_valid(const struct image *image, const int32_t *replicas, i
         }
     }
     if (replication_factor > 0 && count != replication_factor) {
-        err_set(&check->text,
+        err_set(text,
                 "a partition is assigned %" PRId32
                 " replica(s), but the topic's other partitions have %" PRId32,
                 count, replication_factor);
         return false;
     }
-    check->error = 0;
     return true;
 }
 
-bool add_partition_record(struct controller *controller, const struct uuid *topic_id,
-                          int32_t partition, const int32_t *replicas, int32_t count,
-                          struct arena *arena, struct record_list *records)
+/* The active replicas form the ISR, and the first of them leads. Fails if none is active. */
+static bool add_partition_record(struct controller *controller, const struct uuid *topic_id,
+                                 int32_t partition, const int32_t *replicas, int32_t count,
+                                 struct arena *arena, struct record_list *records)
 {
     ASSERT(count > 0 && partition >= 0);
     struct partition_record record;
@@ -77,6 +75,38 @@ bool add_partition_record(struct controller *controller, const struct uuid *topi
     }
     record_list_add(records, RECORD_PARTITION, version, &record);
     return true;
+}
+
+bool add_manual_partition(struct controller *controller, const struct uuid *topic_id,
+                          int32_t partition, struct image_ids replicas, int32_t replication_factor,
+                          struct arena *arena, struct record_list *records, struct err_text *text)
+{
+    if (!manual_replicas_valid(controller->image, replicas.ids, replicas.count, replication_factor,
+                               text)) {
+        return false;
+    }
+    if (!add_partition_record(controller, topic_id, partition, replicas.ids, replicas.count, arena,
+                              records)) {
+        err_set(text,
+                "every broker assigned to partition %" PRId32
+                " is fenced or in controlled shutdown",
+                partition);
+        return false;
+    }
+    return true;
+}
+
+void add_placed_partitions(struct controller *controller, const struct uuid *topic_id,
+                           int32_t first, const struct placement *placement, struct arena *arena,
+                           struct record_list *records)
+{
+    int32_t factor = placement->replication_factor;
+    for (int32_t i = 0; i < placement->partition_count; i++) {
+        const int32_t *ids = &placement->replicas[(size_t)i * (size_t)factor];
+        bool added =
+            add_partition_record(controller, topic_id, first + i, ids, factor, arena, records);
+        ASSERT(added); /* Placement always picks an active broker as the leader. */
+    }
 }
 
 static void add_result(struct create_partitions_response *response, struct wire_str name,
@@ -129,17 +159,9 @@ static int16_t add_assigned_partitions(struct growth *growth, const struct image
     for (int32_t i = 0; i < requested->assignments.count; i++) {
         const int32_t *ids = requested->assignments.items[i].broker_ids.items;
         int32_t count = requested->assignments.items[i].broker_ids.count;
-        struct manual_check check = {0};
-        if (!manual_replicas_valid(growth->controller->image, ids, count, factor, &check)) {
-            growth->text = check.text;
-            return check.error;
-        }
-        if (!add_partition_record(growth->controller, &topic->id, first + i, ids, count,
-                                  growth->call->arena, growth->records)) {
-            err_set(&growth->text,
-                    "every broker assigned to partition %" PRId32
-                    " is fenced or in controlled shutdown",
-                    first + i);
+        if (!add_manual_partition(growth->controller, &topic->id, first + i,
+                                  (struct image_ids){ids, count}, factor, growth->call->arena,
+                                  growth->records, &growth->text)) {
             return KAFKA_INVALID_REPLICA_ASSIGNMENT;
         }
     }
@@ -150,10 +172,7 @@ static int16_t add_partitions(struct growth *growth,
                               const struct create_partitions_request_topic *requested)
 {
     struct controller *controller = growth->controller;
-    const struct image_topic *topic =
-        requested->name.size < 0 ? NULL
-                                 : image_topic_by_text(controller->image, requested->name.data,
-                                                       (size_t)requested->name.size);
+    const struct image_topic *topic = topic_lookup(controller->image, requested->name);
     if (topic == NULL) {
         err_set(&growth->text, "the topic does not exist");
         return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
@@ -194,12 +213,8 @@ static int16_t add_partitions(struct growth *growth,
                           &placement, &growth->text)) {
         return KAFKA_INVALID_REPLICATION_FACTOR;
     }
-    for (int32_t i = 0; i < placement.partition_count; i++) {
-        bool added =
-            add_partition_record(controller, &topic->id, first + i, &placement.replicas[i * factor],
-                                 factor, growth->call->arena, growth->records);
-        ASSERT(added); /* Placement always picks an active broker as the leader. */
-    }
+    add_placed_partitions(controller, &topic->id, first, &placement, growth->call->arena,
+                          growth->records);
     return 0;
 }
 

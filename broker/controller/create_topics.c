@@ -84,17 +84,9 @@ static int16_t assign_manually(struct creation *creation)
     for (int32_t partition = 0; partition < count; partition++) {
         const int32_t *ids = requested->assignments.items[at[partition] - 1].broker_ids.items;
         int32_t ids_count = requested->assignments.items[at[partition] - 1].broker_ids.count;
-        struct manual_check check = {0};
-        if (!manual_replicas_valid(creation->controller->image, ids, ids_count, factor, &check)) {
-            creation->text = check.text;
-            return check.error;
-        }
-        if (!add_partition_record(creation->controller, &creation->id, partition, ids, ids_count,
-                                  creation->call->arena, creation->records)) {
-            err_set(&creation->text,
-                    "every broker assigned to partition %" PRId32
-                    " is fenced or in controlled shutdown",
-                    partition);
+        if (!add_manual_partition(creation->controller, &creation->id, partition,
+                                  (struct image_ids){ids, ids_count}, factor, creation->call->arena,
+                                  creation->records, &creation->text)) {
             return KAFKA_INVALID_REPLICA_ASSIGNMENT;
         }
     }
@@ -123,12 +115,8 @@ static int16_t assign_by_placement(struct creation *creation)
                           &creation->text)) {
         return KAFKA_INVALID_REPLICATION_FACTOR;
     }
-    for (int32_t i = 0; i < count; i++) {
-        bool added = add_partition_record(controller, &creation->id, i,
-                                          &placement.replicas[(size_t)i * (size_t)factor], factor,
-                                          creation->call->arena, creation->records);
-        ASSERT(added); /* Placement always picks an active broker as the leader. */
-    }
+    add_placed_partitions(controller, &creation->id, 0, &placement, creation->call->arena,
+                          creation->records);
     creation->result->num_partitions = count;
     creation->result->replication_factor = (int16_t)factor;
     return 0;

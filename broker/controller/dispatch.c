@@ -6,32 +6,31 @@
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
+#include "common/wire/messages.h"
 
 #define NOT_ACTIVE "this node is not the active controller"
 
-enum { ALTER_CONFIGS = 33, INCREMENTAL_ALTER_CONFIGS = 44 };
-
 static const struct controller_api apis[] = {
-    {19, "CreateTopics", false, create_topics_handle, create_topics_reject},
-    {20, "DeleteTopics", false, delete_topics_handle, delete_topics_reject},
-    {ALTER_CONFIGS, "AlterConfigs", false, alter_configs_handle, alter_configs_reject},
-    {37, "CreatePartitions", false, create_partitions_handle, create_partitions_reject},
-    {43, "ElectLeaders", false, elect_leaders_handle, elect_leaders_reject},
-    {INCREMENTAL_ALTER_CONFIGS, "IncrementalAlterConfigs", false, incremental_alter_configs_handle,
+    {WIRE_CREATE_TOPICS, false, create_topics_handle, create_topics_reject},
+    {WIRE_DELETE_TOPICS, false, delete_topics_handle, delete_topics_reject},
+    {WIRE_ALTER_CONFIGS, false, alter_configs_handle, alter_configs_reject},
+    {WIRE_CREATE_PARTITIONS, false, create_partitions_handle, create_partitions_reject},
+    {WIRE_ELECT_LEADERS, false, elect_leaders_handle, elect_leaders_reject},
+    {WIRE_INCREMENTAL_ALTER_CONFIGS, false, incremental_alter_configs_handle,
      incremental_alter_configs_reject},
-    {45, "AlterPartitionReassignments", false, alter_partition_reassignments_handle,
+    {WIRE_ALTER_PARTITION_REASSIGNMENTS, false, alter_partition_reassignments_handle,
      alter_partition_reassignments_reject},
-    {46, "ListPartitionReassignments", false, list_partition_reassignments_handle,
+    {WIRE_LIST_PARTITION_REASSIGNMENTS, false, list_partition_reassignments_handle,
      list_partition_reassignments_reject},
-    {56, "AlterPartition", true, alter_partition_handle, alter_partition_reject},
-    {57, "UpdateFeatures", false, update_features_handle, update_features_reject},
-    {62, "BrokerRegistration", true, broker_registration_handle, broker_registration_reject},
-    {63, "BrokerHeartbeat", true, broker_heartbeat_handle, broker_heartbeat_reject},
-    {64, "UnregisterBroker", true, unregister_broker_handle, unregister_broker_reject},
-    {67, "AllocateProducerIds", true, allocate_producer_ids_handle, allocate_producer_ids_reject},
-    {70, "ControllerRegistration", true, controller_registration_handle,
+    {WIRE_ALTER_PARTITION, true, alter_partition_handle, alter_partition_reject},
+    {WIRE_UPDATE_FEATURES, false, update_features_handle, update_features_reject},
+    {WIRE_BROKER_REGISTRATION, true, broker_registration_handle, broker_registration_reject},
+    {WIRE_BROKER_HEARTBEAT, true, broker_heartbeat_handle, broker_heartbeat_reject},
+    {WIRE_UNREGISTER_BROKER, true, unregister_broker_handle, unregister_broker_reject},
+    {WIRE_ALLOCATE_PRODUCER_IDS, true, allocate_producer_ids_handle, allocate_producer_ids_reject},
+    {WIRE_CONTROLLER_REGISTRATION, true, controller_registration_handle,
      controller_registration_reject},
-    {73, "AssignReplicasToDirs", true, assign_replicas_to_dirs_handle,
+    {WIRE_ASSIGN_REPLICAS_TO_DIRS, true, assign_replicas_to_dirs_handle,
      assign_replicas_to_dirs_reject},
 };
 
@@ -125,7 +124,7 @@ void controller_submit(struct controller *controller, struct api_call *call)
     if (!ok) {
         return;
     }
-    if (call->api_key == ALTER_CONFIGS || call->api_key == INCREMENTAL_ALTER_CONFIGS) {
+    if (call->api_key == WIRE_ALTER_CONFIGS || call->api_key == WIRE_INCREMENTAL_ALTER_CONFIGS) {
         /* The request may have turned on unclean.leader.election.enable. */
         failover_elect_leaderless(controller);
     }

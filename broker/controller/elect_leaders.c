@@ -131,10 +131,7 @@ static void elect_named(struct election_request *election)
         const struct elect_leaders_request_topic_partition *requested =
             &request->topic_partitions.items[i];
         const struct image_topic *topic =
-            requested->topic.size < 0
-                ? NULL
-                : image_topic_by_text(election->controller->image, requested->topic.data,
-                                      (size_t)requested->topic.size);
+            topic_lookup(election->controller->image, requested->topic);
         struct elect_leaders_response_replica_election_result *out =
             add_topic(election->call, requested->topic, requested->partitions.count);
         for (int32_t k = 0; k < requested->partitions.count; k++) {

@@ -187,20 +187,20 @@ void elr_clear_unsafe(struct controller *controller, struct record_list *records
     }
 }
 
-struct unsetting {
+struct override_removal {
     struct controller *controller;
     struct record_list *records;
 };
 
 static bool remove_broker_override(void *ctx, const struct image_configs *configs)
 {
-    struct unsetting *unsetting = ctx;
+    struct override_removal *removal = ctx;
     bool is_per_broker = configs->type == IMAGE_RESOURCE_BROKER && configs->name[0] != '\0';
-    if (is_per_broker && image_config_value(unsetting->controller->image, configs->type,
+    if (is_per_broker && image_config_value(removal->controller->image, configs->type,
                                             configs->name, min_isr_key) != NULL) {
-        add_config_record(unsetting->records, configs->type, wire_str(configs->name),
+        add_config_record(removal->records, configs->type, wire_str(configs->name),
                           wire_str(min_isr_key), WIRE_STR_NULL);
-        trace_warn(controller_trace(unsetting->controller),
+        trace_warn(controller_trace(removal->controller),
                    "controller: removed the %s override of broker %s; eligible leader replicas "
                    "require a cluster-wide value",
                    min_isr_key, configs->name);
@@ -221,8 +221,8 @@ void elr_add_required_configs(struct controller *controller, struct record_list 
                    "overrides local settings",
                    min_isr_key, value);
     }
-    struct unsetting unsetting = {controller, records};
-    image_each_configs(image, remove_broker_override, &unsetting);
+    struct override_removal removal = {controller, records};
+    image_each_configs(image, remove_broker_override, &removal);
 }
 
 int16_t elr_check_config(const struct image *image, enum image_resource type, const char *name,

@@ -97,10 +97,9 @@ static int16_t check_target(struct reassign_context *context, const struct image
                             struct image_ids target)
 {
     const struct alter_partition_reassignments_request *request = context->call->request;
-    struct manual_check check = {0};
-    if (!manual_replicas_valid(context->controller->image, target.ids, target.count, -1, &check)) {
-        context->text = check.text;
-        return check.error;
+    if (!manual_replicas_valid(context->controller->image, target.ids, target.count, -1,
+                               &context->text)) {
+        return KAFKA_INVALID_REPLICA_ASSIGNMENT;
     }
     bool may_differ = context->call->version < 1 || request->allow_replication_factor_change;
     if (!may_differ && target.count != reassign_target_count(current)) {
@@ -163,10 +162,7 @@ static int16_t alter_reassignment(struct reassign_context *context, const reques
 {
     int32_t id = requested->partition_index;
     const struct image_partition *current = NULL;
-    context->topic = topic->name.size < 0
-                         ? NULL
-                         : image_topic_by_text(context->controller->image, topic->name.data,
-                                               (size_t)topic->name.size);
+    context->topic = topic_lookup(context->controller->image, topic->name);
     if (context->topic == NULL) {
         return reject_partition(context, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
                                 "the topic does not exist");
@@ -294,10 +290,7 @@ static void list_requested(struct controller *controller, struct listing *listin
     for (int32_t i = 0; i < request->topics.count; i++) {
         const struct list_partition_reassignments_request_topic *requested =
             &request->topics.items[i];
-        const struct image_topic *topic =
-            requested->name.size < 0 ? NULL
-                                     : image_topic_by_text(controller->image, requested->name.data,
-                                                           (size_t)requested->name.size);
+        const struct image_topic *topic = topic_lookup(controller->image, requested->name);
         for (int32_t k = 0; topic != NULL && k < requested->partition_indexes.count; k++) {
             int32_t id = requested->partition_indexes.items[k];
             if (id >= 0 && id < topic->partition_count && topic->partitions[id] != NULL &&

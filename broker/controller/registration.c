@@ -58,14 +58,12 @@ static bool check_owner(void *ctx, const struct image_broker *broker)
         return true;
     }
     for (int32_t i = 0; i < broker->log_dir_count && check->error == 0; i++) {
-        for (int32_t k = 0; k < check->request->log_dirs.count; k++) {
-            if (uuid_equal(&broker->log_dirs[i], &check->request->log_dirs.items[k])) {
-                check->error = KAFKA_INVALID_REGISTRATION;
-                err_set(&check->text,
-                        "broker %" PRId32
-                        " has already registered one of the same log directory ids",
-                        broker->id);
-            }
+        if (uuids_contain(check->request->log_dirs.items, check->request->log_dirs.count,
+                          &broker->log_dirs[i])) {
+            check->error = KAFKA_INVALID_REGISTRATION;
+            err_set(&check->text,
+                    "broker %" PRId32 " has already registered one of the same log directory ids",
+                    broker->id);
         }
     }
     return check->error == 0;
@@ -100,12 +98,9 @@ static void check_directories(struct check *check)
                  "the registration lists a reserved log directory id");
             return;
         }
-        for (int32_t k = 0; k < i; k++) {
-            if (uuid_equal(&request->log_dirs.items[i], &request->log_dirs.items[k])) {
-                fail(check, KAFKA_INVALID_REGISTRATION,
-                     "the registration lists a log directory twice");
-                return;
-            }
+        if (uuids_contain(request->log_dirs.items, i, &request->log_dirs.items[i])) {
+            fail(check, KAFKA_INVALID_REGISTRATION, "the registration lists a log directory twice");
+            return;
         }
     }
     image_each_broker(check->controller->image, check_owner, check);

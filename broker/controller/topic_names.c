@@ -12,6 +12,11 @@ static bool is_legal_char(char c)
            c == '_' || c == '-';
 }
 
+const struct image_topic *topic_lookup(const struct image *image, struct wire_str name)
+{
+    return name.size < 0 ? NULL : image_topic_by_text(image, name.data, (size_t)name.size);
+}
+
 bool topic_name_valid(struct wire_str name, struct err_text *text)
 {
     if (name.size <= 0) {

@@ -7,12 +7,6 @@
 
 enum { LEADER_UNCHANGED = -2, RECOVERY_UNCHANGED = -1, TOPIC_NAME_BYTES_MAX = 249 };
 
-/* The directory id of every replica in a record that lists no directories (KIP-858). */
-static struct uuid directory_migrating(void)
-{
-    return uuid_from_number(DIRECTORY_MIGRATING);
-}
-
 static enum err topic_not_found(const struct apply_ctx *ctx, const struct uuid *id)
 {
     char text[UUID_TEXT_BYTES];
@@ -73,7 +67,7 @@ enum err apply_remove_topic(struct apply_ctx *ctx, const void *msg)
 
 static bool all_migrating(const struct uuid *directories, int32_t count)
 {
-    struct uuid migrating = directory_migrating();
+    struct uuid migrating = uuid_from_number(DIRECTORY_MIGRATING);
     for (int32_t i = 0; i < count; i++) {
         if (!uuid_equal(&directories[i], &migrating)) {
             return false;
@@ -95,7 +89,7 @@ static const struct uuid *directories_for(const struct apply_ctx *ctx, const str
     }
     struct uuid *directories = arena_array(ctx->arena, (size_t)count + 1, sizeof *directories);
     for (int32_t i = 0; i < count; i++) {
-        directories[i] = directory_migrating();
+        directories[i] = uuid_from_number(DIRECTORY_MIGRATING);
     }
     return directories;
 }

@@ -150,20 +150,10 @@ void delta_partition(struct image_delta *delta, const struct uuid *id, const cha
     topic->pub.partition_count++;
 }
 
-/* A linear search is enough, because a cluster has few nodes. */
-static bool id_listed(const int32_t *ids, size_t count, int32_t id)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (ids[i] == id) {
-            return true;
-        }
-    }
-    return false;
-}
-
 void delta_broker(struct image_delta *delta, int32_t id)
 {
-    if (delta != NULL && !id_listed(delta->brokers, delta->broker_count, id)) {
+    if (delta != NULL &&
+        !ids_hold((struct image_ids){delta->brokers, (int32_t)delta->broker_count}, id)) {
         struct image_delta_state *state = state_of(delta);
         *MEM_PUSH(state->brokers, delta->broker_count, state->brokers_capacity) = id;
         delta->brokers = state->brokers;
@@ -172,7 +162,8 @@ void delta_broker(struct image_delta *delta, int32_t id)
 
 void delta_controller(struct image_delta *delta, int32_t id)
 {
-    if (delta != NULL && !id_listed(delta->controllers, delta->controller_count, id)) {
+    if (delta != NULL &&
+        !ids_hold((struct image_ids){delta->controllers, (int32_t)delta->controller_count}, id)) {
         struct image_delta_state *state = state_of(delta);
         *MEM_PUSH(state->controllers, delta->controller_count, state->controllers_capacity) = id;
         delta->controllers = state->controllers;

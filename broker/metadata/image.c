@@ -173,21 +173,9 @@ const char *image_config_value(const struct image *image, enum image_resource ty
                                const char *name, const char *key)
 {
     const struct image_configs *configs = image_configs(image, type, name);
-    int32_t low = 0;
-    int32_t high = configs == NULL ? 0 : configs->count;
-    while (low < high) {
-        int32_t middle = low + (high - low) / 2;
-        int order = strcmp(configs->items[middle].key, key);
-        if (order == 0) {
-            return configs->items[middle].value;
-        }
-        if (order < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return NULL;
+    bool found = false;
+    int32_t at = configs == NULL ? 0 : configs_find(configs, key, strlen(key), &found);
+    return found ? configs->items[at].value : NULL;
 }
 
 int16_t image_feature_level(const struct image *image, const char *name)

@@ -256,18 +256,16 @@ struct configs_node *configs_unshare(struct image *image, enum image_resource ty
     return copy;
 }
 
-/* Returns the index of `key`, or its insertion point if it is absent. */
-static int32_t configs_find(const struct configs_node *node, const char *key, size_t size,
-                            bool *found)
+int32_t configs_find(const struct image_configs *configs, const char *key, size_t size, bool *found)
 {
     int32_t low = 0;
-    int32_t high = node->pub.count;
+    int32_t high = configs->count;
     *found = false;
     while (low < high) {
         int32_t middle = low + (high - low) / 2;
-        int order = strncmp(node->items[middle].key, key, size);
+        int order = strncmp(configs->items[middle].key, key, size);
         if (order == 0) {
-            order = node->items[middle].key[size] == '\0' ? 0 : 1;
+            order = configs->items[middle].key[size] == '\0' ? 0 : 1;
         }
         if (order == 0) {
             *found = true;
@@ -287,7 +285,7 @@ void configs_set(struct configs_node *node, const char *key, size_t key_size, co
 {
     ASSERT(node->value.refs == 1);
     bool found = false;
-    int32_t at = configs_find(node, key, key_size, &found);
+    int32_t at = configs_find(&node->pub, key, key_size, &found);
     if (found) {
         mem_free((void *)(uintptr_t)node->items[at].value);
         node->items[at].value = text_dup(value, value_size);
@@ -306,7 +304,7 @@ void configs_unset(struct configs_node *node, const char *key, size_t key_size)
 {
     ASSERT(node->value.refs == 1);
     bool found = false;
-    int32_t at = configs_find(node, key, key_size, &found);
+    int32_t at = configs_find(&node->pub, key, key_size, &found);
     if (!found) {
         return;
     }

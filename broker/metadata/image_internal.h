@@ -120,6 +120,9 @@ void broker_index_update(struct image *image, const struct uuid *topic_id,
 struct configs_node *configs_new(enum image_resource type, const char *name, size_t size);
 struct configs_node *configs_unshare(struct image *image, enum image_resource type,
                                      const char *name, size_t size);
+/* Returns the index of `key`, or its insertion point if it is absent. */
+int32_t configs_find(const struct image_configs *configs, const char *key, size_t size,
+                     bool *found);
 void configs_set(struct configs_node *node, const char *key, size_t key_size, const char *value,
                  size_t value_size);
 void configs_unset(struct configs_node *node, const char *key, size_t key_size);
