@@ -1,4 +1,4 @@
-/* barnabasd: arguments, settings, wiring. */
+/* The entry point of barnabasd: parses the arguments, loads the settings and runs the node. */
 #include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
@@ -17,7 +17,7 @@ struct program {
     bool format;
 };
 
-static int complain(enum broker_exit code, const char *why)
+static int report_error(enum broker_exit code, const char *why)
 {
     fprintf(stderr, "barnabasd: %s\n", why);
     return (int)code;
@@ -34,7 +34,7 @@ static void on_signal(void *ctx, int signum)
         program->stopping = true;
         os_notify(program->os, "STOPPING=1");
     }
-    broker_stop(program->broker); /* a second signal does not wait for other brokers */
+    broker_stop(program->broker); /* A second signal skips the controlled shutdown. */
 }
 
 static void on_ready(void *ctx, struct broker *broker)
@@ -42,11 +42,11 @@ static void on_ready(void *ctx, struct broker *broker)
     struct program *program = ctx;
     const char *host = broker_host(broker);
     bool v6 = strchr(host, ':') != NULL;
-    bool usual = broker_port(broker) == 9092 && strcmp(host, "127.0.0.1") == 0;
+    bool default_address = broker_port(broker) == 9092 && strcmp(host, "127.0.0.1") == 0;
     printf("data     %s\n", broker_data_dir(broker));
     printf("cluster  %s\n", broker_cluster_id(broker));
     printf("address  %s%s%s:%u\n", v6 ? "[" : "", host, v6 ? "]" : "", broker_port(broker));
-    if (usual) {
+    if (default_address) {
         printf("try: barnabas\n");
     } else {
         printf("try: barnabas -b %s%s%s:%u\n", v6 ? "[" : "", host, v6 ? "]" : "",
@@ -54,14 +54,14 @@ static void on_ready(void *ctx, struct broker *broker)
     }
     fflush(stdout);
     os_notify(program->os, "READY=1\nSTATUS=serving");
-    malloc_trim(0); /* opening many logs took more than keeping them does */
+    malloc_trim(0); /* Return the memory used for log recovery to the operating system. */
 }
 
 static void on_stopped(void *ctx, struct broker *broker, enum broker_exit code, const char *why)
 {
     struct program *program = ctx;
     if (code != BROKER_EXIT_OK) {
-        complain(code, why);
+        report_error(code, why);
     } else if (program->format) {
         printf("formatted for cluster %s: %s\n", broker_cluster_id(broker),
                broker_data_dir(broker));
@@ -121,9 +121,9 @@ static int run(struct os *os, const struct trace *trace, struct broker_settings 
     struct program program = {.os = os, .trace = trace, .format = options->format};
     struct broker_format_options format = {.voters = options->format_voters,
                                            .initial_controllers = options->initial_controllers};
-    struct broker_news news = {.ready = on_ready, .stopped = on_stopped, .ctx = &program};
-    program.broker = options->format ? broker_format(os_env(os), settings, &format, &news)
-                                     : broker_start(os_env(os), settings, &news);
+    struct broker_news callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = &program};
+    program.broker = options->format ? broker_format(os_env(os), settings, &format, &callbacks)
+                                     : broker_start(os_env(os), settings, &callbacks);
     os_on_signal(os, on_signal, &program);
     int code = os_run(os);
     broker_free(program.broker);
@@ -147,7 +147,7 @@ static void print_man(const struct broker_settings *settings)
 
 static void print_settings(const struct broker_settings *settings)
 {
-    printf("settings are good: node %d, %zu listener%s, data in", settings->node_id,
+    printf("settings are valid: node %d, %zu listener%s, data in", settings->node_id,
            settings->listeners.count, settings->listeners.count == 1 ? "" : "s");
     for (size_t i = 0; i < settings->log_dirs.count; i++) {
         printf("%s %s", i == 0 ? "" : ",", settings->log_dirs.items[i]);
@@ -165,7 +165,7 @@ static int with_settings(struct os *os, const struct trace *trace, const struct 
     } else if (options->help_man) {
         print_man(settings);
     } else if (load(settings, os, options, &text) != ERR_NONE) {
-        code = complain(BROKER_EXIT_USAGE, text.text);
+        code = report_error(BROKER_EXIT_USAGE, text.text);
     } else {
         log_ignored_settings(settings, trace);
         if (options->check_config) {
@@ -183,7 +183,7 @@ int main(int argc, char **argv)
     struct options options;
     struct err_text text = {""};
     if (options_parse(argc, argv, &options, &text) != ERR_NONE) {
-        return complain(BROKER_EXIT_USAGE, text.text);
+        return report_error(BROKER_EXIT_USAGE, text.text);
     }
     if (options.version) {
         puts("barnabasd " BARNABAS_VERSION);
@@ -196,7 +196,7 @@ int main(int argc, char **argv)
     struct trace trace = os_trace(options.verbose ? TRACE_DEBUG : TRACE_INFO);
     struct os *os = os_open(&trace, &text);
     if (os == NULL) {
-        return complain(BROKER_EXIT_FAILED, text.text);
+        return report_error(BROKER_EXIT_FAILED, text.text);
     }
     int code = with_settings(os, &trace, &options);
     os_free(os);

@@ -22,30 +22,31 @@ enum option_id {
 
 static const struct option_row {
     const char *name;
-    const char *argument; /* NULL: takes none */
+    const char *argument; /* NULL if the option takes no argument. */
     enum option_id id;
     const char *help;
 } rows[] = {
     {"format", NULL, OPT_FORMAT,
-     "make empty data directories this node's, say so, and exit; a start does it too"},
+     "format empty log directories and exit (a normal start also formats them)"},
     {"--cluster-id", "ID", OPT_CLUSTER_ID,
-     "the cluster that empty data directories come to belong to; short for --set cluster.id=ID"},
+     "cluster id for empty log directories; short for --set cluster.id=ID"},
     {"--standalone", NULL, OPT_STANDALONE,
-     "with format: this controller is the quorum's only voter, until others are added"},
+     "with format: make this controller the only initial voter"},
     {"--initial-controllers", "LIST", OPT_INITIAL_CONTROLLERS,
-     "with format: the quorum begins with these voters, ID@HOST:PORT:DIRECTORY-ID,..., the same "
-     "list on each"},
+     "with format: set the initial voters, as ID@HOST:PORT:DIRECTORY-ID,...; use the same list on "
+     "every node"},
     {"--no-initial-controllers", NULL, OPT_NO_INITIAL_CONTROLLERS,
-     "with format: the quorum is there already; this node may be added to its voters"},
-    {"--config", "FILE", OPT_CONFIG, "read settings from this INI file (Apache Kafka's names)"},
+     "with format: join an existing quorum; this node can be added as a voter later"},
+    {"--config", "FILE", OPT_CONFIG,
+     "read settings from an INI file that uses Apache Kafka's setting names"},
     {"--data-dir", "DIR", OPT_DATA_DIR,
-     "keep data here (default ./barnabas-data); short for --set log.dirs=DIR"},
-    {"--set", "KEY=VALUE", OPT_SET, "set one setting; wins over the file; may be repeated"},
+     "store data in DIR (default ./barnabas-data); short for --set log.dirs=DIR"},
+    {"--set", "KEY=VALUE", OPT_SET, "set one setting, overriding the file; may be repeated"},
     {"--check-config", NULL, OPT_CHECK, "validate the settings and exit"},
-    {"--verbose", NULL, OPT_VERBOSE, "say more"},
+    {"--verbose", NULL, OPT_VERBOSE, "log DEBUG messages"},
     {"--version", NULL, OPT_VERSION, "print the version and exit"},
     {"--help", "settings|man", OPT_HELP,
-     "print this, every setting with its class, or the manual page, and exit"},
+     "print this help, the list of settings or the manual page, and exit"},
 };
 
 enum { ROWS = sizeof rows / sizeof rows[0] };
@@ -53,9 +54,9 @@ enum { ROWS = sizeof rows / sizeof rows[0] };
 static enum err choose_voters(struct options *out, enum broker_format_voters voters,
                               struct err_text *text)
 {
-    if (out->format_voters != BROKER_FORMAT_AS_SET) {
-        err_set(text, "--standalone, --initial-controllers and --no-initial-controllers exclude "
-                      "each other");
+    if (out->format_voters != BROKER_FORMAT_FROM_CONFIG) {
+        err_set(text, "--standalone, --initial-controllers and --no-initial-controllers are "
+                      "mutually exclusive");
         return ERR_INVALID;
     }
     out->format_voters = voters;
@@ -151,9 +152,9 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
             return error;
         }
     }
-    if (out->format_voters != BROKER_FORMAT_AS_SET && !out->format) {
-        err_set(text, "--standalone, --initial-controllers and --no-initial-controllers go with "
-                      "format");
+    if (out->format_voters != BROKER_FORMAT_FROM_CONFIG && !out->format) {
+        err_set(text, "--standalone, --initial-controllers and --no-initial-controllers require "
+                      "the format command");
         return ERR_INVALID;
     }
     return ERR_NONE;
@@ -163,14 +164,14 @@ static const struct exit_row {
     const char *code;
     const char *means;
 } exits[] = {
-    {"0", "stopped cleanly"},
-    {"1", "failed while running"},
-    {"2", "arguments or settings are wrong"},
-    {"3", "refused to start (port, directory, lock, data of another cluster or node), "
-          "or found unsupported metadata"},
+    {"0", "clean shutdown"},
+    {"1", "fatal error while running"},
+    {"2", "invalid arguments or settings"},
+    {"3", "cannot start: a port or directory is unavailable, the data belongs to another cluster "
+          "or node, or the metadata is unsupported"},
 };
 
-static const char what[] = "a message broker that speaks the Apache Kafka protocol";
+static const char summary[] = "a message broker that speaks the Apache Kafka protocol";
 static const char usage[] =
     "barnabasd [format] [--config FILE] [--data-dir DIR] [--set KEY=VALUE]...";
 
@@ -187,7 +188,7 @@ static void option_text(const struct option_row *row, char out[60])
 void options_help(void)
 {
     char left[60];
-    printf("barnabasd: %s\n\nusage: %s\n\n", what, usage);
+    printf("barnabasd: %s\n\nusage: %s\n\n", summary, usage);
     for (int i = 0; i < ROWS; i++) {
         option_text(&rows[i], left);
         printf("  %-27s %s\n", left, rows[i].help);
@@ -201,16 +202,16 @@ void options_help(void)
 void options_man(struct bytes *to)
 {
     char left[60];
-    man_begin(to, "barnabasd", 8, BARNABAS_VERSION, what);
+    man_begin(to, "barnabasd", 8, BARNABAS_VERSION, summary);
     man_heading(to, "SYNOPSIS");
     man_command(to, usage);
     man_heading(to, "DESCRIPTION");
-    man_text(to, "Keeps topics as replicated, partitioned, append-only logs, alone or as one of "
-                 "several, and speaks Kafka's protocol to clients, to other brokers and in its "
-                 "metadata quorum (KRaft). What is acknowledged is on stable storage, unless "
-                 "log.flush.interval.messages says otherwise. Under systemd it says when it is "
-                 "ready. SIGTERM hands leaderships over and stops it; a second one stops it at "
-                 "once.");
+    man_text(to, "barnabasd stores topics as partitioned, replicated logs, on a single node or in "
+                 "a cluster. It uses the Kafka protocol for clients, replication and the metadata "
+                 "quorum (KRaft). Records are synced to disk before they are acknowledged, unless "
+                 "log.flush.interval.messages is raised. Under systemd, barnabasd reports when it "
+                 "is ready. SIGTERM starts a controlled shutdown, which moves partition leadership "
+                 "to other brokers. A second SIGTERM stops the broker without waiting.");
     man_heading(to, "OPTIONS");
     for (int i = 0; i < ROWS; i++) {
         option_text(&rows[i], left);
@@ -223,7 +224,7 @@ void options_man(struct bytes *to)
     man_heading(to, "SEE ALSO");
     man_text(to, "barnabas(1)");
     man_heading(to, "SETTINGS");
-    man_text(to,
-             "Names and meanings are Apache Kafka's. The file is INI; sections only group. Each "
-             "is shown with its default, type and valid values.");
+    man_text(to, "Settings have the same names and meanings as in Apache Kafka. The file is in INI "
+                 "format, and section names are ignored. Each setting is listed with its default, "
+                 "type and valid values.");
 }

@@ -1,4 +1,4 @@
-/* options: barnabasd's arguments, from one table that also makes --help. */
+/* The command line of barnabasd. One table drives parsing, --help and the manual page. */
 #ifndef BROKER_OPTIONS_H
 #define BROKER_OPTIONS_H
 
@@ -13,10 +13,10 @@ enum { OPTIONS_SETS_MAX = 64 };
 struct options {
     bool format;
     enum broker_format_voters format_voters;
-    const char *initial_controllers; /* with BROKER_FORMAT_INITIAL */
-    const char *cluster_id;          /* --cluster-id ID: --set cluster.id=ID; NULL none */
-    const char *config;              /* --config FILE; NULL none */
-    const char *data_dir;            /* --data-dir DIR: --set log.dirs=DIR */
+    const char *initial_controllers; /* Set only for BROKER_FORMAT_INITIAL. */
+    const char *cluster_id;          /* The argument of --cluster-id, or NULL. */
+    const char *config;              /* The argument of --config, or NULL. */
+    const char *data_dir;            /* The argument of --data-dir, or NULL. */
     const char *sets[OPTIONS_SETS_MAX];
     int set_count;
     bool check_config;
@@ -27,10 +27,11 @@ struct options {
     bool verbose;
 };
 
-/* ERR_INVALID with words that name the argument. Strings point into argv. */
+/* Parses the command line. Strings in `out` point into argv. On error, returns ERR_INVALID and
+ * describes the offending argument in `text`. */
 enum err options_parse(int argc, char **argv, struct options *out, struct err_text *text);
 void options_help(void);
-/* barnabasd(8) up to its settings. */
+/* Appends the barnabasd(8) manual page, except for the list of settings, to `to`. */
 void options_man(struct bytes *to);
 
 #endif

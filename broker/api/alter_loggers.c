@@ -1,16 +1,16 @@
-/* IncrementalAlterConfigs where it is of this node's own lines (broker-loggers, KIP-412): there is
- * one logger, "root", whose level holds until the node ends. Everything else is the controller's,
- * also in the same request: its answer is put together of both. */
+/* IncrementalAlterConfigs for broker loggers (KIP-412). The only logger is "root", and a changed
+ * level lasts until the node restarts. Other resources in the request go to the controller, and the
+ * results are merged. */
 #include <string.h>
 
 #include "broker/api/handlers.h"
 
-typedef struct incremental_alter_configs_request_resource asked_resource;
-typedef struct incremental_alter_configs_response_response answer;
+typedef struct incremental_alter_configs_request_resource request_resource;
+typedef struct incremental_alter_configs_response_response resource_result;
 
 enum { SET = 0 };
 
-/* Kafka's six levels are four here. */
+/* Maps Kafka's six log levels to the four that Barnabas has. */
 static bool level_of(struct wire_str name, enum trace_level *level)
 {
     static const struct {
@@ -27,49 +27,51 @@ static bool level_of(struct wire_str name, enum trace_level *level)
     return false;
 }
 
-/* NULL: it is carried out, if it is to be. */
-static const char *alter(struct request *request, const asked_resource *asked, int16_t *error)
+/* Validates the change and applies it unless validate_only is set. Returns an error message or
+ * NULL. */
+static const char *alter_logger(struct request *request, const request_resource *resource,
+                                int16_t *error)
 {
     const struct incremental_alter_configs_request *body = request->body;
     enum trace_level level = TRACE_INFO;
     *error = KAFKA_INVALID_REQUEST;
-    if (!api_is_this_node(request, asked->resource_name)) {
-        return "a node's loggers are changed at that node";
+    if (!api_is_this_node(request, resource->resource_name)) {
+        return "the resource name must be the id of the node that receives the request";
     }
-    for (int32_t i = 0; i < asked->configs.count; i++) {
-        if (!wire_str_is(asked->configs.items[i].name, API_ROOT_LOGGER)) {
+    for (int32_t i = 0; i < resource->configs.count; i++) {
+        if (!wire_str_is(resource->configs.items[i].name, API_ROOT_LOGGER)) {
             *error = KAFKA_INVALID_CONFIG;
-            return "there is one logger only: " API_ROOT_LOGGER;
+            return "unknown logger; the only logger is " API_ROOT_LOGGER;
         }
-        if (asked->configs.items[i].config_operation != SET || i > 0) {
-            return "the level of " API_ROOT_LOGGER " can be set only, once";
+        if (resource->configs.items[i].config_operation != SET || i > 0) {
+            return "the level of " API_ROOT_LOGGER " accepts only a single SET operation";
         }
-        if (!level_of(asked->configs.items[i].value, &level)) {
+        if (!level_of(resource->configs.items[i].value, &level)) {
             *error = KAFKA_INVALID_CONFIG;
-            return "no such level (expected FATAL, ERROR, WARN, INFO, DEBUG or TRACE)";
+            return "unknown log level (expected FATAL, ERROR, WARN, INFO, DEBUG or TRACE)";
         }
     }
     *error = KAFKA_NONE;
-    if (asked->configs.count > 0 && !body->validate_only) {
+    if (resource->configs.count > 0 && !body->validate_only) {
         env_set_trace_level(request->api->env, level);
-        trace_warn(env_trace(request->api->env), "lines are written from %s up: an operator's wish",
+        trace_warn(env_trace(request->api->env), "log level changed to %s by an admin request",
                    trace_level_name(level));
     }
     return NULL;
 }
 
-/* Our part of the answer, over what the controller says of it. */
-static void answer_loggers(struct request *request, void *message)
+/* Overwrites the controller's results for logger resources with the local results. */
+static void fill_logger_results(struct request *request, void *message)
 {
     const struct incremental_alter_configs_request *body = request->body;
     struct incremental_alter_configs_response *response = message;
     for (int32_t i = 0; i < body->resources.count && i < response->responses.count; i++) {
-        const asked_resource *asked = &body->resources.items[i];
-        if (asked->resource_type == API_BROKER_LOGGER) {
-            answer *out = &response->responses.items[i];
-            out->resource_type = asked->resource_type;
-            out->resource_name = asked->resource_name;
-            out->error_message = wire_str(alter(request, asked, &out->error_code));
+        const request_resource *resource = &body->resources.items[i];
+        if (resource->resource_type == API_BROKER_LOGGER) {
+            resource_result *out = &response->responses.items[i];
+            out->resource_type = resource->resource_type;
+            out->resource_name = resource->resource_name;
+            out->error_message = wire_str(alter_logger(request, resource, &out->error_code));
         }
     }
 }
@@ -82,11 +84,11 @@ void api_incremental_alter_configs(struct request *request)
         loggers += body->resources.items[i].resource_type == API_BROKER_LOGGER;
     }
     if (loggers == 0 || loggers < body->resources.count) {
-        api_controller_call_then(request, loggers > 0 ? answer_loggers : NULL);
+        api_controller_call_then(request, loggers > 0 ? fill_logger_results : NULL);
         return;
     }
     struct incremental_alter_configs_response *response = api_response(request);
     API_ARRAY(request, response->responses, body->resources.count);
-    answer_loggers(request, response);
+    fill_logger_results(request, response);
     request_respond(request, response);
 }

@@ -1,15 +1,15 @@
-/* AlterReplicaLogDirs (KIP-113): in which log directory a replica is to lie.
+/* AlterReplicaLogDirs (KIP-113) selects the log directory of a replica.
  *
- * For one that this broker does not hold yet the wish is kept, as Apache Kafka does, and the answer
- * is REPLICA_NOT_AVAILABLE: kafka-reassign-partitions says first where a replica is to lie, then
- * that it is to come. One that lies there already is done. One that lies elsewhere stays there: a
- * copy moves between brokers here, not between the directories of one. */
+ * If the broker does not host the replica yet, it remembers the preferred directory and returns
+ * REPLICA_NOT_AVAILABLE, as Kafka does; kafka-reassign-partitions sends this request before the
+ * reassignment. Moving an existing replica between the directories of one broker is not
+ * supported. */
 #include "broker/api/handlers.h"
 
-enum { MOVE_REFUSED = KAFKA_INVALID_REPLICA_ASSIGNMENT };
+enum { MOVE_UNSUPPORTED = KAFKA_INVALID_REPLICA_ASSIGNMENT };
 
-/* NULL: none of that path. */
-static struct log_dir *dir_at(const struct api_context *api, struct wire_str path)
+/* Returns the log directory with this path, or NULL. */
+static struct log_dir *find_dir(const struct api_context *api, struct wire_str path)
 {
     for (int i = 0; i < api->dir_count; i++) {
         if (wire_str_is(path, log_dir_path(api->dirs[i]))) {
@@ -19,8 +19,8 @@ static struct log_dir *dir_at(const struct api_context *api, struct wire_str pat
     return NULL;
 }
 
-static int16_t place(struct request *request, struct log_dir *dir, struct wire_str name,
-                     int32_t partition)
+static int16_t assign_dir(struct request *request, struct log_dir *dir, struct wire_str name,
+                          int32_t partition)
 {
     struct api_context *api = request->api;
     const struct image_topic *topic = api_topic(api->image, name, NULL);
@@ -46,7 +46,7 @@ static int16_t place(struct request *request, struct log_dir *dir, struct wire_s
                    "partition %s-%d stays in %s: moving a replica between the log directories of a "
                    "broker is not supported; move it to another broker and back",
                    topic->name, partition, log_dir_path(replica_dir(replica)));
-        return MOVE_REFUSED;
+        return MOVE_UNSUPPORTED;
     }
     return KAFKA_NONE;
 }
@@ -62,17 +62,17 @@ void api_alter_replica_log_dirs(struct request *request)
     API_ARRAY(request, response->results, count);
     struct alter_replica_log_dirs_response_result *result = response->results.items;
     for (int32_t i = 0; i < body->dirs.count; i++) {
-        struct log_dir *dir = dir_at(request->api, body->dirs.items[i].path);
+        struct log_dir *dir = find_dir(request->api, body->dirs.items[i].path);
         for (int32_t j = 0; j < body->dirs.items[i].topics.count; j++, result++) {
-            const struct alter_replica_log_dirs_request_topic *asked =
+            const struct alter_replica_log_dirs_request_topic *requested =
                 &body->dirs.items[i].topics.items[j];
-            result->topic_name = asked->name;
-            API_ARRAY(request, result->partitions, asked->partitions.count);
-            for (int32_t k = 0; k < asked->partitions.count; k++) {
-                int32_t partition = asked->partitions.items[k];
+            result->topic_name = requested->name;
+            API_ARRAY(request, result->partitions, requested->partitions.count);
+            for (int32_t k = 0; k < requested->partitions.count; k++) {
+                int32_t partition = requested->partitions.items[k];
                 result->partitions.items[k].partition_index = partition;
                 result->partitions.items[k].error_code =
-                    place(request, dir, asked->name, partition);
+                    assign_dir(request, dir, requested->name, partition);
             }
         }
     }

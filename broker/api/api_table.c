@@ -1,4 +1,4 @@
-/* The APIs this broker serves, and where. ApiVersions advertises exactly these rows. */
+/* The supported APIs and the listeners that serve them. ApiVersions advertises exactly these. */
 #include "broker/api/handlers.h"
 
 static const struct api_row rows[] = {

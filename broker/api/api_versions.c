@@ -1,8 +1,8 @@
-/* ApiVersions (KIP-35, KIP-511, KIP-584): what this listener serves, and the finalized features.
+/* ApiVersions (KIP-35, KIP-511, KIP-584) returns the listener's APIs and the feature levels.
  *
- * The one API that answers a version it does not know: in version 0, with UNSUPPORTED_VERSION and
- * its own range, so that a newer client can come down. A feature whose range begins at 0 is left
- * out for clients below version 4, which cannot read it (KAFKA-17011). */
+ * A request of an unknown version gets a version 0 response with UNSUPPORTED_VERSION and the
+ * supported range, so that a newer client can retry with a lower version. Features with a minimum
+ * level of 0 are omitted before version 4, because older clients reject them (KAFKA-17011). */
 #include <ctype.h>
 
 #include "broker/api/handlers.h"
@@ -48,8 +48,7 @@ static bool add_finalized(void *ctx, const struct image_feature *feature)
     return true;
 }
 
-/* What this node has said it supports; before that, and on a controller that is no broker and
- * whose registration is not there yet, what this build does. */
+/* Returns the feature ranges in this broker's registration or, without one, those of this build. */
 static const struct image_feature_range *own_features(struct request *request, int32_t *count)
 {
     const struct image *image = request->api->image;
@@ -82,7 +81,7 @@ static void fill_features(struct request *request, struct api_versions_response 
     response->finalized_features.count = 0;
     struct feature_fill fill = {request, response};
     image_each_feature(request->api->image, add_finalized, &fill);
-    /* The quorum's own, which no metadata record finalizes. */
+    /* kraft.version comes from the quorum, not from a FeatureLevelRecord. */
     struct image_feature quorum = {.name = "kraft.version",
                                    .level = request->api->kraft_version(request->api->ctx)};
     if (quorum.level > 0) {

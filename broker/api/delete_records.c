@@ -1,10 +1,10 @@
 /* DeleteRecords (KIP-107).
  *
- * Happy path: every partition's start moves here, the leader; the request parks, watching those
- * partitions whose other replicas have not moved theirs, and answers with the low watermarks. An
- * error of one partition is that partition's. One that is not done in time is answered
- * REQUEST_TIMED_OUT, though it goes on; one that is led elsewhere meanwhile with
- * NOT_LEADER_OR_FOLLOWER. */
+ * Happy path: the leader advances the log start offset of each partition, waits for the followers
+ * to do the same, and responds with the low watermarks.
+ *
+ * Failure modes: an error affects only its partition. A timeout returns REQUEST_TIMED_OUT, although
+ * the deletion continues. A leader change during the wait returns NOT_LEADER_OR_FOLLOWER. */
 #include "broker/api/handlers.h"
 #include "common/base/assert.h"
 
@@ -14,7 +14,7 @@ struct delete_records;
 
 struct delete_part {
     struct replica_watch watch;
-    struct delete_records *whole;
+    struct delete_records *operation;
     struct delete_records_response_partition *out;
     struct uuid topic_id;
     int64_t offset;
@@ -37,14 +37,15 @@ static void fail(struct delete_part *part, int16_t error)
     part->out->low_watermark = NO_LOW_WATERMARK;
 }
 
-static void finish(struct delete_records *whole)
+static void finish(struct delete_records *operation)
 {
-    env_timer_cancel(whole->request->api->env, &whole->timeout);
-    request_respond(whole->request, whole->response);
+    env_timer_cancel(operation->request->api->env, &operation->timeout);
+    request_respond(operation->request, operation->response);
 }
 
-/* True when the partition has its answer. */
-static bool look(struct delete_part *part, struct replica *replica)
+/* Returns true, with the result filled in, if the partition has reached the offset or has
+ * failed. */
+static bool try_complete(struct delete_part *part, struct replica *replica)
 {
     int16_t error = replica_check(replica, -1, true);
     if (error != KAFKA_NONE) {
@@ -61,63 +62,63 @@ static bool look(struct delete_part *part, struct replica *replica)
 
 static void wait_on(struct delete_part *part, struct replica *replica);
 
-static void on_moved(struct replica_watch *watch)
+static void on_replica_changed(struct replica_watch *watch)
 {
     struct delete_part *part = CONTAINER_OF(watch, struct delete_part, watch);
-    struct delete_records *whole = part->whole;
-    ASSERT(part->waiting && whole->waiting > 0);
+    struct delete_records *operation = part->operation;
+    ASSERT(part->waiting && operation->waiting > 0);
     part->waiting = false;
-    whole->waiting--;
-    struct replica *replica =
-        replicas_find(whole->request->api->replicas, &part->topic_id, part->out->partition_index);
+    operation->waiting--;
+    struct replica *replica = replicas_find(operation->request->api->replicas, &part->topic_id,
+                                            part->out->partition_index);
     if (replica == NULL) {
         fail(part, KAFKA_NOT_LEADER_OR_FOLLOWER);
-    } else if (!look(part, replica)) {
+    } else if (!try_complete(part, replica)) {
         wait_on(part, replica);
     }
-    if (whole->waiting == 0) {
-        finish(whole);
+    if (operation->waiting == 0) {
+        finish(operation);
     }
 }
 
 static void wait_on(struct delete_part *part, struct replica *replica)
 {
-    part->watch.fire = on_moved;
+    part->watch.fire = on_replica_changed;
     part->waiting = true;
-    part->whole->waiting++;
+    part->operation->waiting++;
     replica_watch(replica, &part->watch);
 }
 
-static void withdraw(struct delete_records *whole)
+static void cancel_waits(struct delete_records *operation)
 {
-    for (int32_t i = 0; i < whole->part_count; i++) {
-        struct delete_part *part = &whole->parts[i];
+    for (int32_t i = 0; i < operation->part_count; i++) {
+        struct delete_part *part = &operation->parts[i];
         if (part->waiting) {
             replica_watch_cancel(&part->watch);
             part->waiting = false;
             fail(part, KAFKA_REQUEST_TIMED_OUT);
         }
     }
-    whole->waiting = 0;
+    operation->waiting = 0;
 }
 
 static void on_timeout(struct env_timer *timer)
 {
-    struct delete_records *whole = CONTAINER_OF(timer, struct delete_records, timeout);
-    withdraw(whole);
-    finish(whole);
+    struct delete_records *operation = CONTAINER_OF(timer, struct delete_records, timeout);
+    cancel_waits(operation);
+    finish(operation);
 }
 
 static void on_cancel(struct request *request)
 {
-    struct delete_records *whole = request->state;
-    env_timer_cancel(request->api->env, &whole->timeout);
-    withdraw(whole);
+    struct delete_records *operation = request->state;
+    env_timer_cancel(request->api->env, &operation->timeout);
+    cancel_waits(operation);
 }
 
 static void delete_one(struct delete_part *part, const struct image_topic *topic, int64_t offset)
 {
-    struct request *request = part->whole->request;
+    struct request *request = part->operation->request;
     int16_t error = KAFKA_NONE;
     struct replica *replica =
         api_replica(request, topic, false, part->out->partition_index, &error);
@@ -131,33 +132,35 @@ static void delete_one(struct delete_part *part, const struct image_topic *topic
     }
     if (error != KAFKA_NONE) {
         fail(part, error);
-    } else if (!look(part, replica)) {
+    } else if (!try_complete(part, replica)) {
         wait_on(part, replica);
     }
 }
 
-/* Lays out the answer and deletes, partition by partition. */
-static void delete_all(struct delete_records *whole)
+/* Allocates the response and starts the deletion in each partition. */
+static void delete_all(struct delete_records *operation)
 {
-    struct request *request = whole->request;
+    struct request *request = operation->request;
     const struct delete_records_request *body = request->body;
     for (int32_t i = 0; i < body->topics.count; i++) {
-        whole->part_count += body->topics.items[i].partitions.count;
+        operation->part_count += body->topics.items[i].partitions.count;
     }
-    whole->parts = arena_array(&request->arena, (size_t)whole->part_count, sizeof *whole->parts);
-    API_ARRAY(request, whole->response->topics, body->topics.count);
-    struct delete_part *part = whole->parts;
+    operation->parts =
+        arena_array(&request->arena, (size_t)operation->part_count, sizeof *operation->parts);
+    API_ARRAY(request, operation->response->topics, body->topics.count);
+    struct delete_part *part = operation->parts;
     for (int32_t i = 0; i < body->topics.count; i++) {
-        __typeof__(&body->topics.items[0]) asked = &body->topics.items[i];
-        __typeof__(&whole->response->topics.items[0]) out = &whole->response->topics.items[i];
-        const struct image_topic *topic = api_topic(request->api->image, asked->name, NULL);
-        out->name = asked->name;
-        API_ARRAY(request, out->partitions, asked->partitions.count);
-        for (int32_t j = 0; j < asked->partitions.count; j++, part++) {
-            part->whole = whole;
+        __typeof__(&body->topics.items[0]) requested = &body->topics.items[i];
+        __typeof__(&operation->response->topics.items[0]) out =
+            &operation->response->topics.items[i];
+        const struct image_topic *topic = api_topic(request->api->image, requested->name, NULL);
+        out->name = requested->name;
+        API_ARRAY(request, out->partitions, requested->partitions.count);
+        for (int32_t j = 0; j < requested->partitions.count; j++, part++) {
+            part->operation = operation;
             part->out = &out->partitions.items[j];
-            part->out->partition_index = asked->partitions.items[j].partition_index;
-            delete_one(part, topic, asked->partitions.items[j].offset);
+            part->out->partition_index = requested->partitions.items[j].partition_index;
+            delete_one(part, topic, requested->partitions.items[j].offset);
         }
     }
 }
@@ -165,17 +168,17 @@ static void delete_all(struct delete_records *whole)
 void api_delete_records(struct request *request)
 {
     const struct delete_records_request *body = request->body;
-    struct delete_records *whole = arena_alloc(&request->arena, sizeof *whole);
-    whole->request = request;
-    whole->response = api_response(request);
-    delete_all(whole);
-    if (whole->waiting == 0) {
-        request_respond(request, whole->response);
+    struct delete_records *operation = arena_alloc(&request->arena, sizeof *operation);
+    operation->request = request;
+    operation->response = api_response(request);
+    delete_all(operation);
+    if (operation->waiting == 0) {
+        request_respond(request, operation->response);
         return;
     }
-    request->state = whole;
+    request->state = operation;
     request->cancel = on_cancel;
-    whole->timeout.fire = on_timeout;
+    operation->timeout.fire = on_timeout;
     int64_t timeout_ms = body->timeout_ms > 0 ? body->timeout_ms : 0;
-    env_timer_set(request->api->env, &whole->timeout, request->arrived_ms + timeout_ms);
+    env_timer_set(request->api->env, &operation->timeout, request->arrived_ms + timeout_ms);
 }

@@ -1,5 +1,5 @@
-/* DescribeCluster (KIP-700, KIP-919, KIP-1073): brokers on the broker listener, controllers on the
- * other. */
+/* DescribeCluster (KIP-700, KIP-919, KIP-1073) lists the brokers on a broker listener, and the
+ * controllers on a controller listener. */
 #include "broker/api/handlers.h"
 #include "common/wire/acl_operations.h"
 
@@ -8,7 +8,7 @@ enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2, CONTROLLERS_MAX = 64 };
 struct fill {
     struct request *request;
     struct describe_cluster_response *response;
-    bool fenced_too;
+    bool include_fenced;
 };
 
 static void add(struct fill *fill, int32_t id, const struct image_endpoint *endpoint,
@@ -27,7 +27,7 @@ static bool add_broker(void *ctx, const struct image_broker *broker)
     struct fill *fill = ctx;
     const struct image_endpoint *endpoint =
         image_broker_endpoint(broker, fill->request->listener_name);
-    if (endpoint != NULL && (!broker->fenced || fill->fenced_too)) {
+    if (endpoint != NULL && (!broker->fenced || fill->include_fenced)) {
         add(fill, broker->id, endpoint, broker->rack, broker->fenced);
     }
     return true;
@@ -70,13 +70,16 @@ void api_describe_cluster(struct request *request)
     struct describe_cluster_response *response = api_response(request);
     struct fill fill = {request, response,
                         request->header.api_version >= 2 && body->include_fenced_brokers};
-    int8_t wanted = request->header.api_version >= 1 ? body->endpoint_type : ENDPOINT_BROKERS;
-    int8_t ours = request->listener == API_CONTROLLER ? ENDPOINT_CONTROLLERS : ENDPOINT_BROKERS;
-    response->endpoint_type = ours;
-    if (wanted != ours) {
-        response->error_code = wanted == ENDPOINT_BROKERS || wanted == ENDPOINT_CONTROLLERS
-                                   ? KAFKA_MISMATCHED_ENDPOINT_TYPE
-                                   : KAFKA_UNSUPPORTED_ENDPOINT_TYPE;
+    int8_t requested_type =
+        request->header.api_version >= 1 ? body->endpoint_type : ENDPOINT_BROKERS;
+    int8_t listener_type =
+        request->listener == API_CONTROLLER ? ENDPOINT_CONTROLLERS : ENDPOINT_BROKERS;
+    response->endpoint_type = listener_type;
+    if (requested_type != listener_type) {
+        response->error_code =
+            requested_type == ENDPOINT_BROKERS || requested_type == ENDPOINT_CONTROLLERS
+                ? KAFKA_MISMATCHED_ENDPOINT_TYPE
+                : KAFKA_UNSUPPORTED_ENDPOINT_TYPE;
         request_respond(request, response);
         return;
     }
@@ -85,7 +88,7 @@ void api_describe_cluster(struct request *request)
         kafka_operations(body->include_cluster_authorized_operations, KAFKA_OF_CLUSTER);
     if (request->api->cluster_id[0] == '\0') {
         describe_unformatted(&fill);
-    } else if (ours == ENDPOINT_BROKERS) {
+    } else if (listener_type == ENDPOINT_BROKERS) {
         API_ARRAY(request, response->brokers, image_broker_count(image));
         response->brokers.count = 0;
         image_each_broker(image, add_broker, &fill);

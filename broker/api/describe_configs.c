@@ -1,11 +1,12 @@
-/* DescribeConfigs (KIP-133, KIP-226, KIP-569): values, where they come from, and what they mean. */
+/* DescribeConfigs (KIP-133, KIP-226, KIP-569) returns config values, sources and documentation. */
 #include <string.h>
 
 #include "broker/api/handlers.h"
 #include "common/base/mem.h"
 
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SOURCE_LOGGER = 6 };
-enum { CONFIGS_MAX = 512 }; /* names in one request; more than the larger table has */
+/* The limit on requested keys per resource; it exceeds the number of known settings. */
+enum { CONFIGS_MAX = 512 };
 
 struct topic_override {
     const struct image *image;
@@ -18,20 +19,21 @@ static const char *override_of(void *ctx, const char *name)
     return image_config_value(from->image, IMAGE_RESOURCE_TOPIC, from->topic, name);
 }
 
-static bool asked_for(const struct describe_configs_request_resource *asked, const char *name)
+static bool is_requested(const struct describe_configs_request_resource *requested,
+                         const char *name)
 {
-    for (int32_t i = 0; i < asked->configuration_keys.count; i++) {
-        if (wire_str_is(asked->configuration_keys.items[i], name)) {
+    for (int32_t i = 0; i < requested->configuration_keys.count; i++) {
+        if (wire_str_is(requested->configuration_keys.items[i], name)) {
             return true;
         }
     }
-    return asked->configuration_keys.count <= 0;
+    return requested->configuration_keys.count <= 0;
 }
 
 /* Collects the requested entries of one resource. */
 struct collector {
     struct request *request;
-    const struct describe_configs_request_resource *asked;
+    const struct describe_configs_request_resource *requested;
     struct describe_configs_response_config *entries;
     size_t count;
     size_t capacity;
@@ -42,7 +44,7 @@ static void collect(void *ctx, const struct config_view *view)
     struct collector *collector = ctx;
     struct request *request = collector->request;
     const struct describe_configs_request *body = request->body;
-    if (!asked_for(collector->asked, view->name)) {
+    if (!is_requested(collector->requested, view->name)) {
         return;
     }
     struct describe_configs_response_config *out =
@@ -66,37 +68,38 @@ static void collect(void *ctx, const struct config_view *view)
     }
 }
 
-/* Everything is told once: a resource named again and again would be copied each time. */
-static bool told(struct request *request, struct api_seen **seen, const void *what,
-                 struct describe_configs_response_result *result)
+/* Rejects a resource that was already described, so that repetition cannot inflate the response. */
+static bool reject_duplicate(struct request *request, struct api_seen **seen, const void *resource,
+                             struct describe_configs_response_result *result)
 {
-    if (!api_seen(request, seen, what)) {
+    if (!api_seen(request, seen, resource)) {
         return false;
     }
     result->error_code = KAFKA_INVALID_REQUEST;
-    result->error_message = wire_str("the resource is named twice in the request");
+    result->error_message = wire_str("the request lists this resource more than once");
     return true;
 }
 
 /* Clients often describe all topics at once, so topics without overrides share the entries of the
  * first such result, `plain`. */
 static void describe_topic(struct request *request, struct api_seen **seen,
-                           const struct describe_configs_request_resource *asked,
+                           const struct describe_configs_request_resource *requested,
                            struct describe_configs_response_result *result,
                            const struct describe_configs_response_result **plain,
                            const struct config_visitor *visitor)
 {
-    const struct image_topic *topic = api_topic(request->api->image, asked->resource_name, NULL);
+    const struct image_topic *topic =
+        api_topic(request->api->image, requested->resource_name, NULL);
     if (topic == NULL) {
-        bool valid = api_topic_name_valid(asked->resource_name);
+        bool valid = api_topic_name_valid(requested->resource_name);
         result->error_code =
             valid ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_INVALID_TOPIC_EXCEPTION;
         return;
     }
-    if (told(request, seen, topic, result)) {
+    if (reject_duplicate(request, seen, topic, result)) {
         return;
     }
-    bool is_plain = asked->configuration_keys.count <= 0 &&
+    bool is_plain = requested->configuration_keys.count <= 0 &&
                     image_configs(request->api->image, IMAGE_RESOURCE_TOPIC, topic->name) == NULL;
     if (is_plain && *plain != NULL) {
         result->configs = (*plain)->configs;
@@ -107,8 +110,8 @@ static void describe_topic(struct request *request, struct api_seen **seen,
     topic_configs_describe(request->api->settings, override_of, &from, visitor);
 }
 
-static bool refuse_stranger(struct request *request, struct wire_str name, const char *or_empty,
-                            struct describe_configs_response_result *result)
+static bool reject_other_node(struct request *request, struct wire_str name, const char *or_empty,
+                              struct describe_configs_response_result *result)
 {
     if (api_is_this_node(request, name)) {
         return false;
@@ -123,7 +126,7 @@ static bool refuse_stranger(struct request *request, struct wire_str name, const
 
 /* This node's log level (KIP-412). */
 static void describe_logger(struct request *request, struct api_seen **seen,
-                            const struct describe_configs_request_resource *asked,
+                            const struct describe_configs_request_resource *requested,
                             struct describe_configs_response_result *result,
                             const struct config_visitor *visitor)
 {
@@ -136,24 +139,24 @@ static void describe_logger(struct request *request, struct api_seen **seen,
         .source = (enum config_source)SOURCE_LOGGER,
         .def = &LOGGER,
     };
-    if (!refuse_stranger(request, asked->resource_name, "", result) &&
-        !told(request, seen, request->api, result)) {
+    if (!reject_other_node(request, requested->resource_name, "", result) &&
+        !reject_duplicate(request, seen, request->api, result)) {
         visitor->visit(visitor->ctx, &view);
     }
 }
 
 static void describe_broker(struct request *request, struct api_seen **seen,
-                            const struct describe_configs_request_resource *asked,
+                            const struct describe_configs_request_resource *requested,
                             struct describe_configs_response_result *result,
                             const struct config_visitor *visitor)
 {
     const struct broker_settings *settings = request->api->settings;
-    if (asked->resource_name.size <= 0) {
-        if (!told(request, seen, settings->values, result)) {
+    if (requested->resource_name.size <= 0) {
+        if (!reject_duplicate(request, seen, settings->values, result)) {
             cluster_configs_describe(settings, visitor);
         }
-    } else if (!refuse_stranger(request, asked->resource_name, " or empty string", result) &&
-               !told(request, seen, settings, result)) {
+    } else if (!reject_other_node(request, requested->resource_name, " or empty string", result) &&
+               !reject_duplicate(request, seen, settings, result)) {
         broker_configs_describe(settings, visitor);
     }
 }
@@ -173,12 +176,13 @@ void api_describe_configs(struct request *request)
         result->resource_type = body->resources.items[i].resource_type;
         result->resource_name = body->resources.items[i].resource_name;
         result->error_message = WIRE_STR_NULL;
-        collector.asked = &body->resources.items[i];
+        collector.requested = &body->resources.items[i];
         collector.count = 0;
         if (body->resources.items[i].configuration_keys.count > CONFIGS_MAX) {
             /* Every setting is compared with every name, and a request could hold millions. */
             result->error_code = KAFKA_INVALID_REQUEST;
-            result->error_message = wire_str("more settings are named than there are");
+            result->error_message =
+                wire_str("the request lists too many configuration keys for this resource");
         } else if (result->resource_type == RESOURCE_TOPIC) {
             describe_topic(request, &seen, &body->resources.items[i], result, &plain, &visitor);
         } else if (result->resource_type == RESOURCE_BROKER) {
@@ -187,9 +191,9 @@ void api_describe_configs(struct request *request)
             describe_logger(request, &seen, &body->resources.items[i], result, &visitor);
         } else {
             result->error_code = KAFKA_INVALID_REQUEST;
-            result->error_message = wire_str(
-                arena_printf(&request->arena, "this version of Barnabas has no settings of %s",
-                             image_resource_words(result->resource_type)));
+            result->error_message = wire_str(arena_printf(
+                &request->arena, "this version of Barnabas does not support configs for %s",
+                image_resource_words(result->resource_type)));
         }
         if (collector.count > 0) {
             result->configs.count = (int32_t)collector.count;

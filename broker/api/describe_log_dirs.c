@@ -1,4 +1,4 @@
-/* DescribeLogDirs (KIP-113, KIP-827): what each log directory holds and how full its volume is. */
+/* DescribeLogDirs (KIP-113, KIP-827) returns the replicas and disk usage of each log directory. */
 #include <string.h>
 
 #include "broker/api/handlers.h"
@@ -7,14 +7,14 @@ struct fill {
     struct request *request;
     struct describe_log_dirs_response_result *result;
     const struct log_dir *dir;
-    struct api_seen *asked;
+    struct api_seen *requested;
 };
 
-/* The replicas that the request names. */
-static struct api_seen *find_asked(struct request *request)
+/* Returns the set of local replicas that the request lists. */
+static struct api_seen *find_requested(struct request *request)
 {
     const struct describe_log_dirs_request *body = request->body;
-    struct api_seen *asked = NULL;
+    struct api_seen *requested = NULL;
     for (int32_t i = 0; i < body->topics.count; i++) {
         const struct image_topic *topic =
             api_topic(request->api->image, body->topics.items[i].topic, NULL);
@@ -22,25 +22,25 @@ static struct api_seen *find_asked(struct request *request)
             struct replica *replica = replicas_find(request->api->replicas, &topic->id,
                                                     body->topics.items[i].partitions.items[j]);
             if (replica != NULL) {
-                api_seen(request, &asked, replica);
+                api_seen(request, &requested, replica);
             }
         }
     }
-    return asked;
+    return requested;
 }
 
-static bool wanted(const struct fill *fill, const struct replica *replica)
+static bool is_requested(const struct fill *fill, const struct replica *replica)
 {
     const struct describe_log_dirs_request *body = fill->request->body;
-    return body->topics.count < 0 || api_seen_has(fill->asked, replica);
+    return body->topics.count < 0 || api_seen_has(fill->requested, replica);
 }
 
-/* Replicas come by topic and partition, so a topic's partitions are neighbours. */
-static void add(void *ctx, struct replica *replica)
+/* Replicas are visited in topic and partition order, so a topic's partitions are adjacent. */
+static void add_replica(void *ctx, struct replica *replica)
 {
     struct fill *fill = ctx;
     const struct log *log = replica_log(replica);
-    if (log == NULL || replica_dir(replica) != fill->dir || !wanted(fill, replica)) {
+    if (log == NULL || replica_dir(replica) != fill->dir || !is_requested(fill, replica)) {
         return;
     }
     struct describe_log_dirs_response_result *result = fill->result;
@@ -49,11 +49,12 @@ static void add(void *ctx, struct replica *replica)
         last = result->topics.count++;
         const struct image_topic *topic =
             image_topic_by_id(fill->request->api->image, replica_topic_id(replica));
-        int32_t most = topic != NULL ? topic->partition_count : 1;
-        most = most > replica_partition(replica) ? most : replica_partition(replica) + 1;
+        int32_t capacity = topic != NULL ? topic->partition_count : 1;
+        capacity =
+            capacity > replica_partition(replica) ? capacity : replica_partition(replica) + 1;
         result->topics.items[last].name =
             wire_str(arena_strdup(&fill->request->arena, replica_topic(replica)));
-        API_ARRAY(fill->request, result->topics.items[last].partitions, most);
+        API_ARRAY(fill->request, result->topics.items[last].partitions, capacity);
         result->topics.items[last].partitions.count = 0;
     }
     int32_t n = result->topics.items[last].partitions.count++;
@@ -66,7 +67,7 @@ void api_describe_log_dirs(struct request *request)
 {
     struct describe_log_dirs_response *response = api_response(request);
     const struct api_context *api = request->api;
-    struct api_seen *asked = find_asked(request);
+    struct api_seen *requested = find_requested(request);
     API_ARRAY(request, response->results, api->dir_count);
     for (int i = 0; i < api->dir_count; i++) {
         struct describe_log_dirs_response_result *result = &response->results.items[i];
@@ -78,9 +79,9 @@ void api_describe_log_dirs(struct request *request)
         }
         API_ARRAY(request, result->topics, image_topic_count(api->image) + 1);
         result->topics.count = 0;
-        struct fill fill = {request, result, api->dirs[i], asked};
-        replicas_each(api->replicas, add, &fill);
+        struct fill fill = {request, result, api->dirs[i], requested};
+        replicas_each(api->replicas, add_replica, &fill);
     }
-    api_seen_free(&asked);
+    api_seen_free(&requested);
     request_respond(request, response);
 }

@@ -1,4 +1,4 @@
-/* DescribeProducers (KIP-664): whose sequences a partition remembers here, as a leader or not. */
+/* DescribeProducers (KIP-664) returns the producer state of a local replica, leader or follower. */
 #include "broker/api/handlers.h"
 
 static void list_producers(struct request *request, const struct log *log,
@@ -26,20 +26,20 @@ void api_describe_producers(struct request *request)
     struct api_seen *seen = NULL;
     API_ARRAY(request, response->topics, body->topics.count);
     for (int32_t i = 0; i < body->topics.count; i++) {
-        __typeof__(&body->topics.items[0]) asked = &body->topics.items[i];
+        __typeof__(&body->topics.items[0]) requested = &body->topics.items[i];
         __typeof__(&response->topics.items[0]) out = &response->topics.items[i];
-        const struct image_topic *topic = api_topic(request->api->image, asked->name, NULL);
-        out->name = asked->name;
-        API_ARRAY(request, out->partitions, asked->partition_indexes.count);
-        for (int32_t j = 0; j < asked->partition_indexes.count; j++) {
+        const struct image_topic *topic = api_topic(request->api->image, requested->name, NULL);
+        out->name = requested->name;
+        API_ARRAY(request, out->partitions, requested->partition_indexes.count);
+        for (int32_t j = 0; j < requested->partition_indexes.count; j++) {
             struct describe_producers_response_partition *partition = &out->partitions.items[j];
-            partition->partition_index = asked->partition_indexes.items[j];
+            partition->partition_index = requested->partition_indexes.items[j];
             partition->error_message = WIRE_STR_NULL;
             struct replica *replica = api_replica(request, topic, false, partition->partition_index,
                                                   &partition->error_code);
             if (replica != NULL) {
                 partition->error_code = replica_check(replica, -1, false);
-            } else if (!api_topic_name_valid(asked->name)) {
+            } else if (!api_topic_name_valid(requested->name)) {
                 partition->error_code = KAFKA_INVALID_TOPIC_EXCEPTION;
             }
             /* Producers are listed once, so repeating a partition cannot inflate the response. */

@@ -1,5 +1,5 @@
-/* DescribeQuorum (KIP-595): only __cluster_metadata-0 has a quorum. Its leader alone can tell how
- * far the others are: a broker asks it in the client's stead. */
+/* DescribeQuorum (KIP-595) for __cluster_metadata-0. Only the quorum leader knows the progress of
+ * the other replicas, so a broker forwards the request to it. */
 #include "broker/api/handlers.h"
 
 void api_describe_quorum(struct request *request)

@@ -1,5 +1,6 @@
-/* DescribeTopicPartitions (KIP-966): topics by name, a bounded number of partitions a time; where
- * an answer ends the next one begins (the cursor). The only API that tells of ELR. */
+/* DescribeTopicPartitions (KIP-966) lists topics in name order, one page of partitions per
+ * response, with a cursor to the next page. It is the only API that reports eligible leader
+ * replicas. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,15 +8,15 @@
 #include "common/base/assert.h"
 #include "common/wire/acl_operations.h"
 
-typedef struct describe_topic_partitions_response_topic told_topic;
-typedef struct describe_topic_partitions_response_partition told_partition;
+typedef struct describe_topic_partitions_response_topic response_topic;
+typedef struct describe_topic_partitions_response_partition response_partition;
 
 struct pages {
     struct request *request;
     struct describe_topic_partitions_response *response;
-    int32_t left;           /* partitions that may still be told of */
-    int32_t first;          /* of the topic in the cursor: where to begin */
-    struct wire_str cursor; /* null: none */
+    int32_t left;           /* The number of partitions that still fit in the response. */
+    int32_t first;          /* The first partition to describe in the cursor's topic. */
+    struct wire_str cursor; /* The topic to resume at, or null. */
 };
 
 #define COPY_IDS(out, from)                                                                        \
@@ -26,7 +27,7 @@ struct pages {
         }                                                                                          \
     } while (0)
 
-static void fill_partition(struct request *request, told_partition *out,
+static void fill_partition(struct request *request, response_partition *out,
                            const struct image_partition *partition)
 {
     wire_struct_defaults(&wire_struct_describe_topic_partitions_response_partition, out);
@@ -52,7 +53,7 @@ static void fill_partition(struct request *request, told_partition *out,
     }
 }
 
-static void end_at(struct pages *pages, struct wire_str topic, int32_t partition)
+static void set_next_cursor(struct pages *pages, struct wire_str topic, int32_t partition)
 {
     struct describe_topic_partitions_response *response = pages->response;
     response->next_cursor = arena_alloc(&pages->request->arena, sizeof *response->next_cursor);
@@ -60,38 +61,39 @@ static void end_at(struct pages *pages, struct wire_str topic, int32_t partition
     response->next_cursor->partition_index = partition;
 }
 
-static told_topic *add_told(struct pages *pages, struct wire_str name)
+static response_topic *add_topic_entry(struct pages *pages, struct wire_str name)
 {
-    told_topic *out = &pages->response->topics.items[pages->response->topics.count++];
+    response_topic *out = &pages->response->topics.items[pages->response->topics.count++];
     wire_struct_defaults(&wire_struct_describe_topic_partitions_response_topic, out);
     out->name = name;
-    out->topic_authorized_operations = KAFKA_OF_TOPIC; /* nobody can ask for less */
+    /* This API always reports the authorized operations. */
+    out->topic_authorized_operations = KAFKA_OF_TOPIC;
     return out;
 }
 
 static void add_unknown(struct pages *pages, struct wire_str name)
 {
-    told_topic *out = add_told(pages, name);
+    response_topic *out = add_topic_entry(pages, name);
     char *text = wire_str_dup(&pages->request->arena, name);
     out->is_internal = api_topic_internal(text);
     out->error_code = api_topic_name_valid(name) ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
                                                  : KAFKA_INVALID_TOPIC_EXCEPTION;
 }
 
-/* False when there is no room for more. */
+/* Returns false, after setting the next cursor, if the response is full. */
 static bool add_topic(struct pages *pages, const struct image_topic *topic)
 {
     struct wire_str name = wire_str(topic->name);
     bool resumed = pages->cursor.size >= 0 && wire_str_is(pages->cursor, topic->name);
     int32_t first = resumed ? pages->first : 0;
     if (pages->left == 0) {
-        end_at(pages, name, 0);
+        set_next_cursor(pages, name, 0);
         return false;
     }
     first = first < topic->partition_count ? first : topic->partition_count;
     int32_t more = topic->partition_count - first;
     int32_t count = more < pages->left ? more : pages->left;
-    told_topic *out = add_told(pages, name);
+    response_topic *out = add_topic_entry(pages, name);
     out->topic_id = topic->id;
     out->is_internal = api_topic_internal(topic->name);
     API_ARRAY(pages->request, out->partitions, count);
@@ -101,15 +103,12 @@ static bool add_topic(struct pages *pages, const struct image_topic *topic)
     pages->left -= count;
     ASSERT(pages->left >= 0);
     if (count < more) {
-        end_at(pages, name, first + count);
+        set_next_cursor(pages, name, first + count);
         return false;
     }
     return true;
 }
 
-/* ---- of all topics ---- */
-
-/* There may be many topics behind the last one that fits: room is made for those that can. */
 static bool add_each(void *ctx, const struct image_topic *topic)
 {
     struct pages *pages = ctx;
@@ -121,14 +120,12 @@ static void describe_all(struct pages *pages)
     struct request *request = pages->request;
     const struct image *image = request->api->image;
     size_t topics = image_topic_count(image);
-    size_t most = topics < (size_t)pages->left + 1 ? topics : (size_t)pages->left + 1;
-    API_ARRAY(request, pages->response->topics, most);
+    size_t limit = topics < (size_t)pages->left + 1 ? topics : (size_t)pages->left + 1;
+    API_ARRAY(request, pages->response->topics, limit);
     pages->response->topics.count = 0;
     const char *from = pages->cursor.size > 0 ? wire_str_dup(&request->arena, pages->cursor) : "";
     image_each_topic_from(image, from, add_each, pages);
 }
-
-/* ---- of named ones ---- */
 
 static int compare(struct wire_str a, struct wire_str b)
 {
@@ -154,28 +151,26 @@ static void describe_named(struct pages *pages)
     qsort(names, (size_t)count, sizeof *names, by_name);
     API_ARRAY(request, pages->response->topics, count);
     pages->response->topics.count = 0;
-    bool room = true;
-    for (int32_t i = 0; i < count && room; i++) {
-        bool told = i > 0 && compare(names[i - 1], names[i]) == 0;
+    bool has_space = true;
+    for (int32_t i = 0; i < count && has_space; i++) {
+        bool duplicate = i > 0 && compare(names[i - 1], names[i]) == 0;
         bool before = pages->cursor.size >= 0 && compare(names[i], pages->cursor) < 0;
-        if (told || before) {
+        if (duplicate || before) {
             continue;
         }
         const struct image_topic *topic = api_topic(request->api->image, names[i], NULL);
         if (topic != NULL) {
-            room = add_topic(pages, topic);
+            has_space = add_topic(pages, topic);
         } else if (pages->left > 0) {
             add_unknown(pages, names[i]);
         } else {
-            end_at(pages, names[i], 0);
-            room = false;
+            set_next_cursor(pages, names[i], 0);
+            has_space = false;
         }
     }
 }
 
-/* ---- the request ---- */
-
-static bool names_cursor(const struct describe_topic_partitions_request *body)
+static bool lists_cursor_topic(const struct describe_topic_partitions_request *body)
 {
     for (int32_t i = 0; i < body->topics.count; i++) {
         if (compare(body->topics.items[i].name, body->cursor->topic_name) == 0) {
@@ -186,13 +181,13 @@ static bool names_cursor(const struct describe_topic_partitions_request *body)
 }
 
 /* The response has no top-level error code, so each requested topic carries the error. */
-static void refuse_all(struct pages *pages, int16_t error)
+static void reject_all(struct pages *pages, int16_t error)
 {
     const struct describe_topic_partitions_request *body = pages->request->body;
     API_ARRAY(pages->request, pages->response->topics, body->topics.count);
     pages->response->topics.count = 0;
     for (int32_t i = 0; i < body->topics.count; i++) {
-        told_topic *out = add_told(pages, body->topics.items[i].name);
+        response_topic *out = add_topic_entry(pages, body->topics.items[i].name);
         out->error_code = error;
         out->topic_authorized_operations = INT32_MIN;
     }
@@ -201,19 +196,20 @@ static void refuse_all(struct pages *pages, int16_t error)
 void api_describe_topic_partitions(struct request *request)
 {
     const struct describe_topic_partitions_request *body = request->body;
-    int64_t most = settings_int(request->api->settings->values, "max.request.partition.size.limit");
+    int64_t limit =
+        settings_int(request->api->settings->values, "max.request.partition.size.limit");
     struct pages pages = {.request = request,
                           .response = api_response(request),
                           .left = body->response_partition_limit,
                           .cursor = WIRE_STR_NULL};
-    pages.left = pages.left < most ? pages.left : (int32_t)most;
+    pages.left = pages.left < limit ? pages.left : (int32_t)limit;
     pages.left = pages.left > 1 ? pages.left : 1;
     if (body->cursor != NULL) {
         pages.cursor = body->cursor->topic_name;
         pages.first = body->cursor->partition_index;
     }
-    if (pages.first < 0 || (body->cursor != NULL && !names_cursor(body))) {
-        refuse_all(&pages, KAFKA_INVALID_REQUEST); /* the cursor points nowhere */
+    if (pages.first < 0 || (body->cursor != NULL && !lists_cursor_topic(body))) {
+        reject_all(&pages, KAFKA_INVALID_REQUEST); /* The cursor is invalid. */
     } else if (body->topics.count == 0) {
         describe_all(&pages);
     } else {

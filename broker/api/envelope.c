@@ -1,21 +1,21 @@
-/* Envelope (KIP-590): a client's request that a broker hands on to the active controller, with who
- * the client is. On controller listeners only; the right to send one is CLUSTER_ACTION, where
- * listeners authenticate.
+/* Envelope (KIP-590) carries a client request, and the client's identity, from a broker to the
+ * active controller. Only controller listeners serve it.
  *
- * Happy path: the embedded request is decoded, answered by this node's controller as any other, and
- * its answer travels back whole, header and body, as bytes. Failure modes: what is embedded is not
- * understood or not to be handed on (an error of the envelope); this controller is not the active
- * one (NOT_CONTROLLER of the envelope, so that the broker asks the next). */
+ * Happy path: the embedded request is decoded and submitted to the local controller. The response
+ * header and body are returned as bytes.
+ *
+ * Failure modes: the Envelope itself fails if the embedded request is malformed or not forwardable.
+ * It fails with NOT_CONTROLLER if this controller is inactive, which makes the broker retry. */
 #include "broker/api/handlers.h"
 #include "common/base/assert.h"
 
 struct envelope {
     struct request *request;
-    struct wire_request_header header; /* of what is embedded */
+    struct wire_request_header header; /* The header of the embedded request. */
     struct api_call call;
 };
 
-static void refuse(struct request *request, int16_t error)
+static void respond_error(struct request *request, int16_t error)
 {
     struct envelope_response *response = api_response(request);
     response->error_code = error;
@@ -23,7 +23,7 @@ static void refuse(struct request *request, int16_t error)
     request_respond(request, response);
 }
 
-static void answer(struct envelope *envelope)
+static void respond(struct envelope *envelope)
 {
     struct request *request = envelope->request;
     const struct wire_api *api = wire_api_of(envelope->header.api_key);
@@ -43,9 +43,9 @@ static void on_done(struct api_call *call)
 {
     struct envelope *envelope = call->ctx;
     if (call->refused == KAFKA_NOT_CONTROLLER) {
-        refuse(envelope->request, KAFKA_NOT_CONTROLLER);
+        respond_error(envelope->request, KAFKA_NOT_CONTROLLER);
     } else {
-        answer(envelope);
+        respond(envelope);
     }
 }
 
@@ -55,8 +55,9 @@ static void on_cancel(struct request *request)
     request->api->controller_cancel(request->api->ctx, &envelope->call);
 }
 
-/* DefaultPrincipalData behind its version, as Kafka's DefaultKafkaPrincipalBuilder writes it. */
-static bool principal_reads(struct request *request, struct wire_bytes bytes)
+/* A principal is a version followed by DefaultPrincipalData (Kafka's
+ * DefaultKafkaPrincipalBuilder). */
+static bool is_principal_valid(struct request *request, struct wire_bytes bytes)
 {
     struct default_principal_data principal;
     struct wire_in in = wire_in_of(bytes.data, bytes.size > 0 ? (size_t)bytes.size : 0);
@@ -65,7 +66,7 @@ static bool principal_reads(struct request *request, struct wire_bytes bytes)
                                        &request->arena) == ERR_NONE;
 }
 
-/* Brokers answer the others themselves. */
+/* Returns true for the APIs that brokers forward to the controller. */
 static bool is_forwarded(const struct api_row *row)
 {
     return (row->handle == api_controller_call || row->handle == api_incremental_alter_configs ||
@@ -77,14 +78,14 @@ static bool is_forwarded(const struct api_row *row)
 static int16_t open_envelope(struct envelope *envelope, void **body)
 {
     struct request *request = envelope->request;
-    const struct envelope_request *asked = request->body;
+    const struct envelope_request *outer = request->body;
     struct wire_request_header *header = &envelope->header;
-    struct wire_in in = wire_in_of(asked->request_data.data, (size_t)asked->request_data.size);
-    int32_t address = asked->client_host_address.size;
+    struct wire_in in = wire_in_of(outer->request_data.data, (size_t)outer->request_data.size);
+    int32_t address = outer->client_host_address.size;
     if (address != 4 && address != 16) {
         return KAFKA_INVALID_REQUEST;
     }
-    if (!principal_reads(request, asked->request_principal)) {
+    if (!is_principal_valid(request, outer->request_principal)) {
         return KAFKA_PRINCIPAL_DESERIALIZATION_FAILURE;
     }
     enum err error = wire_get_request_header(&in, header);
@@ -112,7 +113,7 @@ void api_envelope(struct request *request)
     envelope->request = request;
     int16_t error = open_envelope(envelope, &body);
     if (error != KAFKA_NONE) {
-        refuse(request, error);
+        respond_error(request, error);
         return;
     }
     const struct wire_message *message = wire_api_of(envelope->header.api_key)->response;

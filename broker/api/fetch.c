@@ -1,53 +1,55 @@
-/* Fetch: long poll, byte limits, ranges that leave without being copied.
+/* Fetch: long polling, size limits and zero-copy reads.
  *
- * Happy path: a pass over the set's due partitions turns offsets into ranges of whole batches, of
- * what whoever asks may see (fetch_consumer.c, fetch_follower.c); with min_bytes reached (or
- * something to tell at once) the answer leaves. Otherwise the request parks behind its timer:
- * whatever moves becomes due and causes another pass, on a turn of its own. Failure modes: an error
- * of one partition is that partition's and ends the wait, but for one that was never there; a cold
- * range is looked up by a worker and the pass goes on when it is found; a dropped connection
- * withdraws timer and lookups, and what was due for it stays due. */
+ * Happy path: a pass over the set's due partitions turns each fetch offset into a range of whole
+ * batches. The response is sent if min_bytes is reached or a result is urgent. Otherwise the
+ * request waits for up to max_wait_ms, and each change to a partition triggers another pass. If the
+ * file position of an offset is not cached, the pass pauses while a worker thread finds it.
+ *
+ * Failure modes: a partition error ends the wait, except when a consumer fetches a partition that
+ * was already unknown. If the client disconnects, the timer and the read are cancelled, and
+ * unserved partitions stay due for the session's next request. */
 #include "broker/api/fetch.h"
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-/* Small cold ranges are copied rather than sent from their files, of which only so many may be
- * open. LOOKS_PER_TURN keeps a turn short. */
-enum { COPY_MAX_BYTES = 32 << 10, COPIED_MAX_BYTES = 4 << 20, LOOKS_PER_TURN = 256 };
+/* Small reads of older data are copied into memory, to limit the number of open files.
+ * CHECKS_PER_CALLBACK keeps a large fetch from blocking the event loop. */
+enum { COPY_MAX_BYTES = 32 << 10, COPIED_MAX_BYTES = 4 << 20, CHECKS_PER_CALLBACK = 256 };
 
 struct fetch {
     struct request *request;
     struct fetch_set *set;
-    bool incremental;    /* the answer speaks of what changed; else of every partition */
-    struct list touched; /* fetch_part.touched */
-    /* the pass */
-    struct list todo;   /* fetch_part.due, not looked at yet */
-    struct list served; /* ... with a range */
+    bool incremental;    /* The response includes only the partitions that changed. */
+    struct list touched; /* The partitions checked for this request. */
+    /* The state of the current pass over the partitions. */
+    struct list todo;   /* Partitions that have not been checked yet. */
+    struct list served; /* Partitions that have records to send. */
     struct fetch_part *current;
     int64_t bytes;
-    int64_t copied;  /* of these */
-    int64_t full;    /* `bytes`, were no batch left out because part of it would not fit */
-    bool behind;     /* by whole segments, in some partition */
-    int32_t unknown; /* partitions that do not exist */
-    bool late;       /* the time ran out while a worker was looking */
-    bool urgent;     /* something is to be told at once: do not wait */
-    bool passing;
-    bool moved; /* something became due during the pass */
+    int64_t copied; /* The part of `bytes` that was copied into memory. */
+    /* Bytes counted toward min_bytes. A read cut short by its size limit counts as that limit. */
+    int64_t counted_bytes;
+    bool behind;     /* Some partition has further segments to read. */
+    int32_t unknown; /* The number of requested partitions that do not exist. */
+    bool late;       /* max_wait_ms expired during this pass. */
+    bool urgent;     /* Respond at the end of this pass, regardless of min_bytes. */
+    bool in_pass;
+    bool changed; /* A partition changed during the pass. */
     struct fetch_reader *reader;
     bool reading;
-    /* waiting */
+    /* The max_wait_ms timer, and the callback that starts a new pass. */
     struct env_timer timer;
-    struct env_post again;
-    struct env_post next; /* goes on with the pass */
-    bool out_of_time;
+    struct env_post wake;
+    struct env_post next; /* Resumes a pass that yielded to the event loop. */
+    bool wait_expired;
 };
 
-/* Of its own, since a lookup under way may outlive a request whose client has gone. */
+/* Allocated separately, because a disk read can outlive the request if the client disconnects. */
 struct fetch_reader {
     struct log_read read;
     struct log *log;
-    struct fetch *fetch; /* NULL when it has */
+    struct fetch *fetch; /* NULL once the client has disconnected. */
 };
 
 static void run_pass(struct fetch *fetch);
@@ -77,7 +79,8 @@ bool fetch_reads_committed(const struct request *request)
     return body->isolation_level == 1 && fetch_replica_id(request) < 0;
 }
 
-/* Leaves the set as the next request should find it: who was not served comes first. */
+/* Detaches the fetch from its set. For fairness, unserved partitions go first in the next
+ * request. */
 static void detach(struct fetch *fetch)
 {
     struct fetch_set *set = fetch->set;
@@ -95,10 +98,10 @@ static void detach(struct fetch *fetch)
     }
     set->fetch = NULL;
     env_timer_cancel(env, &fetch->timer);
-    env_post_cancel(env, &fetch->again);
+    env_post_cancel(env, &fetch->wake);
     env_post_cancel(env, &fetch->next);
     if (fetch->reading && !log_read_cancel(&fetch->reader->read)) {
-        fetch->reader->fetch = NULL; /* on_read frees it */
+        fetch->reader->fetch = NULL; /* on_read() frees the reader. */
     } else {
         mem_free(fetch->reader);
     }
@@ -120,7 +123,7 @@ static void on_cancel(struct request *request)
     release(set);
 }
 
-static void refuse(struct request *request, int16_t error)
+static void respond_error(struct request *request, int16_t error)
 {
     struct fetch_response *response = api_response(request);
     response->error_code = error;
@@ -132,10 +135,10 @@ void fetch_abort(struct fetch *fetch, int16_t error)
     struct request *request = fetch->request;
     ASSERT(fetch->set->session != NULL);
     detach(fetch);
-    refuse(request, error);
+    respond_error(request, error);
 }
 
-static int32_t choose(struct fetch *fetch, struct fetch_part **chosen)
+static int32_t select_partitions(struct fetch *fetch, struct fetch_part **chosen)
 {
     int32_t count = 0;
     if (!fetch->incremental) {
@@ -156,16 +159,17 @@ static int32_t choose(struct fetch *fetch, struct fetch_part **chosen)
     return count;
 }
 
-/* KIP-951. The strings are the image's: used before this turn ends. */
-static void tell_leaders(struct request *request, struct fetch_response *response,
-                         struct fetch_part **parts, int32_t part_count)
+/* Adds current leaders and their endpoints (KIP-951). The strings point into the metadata image, so
+ * the response must be encoded within this callback. */
+static void add_leader_hints(struct request *request, struct fetch_response *response,
+                             struct fetch_part **parts, int32_t part_count)
 {
     struct api_leader *leaders = arena_array(&request->arena, (size_t)part_count, sizeof *leaders);
     struct api_leader_endpoint *nodes = NULL;
     for (int32_t i = 0; i < part_count; i++) {
         struct fetch_part *part = parts[i];
-        leaders[i] = api_leader_instead(request, &part->topic_id, part->asked.partition,
-                                        part->out.error_code);
+        leaders[i] = api_leader_hint(request, &part->topic_id, part->requested.partition,
+                                     part->out.error_code);
         part->out.current_leader.leader_id = leaders[i].id;
         part->out.current_leader.leader_epoch = leaders[i].epoch;
     }
@@ -177,10 +181,10 @@ static void tell_leaders(struct request *request, struct fetch_response *respons
     }
 }
 
-/* Moves the range into the answer's memory: the part may outlive the request. */
+/* Transfers the records to the response, because a session's partition outlives the request. */
 static struct fetch_response_partition put_part(struct request *request, struct fetch_part *part)
 {
-    fetch_part_told(part);
+    fetch_part_mark_sent(part);
     if (part->range.size > 0 && part->follower.throttled) {
         replicas_note_sent(request->api->replicas, part->range.size);
     }
@@ -227,9 +231,9 @@ static void respond(struct fetch *fetch)
     ASSERT(!fetch->reading && list_empty(&fetch->todo));
     struct fetch_part **parts =
         arena_array(&request->arena, (size_t)fetch_set_count(set), sizeof(struct fetch_part *));
-    int32_t count = choose(fetch, parts);
+    int32_t count = select_partitions(fetch, parts);
     if (fetch->urgent && request->header.api_version >= 16) {
-        tell_leaders(request, response, parts, count);
+        add_leader_hints(request, response, parts, count);
     }
     put_parts(request, response, parts, count);
     response->session_id = set->session != NULL ? fetch_session_id(set->session) : 0;
@@ -238,7 +242,7 @@ static void respond(struct fetch *fetch)
     release(set);
 }
 
-void fetch_tell_now(struct fetch_part *part)
+void fetch_respond_now(struct fetch_part *part)
 {
     part->set->fetch->urgent = true;
 }
@@ -249,14 +253,14 @@ void fetch_error(struct fetch_part *part, int16_t error)
     part->out.high_watermark = -1;
     part->out.last_stable_offset = -1;
     part->out.log_start_offset = -1;
-    part->restless = true;
-    fetch_tell_now(part);
+    part->needs_recheck = true;
+    fetch_respond_now(part);
 }
 
 static void reset_out(struct fetch_part *part)
 {
     struct fetch_response_partition *out = &part->out;
-    *out = (struct fetch_response_partition){.partition_index = part->asked.partition};
+    *out = (struct fetch_response_partition){.partition_index = part->requested.partition};
     out->aborted_transactions.count = fetch_reads_committed(fetch_part_request(part)) ? 0 : -1;
     out->preferred_read_replica = -1;
     out->diverging_epoch.epoch = -1;
@@ -277,41 +281,43 @@ static const struct image_topic *topic_of(const struct fetch_part *part)
     return api_topic(image, fetch_part_topic_name(part), NULL);
 }
 
-/* Checks the partition and fills what the answer says of it. Its log when there may be records to
- * read, else NULL. */
-static struct log *look_at(struct fetch *fetch, struct fetch_part *part)
+/* Checks a partition and fills in its result. Returns its log if there may be records to read,
+ * otherwise NULL. */
+static struct log *check_partition(struct fetch *fetch, struct fetch_part *part)
 {
     struct request *request = fetch->request;
     int16_t error = KAFKA_NONE;
-    bool was_there = list_empty(&part->touched) ? part->told_high_watermark >= 0
-                                                : part->out.error_code == KAFKA_NONE;
+    bool existed = list_empty(&part->touched) ? part->sent_high_watermark >= 0
+                                              : part->out.error_code == KAFKA_NONE;
     if (list_empty(&part->touched)) {
         list_push(&fetch->touched, &part->touched);
         part->follower = (struct replica_fetch){0};
     }
-    fetch_sessions_count_look(request->api->fetch_sessions);
-    part->restless = false;
-    part->fired = false;
+    fetch_sessions_count_check(request->api->fetch_sessions);
+    part->needs_recheck = false;
+    part->changed = false;
     reset_out(part);
-    /* The image may have moved since the last look: the topic is looked up again. */
+    /* Look up the topic on every check, because the metadata may have changed. */
     const struct image_topic *topic = topic_of(part);
     part->topic_id = topic != NULL ? topic->id : uuid_zero();
     struct replica *replica =
-        api_replica(request, topic, part->set->by_id, part->asked.partition, &error);
+        api_replica(request, topic, part->set->by_id, part->requested.partition, &error);
     replica_watch_cancel(&part->watch);
     if (replica == NULL) {
         bool urgent = fetch->urgent;
         fetch_error(part, error);
-        if (error != KAFKA_NOT_LEADER_OR_FOLLOWER && !was_there && fetch_replica_id(request) < 0) {
-            fetch->unknown++; /* some consumers ask for ever for what is gone, and at once again */
+        if (error != KAFKA_NOT_LEADER_OR_FOLLOWER && !existed && fetch_replica_id(request) < 0) {
+            /* Do not respond early: some consumers would refetch a deleted topic in a tight
+             * loop. */
+            fetch->unknown++;
             fetch->urgent = urgent;
         }
         return NULL;
     }
-    /* From now on: a read of a later partition may take long, and things move meanwhile. */
+    /* Start watching now, because the replica can change while other partitions are being read. */
     replica_watch(replica, &part->watch);
-    bool more = fetch_replica_id(request) >= 0 ? fetch_look_follower(part, replica)
-                                               : fetch_look_consumer(part, replica);
+    bool more = fetch_replica_id(request) >= 0 ? fetch_check_follower(part, replica)
+                                               : fetch_check_consumer(part, replica);
     return more ? replica_log(replica) : NULL;
 }
 
@@ -323,11 +329,11 @@ static void add_aborted(void *ctx, int64_t producer_id, int64_t first_offset)
     out->first_offset = first_offset;
 }
 
-/* A reader of committed records leaves out what belongs to these. */
-static void tell_aborted(struct fetch_part *part, const struct fetch_reader *reader)
+/* Lists the aborted transactions in the range, whose records a read_committed consumer skips. */
+static void list_aborted_transactions(struct fetch_part *part, const struct fetch_reader *reader)
 {
     struct request *request = fetch_part_request(part);
-    int64_t from = part->asked.fetch_offset;
+    int64_t from = part->requested.fetch_offset;
     int64_t to = reader->read.next_offset;
     if (fetch_reads_committed(request)) {
         API_ARRAY(request, part->out.aborted_transactions,
@@ -337,7 +343,7 @@ static void tell_aborted(struct fetch_part *part, const struct fetch_reader *rea
     }
 }
 
-static void take_read(struct fetch *fetch)
+static void apply_read_result(struct fetch *fetch)
 {
     struct fetch_part *part = fetch->current;
     struct log_read *read = &fetch->reader->read;
@@ -346,38 +352,40 @@ static void take_read(struct fetch *fetch)
         part->range = (struct api_range){read->file, read->bytes, read->at, read->size};
         fetch->bytes += read->size;
         fetch->copied += read->bytes != NULL ? read->size : 0;
-        bool cut = fetch->bytes > 0 && read->next_offset < read->limit_offset &&
-                   read->size < read->max_bytes;
-        fetch->full += cut ? read->max_bytes : read->size;
+        bool hit_limit = fetch->bytes > 0 && read->next_offset < read->limit_offset &&
+                         read->size < read->max_bytes;
+        fetch->counted_bytes += hit_limit ? read->max_bytes : read->size;
         fetch->behind |= fetch->bytes > 0 && read->more_segments;
-        tell_aborted(part, fetch->reader);
+        list_aborted_transactions(part, fetch->reader);
         return;
     }
     if (read->error == ERR_OUT_OF_RANGE) {
         fetch_error(part, KAFKA_OFFSET_OUT_OF_RANGE);
-    } else if (read->error == ERR_CANCELLED) { /* deleted or truncated meanwhile: ask again */
+    } else if (read->error == ERR_CANCELLED) {
+        /* The log was deleted or truncated during the read, so make the client retry. */
         fetch_error(part, KAFKA_NOT_LEADER_OR_FOLLOWER);
     } else {
-        trace_warn(env_trace(fetch->request->api->env), "read for a fetch: %s (%s)",
-                   read->text.text, err_name(read->error));
+        trace_warn(env_trace(fetch->request->api->env),
+                   "cannot read records for a Fetch request: %s (%s)", read->text.text,
+                   err_name(read->error));
         fetch_error(part, KAFKA_KAFKA_STORAGE_ERROR);
     }
 }
 
-/* The look is over: where the part waits for the next one. */
-static void place(struct fetch *fetch, bool more)
+/* Moves the partition just checked to the served list, back to the due list, or to neither. */
+static void requeue_current(struct fetch *fetch, bool more)
 {
     struct fetch_part *part = fetch->current;
     fetch->current = NULL;
     list_remove(&part->due);
     if (part->range.size > 0) {
         list_push(&fetch->served, &part->due);
-    } else if (more || part->restless || part->fired) {
+    } else if (more || part->needs_recheck || part->changed) {
         list_push(&part->set->due, &part->due);
     }
 }
 
-static void go_on(struct fetch *fetch);
+static void continue_pass(struct fetch *fetch);
 
 static void on_read(struct log_read *read)
 {
@@ -390,22 +398,23 @@ static void on_read(struct log_read *read)
         return;
     }
     fetch->reading = false;
-    take_read(fetch);
-    place(fetch, true);
-    go_on(fetch);
+    apply_read_result(fetch);
+    requeue_current(fetch, true);
+    continue_pass(fetch);
 }
 
-/* Starts reading a partition. True when the answer is there already. */
+/* Starts reading a partition. Returns true if the read completed synchronously. */
 static bool start_read(struct fetch *fetch, struct fetch_part *part, struct log *log, int64_t left)
 {
     struct log_read *read = &fetch->reader->read;
     *read = (struct log_read){0};
-    read->offset = part->asked.fetch_offset;
+    read->offset = part->requested.fetch_offset;
     read->limit_offset = part->limit_offset;
     int64_t wanted =
-        part->asked.partition_max_bytes < left ? part->asked.partition_max_bytes : left;
+        part->requested.partition_max_bytes < left ? part->requested.partition_max_bytes : left;
     read->max_bytes = wanted > 0 ? (uint32_t)wanted : 0;
-    read->whole_first = fetch->bytes == 0; /* KIP-74: progress is always possible */
+    /* The first batch may exceed the size limits (KIP-74). */
+    read->whole_first = fetch->bytes == 0;
     int64_t copies = COPIED_MAX_BYTES - fetch->copied;
     read->copy_max_bytes = copies > COPY_MAX_BYTES ? COPY_MAX_BYTES
                            : copies > 0            ? (uint32_t)copies
@@ -422,17 +431,17 @@ static bool start_read(struct fetch *fetch, struct fetch_part *part, struct log 
 
 static void wait_for_more(struct fetch *fetch)
 {
-    fetch->passing = false;
+    fetch->in_pass = false;
     LIST_FOREACH(node, &fetch->served) {
         drop_range(CONTAINER_OF(node, struct fetch_part, due));
     }
     list_splice(&fetch->set->due, &fetch->served);
-    if (fetch->moved) {
-        env_post(fetch->request->api->env, &fetch->again);
+    if (fetch->changed) {
+        env_post(fetch->request->api->env, &fetch->wake);
     }
 }
 
-/* Above 0: a batch comes whole however little is allowed, and nothing at all is never enough. */
+/* Returns the response size limit. It is at least 1, so an empty result never counts as full. */
 static int64_t byte_limit(const struct fetch *fetch)
 {
     int64_t wanted = ((const struct fetch_request *)fetch->request->body)->max_bytes;
@@ -440,130 +449,132 @@ static int64_t byte_limit(const struct fetch *fetch)
     return wanted < 1 ? 1 : wanted < limit ? wanted : limit;
 }
 
-/* Waiting is for new records. Who has a backlog, and asks for no less than its limits let through,
- * would wait each time for what cannot come. */
+/* Returns true if min_bytes is satisfied. A fetcher with a backlog does not wait, even if size
+ * limits or a segment boundary keep the response below min_bytes, since waiting would add
+ * nothing. */
 static bool has_enough(const struct fetch *fetch)
 {
     const struct fetch_request *body = fetch->request->body;
     int64_t limit = byte_limit(fetch);
-    return fetch->behind || fetch->full >= (body->min_bytes < limit ? body->min_bytes : limit);
+    return fetch->behind ||
+           fetch->counted_bytes >= (body->min_bytes < limit ? body->min_bytes : limit);
 }
 
 static void end_pass(struct fetch *fetch)
 {
-    bool nothing_else = !fetch->incremental && fetch->unknown == fetch_set_count(fetch->set);
-    if (fetch->urgent || fetch->out_of_time || nothing_else || has_enough(fetch)) {
+    bool all_unknown = !fetch->incremental && fetch->unknown == fetch_set_count(fetch->set);
+    if (fetch->urgent || fetch->wait_expired || all_unknown || has_enough(fetch)) {
         respond(fetch);
     } else {
         wait_for_more(fetch);
     }
 }
 
-/* Those that are not read for want of room come first in the next request (detach). */
-static int64_t room_for_more(const struct fetch *fetch)
+/* Returns the number of bytes that can still be added to the response. */
+static int64_t remaining_bytes(const struct fetch *fetch)
 {
     if (fetch->late && has_enough(fetch)) {
-        return 0; /* many cold ones: the client has waited long enough */
+        return 0; /* max_wait_ms has expired, so skip the remaining disk reads. */
     }
     return byte_limit(fetch) - fetch->bytes;
 }
 
-static void go_on(struct fetch *fetch)
+static void continue_pass(struct fetch *fetch)
 {
-    int looks = 0;
+    int checks = 0;
     while (!list_empty(&fetch->todo)) {
-        if (looks++ == LOOKS_PER_TURN) {
+        if (checks++ == CHECKS_PER_CALLBACK) {
             env_post(fetch->request->api->env, &fetch->next);
             return;
         }
         struct list *node = list_pop(&fetch->todo);
         fetch->current = CONTAINER_OF(node, struct fetch_part, due);
-        struct log *log = look_at(fetch, fetch->current);
-        int64_t left = room_for_more(fetch);
+        struct log *log = check_partition(fetch, fetch->current);
+        int64_t left = remaining_bytes(fetch);
         if (log != NULL && (left > 0 || fetch->bytes == 0)) {
             if (!start_read(fetch, fetch->current, log, left)) {
-                return; /* on_read comes back here */
+                return; /* on_read() resumes the pass. */
             }
-            take_read(fetch);
+            apply_read_result(fetch);
         }
-        place(fetch, log != NULL);
+        requeue_current(fetch, log != NULL);
     }
     end_pass(fetch);
 }
 
 static void run_pass(struct fetch *fetch)
 {
-    ASSERT(!fetch->passing && !fetch->reading);
+    ASSERT(!fetch->in_pass && !fetch->reading);
     ASSERT(list_empty(&fetch->todo) && list_empty(&fetch->served));
     list_splice(&fetch->todo, &fetch->set->due);
-    fetch->passing = true;
-    fetch->moved = false;
+    fetch->in_pass = true;
+    fetch->changed = false;
     fetch->bytes = 0;
     fetch->copied = 0;
-    fetch->full = 0;
+    fetch->counted_bytes = 0;
     fetch->unknown = 0;
     fetch->behind = false;
     fetch->late = false;
     fetch->urgent = false;
-    go_on(fetch);
+    continue_pass(fetch);
 }
 
 void fetch_wake(struct fetch *fetch)
 {
-    fetch->moved = true;
-    env_post(fetch->request->api->env, &fetch->again);
+    fetch->changed = true;
+    env_post(fetch->request->api->env, &fetch->wake);
 }
 
-static void on_again(struct env_post *post)
+static void on_wake(struct env_post *post)
 {
-    struct fetch *fetch = CONTAINER_OF(post, struct fetch, again);
-    if (!fetch->passing) {
+    struct fetch *fetch = CONTAINER_OF(post, struct fetch, wake);
+    if (!fetch->in_pass) {
         run_pass(fetch);
     }
 }
 
-static void on_next(struct env_post *post)
+static void on_resume(struct env_post *post)
 {
     struct fetch *fetch = CONTAINER_OF(post, struct fetch, next);
-    ASSERT(fetch->passing && !fetch->reading);
-    go_on(fetch);
+    ASSERT(fetch->in_pass && !fetch->reading);
+    continue_pass(fetch);
 }
 
 static void on_timer(struct env_timer *timer)
 {
     struct fetch *fetch = CONTAINER_OF(timer, struct fetch, timer);
-    fetch->out_of_time = true;
+    fetch->wait_expired = true;
     fetch->late = true;
-    if (!fetch->passing) {
+    if (!fetch->in_pass) {
         run_pass(fetch);
     }
 }
 
-static struct fetch_set *set_of_its_own(const struct request *request)
+static struct fetch_set *new_sessionless_set(const struct request *request)
 {
     struct fetch_set *set = mem_zalloc(sizeof *set);
     fetch_set_init(set, request->header.api_version >= 13);
-    fetch_set_name(set, request->body);
+    fetch_set_update(set, request->body);
     return set;
 }
 
 void api_fetch(struct request *request)
 {
     if (request->listener == API_CONTROLLER) {
-        api_quorum_call(request); /* of the metadata log, which is all there is on this listener */
+        api_quorum_call(request); /* A controller listener serves only the metadata log. */
         return;
     }
     const struct fetch_request *body = request->body;
     struct fetch_set *set = NULL;
-    int16_t error = fetch_session_enter(request, &set);
+    int16_t error = fetch_session_resolve(request, &set);
     if (error != KAFKA_NONE) {
-        refuse(request, error);
+        respond_error(request, error);
         return;
     }
     struct fetch *fetch = arena_alloc(&request->arena, sizeof *fetch);
     *fetch = (struct fetch){.request = request};
     fetch->incremental = set != NULL && body->session_epoch > 0;
-    fetch->set = set != NULL ? set : set_of_its_own(request);
+    fetch->set = set != NULL ? set : new_sessionless_set(request);
     fetch->set->fetch = fetch;
     fetch->reader = mem_zalloc(sizeof *fetch->reader);
     fetch->reader->fetch = fetch;
@@ -571,15 +582,16 @@ void api_fetch(struct request *request)
     list_init(&fetch->touched);
     list_init(&fetch->todo);
     list_init(&fetch->served);
-    env_post_init(&fetch->again, on_again);
-    env_post_init(&fetch->next, on_next);
+    env_post_init(&fetch->wake, on_wake);
+    env_post_init(&fetch->next, on_resume);
     request->state = fetch;
     request->cancel = on_cancel;
-    bool asks = fetch_set_count(fetch->set) > 0; /* the last request of a session does not */
-    if (body->max_wait_ms > 0 && asks) {
+    /* A request that closes a session has no partitions. */
+    bool has_partitions = fetch_set_count(fetch->set) > 0;
+    if (body->max_wait_ms > 0 && has_partitions) {
         env_timer_set(request->api->env, &fetch->timer, request->arrived_ms + body->max_wait_ms);
     } else {
-        fetch->out_of_time = true;
+        fetch->wait_expired = true;
     }
     run_pass(fetch);
 }

@@ -1,14 +1,12 @@
-/* A Fetch being answered, and what is kept of it from one request to the next.
+/* The state of a Fetch request, and the state that a fetch session keeps between requests.
  *
- * A SET holds the partitions that are asked for. A request without a session has one of its own; a
- * fetch session (KIP-227) has one that lasts, and each of its requests names only what changed. The
- * pass over partitions (fetch.c) looks at those of a set that are DUE: newly named, moved since the
- * last look (every partition that has been looked at is watched), having records that were not
- * taken, or in a state that the next request must see again. All others are quiet: nothing to send,
- * nothing to tell. So a request of an idle session costs nothing for them.
+ * A fetch_set holds the requested partitions. It belongs either to one sessionless request or to a
+ * fetch session (KIP-227). fetch.c checks only the partitions on the set's `due` list: those that
+ * the request lists, that changed since their last check, that have unsent records, or that must be
+ * checked on every request. Idle partitions in a session therefore cost nothing.
  *
- * fetch_partitions.c keeps sets, fetch_session.c sessions; fetch_consumer.c and fetch_follower.c know what
- * each may see of a partition. */
+ * fetch_partitions.c manages sets and fetch_session.c manages sessions. fetch_consumer.c and
+ * fetch_follower.c decide which offsets a consumer or a follower may read. */
 #ifndef BROKER_API_FETCH_H
 #define BROKER_API_FETCH_H
 
@@ -20,96 +18,87 @@ struct fetch;
 struct fetch_session;
 struct fetch_set;
 
-/* ---- fetch_partitions.c ------------------------------------------------------------------------------
- */
-
 struct fetch_part {
     struct fetch_set *set;
-    UT_hash_handle hh;   /* in set.parts, by key, in the order named */
-    struct list due;     /* in set.due, or in the fetch's todo or served */
-    struct list touched; /* in fetch.touched: looked at for the request under way */
-    struct fetch_request_partition asked;
+    UT_hash_handle hh;   /* Entry in set->parts, which keeps the partitions in request order. */
+    struct list due;     /* Entry in set->due, fetch->todo or fetch->served. */
+    struct list touched; /* Entry in fetch->touched, the partitions checked for this request. */
+    struct fetch_request_partition requested;
     struct replica_watch watch;
-    bool fired;    /* since the last look */
-    bool restless; /* stays due though nothing moves; set by a look */
-    /* of the request under way, from the first look on */
+    bool changed;       /* The replica has changed since the last check. */
+    bool needs_recheck; /* Check the partition on the next request even if it has not changed. */
+    /* State for the current request, initialized when the partition is first checked. */
     struct fetch_response_partition out;
-    struct uuid topic_id;   /* as the look found it; zero when unknown */
-    struct api_range range; /* ours until the answer takes it; size 0: none */
-    int64_t limit_offset;   /* set by a look that is true: what may be read ends here */
+    struct uuid topic_id; /* Zero if the topic is unknown. */
+    /* The records to send, owned here until the response is built. Size 0 means no records. */
+    struct api_range range;
+    int64_t limit_offset; /* The exclusive upper bound of the offsets that may be read. */
     struct replica_fetch follower;
-    /* what the other side was told last in this session; -1: nothing, or an error */
-    int64_t told_high_watermark;
-    int64_t told_log_start;
-    /* what it knows of the mark, by its own word or ours; INT64_MAX: it did not say */
+    /* The values last sent in this session, or -1 initially and after an error. */
+    int64_t sent_high_watermark;
+    int64_t sent_log_start;
+    /* The high watermark that the fetcher reported or was last sent. INT64_MAX if it reported
+     * none. */
     int64_t known_high_watermark;
-    /* the partition's number, then the topic's id (by_id) or name */
+    /* The hash key: the partition index, followed by the topic id or the topic name. */
     uint32_t key_size;
     uint8_t key[];
 };
 
 struct fetch_set {
-    struct fetch_part *parts; /* uthash */
+    struct fetch_part *parts; /* A hash table of all partitions in the set. */
     struct list due;
     bool by_id;
-    struct fetch *fetch;           /* the request under way, or NULL */
-    struct fetch_session *session; /* NULL: of one request */
-    struct replica_pulse *pulse;   /* a follower's session */
+    struct fetch *fetch;           /* The request in progress, or NULL. */
+    struct fetch_session *session; /* NULL for a sessionless request. */
+    struct replica_pulse *pulse;   /* Tracks the fetch times of a follower's session. */
 };
 
 void fetch_set_init(struct fetch_set *set, bool by_id);
-/* No request may be under way. */
+/* Frees the partitions of a set. No request may be in progress on the set. */
 void fetch_set_free(struct fetch_set *set);
 int32_t fetch_set_count(const struct fetch_set *set);
-/* Every partition the request names is in the set as it is named, and due. */
-void fetch_set_name(struct fetch_set *set, const struct fetch_request *body);
-/* Those the request forgets are gone. */
+/* Adds or updates each partition that the request lists, and queues it to be checked. */
+void fetch_set_update(struct fetch_set *set, const struct fetch_request *body);
+/* Removes the partitions in the request's forgotten topics list. */
 void fetch_set_forget(struct fetch_set *set, const struct fetch_request *body,
                       struct replicas *replicas);
 bool fetch_part_same_topic(const struct fetch_part *a, const struct fetch_part *b);
-/* The name in a set by name, empty in one by id; points into the part. */
+/* Returns the topic name, which points into `part`. The name is empty if the set uses topic ids. */
 struct wire_str fetch_part_topic_name(const struct fetch_part *part);
 struct uuid fetch_part_topic_id(const struct fetch_part *part);
-/* An answer of a session has to speak of it: there are records, an error, or what it was told last
- * is no longer so (Kafka: CachedPartition.maybeUpdateResponseData). */
+/* Returns true if an incremental response must include the partition, because it has records, an
+ * error or changed offsets (Kafka's CachedPartition.maybeUpdateResponseData). */
 bool fetch_part_changed(const struct fetch_part *part);
-/* The answer leaves with it. */
-void fetch_part_told(struct fetch_part *part);
+/* Records the offsets sent for the partition, for comparison in the session's next response. */
+void fetch_part_mark_sent(struct fetch_part *part);
 
-/* ---- looks ------------------------------------------------------------------------------------
- */
-
-/* A look at one partition: fills `out`, already at its defaults. True when records in
- * [fetch_offset, limit_offset) are to be read; the replica then has a log. */
-bool fetch_look_consumer(struct fetch_part *part, struct replica *replica);
-bool fetch_look_follower(struct fetch_part *part, struct replica *replica);
-
-/* ---- fetch.c ----------------------------------------------------------------------------------
- */
+/* Check one partition and fill part->out, which must hold its defaults. Return true if the records
+ * in [fetch_offset, limit_offset) should be read; the replica then has a log. */
+bool fetch_check_consumer(struct fetch_part *part, struct replica *replica);
+bool fetch_check_follower(struct fetch_part *part, struct replica *replica);
 
 struct request *fetch_part_request(const struct fetch_part *part);
-/* Answers with this error of the partition, at once, and again in the next answer. */
+/* Sets a partition error and forces an immediate response. The next request rechecks the
+ * partition. */
 void fetch_error(struct fetch_part *part, int16_t error);
-/* The request is answered when this pass ends, however little there is. */
-void fetch_tell_now(struct fetch_part *part);
-/* A partition of the set became due while the request is under way. */
+/* Forces a response at the end of the current pass, even if min_bytes has not been reached. */
+void fetch_respond_now(struct fetch_part *part);
+/* Wakes a delayed fetch because one of its partitions has changed. */
 void fetch_wake(struct fetch *fetch);
-/* Answers the request under way with this error and nothing else. */
+/* Completes the fetch with a top-level error and no partitions. */
 void fetch_abort(struct fetch *fetch, int16_t error);
 
-/* The broker that asks, as it says; negative for a consumer. */
+/* Returns the replica id in the request, which is negative for a consumer. */
 int32_t fetch_replica_id(const struct request *request);
-/* A consumer that wants no records of transactions that are not committed (isolation.level). */
+/* Returns true for a consumer with isolation.level=read_committed. */
 bool fetch_reads_committed(const struct request *request);
 
-/* ---- fetch_session.c --------------------------------------------------------------------------
- */
-
-/* Finds, makes or ends the request's session: 0 with its set, or with NULL when the request stands
- * for itself; else Kafka's code for the whole request. A request of the same session that is still
- * parked is answered with an error. */
-int16_t fetch_session_enter(struct request *request, struct fetch_set **set);
-void fetch_sessions_count_look(struct fetch_sessions *all);
+/* Finds, creates or closes the request's session. Returns 0 and stores the session's partitions in
+ * `set` (NULL for a sessionless request), or returns a top-level Kafka error code. A delayed
+ * earlier request of the same session is completed with an error. */
+int16_t fetch_session_resolve(struct request *request, struct fetch_set **set);
+void fetch_sessions_count_check(struct fetch_sessions *all);
 int32_t fetch_session_id(const struct fetch_session *session);
 
 #endif

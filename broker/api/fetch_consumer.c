@@ -1,11 +1,10 @@
-/* What a consumer may see of a partition: below the high watermark, and only as the continuation of
- * what it read before (KIP-320).
+/* Consumer fetches: records are visible below the high watermark, and only if the consumer's last
+ * fetched epoch matches this log (KIP-320).
  *
- * Since version 11 it may ask any replica, which shows what it has below its own high watermark;
- * and a leader that is told to (replica.selector.class) sends it to a replica in its own rack
- * (KIP-392): if the leader is not there itself, the in-sync one that has most, the latest to have
- * caught up, the one of the highest number (Kafka: RackAwareReplicaSelector). An answer that sends
- * it there has no records. */
+ * From version 11 a consumer may fetch from a follower (KIP-392). With RackAwareReplicaSelector, a
+ * leader outside the consumer's rack returns no records and redirects the consumer to an in-sync
+ * replica in that rack. It prefers the highest log end offset, then the most recent catch-up, then
+ * the highest broker id. */
 #include "broker/api/fetch.h"
 
 enum { ANY_REPLICA_VERSION = 11 };
@@ -18,7 +17,7 @@ static bool in_rack(const struct request *request, int32_t broker_id)
            api_endpoint(request, broker_id) != NULL;
 }
 
-static bool better(const struct replica_reader *a, const struct replica_reader *b)
+static bool is_better_replica(const struct replica_reader *a, const struct replica_reader *b)
 {
     if (a->end != b->end) {
         return a->end > b->end;
@@ -27,7 +26,7 @@ static bool better(const struct replica_reader *a, const struct replica_reader *
                                               : a->broker_id > b->broker_id;
 }
 
-/* -1: to be served here. */
+/* Returns the broker that the consumer should fetch from, or -1 to serve it from this replica. */
 static int32_t preferred_replica(const struct fetch_part *part, const struct replica *replica)
 {
     struct request *request = fetch_part_request(part);
@@ -39,9 +38,10 @@ static int32_t preferred_replica(const struct fetch_part *part, const struct rep
     const struct replica_reader *best = NULL;
     struct replica_reader *readers =
         arena_array(&request->arena, (size_t)replica_count(replica), sizeof *readers);
-    int32_t count = replica_readers(replica, part->asked.fetch_offset, readers);
+    int32_t count = replica_readers(replica, part->requested.fetch_offset, readers);
     for (int32_t i = 0; i < count; i++) {
-        if (in_rack(request, readers[i].broker_id) && (best == NULL || better(&readers[i], best))) {
+        if (in_rack(request, readers[i].broker_id) &&
+            (best == NULL || is_better_replica(&readers[i], best))) {
             best = &readers[i];
         }
     }
@@ -52,37 +52,39 @@ static int32_t preferred_replica(const struct fetch_part *part, const struct rep
  */
 static bool diverges(struct fetch_part *part, const struct log *log)
 {
-    if (fetch_part_request(part)->header.api_version < 12 || part->asked.last_fetched_epoch < 0) {
+    if (fetch_part_request(part)->header.api_version < 12 ||
+        part->requested.last_fetched_epoch < 0) {
         return false;
     }
     int32_t epoch = -1;
     int64_t end = -1;
-    log_end_of_epoch(log, part->asked.last_fetched_epoch, &epoch, &end);
+    log_end_of_epoch(log, part->requested.last_fetched_epoch, &epoch, &end);
     if (epoch < 0 && end < 0) {
         fetch_error(part, KAFKA_OFFSET_OUT_OF_RANGE);
         return true;
     }
-    if (epoch < part->asked.last_fetched_epoch || end < part->asked.fetch_offset) {
+    if (epoch < part->requested.last_fetched_epoch || end < part->requested.fetch_offset) {
         part->out.diverging_epoch.epoch = epoch;
         part->out.diverging_epoch.end_offset = end;
-        part->restless = true;
-        fetch_tell_now(part);
+        part->needs_recheck = true;
+        fetch_respond_now(part);
         return true;
     }
     return false;
 }
 
-bool fetch_look_consumer(struct fetch_part *part, struct replica *replica)
+bool fetch_check_consumer(struct fetch_part *part, struct replica *replica)
 {
     bool any_replica = fetch_part_request(part)->header.api_version >= ANY_REPLICA_VERSION;
-    bool leads = replica_leader_id(replica) == fetch_part_request(part)->api->broker_id;
-    int16_t error = replica_check(replica, part->asked.current_leader_epoch, leads || !any_replica);
+    bool is_leader = replica_leader_id(replica) == fetch_part_request(part)->api->broker_id;
+    int16_t error =
+        replica_check(replica, part->requested.current_leader_epoch, is_leader || !any_replica);
     if (error != KAFKA_NONE) {
         fetch_error(part, error);
         return false;
     }
     const struct log *log = replica_log(replica);
-    int64_t offset = part->asked.fetch_offset;
+    int64_t offset = part->requested.fetch_offset;
     part->out.high_watermark = replica_high_watermark(replica);
     part->out.last_stable_offset = log_last_stable_offset(log, part->out.high_watermark);
     part->out.log_start_offset = log_start(log);
@@ -91,13 +93,13 @@ bool fetch_look_consumer(struct fetch_part *part, struct replica *replica)
                              : part->out.high_watermark;
     part->out.preferred_read_replica = any_replica ? preferred_replica(part, replica) : -1;
     if (part->out.preferred_read_replica >= 0) {
-        part->restless = true;
-        fetch_tell_now(part);
+        part->needs_recheck = true;
+        fetch_respond_now(part);
         return false;
     }
     /* A lagging follower cannot tell whether the offset exists. This error makes the consumer retry
      * at the leader instead of resetting its position. */
-    if (offset > log_end(log) && !leads) {
+    if (offset > log_end(log) && !is_leader) {
         fetch_error(part, KAFKA_OFFSET_NOT_AVAILABLE);
         return false;
     }

@@ -1,4 +1,4 @@
-/* Sets of partitions that are fetched together. */
+/* The set of partitions of a Fetch request or fetch session. */
 #include <string.h>
 
 #include "broker/api/fetch.h"
@@ -8,7 +8,7 @@
 static void on_watch(struct replica_watch *watch)
 {
     struct fetch_part *part = CONTAINER_OF(watch, struct fetch_part, watch);
-    part->fired = true;
+    part->changed = true;
     if (list_empty(&part->due)) {
         list_push(&part->set->due, &part->due);
     }
@@ -23,18 +23,18 @@ void fetch_set_init(struct fetch_set *set, bool by_id)
     list_init(&set->due);
 }
 
-/* The key of a partition, in place until the next call for the same buffer. */
-static const uint8_t *key_of(const struct fetch_set *set, struct bytes *room, struct wire_str topic,
-                             const struct uuid *topic_id, int32_t partition)
+/* Builds a partition's hash key in `buffer`. The key is valid until the buffer is reused. */
+static const uint8_t *key_of(const struct fetch_set *set, struct bytes *buffer,
+                             struct wire_str topic, const struct uuid *topic_id, int32_t partition)
 {
-    room->size = 0;
-    bytes_append(room, &partition, sizeof partition);
+    buffer->size = 0;
+    bytes_append(buffer, &partition, sizeof partition);
     if (set->by_id) {
-        bytes_append(room, topic_id, sizeof *topic_id);
+        bytes_append(buffer, topic_id, sizeof *topic_id);
     } else if (topic.size > 0) {
-        bytes_append(room, topic.data, (size_t)topic.size);
+        bytes_append(buffer, topic.data, (size_t)topic.size);
     }
-    return room->data;
+    return buffer->data;
 }
 
 static struct fetch_part *find(struct fetch_set *set, const uint8_t *key, size_t size)
@@ -52,8 +52,8 @@ static struct fetch_part *part_new(struct fetch_set *set, const uint8_t *key, si
     list_init(&part->touched);
     list_init(&part->watch.node);
     part->watch.fire = on_watch;
-    part->told_high_watermark = -1;
-    part->told_log_start = -1;
+    part->sent_high_watermark = -1;
+    part->sent_log_start = -1;
     part->key_size = (uint32_t)size;
     memcpy(part->key, key, size);
     HASH_ADD_KEYPTR(hh, set->parts, part->key, size, part);
@@ -87,50 +87,51 @@ int32_t fetch_set_count(const struct fetch_set *set)
     return (int32_t)HASH_COUNT(set->parts);
 }
 
-static void name_part(struct fetch_part *part, const struct fetch_request_partition *asked)
+static void update_part(struct fetch_part *part, const struct fetch_request_partition *requested)
 {
     /* Fetch, unlike other APIs, treats every negative epoch as absent. */
-    int32_t epoch = asked->current_leader_epoch < 0 ? -1 : asked->current_leader_epoch;
-    int32_t previous_epoch = part->asked.current_leader_epoch;
+    int32_t epoch = requested->current_leader_epoch < 0 ? -1 : requested->current_leader_epoch;
+    int32_t previous_epoch = part->requested.current_leader_epoch;
     if (epoch >= 0 && previous_epoch >= 0 && epoch != previous_epoch) {
-        part->told_high_watermark = -1; /* The old epoch's response may have been discarded. */
-        part->told_log_start = -1;
+        part->sent_high_watermark = -1; /* The old epoch's response may have been discarded. */
+        part->sent_log_start = -1;
     }
-    bool says = asked->high_watermark != INT64_MAX;
-    if (says && asked->high_watermark < part->told_high_watermark) {
-        part->told_high_watermark = -1; /* The follower no longer has the value that was sent. */
-        part->told_log_start = -1;
+    bool reported = requested->high_watermark != INT64_MAX;
+    if (reported && requested->high_watermark < part->sent_high_watermark) {
+        part->sent_high_watermark = -1; /* The follower no longer has the value that was sent. */
+        part->sent_log_start = -1;
     }
-    part->asked = *asked;
-    part->asked.current_leader_epoch = epoch;
-    part->known_high_watermark =
-        says || part->told_high_watermark < 0 ? asked->high_watermark : part->told_high_watermark;
+    part->requested = *requested;
+    part->requested.current_leader_epoch = epoch;
+    part->known_high_watermark = reported || part->sent_high_watermark < 0
+                                     ? requested->high_watermark
+                                     : part->sent_high_watermark;
     if (list_empty(&part->due)) {
         list_push(&part->set->due, &part->due);
     }
 }
 
-void fetch_set_name(struct fetch_set *set, const struct fetch_request *body)
+void fetch_set_update(struct fetch_set *set, const struct fetch_request *body)
 {
-    struct bytes room = {0};
+    struct bytes buffer = {0};
     ASSERT(set->fetch == NULL);
     for (int32_t i = 0; i < body->topics.count; i++) {
         const struct fetch_request_topic *topic = &body->topics.items[i];
         for (int32_t k = 0; k < topic->partitions.count; k++) {
-            const struct fetch_request_partition *asked = &topic->partitions.items[k];
+            const struct fetch_request_partition *requested = &topic->partitions.items[k];
             const uint8_t *key =
-                key_of(set, &room, topic->topic, &topic->topic_id, asked->partition);
-            struct fetch_part *part = find(set, key, room.size);
-            name_part(part != NULL ? part : part_new(set, key, room.size), asked);
+                key_of(set, &buffer, topic->topic, &topic->topic_id, requested->partition);
+            struct fetch_part *part = find(set, key, buffer.size);
+            update_part(part != NULL ? part : part_new(set, key, buffer.size), requested);
         }
     }
-    bytes_free(&room);
+    bytes_free(&buffer);
 }
 
 static void forget(struct fetch_part *part, struct replicas *replicas)
 {
     struct uuid id = part->set->by_id ? fetch_part_topic_id(part) : part->topic_id;
-    struct replica *replica = replicas_find(replicas, &id, part->asked.partition);
+    struct replica *replica = replicas_find(replicas, &id, part->requested.partition);
     if (replica != NULL && part->set->pulse != NULL) {
         replica_pulse_leave(replica, part->set->pulse);
     }
@@ -140,40 +141,37 @@ static void forget(struct fetch_part *part, struct replicas *replicas)
 void fetch_set_forget(struct fetch_set *set, const struct fetch_request *body,
                       struct replicas *replicas)
 {
-    struct bytes room = {0};
+    struct bytes buffer = {0};
     ASSERT(set->fetch == NULL);
     for (int32_t i = 0; i < body->forgotten_topics_data.count; i++) {
         __typeof__(&body->forgotten_topics_data.items[0]) topic =
             &body->forgotten_topics_data.items[i];
         for (int32_t k = 0; k < topic->partitions.count; k++) {
             const uint8_t *key =
-                key_of(set, &room, topic->topic, &topic->topic_id, topic->partitions.items[k]);
-            struct fetch_part *part = find(set, key, room.size);
+                key_of(set, &buffer, topic->topic, &topic->topic_id, topic->partitions.items[k]);
+            struct fetch_part *part = find(set, key, buffer.size);
             if (part != NULL) {
                 forget(part, replicas);
             }
         }
     }
-    bytes_free(&room);
+    bytes_free(&buffer);
 }
-
-/* ---- a partition of a set ---------------------------------------------------------------------
- */
 
 bool fetch_part_same_topic(const struct fetch_part *a, const struct fetch_part *b)
 {
-    size_t number = sizeof a->asked.partition;
+    size_t index_size = sizeof a->requested.partition;
     return a->key_size == b->key_size &&
-           memcmp(a->key + number, b->key + number, a->key_size - number) == 0;
+           memcmp(a->key + index_size, b->key + index_size, a->key_size - index_size) == 0;
 }
 
 struct wire_str fetch_part_topic_name(const struct fetch_part *part)
 {
-    size_t number = sizeof part->asked.partition;
+    size_t index_size = sizeof part->requested.partition;
     struct wire_str name = wire_str("");
     if (!part->set->by_id) {
-        name.data = (const char *)part->key + number;
-        name.size = (int32_t)(part->key_size - number);
+        name.data = (const char *)part->key + index_size;
+        name.size = (int32_t)(part->key_size - index_size);
     }
     return name;
 }
@@ -182,8 +180,8 @@ struct uuid fetch_part_topic_id(const struct fetch_part *part)
 {
     struct uuid id = uuid_zero();
     if (part->set->by_id) {
-        ASSERT(part->key_size == sizeof part->asked.partition + sizeof id);
-        memcpy(&id, part->key + sizeof part->asked.partition, sizeof id);
+        ASSERT(part->key_size == sizeof part->requested.partition + sizeof id);
+        memcpy(&id, part->key + sizeof part->requested.partition, sizeof id);
     }
     return id;
 }
@@ -193,15 +191,15 @@ bool fetch_part_changed(const struct fetch_part *part)
     const struct fetch_response_partition *out = &part->out;
     return out->error_code != KAFKA_NONE || part->range.size > 0 ||
            out->diverging_epoch.epoch >= 0 || out->preferred_read_replica >= 0 ||
-           out->high_watermark != part->told_high_watermark ||
-           out->log_start_offset != part->told_log_start;
+           out->high_watermark != part->sent_high_watermark ||
+           out->log_start_offset != part->sent_log_start;
 }
 
-void fetch_part_told(struct fetch_part *part)
+void fetch_part_mark_sent(struct fetch_part *part)
 {
     bool error = part->out.error_code != KAFKA_NONE;
-    part->told_high_watermark = error ? -1 : part->out.high_watermark;
-    part->told_log_start = error ? -1 : part->out.log_start_offset;
+    part->sent_high_watermark = error ? -1 : part->out.high_watermark;
+    part->sent_log_start = error ? -1 : part->out.log_start_offset;
     if (!error) {
         part->known_high_watermark = part->out.high_watermark;
     }

@@ -1,100 +1,101 @@
-/* Fetch sessions (KIP-227): what a client fetches is kept here, and its requests name what changed.
+/* Fetch sessions (KIP-227) cache a client's partitions, so that its requests list only changes.
  *
- * Happy path: a full request (epoch 0) makes a session; its answer names it; every further request
- * names it and the next epoch, with partitions that are new or moved and those to forget. Failure
- * modes: an unknown session (70), a request out of order (71), topics named now by id and now by
- * name (106): the client begins anew with a full request, as it does when no answer came. With all
- * slots taken a session goes that has been silent for two minutes, else a smaller one of less worth
- * than the new one (Kafka: FetchSessionCacheShard.tryEvict); where none may go, and where all
- * sessions together hold too many partitions, the client is answered without a session.
+ * Happy path: a full request (epoch 0) creates a session. Each later request carries the session
+ * id, the next epoch, and the partitions to add, update or remove.
  *
- * Followers' that have been silent for half a minute go in any case: who had them has begun anew or
- * is dead, and each holds all partitions that it followed.
+ * Failure modes: an unknown session, a wrong epoch or a switch between topic ids and names returns
+ * an error, and the client starts again with a full request.
  *
- * A session is bound to no connection. One that is given up while a request of it is parked answers
- * that request with the error the next one would get; with nothing, when the client ended it. */
+ * When the cache is full, a session that has been idle for two minutes is evicted, or else one of
+ * lower priority (Kafka's FetchSessionCacheShard.tryEvict). If none can be evicted, or the cache
+ * holds too many partitions, the request is served without a session. Follower sessions are large,
+ * so they always expire after 30 idle seconds.
+ *
+ * Sessions are independent of connections. A delayed request fails if its session is evicted, and
+ * gets an empty response if the client closes the session. */
 #include "broker/api/fetch.h"
 #include "broker/api/fetch_session.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-enum { FOLLOWER_SILENT_MS = 30000, SWEEP_EVERY_MS = 10000 };
-enum { EVICT_AFTER_MS = 120000, PARTITIONS_MAX = 1 << 20, ROOM_AGAIN_MS = 1000 };
+enum { FOLLOWER_IDLE_MS = 30000, SWEEP_EVERY_MS = 10000 };
+enum { EVICT_AFTER_MS = 120000, PARTITIONS_MAX = 1 << 20, EVICTION_BACKOFF_MS = 1000 };
 enum { EPOCH_NONE = -1, EPOCH_FULL = 0 };
 
 struct fetch_session {
     int32_t id;
-    int32_t epoch;   /* of the next request */
-    bool privileged; /* a follower's */
-    int64_t made_ms;
+    int32_t epoch;   /* The epoch expected in the next request. */
+    bool privileged; /* The session belongs to a follower. */
+    int64_t created_ms;
     int64_t used_ms;
-    int32_t size; /* partitions, as counted in fetch_sessions.size */
+    int32_t size; /* The number of partitions counted in fetch_sessions.size. */
     struct fetch_set set;
-    struct list used; /* in fetch_sessions.used */
+    struct list used; /* Entry in the cache's LRU list. */
     UT_hash_handle hh;
 };
 
 struct fetch_sessions {
     struct env *env;
     int32_t slots;
-    struct fetch_session *by_id; /* uthash */
-    struct list used;            /* the longest unused first */
+    struct fetch_session *by_id; /* A hash table of all sessions. */
+    struct list used;            /* All sessions, least recently used first. */
     int64_t size;
-    uint64_t looks;
+    uint64_t check_count;
     int64_t swept_ms;
-    struct fetch_session refused; /* the last for which nobody had to go: nor has anybody for ... */
-    int64_t refused_until_ms;     /* ... one of no more worth, until then */
+    struct fetch_session rejected; /* The last session for which nothing could be evicted. */
+    /* Until this time, sessions of the same or lower priority are rejected without a scan. */
+    int64_t rejected_until_ms;
 };
 
 struct fetch_sessions *fetch_sessions_new(struct env *env, int32_t slots)
 {
-    struct fetch_sessions *all = mem_zalloc(sizeof *all);
-    all->env = env;
-    all->slots = slots;
-    list_init(&all->used);
-    return all;
+    struct fetch_sessions *cache = mem_zalloc(sizeof *cache);
+    cache->env = env;
+    cache->slots = slots;
+    list_init(&cache->used);
+    return cache;
 }
 
-static void session_end(struct fetch_sessions *all, struct fetch_session *session)
+static void session_end(struct fetch_sessions *cache, struct fetch_session *session)
 {
     if (session->set.fetch != NULL) {
         fetch_abort(session->set.fetch, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
     }
-    all->size -= session->size;
-    ASSERT(all->size >= 0);
-    HASH_DEL(all->by_id, session);
+    cache->size -= session->size;
+    ASSERT(cache->size >= 0);
+    HASH_DEL(cache->by_id, session);
     list_remove(&session->used);
     fetch_set_free(&session->set);
     mem_free(session);
 }
 
-void fetch_sessions_free(struct fetch_sessions *all)
+void fetch_sessions_free(struct fetch_sessions *cache)
 {
     struct fetch_session *session = NULL;
     struct fetch_session *next = NULL;
-    if (all == NULL) {
+    if (cache == NULL) {
         return;
     }
-    HASH_ITER(hh, all->by_id, session, next)
+    HASH_ITER(hh, cache->by_id, session, next)
     {
-        session_end(all, session);
+        session_end(cache, session);
     }
-    mem_free(all);
+    mem_free(cache);
 }
 
-int fetch_sessions_count(const struct fetch_sessions *all)
+int fetch_sessions_count(const struct fetch_sessions *cache)
 {
-    return (int)HASH_COUNT(all->by_id);
+    return (int)HASH_COUNT(cache->by_id);
 }
 
-uint64_t fetch_sessions_looks(const struct fetch_sessions *all)
+uint64_t fetch_sessions_looks(const struct fetch_sessions *cache)
 {
-    return all->looks;
+    return cache->check_count;
 }
 
-void fetch_sessions_count_look(struct fetch_sessions *all)
+void fetch_sessions_count_check(struct fetch_sessions *cache)
 {
-    all->looks++;
+    cache->check_count++;
 }
 
 int32_t fetch_session_id(const struct fetch_session *session)
@@ -102,96 +103,93 @@ int32_t fetch_session_id(const struct fetch_session *session)
     return session->id;
 }
 
-static struct fetch_session *find(struct fetch_sessions *all, int32_t id)
+static struct fetch_session *find(struct fetch_sessions *cache, int32_t id)
 {
     struct fetch_session *session = NULL;
-    HASH_FIND_INT(all->by_id, &id, session);
+    HASH_FIND_INT(cache->by_id, &id, session);
     return session;
 }
 
-static void touch(struct fetch_sessions *all, struct fetch_session *session)
+static void touch(struct fetch_sessions *cache, struct fetch_session *session)
 {
-    session->used_ms = env_now_ms(all->env);
+    session->used_ms = env_now_ms(cache->env);
     list_remove(&session->used);
-    list_push(&all->used, &session->used);
-    all->size -= session->size;
+    list_push(&cache->used, &session->used);
+    cache->size -= session->size;
     session->size = fetch_set_count(&session->set);
-    all->size += session->size;
+    cache->size += session->size;
     if (session->set.pulse != NULL) {
         session->set.pulse->last_fetch_ms = session->used_ms;
     }
 }
 
-/* ---- room for another -------------------------------------------------------------------------
- */
-
-/* Whether `a` is of less worth than `b`: consumers' before followers', then the smaller. */
-static bool less(const struct fetch_session *a, const struct fetch_session *b)
+/* Consumer sessions have lower priority than follower sessions, and smaller ones than larger. */
+static bool has_lower_priority(const struct fetch_session *a, const struct fetch_session *b)
 {
     return a->privileged != b->privileged ? b->privileged : a->size < b->size;
 }
 
-static void end_left_behind(struct fetch_sessions *all)
+static void expire_follower_sessions(struct fetch_sessions *cache)
 {
-    int64_t now = env_now_ms(all->env);
-    if (now - all->swept_ms < SWEEP_EVERY_MS) {
+    int64_t now = env_now_ms(cache->env);
+    if (now - cache->swept_ms < SWEEP_EVERY_MS) {
         return;
     }
-    all->swept_ms = now;
+    cache->swept_ms = now;
     struct list *next = NULL;
-    for (struct list *node = all->used.next; node != &all->used; node = next) {
+    for (struct list *node = cache->used.next; node != &cache->used; node = next) {
         struct fetch_session *session = CONTAINER_OF(node, struct fetch_session, used);
         next = node->next;
-        if (now - session->used_ms < FOLLOWER_SILENT_MS) {
+        if (now - session->used_ms < FOLLOWER_IDLE_MS) {
             break;
         }
         if (session->privileged) {
-            session_end(all, session);
+            session_end(cache, session);
         }
     }
 }
 
-static bool make_room(struct fetch_sessions *all, const struct fetch_session *wanted)
+static bool reserve_slot(struct fetch_sessions *cache, const struct fetch_session *candidate)
 {
-    int64_t now = env_now_ms(all->env);
-    struct fetch_session *least = NULL;
-    if (fetch_sessions_count(all) < all->slots) {
+    int64_t now = env_now_ms(cache->env);
+    struct fetch_session *victim = NULL;
+    if (fetch_sessions_count(cache) < cache->slots) {
         return true;
     }
-    if (now < all->refused_until_ms && !less(&all->refused, wanted)) {
-        return false; /* who has no session asks for one with each fetch: thousands a second */
+    if (now < cache->rejected_until_ms && !has_lower_priority(&cache->rejected, candidate)) {
+        return false; /* Skip the scan: a client without a session requests one on every fetch. */
     }
-    LIST_FOREACH(node, &all->used) {
+    LIST_FOREACH(node, &cache->used) {
         struct fetch_session *session = CONTAINER_OF(node, struct fetch_session, used);
         if (now - session->used_ms > EVICT_AFTER_MS) {
-            session_end(all, session);
+            session_end(cache, session);
             return true;
         }
-        bool evictable =
-            now - session->made_ms > EVICT_AFTER_MS || (wanted->privileged && !session->privileged);
-        if (evictable && (least == NULL || less(session, least))) {
-            least = session;
+        bool evictable = now - session->created_ms > EVICT_AFTER_MS ||
+                         (candidate->privileged && !session->privileged);
+        if (evictable && (victim == NULL || has_lower_priority(session, victim))) {
+            victim = session;
         }
     }
-    if (least == NULL || !less(least, wanted)) {
-        all->refused = *wanted;
-        all->refused_until_ms = now + ROOM_AGAIN_MS;
+    if (victim == NULL || !has_lower_priority(victim, candidate)) {
+        cache->rejected = *candidate;
+        cache->rejected_until_ms = now + EVICTION_BACKOFF_MS;
         return false;
     }
-    session_end(all, least);
+    session_end(cache, victim);
     return true;
 }
 
-static int32_t new_id(struct fetch_sessions *all)
+static int32_t new_id(struct fetch_sessions *cache)
 {
     int32_t id = 0;
-    while (id == 0 || find(all, id) != NULL) {
-        id = (int32_t)(env_random(all->env) & INT32_MAX);
+    while (id == 0 || find(cache, id) != NULL) {
+        id = (int32_t)(env_random(cache->env) & INT32_MAX);
     }
     return id;
 }
 
-static int32_t count_named(const struct fetch_request *body)
+static int32_t count_partitions(const struct fetch_request *body)
 {
     int64_t count = 0;
     for (int32_t i = 0; i < body->topics.count; i++) {
@@ -200,38 +198,35 @@ static int32_t count_named(const struct fetch_request *body)
     return count < INT32_MAX ? (int32_t)count : INT32_MAX;
 }
 
-/* ---- a request --------------------------------------------------------------------------------
- */
-
-static struct fetch_set *begin(struct fetch_sessions *all, const struct request *request)
+static struct fetch_set *create_session(struct fetch_sessions *cache, const struct request *request)
 {
     const struct fetch_request *body = request->body;
     int32_t replica_id = fetch_replica_id(request);
-    struct fetch_session wanted = {.size = count_named(body)};
-    wanted.privileged = replica_id >= 0 && image_broker(request->api->image, replica_id) != NULL;
-    if (all->size + wanted.size > PARTITIONS_MAX || !make_room(all, &wanted)) {
+    struct fetch_session candidate = {.size = count_partitions(body)};
+    candidate.privileged = replica_id >= 0 && image_broker(request->api->image, replica_id) != NULL;
+    if (cache->size + candidate.size > PARTITIONS_MAX || !reserve_slot(cache, &candidate)) {
         return NULL;
     }
     struct fetch_session *session = mem_zalloc(sizeof *session);
-    session->id = new_id(all);
+    session->id = new_id(cache);
     session->epoch = 1;
-    session->privileged = wanted.privileged;
-    session->made_ms = env_now_ms(all->env);
+    session->privileged = candidate.privileged;
+    session->created_ms = env_now_ms(cache->env);
     fetch_set_init(&session->set, request->header.api_version >= 13);
     session->set.session = session;
-    session->set.pulse = wanted.privileged ? replica_pulse_new() : NULL;
+    session->set.pulse = candidate.privileged ? replica_pulse_new() : NULL;
     list_init(&session->used);
-    HASH_ADD_INT(all->by_id, id, session);
-    fetch_set_name(&session->set, body);
-    touch(all, session);
+    HASH_ADD_INT(cache->by_id, id, session);
+    fetch_set_update(&session->set, body);
+    touch(cache, session);
     return &session->set;
 }
 
-static int16_t go_on(struct fetch_sessions *all, const struct request *request,
-                     struct fetch_set **set)
+static int16_t continue_session(struct fetch_sessions *cache, const struct request *request,
+                                struct fetch_set **set)
 {
     const struct fetch_request *body = request->body;
-    struct fetch_session *session = find(all, body->session_id);
+    struct fetch_session *session = find(cache, body->session_id);
     if (session == NULL) {
         return KAFKA_FETCH_SESSION_ID_NOT_FOUND;
     }
@@ -244,43 +239,43 @@ static int16_t go_on(struct fetch_sessions *all, const struct request *request,
     if (session->set.fetch != NULL) {
         fetch_abort(session->set.fetch, KAFKA_INVALID_FETCH_SESSION_EPOCH);
     }
-    if (all->size + count_named(body) > PARTITIONS_MAX) {
-        session_end(all, session);
+    if (cache->size + count_partitions(body) > PARTITIONS_MAX) {
+        session_end(cache, session);
         return KAFKA_FETCH_SESSION_ID_NOT_FOUND;
     }
-    fetch_set_name(&session->set, body);
+    fetch_set_update(&session->set, body);
     fetch_set_forget(&session->set, body, request->api->replicas);
     if (fetch_set_count(&session->set) == 0) {
-        session_end(all, session);
+        session_end(cache, session);
         return KAFKA_NONE;
     }
-    touch(all, session);
+    touch(cache, session);
     session->epoch = session->epoch == INT32_MAX ? 1 : session->epoch + 1;
     *set = &session->set;
     return KAFKA_NONE;
 }
 
-int16_t fetch_session_enter(struct request *request, struct fetch_set **set)
+int16_t fetch_session_resolve(struct request *request, struct fetch_set **set)
 {
     const struct fetch_request *body = request->body;
-    struct fetch_sessions *all = request->api->fetch_sessions;
+    struct fetch_sessions *cache = request->api->fetch_sessions;
     *set = NULL;
     if (request->header.api_version < 7) {
         return KAFKA_NONE;
     }
-    end_left_behind(all);
+    expire_follower_sessions(cache);
     if (body->session_epoch != EPOCH_FULL && body->session_epoch != EPOCH_NONE) {
-        return go_on(all, request, set);
+        return continue_session(cache, request, set);
     }
-    struct fetch_session *old = body->session_id != 0 ? find(all, body->session_id) : NULL;
+    struct fetch_session *old = body->session_id != 0 ? find(cache, body->session_id) : NULL;
     if (old != NULL) {
         if (old->set.fetch != NULL) {
-            fetch_abort(old->set.fetch, KAFKA_NONE); /* who ends it did not fail */
+            fetch_abort(old->set.fetch, KAFKA_NONE); /* Closing a session is not an error. */
         }
-        session_end(all, old);
+        session_end(cache, old);
     }
     if (body->session_epoch == EPOCH_FULL) {
-        *set = begin(all, request);
+        *set = create_session(cache, request);
     }
     return KAFKA_NONE;
 }

@@ -1,5 +1,4 @@
-/* The fetch sessions of this broker (KIP-227): made and freed by the owner of api_context, used by
- * api_fetch. */
+/* The broker's fetch session cache (KIP-227). The server owns it, and api_fetch() uses it. */
 #ifndef BROKER_API_FETCH_SESSION_H
 #define BROKER_API_FETCH_SESSION_H
 
@@ -9,12 +8,13 @@
 
 struct fetch_sessions;
 
-/* `slots`: max.incremental.fetch.session.cache.slots. */
+/* Creates a cache for `slots` sessions (max.incremental.fetch.session.cache.slots). */
 struct fetch_sessions *fetch_sessions_new(struct env *env, int32_t slots);
-/* While the replicas are there still, when all requests are gone. NULL is allowed. */
-void fetch_sessions_free(struct fetch_sessions *all);
-int fetch_sessions_count(const struct fetch_sessions *all);
-/* How often a partition was looked at for any Fetch so far: what fetching costs. */
-uint64_t fetch_sessions_looks(const struct fetch_sessions *all);
+/* Call after all requests have been freed and before the replicas are. Accepts NULL. */
+void fetch_sessions_free(struct fetch_sessions *cache);
+int fetch_sessions_count(const struct fetch_sessions *cache);
+/* Returns the total number of partition checks made for Fetch requests, as a measure of their
+ * cost. */
+uint64_t fetch_sessions_looks(const struct fetch_sessions *cache);
 
 #endif

@@ -1,11 +1,11 @@
-/* FindCoordinator (KIP-699 batches from version 4): the leader of the key's partition of
- * __consumer_offsets. The topic is made on the first question. Transactions and share groups are
- * not served: who asks for their coordinators is told so in a way that ends the search. */
+/* FindCoordinator returns the leader of the group's __consumer_offsets partition, and creates that
+ * topic on first use. Version 4 batches keys (KIP-699). Transactions and share groups are not
+ * supported, and get an error that clients do not retry. */
 #include "broker/api/handlers.h"
 
 enum { KEY_GROUP = 0, KEY_TRANSACTION = 1, BATCHED_SINCE = 4 };
 
-struct found {
+struct coordinator_result {
     int16_t error;
     const char *message;
     int32_t node_id;
@@ -13,20 +13,20 @@ struct found {
     int32_t port;
 };
 
-/* librdkafka speaks no batched version and asks for ever, without a word to its application, unless
- * this is the error; it shows the message with it. Other clients take any error for an answer. */
-static int16_t not_served(int16_t version)
+/* librdkafka uses the unbatched versions and silently retries most errors forever, but it reports
+ * CLUSTER_AUTHORIZATION_FAILED together with the message. Other clients report any fatal error. */
+static int16_t unsupported_error(int16_t version)
 {
     return version < BATCHED_SINCE ? KAFKA_CLUSTER_AUTHORIZATION_FAILED : KAFKA_UNSUPPORTED_VERSION;
 }
 
-static struct found find(struct request *request, struct wire_str key, int8_t key_type)
+static struct coordinator_result find(struct request *request, struct wire_str key, int8_t key_type)
 {
-    struct found found = {KAFKA_COORDINATOR_NOT_AVAILABLE, NULL, -1, "", -1};
+    struct coordinator_result found = {KAFKA_COORDINATOR_NOT_AVAILABLE, NULL, -1, "", -1};
     if (key_type != KEY_GROUP) {
-        found.error = not_served(request->header.api_version);
+        found.error = unsupported_error(request->header.api_version);
         found.message = key_type == KEY_TRANSACTION
-                            ? "this version of Barnabas has no transactions"
+                            ? "this version of Barnabas does not support transactions"
                             : "this version of Barnabas coordinates consumer groups only";
         return found;
     }
@@ -41,7 +41,8 @@ static struct found find(struct request *request, struct wire_str key, int8_t ke
     int32_t leader = topic->partitions[partition]->leader;
     const struct image_endpoint *endpoint = leader >= 0 ? api_endpoint(request, leader) : NULL;
     if (endpoint != NULL) {
-        found = (struct found){KAFKA_NONE, NULL, leader, endpoint->host, endpoint->port};
+        found =
+            (struct coordinator_result){KAFKA_NONE, NULL, leader, endpoint->host, endpoint->port};
     }
     return found;
 }
@@ -52,7 +53,7 @@ void api_find_coordinator(struct request *request)
     struct find_coordinator_response *response = api_response(request);
     int8_t key_type = request->header.api_version >= 1 ? body->key_type : KEY_GROUP;
     if (request->header.api_version < BATCHED_SINCE) {
-        struct found found = find(request, body->key, key_type);
+        struct coordinator_result found = find(request, body->key, key_type);
         response->error_code = found.error;
         response->error_message = wire_str(found.message != NULL ? found.message : "NONE");
         response->node_id = found.node_id;
@@ -62,7 +63,8 @@ void api_find_coordinator(struct request *request)
         int32_t count = body->coordinator_keys.count > 0 ? body->coordinator_keys.count : 0;
         API_ARRAY(request, response->coordinators, count);
         for (int32_t i = 0; i < count; i++) {
-            struct found found = find(request, body->coordinator_keys.items[i], key_type);
+            struct coordinator_result found =
+                find(request, body->coordinator_keys.items[i], key_type);
             response->coordinators.items[i].key = body->coordinator_keys.items[i];
             response->coordinators.items[i].error_code = found.error;
             response->coordinators.items[i].error_message =

@@ -1,5 +1,4 @@
-/* Every API the group coordinator answers: handed on as it came, answered when the coordinator has.
- */
+/* Passes group requests to the group coordinator, and relays the response. */
 #include "broker/api/handlers.h"
 
 static void on_done(struct group_call *call)

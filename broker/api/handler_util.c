@@ -1,4 +1,4 @@
-/* What several handlers need. */
+/* Helpers shared by the request handlers. */
 #include <stdio.h>
 #include <string.h>
 
@@ -22,9 +22,9 @@ bool api_topic_name_valid(struct wire_str name)
     }
     for (int32_t i = 0; i < name.size; i++) {
         char c = name.data[i];
-        bool fits = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-                    c == '.' || c == '_' || c == '-';
-        if (!fits) {
+        bool valid = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+                     c == '.' || c == '_' || c == '-';
+        if (!valid) {
             return false;
         }
     }
@@ -76,13 +76,13 @@ const struct image_endpoint *api_endpoint(const struct request *request, int32_t
 }
 
 bool api_replica_offline(const struct request *request, const struct image_partition *partition,
-                         int32_t place)
+                         int32_t replica_index)
 {
-    ASSERT(place >= 0 && place < partition->replicas.count);
-    int32_t id = partition->replicas.ids[place];
+    ASSERT(replica_index >= 0 && replica_index < partition->replicas.count);
+    int32_t id = partition->replicas.ids[replica_index];
     const struct image_broker *broker = image_broker(request->api->image, id);
     return api_endpoint(request, id) == NULL ||
-           !image_has_directory(broker, &partition->directories[place]);
+           !image_has_directory(broker, &partition->directories[replica_index]);
 }
 
 struct api_seen {

@@ -1,4 +1,4 @@
-/* The room's own: what its files share, and the handlers that api_table.c lists. */
+/* Private to the api module: shared helpers, and the handlers that api_table.c lists. */
 #ifndef BROKER_API_HANDLERS_H
 #define BROKER_API_HANDLERS_H
 
@@ -9,67 +9,70 @@
     ((field).count = (int32_t)(n),                                                                 \
      (field).items = arena_array(&(request)->arena, (size_t)(n), sizeof *(field).items))
 
-/* A zeroed response with its schema's defaults, from the request's arena. */
+/* Allocates a response from the request's arena and sets the schema's default values. */
 void *api_response(struct request *request);
 
-/* The partition's replica here, or NULL with *error: UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID
- * when asked by id, NOT_LEADER_OR_FOLLOWER when other brokers hold it. `topic` may be NULL
- * (unknown). */
+/* Returns the local replica of a partition. `topic` is NULL for an unknown topic. On failure,
+ * returns NULL and sets *error to UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID (if `by_id`) or
+ * NOT_LEADER_OR_FOLLOWER. */
 struct replica *api_replica(struct request *request, const struct image_topic *topic, bool by_id,
                             int32_t partition, int16_t *error);
-/* sequence_guard.c, for batches of idempotent producers. Times are of the monotonic clock. */
-uint64_t refused_topic(struct wire_str name, const struct uuid *id);
-void refused_note(struct refused *refused, const struct refused_key *key, int32_t sequence,
-                  int64_t now_ms);
-/* Whether a lower sequence was refused and has not come since. */
-bool refused_before(struct refused *refused, const struct refused_key *key, int32_t sequence,
-                    int64_t now_ms);
-/* It has come. */
-void refused_forget(struct refused *refused, const struct refused_key *key);
-/* The broker's address on the listener the request came by; NULL when it has none or is fenced. */
+/* The sequence guard keeps an idempotent producer's batches in order after a retriable error; see
+ * sequence_guard.c. Times come from the monotonic clock. */
+uint64_t sequence_guard_hash_topic(struct wire_str name, const struct uuid *id);
+void sequence_guard_add(struct sequence_guard *refused, const struct sequence_guard_key *key,
+                        int32_t sequence, int64_t now_ms);
+/* Returns true if a batch with a lower sequence was rejected and has not been retried yet. */
+bool sequence_guard_blocks(struct sequence_guard *refused, const struct sequence_guard_key *key,
+                           int32_t sequence, int64_t now_ms);
+/* Removes the producer's entry once the rejected batch has been retried. */
+void sequence_guard_remove(struct sequence_guard *refused, const struct sequence_guard_key *key);
+/* Returns a broker's endpoint on the request's listener, or NULL if it has none or is fenced. */
 const struct image_endpoint *api_endpoint(const struct request *request, int32_t broker_id);
-/* Its broker is not there, or not the directory that holds the replica there (Kafka: the same). */
+/* Returns true if the replica's broker is unavailable or its log directory is offline, as in
+ * Kafka. */
 bool api_replica_offline(const struct request *request, const struct image_partition *partition,
-                         int32_t place);
+                         int32_t replica_index);
 
-/* Who leads a partition instead, for an answer with this error (KIP-951): {-1, -1} with errors that
- * do not send a client away, and where it is not known. */
+/* The current leader to include in an error response (KIP-951). It is {-1, -1} if the leader is
+ * unknown or the error does not redirect the client. */
 struct api_leader {
     int32_t id;
     int32_t epoch;
 };
-struct api_leader api_leader_instead(const struct request *request, const struct uuid *topic_id,
-                                     int32_t partition, int16_t error);
-/* Where those leaders are on the listener the request came by, each once; returns how many. */
+struct api_leader api_leader_hint(const struct request *request, const struct uuid *topic_id,
+                                  int32_t partition, int16_t error);
+/* A leader's address on the request's listener. */
 struct api_leader_endpoint {
     int32_t id;
     struct wire_str host;
     int32_t port;
     struct wire_str rack;
 };
+/* Stores the distinct endpoints of `leaders` in *out (request arena) and returns their number. */
 int32_t api_leader_endpoints(struct request *request, const struct api_leader *leaders,
                              int32_t count, struct api_leader_endpoint **out);
 
-/* True for names that begin a Kafka-internal topic: __consumer_offsets, __transaction_state,
+/* Returns true for Kafka's internal topics: __consumer_offsets, __transaction_state and
  * __share_group_state. */
 bool api_topic_internal(const char *name);
 
-/* What a request has named already; NULL to start, api_seen_free at the end. True when `what` (a
- * pointer that stands for it) was there before. */
+/* A set of pointers for detecting duplicates in a request. Start with NULL and finish with
+ * api_seen_free(). api_seen() adds a pointer and returns true if it was already present. */
 struct api_seen;
 bool api_seen(struct request *request, struct api_seen **set, const void *what);
-bool api_seen_has(struct api_seen *set, const void *what); /* only looks */
+bool api_seen_has(struct api_seen *set, const void *what); /* Does not modify the set. */
 /* Like api_seen, for a set of byte strings. The set borrows `key` until it is freed. */
 bool api_seen_key(struct request *request, struct api_seen **set, const void *key, size_t size);
 void api_seen_free(struct api_seen **set);
 
-/* The type of resource whose one setting is how much this node writes of what it does. */
+/* The BROKER_LOGGER config resource type, which controls this node's log level. */
 enum { API_BROKER_LOGGER = 8 };
 #define API_ROOT_LOGGER "root"
-/* Whether a resource's name is this node's id. */
+/* Returns true if the resource name is this node's id. */
 bool api_is_this_node(const struct request *request, struct wire_str name);
 
-/* Of a client's text within an error message: both together must fit a string of the protocol. */
+/* The most bytes of client input quoted in an error message, so that it fits a protocol string. */
 enum { API_SHOWN_MAX = 1024 };
 
 void api_api_versions(struct request *request);
@@ -77,7 +80,7 @@ void api_metadata(struct request *request);
 void api_describe_cluster(struct request *request);
 void api_describe_topic_partitions(struct request *request);
 void api_controller_call(struct request *request);
-/* The same; `then` (may be NULL) sees the answer before it leaves. */
+/* Like api_controller_call(), but `then` (may be NULL) can edit the response before it is sent. */
 void api_controller_call_then(struct request *request,
                               void (*then)(struct request *request, void *response));
 void api_incremental_alter_configs(struct request *request);

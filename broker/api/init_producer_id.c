@@ -1,6 +1,6 @@
-/* InitProducerId for idempotent producers (KIP-98, KIP-360): a fresh id with epoch 0. Ids come in
- * blocks from the controller (AllocateProducerIds); a request that finds none waits for the next
- * block. A transactional id is refused with words: transactions are not served. */
+/* InitProducerId gives an idempotent producer a new id with epoch 0 (KIP-98, KIP-360). If the
+ * broker's block of ids is exhausted, the request waits for the next block. Transactions are not
+ * supported, so a transactional id is rejected with INVALID_REQUEST. */
 #include "broker/api/handlers.h"
 
 struct init {
@@ -8,7 +8,7 @@ struct init {
     struct env_post ready;
 };
 
-static void answer(struct request *request, int64_t producer_id)
+static void respond(struct request *request, int64_t producer_id)
 {
     struct init_producer_id_response *response = api_response(request);
     response->producer_id = producer_id;
@@ -22,7 +22,7 @@ static void on_ready(struct env_post *post)
     struct api_context *api = init->request->api;
     int64_t producer_id = api->next_producer_id(api->ctx);
     if (producer_id >= 0) {
-        answer(init->request, producer_id);
+        respond(init->request, producer_id);
     } else {
         api->wait_producer_ids(api->ctx, &init->ready);
     }
@@ -38,8 +38,8 @@ void api_init_producer_id(struct request *request)
 {
     const struct init_producer_id_request *body = request->body;
     struct api_context *api = request->api;
-    bool half_known = (body->producer_id == -1) != (body->producer_epoch == -1);
-    if (body->transactional_id.size >= 0 || half_known) {
+    bool inconsistent = (body->producer_id == -1) != (body->producer_epoch == -1);
+    if (body->transactional_id.size >= 0 || inconsistent) {
         struct init_producer_id_response *response = api_response(request);
         response->error_code = KAFKA_INVALID_REQUEST;
         response->producer_id = -1;
@@ -49,7 +49,7 @@ void api_init_producer_id(struct request *request)
     }
     int64_t producer_id = api->next_producer_id(api->ctx);
     if (producer_id >= 0) {
-        answer(request, producer_id);
+        respond(request, producer_id);
         return;
     }
     struct init *init = arena_alloc(&request->arena, sizeof *init);

@@ -1,9 +1,9 @@
-/* Who leads instead (KIP-951): told with the errors that send a client away, so that it need not
- * ask for metadata first. */
+/* Leader hints (KIP-951): NOT_LEADER_OR_FOLLOWER and FENCED_LEADER_EPOCH responses include the
+ * current leader, which saves the client a Metadata request. */
 #include "broker/api/handlers.h"
 
-struct api_leader api_leader_instead(const struct request *request, const struct uuid *topic_id,
-                                     int32_t partition, int16_t error)
+struct api_leader api_leader_hint(const struct request *request, const struct uuid *topic_id,
+                                  int32_t partition, int16_t error)
 {
     struct api_leader leader = {-1, -1};
     if (error != KAFKA_NOT_LEADER_OR_FOLLOWER && error != KAFKA_FENCED_LEADER_EPOCH) {
@@ -18,7 +18,7 @@ struct api_leader api_leader_instead(const struct request *request, const struct
     return leader;
 }
 
-static bool named(const struct api_leader_endpoint *list, int32_t count, int32_t id)
+static bool contains_broker(const struct api_leader_endpoint *list, int32_t count, int32_t id)
 {
     for (int32_t i = 0; i < count; i++) {
         if (list[i].id == id) {
@@ -35,7 +35,7 @@ int32_t api_leader_endpoints(struct request *request, const struct api_leader *l
     *out = arena_array(&request->arena, (size_t)count, sizeof **out);
     for (int32_t i = 0; i < count; i++) {
         const struct image_endpoint *endpoint = api_endpoint(request, leaders[i].id);
-        if (endpoint == NULL || named(*out, known, leaders[i].id)) {
+        if (endpoint == NULL || contains_broker(*out, known, leaders[i].id)) {
             continue;
         }
         const struct image_broker *broker = image_broker(request->api->image, leaders[i].id);

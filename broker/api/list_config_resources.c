@@ -1,5 +1,5 @@
-/* ListConfigResources (KIP-1142): everything that has settings. Version 0 is of client metrics
- * alone; those, and groups, have no settings here. */
+/* ListConfigResources (KIP-1142) lists topics, brokers and broker loggers. Group and client metrics
+ * configs are not supported, so version 0, which covers only client metrics, lists nothing. */
 #include "broker/api/handlers.h"
 
 enum {
@@ -38,8 +38,8 @@ static bool add_broker(void *ctx, const struct image_broker *broker)
     return true;
 }
 
-/* As bits, which the types are; 0 when one of them has no settings anywhere. */
-static int asked_for(const struct list_config_resources_request *body)
+/* Returns the requested resource types as a bit mask, or 0 if any type is unknown. */
+static int requested_types(const struct list_config_resources_request *body)
 {
     int types = 0;
     for (int32_t i = 0; i < body->resource_types.count; i++) {
@@ -57,7 +57,7 @@ void api_list_config_resources(struct request *request)
     const struct image *image = request->api->image;
     struct list_config_resources_response *response = api_response(request);
     struct fill fill = {.request = request, .response = response};
-    int types = request->header.api_version == 0 ? CLIENT_METRICS : asked_for(request->body);
+    int types = request->header.api_version == 0 ? CLIENT_METRICS : requested_types(request->body);
     if (types == 0) {
         response->error_code = KAFKA_UNSUPPORTED_VERSION;
         request_respond(request, response);

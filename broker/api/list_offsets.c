@@ -1,8 +1,9 @@
-/* ListOffsets: the ends of a partition, and the offset for a time (KIP-79, KIP-734).
+/* ListOffsets returns the earliest or latest offset, or the offset for a timestamp (KIP-79,
+ * KIP-734).
  *
- * Replica id -1 is a consumer: answered by the leader, the end being the high watermark (KIP-207:
- * not known right after an election). -2 is the debugging consumer: any replica answers with its
- * own log end, which is how an operator's tool learns follower lag. */
+ * For a consumer (replica id -1) only the leader responds, and the latest offset is the high
+ * watermark, which is unavailable just after an election (KIP-207). For the debugging replica id
+ * -2, any replica returns its log end offset; tools use this to measure follower lag. */
 #include "broker/api/handlers.h"
 #include "broker/api/validation_job.h"
 #include "common/base/hash.h"
@@ -23,39 +24,40 @@ struct list_offsets;
 
 struct lookup_part {
     struct log_lookup lookup;
-    struct list_offsets *whole;
+    struct list_offsets *operation;
     struct list_offsets_response_partition *out;
-    bool end_known; /* else there may be more below it than was looked at */
+    /* If false, the search limit may be stale, so an empty result is not conclusive. */
+    bool end_known;
 };
 
-/* Lookups under way may outlive the request (its client gone): the struct is freed with the last of
- * them, or by api_forget after a crash. */
+/* Lookups can outlive the request if the client disconnects. The last lookup frees this struct, or
+ * api_free_orphans() does after a simulated crash. */
 struct list_offsets {
-    struct list orphan;      /* in api_context.orphans once cancelled */
-    struct request *request; /* NULL when cancelled */
+    struct list orphan;      /* Entry in api->orphans once the request is cancelled. */
+    struct request *request; /* NULL once the request is cancelled. */
     struct list_offsets_response *response;
-    struct lookup_part *parts; /* one for each partition asked for */
-    int32_t part_count;        /* of them in use */
+    struct lookup_part *parts; /* Has capacity for every requested partition. */
+    int32_t part_count;        /* The number of lookups started. */
     int32_t waiting;
 };
 
-static void whole_free(struct list_offsets *whole)
+static void operation_free(struct list_offsets *operation)
 {
-    list_remove(&whole->orphan);
-    mem_free(whole->parts);
-    mem_free(whole);
+    list_remove(&operation->orphan);
+    mem_free(operation->parts);
+    mem_free(operation);
 }
 
-void api_forget(struct api_context *api)
+void api_free_orphans(struct api_context *api)
 {
     validation_jobs_free(api);
     while (api->orphans.next != NULL && !list_empty(&api->orphans)) {
-        whole_free(CONTAINER_OF(api->orphans.next, struct list_offsets, orphan));
+        operation_free(CONTAINER_OF(api->orphans.next, struct list_offsets, orphan));
     }
 }
 
-/* Each special time belongs to the versions since it was thought of (Kafka: ReplicaManager). */
-static bool time_known(int64_t timestamp, int16_t version)
+/* Each special timestamp requires a minimum request version (Kafka's ReplicaManager). */
+static bool is_timestamp_supported(int64_t timestamp, int16_t version)
 {
     switch (timestamp) {
     case TIME_MAX:
@@ -78,8 +80,9 @@ static void set_epoch(const struct request *request, struct list_offsets_respons
     out->leader_epoch = request->header.api_version >= 4 ? leader_epoch : -1;
 }
 
-/* KIP-207: a client that were told an end now might have seen a later one. */
-static int16_t not_known_yet(const struct request *request)
+/* Returns the error for a new leader whose high watermark may be lower than one that the client has
+ * already seen (KIP-207). */
+static int16_t offset_unavailable_error(const struct request *request)
 {
     return request->header.api_version >= 5 ? KAFKA_OFFSET_NOT_AVAILABLE
                                             : KAFKA_LEADER_NOT_AVAILABLE;
@@ -88,25 +91,25 @@ static int16_t not_known_yet(const struct request *request)
 static void on_found(struct log_lookup *lookup)
 {
     struct lookup_part *part = lookup->ctx;
-    struct list_offsets *whole = part->whole;
-    if (whole->request != NULL) {
+    struct list_offsets *operation = part->operation;
+    if (operation->request != NULL) {
         if (lookup->error == ERR_NONE && lookup->offset < 0 && !part->end_known) {
-            part->out->error_code = not_known_yet(whole->request);
+            part->out->error_code = offset_unavailable_error(operation->request);
         } else if (lookup->error == ERR_NONE) {
             part->out->offset = lookup->offset;
             part->out->timestamp = lookup->offset >= 0 ? lookup->found_timestamp_ms : -1;
-            set_epoch(whole->request, part->out, lookup->leader_epoch);
+            set_epoch(operation->request, part->out, lookup->leader_epoch);
         } else {
             part->out->error_code = lookup->error == ERR_CANCELLED ? KAFKA_NOT_LEADER_OR_FOLLOWER
                                                                    : KAFKA_KAFKA_STORAGE_ERROR;
         }
     }
-    if (--whole->waiting > 0) {
+    if (--operation->waiting > 0) {
         return;
     }
-    struct request *request = whole->request;
-    const struct list_offsets_response *response = whole->response;
-    whole_free(whole);
+    struct request *request = operation->request;
+    const struct list_offsets_response *response = operation->response;
+    operation_free(operation);
     if (request != NULL) {
         request_respond(request, response);
     }
@@ -114,14 +117,14 @@ static void on_found(struct log_lookup *lookup)
 
 static void on_cancel(struct request *request)
 {
-    struct list_offsets *whole = request->state;
-    whole->request = NULL;
-    list_push(&request->api->orphans, &whole->orphan);
+    struct list_offsets *operation = request->state;
+    operation->request = NULL;
+    list_push(&request->api->orphans, &operation->orphan);
 }
 
-/* Where the log ends for who asks: a consumer sees what is committed to the replicas or, if it
- * wants that, what belongs to no open transaction. */
-static int64_t end_for(const struct request *request, const struct replica *replica)
+/* Returns the end offset visible to the client: the high watermark for a consumer, the last stable
+ * offset under read_committed, and otherwise the log end offset. */
+static int64_t visible_end_offset(const struct request *request, const struct replica *replica)
 {
     const struct list_offsets_request *body = request->body;
     const struct log *log = replica_log(replica);
@@ -133,7 +136,8 @@ static int64_t end_for(const struct request *request, const struct replica *repl
                                       : high_watermark;
 }
 
-/* Not right after an election, nor, for who reads what is committed, while a cut is under way. */
+/* The visible end offset is unknown just after an election and, under read_committed, during a
+ * truncation. */
 static bool end_known(const struct request *request, const struct replica *replica)
 {
     const struct list_offsets_request *body = request->body;
@@ -142,57 +146,58 @@ static bool end_known(const struct request *request, const struct replica *repli
             (body->isolation_level != 1 || log_last_stable_known(replica_log(replica))));
 }
 
-static void start_lookup(struct list_offsets *whole, struct list_offsets_response_partition *out,
-                         const struct replica *replica, int64_t timestamp_ms)
+static void start_lookup(struct list_offsets *operation,
+                         struct list_offsets_response_partition *out, const struct replica *replica,
+                         int64_t timestamp_ms)
 {
     struct log *log = replica_log(replica);
-    struct lookup_part *part = &whole->parts[whole->part_count++];
-    part->whole = whole;
+    struct lookup_part *part = &operation->parts[operation->part_count++];
+    part->operation = operation;
     part->out = out;
     part->lookup.timestamp_ms = timestamp_ms;
-    part->lookup.limit_offset = end_for(whole->request, replica);
-    part->end_known = end_known(whole->request, replica);
+    part->lookup.limit_offset = visible_end_offset(operation->request, replica);
+    part->end_known = end_known(operation->request, replica);
     part->lookup.done = on_found;
     part->lookup.ctx = part;
-    whole->waiting++;
+    operation->waiting++;
     log_lookup(log, &part->lookup);
 }
 
-static void answer_latest(struct request *request, struct list_offsets_response_partition *out,
-                          const struct replica *replica)
+static void fill_latest(struct request *request, struct list_offsets_response_partition *out,
+                        const struct replica *replica)
 {
     if (!end_known(request, replica)) {
-        out->error_code = not_known_yet(request);
+        out->error_code = offset_unavailable_error(request);
         return;
     }
-    out->offset = end_for(request, replica);
+    out->offset = visible_end_offset(request, replica);
     set_epoch(request, out, replica_leader_epoch(replica));
 }
 
-static void answer_one(struct list_offsets *whole, const struct image_topic *topic,
-                       const struct list_offsets_request_partition *asked,
-                       struct list_offsets_response_partition *out)
+static void handle_partition(struct list_offsets *operation, const struct image_topic *topic,
+                             const struct list_offsets_request_partition *requested,
+                             struct list_offsets_response_partition *out)
 {
-    struct request *request = whole->request;
+    struct request *request = operation->request;
     const struct list_offsets_request *body = request->body;
-    if (!time_known(asked->timestamp, request->header.api_version)) {
+    if (!is_timestamp_supported(requested->timestamp, request->header.api_version)) {
         out->error_code = KAFKA_UNSUPPORTED_VERSION;
         return;
     }
     struct replica *replica =
-        api_replica(request, topic, false, asked->partition_index, &out->error_code);
+        api_replica(request, topic, false, requested->partition_index, &out->error_code);
     if (replica == NULL) {
         return;
     }
     out->error_code =
-        replica_check(replica, asked->current_leader_epoch, body->replica_id != REPLICA_DEBUG);
+        replica_check(replica, requested->current_leader_epoch, body->replica_id != REPLICA_DEBUG);
     if (out->error_code != KAFKA_NONE) {
         return;
     }
     struct log *log = replica_log(replica);
-    switch (asked->timestamp) {
+    switch (requested->timestamp) {
     case TIME_LATEST:
-        answer_latest(request, out, replica);
+        fill_latest(request, out, replica);
         return;
     case TIME_EARLIEST:
     case TIME_EARLIEST_LOCAL:
@@ -205,11 +210,12 @@ static void answer_one(struct list_offsets *whole, const struct image_topic *top
     default:
         break;
     }
-    if (asked->timestamp == TIME_MAX && !end_known(request, replica)) {
-        out->error_code = not_known_yet(request); /* The maximum may be above the limit. */
+    if (requested->timestamp == TIME_MAX && !end_known(request, replica)) {
+        out->error_code =
+            offset_unavailable_error(request); /* The maximum may be above the limit. */
         return;
     }
-    start_lookup(whole, out, replica, asked->timestamp);
+    start_lookup(operation, out, replica, requested->timestamp);
 }
 
 /* A distinct partition of a request. */
@@ -220,27 +226,28 @@ struct query {
         intptr_t partition;
     } key;
     const struct image_topic *topic;
-    const struct list_offsets_request_partition *asked;
+    const struct list_offsets_request_partition *requested;
     struct list_offsets_response_partition *out;
     UT_hash_handle hh;
 };
 
 /* Adds the results of the request's topic `index` to the response. As in Kafka, a partition that is
  * named more than once gets a single result, INVALID_REQUEST. */
-static void add_queries(struct list_offsets *whole, int32_t index, struct query **queries)
+static void add_queries(struct list_offsets *operation, int32_t index, struct query **queries)
 {
-    struct request *request = whole->request;
+    struct request *request = operation->request;
     const struct list_offsets_request *body = request->body;
-    __typeof__(&body->topics.items[0]) asked = &body->topics.items[index];
-    __typeof__(&whole->response->topics.items[0]) out = &whole->response->topics.items[index];
-    struct query next = {.topic = api_topic(request->api->image, asked->name, NULL)};
-    next.key.topic = next.topic != NULL ? (const void *)next.topic : asked;
-    out->name = asked->name;
-    API_ARRAY(request, out->partitions, asked->partitions.count);
+    __typeof__(&body->topics.items[0]) requested = &body->topics.items[index];
+    __typeof__(&operation->response->topics.items[0]) out =
+        &operation->response->topics.items[index];
+    struct query next = {.topic = api_topic(request->api->image, requested->name, NULL)};
+    next.key.topic = next.topic != NULL ? (const void *)next.topic : requested;
+    out->name = requested->name;
+    API_ARRAY(request, out->partitions, requested->partitions.count);
     out->partitions.count = 0;
-    for (int32_t i = 0; i < asked->partitions.count; i++) {
-        next.asked = &asked->partitions.items[i];
-        next.key.partition = next.asked->partition_index;
+    for (int32_t i = 0; i < requested->partitions.count; i++) {
+        next.requested = &requested->partitions.items[i];
+        next.key.partition = next.requested->partition_index;
         struct query *query = NULL;
         HASH_FIND(hh, *queries, &next.key, sizeof next.key, query);
         if (query != NULL) {
@@ -249,7 +256,7 @@ static void add_queries(struct list_offsets *whole, int32_t index, struct query 
         }
         next.out = &out->partitions.items[out->partitions.count++];
         wire_struct_defaults(&wire_struct_list_offsets_response_partition, next.out);
-        next.out->partition_index = next.asked->partition_index;
+        next.out->partition_index = next.requested->partition_index;
         query = arena_dup(&request->arena, &next, sizeof next);
         HASH_ADD(hh, *queries, key, sizeof query->key, query);
     }
@@ -258,28 +265,28 @@ static void add_queries(struct list_offsets *whole, int32_t index, struct query 
 void api_list_offsets(struct request *request)
 {
     const struct list_offsets_request *body = request->body;
-    struct list_offsets *whole = mem_zalloc(sizeof *whole);
-    list_init(&whole->orphan);
-    whole->request = request;
-    whole->response = api_response(request);
-    whole->waiting = 1; /* Keeps the request open until every lookup has started. */
-    request->state = whole;
+    struct list_offsets *operation = mem_zalloc(sizeof *operation);
+    list_init(&operation->orphan);
+    operation->request = request;
+    operation->response = api_response(request);
+    operation->waiting = 1; /* Keeps the request open until every lookup has started. */
+    request->state = operation;
     request->cancel = on_cancel;
-    API_ARRAY(request, whole->response->topics, body->topics.count);
+    API_ARRAY(request, operation->response->topics, body->topics.count);
     struct query *queries = NULL;
     for (int32_t i = 0; i < body->topics.count; i++) {
-        add_queries(whole, i, &queries);
+        add_queries(operation, i, &queries);
     }
-    whole->parts = mem_array(HASH_COUNT(queries), sizeof *whole->parts);
+    operation->parts = mem_array(HASH_COUNT(queries), sizeof *operation->parts);
     for (struct query *query = queries; query != NULL; query = query->hh.next) {
         if (query->out->error_code == KAFKA_NONE) {
-            answer_one(whole, query->topic, query->asked, query->out);
+            handle_partition(operation, query->topic, query->requested, query->out);
         }
     }
     HASH_CLEAR(hh, queries);
-    if (--whole->waiting == 0) {
-        const struct list_offsets_response *response = whole->response;
-        whole_free(whole);
+    if (--operation->waiting == 0) {
+        const struct list_offsets_response *response = operation->response;
+        operation_free(operation);
         request_respond(request, response);
     }
 }

@@ -1,9 +1,9 @@
-/* Metadata: brokers and topics as the committed image has them, for the listener the client came
- * by.
+/* Metadata returns the brokers and topics in the committed image, with the endpoints of the
+ * request's listener.
  *
- * ControllerId is a live broker, not the quorum leader: admin requests may go to any broker and are
- * passed on (KIP-590). A topic that does not exist is created when both sides allow it; the answer
- * is UNKNOWN_TOPIC_OR_PARTITION until it is there, as Apache Kafka in KRaft mode has it. */
+ * ControllerId is a random live broker, because any broker forwards admin requests (KIP-590). A
+ * missing topic is created if both the client and the broker allow it. As in Kafka, the result is
+ * UNKNOWN_TOPIC_OR_PARTITION until the topic exists. */
 #include <string.h>
 
 #include "broker/api/handlers.h"
@@ -32,14 +32,15 @@ static bool add_broker(void *ctx, const struct image_broker *broker)
 static void fill_partition(struct request *request, struct metadata_response_partition *out,
                            const struct uuid *topic_id, const struct image_partition *partition)
 {
-    bool leads = partition->leader == request->api->broker_id;
+    bool is_leader = partition->leader == request->api->broker_id;
     out->partition_index = partition->partition;
     out->leader_id = partition->leader;
     out->leader_epoch = partition->leader_epoch;
-    bool sends_away =
-        leads && replicas_send_away(request->api->replicas, topic_id, partition->partition);
-    request->farewell = request->farewell || sends_away; /* it might ask nobody else */
-    if (partition->leader < 0 || sends_away) {
+    bool redirect =
+        is_leader && replicas_send_away(request->api->replicas, topic_id, partition->partition);
+    /* Disconnect the client, or it might keep requesting metadata from this broker only. */
+    request->close_after_response = request->close_after_response || redirect;
+    if (partition->leader < 0 || redirect) {
         out->error_code = KAFKA_LEADER_NOT_AVAILABLE;
         out->leader_id = -1;
     } else if (api_endpoint(request, partition->leader) == NULL) {
@@ -89,15 +90,15 @@ static bool add_topic(void *ctx, const struct image_topic *topic)
 
 /* Describes a topic name that is not in the image, and starts its creation if `may_create`. */
 static void fill_unknown(struct request *request, struct metadata_response_topic *out,
-                         const struct metadata_request_topic *asked, bool may_create)
+                         const struct metadata_request_topic *requested, bool may_create)
 {
-    out->name = asked->name;
+    out->name = requested->name;
     out->topic_authorized_operations = topic_operations(request);
-    if (!api_topic_name_valid(asked->name)) {
+    if (!api_topic_name_valid(requested->name)) {
         out->error_code = KAFKA_INVALID_TOPIC_EXCEPTION;
         return;
     }
-    char *name = wire_str_dup(&request->arena, asked->name);
+    char *name = wire_str_dup(&request->arena, requested->name);
     out->is_internal = api_topic_internal(name);
     out->error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     if (may_create) {
@@ -145,7 +146,7 @@ static void reject_request(struct request *request, struct metadata_response *re
 }
 
 /* Describes each requested topic once, however often the request names it. */
-static void fill_asked(struct request *request, struct metadata_response *response)
+static void fill_requested_topics(struct request *request, struct metadata_response *response)
 {
     const struct metadata_request *body = request->body;
     bool may_create = request->api->auto_create_topics &&
@@ -155,15 +156,15 @@ static void fill_asked(struct request *request, struct metadata_response *respon
     API_ARRAY(request, response->topics, body->topics.count);
     response->topics.count = 0;
     for (int32_t i = 0; i < body->topics.count; i++) {
-        const struct metadata_request_topic *asked = &body->topics.items[i];
-        bool by_id = is_by_id(asked);
-        const struct image_topic *topic =
-            api_topic(request->api->image, by_id ? WIRE_STR_NULL : asked->name, &asked->topic_id);
-        const struct uuid *id = topic != NULL ? &topic->id : &asked->topic_id;
-        bool is_repeated =
-            topic != NULL || by_id
-                ? api_seen_key(request, &ids, id, sizeof *id)
-                : api_seen_key(request, &unknown_names, asked->name.data, (size_t)asked->name.size);
+        const struct metadata_request_topic *requested = &body->topics.items[i];
+        bool by_id = is_by_id(requested);
+        const struct image_topic *topic = api_topic(
+            request->api->image, by_id ? WIRE_STR_NULL : requested->name, &requested->topic_id);
+        const struct uuid *id = topic != NULL ? &topic->id : &requested->topic_id;
+        bool is_repeated = topic != NULL || by_id
+                               ? api_seen_key(request, &ids, id, sizeof *id)
+                               : api_seen_key(request, &unknown_names, requested->name.data,
+                                              (size_t)requested->name.size);
         if (is_repeated) {
             continue;
         }
@@ -173,7 +174,7 @@ static void fill_asked(struct request *request, struct metadata_response *respon
         } else if (by_id) {
             fill_error(out, WIRE_STR_NULL, id, KAFKA_UNKNOWN_TOPIC_ID);
         } else {
-            fill_unknown(request, out, asked, may_create);
+            fill_unknown(request, out, requested, may_create);
         }
     }
     api_seen_free(&ids);
@@ -208,7 +209,7 @@ void api_metadata(struct request *request)
         response->topics.count = 0;
         image_each_topic(image, add_topic, &fill);
     } else {
-        fill_asked(request, response);
+        fill_requested_topics(request, response);
     }
     request_respond(request, response);
 }

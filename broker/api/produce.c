@@ -18,7 +18,7 @@
 #include "common/wire/batch.h"
 
 enum {
-    LOOK_AGAIN_MS = 10,
+    RECHECK_MIN_MS = 10,
     /* In the units of validation_result.cost: about 4 MiB of uncompressed batches. */
     EVENT_LOOP_BUDGET = 256 << 10,
     /* These bound the memory that one small, highly compressed request can claim. */
@@ -34,7 +34,7 @@ struct produce_part {
     const struct produce_request_partition *in;
     struct produce_response_partition_response *out;
     struct uuid topic_id;
-    uint64_t topic_key; /* from refused_topic */
+    uint64_t topic_key; /* The topic's hash for the sequence guard. */
     bool waiting;
 };
 
@@ -43,16 +43,17 @@ struct produce {
     struct produce_response *response;
     struct produce_part *parts;
     int32_t part_count;
-    int32_t next_part; /* the first that is neither appended nor rejected */
-    int32_t waiting;   /* appends that are not complete */
+    int32_t next_part; /* The first partition that is neither appended nor rejected. */
+    int32_t waiting;   /* The number of incomplete appends. */
     size_t record_errors;
-    int64_t expansion_bytes; /* added to the batches by recompression */
+    int64_t expansion_bytes; /* Bytes added to the batches by recompression. */
     struct validation_job *job;
     struct env_timer timeout;
 };
 
-/* KIP-951. The strings are the image's: used before this turn ends. */
-static void tell_leaders(struct produce *produce)
+/* Adds current leaders and their endpoints (KIP-951). The strings point into the metadata image, so
+ * the response must be encoded within this callback. */
+static void add_leader_hints(struct produce *produce)
 {
     struct request *request = produce->request;
     struct api_leader *leaders =
@@ -61,7 +62,7 @@ static void tell_leaders(struct produce *produce)
     for (int32_t i = 0; i < produce->part_count; i++) {
         struct produce_part *part = &produce->parts[i];
         leaders[i] =
-            api_leader_instead(request, &part->topic_id, part->out->index, part->out->error_code);
+            api_leader_hint(request, &part->topic_id, part->out->index, part->out->error_code);
         part->out->current_leader.leader_id = leaders[i].id;
         part->out->current_leader.leader_epoch = leaders[i].epoch;
     }
@@ -73,8 +74,9 @@ static void tell_leaders(struct produce *produce)
     }
 }
 
-/* Its client would ask us who leads, and come back for as long as we are cut off. */
-static bool asks_in_vain(const struct produce *produce)
+/* Returns true if a partition failed because this leader is isolated from the controller. The
+ * connection is then closed, since this broker's stale metadata would send the client back here. */
+static bool failed_on_isolated_leader(const struct produce *produce)
 {
     struct replicas *replicas = produce->request->api->replicas;
     for (int32_t i = 0; i < produce->part_count; i++) {
@@ -93,9 +95,9 @@ static void finish(struct produce *produce)
     const struct produce_request *body = request->body;
     env_timer_cancel(request->api->env, &produce->timeout);
     if (body->acks != 0) {
-        request->farewell = asks_in_vain(produce);
+        request->close_after_response = failed_on_isolated_leader(produce);
         if (request->header.api_version >= 10) {
-            tell_leaders(produce);
+            add_leader_hints(produce);
         }
         request_respond(request, produce->response);
         return;
@@ -112,7 +114,7 @@ static void finish(struct produce *produce)
     request_finish(request);
 }
 
-static void record_answer(struct produce_part *part)
+static void fill_result(struct produce_part *part)
 {
     struct produce_response_partition_response *out = part->out;
     out->error_code = part->append.error;
@@ -144,13 +146,13 @@ static void on_appended(struct replica_append *append)
     struct produce *produce = part->produce;
     ASSERT(part->waiting);
     part->waiting = false;
-    record_answer(part);
+    fill_result(part);
     if (--produce->waiting == 0 && produce->next_part == produce->part_count) {
         finish(produce);
     }
 }
 
-static void withdraw(struct produce *produce, int16_t error)
+static void cancel_appends(struct produce *produce, int16_t error)
 {
     for (int32_t i = 0; i < produce->part_count; i++) {
         struct produce_part *part = &produce->parts[i];
@@ -160,13 +162,13 @@ static void withdraw(struct produce *produce, int16_t error)
             part->append.error = error;
             part->append.log_append_time_ms = -1;
             part->append.log_start_offset = -1;
-            record_answer(part);
+            fill_result(part);
         }
     }
     produce->waiting = 0;
 }
 
-static bool all_are_here(const struct produce *produce)
+static bool all_written_locally(const struct produce *produce)
 {
     for (int32_t i = 0; i < produce->part_count; i++) {
         const struct produce_part *part = &produce->parts[i];
@@ -177,18 +179,18 @@ static bool all_are_here(const struct produce *produce)
     return true;
 }
 
-/* The time is what other replicas get once the leader has the records, as in Apache Kafka: a client
- * that gives its followers little is not to repeat what only waits for a slow disk. */
+/* As in Kafka, the timeout applies only to replication. It is extended while the local write is
+ * pending, so that a slow disk does not cause retries. */
 static void on_timeout(struct env_timer *timer)
 {
     struct produce *produce = CONTAINER_OF(timer, struct produce, timeout);
     const struct produce_request *body = produce->request->body;
-    if (!all_are_here(produce)) {
-        int64_t again_ms = body->timeout_ms > LOOK_AGAIN_MS ? body->timeout_ms : LOOK_AGAIN_MS;
-        env_timer_after(produce->request->api->env, timer, again_ms);
+    if (!all_written_locally(produce)) {
+        int64_t delay_ms = body->timeout_ms > RECHECK_MIN_MS ? body->timeout_ms : RECHECK_MIN_MS;
+        env_timer_after(produce->request->api->env, timer, delay_ms);
         return;
     }
-    withdraw(produce, KAFKA_REQUEST_TIMED_OUT);
+    cancel_appends(produce, KAFKA_REQUEST_TIMED_OUT);
     finish(produce);
 }
 
@@ -199,7 +201,7 @@ static void on_cancel(struct request *request)
     if (produce->job != NULL) {
         validation_job_cancel(produce->job);
     }
-    withdraw(produce, KAFKA_NETWORK_EXCEPTION);
+    cancel_appends(produce, KAFKA_NETWORK_EXCEPTION);
 }
 
 /* Checks that the field holds one batch that this request version allows. Source: Kafka's
@@ -230,21 +232,22 @@ static int16_t check_records_field(const struct request *request,
     return KAFKA_NONE;
 }
 
-/* Whose batch it is; false when it is of no idempotent producer, or none at all. */
-static bool producer_of(const struct produce_request_partition *asked, uint64_t topic,
-                        struct refused_key *key, int32_t *sequence)
+/* Extracts the batch's producer and base sequence. Returns false if the batch is malformed or its
+ * producer is not idempotent. */
+static bool producer_of(const struct produce_request_partition *requested, uint64_t topic,
+                        struct sequence_guard_key *key, int32_t *sequence)
 {
     struct batch batch;
-    if (asked->records.size <= 0 ||
-        batch_parse_header(asked->records.data, (size_t)asked->records.size, &batch, NULL) !=
-            ERR_NONE ||
+    if (requested->records.size <= 0 ||
+        batch_parse_header(requested->records.data, (size_t)requested->records.size, &batch,
+                           NULL) != ERR_NONE ||
         batch.producer_id < 0) {
         return false;
     }
-    *key = (struct refused_key){.topic = topic,
-                                .partition = asked->index,
-                                .producer_id = batch.producer_id,
-                                .producer_epoch = batch.producer_epoch};
+    *key = (struct sequence_guard_key){.topic = topic,
+                                       .partition = requested->index,
+                                       .producer_id = batch.producer_id,
+                                       .producer_epoch = batch.producer_epoch};
     *sequence = batch.base_sequence;
     return true;
 }
@@ -308,13 +311,13 @@ static void complete_next_part(struct produce *produce, const struct validation_
     struct api_context *api = produce->request->api;
     struct replica_append *append = &part->append;
     struct replica *replica = result != NULL ? find_leader(part) : NULL;
-    struct refused_key key;
+    struct sequence_guard_key key;
     int32_t sequence = 0;
     int64_t now_ms = env_now_ms(api->env);
     bool idempotent = producer_of(part->in, part->topic_key, &key, &sequence);
     if (replica != NULL) {
         if (result->error == KAFKA_NONE && idempotent &&
-            refused_before(&api->refused, &key, sequence, now_ms) &&
+            sequence_guard_blocks(&api->sequence_guard, &key, sequence, now_ms) &&
             !log_knows_producer(replica_log(replica), key.producer_id)) {
             append->error = KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
             append->message =
@@ -327,14 +330,14 @@ static void complete_next_part(struct produce *produce, const struct validation_
         }
     }
     if (idempotent && append->error == KAFKA_NONE) {
-        refused_forget(&api->refused, &key);
+        sequence_guard_remove(&api->sequence_guard, &key);
     } else if (idempotent && kafka_error_retriable(append->error)) {
-        refused_note(&api->refused, &key, sequence, now_ms);
+        sequence_guard_add(&api->sequence_guard, &key, sequence, now_ms);
     }
     if (part->waiting) {
         produce->waiting++;
     } else {
-        record_answer(part);
+        fill_result(part);
     }
     produce->next_part++;
 }
@@ -381,7 +384,7 @@ static void process_parts(struct produce *produce, size_t budget)
     while (produce->next_part < produce->part_count) {
         struct produce_part *part = &produce->parts[produce->next_part];
         if (part->append.error == KAFKA_NONE && produce->expansion_bytes > EXPANSION_BYTES_MAX) {
-            part->append.error = KAFKA_REQUEST_TIMED_OUT; /* so that the producer retries */
+            part->append.error = KAFKA_REQUEST_TIMED_OUT; /* The producer retries this error. */
             part->append.message = "the request grew by more than 128 MiB in conversion to the "
                                    "topics' compression.type; retry this batch";
         }
@@ -452,7 +455,7 @@ static void create_parts(struct produce *produce)
         const struct image_topic *topic =
             by_id ? image_topic_by_id(request->api->image, &in->topic_id)
                   : api_topic(request->api->image, in->name, NULL);
-        uint64_t topic_key = refused_topic(in->name, &in->topic_id);
+        uint64_t topic_key = sequence_guard_hash_topic(in->name, &in->topic_id);
         out->name = in->name;
         out->topic_id = in->topic_id;
         API_ARRAY(request, out->partition_responses, in->partition_data.count);

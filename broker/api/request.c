@@ -1,5 +1,4 @@
-/* A request's end: its answer encoded, its memory freed. What becomes of the answer is the owner's.
- */
+/* Completes a request: encodes the response and passes it to the server for sending. */
 #include "broker/api/api.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -16,8 +15,8 @@ void request_free(struct request *request)
     mem_free(request);
 }
 
-/* Cuts the encoded bytes at the splices: bytes, range, bytes, ... The encoder's memory becomes one
- * buf. */
+/* Splits the encoded response into pieces that alternate between encoded bytes and record
+ * ranges. */
 static void make_pieces(struct request *request, const struct wire_out *out)
 {
     struct buf *bytes = buf_copy(out->bytes.data, out->bytes.size);
@@ -59,7 +58,7 @@ static void drop_ranges(const struct wire_out *out)
 
 void request_respond(struct request *request, const void *response)
 {
-    ASSERT(!request->answered);
+    ASSERT(!request->completed);
     const struct wire_api *api = wire_api_of(request->header.api_key);
     int16_t version = request->header.api_version;
     struct wire_out out = {0};
@@ -69,29 +68,29 @@ void request_respond(struct request *request, const void *response)
     enum err error = wire_encode(api->response, request->encode_version, response, &out);
     ASSERT(error == ERR_NONE);
     int64_t size = (int64_t)out.bytes.size + out.spliced_bytes - 4;
-    if (size > INT32_MAX) { /* of what clients have stored here there is no end */
+    if (size > INT32_MAX) { /* A response can be as large as the data that clients have stored. */
         drop_ranges(&out);
         wire_out_free(&out);
-        request_close_connection(request, "an answer is larger than a frame can be");
+        request_close_connection(request, "the response exceeds the maximum frame size");
         return;
     }
     wire_patch_i32(&out, 0, (int32_t)size);
     make_pieces(request, &out);
     wire_out_free(&out);
-    request->answered = true;
-    request->api->answered(request->api->ctx, request);
+    request->completed = true;
+    request->api->send_response(request->api->ctx, request);
 }
 
 void request_finish(struct request *request)
 {
-    ASSERT(!request->answered);
-    request->answered = true;
-    request->api->answered(request->api->ctx, request);
+    ASSERT(!request->completed);
+    request->completed = true;
+    request->api->send_response(request->api->ctx, request);
 }
 
 void request_close_connection(struct request *request, const char *why)
 {
-    ASSERT(!request->answered);
-    request->answered = true; /* its handler has let go of it */
+    ASSERT(!request->completed);
+    request->completed = true; /* This prevents a call to the handler's `cancel`. */
     request->api->drop_connection(request->api->ctx, request, why);
 }

@@ -1,21 +1,22 @@
-/* Of a producer that a log does not know any sequence is taken: the log may have forgotten it. So
- * when the first of several batches on their way is refused with an error that invites to repeat it
- * (this broker does not lead yet, too few replicas) and the second is taken, the first, repeated,
- * is out of order for good, which ends the producer: nothing of it was acknowledged yet. Hence it
- * is remembered for a while which sequence was refused, and until that one comes a later one of the
- * same producer is told OUT_OF_ORDER_SEQUENCE_NUMBER, as one behind a known gap is; clients repeat
- * it. (Kafka has the same in VerificationStateEntry.lowestSequence, for transactions only.)
+/* Keeps the first batches of an idempotent producer in order.
  *
- * A short memory is enough, and losing an entry costs what Kafka does. */
+ * A log accepts any sequence number from an unknown producer. Suppose that the first of several
+ * in-flight batches fails with a retriable error, such as NOT_ENOUGH_REPLICAS, and the second is
+ * accepted. The retry of the first is then permanently out of order, which is fatal for the
+ * producer. The guard therefore remembers the rejected sequence, and later sequences get
+ * OUT_OF_ORDER_SEQUENCE_NUMBER until it is retried. Kafka does this for transactions only
+ * (VerificationStateEntry.lowestSequence).
+ *
+ * The table is small, because losing an entry only falls back to Kafka's behaviour. */
 #include "broker/api/handlers.h"
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
 
 enum { REMEMBER_MS = 300000 };
 
-/* FNV-1a over the topic as the client names it (its name, or its id from version 13 on): a topic
- * that was refused need not be known here yet. Two that meet cost a repeated request. */
-uint64_t refused_topic(struct wire_str name, const struct uuid *id)
+/* Hashes (FNV-1a) the topic name or id from the request, because the topic may not be in this
+ * broker's metadata yet. A collision costs only a retry. */
+uint64_t sequence_guard_hash_topic(struct wire_str name, const struct uuid *id)
 {
     uint64_t hash = UINT64_C(14695981039346656037);
     const uint8_t *bytes = name.size > 0 ? (const uint8_t *)name.data : id->bytes;
@@ -26,12 +27,13 @@ uint64_t refused_topic(struct wire_str name, const struct uuid *id)
     return hash;
 }
 
-static struct refused_entry *find(struct refused *refused, const struct refused_key *key)
+static struct sequence_guard_entry *find(struct sequence_guard *guard,
+                                         const struct sequence_guard_key *key)
 {
-    ASSERT(refused->next < REFUSED_MAX && key->producer_id >= 0);
-    ASSERT(refused->used >= 0 && refused->used <= REFUSED_MAX);
-    for (int i = 0; refused->used > 0 && i < REFUSED_MAX; i++) {
-        struct refused_entry *entry = &refused->entries[i];
+    ASSERT(guard->next < SEQUENCE_GUARD_MAX && key->producer_id >= 0);
+    ASSERT(guard->used >= 0 && guard->used <= SEQUENCE_GUARD_MAX);
+    for (int i = 0; guard->used > 0 && i < SEQUENCE_GUARD_MAX; i++) {
+        struct sequence_guard_entry *entry = &guard->entries[i];
         if (entry->used && entry->key.topic == key->topic &&
             entry->key.partition == key->partition && entry->key.producer_id == key->producer_id &&
             entry->key.producer_epoch == key->producer_epoch) {
@@ -41,22 +43,23 @@ static struct refused_entry *find(struct refused *refused, const struct refused_
     return NULL;
 }
 
-static void drop(struct refused *refused, struct refused_entry *entry)
+static void drop(struct sequence_guard *guard, struct sequence_guard_entry *entry)
 {
-    ASSERT(entry->used && refused->used > 0);
+    ASSERT(entry->used && guard->used > 0);
     entry->used = false;
-    refused->used--;
+    guard->used--;
 }
 
-void refused_note(struct refused *refused, const struct refused_key *key, int32_t sequence,
-                  int64_t now_ms)
+void sequence_guard_add(struct sequence_guard *guard, const struct sequence_guard_key *key,
+                        int32_t sequence, int64_t now_ms)
 {
-    struct refused_entry *entry = find(refused, key);
+    struct sequence_guard_entry *entry = find(guard, key);
     if (entry == NULL) {
-        entry = &refused->entries[refused->next];
-        refused->used += !entry->used;
-        refused->next = (refused->next + 1) % REFUSED_MAX;
-        *entry = (struct refused_entry){.used = true, .key = *key, .lowest_sequence = sequence};
+        entry = &guard->entries[guard->next];
+        guard->used += !entry->used;
+        guard->next = (guard->next + 1) % SEQUENCE_GUARD_MAX;
+        *entry =
+            (struct sequence_guard_entry){.used = true, .key = *key, .lowest_sequence = sequence};
     }
     if (sequence < entry->lowest_sequence) {
         entry->lowest_sequence = sequence;
@@ -64,21 +67,21 @@ void refused_note(struct refused *refused, const struct refused_key *key, int32_
     entry->until_ms = now_ms + REMEMBER_MS;
 }
 
-bool refused_before(struct refused *refused, const struct refused_key *key, int32_t sequence,
-                    int64_t now_ms)
+bool sequence_guard_blocks(struct sequence_guard *guard, const struct sequence_guard_key *key,
+                           int32_t sequence, int64_t now_ms)
 {
-    struct refused_entry *entry = find(refused, key);
+    struct sequence_guard_entry *entry = find(guard, key);
     if (entry != NULL && now_ms >= entry->until_ms) {
-        drop(refused, entry);
+        drop(guard, entry);
         entry = NULL;
     }
     return entry != NULL && sequence > entry->lowest_sequence;
 }
 
-void refused_forget(struct refused *refused, const struct refused_key *key)
+void sequence_guard_remove(struct sequence_guard *guard, const struct sequence_guard_key *key)
 {
-    struct refused_entry *entry = find(refused, key);
+    struct sequence_guard_entry *entry = find(guard, key);
     if (entry != NULL) {
-        drop(refused, entry);
+        drop(guard, entry);
     }
 }

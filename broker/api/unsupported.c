@@ -1,9 +1,8 @@
-/* APIs that are in the table only to be refused: clients know what to make of these errors, and not
- * of an API that is missing. Some then try for ever and say nothing to their application. */
+/* APIs that are advertised only to return an error. Clients report these errors clearly, whereas
+ * some retry silently forever if the API is missing. */
 #include "broker/api/handlers.h"
 
-/* SaslHandshake, from a client whose security.protocol is SASL_PLAINTEXT: no listener here has any
- * mechanism. Apache Kafka answers the same on a listener without. */
+/* No listener supports SASL. Kafka returns the same error on a plaintext listener. */
 void api_sasl_handshake(struct request *request)
 {
     struct sasl_handshake_response *response = api_response(request);
@@ -11,24 +10,22 @@ void api_sasl_handshake(struct request *request)
     request_respond(request, response);
 }
 
-/* DescribeAcls: MirrorMaker copies them every ten minutes, unless it is told that there can be none
- * as it is by a broker of Apache Kafka without an authorizer. */
+/* Kafka returns SECURITY_DISABLED without an authorizer, and MirrorMaker then skips its ACL
+ * sync. */
 void api_describe_acls(struct request *request)
 {
     struct describe_acls_response *response = api_response(request);
     response->error_code = KAFKA_SECURITY_DISABLED;
-    response->error_message = wire_str("this version of Barnabas has no ACLs");
+    response->error_message = wire_str("this version of Barnabas does not support ACLs");
     request_respond(request, response);
 }
 
-/* ConsumerGroupHeartbeat (KIP-848), from a consumer whose group.protocol is consumer: as Apache
- * Kafka refuses it at group.version 0. */
+/* Rejects group.protocol=consumer (KIP-848), as Kafka does when group.version is 0. */
 void api_consumer_group_heartbeat(struct request *request)
 {
     struct consumer_group_heartbeat_response *response = api_response(request);
     response->error_code = KAFKA_UNSUPPORTED_VERSION;
-    response->error_message =
-        wire_str("this version of Barnabas has the classic group protocol only: set "
-                 "group.protocol=classic");
+    response->error_message = wire_str("this version of Barnabas supports only the classic group "
+                                       "protocol: set group.protocol=classic");
     request_respond(request, response);
 }

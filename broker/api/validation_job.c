@@ -10,7 +10,7 @@ enum { BATCHES_MAX = 64, COST_MAX = 16 << 20 };
 
 struct validation_job {
     struct env_job job;
-    struct list node; /* in api->validations */
+    struct list node; /* Entry in api->validations. */
     struct api_context *api;
     struct request *request; /* NULL once cancelled */
     void (*done)(struct request *request, const struct validation_result *results, size_t count);
@@ -96,9 +96,9 @@ void validation_job_submit(struct validation_job *job)
 {
     ASSERT(job->batch_count > 0);
     struct env *env = job->api->env;
-    struct env_lane *lane = env_lane_open(env, ENV_WORKER_CPU);
-    env_job_submit(env, lane, &job->job);
-    env_lane_close(env, lane);
+    struct env_lane *queue = env_lane_open(env, ENV_WORKER_CPU);
+    env_job_submit(env, queue, &job->job);
+    env_lane_close(env, queue);
 }
 
 void validation_job_cancel(struct validation_job *job)

@@ -59,7 +59,7 @@ enum err broker_settings_set(struct broker_settings *bs, const char *assignment,
     return error;
 }
 
-void broker_settings_forget(struct broker_settings *bs)
+void broker_settings_clear_dynamic(struct broker_settings *bs)
 {
     for (enum setting_layer layer = 0; layer < SETTING_LAYERS; layer++) {
         for (size_t i = settings_count(bs->values); i-- > 0;) {

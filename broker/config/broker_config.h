@@ -27,7 +27,7 @@ struct broker_settings {
     struct settings *values;
     /* Valid after broker_settings_check. */
     int32_t node_id;
-    unsigned roles; /* enum broker_role */
+    unsigned roles; /* A bit mask of enum broker_role. */
     /* Bind addresses; the host "" means every interface. */
     struct endpoint_list listeners;
     /* Advertised broker listeners. Port 0 means the port that was bound. */
@@ -36,21 +36,23 @@ struct broker_settings {
     /* Empty only if bootstrap servers are set. Without either setting, a controller is the only
      * voter, with host "" and port 0 if it has no controller listener. */
     struct voter_list voters;
-    bool voters_given;                      /* controller.quorum.voters */
-    struct endpoint_list bootstrap_servers; /* controller.quorum.bootstrap.servers, nameless */
-    const char *inter_broker_listener;      /* a name in `advertised`; "" without the broker role */
+    bool voters_given; /* controller.quorum.voters */
+    /* controller.quorum.bootstrap.servers; the entries have no listener names. */
+    struct endpoint_list bootstrap_servers;
+    /* The name of a listener in `advertised`, or "" without the broker role. */
+    const char *inter_broker_listener;
     /* Names of controller listeners. Empty for a single combined node that has none. */
     struct setting_list controller_listeners;
     struct setting_list log_dirs;
-    int metadata_dir_index; /* of metadata.log.dir in log_dirs; 0 if it is unset */
+    int metadata_dir_index; /* The index of metadata.log.dir in log_dirs, or 0 if it is unset. */
     const char *cluster_id; /* cluster.id; "" if unset */
-    /* Internal. */
+    /* The remaining fields are private to the config module. */
     struct settings_table *broker_table;
     struct settings_table *topic_table;
-    char **topic_defaults; /* by index of topic_table: the value without a topic override */
+    char **topic_defaults; /* The default of each topic setting, in the order of topic_table. */
 };
 
-/* Whether a listener of that name carries the quorum. Valid after broker_settings_check. */
+/* Returns true if `name` is a controller listener. Valid after broker_settings_check. */
 bool broker_settings_is_controller_listener(const struct broker_settings *bs, const char *name);
 
 struct broker_settings *broker_settings_new(void);
@@ -70,7 +72,7 @@ size_t broker_settings_list_ignored(const struct broker_settings *bs, struct byt
 /* Recomputes the topic defaults. Call it after dynamic changes (KIP-226) by settings_override. */
 void broker_settings_refresh(struct broker_settings *bs);
 /* Removes all dynamic values. */
-void broker_settings_forget(struct broker_settings *bs);
+void broker_settings_clear_dynamic(struct broker_settings *bs);
 /* Validates a dynamic value; `name` may have a listener prefix. Returns the errors of
  * topic_setting_check, and ERR_INVALID if the setting cannot be changed in `layer`. */
 enum err broker_settings_override_check(const struct broker_settings *bs, const char *name,
@@ -91,7 +93,7 @@ enum { CONFIG_SYNONYMS_MAX = 12 };
 
 struct config_synonym {
     const char *name;
-    const char *value; /* NULL when there is none or it is sensitive */
+    const char *value; /* NULL if the value is unset or sensitive. */
     enum config_source source;
 };
 
@@ -99,7 +101,7 @@ struct config_synonym {
 struct config_view {
     const struct setting_def *def;
     const char *name;
-    const char *value; /* NULL when there is none or it is sensitive */
+    const char *value; /* NULL if the value is unset or sensitive. */
     enum config_source source;
     bool read_only;
     bool sensitive;
@@ -165,7 +167,7 @@ struct topic_settings {
     int64_t flush_ms;
     int32_t index_interval_bytes;
     int64_t max_compaction_lag_ms;
-    int32_t max_decompressed_message_bytes; /* of one record */
+    int32_t max_decompressed_message_bytes; /* The limit for a single record. */
     int32_t max_message_bytes;
     int64_t message_timestamp_after_max_ms;
     int64_t message_timestamp_before_max_ms;

@@ -1,4 +1,4 @@
-/* Declarations shared within the settings module. */
+/* Declarations private to the config module. */
 #ifndef BROKER_CONFIG_CONFIG_INTERNAL_H
 #define BROKER_CONFIG_CONFIG_INTERNAL_H
 

@@ -16,15 +16,15 @@ const char *security_protocol_name(enum security_protocol protocol)
     return PROTOCOLS[protocol];
 }
 
-/* Parses an unsigned decimal number no greater than `most`. */
-static bool number_parse(const char *text, long most, long *out)
+/* Parses an unsigned decimal number no greater than `max`. */
+static bool number_parse(const char *text, long max, long *out)
 {
     size_t digits = strspn(text, "0123456789");
     if (digits == 0 || digits > 10 || text[digits] != '\0') {
         return false;
     }
     *out = strtol(text, NULL, 10);
-    return *out <= most;
+    return *out <= max;
 }
 
 static bool host_is_valid(const char *host, size_t size, bool bracketed)

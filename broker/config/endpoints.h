@@ -22,7 +22,7 @@ enum { ENDPOINT_NAME_BYTES = 64, ENDPOINT_HOST_BYTES = 256 };
 
 struct endpoint {
     char name[ENDPOINT_NAME_BYTES]; /* upper case, as Kafka normalises it */
-    char host[ENDPOINT_HOST_BYTES]; /* without brackets; "" is every interface */
+    char host[ENDPOINT_HOST_BYTES]; /* Stored without IPv6 brackets. "" means all interfaces. */
     uint16_t port;                  /* 0: any free port */
     enum security_protocol protocol;
 };
@@ -39,21 +39,21 @@ struct voter {
 };
 
 struct voter_list {
-    struct voter *items; /* by id */
+    struct voter *items; /* Sorted by id. */
     size_t count;
 };
 
-/* Both fill `out`, freed with the functions below, and on error leave it empty with text that names
- * the item: "'PLAINTEXT//x:1' is not NAME://HOST:PORT". A name given twice is an error. `map` is
- * the text of listener.security.protocol.map; a name that is not in it is an error. */
+/* Parses a listener list into `out`, which the caller frees. `map` is the value of
+ * listener.security.protocol.map. If an item is malformed, duplicated or missing from the map,
+ * `out` is left empty and `text` names the item. */
 enum err endpoints_parse(struct setting_list listeners, const char *map, struct endpoint_list *out,
                          struct err_text *text);
-/* Port 0 (KIP-853's "not known") is rejected; an id given twice is an error. */
+/* Parses a voter list into `out`, which the caller frees. Rejects port 0 and duplicate ids. */
 enum err voters_parse(struct setting_list voters, struct voter_list *out, struct err_text *text);
 void endpoints_free(struct endpoint_list *list);
 void voters_free(struct voter_list *list);
 
-/* The listener of that name, in any case; NULL when there is none. */
+/* Finds a listener by name, ignoring case. Returns NULL if there is none. */
 const struct endpoint *endpoints_find(const struct endpoint_list *list, const char *name);
 const struct voter *voters_find(const struct voter_list *list, int32_t id);
 /* Looks up a listener in "NAME:PROTOCOL,...". Returns ERR_NOT_FOUND if it is absent, and

@@ -29,7 +29,7 @@ static void wrap(const char *text, void (*line)(void *ctx, const char *line), vo
     }
 }
 
-/* "log.dirs = ./data  (list: directories)" */
+/* Formats a setting's heading, such as "log.dirs = ./data (list: directories)". */
 static void head_of(const struct setting_def *def, char *out, size_t size)
 {
     char expected[128];
@@ -50,7 +50,7 @@ const char *setting_documentation(const struct setting_def *def, struct arena *a
                : def->doc;
 }
 
-/* "[CLASS, UPDATE MODE] Description." */
+/* Formats a setting's description as "[CLASS, UPDATE MODE] Description." */
 static const char *body_of(const struct setting_def *def, bool of_topic, struct arena *arena)
 {
     static const char *const CLASSES[] = {[EFFECT_IMPLEMENTED] = "implemented",

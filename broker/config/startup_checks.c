@@ -148,7 +148,8 @@ static enum err check_controller_protocol(const struct broker_settings *bs, cons
         return ERR_NONE;
     }
     const char *name = bs->controller_listeners.items[0];
-    enum security_protocol protocol = SECURITY_PLAINTEXT; /* if the map does not name it */
+    /* The default if the protocol map has no entry. */
+    enum security_protocol protocol = SECURITY_PLAINTEXT;
     if (listener_protocol_find(map, name, &protocol, text) == ERR_INVALID ||
         !is_protocol_supported(name, protocol, text)) {
         return at(bs, "listener.security.protocol.map", text);

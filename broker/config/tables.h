@@ -1,4 +1,4 @@
-/* The tables. Each ends with a row whose name is NULL. */
+/* The tables of setting definitions. Each ends with a row whose name is NULL. */
 #ifndef BROKER_CONFIG_TABLES_H
 #define BROKER_CONFIG_TABLES_H
 

@@ -7,7 +7,7 @@
 #include "broker/config/config_internal.h"
 #include "common/base/assert.h"
 
-/* "PARTITION:BROKER" */
+/* Checks one PARTITION:BROKER entry of a throttled replicas list. */
 static bool is_replica(const char *item)
 {
     size_t partition = strspn(item, "0123456789");
@@ -68,7 +68,8 @@ static const struct {
     {"security.inter.broker.protocol", is_plaintext, "PLAINTEXT: TLS and SASL are not implemented"},
 };
 
-/* An empty value requests nothing either, and configuration templates often produce one. */
+/* An empty value is accepted too: it enables nothing, and configuration templates often produce
+ * one. */
 static bool is_default_or_empty(const struct setting_def *def, const char *value)
 {
     struct arena arena = {0};

@@ -1,14 +1,13 @@
-/* Files: env_fs over plain system calls. Any thread.
+/* Implements env_fs with system calls. The functions may run on any thread.
  *
- * Calls interrupted by signals are repeated, short reads and writes go on. A failed sync is never
- * repeated here: what the kernel could not write it may have dropped.
+ * Interrupted calls and short reads and writes are retried. A failed sync is never retried, because
+ * the kernel may have dropped the dirty pages.
  *
- * The lock is an open-file-description lock: it belongs to the file's reference, not to the
- * process, and conflicts with the POSIX lock that Apache Kafka takes on the same file.
+ * Locks are open file description (OFD) locks, which conflict with the POSIX lock that Apache Kafka
+ * takes on the same file.
  *
- * The last drop of a file often happens on the loop thread, when a range of it was sent. Closing is
- * cheap unless the name is gone: then it frees the blocks, which takes long for a segment, so a
- * worker does it. */
+ * The event loop often releases the last reference to a file. Closing a deleted file frees its
+ * blocks, which is slow for a segment, so a worker thread does that. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -25,12 +24,12 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-enum { IOVS = 64, OPEN_PAUSE_MS = 5, OPEN_PATIENCE_MS = 10000, LIST_BYTES = 16384 };
+enum { IOVS = 64, OPEN_PAUSE_MS = 5, OPEN_TIMEOUT_MS = 10000, LIST_BYTES = 16384 };
 
 struct os_file {
-    struct env_file file; /* first */
+    struct env_file file; /* Must be the first member, for casts. */
     struct os *os;
-    struct env_job close; /* used when a worker is to close it */
+    struct env_job close; /* Closes a deleted file on a worker thread. */
     int fd;
     char path[];
 };
@@ -50,7 +49,7 @@ struct os *os_of_file(const struct env_file *file)
     return ((const struct os_file *)file)->os;
 }
 
-static enum err failed(struct err_text *text, const char *verb, const char *path)
+static enum err errno_error(struct err_text *text, const char *verb, const char *path)
 {
     int errnum = errno;
     err_set(text, "%s %s: %s", verb, path, strerror(errnum));
@@ -86,36 +85,35 @@ static void file_close(struct env_file *file)
     struct os *os = f->os;
     f->close = (struct env_job){.run = close_run, .done = close_done};
     if (pthread_equal(pthread_self(), os->loop_thread) && !os->drained && is_deleted(f)) {
-        if (os->closer == NULL) {
-            os->closer = env_lane_open(&os->env, ENV_WORKER_READ);
+        if (os->close_queue == NULL) {
+            os->close_queue = env_lane_open(&os->env, ENV_WORKER_READ);
         }
-        env_job_submit(&os->env, os->closer, &f->close);
+        env_job_submit(&os->env, os->close_queue, &f->close);
         return;
     }
     close_run(&f->close, &os->fs);
     close_done(&f->close);
 }
 
-/* When a file was last read is of no use to anybody, and noting it writes to the disk: once for
- * each of the thousands that a start reads. Only who owns a file may say so. */
-static int open_quietly(const char *path, int how)
+/* O_NOATIME avoids an inode write for each file that is read. Only the file's owner may use it. */
+static int open_noatime(const char *path, int open_flags)
 {
-    int fd = open(path, how | O_NOATIME, 0600);
-    return fd >= 0 || errno != EPERM ? fd : open(path, how, 0600);
+    int fd = open(path, open_flags | O_NOATIME, 0600);
+    return fd >= 0 || errno != EPERM ? fd : open(path, open_flags, 0600);
 }
 
-/* The log room keeps to its share of the limit of open files; connections and ranges on their way
- * may still reach it for a moment. That is waited for: it says nothing of the disk. */
-static int open_patiently(const char *path, int how)
+/* Retries while the process is out of file descriptors. Connections and in-flight fetches can cause
+ * a brief shortage, which must not be treated as a disk failure. */
+static int open_with_retry(const char *path, int open_flags)
 {
     const struct timespec pause = {.tv_nsec = OPEN_PAUSE_MS * 1000000L};
     for (int waited_ms = 0;; waited_ms += OPEN_PAUSE_MS) {
-        int fd = open_quietly(path, how);
-        bool scarce = fd < 0 && (errno == EMFILE || errno == ENFILE);
-        if (fd >= 0 || (errno != EINTR && !scarce) || waited_ms >= OPEN_PATIENCE_MS) {
+        int fd = open_noatime(path, open_flags);
+        bool out_of_fds = fd < 0 && (errno == EMFILE || errno == ENFILE);
+        if (fd >= 0 || (errno != EINTR && !out_of_fds) || waited_ms >= OPEN_TIMEOUT_MS) {
             return fd;
         }
-        if (scarce) {
+        if (out_of_fds) {
             nanosleep(&pause, NULL);
         }
     }
@@ -125,14 +123,14 @@ static enum err fs_open(struct env_fs *fs, const char *path, int flags, struct e
                         struct err_text *text)
 {
     struct os *os = CONTAINER_OF(fs, struct os, fs);
-    int how = O_CLOEXEC | O_NOCTTY;
-    how |= flags & ENV_OPEN_WRITE ? O_RDWR : O_RDONLY;
-    how |= flags & ENV_OPEN_CREATE ? O_CREAT : 0;
-    how |= flags & ENV_OPEN_TRUNCATE ? O_TRUNC : 0;
-    how |= flags & ENV_OPEN_EXCLUSIVE ? O_EXCL : 0;
-    int fd = open_patiently(path, how);
+    int open_flags = O_CLOEXEC | O_NOCTTY;
+    open_flags |= flags & ENV_OPEN_WRITE ? O_RDWR : O_RDONLY;
+    open_flags |= flags & ENV_OPEN_CREATE ? O_CREAT : 0;
+    open_flags |= flags & ENV_OPEN_TRUNCATE ? O_TRUNC : 0;
+    open_flags |= flags & ENV_OPEN_EXCLUSIVE ? O_EXCL : 0;
+    int fd = open_with_retry(path, open_flags);
     if (fd < 0) {
-        return failed(text, flags & ENV_OPEN_CREATE ? "create" : "open", path);
+        return errno_error(text, flags & ENV_OPEN_CREATE ? "create" : "open", path);
     }
     struct stat st;
     if ((flags & (ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE)) && fstat(fd, &st) == 0 && st.st_size == 0) {
@@ -162,7 +160,7 @@ static enum err fs_read(struct env_fs *fs, struct env_file *file, void *to, size
             continue;
         }
         if (n < 0) {
-            return failed(text, "read", f->path);
+            return errno_error(text, "read", f->path);
         }
         if (n == 0) {
             break;
@@ -181,8 +179,8 @@ static enum err write_all(const struct os_file *f, struct iovec *iov, int count,
             continue;
         }
         if (n <= 0) {
-            errno = n == 0 ? ENOSPC : errno; /* no progress and no reason given */
-            return failed(text, "write", f->path);
+            errno = n == 0 ? ENOSPC : errno; /* Treat a write of zero bytes as a full disk. */
+            return errno_error(text, "write", f->path);
         }
         *at += n;
         size_t done = (size_t)n;
@@ -207,15 +205,15 @@ static enum err fs_write(struct env_fs *fs, struct env_file *file, const struct 
     const struct os_file *f = os_file(file);
     int i = 0;
     while (i < iov_count) {
-        struct iovec some[IOVS];
+        struct iovec chunk[IOVS];
         int count = 0;
         for (; i < iov_count && count < IOVS; i++) {
             if (iov[i].size > 0) {
-                some[count++] = (struct iovec){.iov_base = (void *)(uintptr_t)iov[i].data,
-                                               .iov_len = iov[i].size};
+                chunk[count++] = (struct iovec){.iov_base = (void *)(uintptr_t)iov[i].data,
+                                                .iov_len = iov[i].size};
             }
         }
-        enum err e = write_all(f, some, count, &at, text);
+        enum err e = write_all(f, chunk, count, &at, text);
         if (e != ERR_NONE) {
             return e;
         }
@@ -238,7 +236,7 @@ static enum err fs_truncate(struct env_fs *fs, struct env_file *file, int64_t si
     do {
         rc = ftruncate(f->fd, size);
     } while (rc != 0 && errno == EINTR);
-    return rc == 0 ? ERR_NONE : failed(text, "truncate", f->path);
+    return rc == 0 ? ERR_NONE : errno_error(text, "truncate", f->path);
 }
 
 static enum err fs_size(struct env_fs *fs, struct env_file *file, int64_t *size,
@@ -248,7 +246,7 @@ static enum err fs_size(struct env_fs *fs, struct env_file *file, int64_t *size,
     const struct os_file *f = os_file(file);
     struct stat st;
     if (fstat(f->fd, &st) != 0) {
-        return failed(text, "stat", f->path);
+        return errno_error(text, "stat", f->path);
     }
     *size = st.st_size;
     return ERR_NONE;
@@ -261,7 +259,7 @@ static enum err fs_modified(struct env_fs *fs, struct env_file *file, int64_t *w
     const struct os_file *f = os_file(file);
     struct stat st;
     if (fstat(f->fd, &st) != 0) {
-        return failed(text, "stat", f->path);
+        return errno_error(text, "stat", f->path);
     }
     *wall_ms = (int64_t)st.st_mtim.tv_sec * 1000 + st.st_mtim.tv_nsec / 1000000;
     return ERR_NONE;
@@ -282,13 +280,13 @@ static enum err fs_rename(struct env_fs *fs, const char *from, const char *to,
 static enum err fs_unlink(struct env_fs *fs, const char *path, struct err_text *text)
 {
     (void)fs;
-    return unlink(path) == 0 ? ERR_NONE : failed(text, "delete", path);
+    return unlink(path) == 0 ? ERR_NONE : errno_error(text, "delete", path);
 }
 
 static enum err fs_mkdir(struct env_fs *fs, const char *path, struct err_text *text)
 {
     if (mkdir(path, 0700) != 0) {
-        return failed(text, "make directory", path);
+        return errno_error(text, "make directory", path);
     }
     struct stat st;
     if (stat(path, &st) == 0) {
@@ -300,14 +298,14 @@ static enum err fs_mkdir(struct env_fs *fs, const char *path, struct err_text *t
 static enum err fs_rmdir(struct env_fs *fs, const char *path, struct err_text *text)
 {
     (void)fs;
-    return rmdir(path) == 0 ? ERR_NONE : failed(text, "delete directory", path);
+    return rmdir(path) == 0 ? ERR_NONE : errno_error(text, "delete directory", path);
 }
 
 static enum err fs_sync_dir(struct env_fs *fs, const char *path, struct err_text *text)
 {
-    int fd = open_patiently(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = open_with_retry(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) {
-        return failed(text, "open directory", path);
+        return errno_error(text, "open directory", path);
     }
     enum err e = os_sync(fs, SYNC_DIRECTORY, fd, path, text);
     close(fd);
@@ -339,16 +337,15 @@ static bool is_directory(int fd, const struct dirent64 *d)
     return fstatat(fd, d->d_name, &st, 0) == 0 && S_ISDIR(st.st_mode);
 }
 
-/* Not readdir: its calls and its buffer for each directory are a tenth of what a start costs that
- * looks into ten thousand. */
+/* Uses getdents64, because the overhead of readdir slows startup with thousands of partitions. */
 static enum err fs_list(struct env_fs *fs, const char *path,
                         void (*each)(void *ctx, const char *name, bool is_dir), void *ctx,
                         struct err_text *text)
 {
     (void)fs;
-    int fd = open_patiently(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = open_with_retry(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) {
-        return failed(text, "open directory", path);
+        return errno_error(text, "open directory", path);
     }
     struct entry *entries = NULL;
     size_t count = 0;
@@ -366,7 +363,7 @@ static enum err fs_list(struct env_fs *fs, const char *path,
             }
         }
     }
-    enum err e = size == 0 ? ERR_NONE : failed(text, "read directory", path);
+    enum err e = size == 0 ? ERR_NONE : errno_error(text, "read directory", path);
     close(fd);
     if (count > 0) {
         qsort(entries, count, sizeof *entries, by_name);
@@ -393,7 +390,7 @@ static enum err fs_lock(struct env_fs *fs, struct env_file *file, struct err_tex
         err_set(text, "lock %s: another process holds it", f->path);
         return ERR_IN_USE;
     }
-    return failed(text, "lock", f->path);
+    return errno_error(text, "lock", f->path);
 }
 
 static enum err fs_space(struct env_fs *fs, const char *path, int64_t *free_bytes,
@@ -402,7 +399,7 @@ static enum err fs_space(struct env_fs *fs, const char *path, int64_t *free_byte
     (void)fs;
     struct statvfs v;
     if (statvfs(path, &v) != 0) {
-        return failed(text, "space of", path);
+        return errno_error(text, "get the free space of", path);
     }
     *free_bytes = (int64_t)(v.f_bavail * v.f_frsize);
     *total_bytes = (int64_t)(v.f_blocks * v.f_frsize);

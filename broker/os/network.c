@@ -1,17 +1,17 @@
-/* The network face of env over common/net: handles instead of pointers, and the clock brought up to
- * date before every event.
+/* Implements env's networking on top of common/net, and updates the clock before each event.
  *
- * A handle is a row of a table and the row's generation, which moves on when the connection ends. A
- * call with an old handle finds nothing and does nothing. */
+ * A connection handle is a table index plus a generation, which is incremented when the connection
+ * closes. A call with a stale handle has no effect. */
 #include <string.h>
 
 #include "broker/os/os_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-_Static_assert((int)NET_QUEUE_HIGH == (int)ENV_QUEUE_HIGH, "one meaning of a high queue");
+_Static_assert((int)NET_QUEUE_HIGH == (int)ENV_QUEUE_HIGH,
+               "net and env must use the same output queue threshold");
 
-enum { SEND_BATCH = 16, FILES_BESIDES = 16, CONNS_LEAST = 4 };
+enum { SEND_BATCH = 16, RESERVED_FDS = 16, CONNS_MIN = 4 };
 
 struct os_conn {
     struct os *os;
@@ -27,9 +27,7 @@ struct os_listener {
     struct net_listener *net;
 };
 
-/* ---- handles ---- */
-
-static struct os_conn *slot_take(struct os *os)
+static struct os_conn *slot_alloc(struct os *os)
 {
     if (os->free_slot == 0) {
         ASSERT(os->slot_count < UINT32_MAX - 1);
@@ -48,7 +46,7 @@ static struct os_conn *slot_take(struct os *os)
     return slot->conn;
 }
 
-static void slot_give(struct os *os, struct os_conn *conn)
+static void slot_release(struct os *os, struct os_conn *conn)
 {
     struct os_slot *slot = &os->slots[conn->handle.index];
     ASSERT(slot->conn == conn && slot->generation == conn->handle.generation);
@@ -61,7 +59,7 @@ static void slot_give(struct os *os, struct os_conn *conn)
     mem_free(conn);
 }
 
-/* NULL for a handle that is no more, or is none. */
+/* Returns NULL if the handle is stale or invalid. */
 static struct os_conn *find(const struct os *os, env_conn handle)
 {
     if (handle.index >= os->slot_count) {
@@ -71,24 +69,22 @@ static struct os_conn *find(const struct os *os, env_conn handle)
     return slot->generation == handle.generation ? slot->conn : NULL;
 }
 
-void os_conns_forget(struct os *os)
+void os_conns_invalidate(struct os *os)
 {
     for (size_t i = 0; i < os->slot_count; i++) {
         if (os->slots[i].conn != NULL) {
-            slot_give(os, os->slots[i].conn);
+            slot_release(os, os->slots[i].conn);
         }
     }
 }
 
-/* ---- events ---- */
-
-/* While stopping there are no more turns; the connections go at the end of the round. */
+/* After os_stop(), network events are no longer delivered. */
 
 static void on_connected(void *ctx, struct net_conn *net)
 {
     struct os_conn *conn = ctx;
     ASSERT(conn->net == net);
-    os_turn(conn->os);
+    os_update_clock(conn->os);
     if (conn->events->connected != NULL && !conn->os->stopping) {
         conn->events->connected(conn->ctx, conn->handle);
     }
@@ -102,7 +98,7 @@ static void on_frame(void *ctx, struct net_conn *net, struct buf *frame)
         buf_unref(frame);
         return;
     }
-    os_turn(conn->os);
+    os_update_clock(conn->os);
     conn->events->frame(conn->ctx, conn->handle, frame);
 }
 
@@ -110,7 +106,7 @@ static void on_drained(void *ctx, struct net_conn *net)
 {
     struct os_conn *conn = ctx;
     ASSERT(conn->net == net);
-    os_turn(conn->os);
+    os_update_clock(conn->os);
     if (conn->events->drained != NULL && !conn->os->stopping) {
         conn->events->drained(conn->ctx, conn->handle);
     }
@@ -118,29 +114,26 @@ static void on_drained(void *ctx, struct net_conn *net)
 
 static void on_closed(void *ctx, struct net_conn *net, enum err reason, const char *why)
 {
-    struct os_conn gone = *(struct os_conn *)ctx;
-    ASSERT(gone.net == net);
-    slot_give(gone.os, ctx);
-    if (!gone.os->stopping) {
-        os_turn(gone.os);
-        gone.events->closed(gone.ctx, gone.handle, reason, why);
+    struct os_conn closed = *(struct os_conn *)ctx;
+    ASSERT(closed.net == net);
+    slot_release(closed.os, ctx);
+    if (!closed.os->stopping) {
+        os_update_clock(closed.os);
+        closed.events->closed(closed.ctx, closed.handle, reason, why);
     }
 }
 
-static const struct net_conn_events events_up = {
+static const struct net_conn_events net_events = {
     .connected = on_connected, .frame = on_frame, .drained = on_drained, .closed = on_closed};
 
-/* ---- listening ---- */
-
-/* Half of the files the process may open are for segments (env_open_files_max), and workers need
- * one now and then. Were clients let in beyond that, they would take the log directories offline:
- * idle ones, by their number alone. */
-static bool on_admits(void *ctx)
+/* Limits the number of connections. Half of the file descriptors are reserved for segments, and
+ * some for workers; otherwise idle clients alone could take the log directories offline. */
+static bool can_accept(void *ctx)
 {
     const struct os *os = ((const struct os_listener *)ctx)->os;
     int files = os->env.open_files_max;
-    int most = files / 2 - files / 16 - FILES_BESIDES;
-    return files <= 0 || os->conn_count < (size_t)(most > CONNS_LEAST ? most : CONNS_LEAST);
+    int limit = files / 2 - files / 16 - RESERVED_FDS;
+    return files <= 0 || os->conn_count < (size_t)(limit > CONNS_MIN ? limit : CONNS_MIN);
 }
 
 static void *on_accepted(void *ctx, struct net_conn *net, const struct net_peer *peer)
@@ -151,18 +144,19 @@ static void *on_accepted(void *ctx, struct net_conn *net, const struct net_peer 
         net_close(net, false);
         return NULL;
     }
-    struct os_conn *conn = slot_take(l->os);
+    struct os_conn *conn = slot_alloc(l->os);
     env_conn handle = conn->handle;
     conn->net = net;
     conn->events = listener->events;
     struct env_peer from = {.port = peer->port};
-    _Static_assert(sizeof from.host == sizeof peer->host, "one size of a numeric address");
+    _Static_assert(sizeof from.host == sizeof peer->host,
+                   "net and env must use the same address buffer size");
     memcpy(from.host, peer->host, sizeof from.host);
-    os_turn(l->os);
-    struct os *os = l->os; /* the listener may go in the call */
+    os_update_clock(l->os);
+    struct os *os = l->os; /* The callback may free the listener. */
     void *owner = listener->accepted(listener->listener_ctx, handle, &from);
     if (find(os, handle) == NULL) {
-        return NULL; /* closed in the call */
+        return NULL; /* The callback closed the connection. */
     }
     conn->ctx = owner;
     return conn;
@@ -179,10 +173,10 @@ enum err os_listen(struct env *env, struct env_listener *listener, const char *h
     struct os_listener *l = mem_zalloc(sizeof *l);
     l->os = os;
     l->listener = listener;
-    struct net_service service = {.events = &events_up,
+    struct net_service service = {.events = &net_events,
                                   .max_frame_bytes = listener->max_frame_bytes,
                                   .accepted = on_accepted,
-                                  .admits = on_admits,
+                                  .admits = can_accept,
                                   .ctx = l};
     enum err e = net_listen(os->net, host, port, &service, &l->net, text);
     if (e != ERR_NONE) {
@@ -207,19 +201,17 @@ void os_unlisten(struct env *env, struct env_listener *listener)
     listener->impl = NULL;
 }
 
-/* ---- connections ---- */
-
-env_conn os_dial(struct env *env, const char *host, uint16_t port, uint32_t max_frame_bytes,
-                 const struct env_conn_events *events, void *ctx)
+env_conn os_connect(struct env *env, const char *host, uint16_t port, uint32_t max_frame_bytes,
+                    const struct env_conn_events *events, void *ctx)
 {
     struct os *os = (struct os *)env;
     if (os->stopping) {
         return (env_conn){0, 0};
     }
-    struct os_conn *conn = slot_take(os);
+    struct os_conn *conn = slot_alloc(os);
     conn->events = events;
     conn->ctx = ctx;
-    conn->net = net_dial(os->net, host, port, max_frame_bytes, &events_up, conn);
+    conn->net = net_dial(os->net, host, port, max_frame_bytes, &net_events, conn);
     return conn->handle;
 }
 
@@ -228,9 +220,9 @@ static void file_release(void *owner)
     env_file_unref(owner);
 }
 
-static bool file_warm(void *owner, int64_t at, size_t size, struct net_wait *wait)
+static bool file_prefetch(void *owner, int64_t at, size_t size, struct net_wait *wait)
 {
-    return os_file_warm(os_of_file(owner), owner, at, size, wait);
+    return os_file_prefetch(os_of_file(owner), owner, at, size, wait);
 }
 
 static struct net_piece translate(const struct env_piece *p)
@@ -243,7 +235,7 @@ static struct net_piece translate(const struct env_piece *p)
                               .at = p->at,
                               .release = file_release,
                               .owner = p->file,
-                              .warm = file_warm};
+                              .warm = file_prefetch};
 }
 
 void os_send(struct env *env, env_conn handle, const struct env_piece *pieces, int count)
@@ -293,6 +285,6 @@ void os_close(struct env *env, env_conn handle, bool flush_first)
         return;
     }
     struct net_conn *net = conn->net;
-    slot_give(os, conn);
+    slot_release(os, conn);
     net_close(net, flush_first);
 }

@@ -1,6 +1,6 @@
-/* The loop. One round: libuv hands out what is ready (frames, finished jobs, signals), then
- * `prepare` runs env's posts and timers, then net writes what all of that queued, then the loop
- * waits until something is ready or env's next timer is due. */
+/* The event loop. In each iteration libuv delivers frames, completed jobs and signals, on_prepare()
+ * runs env's deferred callbacks and timers, and net flushes the queued output. The loop then waits
+ * for I/O or the next timer. */
 #include "broker/os/os.h"
 
 #include <errno.h>
@@ -23,7 +23,7 @@ static int64_t clock_ms(clockid_t clock)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-void os_turn(struct os *os)
+void os_update_clock(struct os *os)
 {
     int64_t now = clock_ms(CLOCK_MONOTONIC);
     ASSERT(now >= os->env.now_ms);
@@ -44,25 +44,23 @@ static uint64_t os_random(struct env *env)
         os->random_left = OS_RANDOM_WORDS;
     }
     uint64_t word = os->random[--os->random_left];
-    os->random[os->random_left] = 0; /* what was handed out is not kept */
+    os->random[os->random_left] = 0; /* Do not keep used random values in memory. */
     return word;
 }
 
 static const struct env_ops os_ops = {
     .random = os_random,
-    .lane_open = os_lane_open,
-    .lane_close = os_lane_close,
+    .lane_open = os_queue_open,
+    .lane_close = os_queue_close,
     .job_submit = os_job_submit,
     .listen = os_listen,
     .unlisten = os_unlisten,
-    .dial = os_dial,
+    .dial = os_connect,
     .send = os_send,
     .conn_queued = os_conn_queued,
     .conn_pause = os_conn_pause,
     .close = os_close,
 };
-
-/* ---- the round ---- */
 
 static void on_wake(uv_timer_t *timer)
 {
@@ -90,17 +88,17 @@ static void set_wake(struct os *os, int64_t wait_ms)
         uv_timer_stop(&os->timer);
         return;
     }
-    uv_update_time(&os->loop); /* the wait counts from now, not from the round's start */
+    uv_update_time(&os->loop); /* libuv cached its time at the start of the iteration. */
     uv_timer_start(&os->timer, on_wake, (uint64_t)wait_ms, 0);
 }
 
-/* A round of a stopping loop. */
-static void wind_down(struct os *os)
+/* Runs on each iteration after os_stop(), until all jobs have completed and output is flushed. */
+static void drain_loop(struct os *os)
 {
     uv_idle_stop(&os->idle);
     if (!os->closing_net) {
         os->closing_net = true;
-        os_conns_forget(os);
+        os_conns_invalidate(os);
         net_drain(os->net, OS_DRAIN_MS);
     }
     if (os->outstanding == 0 && net_drained(os->net)) {
@@ -113,12 +111,12 @@ static void on_prepare(uv_prepare_t *prepare)
 {
     struct os *os = prepare->data;
     if (os->stopping) {
-        wind_down(os);
+        drain_loop(os);
         return;
     }
-    os_turn(os);
+    os_update_clock(os);
     env_run_due(&os->env);
-    os_turn(os);
+    os_update_clock(os);
     set_wake(os, os->stopping ? 0 : env_wait_ms(&os->env));
 }
 
@@ -133,8 +131,8 @@ static void on_finished(uv_poll_t *poll, int status, int events)
     os_workers_deliver(os);
 }
 
-/* Not uv_async_t: there the loop spins until who woke it has returned from uv_async_send, which on
- * a busy processor is when the loop gives way to it. */
+/* Uses an eventfd instead of uv_async_t, with which the loop spins until the sender returns from
+ * uv_async_send(). That can take a whole time slice on a busy CPU. */
 static int watch_finished(struct os *os)
 {
     os->finished_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -149,11 +147,8 @@ static int watch_finished(struct os *os)
     return uv_poll_start(&os->finished, UV_READABLE, on_finished);
 }
 
-/* ---- memory ---- */
-
-/* What a burst took goes back to the system: malloc itself only gives back what lies above all that
- * is in use. 150 MB take 20 ms, in which nobody is served: so that is left for a quiet minute, and
- * who is busy would want the memory again anyway. */
+/* Returns freed memory to the system after a burst, since malloc releases only the top of the heap.
+ * Trimming blocks the event loop, so it runs only after a minute of low CPU use. */
 static void on_trim_due(struct env_timer *timer)
 {
     struct os *os = CONTAINER_OF(timer, struct os, trim_timer);
@@ -165,12 +160,10 @@ static void on_trim_due(struct env_timer *timer)
     env_timer_after(&os->env, timer, OS_TRIM_EVERY_MS);
 }
 
-/* ---- life ---- */
-
-/* Few threads allocate, and what they do is short: arenas of their own would only hold memory. The
- * memory of a request of 64 KiB would go back to the system after each and come again page by page,
- * a third of what the loop does for a busy producer: on_trim_due is for that. */
-static void settle_malloc(void)
+/* Limits malloc arenas, since workers allocate little. The high thresholds stop malloc from
+ * returning each request buffer to the kernel and faulting it back in; on_trim_due() releases
+ * memory instead. */
+static void tune_malloc(void)
 {
     mallopt(M_ARENA_MAX, 2);
     mallopt(M_TRIM_THRESHOLD, OS_KEPT_BYTES);
@@ -188,17 +181,17 @@ static void init_handles(struct os *os)
 
 struct os *os_open(struct trace *trace, struct err_text *text)
 {
-    settle_malloc();
+    tune_malloc();
     struct os *os = mem_zalloc(sizeof *os);
     int rc = uv_loop_init(&os->loop);
     if (rc != 0) {
-        err_set(text, "start the event loop: %s", uv_strerror(rc));
+        err_set(text, "cannot start the event loop: %s", uv_strerror(rc));
         mem_free(os);
         return NULL;
     }
     rc = watch_finished(os);
     if (rc != 0) {
-        err_set(text, "start the event loop: %s", uv_strerror(rc));
+        err_set(text, "cannot start the event loop: %s", uv_strerror(rc));
         uv_loop_close(&os->loop);
         mem_free(os);
         return NULL;
@@ -210,11 +203,11 @@ struct os *os_open(struct trace *trace, struct err_text *text)
     os->env.open_files_max = os_raise_open_files(trace);
     init_handles(os);
     os->net = net_new(&os->loop, trace);
-    /* After net's, and so run before it (libuv runs the newest first): what a turn sends leaves in
-     * the same round. */
+    /* libuv runs the newest prepare handle first. Starting this one after net's means that output
+     * queued by callbacks is flushed in the same iteration. */
     uv_prepare_start(&os->prepare, on_prepare);
     os_workers_init(os);
-    os_turn(os);
+    os_update_clock(os);
     os->trim_timer.fire = on_trim_due;
     env_timer_after(&os->env, &os->trim_timer, OS_TRIM_EVERY_MS);
     return os;
@@ -246,7 +239,7 @@ void os_stop(struct os *os, int code)
     }
     os->stopping = true;
     os->code = code;
-    uv_idle_start(&os->idle, on_idle); /* come round at once */
+    uv_idle_start(&os->idle, on_idle); /* Keep the loop from blocking. */
 }
 
 static void close_each(uv_handle_t *handle, void *ctx)
@@ -263,8 +256,8 @@ void os_free(struct os *os)
         os_stop(os, 0);
         os_run(os);
     }
-    if (os->closer != NULL) {
-        os_lane_close(&os->env, os->closer);
+    if (os->close_queue != NULL) {
+        os_queue_close(&os->env, os->close_queue);
     }
     os_workers_end(os);
     os_syncs_fini(os);

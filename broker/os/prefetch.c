@@ -1,15 +1,12 @@
-/* Bytes of a file that are about to be sent: are they in memory, and if not, fetched by a worker.
+/* Loads file ranges into the page cache before sendfile, which would otherwise block the event loop
+ * on a disk read.
  *
- * sendfile of a page that is not there stops the loop until the disk has answered, and with it
- * every connection. cachestat (Linux 6.5) counts the pages there are in no time; some of them may
- * still be on their way from the disk, so one in sixteen is asked for its first byte, without
- * waiting. mincore does for older systems, at three times the cost (23 us a MiB, where sending
- * takes 100 and more); both answer truthfully to whoever may write the file, as we may. Where
- * neither can be asked the range is sent as it is.
+ * cachestat (Linux 6.5) counts the cached pages. Its count includes pages that are still being
+ * read, so every 16th page is also probed with a non-blocking read. Older kernels use mincore,
+ * which is slower. If neither works, the range is sent without prefetching.
  *
- * The job tells the system what is wanted and what comes after it, and then asks for a byte of each
- * page, which copies nothing to speak of and returns when the page is there. Pages that go again
- * before they are sent are read by sendfile after all: rather that than fetching forever. */
+ * The prefetch job requests readahead and then reads one byte of each page to wait for it. Pages
+ * that are evicted again before they are sent are left to sendfile, which guarantees progress. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/mman.h>
@@ -23,7 +20,7 @@
 
 enum { PAGES_MAX = 1024, SAMPLE_PAGES = 16, CACHESTAT = 451 };
 
-/* The system's, which older headers do not have. */
+/* The argument structs of cachestat(2), which older kernel headers lack. */
 struct cache_range {
     uint64_t from;
     uint64_t length;
@@ -34,15 +31,15 @@ struct cache_count {
     uint64_t others[4]; /* dirty, under write-back, evicted, recently evicted */
 };
 
-struct warm {
+struct prefetch_job {
     struct env_job job;
-    struct env_file *file; /* a reference */
+    struct env_file *file; /* The job holds a reference to the file. */
     int64_t at;
     size_t size;
     struct net_wait *wait;
 };
 
-/* How long the range is, in pages, and where the first begins. */
+/* Returns the number of pages that the range spans, and stores the first page's offset in *from. */
 static size_t pages_of(int64_t at, size_t size, int64_t *from)
 {
     int64_t page = sysconf(_SC_PAGESIZE);
@@ -51,16 +48,16 @@ static size_t pages_of(int64_t at, size_t size, int64_t *from)
     return (size_t)((at + (int64_t)size - *from + page - 1) / page);
 }
 
-/* Whether reading a byte would have to wait. */
-static bool must_be_read(int fd, int64_t at)
+/* Returns true if reading the byte at this offset would block on the disk. */
+static bool would_block(int fd, int64_t at)
 {
     uint8_t byte = 0;
     struct iovec one = {.iov_base = &byte, .iov_len = 1};
     return preadv2(fd, &one, 1, at, RWF_NOWAIT) < 0 && errno == EAGAIN;
 }
 
-/* All there? *known is false where the system cannot tell. */
-static bool counted(int fd, int64_t from, size_t pages, bool *known)
+/* Returns true if all pages are cached. Sets *known to false if cachestat is unavailable. */
+static bool all_pages_cached(int fd, int64_t from, size_t pages, bool *known)
 {
     int64_t page = sysconf(_SC_PAGESIZE);
     struct cache_range range = {.from = (uint64_t)from, .length = pages * (uint64_t)page};
@@ -69,23 +66,23 @@ static bool counted(int fd, int64_t from, size_t pages, bool *known)
     if (!*known || count.cached < pages) {
         return false;
     }
-    bool all = !must_be_read(fd, from + (int64_t)(pages - 1) * page);
+    bool all = !would_block(fd, from + (int64_t)(pages - 1) * page);
     for (size_t i = 0; all && i < pages; i += SAMPLE_PAGES) {
-        all = !must_be_read(fd, from + (int64_t)i * page);
+        all = !would_block(fd, from + (int64_t)i * page);
     }
     return all;
 }
 
 bool os_file_resident(const struct env_file *file, int64_t at, size_t size)
 {
-    unsigned char there[PAGES_MAX];
+    unsigned char residency[PAGES_MAX];
     bool known = false;
     int64_t from = 0;
     size_t pages = pages_of(at, size, &from);
     ASSERT(pages <= PAGES_MAX);
-    bool all_there = counted(os_file_fd(file), from, pages, &known);
+    bool cached = all_pages_cached(os_file_fd(file), from, pages, &known);
     if (known) {
-        return all_there;
+        return cached;
     }
     size_t length = (size_t)(at - from) + size;
     void *map = mmap(NULL, length, PROT_READ, MAP_SHARED, os_file_fd(file), from);
@@ -93,55 +90,57 @@ bool os_file_resident(const struct env_file *file, int64_t at, size_t size)
         return true;
     }
     bool all = true;
-    if (mincore(map, length, there) == 0) {
+    if (mincore(map, length, residency) == 0) {
         for (size_t i = 0; all && i < pages; i++) {
-            all = (there[i] & 1) != 0;
+            all = (residency[i] & 1) != 0;
         }
     }
     munmap(map, length);
     return all;
 }
 
-static void warm_run(struct env_job *job, struct env_fs *fs)
+static void prefetch_run(struct env_job *job, struct env_fs *fs)
 {
-    struct warm *w = CONTAINER_OF(job, struct warm, job);
+    struct prefetch_job *prefetch = CONTAINER_OF(job, struct prefetch_job, job);
     int64_t from = 0;
-    size_t pages = pages_of(w->at, w->size, &from);
+    size_t pages = pages_of(prefetch->at, prefetch->size, &from);
     int64_t page = sysconf(_SC_PAGESIZE);
-    (void)posix_fadvise(os_file_fd(w->file), w->at, 2 * (off_t)w->size, POSIX_FADV_WILLNEED);
+    (void)posix_fadvise(os_file_fd(prefetch->file), prefetch->at, 2 * (off_t)prefetch->size,
+                        POSIX_FADV_WILLNEED);
     for (size_t i = 0; i < pages; i++) {
         uint8_t byte = 0;
         size_t got = 0;
-        if (env_fs_read(fs, w->file, &byte, 1, from + (int64_t)i * page, &got, NULL) != ERR_NONE ||
+        if (env_fs_read(fs, prefetch->file, &byte, 1, from + (int64_t)i * page, &got, NULL) !=
+                ERR_NONE ||
             got == 0) {
-            break; /* sending says what is wrong */
+            break; /* sendfile will report the error. */
         }
     }
 }
 
-static void warm_done(struct env_job *job)
+static void prefetch_done(struct env_job *job)
 {
-    struct warm *w = CONTAINER_OF(job, struct warm, job);
-    net_warmed(w->wait);
-    env_file_unref(w->file);
-    mem_free(w);
+    struct prefetch_job *prefetch = CONTAINER_OF(job, struct prefetch_job, job);
+    net_warmed(prefetch->wait);
+    env_file_unref(prefetch->file);
+    mem_free(prefetch);
 }
 
-bool os_file_warm(struct os *os, struct env_file *file, int64_t at, size_t size,
-                  struct net_wait *wait)
+bool os_file_prefetch(struct os *os, struct env_file *file, int64_t at, size_t size,
+                      struct net_wait *wait)
 {
     if (os_file_resident(file, at, size)) {
         return false;
     }
-    struct warm *w = mem_zalloc(sizeof *w);
-    w->job = (struct env_job){.run = warm_run, .done = warm_done};
-    w->file = env_file_ref(file);
-    w->at = at;
-    w->size = size;
-    w->wait = wait;
-    /* A lane of its own: none waits for another's. */
-    struct env_lane *lane = env_lane_open(&os->env, ENV_WORKER_READ);
-    env_job_submit(&os->env, lane, &w->job);
-    env_lane_close(&os->env, lane);
+    struct prefetch_job *prefetch = mem_zalloc(sizeof *prefetch);
+    prefetch->job = (struct env_job){.run = prefetch_run, .done = prefetch_done};
+    prefetch->file = env_file_ref(file);
+    prefetch->at = at;
+    prefetch->size = size;
+    prefetch->wait = wait;
+    /* Each prefetch has its own queue, so that prefetches run in parallel. */
+    struct env_lane *queue = env_lane_open(&os->env, ENV_WORKER_READ);
+    env_job_submit(&os->env, queue, &prefetch->job);
+    env_lane_close(&os->env, queue);
     return true;
 }

@@ -1,5 +1,4 @@
-/* What the process owes its surroundings: signals, the service manager, limits, and lines on
- * stderr. */
+/* Process-level services: logging to stderr, resource limits, signals and systemd notification. */
 #include <limits.h>
 #include <errno.h>
 #include <signal.h>
@@ -16,9 +15,7 @@
 #include "broker/os/os_internal.h"
 #include "common/base/assert.h"
 
-/* ---- trace ---- */
-
-/* One write, so that lines of several processes on one terminal stay whole. */
+/* Uses a single write, so that lines from several processes do not interleave. */
 static void put_line(const char *head, const char *line)
 {
     struct iovec iov[] = {{(void *)(uintptr_t)head, strlen(head)},
@@ -28,7 +25,7 @@ static void put_line(const char *head, const char *line)
     do {
         n = writev(STDERR_FILENO, iov, 3);
     } while (n < 0 && errno == EINTR);
-    /* Nobody is left to tell when stderr itself fails. */
+    /* A failure to write to stderr cannot be reported. */
 }
 
 static void to_terminal(void *ctx, enum trace_level level, const char *line)
@@ -57,8 +54,7 @@ static void to_journal(void *ctx, enum trace_level level, const char *line)
     put_line(heads[level], line);
 }
 
-/* JOURNAL_STREAM is "device:inode" of the stream the manager gave us; stderr may be another by now.
- */
+/* JOURNAL_STREAM holds the journal's "device:inode". stderr may since have been redirected. */
 static bool stderr_is_journal(void)
 {
     const char *stream = getenv("JOURNAL_STREAM");
@@ -74,8 +70,6 @@ struct trace os_trace(enum trace_level level)
     return (struct trace){.level = level, .sink = stderr_is_journal() ? to_journal : to_terminal};
 }
 
-/* ---- limits ---- */
-
 int os_raise_open_files(const struct trace *trace)
 {
     struct rlimit limit;
@@ -85,20 +79,18 @@ int os_raise_open_files(const struct trace *trace)
     rlim_t before = limit.rlim_cur;
     limit.rlim_cur = limit.rlim_max;
     if (before != limit.rlim_max && setrlimit(RLIMIT_NOFILE, &limit) != 0) {
-        trace_warn(trace, "raise the limit of open files from %llu to %llu: %s",
+        trace_warn(trace, "cannot raise the open file limit from %llu to %llu: %s",
                    (unsigned long long)before, (unsigned long long)limit.rlim_max, strerror(errno));
         limit.rlim_cur = before;
     }
     return limit.rlim_cur < INT_MAX ? (int)limit.rlim_cur : INT_MAX;
 }
 
-/* ---- signals ---- */
-
 static void on_signal(uv_signal_t *handle, int signum)
 {
     struct os *os = handle->data;
     if (!os->stopping) {
-        os_turn(os);
+        os_update_clock(os);
         os->signalled(os->signalled_ctx, signum);
     }
 }
@@ -124,17 +116,16 @@ void os_on_signal(struct os *os, void (*signalled)(void *ctx, int signum), void 
         handle->data = os;
         int rc = uv_signal_start(handle, on_signal, wanted[i]);
         if (rc != 0) {
-            trace_warn(os->env.trace, "listen for signal %d: %s", wanted[i], uv_strerror(rc));
+            trace_warn(os->env.trace, "cannot install a handler for signal %d: %s", wanted[i],
+                       uv_strerror(rc));
         }
     }
 }
-
-/* ---- service manager ---- */
 
 void os_notify(struct os *os, const char *state)
 {
     int rc = sd_notify(0, state);
     if (rc < 0) {
-        trace_warn(os->env.trace, "tell the service manager \"%s\": %s", state, strerror(-rc));
+        trace_warn(os->env.trace, "cannot send \"%s\" to systemd: %s", state, strerror(-rc));
     }
 }

@@ -1,14 +1,13 @@
-/* Worker threads.
+/* Worker thread pools.
  *
- * A lane is a queue of jobs of which one runs at a time. A crew's threads take lanes that have
- * work, one job each time, from the front of a ring, so lanes share the threads evenly. A finished
- * job goes to the one list of done jobs BEFORE its lane may run the next, which keeps each lane's
- * order; the first on an empty list wakes the loop, which takes the whole list.
+ * Each job belongs to a serial queue, which runs one job at a time. A pool's threads serve the
+ * ready queues round-robin. A completed job is added to the shared done list before its queue runs
+ * the next job, so completions stay in order. Adding to an empty done list wakes the event loop.
  *
- * A lane is freed by the loop thread when it is closed and its last job was delivered. That is safe
- * because a thread does not touch the lane after it put the job on the done list.
+ * The event loop frees a queue once it is closed and its last completion has been delivered. This
+ * is safe because a worker does not touch the queue after adding the job to the done list.
  *
- * Locks: a crew's, then the done list's. */
+ * Lock order: the pool's lock, then done_lock. */
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
@@ -20,25 +19,25 @@
 enum { STACK_BYTES = 512 * 1024 };
 
 struct env_lane {
-    struct list node; /* crew's lanes */
-    struct list jobs; /* waiting; under the crew's lock, as `running` */
+    struct list node; /* Entry in the pool's list of ready queues. */
+    struct list jobs; /* Waiting jobs. The pool's lock guards this list and `running`. */
     bool running;
-    struct os_crew *crew;
-    size_t outstanding; /* loop thread only, as `closed` */
+    struct os_thread_pool *pool;
+    size_t outstanding; /* Only the event loop uses this field and `closed`. */
     bool closed;
 };
 
 static const struct {
     const char *name;
-    unsigned size; /* 0: as many as there are processors */
-} plans[ENV_WORKERS] = {
+    unsigned size; /* The number of threads, or 0 for one per CPU. */
+} pool_specs[ENV_WORKERS] = {
     [ENV_WORKER_META] = {"bnb-meta", 1},     [ENV_WORKER_APPEND] = {"bnb-append", 2},
     [ENV_WORKER_COMMIT] = {"bnb-commit", 2}, [ENV_WORKER_READ] = {"bnb-read", 2},
     [ENV_WORKER_BULK] = {"bnb-bulk", 0},     [ENV_WORKER_CPU] = {"bnb-cpu", 0},
 };
 
-/* True when the loop must be woken to see it. */
-static bool report(struct os *os, struct env_job *job)
+/* Adds a job to the done list. Returns true if the event loop must be woken. */
+static bool push_completed(struct os *os, struct env_job *job)
 {
     pthread_mutex_lock(&os->done_lock);
     bool first = list_empty(&os->done);
@@ -54,55 +53,56 @@ static void wake_loop(const struct os *os)
     ASSERT(size == sizeof one);
 }
 
-/* Takes a lane's next job, runs it, reports it. Holds crew->lock before and after. */
-static void run_one(struct os_crew *crew)
+/* Runs the next job of the first ready queue. The caller holds pool->lock, which is released while
+ * the job runs. */
+static void run_one(struct os_thread_pool *pool)
 {
-    struct list *first = list_pop(&crew->lanes);
+    struct list *first = list_pop(&pool->ready_queues);
     ASSERT(first != NULL);
-    struct env_lane *lane = CONTAINER_OF(first, struct env_lane, node);
-    ASSERT(!lane->running && !list_empty(&lane->jobs));
-    struct list *node = list_pop(&lane->jobs);
+    struct env_lane *queue = CONTAINER_OF(first, struct env_lane, node);
+    ASSERT(!queue->running && !list_empty(&queue->jobs));
+    struct list *node = list_pop(&queue->jobs);
     struct env_job *job = CONTAINER_OF(node, struct env_job, node);
-    lane->running = true;
-    pthread_mutex_unlock(&crew->lock);
+    queue->running = true;
+    pthread_mutex_unlock(&pool->lock);
 
-    job->run(job, &crew->os->fs);
+    job->run(job, &pool->os->fs);
 
-    pthread_mutex_lock(&crew->lock);
-    lane->running = false;
-    if (!list_empty(&lane->jobs)) {
-        list_push(&crew->lanes, &lane->node);
+    pthread_mutex_lock(&pool->lock);
+    queue->running = false;
+    if (!list_empty(&queue->jobs)) {
+        list_push(&pool->ready_queues, &queue->node);
     }
-    if (report(crew->os, job)) {
-        /* The loop may have the next job at once: it is not to wait for the lock. */
-        pthread_mutex_unlock(&crew->lock);
-        wake_loop(crew->os);
-        pthread_mutex_lock(&crew->lock);
+    if (push_completed(pool->os, job)) {
+        /* Unlock first, so that the woken loop can submit another job without blocking. */
+        pthread_mutex_unlock(&pool->lock);
+        wake_loop(pool->os);
+        pthread_mutex_lock(&pool->lock);
     }
 }
 
-static void *work(void *arg)
+static void *worker_main(void *arg)
 {
-    struct os_crew *crew = arg;
-    pthread_mutex_lock(&crew->lock);
+    struct os_thread_pool *pool = arg;
+    pthread_mutex_lock(&pool->lock);
     for (;;) {
-        while (list_empty(&crew->lanes) && !crew->ending) {
-            crew->resting++;
-            pthread_cond_wait(&crew->work, &crew->lock);
-            crew->resting--;
-            crew->called -= crew->called > 0;
+        while (list_empty(&pool->ready_queues) && !pool->stopping) {
+            pool->idle_count++;
+            pthread_cond_wait(&pool->work, &pool->lock);
+            pool->idle_count--;
+            pool->signalled_count -= pool->signalled_count > 0;
         }
-        if (list_empty(&crew->lanes)) {
+        if (list_empty(&pool->ready_queues)) {
             break;
         }
-        run_one(crew);
+        run_one(pool);
     }
-    pthread_mutex_unlock(&crew->lock);
+    pthread_mutex_unlock(&pool->lock);
     return NULL;
 }
 
-/* One more thread, deaf to signals: those are the loop's. */
-static int start_thread(struct os_crew *crew)
+/* Starts a worker with all signals blocked, because the event loop handles signals. */
+static int start_thread(struct os_thread_pool *pool)
 {
     sigset_t all;
     sigset_t before;
@@ -111,70 +111,70 @@ static int start_thread(struct os_crew *crew)
     pthread_attr_init(&attr);
     pthread_attr_setstacksize(&attr, STACK_BYTES);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    int rc = pthread_create(&crew->threads[crew->started], &attr, work, crew);
+    int rc = pthread_create(&pool->threads[pool->started], &attr, worker_main, pool);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     pthread_attr_destroy(&attr);
     if (rc == 0) {
-        pthread_setname_np(crew->threads[crew->started], crew->name);
-        crew->started++;
+        pthread_setname_np(pool->threads[pool->started], pool->name);
+        pool->started++;
     } else {
-        trace_warn(crew->os->env.trace, "start thread %s: %s", crew->name, strerror(rc));
+        trace_warn(pool->os->env.trace, "cannot start thread %s: %s", pool->name, strerror(rc));
     }
     return rc;
 }
 
-struct env_lane *os_lane_open(struct env *env, enum env_worker worker)
+struct env_lane *os_queue_open(struct env *env, enum env_worker worker)
 {
     struct os *os = (struct os *)env;
-    struct env_lane *lane = mem_zalloc(sizeof *lane);
-    list_init(&lane->node);
-    list_init(&lane->jobs);
-    lane->crew = &os->crews[worker];
-    return lane;
+    struct env_lane *queue = mem_zalloc(sizeof *queue);
+    list_init(&queue->node);
+    list_init(&queue->jobs);
+    queue->pool = &os->pools[worker];
+    return queue;
 }
 
-void os_lane_close(struct env *env, struct env_lane *lane)
+void os_queue_close(struct env *env, struct env_lane *queue)
 {
     (void)env;
-    ASSERT(!lane->closed);
-    lane->closed = true;
-    if (lane->outstanding == 0) {
-        mem_free(lane);
+    ASSERT(!queue->closed);
+    queue->closed = true;
+    if (queue->outstanding == 0) {
+        mem_free(queue);
     }
 }
 
-void os_job_submit(struct env *env, struct env_lane *lane, struct env_job *job)
+void os_job_submit(struct env *env, struct env_lane *queue, struct env_job *job)
 {
     struct os *os = (struct os *)env;
-    struct os_crew *crew = lane->crew;
-    ASSERT(!lane->closed && !os->drained);
+    struct os_thread_pool *pool = queue->pool;
+    ASSERT(!queue->closed && !os->drained);
     os->outstanding++;
-    lane->outstanding++;
+    queue->outstanding++;
 
-    pthread_mutex_lock(&crew->lock);
-    list_push(&lane->jobs, &job->node);
-    if (!lane->running && list_empty(&lane->node)) {
-        list_push(&crew->lanes, &lane->node);
+    pthread_mutex_lock(&pool->lock);
+    list_push(&queue->jobs, &job->node);
+    if (!queue->running && list_empty(&queue->node)) {
+        list_push(&pool->ready_queues, &queue->node);
     }
-    bool hands_wanted = !list_empty(&crew->lanes);
-    bool resting = crew->resting > 0;
-    bool enough = crew->resting > crew->called;
-    crew->called += hands_wanted && enough;
-    pthread_mutex_unlock(&crew->lock);
+    bool has_work = !list_empty(&pool->ready_queues);
+    bool has_idle_thread = pool->idle_count > 0;
+    bool enough = pool->idle_count > pool->signalled_count;
+    pool->signalled_count += has_work && enough;
+    pthread_mutex_unlock(&pool->lock);
 
-    if (hands_wanted && resting) {
-        /* Unlocked: who wakes wants the lock. Who was called already is called again: the C library
-         * may have lost that. */
-        pthread_cond_signal(&crew->work);
+    if (has_work && has_idle_thread) {
+        /* Signal after unlocking, so that the woken thread does not block. Signal even if a wakeup
+         * is pending, because some C libraries can lose one. */
+        pthread_cond_signal(&pool->work);
     }
-    if (hands_wanted && !enough && crew->started < crew->size && start_thread(crew) != 0 &&
-        crew->started == 0) {
-        /* The system gives us no thread at all: better slow than never. */
-        pthread_mutex_lock(&crew->lock);
-        while (!list_empty(&crew->lanes)) {
-            run_one(crew);
+    if (has_work && !enough && pool->started < pool->size && start_thread(pool) != 0 &&
+        pool->started == 0) {
+        /* No worker thread could be started, so run the jobs on the event loop. */
+        pthread_mutex_lock(&pool->lock);
+        while (!list_empty(&pool->ready_queues)) {
+            run_one(pool);
         }
-        pthread_mutex_unlock(&crew->lock);
+        pthread_mutex_unlock(&pool->lock);
     }
 }
 
@@ -188,21 +188,20 @@ void os_workers_deliver(struct os *os)
     struct list *node;
     while ((node = list_pop(&batch)) != NULL) {
         struct env_job *job = CONTAINER_OF(node, struct env_job, node);
-        struct env_lane *lane = job->lane;
-        ASSERT(os->outstanding > 0 && lane->outstanding > 0);
+        struct env_lane *queue = job->lane;
+        ASSERT(os->outstanding > 0 && queue->outstanding > 0);
         os->outstanding--;
-        lane->outstanding--;
-        if (lane->closed && lane->outstanding == 0) {
-            mem_free(lane);
+        queue->outstanding--;
+        if (queue->closed && queue->outstanding == 0) {
+            mem_free(queue);
         }
-        os_turn(os);
+        os_update_clock(os);
         job->done(job);
     }
 }
 
-/* Recovery is bound by the processors (CRC), what else there is by the disk, which two keep busier
- * than one. */
-static unsigned one_each_processor(void)
+/* Recovery is CPU-bound (checksums). At least two threads are used, to keep the disk busy. */
+static unsigned default_pool_size(void)
 {
     unsigned processors = uv_available_parallelism();
     return processors < 2 ? 2 : processors > OS_THREADS_MAX ? OS_THREADS_MAX : processors;
@@ -213,14 +212,14 @@ void os_workers_init(struct os *os)
     pthread_mutex_init(&os->done_lock, NULL);
     list_init(&os->done);
     for (int i = 0; i < ENV_WORKERS; i++) {
-        struct os_crew *crew = &os->crews[i];
-        crew->os = os;
-        crew->name = plans[i].name;
-        crew->size = plans[i].size > 0 ? plans[i].size : one_each_processor();
-        ASSERT(crew->size >= 1 && crew->size <= OS_THREADS_MAX);
-        pthread_mutex_init(&crew->lock, NULL);
-        pthread_cond_init(&crew->work, NULL);
-        list_init(&crew->lanes);
+        struct os_thread_pool *pool = &os->pools[i];
+        pool->os = os;
+        pool->name = pool_specs[i].name;
+        pool->size = pool_specs[i].size > 0 ? pool_specs[i].size : default_pool_size();
+        ASSERT(pool->size >= 1 && pool->size <= OS_THREADS_MAX);
+        pthread_mutex_init(&pool->lock, NULL);
+        pthread_cond_init(&pool->work, NULL);
+        list_init(&pool->ready_queues);
     }
 }
 
@@ -228,17 +227,17 @@ void os_workers_end(struct os *os)
 {
     ASSERT(os->outstanding == 0);
     for (int i = 0; i < ENV_WORKERS; i++) {
-        struct os_crew *crew = &os->crews[i];
-        pthread_mutex_lock(&crew->lock);
-        crew->ending = true;
-        pthread_cond_broadcast(&crew->work);
-        pthread_mutex_unlock(&crew->lock);
-        for (unsigned t = 0; t < crew->started; t++) {
-            pthread_join(crew->threads[t], NULL);
+        struct os_thread_pool *pool = &os->pools[i];
+        pthread_mutex_lock(&pool->lock);
+        pool->stopping = true;
+        pthread_cond_broadcast(&pool->work);
+        pthread_mutex_unlock(&pool->lock);
+        for (unsigned t = 0; t < pool->started; t++) {
+            pthread_join(pool->threads[t], NULL);
         }
-        ASSERT(list_empty(&crew->lanes));
-        pthread_mutex_destroy(&crew->lock);
-        pthread_cond_destroy(&crew->work);
+        ASSERT(list_empty(&pool->ready_queues));
+        pthread_mutex_destroy(&pool->lock);
+        pthread_cond_destroy(&pool->work);
     }
     pthread_mutex_destroy(&os->done_lock);
 }

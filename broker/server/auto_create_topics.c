@@ -1,5 +1,5 @@
-/* Topics made because somebody asked for them: auto.create.topics.enable and the internal topics
- * (AutoTopicCreationManager). One CreateTopics call per name is under way at a time. */
+/* Creates topics on demand, for auto.create.topics.enable and for internal topics (Kafka's
+ * AutoTopicCreationManager). At most one CreateTopics request per topic is in flight. */
 #include <string.h>
 
 #include "broker/server/server_internal.h"
@@ -20,15 +20,15 @@ static void on_created(struct api_call *call)
     int16_t error = response->topics.count == 1 ? response->topics.items[0].error_code : KAFKA_NONE;
     if (error != KAFKA_NONE && error != KAFKA_TOPIC_ALREADY_EXISTS) {
         struct wire_str message = response->topics.items[0].error_message;
-        trace_warn(env_trace(topic->broker->env), "topic %s is not created: %s%s%.*s", topic->name,
-                   kafka_error_name(error), message.size > 0 ? ": " : "",
+        trace_warn(env_trace(topic->broker->env), "cannot auto-create topic %s: %s%s%.*s",
+                   topic->name, kafka_error_name(error), message.size > 0 ? ": " : "",
                    message.size > 0 ? (int)message.size : 0, message.size > 0 ? message.data : "");
     }
     auto_topic_free(topic);
 }
 
-/* As set. Where nothing is, as many as there are brokers, three at the most: those registered, or
- * those still to come of a quorum whose voters are brokers as we are. */
+/* Returns offsets.topic.replication.factor. If that is not set, the default is capped at the number
+ * of brokers. In combined mode the voters count as brokers even before they register. */
 static int16_t offsets_replication_factor(const struct broker *broker)
 {
     const struct settings *values = broker->settings->values;
@@ -44,7 +44,7 @@ static int16_t offsets_replication_factor(const struct broker *broker)
     return (int16_t)(brokers < (size_t)wanted ? brokers : (size_t)wanted);
 }
 
-/* Apache Kafka's settings of the offsets topic (GroupCoordinator's offsetsTopicConfigs). */
+/* Configures the offsets topic as Kafka's GroupCoordinator.offsetsTopicConfigs does. */
 static void fill_offsets_topic(struct broker *broker, struct auto_topic *topic,
                                struct create_topics_request_topic *out)
 {

@@ -10,12 +10,13 @@ struct broker;
 
 struct bootstrap_records {
     char path[1100];
-    struct image *image; /* the caller frees it */
+    struct image *image; /* The caller frees the image. */
     enum err error;      /* ERR_NOT_FOUND if the directory has no bootstrap records */
     struct err_text text;
 };
 
-/* Reads the records of log directory `dir` into the zero-initialized `out`. For jobs. */
+/* Reads the bootstrap records of log directory `dir` into the zero-initialized `out`. This blocks,
+ * so call it from a worker job. */
 void bootstrap_read(struct env_fs *fs, const char *dir, struct bootstrap_records *out);
 
 /* Fills broker->features, with the defaults if there are no records. Stops the node and returns

@@ -1,4 +1,4 @@
-/* The broker as a whole: made, told to stop, freed; and the way a failure becomes an exit. */
+/* Creates, stops and frees a node, and turns a fatal error into an exit code. */
 #include <stdarg.h>
 
 #include "broker/server/cluster_id.h"
@@ -18,7 +18,7 @@ static void on_step(struct env_post *post)
     step(broker);
 }
 
-void node_then(struct broker *broker, void (*step)(struct broker *broker))
+void node_schedule_step(struct broker *broker, void (*step)(struct broker *broker))
 {
     broker->next_step = step;
     env_post(broker->env, &broker->step);
@@ -35,18 +35,18 @@ void node_fail(struct broker *broker, enum broker_exit code, const char *fmt, ..
     }
     if (broker->phase < BROKER_STOPPING) {
         broker->phase = BROKER_STOPPING;
-        node_then(broker, node_stop_begin);
+        node_schedule_step(broker, node_stop_begin);
     }
 }
 
 struct broker *broker_start(struct env *env, struct broker_settings *settings,
-                            const struct broker_news *news)
+                            const struct broker_news *callbacks)
 {
     struct broker *broker = mem_zalloc(sizeof *broker);
     broker->env = env;
     broker->settings = settings;
-    broker_settings_forget(settings); /* an earlier life's */
-    broker->news = *news;
+    broker_settings_clear_dynamic(settings); /* Drop dynamic values left by a previous run. */
+    broker->news = *callbacks;
     broker->node_id = settings->node_id;
     list_init(&broker->conns);
     list_init(&broker->vigils);
@@ -55,15 +55,15 @@ struct broker *broker_start(struct env *env, struct broker_settings *settings,
     broker->registration.incarnation_id = env_random_uuid(env);
     broker->registration.broker_epoch = -1;
     broker->image = image_new();
-    node_then(broker, node_start_dirs);
+    node_schedule_step(broker, node_start_dirs);
     return broker;
 }
 
 struct broker *broker_format(struct env *env, struct broker_settings *settings,
                              const struct broker_format_options *options,
-                             const struct broker_news *news)
+                             const struct broker_news *callbacks)
 {
-    struct broker *broker = broker_start(env, settings, news);
+    struct broker *broker = broker_start(env, settings, callbacks);
     broker->format_only = true;
     broker->format_options = *options;
     return broker;
@@ -73,11 +73,11 @@ void broker_stop(struct broker *broker)
 {
     if (broker->phase == BROKER_RUNNING &&
         settings_bool(broker->settings->values, "controlled.shutdown.enable") &&
-        node_registration_leave(broker)) {
+        node_begin_controlled_shutdown(broker)) {
         broker->phase = BROKER_LEAVING;
     } else if (broker->phase < BROKER_STOPPING) {
-        broker->phase = BROKER_STOPPING; /* a second stop does not wait for the first */
-        node_then(broker, node_stop_begin);
+        broker->phase = BROKER_STOPPING; /* This also cuts short a controlled shutdown. */
+        node_schedule_step(broker, node_stop_begin);
     }
 }
 
@@ -85,7 +85,7 @@ void broker_free(struct broker *broker)
 {
     node_conns_free(broker);
     cluster_id_cancel(broker);
-    node_vigil_end(broker);
+    liveness_probe_cancel_all(broker);
     endpoint_verifier_stop(broker);
     node_registration_stop(broker);
     node_assignments_stop(broker);
@@ -98,11 +98,11 @@ void broker_free(struct broker *broker)
     if (broker->replicas != NULL) {
         replicas_free(broker->replicas);
     }
-    node_replica_links_free(broker->replica_links); /* which the replicas' calls were in */
+    node_replica_links_free(broker->replica_client);
     if (broker->controller != NULL) {
         controller_free(broker->controller);
     }
-    node_controller_links_free(broker);
+    node_controller_conns_free(broker);
     node_peers_free(broker->peers);
     if (broker->quorum != NULL) {
         quorum_free(broker->quorum);
@@ -110,7 +110,7 @@ void broker_free(struct broker *broker)
     for (int i = 0; i < broker->dir_count; i++) {
         log_dir_free(broker->dirs[i]);
     }
-    api_forget(&broker->api);
+    api_free_orphans(&broker->api);
     env_post_cancel(broker->env, &broker->step);
     image_free(broker->image);
     image_free(broker->loading);
@@ -124,7 +124,7 @@ const char *broker_cluster_id(const struct broker *broker)
     return broker->cluster_id;
 }
 
-/* A controller of no other role has its own listener to tell of. */
+/* Returns the first client listener or, on a controller-only node, the first listener. */
 static const struct node_listener *client_listener(const struct broker *broker)
 {
     for (int i = 0; i < broker->listener_count; i++) {

@@ -1,13 +1,15 @@
-/* node: one broker, wired: rooms, connections, start and stop.
+/* Starts and stops one node, and connects its modules to each other.
  *
- * Start: check that the metadata is supported -> open and lock the log directories -> determine
- * the cluster id, format empty directories and bind the listeners -> the quorum replays its log
- * and elects a leader -> the broker registers with the active controller -> its partitions open ->
- * it is unfenced -> waiting connections are served -> `ready`. Stop: controlled shutdown -> no new
- * requests -> logs closed, checkpoints, clean shutdown file -> `stopped`.
+ * Startup: check that the metadata is supported -> open and lock the log directories -> determine
+ * the cluster id, format empty directories and bind the listeners -> the quorum replays its log and
+ * elects a leader -> the broker registers with the active controller -> its partitions open -> it
+ * is unfenced -> waiting connections are served -> `ready`.
  *
- * Failure modes: whatever keeps it from starting is one sentence in `stopped` with a non-zero code;
- * nothing on disk has been changed by then except an empty directory that was formatted. */
+ * Shutdown: controlled shutdown -> close the connections -> close the logs, and write the
+ * checkpoints and the clean shutdown file -> `stopped`.
+ *
+ * Failure modes: a failed startup calls `stopped` with a message and a non-zero exit code. Empty
+ * directories may have been formatted by then. */
 #ifndef BROKER_SERVER_BROKER_H
 #define BROKER_SERVER_BROKER_H
 
@@ -18,54 +20,58 @@
 
 struct broker;
 
-/* Exit codes a systemd unit can rely on. */
+/* Process exit codes. The systemd unit depends on these values. */
 enum broker_exit {
     BROKER_EXIT_OK = 0,
-    BROKER_EXIT_FAILED = 1, /* the disk or the system failed while running */
-    BROKER_EXIT_USAGE = 2,  /* arguments or settings */
-    /* port, directory, lock, another cluster's or node's data, unsupported metadata */
+    BROKER_EXIT_FAILED = 1, /* A disk or system error occurred at run time. */
+    BROKER_EXIT_USAGE = 2,  /* The arguments or settings are invalid. */
+    /* A port or directory is unavailable, the data belongs to another cluster or node, or the
+     * metadata is unsupported. */
     BROKER_EXIT_REFUSED = 3,
 };
 
 struct broker_news {
-    /* Serving. What the first lines say is read with the functions below. */
+    /* Called when the node starts serving clients. broker_host() and broker_port() are then
+     * valid. */
     void (*ready)(void *ctx, struct broker *broker);
-    /* Nothing runs any more; broker_free is next. `why` is "" after a clean stop. */
+    /* Called when all work has ended and broker_free() is safe. `why` is "" after a clean
+     * shutdown. */
     void (*stopped)(void *ctx, struct broker *broker, enum broker_exit code, const char *why);
     void *ctx;
 };
 
-/* `settings` must outlive the broker, which changes in them what operators change while it runs.
- * News arrives in later turns. */
+/* Starts a node. `settings` must outlive the node, which writes dynamic config changes to it. The
+ * callbacks run later from the event loop, never from this call. */
 struct broker *broker_start(struct env *env, struct broker_settings *settings,
-                            const struct broker_news *news);
+                            const struct broker_news *callbacks);
 
-/* Who votes in the cluster that a directory is formatted for (KIP-853). */
+/* Selects the initial voters of the cluster that a directory is formatted for (KIP-853). */
 enum broker_format_voters {
-    BROKER_FORMAT_AS_SET,     /* as the configuration has it */
-    BROKER_FORMAT_STANDALONE, /* this controller alone, others may be added */
-    BROKER_FORMAT_INITIAL,    /* those that are listed */
-    BROKER_FORMAT_NO_INITIAL  /* the cluster is there already, or will be told by others */
+    BROKER_FORMAT_FROM_CONFIG, /* Use the voters from the configuration. */
+    BROKER_FORMAT_STANDALONE,  /* This controller is the only initial voter. */
+    BROKER_FORMAT_INITIAL,     /* Use the list in `initial_controllers`. */
+    BROKER_FORMAT_NO_INITIAL   /* Learn the voters from the other controllers. */
 };
 
 struct broker_format_options {
     enum broker_format_voters voters;
-    const char *initial_controllers; /* ID@HOST:PORT:DIRECTORY-ID,...; outlives the broker */
+    /* A list of ID@HOST:PORT:DIRECTORY-ID. The string must outlive the broker. */
+    const char *initial_controllers;
 };
 
-/* Makes the data directories this node's, as a first start would, and stops; refuses, and changes
- * nothing, where one is some node's already. `ready` never comes. */
+/* Formats the log directories and then calls `stopped`; `ready` is never called. Fails without
+ * changing anything if any directory is already formatted. */
 struct broker *broker_format(struct env *env, struct broker_settings *settings,
                              const struct broker_format_options *options,
-                             const struct broker_news *news);
-/* Begins a clean stop: leaderships move to other brokers while it serves on, then it stops. Called
- * again it waits for nobody; harmless when it is stopping. */
+                             const struct broker_news *callbacks);
+/* Begins a controlled shutdown: the broker keeps serving until its partition leaderships have
+ * moved. A second call stops the broker without waiting, and further calls have no effect. */
 void broker_stop(struct broker *broker);
-/* Memory only: after `stopped`, or in a simulated crash. */
+/* Frees memory without writing to disk. Call after `stopped`, or to simulate a crash. */
 void broker_free(struct broker *broker);
 
-const char *broker_cluster_id(const struct broker *broker); /* "" until known */
-/* The port the named client listener is bound to (0 before). */
+const char *broker_cluster_id(const struct broker *broker); /* Returns "" until the id is known. */
+/* Returns the port of the first client listener, or 0 if the listener is not bound. */
 uint16_t broker_port(const struct broker *broker);
 const char *broker_host(const struct broker *broker);
 const char *broker_data_dir(const struct broker *broker);

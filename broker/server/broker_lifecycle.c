@@ -1,20 +1,22 @@
-/* This broker's life as the controller sees it (BrokerLifecycleManager, KIP-631).
+/* Broker registration, heartbeats and controlled shutdown (KIP-631, BrokerLifecycleManager).
  *
- * Happy path: BrokerRegistration -> our image reaches the registration record -> partitions open ->
- * a heartbeat asks to be unfenced -> our image says so -> the node serves -> heartbeats for ever.
- * A partition whose recovery takes longer than OPENING_MS holds up nobody but itself.
- * Failure modes: the controller is not active yet, our former life counts as alive still, or the
- * call fails: asked again after REGISTER_RETRY_MS, and then less and less often. Fenced later on:
- * the next heartbeat asks to be unfenced again. No room for metadata: heartbeats ask to be fenced
- * until there is some. A broker epoch that is not the cluster's: before we were live it may have
- * been the last word of our own earlier life, so we register again. After that an operator has
- * unregistered us, or another process goes by our id; on_gone() says what follows.
+ * Happy path: send BrokerRegistration -> the local image reaches the registration record -> the
+ * partitions open -> a heartbeat requests unfencing -> the image shows the broker as unfenced ->
+ * the node serves clients. Unfencing waits about OPENING_MS for log recovery, so that one slow
+ * partition does not delay the others.
  *
- * Leaving (controlled shutdown, KIP-841): heartbeats say so, leadership moves to others while we go
- * on serving, until the controller lets us go, which it does when the others have seen what moved;
- * the active controller's own node goes after those that leave at the same time. A controller that
- * is silent for LEAVE_SILENCE_MS, or takes longer than LEAVE_MAX_MS, is not waited for: then the
- * others find out by themselves. */
+ * Failure modes:
+ * - Registration is retried with backoff if there is no active controller or the previous process
+ *   still has a session.
+ * - A fenced broker requests unfencing in its next heartbeat.
+ * - While a full disk stalls the metadata log, heartbeats request fencing.
+ * - A stale broker epoch during startup causes a new registration. For a stale epoch after startup,
+ *   see on_registration_lost().
+ *
+ * Controlled shutdown (KIP-841): the broker keeps serving until the controller has moved its
+ * leaderships and the other brokers have seen the change. If several nodes stop together, the
+ * active controller stops last. The broker stops anyway after SHUTDOWN_SILENCE_MS without a
+ * response, or after SHUTDOWN_MAX_MS in total. */
 #include "broker/server/metadata_support.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
@@ -23,13 +25,13 @@ enum {
     REGISTER_RETRY_MS = 50,
     REGISTER_DOUBLE_MAX = 4,
     OPENING_MS = 2000,
-    LEAVE_RETRY_MS = 50,
-    LEAVE_LINGER_MS = 200,
-    LEAVE_SILENCE_MS = 5000,
-    LEAVE_MAX_MS = 30000
+    SHUTDOWN_RETRY_MS = 50,
+    SHUTDOWN_LINGER_MS = 200,
+    SHUTDOWN_SILENCE_MS = 5000,
+    SHUTDOWN_MAX_MS = 30000
 };
 
-static void heartbeat(struct broker *broker);
+static void send_heartbeat(struct broker *broker);
 
 static void on_timer(struct env_timer *timer)
 {
@@ -37,11 +39,11 @@ static void on_timer(struct env_timer *timer)
     if (broker->registration.phase == REGISTRATION_NONE) {
         node_register(broker);
     } else {
-        heartbeat(broker);
+        send_heartbeat(broker);
     }
 }
 
-static void arm(struct broker *broker, int64_t delay_ms)
+static void arm_timer(struct broker *broker, int64_t delay_ms)
 {
     broker->registration.timer.fire = on_timer;
     env_timer_after(broker->env, &broker->registration.timer, delay_ms);
@@ -61,15 +63,14 @@ static void submit(struct broker *broker, int16_t key, int16_t version, const vo
     node_controller_submit(broker, &self->call);
 }
 
-/* ---- registration ---- */
-
-static const char *hint_of(int16_t error)
+static const char *registration_hint(int16_t error)
 {
     return error == KAFKA_UNSUPPORTED_VERSION
-               ? ": the cluster has finalized a feature that this broker does not have; "
-                 "kafka-features describe names those that are above level 0"
+               ? ": the cluster has finalized a feature that this broker does not support; list "
+                 "the features with kafka-features describe"
            : error == KAFKA_DUPLICATE_BROKER_REGISTRATION
-               ? ": another process is, or just was, the broker of that node.id; each needs its own"
+               ? ": another process is using, or recently used, this node.id; each broker needs a "
+                 "unique id"
                : "";
 }
 
@@ -82,9 +83,9 @@ static void on_registered(struct api_call *call)
     int64_t epoch = response->broker_epoch;
     arena_free(&self->arena);
     if (error == KAFKA_NONE) {
-        self->refused = 0;
+        self->failures = 0;
         self->broker_epoch = epoch;
-        self->phase = REGISTRATION_KNOWN;
+        self->phase = REGISTRATION_ACCEPTED;
         node_registration_image_changed(broker);
         return;
     }
@@ -96,14 +97,15 @@ static void on_registered(struct api_call *call)
     }
     if (unsupported || error == KAFKA_INCONSISTENT_CLUSTER_ID ||
         error == KAFKA_INVALID_REGISTRATION) {
-        node_fail(broker, BROKER_EXIT_REFUSED, "the controller refuses to register broker %d: %s%s",
-                  broker->node_id, kafka_error_name(error), hint_of(error));
+        node_fail(broker, BROKER_EXIT_REFUSED,
+                  "the controller rejected the registration of broker %d: %s%s", broker->node_id,
+                  kafka_error_name(error), registration_hint(error));
         return;
     }
-    trace_info(env_trace(broker->env), "registration of broker %d: %s%s; asking again",
-               broker->node_id, kafka_error_name(error), hint_of(error));
-    arm(broker, (int64_t)REGISTER_RETRY_MS << self->refused);
-    self->refused += self->refused < REGISTER_DOUBLE_MAX;
+    trace_info(env_trace(broker->env), "registration of broker %d failed: %s%s; retrying",
+               broker->node_id, kafka_error_name(error), registration_hint(error));
+    arm_timer(broker, (int64_t)REGISTER_RETRY_MS << self->failures);
+    self->failures += self->failures < REGISTER_DOUBLE_MAX;
 }
 
 static void fill_listeners(struct broker *broker, struct broker_registration_request *request)
@@ -149,8 +151,8 @@ static void fill_online_dirs(struct broker *broker, struct broker_registration_r
     }
 }
 
-/* The epoch of the life before, if that lost nothing it had acknowledged (KIP-966): every directory
- * is here and says the same. Else -1, and the controller counts on nothing that this broker had. */
+/* Returns the previous broker epoch if every log directory confirms that no acknowledged record was
+ * lost (KIP-966). Otherwise returns -1, which the controller treats as an unclean shutdown. */
 static int64_t previous_epoch(const struct broker *broker)
 {
     int64_t epoch = broker->found[0].whole_broker_epoch;
@@ -167,11 +169,12 @@ static int64_t previous_epoch(const struct broker *broker)
 void node_register(struct broker *broker)
 {
     struct registration *self = &broker->registration;
-    heartbeat(broker); /* a new controller hears by our connection should we die */
+    /* A new controller needs a heartbeat connection to detect a crash of this broker quickly. */
+    send_heartbeat(broker);
     if (self->phase != REGISTRATION_NONE || broker->phase >= BROKER_STOPPING) {
         return;
     }
-    self->phase = REGISTRATION_ASKED;
+    self->phase = REGISTRATION_PENDING;
     struct broker_registration_request *request = arena_alloc(&self->arena, sizeof *request);
     wire_defaults(&wire_broker_registration_request, request);
     request->broker_id = broker->node_id;
@@ -187,97 +190,99 @@ void node_register(struct broker *broker)
            on_registered);
 }
 
-/* ---- heartbeats ---- */
-
-struct others {
-    int32_t us;
+struct peer_counts {
+    int32_t own_id;
     int unfenced;
-    int leaving;            /* of the unfenced */
-    int64_t leaving_epochs; /* their sum: no two lives have the same */
+    int shutting_down; /* The number of unfenced brokers in controlled shutdown. */
+    int64_t
+        shutdown_epochs; /* The sum of those brokers' epochs, which changes when the set does. */
 };
 
-static bool count_other(void *ctx, const struct image_broker *broker)
+static bool count_peer(void *ctx, const struct image_broker *broker)
 {
-    struct others *others = ctx;
-    bool counts = broker->id != others->us && !broker->fenced;
+    struct peer_counts *others = ctx;
+    bool counts = broker->id != others->own_id && !broker->fenced;
     others->unfenced += counts;
     bool leaves = counts && broker->in_controlled_shutdown;
-    others->leaving += leaves;
-    others->leaving_epochs += leaves ? broker->epoch : 0;
+    others->shutting_down += leaves;
+    others->shutdown_epochs += leaves ? broker->epoch : 0;
     return true;
 }
 
-static struct others others_of(const struct broker *broker)
+static struct peer_counts count_peers(const struct broker *broker)
 {
-    struct others others = {.us = broker->node_id};
-    image_each_broker(broker->image, count_other, &others);
+    struct peer_counts others = {.own_id = broker->node_id};
+    image_each_broker(broker->image, count_peer, &others);
     return others;
 }
 
-static void leave_end(struct broker *broker, const char *why)
+static void end_controlled_shutdown(struct broker *broker, const char *why)
 {
     struct registration *self = &broker->registration;
     if (broker->phase != BROKER_LEAVING) {
-        return; /* told to stop at once meanwhile */
+        return; /* An immediate shutdown has already begun. */
     }
-    ASSERT(self->leaving);
-    trace_info(env_trace(broker->env), "broker %d leaves: %s", broker->node_id, why);
-    self->leaving = false;
-    env_timer_cancel(broker->env, &self->leave);
+    ASSERT(self->shutting_down);
+    trace_info(env_trace(broker->env), "controlled shutdown of broker %d ended: %s",
+               broker->node_id, why);
+    self->shutting_down = false;
+    env_timer_cancel(broker->env, &self->shutdown_timer);
     broker->phase = BROKER_STOPPING;
-    node_then(broker, node_stop_begin);
+    node_schedule_step(broker, node_stop_begin);
 }
 
-static void on_leave_timer(struct env_timer *timer)
+static void on_shutdown_timeout(struct env_timer *timer)
 {
-    leave_end(CONTAINER_OF(timer, struct broker, registration.leave),
-              "the controller has not let it go in time");
+    end_controlled_shutdown(CONTAINER_OF(timer, struct broker, registration.shutdown_timer),
+                            "timed out waiting for the controller");
 }
 
 static void wait_for_controller(struct broker *broker)
 {
     struct registration *self = &broker->registration;
-    int64_t until_ms = env_now_ms(broker->env) + LEAVE_SILENCE_MS;
-    self->leave.fire = on_leave_timer;
-    env_timer_set(broker->env, &self->leave,
-                  until_ms < self->leave_deadline_ms ? until_ms : self->leave_deadline_ms);
+    int64_t until_ms = env_now_ms(broker->env) + SHUTDOWN_SILENCE_MS;
+    self->shutdown_timer.fire = on_shutdown_timeout;
+    env_timer_set(broker->env, &self->shutdown_timer,
+                  until_ms < self->shutdown_deadline_ms ? until_ms : self->shutdown_deadline_ms);
 }
 
-/* Who stops together with us needs our controller: without us there may be no majority. A moment is
- * given to those who were told to stop when we were, and have not said so yet. */
-static bool still_needed(const struct broker *broker)
+/* Returns true while other brokers that are shutting down need this active controller; without it
+ * the quorum may have no majority. A short grace period covers brokers that were signalled at the
+ * same time but have not yet requested shutdown. */
+static bool is_controller_needed(const struct broker *broker)
 {
-    struct others others = others_of(broker);
-    int64_t left_ms = broker->registration.leave_deadline_ms - env_now_ms(broker->env);
-    bool just_told = left_ms > LEAVE_MAX_MS - LEAVE_LINGER_MS;
+    struct peer_counts others = count_peers(broker);
+    int64_t left_ms = broker->registration.shutdown_deadline_ms - env_now_ms(broker->env);
+    bool in_grace_period = left_ms > SHUTDOWN_MAX_MS - SHUTDOWN_LINGER_MS;
     return controller_active(broker->controller) &&
-           (others.leaving > 0 || (others.unfenced > 0 && just_told));
+           (others.shutting_down > 0 || (others.unfenced > 0 && in_grace_period));
 }
 
-/* The cluster does without us. As in Apache Kafka the process stays, and does not register again
- * before it is started again: that would undo what the operator did, and so would a supervisor that
- * starts who exits. Who was replaced by another process might go on leading what that one leads, so
- * it ends; but not when it is a controller too, whom the quorum may not be able to spare. */
-static void on_gone(struct broker *broker, int16_t error)
+/* Handles the loss of a live broker's registration. As in Kafka, an unregistered broker neither
+ * registers again nor exits, because a restart by a supervisor would undo the operator's action. A
+ * broker replaced by another process exits, so that both do not act as leader, unless the node is
+ * also a controller that the quorum may need. */
+static void on_registration_lost(struct broker *broker, int16_t error)
 {
     struct registration *self = &broker->registration;
     bool unregistered = error == KAFKA_BROKER_ID_NOT_REGISTERED;
     const char *why =
-        unregistered ? "it was unregistered, and takes no part until it is started again"
-                     : "another process has registered as it: give each broker its own node.id";
-    if (self->leaving) {
-        leave_end(broker, why);
+        unregistered
+            ? "this broker was unregistered; restart it to rejoin the cluster"
+            : "another process has registered with the same id; give each broker its own node.id";
+    if (self->shutting_down) {
+        end_controlled_shutdown(broker, why);
         return;
     }
     if (!unregistered && !(broker->settings->roles & BROKER_ROLE_CONTROLLER)) {
         node_fail(broker, BROKER_EXIT_FAILED, "broker %d: %s", broker->node_id, why);
         return;
     }
-    if (self->phase != REGISTRATION_GONE) {
+    if (self->phase != REGISTRATION_LOST) {
         trace_warn(env_trace(broker->env), "broker %d: %s", broker->node_id, why);
     }
-    self->phase = REGISTRATION_GONE;
-    arm(broker, settings_int(broker->settings->values, "broker.heartbeat.interval.ms"));
+    self->phase = REGISTRATION_LOST;
+    arm_timer(broker, settings_int(broker->settings->values, "broker.heartbeat.interval.ms"));
 }
 
 static void on_heartbeat(struct api_call *call)
@@ -286,97 +291,101 @@ static void on_heartbeat(struct api_call *call)
     struct registration *self = &broker->registration;
     const struct broker_heartbeat_response *response = call->response;
     int16_t error = response->error_code;
-    bool may_go = response->should_shut_down;
+    bool should_shut_down = response->should_shut_down;
     bool fenced = response->is_fenced;
     arena_free(&self->arena);
-    self->heartbeat_out = false;
+    self->heartbeat_in_flight = false;
     bool replaced = error == KAFKA_STALE_BROKER_EPOCH || error == KAFKA_BROKER_ID_NOT_REGISTERED;
     if (replaced && self->phase >= REGISTRATION_LIVE) {
-        on_gone(broker, error);
+        on_registration_lost(broker, error);
         return;
     }
     if (replaced) {
-        /* What an earlier life of ours had sent was slower than our own. */
-        trace_warn(env_trace(broker->env), "registration of broker %d was replaced (%s): again",
+        /* A delayed registration from the previous process overwrote this one. */
+        trace_warn(env_trace(broker->env),
+                   "registration of broker %d was replaced (%s); registering again",
                    broker->node_id, kafka_error_name(error));
         self->phase = REGISTRATION_NONE;
         node_register(broker);
         return;
     }
     if (error != KAFKA_NONE) {
-        trace_warn(env_trace(broker->env), "heartbeat of broker %d: %s", broker->node_id,
-                   kafka_error_name(error));
-        arm(broker, REGISTER_RETRY_MS);
+        trace_warn(env_trace(broker->env), "heartbeat of broker %d failed: %s; retrying",
+                   broker->node_id, kafka_error_name(error));
+        arm_timer(broker, REGISTER_RETRY_MS);
         return;
     }
-    if (fenced && self->deaf) {
+    if (fenced && self->metadata_stalled) {
         replicas_lead_no_more(broker->replicas);
     } else if (!fenced) {
         replicas_stand(broker->replicas, self->heartbeat_ms,
                        settings_int(broker->settings->values, "broker.session.timeout.ms"));
     }
-    if (self->leaving && may_go && !still_needed(broker)) {
-        leave_end(broker, "its leaderships have moved");
-    } else if (self->leaving) {
+    if (self->shutting_down && should_shut_down && !is_controller_needed(broker)) {
+        end_controlled_shutdown(broker, "partition leaderships have moved to other brokers");
+    } else if (self->shutting_down) {
         wait_for_controller(broker);
-        arm(broker, LEAVE_RETRY_MS);
+        arm_timer(broker, SHUTDOWN_RETRY_MS);
     } else if (self->heartbeat_outdated) {
-        heartbeat(broker);
+        send_heartbeat(broker);
     } else {
-        arm(broker, settings_int(broker->settings->values, "broker.heartbeat.interval.ms"));
+        arm_timer(broker, settings_int(broker->settings->values, "broker.heartbeat.interval.ms"));
     }
 }
 
-/* The controller takes leadership from what lay in a directory that failed (KIP-858). The one with
- * the metadata log is not among them: with it the node ends. */
+/* Reports failed log directories, so that the controller moves leadership away from their replicas
+ * (KIP-858). A failure of the metadata directory stops the node instead. */
 static void fill_offline_dirs(struct broker *broker, struct broker_heartbeat_request *request)
 {
     struct arena *arena = &broker->registration.arena;
-    broker->registration.failed_told = 0;
+    broker->registration.reported_failed_dirs = 0;
     request->offline_log_dirs.items =
         arena_array(arena, (size_t)broker->dir_count, sizeof *request->offline_log_dirs.items);
     for (int i = 0; i < broker->dir_count; i++) {
         const struct uuid *id = log_dir_id(broker->dirs[i]);
         bool failed = log_dir_failed(broker->dirs[i]);
-        broker->registration.failed_told += failed;
-        if (failed && !uuid_is_zero(id)) { /* else it could not even tell its name */
+        broker->registration.reported_failed_dirs += failed;
+        if (failed && !uuid_is_zero(id)) { /* The id is zero if meta.properties was unreadable. */
             request->offline_log_dirs.items[request->offline_log_dirs.count++] = *id;
         }
     }
 }
 
-/* Who cannot write metadata does not hear what it is to lead, nor what others lead by now. Apache
- * Kafka's broker stops then; ours asks to be fenced until there is room again. */
-static bool is_deaf(struct broker *broker)
+/* Returns true if a full disk has stalled the metadata log for a whole session. Such a broker
+ * misses leadership changes. Kafka exits in this case; this broker requests fencing until space is
+ * available. */
+static bool is_metadata_stalled(struct broker *broker)
 {
     struct registration *self = &broker->registration;
     int64_t session_ms = settings_int(broker->settings->values, "broker.session.timeout.ms");
     int64_t now = env_now_ms(broker->env);
     int64_t offset = image_offset(broker->image);
     if (quorum_lacks_room(broker->quorum)) {
-        self->roomless_ms = now;
+        self->disk_full_ms = now;
     }
-    /* Under a quota there seems to be room each time before it is tried. */
-    bool roomless = now - self->roomless_ms < session_ms;
-    if (!roomless || offset != self->deaf_offset) {
-        self->deaf_offset = offset;
-        self->deaf_since_ms = now;
+    /* Under a disk quota, space appears free between failed writes, so recent failures count
+     * too. */
+    bool disk_full = now - self->disk_full_ms < session_ms;
+    if (!disk_full || offset != self->stalled_offset) {
+        self->stalled_offset = offset;
+        self->stalled_since_ms = now;
     }
-    return now - self->deaf_since_ms >= session_ms;
+    return now - self->stalled_since_ms >= session_ms;
 }
 
-static void heartbeat(struct broker *broker)
+static void send_heartbeat(struct broker *broker)
 {
     struct registration *self = &broker->registration;
-    bool over = broker->phase >= BROKER_STOPPING; /* replicas may settle while they close */
-    if (over || self->phase < REGISTRATION_FENCED) {
+    /* Replicas can trigger a heartbeat while they close. */
+    bool stopping = broker->phase >= BROKER_STOPPING;
+    if (stopping || self->phase < REGISTRATION_FENCED) {
         return;
     }
-    if (self->heartbeat_out) {
+    if (self->heartbeat_in_flight) {
         self->heartbeat_outdated = true;
         return;
     }
-    self->heartbeat_out = true;
+    self->heartbeat_in_flight = true;
     self->heartbeat_ms = env_now_ms(broker->env);
     self->heartbeat_outdated = false;
     env_timer_cancel(broker->env, &self->timer);
@@ -387,104 +396,103 @@ static void heartbeat(struct broker *broker)
     request->broker_epoch = self->broker_epoch;
     request->current_metadata_offset = image_offset(broker->image);
     bool opening =
-        !self->replicas_settled && env_now_ms(broker->env) - self->opening_since_ms < OPENING_MS;
-    self->deaf = is_deaf(broker);
-    request->want_fence = opening || self->deaf;
-    request->want_shut_down = self->leaving;
+        !self->replicas_opened && env_now_ms(broker->env) - self->opening_since_ms < OPENING_MS;
+    self->metadata_stalled = is_metadata_stalled(broker);
+    request->want_fence = opening || self->metadata_stalled;
+    request->want_shut_down = self->shutting_down;
     submit(broker, WIRE_BROKER_HEARTBEAT, wire_message_max(&wire_broker_heartbeat_request), request,
            arena_alloc(&self->arena, sizeof(struct broker_heartbeat_response)), on_heartbeat);
 }
 
-/* ---- what happens around it ---- */
-
-/* Who leaves is let go when every other broker has said that it knows of it (KIP-841): so we say it
- * at once. */
-static void acknowledge_leaving(struct broker *broker)
+/* Sends a heartbeat as soon as another broker enters controlled shutdown. That broker cannot stop
+ * until all others have reported the new metadata offset (KIP-841). */
+static void acknowledge_peer_shutdown(struct broker *broker)
 {
     struct registration *self = &broker->registration;
-    struct others others = others_of(broker);
-    bool news = others.leaving > 0 && others.leaving_epochs != self->others_leaving;
-    self->others_leaving = others.leaving_epochs;
-    if (news && self->phase == REGISTRATION_LIVE) {
-        heartbeat(broker);
+    struct peer_counts others = count_peers(broker);
+    bool changed = others.shutting_down > 0 && others.shutdown_epochs != self->peer_shutdown_epochs;
+    self->peer_shutdown_epochs = others.shutdown_epochs;
+    if (changed && self->phase == REGISTRATION_LIVE) {
+        send_heartbeat(broker);
     }
 }
 
 void node_registration_image_changed(struct broker *broker)
 {
     struct registration *self = &broker->registration;
-    const struct image_broker *us = image_broker(broker->image, broker->node_id);
-    if (us == NULL || us->epoch != self->broker_epoch) {
+    const struct image_broker *registered = image_broker(broker->image, broker->node_id);
+    if (registered == NULL || registered->epoch != self->broker_epoch) {
         return;
     }
-    if (self->phase == REGISTRATION_KNOWN) {
+    if (self->phase == REGISTRATION_ACCEPTED) {
         self->phase = REGISTRATION_FENCED;
-        if (!broker->publishing) { /* it may have been replaced, and made anew */
+        if (!broker->publishing) { /* After a re-registration the image is already published. */
             node_publish_all(broker);
         }
-        node_synced_begin(broker);
-        self->replicas_settled = replicas_settled(broker->replicas);
+        node_write_durability_markers(broker);
+        self->replicas_opened = replicas_settled(broker->replicas);
         self->opening_since_ms = env_now_ms(broker->env);
-        heartbeat(broker);
+        send_heartbeat(broker);
         node_assign_directories(broker);
     }
-    if (self->phase == REGISTRATION_FENCED && !us->fenced) {
+    if (self->phase == REGISTRATION_FENCED && !registered->fenced) {
         self->phase = REGISTRATION_LIVE;
         node_ready(broker);
-    } else if (self->phase == REGISTRATION_LIVE && us->fenced && !self->leaving) {
+    } else if (self->phase == REGISTRATION_LIVE && registered->fenced && !self->shutting_down) {
         trace_warn(env_trace(broker->env), "broker %d was fenced by the controller",
                    broker->node_id);
-        heartbeat(broker);
+        send_heartbeat(broker);
     }
-    acknowledge_leaving(broker);
-    /* Those who have left may have taken the majority with them: nothing more is committed. */
-    bool alone = controller_active(broker->controller) && others_of(broker).unfenced == 0;
-    if (self->leaving && alone) {
-        leave_end(broker, "nobody is left to hand leaderships to");
+    acknowledge_peer_shutdown(broker);
+    /* The brokers that have stopped may have been the quorum's majority, so do not wait for a
+     * commit. */
+    bool alone = controller_active(broker->controller) && count_peers(broker).unfenced == 0;
+    if (self->shutting_down && alone) {
+        end_controlled_shutdown(broker, "no other broker is available to take over leadership");
     }
 }
 
-void node_registration_settled(struct broker *broker)
+void node_on_replicas_opened(struct broker *broker)
 {
-    if (!broker->registration.replicas_settled) {
-        broker->registration.replicas_settled = true;
-        heartbeat(broker);
+    if (!broker->registration.replicas_opened) {
+        broker->registration.replicas_opened = true;
+        send_heartbeat(broker);
     }
 }
 
-void node_registration_directories(struct broker *broker)
+void node_report_failed_dirs(struct broker *broker)
 {
     int failed = 0;
     for (int i = 0; i < broker->dir_count; i++) {
         failed += log_dir_failed(broker->dirs[i]);
     }
-    if (failed > broker->registration.failed_told) {
-        heartbeat(broker);
+    if (failed > broker->registration.reported_failed_dirs) {
+        send_heartbeat(broker);
     }
 }
 
-bool node_registration_leave(struct broker *broker)
+bool node_begin_controlled_shutdown(struct broker *broker)
 {
     struct registration *self = &broker->registration;
-    if (self->phase != REGISTRATION_LIVE || others_of(broker).unfenced == 0) {
+    if (self->phase != REGISTRATION_LIVE || count_peers(broker).unfenced == 0) {
         return false;
     }
-    self->leaving = true;
-    self->leave_deadline_ms = env_now_ms(broker->env) + LEAVE_MAX_MS;
+    self->shutting_down = true;
+    self->shutdown_deadline_ms = env_now_ms(broker->env) + SHUTDOWN_MAX_MS;
     wait_for_controller(broker);
-    heartbeat(broker); /* or when the one that is out has been answered */
+    send_heartbeat(broker);
     return true;
 }
 
 void node_registration_stop(struct broker *broker)
 {
     struct registration *self = &broker->registration;
-    self->leaving = false;
+    self->shutting_down = false;
     env_timer_cancel(broker->env, &self->timer);
-    env_timer_cancel(broker->env, &self->leave);
-    if (self->phase == REGISTRATION_ASKED || self->heartbeat_out) {
+    env_timer_cancel(broker->env, &self->shutdown_timer);
+    if (self->phase == REGISTRATION_PENDING || self->heartbeat_in_flight) {
         node_controller_cancel(broker, &self->call);
     }
-    self->heartbeat_out = false;
+    self->heartbeat_in_flight = false;
     arena_free(&self->arena);
 }

@@ -1,12 +1,12 @@
-/* Connections: frames in, requests to handlers, answers out in order.
+/* Client connections: decodes requests, dispatches them and sends the responses in order.
  *
- * Happy path: a frame -> header -> the API's row -> body decoded into the request's arena ->
- * handler -> request_respond encodes it -> it leaves when every earlier request of the connection
- * has been answered. Failure modes: a frame that does not decode, an API that is not served here or
- * a version out of range closes the connection with one trace line naming peer and reason
- * (ApiVersions alone answers an unknown version: KIP-511). At most CONN_REQUESTS_MAX unanswered
- * requests and CONN_INPUT_MAX bytes of them per connection, then reading stops; likewise while more
- * than CONN_OUTPUT_MAX bytes wait for the peer, or for the answer to an older request. */
+ * Happy path: read a frame -> decode the header -> look up the API -> decode the body -> run the
+ * handler -> send the response once all earlier responses on the connection have been sent.
+ *
+ * Failure modes: a malformed frame or an unsupported API or version is logged and closes the
+ * connection. Only ApiVersions responds to an unknown version (KIP-511). Reading pauses while a
+ * connection has CONN_REQUESTS_MAX pending requests, CONN_INPUT_MAX bytes of them, or more than
+ * CONN_OUTPUT_MAX bytes of unsent responses. */
 #include <string.h>
 
 #include "broker/server/server_internal.h"
@@ -19,7 +19,7 @@ enum { CONN_REQUESTS_MAX = 64, CONN_INPUT_MAX = 128 << 20, CONN_OUTPUT_MAX = 16 
 static void conn_free(struct conn *conn);
 
 /* Before the quorum is open, other voters are disconnected many times a second; that is normal. */
-static void say_closed(const struct conn *conn, const char *why)
+static void log_closed(const struct conn *conn, const char *why)
 {
     trace_line(env_trace(conn->broker->env),
                conn->broker->quorum != NULL ? TRACE_INFO : TRACE_DEBUG,
@@ -28,38 +28,38 @@ static void say_closed(const struct conn *conn, const char *why)
 
 static void drop_request(struct request *request)
 {
-    if (!request->answered) {
+    if (!request->completed) {
         ASSERT(request->cancel != NULL);
         request->cancel(request);
     }
     request_free(request);
 }
 
-/* Ends every request; the handlers of parked ones withdraw first. One whose handler is at work (it
- * answered an older request, and the connection ended with that) is left to on_frame. */
+/* Cancels and frees all pending requests. If the connection closes while a handler is running, that
+ * handler's request is left for on_frame() to free. */
 static void drop_requests(struct conn *conn)
 {
     struct list *node;
     while ((node = list_pop(&conn->requests)) != NULL) {
         struct request *request = CONTAINER_OF(node, struct request, node);
-        if (request == conn->handling && !request->answered) {
-            conn->survivor = request;
+        if (request == conn->handling && !request->completed) {
+            conn->orphaned = request;
         } else {
             drop_request(request);
         }
     }
     conn->request_count = 0;
     conn->request_bytes = 0;
-    conn->answer_bytes = 0;
+    conn->response_bytes = 0;
 }
 
-/* `flush`: what was sent still arrives. */
+/* Closes the connection. If `flush` is set, queued output is still delivered. */
 static void conn_end(struct conn *conn, const char *why, bool flush)
 {
     if (conn->closed) {
         return;
     }
-    say_closed(conn, why);
+    log_closed(conn, why);
     conn->closed = true;
     env_close(conn->broker->env, conn->id, flush);
     drop_requests(conn);
@@ -73,7 +73,7 @@ static void conn_close(struct conn *conn, const char *why)
     conn_end(conn, why, false);
 }
 
-static void note_use(struct conn *conn)
+static void mark_used(struct conn *conn)
 {
     conn->used_ms = env_now_ms(conn->broker->env);
     list_remove(&conn->node);
@@ -82,10 +82,10 @@ static void note_use(struct conn *conn)
 
 static void update_pause(struct conn *conn)
 {
-    /* Voters must be heard while this broker cannot serve clients yet. */
+    /* Controller listeners must serve the quorum before the broker is ready for clients. */
     bool early = !conn->broker->serving && conn->listener->kind == API_BROKER;
     bool pause = early || conn->held || conn->request_count >= CONN_REQUESTS_MAX ||
-                 conn->request_bytes >= CONN_INPUT_MAX || conn->answer_bytes > CONN_OUTPUT_MAX ||
+                 conn->request_bytes >= CONN_INPUT_MAX || conn->response_bytes > CONN_OUTPUT_MAX ||
                  env_conn_queued(conn->broker->env, conn->id) > CONN_OUTPUT_MAX;
     if (pause != conn->paused) {
         conn->paused = pause;
@@ -93,7 +93,7 @@ static void update_pause(struct conn *conn)
     }
 }
 
-static size_t answer_size(const struct request *request)
+static size_t response_size(const struct request *request)
 {
     size_t size = 0;
     for (int i = 0; i < request->piece_count; i++) {
@@ -103,41 +103,40 @@ static size_t answer_size(const struct request *request)
     return size;
 }
 
-/* Sends the answers at the head of the order. */
-static void flush_answers(struct conn *conn)
+/* Sends completed responses in request order, stopping at the first unfinished request. */
+static void flush_responses(struct conn *conn)
 {
     while (!list_empty(&conn->requests)) {
         struct request *request = CONTAINER_OF(conn->requests.next, struct request, node);
-        if (!request->answered) {
+        if (!request->completed) {
             break;
         }
         list_remove(&request->node);
         conn->request_count--;
         conn->request_bytes -= request->frame->size;
-        conn->answer_bytes -= answer_size(request);
+        conn->response_bytes -= response_size(request);
         if (request->piece_count > 0) {
             env_send(conn->broker->env, conn->id, request->pieces, request->piece_count);
-            request->piece_count = 0; /* the references went with it */
-            note_use(conn);
+            request->piece_count = 0; /* env_send() took over the references. */
+            mark_used(conn);
         }
-        bool farewell = request->farewell;
+        bool close_after_response = request->close_after_response;
         request_free(request);
-        if (farewell) {
-            conn_end(conn, "others may lead by now: its client is to ask them", true);
+        if (close_after_response) {
+            conn_end(conn, "forcing the client to refresh its metadata", true);
             return;
         }
     }
     update_pause(conn);
 }
 
-/* What api/request.c tells of an encoded answer. */
-void node_answered(void *ctx, struct request *request)
+void node_send_response(void *ctx, struct request *request)
 {
     struct conn *conn = request->conn;
     (void)ctx;
     if (!conn->closed) {
-        conn->answer_bytes += answer_size(request);
-        flush_answers(conn);
+        conn->response_bytes += response_size(request);
+        flush_responses(conn);
     }
 }
 
@@ -157,8 +156,6 @@ void node_drop_connection(void *ctx, struct request *request, const char *why)
     conn_close(request->conn, why);
 }
 
-/* ---- frames in ---- */
-
 static struct request *request_new(struct conn *conn, struct buf *frame)
 {
     struct request *request = mem_zalloc(sizeof *request);
@@ -173,8 +170,9 @@ static struct request *request_new(struct conn *conn, struct buf *frame)
     return request;
 }
 
-/* Decodes header and body. Returns NULL, or why the connection must close. */
-static const char *parse(struct conn *conn, struct request *request, char *why, size_t why_size)
+/* Decodes the header and body. Returns NULL on success, or the reason to close the connection. */
+static const char *decode_request(struct conn *conn, struct request *request, char *why,
+                                  size_t why_size)
 {
     struct wire_in in = wire_in_of(request->frame->data, request->frame->size);
     enum err error = wire_get_request_header(&in, &request->header);
@@ -182,8 +180,8 @@ static const char *parse(struct conn *conn, struct request *request, char *why, 
     int16_t version = request->header.api_version;
     request->row = api_row_of(key);
     if (error != ERR_NONE && !(error == ERR_UNSUPPORTED && key == WIRE_API_VERSIONS)) {
-        snprintf(why, why_size, "request header of API key %d version %d: %s", key, version,
-                 err_name(error));
+        snprintf(why, why_size, "invalid request header for API key %d version %d: %s", key,
+                 version, err_name(error));
         return why;
     }
     if (request->row == NULL || !(request->row->listeners & (int)conn->listener->kind)) {
@@ -207,11 +205,12 @@ static const char *parse(struct conn *conn, struct request *request, char *why, 
     request->body = arena_alloc(&request->arena, wire_message_size(api->request));
     if (version < wire_message_min(api->request) || version > wire_message_max(api->request)) {
         if (key != WIRE_API_VERSIONS) {
-            snprintf(why, why_size, "%s version %d is not supported (%d to %d are)", api->name,
-                     version, wire_message_min(api->request), wire_message_max(api->request));
+            snprintf(why, why_size, "%s version %d is not supported (supported: %d to %d)",
+                     api->name, version, wire_message_min(api->request),
+                     wire_message_max(api->request));
             return why;
         }
-        request->unsupported_version = true; /* KIP-511: answered in version 0 */
+        request->unsupported_version = true; /* The response uses version 0 (KIP-511). */
         request->encode_version = 0;
         wire_defaults(api->request, request->body);
         return NULL;
@@ -219,20 +218,20 @@ static const char *parse(struct conn *conn, struct request *request, char *why, 
     error = wire_decode_within(api->request, version, &in, request->body, &request->arena,
                                API_DECODED_MAX_BYTES);
     if (error != ERR_NONE) {
-        snprintf(why, why_size, "%s request version %d does not decode: %s", api->name, version,
+        snprintf(why, why_size, "cannot decode %s request version %d: %s", api->name, version,
                  err_name(error));
         return why;
     }
     return NULL;
 }
 
-/* A broker that we can hear no more may have died: liveness_probe.c */
-static void note_heartbeat(struct conn *conn, const struct request *request)
+/* Records which broker sends heartbeats here, so that a disconnect can trigger a liveness probe. */
+static void track_heartbeat(struct conn *conn, const struct request *request)
 {
     if (request->header.api_key == WIRE_BROKER_HEARTBEAT &&
         conn->listener->kind == API_CONTROLLER) {
         const struct broker_heartbeat_request *heartbeat = request->body;
-        conn->heartbeat_of = heartbeat->broker_id;
+        conn->heartbeat_broker_id = heartbeat->broker_id;
         conn->heartbeat_epoch = heartbeat->broker_epoch;
     }
 }
@@ -244,8 +243,8 @@ static void on_frame(void *ctx, env_conn id, struct buf *frame)
     struct request *request = request_new(conn, frame);
     char why[200];
     conn->depth++;
-    note_use(conn);
-    if (parse(conn, request, why, sizeof why) != NULL) {
+    mark_used(conn);
+    if (decode_request(conn, request, why, sizeof why) != NULL) {
         request_free(request);
         conn_close(conn, why);
     } else {
@@ -253,12 +252,12 @@ static void on_frame(void *ctx, env_conn id, struct buf *frame)
         conn->request_count++;
         conn->request_bytes += frame->size;
         conn->handling = request;
-        note_heartbeat(conn, request);
+        track_heartbeat(conn, request);
         request->row->handle(request);
         conn->handling = NULL;
-        if (conn->survivor != NULL) {
-            drop_request(conn->survivor);
-            conn->survivor = NULL;
+        if (conn->orphaned != NULL) {
+            drop_request(conn->orphaned);
+            conn->orphaned = NULL;
         }
     }
     conn->depth--;
@@ -283,11 +282,12 @@ static void on_closed(void *ctx, env_conn id, enum err reason, const char *why)
     (void)id;
     conn->closed = true;
     if (reason != ERR_CLOSED) {
-        say_closed(conn, why);
+        log_closed(conn, why);
     }
     drop_requests(conn);
-    if (conn->heartbeat_of >= 0) {
-        node_vigil_connection_lost(conn->broker, conn->heartbeat_of, conn->heartbeat_epoch);
+    if (conn->heartbeat_broker_id >= 0) {
+        liveness_probe_on_disconnect(conn->broker, conn->heartbeat_broker_id,
+                                     conn->heartbeat_epoch);
     }
     conn_free(conn);
 }
@@ -326,10 +326,10 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
     conn->listener = listener;
     conn->id = id;
     conn->peer = *peer;
-    conn->heartbeat_of = -1;
+    conn->heartbeat_broker_id = -1;
     list_init(&conn->requests);
     list_init(&conn->node);
-    note_use(conn);
+    mark_used(conn);
     update_pause(conn);
     return conn;
 }
@@ -351,27 +351,27 @@ enum err node_listen(struct node_listener *listener, uint32_t max_frame_bytes,
     return env_listen(listener->broker->env, &listener->env, listener->host, listener->port, text);
 }
 
-/* Clients that forget connections would leave no room for others. One that waits for an answer, or
- * takes it slowly, is in use. */
+/* Enforces connections.max.idle.ms, so that leaked connections cannot exhaust the file descriptors.
+ * A connection with a pending request or unsent output is not idle. */
 static void close_idle(struct env_timer *timer)
 {
     struct broker *broker = CONTAINER_OF(timer, struct broker, idle_conns);
     int64_t now_ms = env_now_ms(broker->env);
-    int64_t most_ms = settings_long(broker->settings->values, "connections.max.idle.ms");
-    if (most_ms <= 0) {
-        return; /* they may be unused for ever */
+    int64_t max_idle_ms = settings_long(broker->settings->values, "connections.max.idle.ms");
+    if (max_idle_ms <= 0) {
+        return; /* The idle timeout is disabled. */
     }
-    int64_t next_ms = env_later_ms(now_ms, most_ms);
+    int64_t next_ms = env_later_ms(now_ms, max_idle_ms);
     LIST_FOREACH(node, &broker->conns) {
         struct conn *conn = CONTAINER_OF(node, struct conn, node);
-        if (now_ms - conn->used_ms < most_ms) {
-            next_ms = env_later_ms(conn->used_ms, most_ms);
+        if (now_ms - conn->used_ms < max_idle_ms) {
+            next_ms = env_later_ms(conn->used_ms, max_idle_ms);
             break;
         }
         if (!list_empty(&conn->requests) || env_conn_queued(broker->env, conn->id) > 0) {
-            note_use(conn);
+            mark_used(conn);
         } else {
-            conn_end(conn, "unused for connections.max.idle.ms", true);
+            conn_end(conn, "idle for longer than connections.max.idle.ms", true);
         }
     }
     env_timer_set(broker->env, timer, next_ms);
@@ -409,6 +409,6 @@ void node_conns_free(struct broker *broker)
         drop_requests(conn);
         conn_free(conn);
     }
-    fetch_sessions_free(broker->api.fetch_sessions); /* which outlive their connections */
+    fetch_sessions_free(broker->api.fetch_sessions);
     broker->api.fetch_sessions = NULL;
 }

@@ -19,15 +19,15 @@
 enum { RETRY_MIN_MS = 10, RETRY_MAX_MS = 320, FIRST_WARNING_MS = 2000, ENDPOINT_CONTROLLERS = 2 };
 
 enum voter_state {
-    VOTER_UNKNOWN,     /* no usable response in this round */
-    VOTER_UNFORMATTED, /* has no cluster id either */
-    VOTER_FORMATTED,   /* has a cluster id but no metadata */
-    VOTER_REGISTERED   /* is a registered controller of its cluster */
+    VOTER_UNKNOWN,     /* The voter sent no usable response in this round. */
+    VOTER_UNFORMATTED, /* The voter has no cluster id. */
+    VOTER_FORMATTED,   /* The voter has a cluster id but no metadata. */
+    VOTER_REGISTERED   /* The voter is a registered controller of its cluster. */
 };
 
 struct voter_report {
     enum voter_state state;
-    char cluster_id[64]; /* "" if the state has none */
+    char cluster_id[64]; /* Empty unless the voter is formatted or registered. */
     int64_t next_warning_ms;
 };
 
@@ -40,7 +40,7 @@ struct cluster_id_resolver {
     struct env_timer retry;
     int64_t retry_ms;
     int64_t next_warning_ms;
-    struct voter_report reports[]; /* parallel to settings->voters */
+    struct voter_report reports[]; /* One report per entry of settings->voters. */
 };
 
 /* A hash instead of a random id, so that a voter that crashes after it announced the id, and before
@@ -106,7 +106,7 @@ static bool lists_node(const struct describe_cluster_response *response, int32_t
     return false;
 }
 
-/* Voters with different sets of voter ids could each take themselves for the lowest. */
+/* If voters disagreed on the voter set, several could conclude that they have the lowest id. */
 static bool lists_same_voters(const struct describe_cluster_response *response,
                               const struct voter_list *voters)
 {
@@ -133,7 +133,8 @@ static const char *read_response(const struct voter_list *voters, int32_t voter_
                                  struct voter_report *report)
 {
     struct wire_str id = response->cluster_id;
-    if (response->error_code == KAFKA_BROKER_NOT_AVAILABLE) { /* see api/describe_cluster.c */
+    /* An unformatted Barnabas node responds with this error; see api/describe_cluster.c. */
+    if (response->error_code == KAFKA_BROKER_NOT_AVAILABLE) {
         if (response->controller_id != voter_id) {
             return "the node at this address has another node.id";
         }
@@ -160,15 +161,15 @@ static const char *read_response(const struct voter_list *voters, int32_t voter_
     return NULL;
 }
 
-static bool on_response(void *ctx, const struct voter *voter, const struct client_answer *answer)
+static bool on_response(void *ctx, const struct voter *voter, const struct client_answer *reply)
 {
     struct cluster_id_resolver *resolver = ctx;
     const struct voter_list *voters = &resolver->broker->settings->voters;
     struct voter_report *report =
         &resolver->reports[voters_find(voters, voter->id) - voters->items];
-    const char *problem = answer->response == NULL
-                              ? answer->why
-                              : read_response(voters, voter->id, answer->response, report);
+    const char *problem = reply->response == NULL
+                              ? reply->why
+                              : read_response(voters, voter->id, reply->response, report);
     if (problem != NULL) {
         node_peers_warn_unreachable(resolver->broker->env, &report->next_warning_ms, voter->id,
                                     voter->host, voter->port, problem);

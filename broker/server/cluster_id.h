@@ -6,8 +6,8 @@
 
 struct broker;
 
-/* True if the id is unknown and other voters have a say in it. They query this node in turn, so its
- * listeners must be open before cluster_id_resolve(). */
+/* Returns true if the cluster id must be obtained from other voters. Those voters also query this
+ * node, so its listeners must be open before cluster_id_resolve(). */
 bool cluster_id_needs_voters(const struct broker *broker);
 
 /* Sets broker->cluster_id unless it is known, then runs `then`: within the call if no other voter

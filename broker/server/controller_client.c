@@ -1,13 +1,14 @@
-/* Calls to the active controller, wherever it is.
+/* Sends requests to the active controller, which may be local or remote.
  *
- * Happy path: our own controller is active: it gets the call. Another voter leads the quorum: the
- * call goes to its controller listener, what a client asked for in an Envelope (KIP-590), and the
- * answer is copied into the caller's arena. Failure modes: no leader is known, its connection
- * fails, or it says that it is not active: the call waits a moment and is tried again, until its
- * time is up; then our own wishes are refused with NOT_CONTROLLER, and a client's request with
- * REQUEST_TIMED_OUT, for it may have been carried out. A leader that hangs says nothing: when the
- * quorum has another, the call goes there. As in Kafka, a call that was carried out by a controller
- * which then died is carried out again: to create a topic may be answered with "exists". */
+ * Happy path: if the local controller is active, it handles the call. Otherwise the request goes to
+ * the quorum leader's controller listener, in an Envelope if it came from a client (KIP-590), and
+ * the response is copied into the caller's arena.
+ *
+ * Failure modes: the call is retried if no leader is known, the connection fails, the controller is
+ * not active or the leader changes. At the deadline, the broker's own requests fail with
+ * NOT_CONTROLLER. Client requests fail with REQUEST_TIMED_OUT, because they may have taken effect.
+ * As in Kafka, a retry after a failover can repeat an operation, so CreateTopics may return
+ * TOPIC_ALREADY_EXISTS. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -17,120 +18,121 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-enum { RETRY_MS = 50, CALL_MS = 15000, CALL_MIN_MS = 1000, CALL_MAX_MS = 60000, LOOK_MS = 100 };
+enum {
+    RETRY_MS = 50,
+    CALL_MS = 15000,
+    CALL_MIN_MS = 1000,
+    CALL_MAX_MS = 60000,
+    LEADER_CHECK_MS = 100
+};
 
-struct link {
+struct pending_call {
     struct broker *broker;
     struct api_call *outer;
-    struct api_call call; /* to our own controller */
+    /* A copy of `outer` for the local controller or quorum, with its own `done`. */
+    struct api_call call;
     bool local;
     bool at_quorum;
-    struct node_link *to;
-    int32_t leader; /* that `to` leads to */
+    struct node_client *remote;
+    int32_t leader; /* The id of the node that the request was sent to. */
     struct arena arena;
-    struct envelope_request *envelope; /* what a client asked for; made when it must travel */
+    struct envelope_request *envelope; /* Built when a client request is first forwarded. */
     struct env_timer retry;
-    struct env_post answered;
+    struct env_post completion;
     int64_t deadline_ms;
 };
 
-static void go(struct link *link);
+static void dispatch_call(struct pending_call *pending);
 
-static void link_free(struct link *link)
+static void pending_free(struct pending_call *pending)
 {
-    link->outer->forward = NULL;
-    env_timer_cancel(link->broker->env, &link->retry);
-    env_post_cancel(link->broker->env, &link->answered);
-    arena_free(&link->arena);
-    mem_free(link);
+    pending->outer->forward = NULL;
+    env_timer_cancel(pending->broker->env, &pending->retry);
+    env_post_cancel(pending->broker->env, &pending->completion);
+    arena_free(&pending->arena);
+    mem_free(pending);
 }
 
-static void finish(struct link *link, int16_t refused)
+static void finish(struct pending_call *pending, int16_t error)
 {
-    struct api_call *outer = link->outer;
-    outer->refused = refused;
-    link_free(link);
+    struct api_call *outer = pending->outer;
+    outer->refused = error;
+    pending_free(pending);
     outer->done(outer);
 }
 
-static void on_answered(struct env_post *post)
+static void on_local_completion(struct env_post *post)
 {
-    struct link *link = CONTAINER_OF(post, struct link, answered);
-    bool ours = quorum_leader(link->broker->quorum) == link->broker->node_id;
-    finish(link, ours ? KAFKA_NONE : KAFKA_NOT_CONTROLLER);
+    struct pending_call *pending = CONTAINER_OF(post, struct pending_call, completion);
+    bool ours = quorum_leader(pending->broker->quorum) == pending->broker->node_id;
+    finish(pending, ours ? KAFKA_NONE : KAFKA_NOT_CONTROLLER);
 }
 
 static void on_retry(struct env_timer *timer)
 {
-    go(CONTAINER_OF(timer, struct link, retry));
+    dispatch_call(CONTAINER_OF(timer, struct pending_call, retry));
 }
 
-static void again(struct link *link)
+static void schedule_retry(struct pending_call *pending)
 {
-    link->to = NULL;
-    link->local = false;
-    link->at_quorum = false;
-    link->retry.fire = on_retry;
-    env_timer_after(link->broker->env, &link->retry, RETRY_MS);
+    pending->remote = NULL;
+    pending->local = false;
+    pending->at_quorum = false;
+    pending->retry.fire = on_retry;
+    env_timer_after(pending->broker->env, &pending->retry, RETRY_MS);
 }
-
-/* ---- to our own controller ----------------------------------------------------------------------
- */
 
 static void on_local(struct api_call *call)
 {
-    struct link *link = CONTAINER_OF(call, struct link, call);
-    if (call->refused == KAFKA_NOT_CONTROLLER && !link->outer->here_only) {
-        again(link);
+    struct pending_call *pending = CONTAINER_OF(call, struct pending_call, call);
+    if (call->refused == KAFKA_NOT_CONTROLLER && !pending->outer->here_only) {
+        schedule_retry(pending);
     } else {
-        finish(link, call->refused);
+        finish(pending, call->refused);
     }
 }
 
 static void on_quorum(struct api_call *call)
 {
-    struct link *link = CONTAINER_OF(call, struct link, call);
+    struct pending_call *pending = CONTAINER_OF(call, struct pending_call, call);
     buf_unref(call->records);
-    finish(link, KAFKA_NONE);
+    finish(pending, KAFKA_NONE);
 }
 
-/* AddRaftVoter and RemoveRaftVoter are the quorum's to answer. */
-static void give_quorum(struct link *link)
+/* The quorum, not the controller, handles AddRaftVoter and RemoveRaftVoter. */
+static void submit_to_quorum(struct pending_call *pending)
 {
-    struct broker *broker = link->broker;
+    struct broker *broker = pending->broker;
     if (quorum_leader(broker->quorum) != broker->node_id) {
-        env_post(broker->env, &link->answered);
+        env_post(broker->env, &pending->completion);
         return;
     }
-    link->at_quorum = true;
-    link->call.done = on_quorum;
-    quorum_submit(broker->quorum, &link->call);
+    pending->at_quorum = true;
+    pending->call.done = on_quorum;
+    quorum_submit(broker->quorum, &pending->call);
 }
 
-static void give_local(struct link *link)
+static void submit_locally(struct pending_call *pending)
 {
-    struct api_call *outer = link->outer;
-    struct broker *broker = link->broker;
-    link->to = NULL;
-    if (outer->api_key == WIRE_DESCRIBE_QUORUM) { /* the quorum's to answer, not the controller's */
+    struct api_call *outer = pending->outer;
+    struct broker *broker = pending->broker;
+    pending->remote = NULL;
+    if (outer->api_key == WIRE_DESCRIBE_QUORUM) {
         quorum_describe(broker->quorum, outer->version, outer->response, outer->arena);
-        env_post(broker->env, &link->answered);
+        env_post(broker->env, &pending->completion);
         return;
     }
     if (quorum_handles(outer->api_key)) {
-        give_quorum(link);
+        submit_to_quorum(pending);
         return;
     }
-    link->local = true;
-    link->call.done = on_local;
-    controller_submit(broker->controller, &link->call);
+    pending->local = true;
+    pending->call.done = on_local;
+    controller_submit(broker->controller, &pending->call);
 }
 
-/* ---- to another node's --------------------------------------------------------------------------
- */
-
-/* What a controller that is not active says to our own wishes. */
-static bool not_controller(int16_t key, const void *response)
+/* Returns true if the response to one of the broker's own requests is NOT_CONTROLLER. */
+static bool is_not_controller(int16_t key, const void *response)
 {
     switch (key) {
     case WIRE_BROKER_REGISTRATION:
@@ -161,10 +163,10 @@ static bool not_controller(int16_t key, const void *response)
     }
 }
 
-/* Nothing to be had there but this. */
-static void fail(struct link *link, int16_t error, const char *message)
+/* Completes the call with an error response. */
+static void fail(struct pending_call *pending, int16_t error, const char *message)
 {
-    struct api_call *outer = link->outer;
+    struct api_call *outer = pending->outer;
     if (outer->api_key == WIRE_DESCRIBE_QUORUM) {
         ((struct describe_quorum_response *)outer->response)->error_code = error;
     } else if (outer->api_key == WIRE_ADD_RAFT_VOTER) {
@@ -178,192 +180,197 @@ static void fail(struct link *link, int16_t error, const char *message)
     } else {
         controller_refuse(outer, error, message);
     }
-    finish(link, error);
+    finish(pending, error);
 }
 
-static void on_envelope(struct link *link, const struct envelope_response *response)
+static void on_envelope(struct pending_call *pending, const struct envelope_response *response)
 {
-    int16_t error = envelope_unwrap(link->outer, response);
+    int16_t error = envelope_unwrap(pending->outer, response);
     if (error == KAFKA_NONE) {
-        finish(link, KAFKA_NONE);
+        finish(pending, KAFKA_NONE);
     } else if (error == KAFKA_NOT_CONTROLLER) {
-        again(link);
+        schedule_retry(pending);
     } else {
-        trace_warn(env_trace(link->broker->env), "controller %" PRId32 " took no %s from us: %s",
-                   link->leader, wire_api_of(link->outer->api_key)->name, kafka_error_name(error));
-        fail(link, error == KAFKA_UNSUPPORTED_VERSION ? error : KAFKA_UNKNOWN_SERVER_ERROR,
-             "the active controller did not take the request; the broker's log says why");
+        trace_warn(env_trace(pending->broker->env),
+                   "controller %" PRId32 " rejected a forwarded %s request: %s", pending->leader,
+                   wire_api_of(pending->outer->api_key)->name, kafka_error_name(error));
+        fail(pending, error == KAFKA_UNSUPPORTED_VERSION ? error : KAFKA_UNKNOWN_SERVER_ERROR,
+             "the active controller rejected the forwarded request; see the broker's log");
     }
 }
 
-static void on_remote(void *ctx, const struct client_answer *answer)
+static void on_remote(void *ctx, const struct client_answer *reply)
 {
-    struct link *link = ctx;
-    struct api_call *outer = link->outer;
-    if (answer->not_sent && answer->error == ERR_UNSUPPORTED) {
-        trace_warn(env_trace(link->broker->env), "%s", answer->why);
-        fail(link, KAFKA_UNSUPPORTED_VERSION, "the active controller does not know this request");
+    struct pending_call *pending = ctx;
+    struct api_call *outer = pending->outer;
+    if (reply->not_sent && reply->error == ERR_UNSUPPORTED) {
+        trace_warn(env_trace(pending->broker->env), "%s", reply->why);
+        fail(pending, KAFKA_UNSUPPORTED_VERSION,
+             "the active controller does not support this request");
         return;
     }
-    if (answer->error != ERR_NONE) {
-        again(link);
+    if (reply->error != ERR_NONE) {
+        schedule_retry(pending);
         return;
     }
-    if (link->envelope != NULL) {
-        on_envelope(link, answer->response);
+    if (pending->envelope != NULL) {
+        on_envelope(pending, reply->response);
         return;
     }
-    if (not_controller(outer->api_key, answer->response)) {
-        again(link);
+    if (is_not_controller(outer->api_key, reply->response)) {
+        schedule_retry(pending);
         return;
     }
     const struct wire_message *message = wire_api_of(outer->api_key)->response;
     struct wire_out out = {0};
-    enum err error = wire_encode(message, answer->version, answer->response, &out);
+    enum err error = wire_encode(message, reply->version, reply->response, &out);
     ASSERT(error == ERR_NONE);
-    /* The answer lies in a frame that goes: the caller's is a copy in its arena. */
+    /* The response frame is about to be freed, so decode a copy in the caller's arena. */
     uint8_t *bytes = arena_alloc(outer->arena, out.bytes.size + 1);
     memcpy(bytes, out.bytes.data, out.bytes.size);
     struct wire_in in = wire_in_of(bytes, out.bytes.size);
-    error = wire_decode(message, answer->version, &in, outer->response, outer->arena);
+    error = wire_decode(message, reply->version, &in, outer->response, outer->arena);
     ASSERT(error == ERR_NONE);
     wire_out_free(&out);
-    finish(link, KAFKA_NONE);
+    finish(pending, KAFKA_NONE);
 }
 
-/* The way to the leader's controller listener, of its own: the quorum's requests must not wait
- * behind an operator's. NULL when nobody has said where it is. */
-static struct node_link *link_to(struct broker *broker, int32_t leader)
+/* Returns a connection to the leader's controller listener, or NULL if its address is unknown. The
+ * quorum has separate connections, so that Raft requests never wait behind admin requests. */
+static struct node_client *client_for_leader(struct broker *broker, int32_t leader)
 {
     struct quorum_endpoint at;
     if (!quorum_leader_endpoint(broker->quorum, &at)) {
         return NULL;
     }
-    for (size_t i = 0; i < broker->controller_link_count; i++) {
-        const struct controller_way *way = &broker->controller_links[i];
-        if (way->id == leader && way->port == at.port && strcmp(way->host, at.host) == 0) {
-            return way->link;
+    for (size_t i = 0; i < broker->controller_conn_count; i++) {
+        const struct controller_connection *connection = &broker->controller_conns[i];
+        if (connection->id == leader && connection->port == at.port &&
+            strcmp(connection->host, at.host) == 0) {
+            return connection->client;
         }
     }
     char name[320];
-    struct controller_way *way = MEM_PUSH(broker->controller_links, broker->controller_link_count,
-                                          broker->controller_link_capacity);
-    *way = (struct controller_way){.id = leader, .port = at.port};
-    memcpy(way->host, at.host, sizeof way->host);
+    struct controller_connection *connection = MEM_PUSH(
+        broker->controller_conns, broker->controller_conn_count, broker->controller_conn_capacity);
+    *connection = (struct controller_connection){.id = leader, .port = at.port};
+    memcpy(connection->host, at.host, sizeof connection->host);
     snprintf(name, sizeof name, "controller %" PRId32 " at %s:%u", leader, at.host,
              (unsigned)at.port);
-    way->link = node_link_new(broker->env, name, at.host, at.port, NULL, NULL);
-    return way->link;
+    connection->client = node_client_new(broker->env, name, at.host, at.port, NULL, NULL);
+    return connection->client;
 }
 
-void node_controller_links_free(struct broker *broker)
+void node_controller_conns_free(struct broker *broker)
 {
-    for (size_t i = 0; i < broker->controller_link_count; i++) {
-        node_link_free(broker->controller_links[i].link);
+    for (size_t i = 0; i < broker->controller_conn_count; i++) {
+        node_client_free(broker->controller_conns[i].client);
     }
-    mem_free(broker->controller_links);
-    broker->controller_links = NULL;
-    broker->controller_link_count = broker->controller_link_capacity = 0;
+    mem_free(broker->controller_conns);
+    broker->controller_conns = NULL;
+    broker->controller_conn_count = broker->controller_conn_capacity = 0;
 }
 
-/* While an answer is awaited: is who was asked still the one to ask? */
-static void on_look(struct env_timer *timer)
+/* Runs periodically while a request is in flight, and resends it if the quorum leader has
+ * changed. */
+static void check_leader(struct env_timer *timer)
 {
-    struct link *link = CONTAINER_OF(timer, struct link, retry);
-    struct env *env = link->broker->env;
-    if (quorum_leader(link->broker->quorum) == link->leader) {
-        env_timer_after(env, &link->retry, LOOK_MS);
+    struct pending_call *pending = CONTAINER_OF(timer, struct pending_call, retry);
+    struct env *env = pending->broker->env;
+    if (quorum_leader(pending->broker->quorum) == pending->leader) {
+        env_timer_after(env, &pending->retry, LEADER_CHECK_MS);
         return;
     }
-    node_link_cancel(link->to, link);
-    go(link);
+    node_client_cancel(pending->remote, pending);
+    dispatch_call(pending);
 }
 
-/* What travels: a client's request in an envelope, ours as it is, in the highest version that the
- * other node knows too. */
-static struct client_request request_of(struct link *link, int64_t timeout_ms)
+/* Builds the outgoing request. A client request is wrapped in an Envelope. The broker's own request
+ * is sent directly, in the highest version that both nodes support. */
+static struct client_request build_request(struct pending_call *pending, int64_t timeout_ms)
 {
-    const struct api_call *outer = link->outer;
+    const struct api_call *outer = pending->outer;
     if (outer->client == NULL) {
         struct client_request request =
-            client_request_of(outer->api_key, outer->request, timeout_ms, on_remote, link);
+            client_request_of(outer->api_key, outer->request, timeout_ms, on_remote, pending);
         request.max_version = outer->version;
         return request;
     }
-    if (link->envelope == NULL) {
-        link->envelope = envelope_wrap(outer, &link->arena);
+    if (pending->envelope == NULL) {
+        pending->envelope = envelope_wrap(outer, &pending->arena);
     }
-    return client_request_of(WIRE_ENVELOPE, link->envelope, timeout_ms, on_remote, link);
+    return client_request_of(WIRE_ENVELOPE, pending->envelope, timeout_ms, on_remote, pending);
 }
 
-static void go(struct link *link)
+static void dispatch_call(struct pending_call *pending)
 {
-    struct broker *broker = link->broker;
+    struct broker *broker = pending->broker;
     int32_t leader = quorum_leader(broker->quorum);
     int64_t now_ms = env_now_ms(broker->env);
-    if (controller_active(broker->controller) || link->outer->here_only) {
-        give_local(link);
+    if (controller_active(broker->controller) || pending->outer->here_only) {
+        submit_locally(pending);
         return;
     }
-    if (now_ms >= link->deadline_ms) {
-        bool ours = link->outer->client == NULL;
-        fail(link, ours ? KAFKA_NOT_CONTROLLER : KAFKA_REQUEST_TIMED_OUT,
-             "no active controller answered in time");
+    if (now_ms >= pending->deadline_ms) {
+        bool ours = pending->outer->client == NULL;
+        fail(pending, ours ? KAFKA_NOT_CONTROLLER : KAFKA_REQUEST_TIMED_OUT,
+             "timed out waiting for an active controller");
         return;
     }
     bool elsewhere = leader >= 0 && leader != broker->node_id;
-    link->to = elsewhere ? link_to(broker, leader) : NULL;
-    if (link->to == NULL) {
-        again(link);
+    pending->remote = elsewhere ? client_for_leader(broker, leader) : NULL;
+    if (pending->remote == NULL) {
+        schedule_retry(pending);
         return;
     }
-    struct client_request request = request_of(link, link->deadline_ms - now_ms);
-    node_link_send(link->to, &request);
-    link->leader = leader;
-    link->retry.fire = on_look;
-    env_timer_set(broker->env, &link->retry, now_ms + LOOK_MS);
+    struct client_request request = build_request(pending, pending->deadline_ms - now_ms);
+    node_client_send(pending->remote, &request);
+    pending->leader = leader;
+    pending->retry.fire = check_leader;
+    env_timer_set(broker->env, &pending->retry, now_ms + LEADER_CHECK_MS);
 }
 
-/* How long the caller waits: as its request says; half a session for what keeps us alive. */
-static int64_t patience_ms(const struct broker *broker, const struct api_call *call)
+/* Returns the request's own timeout, if it has one, clamped to a sane range. Registrations and
+ * heartbeats get half of the session timeout. */
+static int64_t call_timeout_ms(const struct broker *broker, const struct api_call *call)
 {
-    int64_t wanted_ms = CALL_MS;
+    int64_t timeout_ms = CALL_MS;
     switch (call->api_key) {
     case WIRE_CREATE_TOPICS:
-        wanted_ms = ((const struct create_topics_request *)call->request)->timeout_ms;
+        timeout_ms = ((const struct create_topics_request *)call->request)->timeout_ms;
         break;
     case WIRE_DELETE_TOPICS:
-        wanted_ms = ((const struct delete_topics_request *)call->request)->timeout_ms;
+        timeout_ms = ((const struct delete_topics_request *)call->request)->timeout_ms;
         break;
     case WIRE_CREATE_PARTITIONS:
-        wanted_ms = ((const struct create_partitions_request *)call->request)->timeout_ms;
+        timeout_ms = ((const struct create_partitions_request *)call->request)->timeout_ms;
         break;
     case WIRE_ELECT_LEADERS:
-        wanted_ms = ((const struct elect_leaders_request *)call->request)->timeout_ms;
+        timeout_ms = ((const struct elect_leaders_request *)call->request)->timeout_ms;
         break;
     case WIRE_ALTER_PARTITION_REASSIGNMENTS:
-        wanted_ms =
+        timeout_ms =
             ((const struct alter_partition_reassignments_request *)call->request)->timeout_ms;
         break;
     case WIRE_LIST_PARTITION_REASSIGNMENTS:
-        wanted_ms =
+        timeout_ms =
             ((const struct list_partition_reassignments_request *)call->request)->timeout_ms;
         break;
     case WIRE_UPDATE_FEATURES:
-        wanted_ms = ((const struct update_features_request *)call->request)->timeout_ms;
+        timeout_ms = ((const struct update_features_request *)call->request)->timeout_ms;
         break;
     case WIRE_ADD_RAFT_VOTER:
-        wanted_ms = ((const struct add_raft_voter_request *)call->request)->timeout_ms;
+        timeout_ms = ((const struct add_raft_voter_request *)call->request)->timeout_ms;
         break;
     case WIRE_BROKER_REGISTRATION:
     case WIRE_BROKER_HEARTBEAT:
-        wanted_ms = settings_int(broker->settings->values, "broker.session.timeout.ms") / 2;
+        timeout_ms = settings_int(broker->settings->values, "broker.session.timeout.ms") / 2;
         break;
     default:
         break;
     }
-    wanted_ms = wanted_ms < CALL_MIN_MS ? CALL_MIN_MS : wanted_ms;
-    return wanted_ms < CALL_MAX_MS ? wanted_ms : CALL_MAX_MS;
+    timeout_ms = timeout_ms < CALL_MIN_MS ? CALL_MIN_MS : timeout_ms;
+    return timeout_ms < CALL_MAX_MS ? timeout_ms : CALL_MAX_MS;
 }
 
 void node_controller_submit(void *ctx, struct api_call *outer)
@@ -372,30 +379,30 @@ void node_controller_submit(void *ctx, struct api_call *outer)
     ASSERT(controller_handles(outer->api_key) || outer->api_key == WIRE_DESCRIBE_QUORUM ||
            quorum_handles(outer->api_key));
     ASSERT(outer->done != NULL);
-    struct link *link = mem_zalloc(sizeof *link);
-    link->broker = broker;
-    link->outer = outer;
-    link->call = *outer;
-    link->deadline_ms = env_now_ms(broker->env) + patience_ms(broker, outer);
-    env_post_init(&link->answered, on_answered);
+    struct pending_call *pending = mem_zalloc(sizeof *pending);
+    pending->broker = broker;
+    pending->outer = outer;
+    pending->call = *outer;
+    pending->deadline_ms = env_now_ms(broker->env) + call_timeout_ms(broker, outer);
+    env_post_init(&pending->completion, on_local_completion);
     outer->refused = 0;
-    outer->forward = link;
-    go(link);
+    outer->forward = pending;
+    dispatch_call(pending);
 }
 
 void node_controller_cancel(void *ctx, struct api_call *outer)
 {
     struct broker *broker = ctx;
-    struct link *link = outer->forward;
-    if (link == NULL) {
+    struct pending_call *pending = outer->forward;
+    if (pending == NULL) {
         return;
     }
-    if (link->at_quorum) {
-        quorum_cancel(broker->quorum, &link->call);
-    } else if (link->local) {
-        controller_cancel(broker->controller, &link->call);
-    } else if (link->to != NULL) {
-        node_link_cancel(link->to, link);
+    if (pending->at_quorum) {
+        quorum_cancel(broker->quorum, &pending->call);
+    } else if (pending->local) {
+        controller_cancel(broker->controller, &pending->call);
+    } else if (pending->remote != NULL) {
+        node_client_cancel(pending->remote, pending);
     }
-    link_free(link);
+    pending_free(pending);
 }

@@ -1,10 +1,11 @@
-/* A controller tells the active one where it listens (ControllerRegistrationManager, KIP-919): that
- * is what DescribeCluster on controller listeners answers with, and what tools given
- * --bootstrap-controller go by.
+/* Registers this controller's endpoints with the active controller (KIP-919, Kafka's
+ * ControllerRegistrationManager). DescribeCluster returns them to tools that use
+ * --bootstrap-controller.
  *
- * Happy path: a leader is known -> the image does not hold this life of ours -> asked -> the record
- * is committed and the image holds it. Failure modes: refused, or no answer: asked again after
- * RETRY_MS. The call itself finds the active controller (controller_client.c). */
+ * Happy path: a leader is known -> the image lacks this incarnation id -> send
+ * ControllerRegistration -> the record is committed and appears in the image.
+ *
+ * Failure modes: a request that is rejected or times out is retried after RETRY_MS. */
 #include "broker/server/server_internal.h"
 
 enum { RETRY_MS = 1000 };
@@ -20,13 +21,13 @@ static void on_registered(struct api_call *call)
     struct controller_registration *self = &broker->controller_registration;
     const struct controller_registration_response *response = call->response;
     int16_t error = response->error_code;
-    self->asked = false;
+    self->in_flight = false;
     arena_free(&self->arena);
     if (error != KAFKA_NONE) {
-        trace_info(env_trace(broker->env), "registration of controller %d: %s; asking again",
+        trace_info(env_trace(broker->env), "registration of controller %d failed: %s; retrying",
                    broker->node_id, kafka_error_name(error));
     }
-    /* Without an error too: a leader that lost its place may have lost the record with it. */
+    /* Check again even after success, in case the record was lost in a leader change. */
     self->retry.fire = on_retry;
     env_timer_after(broker->env, &self->retry, RETRY_MS);
 }
@@ -64,35 +65,35 @@ static void fill_features(struct broker *broker, struct controller_registration_
     }
 }
 
-/* Something is to be said, and somebody may be there to hear it. */
-static bool due(const struct broker *broker)
+/* Returns true if this controller is not yet registered and a leader can accept the request. */
+static bool needs_registration(const struct broker *broker)
 {
     const struct image_controller *known = image_controller(broker->image, broker->node_id);
     if (known != NULL && uuid_equal(&known->incarnation_id, &broker->registration.incarnation_id)) {
         return false;
     }
     return (broker->settings->roles & BROKER_ROLE_CONTROLLER) && broker->phase < BROKER_STOPPING &&
-           !broker->controller_registration.asked && quorum_leader(broker->quorum) >= 0 &&
+           !broker->controller_registration.in_flight && quorum_leader(broker->quorum) >= 0 &&
            image_feature_level(broker->image, "metadata.version") > 0;
 }
 
 void node_register_controller(struct broker *broker)
 {
     struct controller_registration *self = &broker->controller_registration;
-    if (!due(broker)) {
+    if (!needs_registration(broker)) {
         return;
     }
     env_timer_cancel(broker->env, &self->retry);
     struct controller_registration_request *request = arena_alloc(&self->arena, sizeof *request);
     wire_defaults(&wire_controller_registration_request, request);
-    if (fill_listeners(broker, request) == 0) { /* a lone node that nobody else can reach */
+    if (fill_listeners(broker, request) == 0) { /* A single node may have no controller listener. */
         arena_free(&self->arena);
         return;
     }
     fill_features(broker, request);
     request->controller_id = broker->node_id;
     request->incarnation_id = broker->registration.incarnation_id;
-    self->asked = true;
+    self->in_flight = true;
     self->call = (struct api_call){
         .api_key = WIRE_CONTROLLER_REGISTRATION,
         .request = request,
@@ -107,9 +108,9 @@ void node_register_controller_stop(struct broker *broker)
 {
     struct controller_registration *self = &broker->controller_registration;
     env_timer_cancel(broker->env, &self->retry);
-    if (self->asked) {
+    if (self->in_flight) {
         node_controller_cancel(broker, &self->call);
-        self->asked = false;
+        self->in_flight = false;
     }
     arena_free(&self->arena);
 }

@@ -1,57 +1,58 @@
-/* What a crash of this broker may cost: nothing, where all it acknowledges is synced before.
+/* Maintains the durability marker, which records that a crash cannot lose acknowledged records.
  *
- * Happy path: registered -> every topic we hold has flush.messages 1 -> each log directory is
- * marked with our broker epoch -> killed, or without power, the next life tells the controller that
- * epoch, as it does after a clean stop, and what we hold stays eligible to lead (KIP-966).
+ * Happy path: the broker registers -> all of its topics have flush.messages=1 -> each log directory
+ * gets a marker with the broker epoch. After a crash or power loss the broker reports that epoch,
+ * as after a clean shutdown, so its replicas remain eligible leaders (KIP-966).
  *
- * What ends it: a topic that is to be synced less often. It goes on being synced at once until the
- * marks are off the disk; from then on this life is one that may lose something. */
+ * If a topic is configured to sync less often, the markers are removed until the next restart. That
+ * topic keeps syncing every write until the removal is durable. */
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 
-static void on_unmarked(void *ctx, enum err error)
+static void on_marker_removed(void *ctx, enum err error)
 {
     struct broker *broker = ctx;
-    struct synced *self = &broker->synced;
+    struct durability_state *self = &broker->durability;
     ASSERT(self->waiting > 0);
-    self->marked_still = self->marked_still || error == ERR_NO_SPACE; /* else it has failed */
-    if (--self->waiting > 0 || self->marked_still || broker->phase >= BROKER_STOPPING) {
+    /* Any error other than a full disk takes the directory offline. */
+    self->removal_failed = self->removal_failed || error == ERR_NO_SPACE;
+    if (--self->waiting > 0 || self->removal_failed || broker->phase >= BROKER_STOPPING) {
         return;
     }
     self->marked = false;
     replicas_reconfigure(broker->replicas);
 }
 
-static void unmark(struct broker *broker)
+static void remove_markers(struct broker *broker)
 {
-    struct synced *self = &broker->synced;
-    self->marked_still = false;
+    struct durability_state *self = &broker->durability;
+    self->removal_failed = false;
     for (int i = 0; i < broker->dir_count; i++) {
         if (!log_dir_failed(broker->dirs[i])) {
             self->waiting++;
-            log_dir_unmark_synced(broker->dirs[i], on_unmarked, broker);
+            log_dir_unmark_synced(broker->dirs[i], on_marker_removed, broker);
         }
     }
 }
 
 int64_t node_flush_messages(struct broker *broker, int64_t wanted)
 {
-    struct synced *self = &broker->synced;
+    struct durability_state *self = &broker->durability;
     if (wanted == 1) {
         return 1;
     }
-    self->broken = true;
+    self->allows_unsynced = true;
     if (self->marked && self->waiting == 0 && broker->phase < BROKER_STOPPING) {
-        unmark(broker);
+        remove_markers(broker);
     }
     return self->marked ? 1 : wanted;
 }
 
-void node_synced_begin(struct broker *broker)
+void node_write_durability_markers(struct broker *broker)
 {
-    struct synced *self = &broker->synced;
+    struct durability_state *self = &broker->durability;
     ASSERT(broker->registration.broker_epoch >= 0);
-    if (self->broken) {
+    if (self->allows_unsynced) {
         return;
     }
     self->marked = true;

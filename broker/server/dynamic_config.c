@@ -66,7 +66,7 @@ static enum err apply_value(struct broker *broker, const struct image_config *co
     struct settings *values = broker->settings->values;
     struct setting_info info;
     if (settings_info_of(values, config->key, &info) && info.layers[layer] != NULL) {
-        return ERR_NONE; /* unchanged */
+        return ERR_NONE; /* The value has not changed. */
     }
     enum err error =
         broker_settings_override_check(broker->settings, config->key, layer, config->value, text);

@@ -15,19 +15,19 @@ enum { ATTEMPT_TIMEOUT_MS = 3000, BACKOFF_MIN_MS = 100, RECHECK_MS = 10000 };
 enum { PROTOCOL_PLAINTEXT = 0, RESOURCE_BROKER = 4 };
 
 struct endpoint_check {
-    UT_hash_handle hh; /* in broker->endpoint_checks */
+    UT_hash_handle hh; /* Entry in broker->endpoint_checks. */
     int32_t broker_id;
     int64_t broker_epoch;
     struct broker *broker;
-    int32_t endpoint_index; /* in the registration */
+    int32_t endpoint_index; /* Index into the endpoints of the broker's registration. */
     bool verified;
-    int32_t failures; /* consecutive, in this round */
+    int32_t failures; /* Consecutive failures in this round. */
     int64_t backoff_ms;
     struct env_timer timer; /* ends the current attempt, or starts the next */
 
-    struct node_link *link; /* NULL between attempts */
-    bool identified;        /* result of the current attempt */
-    struct arena arena;     /* its requests */
+    struct node_client *client; /* NULL between attempts */
+    bool identified;            /* The current attempt reached the expected broker. */
+    struct arena arena;         /* Holds the requests of the current attempt. */
 };
 
 static struct endpoint_check *find_check(const struct broker *broker, int32_t broker_id)
@@ -39,8 +39,8 @@ static struct endpoint_check *find_check(const struct broker *broker, int32_t br
 
 static void disconnect(struct endpoint_check *check)
 {
-    node_link_free(check->link);
-    check->link = NULL;
+    node_client_free(check->client);
+    check->client = NULL;
     arena_free(&check->arena);
 }
 
@@ -52,24 +52,24 @@ static void free_check(struct endpoint_check *check)
     mem_free(check);
 }
 
-/* The timer ends the attempt, because a link cannot be freed from its own callback. */
+/* The timer ends the attempt, because a client cannot be freed from its own callback. */
 static void set_result(struct endpoint_check *check, bool identified)
 {
     check->identified = identified;
     env_timer_after(check->broker->env, &check->timer, 0);
 }
 
-static void on_configs_response(void *ctx, const struct client_answer *answer)
+static void on_configs_response(void *ctx, const struct client_answer *reply)
 {
-    const struct describe_configs_response *response = answer->response;
+    const struct describe_configs_response *response = reply->response;
     set_result(ctx, response != NULL && response->results.count == 1 &&
                         response->results.items[0].error_code == KAFKA_NONE);
 }
 
-static void on_cluster_response(void *ctx, const struct client_answer *answer)
+static void on_cluster_response(void *ctx, const struct client_answer *reply)
 {
     struct endpoint_check *check = ctx;
-    const struct describe_cluster_response *response = answer->response;
+    const struct describe_cluster_response *response = reply->response;
     if (response == NULL || response->error_code != KAFKA_NONE ||
         !wire_str_is(response->cluster_id, check->broker->cluster_id)) {
         set_result(check, false);
@@ -87,7 +87,7 @@ static void on_cluster_response(void *ctx, const struct client_answer *answer)
     *body = (struct describe_configs_request){.resources = {resource, 1}};
     struct client_request request = client_request_of(
         WIRE_DESCRIBE_CONFIGS, body, ATTEMPT_TIMEOUT_MS, on_configs_response, check);
-    node_link_send(check->link, &request);
+    node_client_send(check->client, &request);
 }
 
 static void begin_attempt(struct endpoint_check *check, const struct image_endpoint *endpoint)
@@ -98,8 +98,9 @@ static void begin_attempt(struct endpoint_check *check, const struct image_endpo
     struct client_request request = client_request_of(
         WIRE_DESCRIBE_CLUSTER, body, ATTEMPT_TIMEOUT_MS, on_cluster_response, check);
     check->identified = false;
-    check->link = node_link_new(env, endpoint->host, endpoint->host, endpoint->port, NULL, NULL);
-    node_link_send(check->link, &request);
+    check->client =
+        node_client_new(env, endpoint->host, endpoint->host, endpoint->port, NULL, NULL);
+    node_client_send(check->client, &request);
     env_timer_after(env, &check->timer, ATTEMPT_TIMEOUT_MS);
 }
 
@@ -144,11 +145,12 @@ static void on_timer(struct env_timer *timer)
 {
     struct endpoint_check *check = CONTAINER_OF(timer, struct endpoint_check, timer);
     if (check->broker->phase >= BROKER_STOPPING) {
-        return; /* the checks no longer follow the image */
+        /* During shutdown the checks may refer to brokers that are no longer in the image. */
+        return;
     }
     const struct image_broker *peer = image_broker(check->broker->image, check->broker_id);
     const struct image_endpoint *endpoint = &peer->endpoints[check->endpoint_index];
-    if (check->link == NULL && endpoint->security_protocol == PROTOCOL_PLAINTEXT) {
+    if (check->client == NULL && endpoint->security_protocol == PROTOCOL_PLAINTEXT) {
         begin_attempt(check, endpoint);
         return;
     }

@@ -1,5 +1,5 @@
-/* The embedded request is the client's frame, byte for byte; the answer is a response header and
- * body (Kafka's ForwardingManager). */
+/* The embedded request is the client's frame, unchanged. The embedded response consists of a
+ * response header and body (Kafka's ForwardingManager). */
 #include "broker/server/envelope.h"
 
 #include <arpa/inet.h>
@@ -7,7 +7,7 @@
 
 #include "common/base/assert.h"
 
-/* Every client is this one until listeners authenticate. */
+/* Listeners do not authenticate, so every client is User:ANONYMOUS. */
 static struct wire_bytes principal_of_client(struct arena *arena)
 {
     struct default_principal_data principal = {.type = wire_str("User"),
@@ -23,7 +23,8 @@ static struct wire_bytes principal_of_client(struct arena *arena)
     return written;
 }
 
-/* Network order, 4 or 16 bytes; all zero for a peer that is no address. */
+/* Returns the address as 4 or 16 bytes in network order, or zeros if `host` is not an IP
+ * address. */
 static struct wire_bytes address_of(const char *host, struct arena *arena)
 {
     uint8_t *bytes = arena_alloc(arena, 16);
@@ -54,7 +55,7 @@ int16_t envelope_unwrap(const struct api_call *call, const struct envelope_respo
     }
     const struct wire_message *message = wire_api_of(call->api_key)->response;
     int32_t size = response->response_data.size > 0 ? response->response_data.size : 0;
-    /* The answer lies in a frame that goes: the caller's is a copy in its arena. */
+    /* The response frame is about to be freed, so decode a copy in the caller's arena. */
     uint8_t *bytes = arena_alloc(call->arena, (size_t)size + 1);
     if (size > 0) {
         memcpy(bytes, response->response_data.data, (size_t)size);

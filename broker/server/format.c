@@ -1,7 +1,7 @@
-/* `barnabasd format` that says who votes (KIP-853, as kafka-storage format does): the voters go
- * into a bootstrap snapshot in the metadata directory, before meta.properties make the directory
- * this node's. Without any of its options, and at a first start, the configuration names the
- * voters, or, where that names bootstrap servers only, the log will. */
+/* Writes the initial voters for `barnabasd format`, as `kafka-storage format` does (KIP-853). The
+ * voters go into a bootstrap snapshot in the metadata directory before meta.properties is written.
+ * Without a voter option, the voters come from controller.quorum.voters or from the metadata
+ * log. */
 #include <string.h>
 
 #include "broker/server/server_internal.h"
@@ -11,19 +11,19 @@
 struct node_format {
     struct env_job job;
     struct broker *broker;
-    struct env_lane *lane;
+    struct env_lane *queue;
     char dir[1100];
-    struct quorum_voter_set voters; /* none: nothing is written */
-    struct uuid directory_id;       /* of the metadata directory; zero: any */
+    struct quorum_voter_set voters;
+    struct uuid directory_id; /* The metadata directory's id, or zero for a random id. */
     int64_t now_ms;
     bool busy;
     enum err error;
     struct err_text text;
     void (*then)(struct broker *broker);
-    void (*after)(struct broker *broker); /* a stop waits for us */
+    void (*after)(struct broker *broker); /* Set if shutdown is waiting for the job. */
 };
 
-static bool refuse(struct broker *broker, const char *why)
+static bool fail_usage(struct broker *broker, const char *why)
 {
     node_fail(broker, BROKER_EXIT_USAGE, "format: %s", why);
     return false;
@@ -70,7 +70,7 @@ static bool add_voter(struct node_format *format, int32_t id, const char *host, 
     return true;
 }
 
-/* ID@HOST:PORT:DIRECTORY-ID (Kafka's DynamicVoter). */
+/* Parses ID@HOST:PORT:DIRECTORY-ID (Kafka's DynamicVoter). */
 static bool parse_voter(struct node_format *format, char *item)
 {
     char *directory = strrchr(item, ':');
@@ -93,8 +93,8 @@ static bool parse_voters(struct node_format *format, const char *text)
 {
     char *copy = mem_strdup(text);
     char *rest = copy;
-    bool good = true;
-    while (good && rest != NULL) {
+    bool valid = true;
+    while (valid && rest != NULL) {
         char *item = rest;
         rest = strchr(rest, ',');
         if (rest != NULL) {
@@ -102,17 +102,16 @@ static bool parse_voters(struct node_format *format, const char *text)
         }
         char shown[200];
         snprintf(shown, sizeof shown, "%s", item);
-        good = parse_voter(format, item);
-        if (!good) {
-            node_fail(
-                format->broker, BROKER_EXIT_USAGE,
-                "format: --initial-controllers: '%s' is not ID@HOST:PORT:DIRECTORY-ID, or its "
-                "id is there twice",
-                shown);
+        valid = parse_voter(format, item);
+        if (!valid) {
+            node_fail(format->broker, BROKER_EXIT_USAGE,
+                      "format: --initial-controllers: '%s' is not ID@HOST:PORT:DIRECTORY-ID, or "
+                      "has a duplicate id",
+                      shown);
         }
     }
     mem_free(copy);
-    return good;
+    return valid;
 }
 
 static bool plan_standalone(struct node_format *format)
@@ -120,11 +119,13 @@ static bool plan_standalone(struct node_format *format)
     struct broker *broker = format->broker;
     const struct endpoint_list *own = &broker->settings->advertised_controllers;
     if ((broker->settings->roles & BROKER_ROLE_CONTROLLER) == 0) {
-        return refuse(broker, "--standalone is for a controller: add it to process.roles");
+        return fail_usage(broker,
+                          "--standalone requires the controller role: add it to process.roles");
     }
     if (own->count == 0 || own->items[0].port == 0) {
-        return refuse(broker, "--standalone: others will have to find this controller: add "
-                              "CONTROLLER://HOST:PORT to listeners");
+        return fail_usage(
+            broker,
+            "--standalone requires a controller listener: add CONTROLLER://HOST:PORT to listeners");
     }
     format->directory_id = env_random_uuid(broker->env);
     return add_voter(format, broker->node_id, own->items[0].host, own->items[0].port,
@@ -135,8 +136,8 @@ static bool plan_initial(struct node_format *format)
 {
     struct broker *broker = format->broker;
     if (broker->cluster_id[0] == '\0') {
-        return refuse(broker, "--initial-controllers: every node must be told the same cluster: "
-                              "add --cluster-id ID");
+        return fail_usage(broker, "--initial-controllers requires the same cluster id on every "
+                                  "node: add --cluster-id ID");
     }
     if (!parse_voters(format, broker->format_options.initial_controllers)) {
         return false;
@@ -149,16 +150,17 @@ static bool plan_initial(struct node_format *format)
     return true;
 }
 
-/* A cluster that names no voters in its configuration is joined, not begun by accident. */
+/* A node without static voters needs a cluster id, so that it cannot create a cluster by
+ * accident. */
 static bool plan_start(struct broker *broker)
 {
     bool joins = broker->settings->voters.count == 0;
     for (int i = 0; joins && broker->cluster_id[0] == '\0' && i < broker->dir_count; i++) {
-        node_fail(broker, BROKER_EXIT_REFUSED,
-                  "%s is empty and controller.quorum.voters is not set: say which cluster it is to "
-                  "belong to, with barnabasd format --cluster-id ID and --standalone, "
-                  "--initial-controllers or --no-initial-controllers",
-                  log_dir_path(broker->dirs[i]));
+        node_fail(
+            broker, BROKER_EXIT_REFUSED,
+            "%s is empty and controller.quorum.voters is not set: run barnabasd format "
+            "--cluster-id ID with --standalone, --initial-controllers or --no-initial-controllers",
+            log_dir_path(broker->dirs[i]));
         return false;
     }
     return true;
@@ -166,27 +168,29 @@ static bool plan_start(struct broker *broker)
 
 bool node_format_plan(struct broker *broker)
 {
-    enum broker_format_voters how = broker->format_options.voters;
+    enum broker_format_voters mode = broker->format_options.voters;
     const struct broker_settings *settings = broker->settings;
-    if (how == BROKER_FORMAT_AS_SET) {
+    if (mode == BROKER_FORMAT_FROM_CONFIG) {
         return plan_start(broker);
     }
     if (settings->voters_given) {
-        return refuse(broker, "controller.quorum.voters names the voters: remove it, and set "
-                              "controller.quorum.bootstrap.servers instead");
+        return fail_usage(broker, "a dynamic quorum cannot use controller.quorum.voters: remove "
+                                  "it, and set controller.quorum.bootstrap.servers instead");
     }
-    if (how == BROKER_FORMAT_NO_INITIAL) {
+    if (mode == BROKER_FORMAT_NO_INITIAL) {
         if (settings->bootstrap_servers.count == 0) {
-            return refuse(broker, "--no-initial-controllers: this node must find the others: set "
-                                  "controller.quorum.bootstrap.servers=HOST:PORT,...");
+            return fail_usage(broker,
+                              "--no-initial-controllers requires the controllers' addresses: set "
+                              "controller.quorum.bootstrap.servers=HOST:PORT,...");
         }
         return broker->cluster_id[0] != '\0' ||
-               refuse(broker, "--no-initial-controllers: add --cluster-id ID of the cluster");
+               fail_usage(broker, "--no-initial-controllers requires the id of the cluster to "
+                                  "join: add --cluster-id ID");
     }
     struct node_format *format = mem_zalloc(sizeof *format);
     broker->format = format;
     format->broker = broker;
-    return how == BROKER_FORMAT_STANDALONE ? plan_standalone(format) : plan_initial(format);
+    return mode == BROKER_FORMAT_STANDALONE ? plan_standalone(format) : plan_initial(format);
 }
 
 struct uuid node_format_directory(const struct broker *broker)
@@ -194,24 +198,23 @@ struct uuid node_format_directory(const struct broker *broker)
     return broker->format != NULL ? broker->format->directory_id : uuid_zero();
 }
 
-/* ---- writing ---- */
-
 static void write_voters(struct env_job *job, struct env_fs *fs)
 {
     struct node_format *format = CONTAINER_OF(job, struct node_format, job);
     format->error = quorum_format(fs, format->dir, &format->voters, format->now_ms, &format->text);
 }
 
-static void written(struct env_job *job)
+static void on_voters_written(struct env_job *job)
 {
     struct node_format *format = CONTAINER_OF(job, struct node_format, job);
     struct broker *broker = format->broker;
-    env_lane_close(broker->env, format->lane);
+    env_lane_close(broker->env, format->queue);
     format->busy = false;
     if (format->after != NULL) {
         format->after(broker);
     } else if (format->error != ERR_NONE) {
-        node_fail(broker, BROKER_EXIT_REFUSED, "write the voters: %s", format->text.text);
+        node_fail(broker, BROKER_EXIT_REFUSED, "cannot write the initial voters: %s",
+                  format->text.text);
     } else if (broker->phase == BROKER_STARTING) {
         format->then(broker);
     }
@@ -230,9 +233,9 @@ void node_format_voters(struct broker *broker, void (*then)(struct broker *broke
     format->busy = true;
     format->now_ms = env_wall_ms(broker->env);
     format->job.run = write_voters;
-    format->job.done = written;
-    format->lane = env_lane_open(broker->env, ENV_WORKER_META);
-    env_job_submit(broker->env, format->lane, &format->job);
+    format->job.done = on_voters_written;
+    format->queue = env_lane_open(broker->env, ENV_WORKER_META);
+    env_job_submit(broker->env, format->queue, &format->job);
 }
 
 bool node_format_wait(struct broker *broker, void (*after)(struct broker *broker))

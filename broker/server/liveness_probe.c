@@ -7,7 +7,7 @@
  * that the quorum has not heard from.
  *
  * Failure modes: the session timeout decides if there is no verified endpoint, if the attempt times
- * out, or if the connection stays open for VIGIL_PROOF_MS. The kernel may still accept for a dying
+ * out, or if the connection stays open for PROBE_ALIVE_MS. The kernel may still accept for a dying
  * process, so a connection that closes sooner is retried. A refusal is ignored if the broker has
  * sent a heartbeat or registered again since the probe began. */
 #include <inttypes.h>
@@ -18,59 +18,59 @@
 #include "common/base/mem.h"
 
 enum {
-    VIGIL_MAX_FRAME_BYTES = 1024, /* nothing is expected */
-    VIGIL_PROOF_MS = 200,
-    VIGIL_AGAIN_MS = 20, /* after a dial that was reset: its sockets are being closed */
-    VIGIL_DIALS_MAX = 3
+    PROBE_MAX_FRAME_BYTES = 1024, /* The probe expects no data. */
+    PROBE_ALIVE_MS = 200,
+    PROBE_RETRY_MS = 20, /* The retry delay after a reset, which a dying process can cause. */
+    PROBE_ATTEMPTS_MAX = 3
 };
 
-/* One dial under way. */
-struct vigil {
-    struct list node; /* broker->vigils */
+/* A liveness probe of one broker. */
+struct liveness_probe {
+    struct list node; /* Entry in broker->probes. */
     struct broker *broker;
     int32_t broker_id;
     int64_t broker_epoch;
     int64_t since_ms;
     env_conn conn;
-    int dials;
-    bool dialling; /* `conn` is one */
+    int attempts;
+    bool conn_open; /* `conn` is open or connecting. */
     bool connected;
-    struct env_timer proof;
+    struct env_timer timer;
     char host[NODE_HOST_MAX];
     uint16_t port;
     char address[NODE_HOST_MAX + 8];
 };
 
-static void vigil_free(struct vigil *vigil)
+static void probe_free(struct liveness_probe *probe)
 {
-    env_timer_cancel(vigil->broker->env, &vigil->proof);
-    list_remove(&vigil->node);
-    mem_free(vigil);
+    env_timer_cancel(probe->broker->env, &probe->timer);
+    list_remove(&probe->node);
+    mem_free(probe);
 }
 
 static void on_connected(void *ctx, env_conn conn)
 {
-    struct vigil *vigil = ctx;
-    struct env *env = vigil->broker->env;
-    ASSERT(env_conn_equal(conn, vigil->conn) && !vigil->connected);
-    vigil->connected = true;
-    env_timer_after(env, &vigil->proof, VIGIL_PROOF_MS);
+    struct liveness_probe *probe = ctx;
+    struct env *env = probe->broker->env;
+    ASSERT(env_conn_equal(conn, probe->conn) && !probe->connected);
+    probe->connected = true;
+    env_timer_after(env, &probe->timer, PROBE_ALIVE_MS);
 }
 
-static void dial(struct vigil *vigil);
+static void connect_probe(struct liveness_probe *probe);
 
-static void on_proof(struct env_timer *timer)
+static void on_timer(struct env_timer *timer)
 {
-    struct vigil *vigil = CONTAINER_OF(timer, struct vigil, proof);
-    if (!vigil->connected) {
-        dial(vigil);
+    struct liveness_probe *probe = CONTAINER_OF(timer, struct liveness_probe, timer);
+    if (!probe->connected) {
+        connect_probe(probe);
         return;
     }
-    trace_info(env_trace(vigil->broker->env),
-               "broker %" PRId32 " answers at %s: its session goes on", vigil->broker_id,
-               vigil->address);
-    env_close(vigil->broker->env, vigil->conn, false);
-    vigil_free(vigil);
+    trace_info(env_trace(probe->broker->env),
+               "broker %" PRId32 " still accepts connections at %s; keeping its session",
+               probe->broker_id, probe->address);
+    env_close(probe->broker->env, probe->conn, false);
+    probe_free(probe);
 }
 
 static void on_frame(void *ctx, env_conn conn, struct buf *frame)
@@ -82,100 +82,101 @@ static void on_frame(void *ctx, env_conn conn, struct buf *frame)
 
 static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why)
 {
-    struct vigil *vigil = ctx;
-    struct broker *broker = vigil->broker;
-    ASSERT(env_conn_equal(conn, vigil->conn));
-    if (vigil->connected && vigil->dials < VIGIL_DIALS_MAX) {
-        dial(vigil);
+    struct liveness_probe *probe = ctx;
+    struct broker *broker = probe->broker;
+    ASSERT(env_conn_equal(conn, probe->conn));
+    if (probe->connected && probe->attempts < PROBE_ATTEMPTS_MAX) {
+        connect_probe(probe);
         return;
     }
-    if (reason == ERR_CLOSED && vigil->dials < VIGIL_DIALS_MAX) {
-        vigil->dialling = false;
-        env_timer_after(broker->env, &vigil->proof, VIGIL_AGAIN_MS);
+    if (reason == ERR_CLOSED && probe->attempts < PROBE_ATTEMPTS_MAX) {
+        probe->conn_open = false;
+        env_timer_after(broker->env, &probe->timer, PROBE_RETRY_MS);
         return;
     }
     if (reason == ERR_REFUSED) {
         struct err_text text;
-        err_set(&text, "its process has ended, nothing listens at %s", vigil->address);
-        controller_broker_died(broker->controller, vigil->broker_id, vigil->broker_epoch,
-                               vigil->since_ms, text.text);
+        err_set(&text, "the broker process has exited (connection refused at %s)", probe->address);
+        controller_broker_died(broker->controller, probe->broker_id, probe->broker_epoch,
+                               probe->since_ms, text.text);
     } else {
         trace_info(env_trace(broker->env),
-                   "broker %" PRId32 " may be alive (%s): its session decides", vigil->broker_id,
-                   why);
+                   "broker %" PRId32
+                   " could not be probed (%s); waiting for a heartbeat or the session timeout",
+                   probe->broker_id, why);
     }
-    vigil_free(vigil);
+    probe_free(probe);
 }
 
 static const struct env_conn_events events = {
     .connected = on_connected, .frame = on_frame, .closed = on_closed};
 
-static void dial(struct vigil *vigil)
+static void connect_probe(struct liveness_probe *probe)
 {
-    struct env *env = vigil->broker->env;
-    ASSERT(vigil->dials < VIGIL_DIALS_MAX);
-    env_timer_cancel(env, &vigil->proof);
-    vigil->connected = false;
-    vigil->dialling = true;
-    vigil->dials++;
-    vigil->conn = env_dial(env, vigil->host, vigil->port, VIGIL_MAX_FRAME_BYTES, &events, vigil);
+    struct env *env = probe->broker->env;
+    ASSERT(probe->attempts < PROBE_ATTEMPTS_MAX);
+    env_timer_cancel(env, &probe->timer);
+    probe->connected = false;
+    probe->conn_open = true;
+    probe->attempts++;
+    probe->conn = env_dial(env, probe->host, probe->port, PROBE_MAX_FRAME_BYTES, &events, probe);
 }
 
-static struct vigil *under_way(const struct broker *broker, const struct image_broker *peer)
+static struct liveness_probe *find_probe(const struct broker *broker,
+                                         const struct image_broker *peer)
 {
     LIST_FOREACH(node, &broker->vigils) {
-        struct vigil *vigil = CONTAINER_OF(node, struct vigil, node);
-        if (vigil->broker_id == peer->id && vigil->broker_epoch == peer->epoch) {
-            return vigil;
+        struct liveness_probe *probe = CONTAINER_OF(node, struct liveness_probe, node);
+        if (probe->broker_id == peer->id && probe->broker_epoch == peer->epoch) {
+            return probe;
         }
     }
     return NULL;
 }
 
-/* Its connection was lost while an earlier dial was under way: what that one has found out, or
- * will, may be of before. */
-static void begin_again(struct vigil *vigil)
+/* Restarts a running probe after another disconnect, because its result could predate the crash. */
+static void restart_probe(struct liveness_probe *probe)
 {
-    if (vigil->dialling) {
-        env_close(vigil->broker->env, vigil->conn, false);
+    if (probe->conn_open) {
+        env_close(probe->broker->env, probe->conn, false);
     }
-    vigil->since_ms = env_now_ms(vigil->broker->env);
-    vigil->dials = 0;
-    dial(vigil);
+    probe->since_ms = env_now_ms(probe->broker->env);
+    probe->attempts = 0;
+    connect_probe(probe);
 }
 
-static void look(struct broker *broker, const struct image_broker *peer)
+static void start_probe(struct broker *broker, const struct image_broker *peer)
 {
     ASSERT(!peer->fenced && peer->id != broker->node_id);
     const struct image_endpoint *endpoint = endpoint_verifier_lookup(broker, peer);
     if (endpoint == NULL) {
         return;
     }
-    struct vigil *vigil = under_way(broker, peer);
-    if (vigil != NULL) {
-        begin_again(vigil);
+    struct liveness_probe *probe = find_probe(broker, peer);
+    if (probe != NULL) {
+        restart_probe(probe);
         return;
     }
-    vigil = mem_zalloc(sizeof *vigil);
-    vigil->broker = broker;
-    vigil->broker_id = peer->id;
-    vigil->broker_epoch = peer->epoch;
-    vigil->since_ms = env_now_ms(broker->env);
-    vigil->proof.fire = on_proof;
-    vigil->port = endpoint->port;
-    snprintf(vigil->host, sizeof vigil->host, "%s", endpoint->host);
-    snprintf(vigil->address, sizeof vigil->address, "%s:%u", endpoint->host,
+    probe = mem_zalloc(sizeof *probe);
+    probe->broker = broker;
+    probe->broker_id = peer->id;
+    probe->broker_epoch = peer->epoch;
+    probe->since_ms = env_now_ms(broker->env);
+    probe->timer.fire = on_timer;
+    probe->port = endpoint->port;
+    snprintf(probe->host, sizeof probe->host, "%s", endpoint->host);
+    snprintf(probe->address, sizeof probe->address, "%s:%u", endpoint->host,
              (unsigned)endpoint->port);
-    list_push(&broker->vigils, &vigil->node);
-    dial(vigil);
+    list_push(&broker->vigils, &probe->node);
+    connect_probe(probe);
 }
 
-static bool watched(const struct broker *broker, const struct image_broker *peer)
+static bool should_probe(const struct broker *broker, const struct image_broker *peer)
 {
     return peer != NULL && !peer->fenced && peer->id != broker->node_id;
 }
 
-void node_vigil_connection_lost(struct broker *broker, int32_t broker_id, int64_t broker_epoch)
+void liveness_probe_on_disconnect(struct broker *broker, int32_t broker_id, int64_t broker_epoch)
 {
     if (broker->phase >= BROKER_STOPPING || !controller_active(broker->controller)) {
         return;
@@ -183,39 +184,40 @@ void node_vigil_connection_lost(struct broker *broker, int32_t broker_id, int64_
     ASSERT(broker_id >= 0);
     controller_broker_unheard(broker->controller, broker_id, broker_epoch);
     const struct image_broker *peer = image_broker(controller_image(broker->controller), broker_id);
-    if (watched(broker, peer) && peer->epoch == broker_epoch) {
-        look(broker, peer);
+    if (should_probe(broker, peer) && peer->epoch == broker_epoch) {
+        start_probe(broker, peer);
     }
 }
 
-static bool look_at(void *ctx, const struct image_broker *peer)
+static bool probe_after_failover(void *ctx, const struct image_broker *peer)
 {
     struct broker *broker = ctx;
-    if (watched(broker, peer)) {
-        int64_t answered_ms = quorum_answered_at_ms(broker->quorum, peer->id);
-        if (answered_ms >= 0) {
-            controller_broker_silent(broker->controller, peer->id, answered_ms);
+    if (should_probe(broker, peer)) {
+        int64_t last_response_ms = quorum_answered_at_ms(broker->quorum, peer->id);
+        if (last_response_ms >= 0) {
+            controller_broker_silent(broker->controller, peer->id, last_response_ms);
         }
-        look(broker, peer);
+        start_probe(broker, peer);
     }
     return true;
 }
 
-void node_vigil_begin(struct broker *broker)
+void liveness_probe_start_all(struct broker *broker)
 {
     ASSERT(list_empty(&broker->vigils));
     if (broker->phase < BROKER_STOPPING && controller_active(broker->controller)) {
-        image_each_broker(controller_image(broker->controller), look_at, broker);
+        image_each_broker(controller_image(broker->controller), probe_after_failover, broker);
     }
 }
 
-void node_vigil_end(struct broker *broker)
+void liveness_probe_cancel_all(struct broker *broker)
 {
     while (!list_empty(&broker->vigils)) {
-        struct vigil *vigil = CONTAINER_OF(broker->vigils.next, struct vigil, node);
-        if (vigil->dialling) {
-            env_close(broker->env, vigil->conn, false);
+        struct liveness_probe *probe =
+            CONTAINER_OF(broker->vigils.next, struct liveness_probe, node);
+        if (probe->conn_open) {
+            env_close(broker->env, probe->conn, false);
         }
-        vigil_free(vigil);
+        probe_free(probe);
     }
 }

@@ -1,7 +1,7 @@
-/* The quorum's news: committed records become the image, the image's changes go to the rooms.
+/* Applies committed metadata records to the image and publishes the changes to other modules.
  *
- * While the log is replayed at start only the image grows; when this broker's registration has been
- * reached, everything is published at once and from then on batch by batch. */
+ * During the replay at startup, changes are not published. When the replay reaches this broker's
+ * registration, the whole image is published, and after that each committed batch. */
 #include <string.h>
 
 #include "broker/server/endpoint_verifier.h"
@@ -10,7 +10,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-static void tell_groups(struct broker *broker, const struct image_delta *delta)
+static void publish_to_groups(struct broker *broker, const struct image_delta *delta)
 {
     const struct image_topic *offsets = image_topic_by_name(broker->image, "__consumer_offsets");
     groups_set_image(broker->groups, broker->image);
@@ -30,7 +30,7 @@ static void tell_groups(struct broker *broker, const struct image_delta *delta)
 
 static void publish(struct broker *broker, const struct image_delta *delta)
 {
-    tell_groups(broker, delta);
+    publish_to_groups(broker, delta);
     replicas_apply(broker->replicas, broker->image, delta);
 }
 
@@ -49,7 +49,7 @@ static void on_opened(void *ctx, enum err error, const struct err_text *text)
 {
     struct broker *broker = ctx;
     if (error != ERR_NONE) {
-        node_fail(broker, BROKER_EXIT_REFUSED, "open the metadata log: %s", text->text);
+        node_fail(broker, BROKER_EXIT_REFUSED, "cannot open the metadata log: %s", text->text);
     }
 }
 
@@ -85,7 +85,7 @@ static void on_committed(void *ctx, const struct quorum_committed *committed)
     if (error == ERR_UNSUPPORTED) {
         metadata_reject_record(broker, "the cluster's metadata log", text.text);
     } else if (error != ERR_NONE) {
-        node_fail(broker, BROKER_EXIT_FAILED, "metadata records %lld to %lld: %s",
+        node_fail(broker, BROKER_EXIT_FAILED, "cannot apply metadata records %lld to %lld: %s",
                   (long long)committed->base_offset, (long long)committed->last_offset, text.text);
     } else {
         node_image_changed(broker, &delta);
@@ -100,12 +100,13 @@ static void on_leader_changed(void *ctx, int32_t leader_id, int32_t epoch)
         trace_info(env_trace(broker->env), "metadata quorum: leader %d in epoch %d", leader_id,
                    epoch);
     } else {
-        trace_info(env_trace(broker->env),
-                   "metadata quorum: no leader in epoch %d; it takes more than half of the voters",
-                   epoch);
+        trace_info(
+            env_trace(broker->env),
+            "metadata quorum: no leader in epoch %d; an election needs a majority of the voters",
+            epoch);
     }
     if (leader_id >= 0 && !(broker->settings->roles & BROKER_ROLE_BROKER)) {
-        node_ready(broker); /* a controller has nobody to register with */
+        node_ready(broker); /* A controller-only node does not register as a broker. */
     } else if (leader_id >= 0) {
         node_register(broker);
     }
@@ -120,7 +121,7 @@ static void on_activated(void *ctx, int32_t epoch)
         return; /* the controller must not append to metadata that it does not understand */
     }
     controller_activate(broker->controller, epoch);
-    node_vigil_begin(broker);
+    liveness_probe_start_all(broker);
     if (broker->settings->roles & BROKER_ROLE_BROKER) {
         node_register(broker);
     }
@@ -130,7 +131,7 @@ static void on_deactivated(void *ctx, int32_t epoch)
 {
     struct broker *broker = ctx;
     (void)epoch;
-    node_vigil_end(broker);
+    liveness_probe_cancel_all(broker);
     controller_deactivate(broker->controller);
 }
 
@@ -148,12 +149,10 @@ const struct quorum_events *node_quorum_events(void)
                                                 .activated = on_activated,
                                                 .deactivated = on_deactivated,
                                                 .failed = on_failed,
-                                                .snapshot = node_take_snapshot,
-                                                .snapshot_due = node_give_snapshot};
+                                                .snapshot = node_load_snapshot,
+                                                .snapshot_due = node_write_snapshot};
     return &events;
 }
-
-/* ---- the controller's records go down to the quorum ---- */
 
 static enum err append(void *ctx, int32_t epoch, const struct controller_record *records,
                        size_t count, int64_t *last_offset, struct err_text *text)

@@ -1,25 +1,23 @@
-/* Between the image and the quorum's snapshots. */
+/* Loads the metadata image from the quorum's snapshots, and writes it to them. */
 #include "broker/server/metadata_support.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 
-/* ---- out of one ---- */
-
-/* The image becomes what the snapshot says, in one turn; who follows it hears what that changes. */
-static void become(struct broker *broker)
+/* Replaces the image with the loaded snapshot and publishes the difference between the two. */
+static void install_snapshot(struct broker *broker)
 {
     struct image_delta delta = {0};
     image_delta_between(&delta, broker->image, broker->loading);
     image_take(broker->image, broker->loading);
     broker->loading = NULL;
     controller_restored(broker->controller, broker->image);
-    trace_info(env_trace(broker->env), "the metadata is that of a snapshot up to offset %lld",
+    trace_info(env_trace(broker->env), "loaded a metadata snapshot up to offset %lld",
                (long long)image_offset(broker->image));
     node_image_changed(broker, &delta);
     image_delta_clear(&delta);
 }
 
-void node_take_snapshot(void *ctx, const struct quorum_snapshot_part *part)
+void node_load_snapshot(void *ctx, const struct quorum_snapshot_part *part)
 {
     struct broker *broker = ctx;
     struct err_text text = {""};
@@ -35,17 +33,16 @@ void node_take_snapshot(void *ctx, const struct quorum_snapshot_part *part)
         return;
     }
     if (error != ERR_NONE) {
-        node_fail(broker, BROKER_EXIT_FAILED, "the metadata snapshot up to offset %lld: %s",
+        node_fail(broker, BROKER_EXIT_FAILED,
+                  "cannot load the metadata snapshot up to offset %lld: %s",
                   (long long)part->last_offset, text.text);
         return;
     }
     if (part->last) {
         image_stand_at(broker->loading, part->last_offset, part->epoch, part->timestamp_ms);
-        become(broker);
+        install_snapshot(broker);
     }
 }
-
-/* ---- into one ---- */
 
 static enum err write_image(const void *state,
                             enum err (*put)(void *to, const void *record, size_t size_bytes),
@@ -59,7 +56,7 @@ static void release_image(void *state)
     image_free(state);
 }
 
-void node_give_snapshot(void *ctx)
+void node_write_snapshot(void *ctx)
 {
     struct broker *broker = ctx;
     /* In these cases a snapshot of the image could lack something that the log holds. */

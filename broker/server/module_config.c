@@ -1,4 +1,4 @@
-/* From settings and topic overrides to what the rooms want to know. */
+/* Builds each module's configuration from the broker settings and topic overrides. */
 #include <string.h>
 
 #include "broker/server/server_internal.h"
@@ -119,10 +119,8 @@ struct groups_config node_groups_config(const struct broker *broker)
     return config;
 }
 
-/* ---- the controller's questions about settings ---- */
-
-static int16_t check(void *ctx, enum image_resource type, const char *name, const char *key,
-                     const char *value, struct err_text *text)
+static int16_t check_config(void *ctx, enum image_resource type, const char *name, const char *key,
+                            const char *value, struct err_text *text)
 {
     const struct broker *broker = ctx;
     if (value == NULL) {
@@ -149,8 +147,8 @@ static int16_t check_topic(void *ctx, const struct image *image, const char *top
 {
     const struct broker *broker = ctx;
     struct override from = {image, topic};
-    struct topic_settings together = topic_settings_resolve(broker->settings, override_of, &from);
-    return topic_settings_check(&together, text) == ERR_NONE ? KAFKA_NONE : KAFKA_INVALID_CONFIG;
+    struct topic_settings resolved = topic_settings_resolve(broker->settings, override_of, &from);
+    return topic_settings_check(&resolved, text) == ERR_NONE ? KAFKA_NONE : KAFKA_INVALID_CONFIG;
 }
 
 static bool is_list(void *ctx, enum image_resource type, const char *key)
@@ -198,7 +196,7 @@ struct controller_config node_controller_config(struct broker *broker)
     config.balance_interval_ms = !balances                      ? 0
                                  : balance_s < INT64_MAX / 1000 ? 1000 * balance_s
                                                                 : INT64_MAX / 2;
-    config.settings = (struct controller_settings_hooks){.check = check,
+    config.settings = (struct controller_settings_hooks){.check = check_config,
                                                          .check_topic = check_topic,
                                                          .is_list = is_list,
                                                          .default_value = default_value,

@@ -1,8 +1,9 @@
-/* Happy path: a request comes -> dial -> connected -> ApiVersions -> what waited is sent -> answers
- * come back through the connection's state machine. Failure modes: the dial or the connection fails
- * (everything is told with the reason, the next request dials after a pause); no version in common
- * (that request is told). A request that is cancelled keeps its place in the connection, but nobody
- * hears its answer. */
+/* Happy path: a request is queued -> connect -> ApiVersions handshake -> send the queued requests
+ * -> pass each response to its callback.
+ *
+ * Failure modes: a connection failure fails all requests, and the next request reconnects after a
+ * backoff. If the nodes share no version of an API, only that request fails. The response to a
+ * cancelled request is read and discarded. */
 #include "broker/server/node_client.h"
 
 #include <string.h>
@@ -10,289 +11,287 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-enum { LINK_HANDSHAKE_TIMEOUT_MS = 5000 };
+enum { HANDSHAKE_TIMEOUT_MS = 5000 };
 
-struct link_request {
-    struct list node; /* waiting or out */
-    struct node_link *link;
-    struct client_request asked;
+struct queued_request {
+    struct list node; /* Entry in one of the client's three request lists. */
+    struct node_client *client;
+    struct client_request original;
     bool cancelled;
 };
 
-struct node_link {
+struct node_client {
     struct env *env;
     char *name;
     char *host;
     uint16_t port;
-    const struct node_link_events *events;
+    const struct node_client_events *events;
     void *ctx;
     env_conn conn;
-    bool dialled;
+    bool conn_open;
     bool connected;
-    struct client_conn *client; /* while connected */
+    struct client_conn *protocol; /* NULL while disconnected. */
     struct list waiting;
-    struct list out;
-    struct list failed;     /* being told so: who is told first may cancel the others */
-    struct env_timer timer; /* the client's deadlines, or the pause before the next dial */
-    struct env_post post;   /* sends what waits, in a turn of its own */
-    int64_t dial_not_before_ms;
+    struct list in_flight;
+    /* Requests being failed. They stay listed because one callback may cancel the others. */
+    struct list failed;
+    struct env_timer timer; /* Fires at the next request deadline, or when the backoff ends. */
+    struct env_post post;   /* A deferred callback that sends the queued requests. */
+    int64_t reconnect_at_ms;
 };
 
-static void arm(struct node_link *link);
+static void arm_timer(struct node_client *client);
 
-static void tell(struct link_request *request, const struct client_answer *answer)
+static void complete_request(struct queued_request *request, const struct client_answer *reply)
 {
     list_remove(&request->node);
     if (!request->cancelled) {
-        request->asked.done(request->asked.ctx, answer);
+        request->original.done(request->original.ctx, reply);
     }
     mem_free(request);
 }
 
-static void on_answer(void *ctx, const struct client_answer *answer)
+static void on_response(void *ctx, const struct client_answer *reply)
 {
-    tell(ctx, answer);
+    complete_request(ctx, reply);
 }
 
-static void tell_all(struct node_link *link, struct list *list, enum err error, const char *why)
+static void fail_requests(struct node_client *client, struct list *list, enum err error,
+                          const char *why)
 {
-    list_splice(&link->failed, list);
-    while (!list_empty(&link->failed)) {
-        struct client_answer answer = {
-            .error = error, .why = why, .not_sent = list == &link->waiting};
-        tell(CONTAINER_OF(link->failed.next, struct link_request, node), &answer);
+    list_splice(&client->failed, list);
+    while (!list_empty(&client->failed)) {
+        struct client_answer reply = {
+            .error = error, .why = why, .not_sent = list == &client->waiting};
+        complete_request(CONTAINER_OF(client->failed.next, struct queued_request, node), &reply);
     }
 }
 
-/* The connection is gone: forget it, tell everybody. */
-static void fail(struct node_link *link, enum err error, const char *why)
+/* Discards the failed connection and completes all requests with the error. */
+static void fail_connection(struct node_client *client, enum err error, const char *why)
 {
-    bool was_up = link->connected;
-    struct client_conn *client = link->client;
-    link->client = NULL;
-    link->connected = false;
-    link->dialled = false;
-    link->conn = (env_conn){0, 0};
-    link->dial_not_before_ms = env_now_ms(link->env) + LINK_BACKOFF_MS;
-    if (client != NULL) {
-        client_conn_closed(client, error, why); /* answers what is out, through on_answer */
-        client_conn_free(client);
+    bool was_up = client->connected;
+    struct client_conn *protocol = client->protocol;
+    client->protocol = NULL;
+    client->connected = false;
+    client->conn_open = false;
+    client->conn = (env_conn){0, 0};
+    client->reconnect_at_ms = env_now_ms(client->env) + NODE_CLIENT_BACKOFF_MS;
+    if (protocol != NULL) {
+        client_conn_closed(protocol, error, why); /* This fails the in-flight requests. */
+        client_conn_free(protocol);
     }
-    tell_all(link, &link->out, error, why);
-    tell_all(link, &link->waiting, error, why);
-    if (was_up && link->events != NULL && link->events->down != NULL) {
-        link->events->down(link->ctx, error, why);
+    fail_requests(client, &client->in_flight, error, why);
+    fail_requests(client, &client->waiting, error, why);
+    if (was_up && client->events != NULL && client->events->down != NULL) {
+        client->events->down(client->ctx, error, why);
     }
-    arm(link);
+    arm_timer(client);
 }
 
-/* ---- what waits goes out ---- */
-
-static void send_waiting(struct node_link *link)
+static void send_waiting(struct node_client *client)
 {
-    while (link->client != NULL && client_conn_ready(link->client) && !list_empty(&link->waiting)) {
-        struct link_request *request = CONTAINER_OF(link->waiting.next, struct link_request, node);
+    while (client->protocol != NULL && client_conn_ready(client->protocol) &&
+           !list_empty(&client->waiting)) {
+        struct queued_request *request =
+            CONTAINER_OF(client->waiting.next, struct queued_request, node);
         list_remove(&request->node);
         if (request->cancelled) {
             mem_free(request);
             continue;
         }
-        list_push(&link->out, &request->node);
-        struct client_request asked = request->asked;
-        asked.done = on_answer;
-        asked.ctx = request;
+        list_push(&client->in_flight, &request->node);
+        struct client_request outgoing = request->original;
+        outgoing.done = on_response;
+        outgoing.ctx = request;
         struct err_text text = {""};
-        enum err error = client_conn_send(link->client, &asked, env_now_ms(link->env), &text);
+        enum err error =
+            client_conn_send(client->protocol, &outgoing, env_now_ms(client->env), &text);
         if (error != ERR_NONE) {
-            struct client_answer answer = {.error = error, .why = text.text, .not_sent = true};
-            tell(request, &answer);
+            struct client_answer reply = {.error = error, .why = text.text, .not_sent = true};
+            complete_request(request, &reply);
         }
     }
-    arm(link);
+    arm_timer(client);
 }
 
 static void on_client_send(void *ctx, struct buf *frame)
 {
-    struct node_link *link = ctx;
+    struct node_client *client = ctx;
     struct env_piece piece = {.bytes = {.owner = frame, .data = frame->data, .size = frame->size}};
-    env_send(link->env, link->conn, &piece, 1);
+    env_send(client->env, client->conn, &piece, 1);
 }
 
 static void on_client_ready(void *ctx)
 {
-    struct node_link *link = ctx;
-    env_post(link->env, &link->post); /* not from inside the client */
+    struct node_client *client = ctx;
+    env_post(client->env, &client->post); /* Defer sending, because client_conn is not reentrant. */
 }
 
 static const struct client_conn_events client_events = {.send = on_client_send,
                                                         .ready = on_client_ready};
 
-/* ---- the transport ---- */
-
 static void on_connected(void *ctx, env_conn conn)
 {
-    struct node_link *link = ctx;
-    ASSERT(env_conn_equal(conn, link->conn) && link->client == NULL);
-    link->connected = true;
-    link->client = client_conn_new(link->name, "barnabasd", &client_events, link);
-    client_conn_start(link->client, env_now_ms(link->env), LINK_HANDSHAKE_TIMEOUT_MS);
-    arm(link);
+    struct node_client *client = ctx;
+    ASSERT(env_conn_equal(conn, client->conn) && client->protocol == NULL);
+    client->connected = true;
+    client->protocol = client_conn_new(client->name, "barnabasd", &client_events, client);
+    client_conn_start(client->protocol, env_now_ms(client->env), HANDSHAKE_TIMEOUT_MS);
+    arm_timer(client);
 }
 
 static void on_frame(void *ctx, env_conn conn, struct buf *frame)
 {
-    struct node_link *link = ctx;
+    struct node_client *client = ctx;
     (void)conn;
     struct err_text text = {""};
-    enum err error = client_conn_frame(link->client, frame, env_now_ms(link->env), &text);
+    enum err error = client_conn_frame(client->protocol, frame, env_now_ms(client->env), &text);
     if (error != ERR_NONE) {
-        env_close(link->env, link->conn, false);
-        fail(link, error, text.text);
+        env_close(client->env, client->conn, false);
+        fail_connection(client, error, text.text);
         return;
     }
-    send_waiting(link);
+    send_waiting(client);
 }
 
 static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why)
 {
-    struct node_link *link = ctx;
+    struct node_client *client = ctx;
     (void)conn;
-    fail(link, reason, why);
+    fail_connection(client, reason, why);
 }
 
 static const struct env_conn_events conn_events = {
     .connected = on_connected, .frame = on_frame, .closed = on_closed};
 
-static void dial(struct node_link *link)
+static void open_connection(struct node_client *client)
 {
-    ASSERT(!link->dialled);
-    link->dialled = true;
-    link->conn =
-        env_dial(link->env, link->host, link->port, LINK_MAX_FRAME_BYTES, &conn_events, link);
+    ASSERT(!client->conn_open);
+    client->conn_open = true;
+    client->conn = env_dial(client->env, client->host, client->port, NODE_CLIENT_MAX_FRAME_BYTES,
+                            &conn_events, client);
 }
 
-/* ---- time ---- */
-
-static void arm(struct node_link *link)
+static void arm_timer(struct node_client *client)
 {
     int64_t due = INT64_MAX;
-    if (link->client != NULL) {
-        due = client_conn_next_deadline(link->client);
-    } else if (!link->dialled && !list_empty(&link->waiting)) {
-        due = link->dial_not_before_ms;
+    if (client->protocol != NULL) {
+        due = client_conn_next_deadline(client->protocol);
+    } else if (!client->conn_open && !list_empty(&client->waiting)) {
+        due = client->reconnect_at_ms;
     }
     if (due == INT64_MAX) {
-        env_timer_cancel(link->env, &link->timer);
+        env_timer_cancel(client->env, &client->timer);
     } else {
-        env_timer_set(link->env, &link->timer, due);
+        env_timer_set(client->env, &client->timer, due);
     }
 }
 
 static void on_timer(struct env_timer *timer)
 {
-    struct node_link *link = CONTAINER_OF(timer, struct node_link, timer);
-    if (link->client != NULL) {
+    struct node_client *client = CONTAINER_OF(timer, struct node_client, timer);
+    if (client->protocol != NULL) {
         struct err_text text = {""};
-        enum err error = client_conn_tick(link->client, env_now_ms(link->env), &text);
+        enum err error = client_conn_tick(client->protocol, env_now_ms(client->env), &text);
         if (error != ERR_NONE) {
-            env_close(link->env, link->conn, false);
-            fail(link, error, text.text);
+            env_close(client->env, client->conn, false);
+            fail_connection(client, error, text.text);
             return;
         }
-    } else if (!link->dialled && !list_empty(&link->waiting)) {
-        dial(link);
+    } else if (!client->conn_open && !list_empty(&client->waiting)) {
+        open_connection(client);
     }
-    arm(link);
+    arm_timer(client);
 }
 
 static void on_post(struct env_post *post)
 {
-    send_waiting(CONTAINER_OF(post, struct node_link, post));
+    send_waiting(CONTAINER_OF(post, struct node_client, post));
 }
 
-/* ---- the owner's side ---- */
-
-struct node_link *node_link_new(struct env *env, const char *name, const char *host, uint16_t port,
-                                const struct node_link_events *events, void *ctx)
+struct node_client *node_client_new(struct env *env, const char *name, const char *host,
+                                    uint16_t port, const struct node_client_events *events,
+                                    void *ctx)
 {
-    struct node_link *link = mem_zalloc(sizeof *link);
-    link->env = env;
-    link->name = mem_strdup(name);
-    link->host = mem_strdup(host);
-    link->port = port;
-    link->events = events;
-    link->ctx = ctx;
-    list_init(&link->waiting);
-    list_init(&link->out);
-    list_init(&link->failed);
-    link->timer.fire = on_timer;
-    env_post_init(&link->post, on_post);
-    return link;
+    struct node_client *client = mem_zalloc(sizeof *client);
+    client->env = env;
+    client->name = mem_strdup(name);
+    client->host = mem_strdup(host);
+    client->port = port;
+    client->events = events;
+    client->ctx = ctx;
+    list_init(&client->waiting);
+    list_init(&client->in_flight);
+    list_init(&client->failed);
+    client->timer.fire = on_timer;
+    env_post_init(&client->post, on_post);
+    return client;
 }
 
-static void drop(struct list *list)
+static void free_requests(struct list *list)
 {
     struct list *node;
     while ((node = list_pop(list)) != NULL) {
-        mem_free(CONTAINER_OF(node, struct link_request, node));
+        mem_free(CONTAINER_OF(node, struct queued_request, node));
     }
 }
 
-void node_link_free(struct node_link *link)
+void node_client_free(struct node_client *client)
 {
-    if (link == NULL) {
+    if (client == NULL) {
         return;
     }
-    if (link->dialled) {
-        env_close(link->env, link->conn, false);
+    if (client->conn_open) {
+        env_close(client->env, client->conn, false);
     }
-    client_conn_free(link->client);
-    drop(&link->waiting);
-    drop(&link->out);
-    env_timer_cancel(link->env, &link->timer);
-    env_post_cancel(link->env, &link->post);
-    mem_free(link->host);
-    mem_free(link->name);
-    mem_free(link);
+    client_conn_free(client->protocol);
+    free_requests(&client->waiting);
+    free_requests(&client->in_flight);
+    env_timer_cancel(client->env, &client->timer);
+    env_post_cancel(client->env, &client->post);
+    mem_free(client->host);
+    mem_free(client->name);
+    mem_free(client);
 }
 
-void node_link_send(struct node_link *link, const struct client_request *request)
+void node_client_send(struct node_client *client, const struct client_request *request)
 {
     ASSERT(request->done != NULL && request->timeout_ms > 0);
-    struct link_request *mine = mem_zalloc(sizeof *mine);
-    mine->link = link;
-    mine->asked = *request;
-    list_push(&link->waiting, &mine->node);
-    if (link->client != NULL && client_conn_ready(link->client)) {
-        env_post(link->env, &link->post);
+    struct queued_request *queued = mem_zalloc(sizeof *queued);
+    queued->client = client;
+    queued->original = *request;
+    list_push(&client->waiting, &queued->node);
+    if (client->protocol != NULL && client_conn_ready(client->protocol)) {
+        env_post(client->env, &client->post);
     } else {
-        arm(link);
+        arm_timer(client);
     }
 }
 
 static void cancel_in(struct list *list, const void *ctx)
 {
     LIST_FOREACH(node, list) {
-        struct link_request *request = CONTAINER_OF(node, struct link_request, node);
-        if (request->asked.ctx == ctx) {
+        struct queued_request *request = CONTAINER_OF(node, struct queued_request, node);
+        if (request->original.ctx == ctx) {
             request->cancelled = true;
         }
     }
 }
 
-void node_link_cancel(struct node_link *link, const void *ctx)
+void node_client_cancel(struct node_client *client, const void *ctx)
 {
-    cancel_in(&link->waiting, ctx);
-    cancel_in(&link->out, ctx);
-    cancel_in(&link->failed, ctx);
+    cancel_in(&client->waiting, ctx);
+    cancel_in(&client->in_flight, ctx);
+    cancel_in(&client->failed, ctx);
 }
 
-bool node_link_up(const struct node_link *link)
+bool node_client_is_ready(const struct node_client *client)
 {
-    return link->client != NULL && client_conn_ready(link->client);
+    return client->protocol != NULL && client_conn_ready(client->protocol);
 }
 
-uint32_t node_link_outstanding(const struct node_link *link)
+uint32_t node_client_outstanding(const struct node_client *client)
 {
-    return node_link_up(link) ? client_conn_outstanding(link->client) : 0;
+    return node_client_is_ready(client) ? client_conn_outstanding(client->protocol) : 0;
 }

@@ -1,8 +1,8 @@
-/* link: this node's way to one address of another node: dialled when first needed, spoken to
- * through common/client/conn.h, dialled again after a failure.
+/* A client for one address of another node, built on common/client/conn.h. It connects on demand
+ * and queues requests until the ApiVersions handshake completes.
  *
- * Requests wait for the handshake. When the connection fails, every request that waits or is out is
- * told, and the next one dials anew, after LINK_BACKOFF_MS at the earliest. */
+ * If the connection fails, all queued and in-flight requests complete with an error. The next
+ * request reconnects, after a backoff of NODE_CLIENT_BACKOFF_MS. */
 #ifndef BROKER_SERVER_NODE_CLIENT_H
 #define BROKER_SERVER_NODE_CLIENT_H
 
@@ -12,29 +12,32 @@
 #include "broker/env/env.h"
 #include "common/client/conn.h"
 
-struct node_link;
+struct node_client;
 
-enum { LINK_BACKOFF_MS = 50, LINK_MAX_FRAME_BYTES = 100 << 20 };
+enum { NODE_CLIENT_BACKOFF_MS = 50, NODE_CLIENT_MAX_FRAME_BYTES = 100 << 20 };
 
-struct node_link_events {
+struct node_client_events {
     /* A connection that had been made ended: `reason` ERR_CLOSED when the peer closed it. May be
      * NULL. The link may not be freed from here. */
     void (*down)(void *ctx, enum err reason, const char *why);
 };
 
-/* `name` begins traces and error texts ("node 2 at 127.0.0.1:9093"). Strings are copied. */
-struct node_link *node_link_new(struct env *env, const char *name, const char *host, uint16_t port,
-                                const struct node_link_events *events, void *ctx);
-/* Requests under way are dropped without `done`. NULL is allowed. Not from inside a callback of the
- * link. */
-void node_link_free(struct node_link *link);
-/* The body must live until `done`, which always comes in a later turn. */
-void node_link_send(struct node_link *link, const struct client_request *request);
-/* `done` with this ctx will not come. */
-void node_link_cancel(struct node_link *link, const void *ctx);
-bool node_link_up(const struct node_link *link); /* the handshake is done */
-/* Requests that the peer has not answered, those nobody waits for any more included: what is sent
- * now is answered after them. */
-uint32_t node_link_outstanding(const struct node_link *link);
+/* Creates a client. `name`, such as "node 2 at 127.0.0.1:9093", prefixes its error messages. The
+ * strings are copied. */
+struct node_client *node_client_new(struct env *env, const char *name, const char *host,
+                                    uint16_t port, const struct node_client_events *events,
+                                    void *ctx);
+/* Drops pending requests without calling `done`. Accepts NULL. Must not be called from one of this
+ * client's callbacks. */
+void node_client_free(struct node_client *client);
+/* Queues a request. Its body must stay valid until `done` runs, which is never within this call. */
+void node_client_send(struct node_client *client, const struct client_request *request);
+/* Cancels all requests that have this `ctx`; their `done` callbacks will not run. */
+void node_client_cancel(struct node_client *client, const void *ctx);
+bool node_client_is_ready(
+    const struct node_client *client); /* True once the handshake has completed. */
+/* Returns the number of in-flight requests, including cancelled ones. The peer responds in order,
+ * so a new request waits behind all of them. */
+uint32_t node_client_outstanding(const struct node_client *client);
 
 #endif

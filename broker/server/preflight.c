@@ -18,15 +18,15 @@
 struct node_preflight {
     struct broker *broker;
     void (*then)(struct broker *broker);
-    void (*on_stop)(struct broker *broker); /* set if a stop waits for the job */
+    void (*on_stop)(struct broker *broker); /* Set if shutdown is waiting for the job. */
     char *dir;
 
     struct env_job job;
-    struct env_lane *lane;
+    struct env_lane *queue;
     enum err error;
     struct err_text text;
     struct image *features;      /* holds feature levels only */
-    int64_t last_feature_offset; /* of the last FeatureLevelRecord */
+    int64_t last_feature_offset; /* The offset of the last FeatureLevelRecord. */
     struct err_text unsupported; /* the first unsupported record; "" if there is none */
     struct bootstrap_records bootstrap;
 
@@ -65,7 +65,7 @@ static void read_directory(struct env_job *job, struct env_fs *fs)
     bootstrap_read(fs, check->dir, &check->bootstrap);
 }
 
-/* Returns false after stopping the node. */
+/* Checks the job's results. If they are unacceptable, stops the node and returns false. */
 static bool evaluate(struct node_preflight *check)
 {
     struct broker *broker = check->broker;
@@ -100,14 +100,14 @@ static void finish(void *ctx)
 }
 
 /* The epoch of the finalized features is the metadata offset that the controller has applied. */
-static bool on_features(void *ctx, const struct voter *voter, const struct client_answer *answer)
+static bool on_features(void *ctx, const struct voter *voter, const struct client_answer *reply)
 {
     struct node_preflight *check = ctx;
-    const struct api_versions_response *response = answer->response;
+    const struct api_versions_response *response = reply->response;
     if (response == NULL) {
         trace_warn(env_trace(check->broker->env),
                    "cannot get the current feature levels from the controller at %s:%u: %s",
-                   voter->host, voter->port, answer->why);
+                   voter->host, voter->port, reply->why);
         return false;
     }
     bool superseded = response->error_code == KAFKA_NONE &&
@@ -127,7 +127,7 @@ static void on_directory_read(struct env_job *job)
     static const struct voter_query_events events = {.response = on_features, .done = finish};
     struct node_preflight *check = CONTAINER_OF(job, struct node_preflight, job);
     struct broker *broker = check->broker;
-    env_lane_close(broker->env, check->lane);
+    env_lane_close(broker->env, check->queue);
     if (broker->phase != BROKER_STARTING || metadata_supports_features(check->features, NULL)) {
         finish(check);
         return;
@@ -149,8 +149,8 @@ void node_preflight(struct broker *broker, const char *dir, void (*then)(struct 
     check->features = image_new();
     check->job.run = read_directory;
     check->job.done = on_directory_read;
-    check->lane = env_lane_open(broker->env, ENV_WORKER_META);
-    env_job_submit(broker->env, check->lane, &check->job);
+    check->queue = env_lane_open(broker->env, ENV_WORKER_META);
+    env_job_submit(broker->env, check->queue, &check->job);
 }
 
 bool node_preflight_cancel(struct broker *broker, void (*on_stop)(struct broker *broker))

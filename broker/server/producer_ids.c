@@ -1,17 +1,16 @@
-/* Producer ids for idempotent producers: blocks of a thousand from the controller
- * (AllocateProducerIds, KIP-730), given out one by one. Those who find none wait for the next
- * block. */
+/* Allocates ids to idempotent producers from blocks that the controller assigns
+ * (AllocateProducerIds, KIP-730). When a block runs out, requests wait for the next one. */
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
 enum { PRODUCER_IDS_RETRY_MS = 100 };
 
-static void ask(struct broker *broker);
+static void request_block(struct broker *broker);
 
 static void on_retry(struct env_timer *timer)
 {
-    ask(CONTAINER_OF(timer, struct broker, producer_ids.retry));
+    request_block(CONTAINER_OF(timer, struct broker, producer_ids.retry));
 }
 
 static void on_block(struct api_call *call)
@@ -19,7 +18,7 @@ static void on_block(struct api_call *call)
     struct broker *broker = call->ctx;
     struct producer_ids *ids = &broker->producer_ids;
     const struct allocate_producer_ids_response *response = call->response;
-    ids->asked = false;
+    ids->in_flight = false;
     if (response->error_code == KAFKA_NONE) {
         ids->next = response->producer_id_start;
         ids->end = response->producer_id_start + response->producer_id_len;
@@ -28,7 +27,7 @@ static void on_block(struct api_call *call)
             env_post(broker->env, CONTAINER_OF(node, struct env_post, node));
         }
     } else {
-        trace_warn(env_trace(broker->env), "no block of producer ids: %s; asking again",
+        trace_warn(env_trace(broker->env), "cannot allocate a block of producer ids: %s; retrying",
                    kafka_error_name(response->error_code));
         ids->retry.fire = on_retry;
         env_timer_after(broker->env, &ids->retry, PRODUCER_IDS_RETRY_MS);
@@ -36,13 +35,13 @@ static void on_block(struct api_call *call)
     arena_free(&ids->arena);
 }
 
-static void ask(struct broker *broker)
+static void request_block(struct broker *broker)
 {
     struct producer_ids *ids = &broker->producer_ids;
-    if (ids->asked || !node_serves(broker->phase)) {
+    if (ids->in_flight || !node_serves(broker->phase)) {
         return;
     }
-    ids->asked = true;
+    ids->in_flight = true;
     struct allocate_producer_ids_request *request = arena_alloc(&ids->arena, sizeof *request);
     request->broker_id = broker->node_id;
     request->broker_epoch = broker->registration.broker_epoch;
@@ -71,7 +70,7 @@ void node_wait_producer_ids(void *ctx, struct env_post *ready)
 {
     struct broker *broker = ctx;
     struct producer_ids *ids = &broker->producer_ids;
-    ask(broker);
+    request_block(broker);
     ASSERT(list_empty(&ready->node));
     list_push(&ids->waiting, &ready->node);
 }
@@ -79,7 +78,7 @@ void node_wait_producer_ids(void *ctx, struct env_post *ready)
 void node_producer_ids_free(struct broker *broker)
 {
     struct producer_ids *ids = &broker->producer_ids;
-    if (ids->asked) {
+    if (ids->in_flight) {
         node_controller_cancel(broker, &ids->call);
     }
     env_timer_cancel(broker->env, &ids->retry);

@@ -1,6 +1,6 @@
-/* A request's body is the quorum's for the length of the call only, while a link keeps it until it
- * is connected: it is held encoded and decoded again when it leaves. A newer request to the same
- * voter takes the place of an older one, whose answer nobody waits for any more. */
+/* A request body from the quorum is valid only during the send call, but may have to wait for a
+ * connection, so it is copied by encoding and decoding it. A new request to a voter cancels the
+ * previous request to that voter. */
 #include "broker/server/quorum_client.h"
 
 #include <inttypes.h>
@@ -13,7 +13,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 
-/* Voters come and go: a place goes to whoever was not spoken to for longest, if it is full. */
+/* The voter set can change. When the peer table is full, the least recently used slot is reused. */
 enum { PEERS_MAX = 64 };
 
 enum { ENDPOINT_CONTROLLERS = 2, DESCRIBE_TIMEOUT_MS = 5000 };
@@ -23,14 +23,15 @@ struct peer {
     int32_t id;
     char host[256];
     uint16_t port;
-    struct node_link *link; /* NULL: the place is free */
+    struct node_client *client; /* NULL if the slot is free. */
     uint64_t used;
     int64_t next_unreachable_warning_ms;
     int64_t next_mismatch_error_ms;
     struct describe_cluster_request
-        describe; /* sent after a mismatch; also the ctx of that request */
-    /* The request under way. */
-    uint64_t token; /* 0 none */
+        /* Fetches the peer's cluster id after a mismatch. Its address is also the request's ctx. */
+        describe;
+    /* The remaining fields describe the request in flight. */
+    uint64_t token; /* 0 if no request is in flight. */
     int16_t api_key;
     struct wire_out encoded;
     struct arena arena;
@@ -41,15 +42,16 @@ struct node_peers {
     struct env *env;
     const char *cluster_id;
     struct quorum *quorum;
-    uint64_t clock;             /* counts what was sent */
-    struct node_link **retired; /* freed in a later turn: we may be in a callback of theirs */
+    uint64_t clock; /* A count of sent requests, which orders the peers by last use. */
+    /* Clients to free later, because a client cannot be freed from its own callback. */
+    struct node_client **retired;
     size_t retired_count;
     size_t retired_capacity;
-    struct env_post bury;
+    struct env_post cleanup;
     struct peer peers[PEERS_MAX];
 };
 
-static void clear(struct peer *peer)
+static void clear_request(struct peer *peer)
 {
     peer->token = 0;
     wire_out_free(&peer->encoded);
@@ -87,7 +89,8 @@ void node_peers_warn_unreachable(struct env *env, int64_t *next_warning_ms, int3
         struct err_text name = name_of(id, host, port);
         size_t length = strlen(name.text);
         if (strncmp(cause, name.text, length) == 0 && strncmp(cause + length, ": ", 2) == 0) {
-            cause += length + 2; /* errors of an established link already start with the name */
+            /* Errors from an established connection already start with the name. */
+            cause += length + 2;
         }
         trace_warn(env_trace(env),
                    "cannot reach %s: %s. Retrying; if that node is running, check %s", name.text,
@@ -95,10 +98,10 @@ void node_peers_warn_unreachable(struct env *env, int64_t *next_warning_ms, int3
     }
 }
 
-static void log_mismatch(void *ctx, const struct client_answer *answer)
+static void log_mismatch(void *ctx, const struct client_answer *reply)
 {
     struct peer *peer = CONTAINER_OF(ctx, struct peer, describe);
-    const struct describe_cluster_response *response = answer->response;
+    const struct describe_cluster_response *response = reply->response;
     bool known = response != NULL && response->cluster_id.size > 0;
     struct wire_str theirs = known ? response->cluster_id : wire_str("(id not available)");
     struct err_text name = name_of(peer->id, peer->host, peer->port);
@@ -111,7 +114,7 @@ static void log_mismatch(void *ctx, const struct client_answer *answer)
                 setting_of(peer->id));
 }
 
-/* Covers the requests with which a node makes first contact. */
+/* Detects INCONSISTENT_CLUSTER_ID in the responses to the requests that a node sends first. */
 static bool is_mismatch(int16_t api_key, const void *response)
 {
     int16_t error = KAFKA_NONE;
@@ -125,41 +128,41 @@ static bool is_mismatch(int16_t api_key, const void *response)
     return error == KAFKA_INCONSISTENT_CLUSTER_ID;
 }
 
-static void log_failure(struct peer *peer, const struct client_answer *answer)
+static void log_failure(struct peer *peer, const struct client_answer *reply)
 {
     struct env *env = peer->peers->env;
     /* A voter older than KIP-996 has no pre-vote, which the quorum handles. */
-    if (answer->error == ERR_UNSUPPORTED && peer->api_key == WIRE_VOTE) {
+    if (reply->error == ERR_UNSUPPORTED && peer->api_key == WIRE_VOTE) {
         return;
     }
-    if (answer->error != ERR_NONE) {
+    if (reply->error != ERR_NONE) {
         node_peers_warn_unreachable(env, &peer->next_unreachable_warning_ms, peer->id, peer->host,
-                                    peer->port, answer->why);
-    } else if (is_mismatch(peer->api_key, answer->response) &&
+                                    peer->port, reply->why);
+    } else if (is_mismatch(peer->api_key, reply->response) &&
                may_log(env, &peer->next_mismatch_error_ms)) {
         /* The error response does not contain the other node's cluster id. */
         peer->describe.endpoint_type = ENDPOINT_CONTROLLERS;
         struct client_request request =
             client_request_of(WIRE_DESCRIBE_CLUSTER, &peer->describe, DESCRIBE_TIMEOUT_MS,
                               log_mismatch, &peer->describe);
-        node_link_send(peer->link, &request);
+        node_client_send(peer->client, &request);
     }
 }
 
-static void answered(void *ctx, const struct client_answer *answer)
+static void on_response(void *ctx, const struct client_answer *reply)
 {
     struct peer *peer = ctx;
     ASSERT(peer->token != 0);
     uint64_t token = peer->token;
-    clear(peer);
-    log_failure(peer, answer);
+    clear_request(peer);
+    log_failure(peer, reply);
     if (peer->peers->quorum != NULL) {
-        quorum_answered(peer->peers->quorum, token, answer->error, answer->response);
+        quorum_answered(peer->peers->quorum, token, reply->error, reply->response);
     }
 }
 
-/* Makes `peer->body` a copy of what is sent. False when it cannot be encoded. */
-static bool keep(struct peer *peer, const struct quorum_send *send)
+/* Copies the request into peer->body. Returns false if the request cannot be encoded. */
+static bool copy_request(struct peer *peer, const struct quorum_send *send)
 {
     const struct wire_message *message = wire_api_of(send->api_key)->request;
     if (wire_encode(message, send->max_version, send->body, &peer->encoded) != ERR_NONE) {
@@ -170,63 +173,63 @@ static bool keep(struct peer *peer, const struct quorum_send *send)
     return wire_decode(message, send->max_version, &in, peer->body, &peer->arena) == ERR_NONE;
 }
 
-static void hang_up(struct peer *peer)
+static void disconnect_peer(struct peer *peer)
 {
-    if (peer->link != NULL) {
+    if (peer->client != NULL) {
         if (peer->token != 0) {
-            node_link_cancel(peer->link, peer);
+            node_client_cancel(peer->client, peer);
         }
-        node_link_cancel(peer->link, &peer->describe);
+        node_client_cancel(peer->client, &peer->describe);
         struct node_peers *peers = peer->peers;
-        *MEM_PUSH(peers->retired, peers->retired_count, peers->retired_capacity) = peer->link;
-        env_post(peers->env, &peers->bury);
-        peer->link = NULL;
+        *MEM_PUSH(peers->retired, peers->retired_count, peers->retired_capacity) = peer->client;
+        env_post(peers->env, &peers->cleanup);
+        peer->client = NULL;
     }
-    clear(peer);
+    clear_request(peer);
 }
 
 static void free_retired(struct node_peers *peers)
 {
     while (peers->retired_count > 0) {
-        node_link_free(peers->retired[--peers->retired_count]);
+        node_client_free(peers->retired[--peers->retired_count]);
     }
 }
 
-static void bury(struct env_post *post)
+static void on_cleanup(struct env_post *post)
 {
-    free_retired(CONTAINER_OF(post, struct node_peers, bury));
+    free_retired(CONTAINER_OF(post, struct node_peers, cleanup));
 }
 
-static struct peer *place_of(struct node_peers *peers, int32_t id)
+static struct peer *find_slot(struct node_peers *peers, int32_t id)
 {
-    struct peer *place = &peers->peers[0];
+    struct peer *slot = &peers->peers[0];
     for (int32_t i = 0; i < PEERS_MAX; i++) {
         struct peer *peer = &peers->peers[i];
-        if (peer->link != NULL && peer->id == id) {
+        if (peer->client != NULL && peer->id == id) {
             return peer;
         }
-        if (place->link != NULL && (peer->link == NULL || peer->used < place->used)) {
-            place = peer;
+        if (slot->client != NULL && (peer->client == NULL || peer->used < slot->used)) {
+            slot = peer;
         }
     }
-    return place;
+    return slot;
 }
 
-static struct peer *dial(struct node_peers *peers, const struct quorum_send *send)
+static struct peer *connect_peer(struct node_peers *peers, const struct quorum_send *send)
 {
-    struct peer *peer = place_of(peers, send->to);
-    bool there = peer->link != NULL && peer->id == send->to && peer->port == send->port &&
-                 strcmp(peer->host, send->host) == 0;
-    if (!there) {
+    struct peer *peer = find_slot(peers, send->to);
+    bool same_address = peer->client != NULL && peer->id == send->to && peer->port == send->port &&
+                        strcmp(peer->host, send->host) == 0;
+    if (!same_address) {
         struct err_text name = name_of(send->to, send->host, send->port);
-        hang_up(peer);
+        disconnect_peer(peer);
         peer->next_unreachable_warning_ms = 0;
         peer->next_mismatch_error_ms = 0;
         snprintf(peer->host, sizeof peer->host, "%s", send->host);
         peer->peers = peers;
         peer->id = send->to;
         peer->port = send->port;
-        peer->link = node_link_new(peers->env, name.text, send->host, send->port, NULL, NULL);
+        peer->client = node_client_new(peers->env, name.text, send->host, send->port, NULL, NULL);
     }
     peer->used = ++peers->clock;
     return peer;
@@ -235,21 +238,21 @@ static struct peer *dial(struct node_peers *peers, const struct quorum_send *sen
 static void send_to(void *ctx, const struct quorum_send *send)
 {
     struct node_peers *peers = ctx;
-    struct peer *peer = dial(peers, send);
+    struct peer *peer = connect_peer(peers, send);
     ASSERT(send->token != 0);
     if (peer->token != 0) {
-        node_link_cancel(peer->link, peer);
-        clear(peer);
+        node_client_cancel(peer->client, peer);
+        clear_request(peer);
     }
-    bool kept = keep(peer, send);
-    ASSERT(kept);
+    bool copied = copy_request(peer, send);
+    ASSERT(copied);
     peer->token = send->token;
     peer->api_key = send->api_key;
     struct client_request request =
-        client_request_of(send->api_key, peer->body, send->timeout_ms, answered, peer);
+        client_request_of(send->api_key, peer->body, send->timeout_ms, on_response, peer);
     request.min_version = send->min_version;
     request.max_version = send->max_version;
-    node_link_send(peer->link, &request);
+    node_client_send(peer->client, &request);
 }
 
 struct node_peers *node_peers_new(struct env *env, const char *cluster_id)
@@ -257,7 +260,7 @@ struct node_peers *node_peers_new(struct env *env, const char *cluster_id)
     struct node_peers *peers = mem_zalloc(sizeof *peers);
     peers->env = env;
     peers->cluster_id = cluster_id;
-    env_post_init(&peers->bury, bury);
+    env_post_init(&peers->cleanup, on_cleanup);
     return peers;
 }
 
@@ -277,13 +280,13 @@ void node_peers_free(struct node_peers *peers)
         return;
     }
     for (int32_t i = 0; i < PEERS_MAX; i++) {
-        if (peers->peers[i].link != NULL) {
-            node_link_free(peers->peers[i].link);
+        if (peers->peers[i].client != NULL) {
+            node_client_free(peers->peers[i].client);
         }
-        clear(&peers->peers[i]);
+        clear_request(&peers->peers[i]);
     }
     free_retired(peers);
-    env_post_cancel(peers->env, &peers->bury);
+    env_post_cancel(peers->env, &peers->cleanup);
     mem_free(peers->retired);
     mem_free(peers);
 }

@@ -1,4 +1,5 @@
-/* peers: the quorum's way to other nodes' controller listeners, one link each. */
+/* Sends the quorum's requests to other nodes' controller listeners, over one connection per
+ * node. */
 #ifndef BROKER_SERVER_QUORUM_CLIENT_H
 #define BROKER_SERVER_QUORUM_CLIENT_H
 
@@ -15,11 +16,11 @@ struct node_peers *node_peers_new(struct env *env, const char *cluster_id);
  * that time. A negative `id` denotes a bootstrap server. */
 void node_peers_warn_unreachable(struct env *env, int64_t *next_warning_ms, int32_t id,
                                  const char *host, uint16_t port, const char *cause);
-/* What goes into quorum_config.peers. */
+/* Returns the transport to store in quorum_config.peers. */
 struct quorum_peers node_peers_sender(struct node_peers *peers);
-/* Whom the answers go to; NULL: they are dropped. */
+/* Sets the quorum that receives responses. While `quorum` is NULL, responses are dropped. */
 void node_peers_attach(struct node_peers *peers, struct quorum *quorum);
-/* What is under way is dropped. NULL is allowed. Not from inside quorum_answered. */
+/* Drops pending requests. Accepts NULL. Must not be called from within quorum_answered(). */
 void node_peers_free(struct node_peers *peers);
 
 #endif

@@ -1,13 +1,10 @@
-/* Happy path: a call comes -> the image says where the broker is -> its link for that channel
- * carries the request -> the answer goes to the caller, whose records point into the frame it came
- * in.
+/* Happy path: look up the broker's address in the image -> send the request on the connection for
+ * its channel -> pass the response to the caller. Records point into the response frame.
  *
- * Failure modes: the broker has no address (told in a later turn: metadata on its way may know
- * more); the address has changed (the old link goes, and with it its calls); the link fails (it
- * tells every call, and dials anew for the next); no answer, or no connection, in time (that call
- * is told; a dial that takes so long is given up). A broker answers a connection's requests in
- * order, and a Fetch that nobody waits for any more may be parked there for long: a request that
- * would have to wait behind such a one gets a new connection instead. */
+ * Failure modes: a call fails, always asynchronously, if the broker has no address, its address
+ * changes, the connection fails or the call times out. A timeout also abandons an unfinished
+ * connection attempt. A broker responds in request order and may delay a cancelled Fetch for a long
+ * time, so a request that would wait behind one uses a new connection. */
 #include "broker/server/replica_client.h"
 
 #include <inttypes.h>
@@ -18,29 +15,29 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-/* To one broker on one channel, at one address. */
-struct wire {
-    struct list node; /* in node_replica_links.wires, or .retired */
-    struct node_link *link;
+/* A connection to one broker address for one channel. */
+struct peer_conn {
+    struct list node; /* Entry in the list of active or of retired connections. */
+    struct node_client *link;
     int32_t broker_id;
     enum replica_channel channel;
     char host[NODE_HOST_MAX];
     uint16_t port;
-    struct list calls; /* carried.node */
+    struct list calls; /* The pending calls on this connection. */
 };
 
-/* One call under way; replica_call.link. */
-struct carried {
-    struct list node; /* in wire.calls, or in .failed or .controller_calls */
-    struct node_replica_links *links;
+/* The transport's state for one pending replica_call. */
+struct pending_call {
+    struct list node; /* Entry in a connection's `calls`, in `failed` or in `controller_calls`. */
+    struct node_replica_links *client;
     struct replica_call *call;
-    struct wire *wire; /* NULL: to the controller, or failed */
+    struct peer_conn *conn; /* NULL for a controller call or a failed call. */
     struct env_timer timer;
-    /* to the controller */
+    /* These fields are used only for calls to the controller. */
     bool to_controller;
     struct api_call controller;
     struct arena arena;
-    /* failed, not told yet */
+    /* The error of a failed call, kept until its callback runs. */
     enum err error;
     char why[120];
 };
@@ -48,330 +45,326 @@ struct carried {
 struct node_replica_links {
     struct broker *broker;
     struct replica_links vtable;
-    struct list wires;
-    struct list retired; /* wires, freed on the next turn: a link is not freed from inside itself */
-    struct list failed;  /* calls to be told so on the next turn */
+    struct list conns;
+    /* Connections to free later, because a client cannot be freed from its own callback. */
+    struct list retired;
+    struct list failed; /* Failed calls whose callbacks have not run yet. */
     struct list controller_calls;
-    struct env_post later;
+    struct env_post cleanup;
 };
 
-static void carried_free(struct carried *carried)
+static void pending_free(struct pending_call *pending)
 {
-    env_timer_cancel(carried->links->broker->env, &carried->timer);
-    list_remove(&carried->node);
-    arena_free(&carried->arena);
-    mem_free(carried);
+    env_timer_cancel(pending->client->broker->env, &pending->timer);
+    list_remove(&pending->node);
+    arena_free(&pending->arena);
+    mem_free(pending);
 }
 
-static void finish(struct carried *carried, const struct replica_answer *answer)
+static void finish(struct pending_call *pending, const struct replica_answer *reply)
 {
-    struct replica_call *call = carried->call;
-    ASSERT(call->link == carried);
+    struct replica_call *call = pending->call;
+    ASSERT(call->link == pending);
     call->link = NULL;
-    if (carried->to_controller) {
-        /* The response lives in `arena`: the caller hears first. */
-        call->done(call, answer);
-        carried_free(carried);
+    if (pending->to_controller) {
+        /* The response is in the call's arena, so run the callback before freeing the arena. */
+        call->done(call, reply);
+        pending_free(pending);
         return;
     }
-    carried_free(carried);
-    call->done(call, answer);
+    pending_free(pending);
+    call->done(call, reply);
 }
 
-static void fail_later(struct carried *carried, enum err error, const char *fmt, ...)
+static void fail_later(struct pending_call *pending, enum err error, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 
-static void fail_later(struct carried *carried, enum err error, const char *fmt, ...)
+static void fail_later(struct pending_call *pending, enum err error, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
-    vsnprintf(carried->why, sizeof carried->why, fmt, args);
+    vsnprintf(pending->why, sizeof pending->why, fmt, args);
     va_end(args);
-    carried->error = error;
-    carried->wire = NULL;
-    env_timer_cancel(carried->links->broker->env, &carried->timer);
-    list_remove(&carried->node);
-    list_push(&carried->links->failed, &carried->node);
-    env_post(carried->links->broker->env, &carried->links->later);
+    pending->error = error;
+    pending->conn = NULL;
+    env_timer_cancel(pending->client->broker->env, &pending->timer);
+    list_remove(&pending->node);
+    list_push(&pending->client->failed, &pending->node);
+    env_post(pending->client->broker->env, &pending->client->cleanup);
 }
 
-static void wire_free(struct wire *wire)
+static void conn_free(struct peer_conn *conn)
 {
-    ASSERT(list_empty(&wire->calls));
-    list_remove(&wire->node);
-    node_link_free(wire->link);
-    mem_free(wire);
+    ASSERT(list_empty(&conn->calls));
+    list_remove(&conn->node);
+    node_client_free(conn->link);
+    mem_free(conn);
 }
 
-static void on_later(struct env_post *post)
+static void on_cleanup(struct env_post *post)
 {
-    struct node_replica_links *links = CONTAINER_OF(post, struct node_replica_links, later);
-    while (!list_empty(&links->retired)) {
-        wire_free(CONTAINER_OF(links->retired.next, struct wire, node));
+    struct node_replica_links *client = CONTAINER_OF(post, struct node_replica_links, cleanup);
+    while (!list_empty(&client->retired)) {
+        conn_free(CONTAINER_OF(client->retired.next, struct peer_conn, node));
     }
-    struct list failed; /* as it is now: who is told may call again */
+    struct list failed; /* Detach the list first, because a callback may add new failed calls. */
     list_init(&failed);
-    list_splice(&failed, &links->failed);
+    list_splice(&failed, &client->failed);
     while (!list_empty(&failed)) {
-        struct carried *carried = CONTAINER_OF(failed.next, struct carried, node);
+        struct pending_call *pending = CONTAINER_OF(failed.next, struct pending_call, node);
         struct err_text why;
-        err_set(&why, "%s", carried->why);
-        struct replica_answer answer = {.error = carried->error, .why = why.text};
-        finish(carried, &answer);
+        err_set(&why, "%s", pending->why);
+        struct replica_answer reply = {.error = pending->error, .why = why.text};
+        finish(pending, &reply);
     }
 }
 
-/* ---- to a broker ------------------------------------------------------------------------------
- */
-
-/* Takes the wire out of use. Its connection closes on the next turn. */
-static void retire(struct node_replica_links *links, struct wire *wire)
+/* Fails the connection's calls and schedules the connection to be closed. */
+static void retire(struct node_replica_links *client, struct peer_conn *conn)
 {
-    while (!list_empty(&wire->calls)) {
-        struct carried *carried = CONTAINER_OF(wire->calls.next, struct carried, node);
-        node_link_cancel(wire->link, carried);
-        fail_later(carried, ERR_CLOSED, "broker %" PRId32 " is no longer at %s:%u", wire->broker_id,
-                   wire->host, (unsigned)wire->port);
+    while (!list_empty(&conn->calls)) {
+        struct pending_call *pending = CONTAINER_OF(conn->calls.next, struct pending_call, node);
+        node_client_cancel(conn->link, pending);
+        fail_later(pending, ERR_CLOSED, "broker %" PRId32 " is no longer at %s:%u", conn->broker_id,
+                   conn->host, (unsigned)conn->port);
     }
-    list_remove(&wire->node);
-    list_push(&links->retired, &wire->node);
-    env_post(links->broker->env, &links->later);
+    list_remove(&conn->node);
+    list_push(&client->retired, &conn->node);
+    env_post(client->broker->env, &client->cleanup);
 }
 
-static struct wire *wire_find(const struct node_replica_links *links, int32_t broker_id,
-                              enum replica_channel channel)
+static struct peer_conn *conn_find(const struct node_replica_links *client, int32_t broker_id,
+                                   enum replica_channel channel)
 {
-    LIST_FOREACH(node, &links->wires) {
-        struct wire *wire = CONTAINER_OF(node, struct wire, node);
-        if (wire->broker_id == broker_id && wire->channel == channel) {
-            return wire;
+    LIST_FOREACH(node, &client->conns) {
+        struct peer_conn *conn = CONTAINER_OF(node, struct peer_conn, node);
+        if (conn->broker_id == broker_id && conn->channel == channel) {
+            return conn;
         }
     }
     return NULL;
 }
 
-static struct wire *wire_new(struct node_replica_links *links, const struct replica_call *call,
-                             const struct image_endpoint *endpoint)
+static struct peer_conn *conn_new(struct node_replica_links *client,
+                                  const struct replica_call *call,
+                                  const struct image_endpoint *endpoint)
 {
-    struct wire *wire = mem_zalloc(sizeof *wire);
+    struct peer_conn *conn = mem_zalloc(sizeof *conn);
     char name[320];
-    wire->broker_id = call->broker_id;
-    wire->channel = call->channel;
-    wire->port = endpoint->port;
-    snprintf(wire->host, sizeof wire->host, "%s", endpoint->host);
-    snprintf(name, sizeof name, "broker %" PRId32 " at %s:%u", wire->broker_id, wire->host,
-             (unsigned)wire->port);
-    wire->link = node_link_new(links->broker->env, name, wire->host, wire->port, NULL, NULL);
-    list_init(&wire->calls);
-    list_push(&links->wires, &wire->node);
-    return wire;
+    conn->broker_id = call->broker_id;
+    conn->channel = call->channel;
+    conn->port = endpoint->port;
+    snprintf(conn->host, sizeof conn->host, "%s", endpoint->host);
+    snprintf(name, sizeof name, "broker %" PRId32 " at %s:%u", conn->broker_id, conn->host,
+             (unsigned)conn->port);
+    conn->link = node_client_new(client->broker->env, name, conn->host, conn->port, NULL, NULL);
+    list_init(&conn->calls);
+    list_push(&client->conns, &conn->node);
+    return conn;
 }
 
-/* The one to use for `call`; NULL when the broker has no address. */
-static struct wire *wire_for(struct node_replica_links *links, const struct replica_call *call)
+/* Returns the connection to use for `call`, or NULL if the broker has no address. */
+static struct peer_conn *conn_for_call(struct node_replica_links *client,
+                                       const struct replica_call *call)
 {
-    const struct broker *broker = links->broker;
+    const struct broker *broker = client->broker;
     const struct image_broker *peer = image_broker(broker->image, call->broker_id);
     const struct image_endpoint *endpoint =
         peer != NULL ? image_broker_endpoint(peer, broker->settings->inter_broker_listener) : NULL;
-    struct wire *wire = wire_find(links, call->broker_id, call->channel);
-    if (wire != NULL) {
-        bool moved = endpoint == NULL || endpoint->port != wire->port ||
-                     strcmp(endpoint->host, wire->host) != 0;
-        bool blocked = list_empty(&wire->calls) && node_link_outstanding(wire->link) > 0;
+    struct peer_conn *conn = conn_find(client, call->broker_id, call->channel);
+    if (conn != NULL) {
+        bool moved = endpoint == NULL || endpoint->port != conn->port ||
+                     strcmp(endpoint->host, conn->host) != 0;
+        bool blocked = list_empty(&conn->calls) && node_client_outstanding(conn->link) > 0;
         if (!moved && !blocked) {
-            return wire;
+            return conn;
         }
-        retire(links, wire);
+        retire(client, conn);
     }
-    return endpoint != NULL ? wire_new(links, call, endpoint) : NULL;
+    return endpoint != NULL ? conn_new(client, call, endpoint) : NULL;
 }
 
-static void on_answer(void *ctx, const struct client_answer *got)
+static void on_response(void *ctx, const struct client_answer *received)
 {
-    struct replica_answer answer = {.error = got->error,
-                                    .why = got->why,
-                                    .version = got->version,
-                                    .response = got->response,
-                                    .frame = got->frame};
-    finish(ctx, &answer);
+    struct replica_answer reply = {.error = received->error,
+                                   .why = received->why,
+                                   .version = received->version,
+                                   .response = received->response,
+                                   .frame = received->frame};
+    finish(ctx, &reply);
 }
 
-/* The link's own timeout begins when it is connected; this one is the call's. */
+/* Enforces the call's timeout. The client's own request timeout does not cover connecting. */
 static void on_timeout(struct env_timer *timer)
 {
-    struct carried *carried = CONTAINER_OF(timer, struct carried, timer);
-    struct wire *wire = carried->wire;
+    struct pending_call *pending = CONTAINER_OF(timer, struct pending_call, timer);
+    struct peer_conn *conn = pending->conn;
     struct err_text why;
-    err_set(&why, "broker %" PRId32 " at %s:%u did not answer in %lld ms", wire->broker_id,
-            wire->host, (unsigned)wire->port, (long long)carried->call->timeout_ms);
-    node_link_cancel(wire->link, carried);
-    list_remove(&carried->node);
-    if (list_empty(&wire->calls) && !node_link_up(wire->link)) {
-        retire(carried->links, wire);
+    err_set(&why, "broker %" PRId32 " at %s:%u did not respond within %lld ms", conn->broker_id,
+            conn->host, (unsigned)conn->port, (long long)pending->call->timeout_ms);
+    node_client_cancel(conn->link, pending);
+    list_remove(&pending->node);
+    if (list_empty(&conn->calls) && !node_client_is_ready(conn->link)) {
+        retire(pending->client, conn);
     }
-    struct replica_answer answer = {.error = ERR_TIMEOUT, .why = why.text};
-    finish(carried, &answer);
+    struct replica_answer reply = {.error = ERR_TIMEOUT, .why = why.text};
+    finish(pending, &reply);
 }
 
-static void arm(struct carried *carried, void (*fire)(struct env_timer *timer))
+static void arm_timeout(struct pending_call *pending, void (*fire)(struct env_timer *timer))
 {
-    struct env *env = carried->links->broker->env;
-    carried->timer.fire = fire;
-    env_timer_after(env, &carried->timer, carried->call->timeout_ms);
+    struct env *env = pending->client->broker->env;
+    pending->timer.fire = fire;
+    env_timer_after(env, &pending->timer, pending->call->timeout_ms);
 }
 
-static void to_broker(struct node_replica_links *links, struct carried *carried)
+static void send_to_broker(struct node_replica_links *client, struct pending_call *pending)
 {
-    struct replica_call *call = carried->call;
-    ASSERT(call->broker_id != links->broker->node_id);
-    carried->wire = wire_for(links, call);
-    if (carried->wire == NULL) {
-        fail_later(carried, ERR_UNREACHABLE,
+    struct replica_call *call = pending->call;
+    ASSERT(call->broker_id != client->broker->node_id);
+    pending->conn = conn_for_call(client, call);
+    if (pending->conn == NULL) {
+        fail_later(pending, ERR_UNREACHABLE,
                    "broker %" PRId32 " is not registered with a listener %s", call->broker_id,
-                   links->broker->settings->inter_broker_listener);
+                   client->broker->settings->inter_broker_listener);
         return;
     }
-    list_push(&carried->wire->calls, &carried->node);
+    list_push(&pending->conn->calls, &pending->node);
     struct client_request request =
-        client_request_of(call->api_key, call->request, call->timeout_ms, on_answer, carried);
+        client_request_of(call->api_key, call->request, call->timeout_ms, on_response, pending);
     request.min_version = call->min_version;
     request.max_version = call->max_version;
-    node_link_send(carried->wire->link, &request);
-    arm(carried, on_timeout);
+    node_client_send(pending->conn->link, &request);
+    arm_timeout(pending, on_timeout);
 }
 
-/* ---- to the active controller -----------------------------------------------------------------
- */
-
-static void on_controller_answer(struct api_call *controller)
+static void on_controller_response(struct api_call *controller)
 {
-    struct carried *carried = controller->ctx;
-    struct replica_answer answer = {
+    struct pending_call *pending = controller->ctx;
+    struct replica_answer reply = {
         .why = "", .version = controller->version, .response = controller->response};
-    finish(carried, &answer);
+    finish(pending, &reply);
 }
 
 static void on_controller_timeout(struct env_timer *timer)
 {
-    struct carried *carried = CONTAINER_OF(timer, struct carried, timer);
-    node_controller_cancel(carried->links->broker, &carried->controller);
-    struct replica_answer answer = {.error = ERR_TIMEOUT,
-                                    .why = "the active controller did not answer in time"};
-    finish(carried, &answer);
+    struct pending_call *pending = CONTAINER_OF(timer, struct pending_call, timer);
+    node_controller_cancel(pending->client->broker, &pending->controller);
+    struct replica_answer reply = {.error = ERR_TIMEOUT,
+                                   .why = "timed out waiting for the active controller"};
+    finish(pending, &reply);
 }
 
-static void to_controller(struct node_replica_links *links, struct carried *carried)
+static void send_to_controller(struct node_replica_links *client, struct pending_call *pending)
 {
-    struct broker *broker = links->broker;
-    const struct replica_call *call = carried->call;
+    struct broker *broker = client->broker;
+    const struct replica_call *call = pending->call;
     const struct wire_message *message = wire_api_of(call->api_key)->response;
     ASSERT(call->min_version == call->max_version);
     if (!controller_handles(call->api_key)) {
-        fail_later(carried, ERR_UNSUPPORTED, "the controller does not serve API %d", call->api_key);
+        fail_later(pending, ERR_UNSUPPORTED, "the controller does not serve API %d", call->api_key);
         return;
     }
-    list_push(&links->controller_calls, &carried->node);
-    carried->to_controller = true;
-    carried->controller = (struct api_call){.api_key = call->api_key,
+    list_push(&client->controller_calls, &pending->node);
+    pending->to_controller = true;
+    pending->controller = (struct api_call){.api_key = call->api_key,
                                             .version = call->max_version,
                                             .request = call->request,
-                                            .arena = &carried->arena,
-                                            .done = on_controller_answer,
-                                            .ctx = carried};
-    carried->controller.response = arena_alloc(&carried->arena, wire_message_size(message));
-    wire_defaults(message, carried->controller.response);
-    arm(carried, on_controller_timeout);
-    node_controller_submit(broker, &carried->controller);
+                                            .arena = &pending->arena,
+                                            .done = on_controller_response,
+                                            .ctx = pending};
+    pending->controller.response = arena_alloc(&pending->arena, wire_message_size(message));
+    wire_defaults(message, pending->controller.response);
+    arm_timeout(pending, on_controller_timeout);
+    node_controller_submit(broker, &pending->controller);
 }
-
-/* ---- the room's side --------------------------------------------------------------------------
- */
 
 static void send_call(void *ctx, struct replica_call *call)
 {
-    struct node_replica_links *links = ctx;
+    struct node_replica_links *client = ctx;
     ASSERT(call->done != NULL && call->timeout_ms > 0);
-    struct carried *carried = mem_zalloc(sizeof *carried);
-    carried->links = links;
-    carried->call = call;
-    list_init(&carried->node);
-    call->link = carried;
+    struct pending_call *pending = mem_zalloc(sizeof *pending);
+    pending->client = client;
+    pending->call = call;
+    list_init(&pending->node);
+    call->link = pending;
     if (call->broker_id == REPLICA_CONTROLLER) {
-        to_controller(links, carried);
+        send_to_controller(client, pending);
     } else {
-        to_broker(links, carried);
+        send_to_broker(client, pending);
     }
 }
 
 static void cancel_call(void *ctx, struct replica_call *call)
 {
-    struct node_replica_links *links = ctx;
-    struct carried *carried = call->link;
-    ASSERT(carried != NULL && carried->call == call);
+    struct node_replica_links *client = ctx;
+    struct pending_call *pending = call->link;
+    ASSERT(pending != NULL && pending->call == call);
     call->link = NULL;
-    if (carried->to_controller) {
-        node_controller_cancel(links->broker, &carried->controller);
-    } else if (carried->wire != NULL) {
-        node_link_cancel(carried->wire->link, carried);
+    if (pending->to_controller) {
+        node_controller_cancel(client->broker, &pending->controller);
+    } else if (pending->conn != NULL) {
+        node_client_cancel(pending->conn->link, pending);
     }
-    carried_free(carried);
+    pending_free(pending);
 }
 
 struct node_replica_links *node_replica_links_new(struct broker *broker)
 {
-    struct node_replica_links *links = mem_zalloc(sizeof *links);
-    links->broker = broker;
-    links->vtable = (struct replica_links){.send = send_call, .cancel = cancel_call, .ctx = links};
-    list_init(&links->wires);
-    list_init(&links->retired);
-    list_init(&links->failed);
-    list_init(&links->controller_calls);
-    env_post_init(&links->later, on_later);
-    return links;
+    struct node_replica_links *client = mem_zalloc(sizeof *client);
+    client->broker = broker;
+    client->vtable =
+        (struct replica_links){.send = send_call, .cancel = cancel_call, .ctx = client};
+    list_init(&client->conns);
+    list_init(&client->retired);
+    list_init(&client->failed);
+    list_init(&client->controller_calls);
+    env_post_init(&client->cleanup, on_cleanup);
+    return client;
 }
 
-const struct replica_links *node_replica_links_vtable(const struct node_replica_links *links)
+const struct replica_links *node_replica_links_vtable(const struct node_replica_links *client)
 {
-    return &links->vtable;
+    return &client->vtable;
 }
 
 static void drop_calls(struct list *calls)
 {
     while (!list_empty(calls)) {
-        carried_free(CONTAINER_OF(calls->next, struct carried, node));
+        pending_free(CONTAINER_OF(calls->next, struct pending_call, node));
     }
 }
 
-static void drop_wires(struct list *wires)
+static void drop_conns(struct list *wires)
 {
     while (!list_empty(wires)) {
-        struct wire *wire = CONTAINER_OF(wires->next, struct wire, node);
-        drop_calls(&wire->calls);
-        wire_free(wire);
+        struct peer_conn *conn = CONTAINER_OF(wires->next, struct peer_conn, node);
+        drop_calls(&conn->calls);
+        conn_free(conn);
     }
 }
 
-void node_replica_links_close(struct node_replica_links *links)
+void node_replica_links_close(struct node_replica_links *client)
 {
-    drop_wires(&links->wires);
-    drop_wires(&links->retired);
-    ASSERT(list_empty(&links->failed) && list_empty(&links->controller_calls));
+    drop_conns(&client->conns);
+    drop_conns(&client->retired);
+    ASSERT(list_empty(&client->failed) && list_empty(&client->controller_calls));
 }
 
-void node_replica_links_free(struct node_replica_links *links)
+void node_replica_links_free(struct node_replica_links *client)
 {
-    if (links == NULL) {
+    if (client == NULL) {
         return;
     }
-    drop_wires(&links->wires);
-    drop_wires(&links->retired);
-    drop_calls(&links->failed);
-    while (!list_empty(&links->controller_calls)) {
-        struct carried *carried = CONTAINER_OF(links->controller_calls.next, struct carried, node);
-        node_controller_cancel(links->broker, &carried->controller);
-        carried_free(carried);
+    drop_conns(&client->conns);
+    drop_conns(&client->retired);
+    drop_calls(&client->failed);
+    while (!list_empty(&client->controller_calls)) {
+        struct pending_call *pending =
+            CONTAINER_OF(client->controller_calls.next, struct pending_call, node);
+        node_controller_cancel(client->broker, &pending->controller);
+        pending_free(pending);
     }
-    env_post_cancel(links->broker->env, &links->later);
-    mem_free(links);
+    env_post_cancel(client->broker->env, &client->cleanup);
+    mem_free(client);
 }

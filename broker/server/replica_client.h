@@ -1,8 +1,8 @@
-/* replica_link: this broker's ways to the brokers it replicates from, and to the active controller
- * for what replicas ask of it (broker/replica/transport.h).
+/* Implements broker/replica/transport.h: sends the replica manager's requests to partition leaders
+ * and to the active controller.
  *
- * One connection per broker and channel, dialled when first needed, at the address the image gives
- * on inter.broker.listener.name when a request is sent. */
+ * There is one connection per broker and channel, opened on demand. The address is the broker's
+ * inter.broker.listener.name endpoint in the current metadata image. */
 #ifndef BROKER_SERVER_REPLICA_CLIENT_H
 #define BROKER_SERVER_REPLICA_CLIENT_H
 
@@ -12,11 +12,11 @@ struct broker;
 struct node_replica_links;
 
 struct node_replica_links *node_replica_links_new(struct broker *broker);
-/* What replicas_config.links wants; good until the free. */
-const struct replica_links *node_replica_links_vtable(const struct node_replica_links *links);
-/* Closes every connection, when replicas_close has ended all calls. */
-void node_replica_links_close(struct node_replica_links *links);
-/* Calls under way are dropped without `done`: after replicas_free. NULL is allowed. */
-void node_replica_links_free(struct node_replica_links *links);
+/* Returns the transport for the replica manager. It is valid until node_replica_links_free(). */
+const struct replica_links *node_replica_links_vtable(const struct node_replica_links *client);
+/* Closes every connection. replicas_close() must already have ended all calls. */
+void node_replica_links_close(struct node_replica_links *client);
+/* Drops pending calls without running `done`. Call after replicas_free(). Accepts NULL. */
+void node_replica_links_free(struct node_replica_links *client);
 
 #endif

@@ -1,4 +1,4 @@
-/* Shared by the room's files only: one broker's struct, and who does what with it. */
+/* The state of a node, and the functions that the files of the server module share. */
 #ifndef BROKER_SERVER_SERVER_INTERNAL_H
 #define BROKER_SERVER_SERVER_INTERNAL_H
 
@@ -19,7 +19,7 @@ struct node_listener {
     struct broker *broker;
     enum api_listener kind;
     char name[64];
-    char host[NODE_HOST_MAX]; /* bound to */
+    char host[NODE_HOST_MAX]; /* The bind address. */
     uint16_t port;
     char advertised_host[NODE_HOST_MAX];
     uint16_t advertised_port;
@@ -32,18 +32,20 @@ struct conn {
     struct node_listener *listener;
     env_conn id;
     struct env_peer peer;
-    struct list node; /* broker->conns, the longest unused first */
+    struct list node; /* Entry in broker->conns, which is ordered least recently used first. */
     int64_t used_ms;
-    struct list requests; /* in order of arrival */
+    struct list requests; /* Pending requests, in order of arrival. */
     int request_count;
-    size_t request_bytes;     /* of their frames */
-    size_t answer_bytes;      /* of those answered: they wait for the ones before them */
-    struct request *handling; /* its handler is at work */
-    struct request *survivor; /* the same, when the connection ended meanwhile */
-    int32_t heartbeat_of;     /* the broker whose heartbeats it carries; -1 none */
+    size_t request_bytes;     /* Total frame size of the pending requests. */
+    size_t response_bytes;    /* Total size of the responses queued behind an unfinished request. */
+    struct request *handling; /* The request whose handler is currently running. */
+    /* Set to `handling` if the connection closes while that handler runs. */
+    struct request *orphaned;
+    /* The id of the broker that sends heartbeats on this connection, or -1. */
+    int32_t heartbeat_broker_id;
     int64_t heartbeat_epoch;
-    int depth; /* > 0 inside on_frame: the struct must not go */
-    bool held; /* a handler must finish its work before the next request is read */
+    int depth; /* Positive during on_frame(), when the connection must not be freed. */
+    bool held; /* A handler has paused reading until it finishes its request. */
     bool paused;
     bool closed;
 };
@@ -51,97 +53,101 @@ struct conn {
 enum broker_phase {
     BROKER_STARTING,
     BROKER_RUNNING,
-    BROKER_LEAVING, /* serving still, while its leaderships move away */
+    BROKER_LEAVING, /* In controlled shutdown: still serving while leaderships move. */
     BROKER_STOPPING,
     BROKER_STOPPED
 };
 
-/* Also while it leaves. */
+/* A broker keeps serving requests during controlled shutdown. */
 static inline bool node_serves(enum broker_phase phase)
 {
     return phase == BROKER_RUNNING || phase == BROKER_LEAVING;
 }
 
-/* How far this broker is with the controller. */
+/* The state of this broker's registration with the controller. */
 enum registration_phase {
     REGISTRATION_NONE,
-    REGISTRATION_ASKED,  /* BrokerRegistration is with the controller */
-    REGISTRATION_KNOWN,  /* answered; waiting for our image to hold it */
-    REGISTRATION_FENCED, /* partitions are opening */
-    REGISTRATION_LIVE,   /* unfenced */
-    REGISTRATION_GONE    /* unregistered, or replaced: for the rest of this life */
+    REGISTRATION_PENDING,  /* A BrokerRegistration request is in flight. */
+    REGISTRATION_ACCEPTED, /* Accepted, but not yet in the local metadata image. */
+    REGISTRATION_FENCED,   /* The broker stays fenced while its partitions open. */
+    REGISTRATION_LIVE,     /* The controller has unfenced the broker. */
+    REGISTRATION_LOST      /* Unregistered or replaced; only a restart registers again. */
 };
 
 struct registration {
     enum registration_phase phase;
     struct uuid incarnation_id;
     int64_t broker_epoch;
-    struct env_timer timer; /* retry or heartbeat */
-    uint32_t refused;       /* registrations in a row that were */
-    bool heartbeat_out;
-    int64_t heartbeat_ms;    /* when it left */
-    bool heartbeat_outdated; /* what has changed since it left is worth another */
-    bool replicas_settled;
-    int64_t opening_since_ms; /* the replicas */
-    int64_t deaf_since_ms;    /* our image stands still for want of room, at deaf_offset */
-    int64_t deaf_offset;
-    int64_t roomless_ms;    /* when metadata last waited for room */
-    bool deaf;              /* ... for so long that the last heartbeat asked to be fenced */
-    int failed_told;        /* how many directories the last heartbeat called offline */
-    int64_t others_leaving; /* which of the others leave, as far as our image knows */
-    bool leaving;
-    struct env_timer leave; /* the controller has until then to answer */
-    int64_t leave_deadline_ms;
+    struct env_timer timer; /* Schedules the next registration attempt or heartbeat. */
+    uint32_t failures;      /* Consecutive rejected registrations, for the backoff. */
+    bool heartbeat_in_flight;
+    int64_t heartbeat_ms;    /* When the last heartbeat was sent. */
+    bool heartbeat_outdated; /* Send another heartbeat as soon as the one in flight completes. */
+    bool replicas_opened;
+    int64_t opening_since_ms; /* When the broker began to open its replicas. */
+    int64_t stalled_since_ms; /* When a full disk stalled the metadata image at stalled_offset. */
+    int64_t stalled_offset;
+    int64_t disk_full_ms;  /* The last time that the metadata log lacked disk space. */
+    bool metadata_stalled; /* The last heartbeat requested fencing because metadata is stalled. */
+    int reported_failed_dirs; /* The number of offline directories at the last heartbeat. */
+    /* The sum of the epochs of other brokers in controlled shutdown, used to detect changes. */
+    int64_t peer_shutdown_epochs;
+    bool shutting_down;
+    struct env_timer
+        shutdown_timer; /* Ends controlled shutdown if the controller does not respond. */
+    int64_t shutdown_deadline_ms;
     struct arena arena;
     struct api_call call;
 };
 
-/* What the active controller is told of our own controller. */
+/* The state of this node's ControllerRegistration request. */
 struct controller_registration {
-    bool asked;
+    bool in_flight;
     struct env_timer retry;
     struct arena arena;
     struct api_call call;
 };
 
-/* What the controller is told of our log directories. */
+/* The state of this broker's AssignReplicasToDirs request. */
 struct assignments {
-    bool asked;
-    uint32_t failures; /* in a row */
+    bool in_flight;
+    uint32_t failures; /* Consecutive failures, for the backoff. */
     struct env_timer retry;
-    struct replica_place *places; /* in the request; in the arena */
+    struct replica_place *items; /* The assignments in the request, allocated from `arena`. */
     size_t count;
     struct arena arena;
     struct api_call call;
 };
 
-/* durability_state.c */
-struct synced {
-    bool broken; /* something was, or is to be, acknowledged in this life that is not synced */
-    bool marked; /* the log directories say that there is no such thing */
-    bool marked_still; /* one could not be told otherwise, for want of room */
-    int waiting;       /* directories that are being told */
+/* Tracks whether all acknowledged records have been synced; see durability_state.c. */
+struct durability_state {
+    bool allows_unsynced; /* This process may acknowledge, or has acknowledged, records before an
+                             fsync. */
+    bool marked;          /* The log directories contain the durability marker. */
+    bool removal_failed;  /* A full disk prevented the removal of a marker. */
+    int waiting;          /* The number of marker removals in progress. */
 };
 
 struct producer_ids {
     int64_t next;
-    int64_t end; /* exclusive */
-    bool asked;
-    struct list waiting; /* env_post.node: cancelling the post takes it out of here too */
+    int64_t end; /* The end of the current block of ids, exclusive. */
+    bool in_flight;
+    /* Callbacks (env_post.node) waiting for a block. Cancelling one removes it from this list. */
+    struct list waiting;
     struct env_timer retry;
     struct arena arena;
     struct api_call call;
 };
 
-/* The way to a controller at an address of its own. */
-struct controller_way {
+/* A cached connection to one controller address. */
+struct controller_connection {
     int32_t id;
     char host[256];
     uint16_t port;
-    struct node_link *link;
+    struct node_client *client;
 };
 
-/* A topic being created because somebody asked for it. */
+/* An automatic topic creation that is in progress. */
 struct auto_topic {
     char *name;
     struct broker *broker;
@@ -157,17 +163,18 @@ struct broker {
     enum broker_phase phase;
     int32_t node_id;
     char cluster_id[64];
-    struct cluster_id_resolver *cluster_id_resolver; /* while the voters are queried for the id */
+    /* Set while the voters are being queried for the cluster id. */
+    struct cluster_id_resolver *cluster_id_resolver;
 
     struct log_dir *dirs[NODE_DIRS_MAX];
     struct log_dir_found found[NODE_DIRS_MAX];
     int dir_count;
-    int dirs_waiting; /* that are being opened, or formatted, or closed */
-    bool stop_waits;  /* for those that are being opened or formatted */
+    int dirs_waiting; /* The number of directories being opened, formatted or closed. */
+    bool stop_waits;  /* Shutdown is waiting for directories that are being opened or formatted. */
     bool format_only;
     struct broker_format_options format_options;
-    struct image_feature_range supported[NODE_FEATURES_MAX]; /* for the API */
-    struct node_format *format; /* of a `barnabasd format` that says who votes; NULL: none */
+    struct image_feature_range supported[NODE_FEATURES_MAX]; /* Feature ranges for ApiVersions. */
+    struct node_format *format; /* Set only if `barnabasd format` was given initial voters. */
 
     struct node_listener listeners[NODE_LISTENERS_MAX];
     int listener_count;
@@ -175,152 +182,155 @@ struct broker {
     struct env_timer idle_conns;
     bool serving;
 
-    struct node_preflight *preflight; /* while the metadata on disk is checked */
+    struct node_preflight *preflight; /* Set while the metadata on disk is being checked. */
     struct controller_feature features[NODE_FEATURES_MAX];
     size_t feature_count;
     struct quorum *quorum;
-    struct node_peers *peers; /* its way to the other voters */
+    struct node_peers *peers; /* The quorum's connections to the other voters. */
     struct controller *controller;
-    struct list vigils;                      /* dials to brokers that may have died */
-    struct endpoint_check *endpoint_checks;  /* uthash by broker id; endpoint_verifier.c */
-    struct controller_way *controller_links; /* made when needed, kept while it runs */
-    size_t controller_link_count;
-    size_t controller_link_capacity;
+    struct list vigils;                             /* Liveness probes in progress. */
+    struct endpoint_check *endpoint_checks;         /* Hash table keyed by broker id. */
+    struct controller_connection *controller_conns; /* Created on demand and kept until shutdown. */
+    size_t controller_conn_count;
+    size_t controller_conn_capacity;
     struct image *image;
-    struct image *loading; /* what a snapshot has told so far; NULL: none is being told */
-    bool publishing;       /* replay is over: changes go to the rooms as they come */
+    struct image *loading; /* The partial image of a snapshot being loaded, or NULL. */
+    /* The initial replay is over, and metadata changes are published as they commit. */
+    bool publishing;
 
-    struct node_replica_links *replica_links; /* the replicas' way to other brokers */
+    struct node_replica_links *replica_client; /* Replication connections to other brokers. */
     struct replicas *replicas;
     struct groups *groups;
     struct registration registration;
     struct controller_registration controller_registration;
     struct assignments assignments;
-    struct synced synced;
+    struct durability_state durability;
     struct producer_ids producer_ids;
-    struct auto_topic *auto_topics; /* uthash */
+    struct auto_topic *auto_topics; /* Hash table keyed by topic name. */
     struct api_context api;
 
-    struct env_post step; /* start and stop go on in a turn of their own */
+    struct env_post step; /* Runs `next_step`, the next stage of startup or shutdown. */
     void (*next_step)(struct broker *broker);
     enum broker_exit exit_code;
     char why[1024];
 };
 
-/* broker.c */
-/* Runs `step` in the next turn. */
-void node_then(struct broker *broker, void (*step)(struct broker *broker));
-/* Begins to stop because of a failure. The first reason wins. */
+/* Schedules `step` as a deferred callback, replacing any step that is already scheduled. */
+void node_schedule_step(struct broker *broker, void (*step)(struct broker *broker));
+/* Begins a shutdown because of a fatal error. Only the first error is reported. */
 void node_fail(struct broker *broker, enum broker_exit code, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* start.c */
+/* Begins startup by checking and opening the log directories. */
 void node_start_dirs(struct broker *broker);
+/* Completes startup: starts serving clients and runs the `ready` callback. */
 void node_ready(struct broker *broker);
 
 struct log_dir *node_metadata_dir(const struct broker *broker);
 
-/* format.c: the voters a new cluster begins with */
-/* False after a failure. */
+/* Validates the format options and determines the initial voters. On error, stops the node and
+ * returns false. */
 bool node_format_plan(struct broker *broker);
-/* The id our metadata directory is to have; zero: any. */
+/* Returns the id that the metadata directory must have, or zero if a random id will do. */
 struct uuid node_format_directory(const struct broker *broker);
-/* Writes what is to be written, then `then` is run, unless that fails. */
+/* Writes the initial voters, if there are any, and runs `then` on success. */
 void node_format_voters(struct broker *broker, void (*then)(struct broker *broker));
+/* Returns true if the voters are still being written; `after` then runs on completion. */
 bool node_format_wait(struct broker *broker, void (*after)(struct broker *broker));
-void node_format_free(struct broker *broker); /* memory only */
+void node_format_free(struct broker *broker);
 
-/* stop.c */
+/* Begins shutdown. The phase must already be BROKER_STOPPING. */
 void node_stop_begin(struct broker *broker);
-/* Closes the data directories, once none is being opened or formatted any more. */
+/* Closes the log directories, after waiting for any that are being opened or formatted. */
 void node_close_dirs(struct broker *broker);
 
-/* client_connection.c */
+/* Binds a listener. Broker listeners read no requests until node_conns_serve() is called. */
 enum err node_listen(struct node_listener *listener, uint32_t max_frame_bytes,
                      struct err_text *text);
 void node_conns_serve(struct broker *broker);
 void node_conns_close(struct broker *broker);
-/* api_context.answered and .drop_connection */
+/* These three functions implement the connection callbacks of struct api_context. */
 void node_hold_connection(void *ctx, struct request *request, bool held);
-void node_answered(void *ctx, struct request *request);
+void node_send_response(void *ctx, struct request *request);
 void node_drop_connection(void *ctx, struct request *request, const char *why);
-/* Memory only. */
+/* Frees the connections and fetch sessions without closing any sockets. */
 void node_conns_free(struct broker *broker);
 
-/* metadata_publisher.c: the quorum's news, the image, and who hears of its changes */
+/* Returns the callbacks that apply the quorum's committed records to the metadata image. */
 const struct quorum_events *node_quorum_events(void);
 struct controller_writer node_controller_writer(struct broker *broker);
-/* The image is current: everything in it goes to the rooms, from here on every change does. */
+/* Publishes the whole image to the replica manager and the group coordinator, and enables
+ * incremental publishing. */
 void node_publish_all(struct broker *broker);
 
-/* preflight.c */
-/* Checks the metadata in log directory `dir` without writing, fills broker->features and runs
- * `then` in a later turn. Stops the node instead if the metadata is unsupported. */
+/* Checks the metadata in log directory `dir` without writing, fills broker->features and later runs
+ * `then`. Stops the node instead if the metadata is unsupported. */
 void node_preflight(struct broker *broker, const char *dir, void (*then)(struct broker *broker));
 /* Returns true if a job is still reading; `on_stop` then runs when it has finished. */
 bool node_preflight_cancel(struct broker *broker, void (*on_stop)(struct broker *broker));
-void node_preflight_free(struct broker *broker); /* memory only */
+void node_preflight_free(struct broker *broker);
 
-/* metadata_snapshot.c: the image into a metadata snapshot and out of it */
-void node_take_snapshot(void *ctx, const struct quorum_snapshot_part *part);
-void node_give_snapshot(void *ctx);
-/* Tells the rooms of what has changed, when they are told of anything yet. */
+/* Quorum callbacks that load the metadata image from a snapshot and write it to one. */
+void node_load_snapshot(void *ctx, const struct quorum_snapshot_part *part);
+void node_write_snapshot(void *ctx);
+/* Applies a metadata change to the dynamic configs, the registrations and the other modules. */
 void node_image_changed(struct broker *broker, const struct image_delta *delta);
 
-/* broker_lifecycle.c: this broker's life as the controller sees it */
+/* Registers this broker with the controller, or sends a heartbeat if it is already registered. */
 void node_register(struct broker *broker);
 void node_registration_image_changed(struct broker *broker);
-void node_registration_settled(struct broker *broker);
-/* A directory may have failed. */
-void node_registration_directories(struct broker *broker);
-/* Asks the controller to let us go; node_stop_begin follows. False when there is nobody to hand
- * leadership to, or we have none: then it may stop at once. */
-bool node_registration_leave(struct broker *broker);
+void node_on_replicas_opened(struct broker *broker);
+/* Sends a heartbeat immediately if a log directory has failed since the last heartbeat. */
+void node_report_failed_dirs(struct broker *broker);
+/* Requests a controlled shutdown, which ends in node_stop_begin(). Returns false if this broker is
+ * not live or no other broker can take over; the caller may then stop immediately. */
+bool node_begin_controlled_shutdown(struct broker *broker);
 void node_registration_stop(struct broker *broker);
 
-/* dir_assignments.c: harmless when nothing is to be told */
+/* Reports replica directory assignments to the controller, if any differ from the metadata. */
 void node_assign_directories(struct broker *broker);
 void node_assignments_stop(struct broker *broker);
 
-/* controller_registration.c */
-void node_register_controller(struct broker *broker); /* when that is due; harmless otherwise */
+/* Registers this node's controller with the active controller, if that is still necessary. */
+void node_register_controller(struct broker *broker);
 void node_register_controller_stop(struct broker *broker);
 
-/* controller_client.c: calls to the active controller */
+/* Sends a call to the active controller, local or remote. `ctx` is the broker. */
 void node_controller_submit(void *ctx, struct api_call *call);
 void node_controller_cancel(void *ctx, struct api_call *call);
-/* When no call is under way. */
-void node_controller_links_free(struct broker *broker);
+/* Closes the connections to controllers. No call may be in progress. */
+void node_controller_conns_free(struct broker *broker);
 
-/* liveness_probe.c: whether a broker's process has died, while our controller is the active one */
-/* A connection that carried the heartbeats of that broker's life has ended. */
-void node_vigil_connection_lost(struct broker *broker, int32_t broker_id, int64_t broker_epoch);
-void node_vigil_begin(struct broker *broker); /* our controller has become active */
-void node_vigil_end(struct broker *broker);   /* no longer; or we stop */
+/* Probes whether a broker has crashed, after its heartbeat connection has closed. Does nothing
+ * unless this node is the active controller. */
+void liveness_probe_on_disconnect(struct broker *broker, int32_t broker_id, int64_t broker_epoch);
+/* Probes all brokers when the controller activates. */
+void liveness_probe_start_all(struct broker *broker);
+void liveness_probe_cancel_all(struct broker *broker); /* Cancels all liveness probes. */
 
-/* quorum_dispatch.c: calls to the quorum */
 void node_quorum_submit(void *ctx, struct api_call *call);
 void node_quorum_cancel(void *ctx, struct api_call *call);
 
-/* producer_ids.c */
+/* These functions implement the producer id callbacks of struct api_context. */
 int64_t node_next_producer_id(void *ctx);
 void node_wait_producer_ids(void *ctx, struct env_post *ready);
 void node_producer_ids_free(struct broker *broker);
 
-/* auto_create_topics.c */
+/* Creates a topic with default settings, unless its creation is already in progress. */
 void node_auto_create(void *ctx, const char *topic);
 void node_auto_topics_free(struct broker *broker);
 
-/* durability_state.c */
-/* We are registered, and our replicas know their settings. */
-void node_synced_begin(struct broker *broker);
-/* The flush.messages that holds for now where `wanted` is asked for. */
+/* Writes the durability markers. Call once the broker is registered and its replicas are
+ * configured. */
+void node_write_durability_markers(struct broker *broker);
+/* Returns the effective flush.messages: 1 until the durability markers are removed, then
+ * `wanted`. */
 int64_t node_flush_messages(struct broker *broker, int64_t wanted);
 
-/* dynamic_config.c: broker settings that the image says otherwise; `delta` is what it says anew. */
+/* Applies the dynamic broker configs that `delta` changed. */
 void node_apply_dynamic_settings(struct broker *broker, const struct image_delta *delta);
 
-/* module_config.c */
+/* The following functions build each module's configuration from the broker and topic settings. */
 void node_topic_settings(void *ctx, const char *topic, struct replica_settings *out);
 void node_throttle_rates(void *ctx, int64_t *leader, int64_t *follower);
 struct log_cleaner node_cleaner_settings(const struct broker *broker);

@@ -1,4 +1,5 @@
-/* Starting: directories, identity, listeners, quorum; the rest follows from the quorum's news. */
+/* Startup: opens the log directories, determines the cluster id, binds the listeners and opens the
+ * quorum. Events from the quorum drive the remaining steps (metadata_publisher.c). */
 #include <string.h>
 
 #include "broker/server/cluster_id.h"
@@ -10,16 +11,14 @@ static bool listen_all(struct broker *broker);
 static void init_api(struct broker *broker);
 static void open_quorum(struct broker *broker);
 
-/* ---- directories ---- */
-
 struct log_dir *node_metadata_dir(const struct broker *broker)
 {
     return broker->dirs[broker->settings->metadata_dir_index];
 }
 
-/* The cluster id that a directory, or else a setting, names; "" when none does. False after a
- * conflict. */
-static bool known_cluster_id(struct broker *broker)
+/* Sets broker->cluster_id from the log directories or the cluster.id setting, or to "" if neither
+ * has one. Stops the node and returns false if node ids or cluster ids conflict. */
+static bool load_cluster_id(struct broker *broker)
 {
     snprintf(broker->cluster_id, sizeof broker->cluster_id, "%s", broker->settings->cluster_id);
     const char *from = "the setting cluster.id";
@@ -31,16 +30,16 @@ static bool known_cluster_id(struct broker *broker)
         const char *path = log_dir_path(broker->dirs[i]);
         if (meta->node_id != broker->node_id) {
             node_fail(broker, BROKER_EXIT_REFUSED,
-                      "%s holds the data of node %d, and this is node %d: set node.id=%d or name "
+                      "%s holds the data of node %d, but this is node %d: set node.id=%d or use "
                       "another directory",
                       path, meta->node_id, broker->node_id, meta->node_id);
             return false;
         }
         if (broker->cluster_id[0] != '\0' && strcmp(broker->cluster_id, meta->cluster_id) != 0) {
-            node_fail(
-                broker, BROKER_EXIT_REFUSED,
-                "%s belongs to cluster %s, but %s says %s: name the directory of this cluster",
-                path, meta->cluster_id, from, broker->cluster_id);
+            node_fail(broker, BROKER_EXIT_REFUSED,
+                      "%s belongs to cluster %s, but %s specifies cluster %s: correct log.dirs or "
+                      "cluster.id",
+                      path, meta->cluster_id, from, broker->cluster_id);
             return false;
         }
         snprintf(broker->cluster_id, sizeof broker->cluster_id, "%s", meta->cluster_id);
@@ -51,14 +50,15 @@ static bool known_cluster_id(struct broker *broker)
 
 static void dirs_formatted(struct broker *broker);
 
-/* One more is open, or formatted. True when the start goes on: it was the last. */
-static bool was_last(struct broker *broker)
+/* Counts one directory as opened or formatted. Returns true if it was the last one and startup
+ * should continue. */
+static bool finish_dir_step(struct broker *broker)
 {
     if (--broker->dirs_waiting > 0) {
         return false;
     }
     if (broker->stop_waits) {
-        node_then(broker, node_close_dirs);
+        node_schedule_step(broker, node_close_dirs);
     }
     return broker->phase == BROKER_STARTING;
 }
@@ -67,9 +67,9 @@ static void on_formatted(void *ctx, enum err error, const struct err_text *text)
 {
     struct broker *broker = ctx;
     if (error != ERR_NONE) {
-        node_fail(broker, BROKER_EXIT_REFUSED, "format a data directory: %s", text->text);
+        node_fail(broker, BROKER_EXIT_REFUSED, "cannot format a log directory: %s", text->text);
     }
-    if (was_last(broker)) {
+    if (finish_dir_step(broker)) {
         dirs_formatted(broker);
     }
 }
@@ -88,7 +88,7 @@ static void format_dirs(struct broker *broker)
         }
         snprintf(meta.cluster_id, sizeof meta.cluster_id, "%s", broker->cluster_id);
         broker->dirs_waiting++;
-        trace_info(env_trace(broker->env), "format %s for node %d of cluster %s",
+        trace_info(env_trace(broker->env), "formatting %s for node %d of cluster %s",
                    log_dir_path(broker->dirs[i]), broker->node_id, broker->cluster_id);
         log_dir_format(broker->dirs[i], &meta, on_formatted, broker);
     }
@@ -97,15 +97,15 @@ static void format_dirs(struct broker *broker)
     }
 }
 
-/* Who asks for it by name means directories that are nobody's. */
+/* `barnabasd format` fails if any directory is already formatted. */
 static bool may_format(struct broker *broker)
 {
     for (int i = 0; broker->format_only && i < broker->dir_count; i++) {
         const struct log_dir_meta *meta = &broker->found[i].meta;
         if (broker->found[i].formatted) {
             node_fail(broker, BROKER_EXIT_REFUSED,
-                      "%s is formatted already, for node %d of cluster %s: nothing was changed; "
-                      "name another directory, or start without `format`",
+                      "%s is already formatted for node %d of cluster %s: nothing was changed; use "
+                      "another directory, or start without `format`",
                       log_dir_path(broker->dirs[i]), meta->node_id, meta->cluster_id);
             return false;
         }
@@ -113,9 +113,9 @@ static bool may_format(struct broker *broker)
     return true;
 }
 
-/* As in Kafka a directory that cannot be read stays offline, as one that fails later does: unless
- * the metadata log lies in it, or it is another process's. */
-static bool may_go_without(struct broker *broker, int i)
+/* As in Kafka, an unreadable directory stays offline and startup continues. Startup fails if the
+ * directory holds the metadata log or is locked by another process. */
+static bool tolerate_offline_dir(struct broker *broker, int i)
 {
     const struct log_dir_found *found = &broker->found[i];
     bool needed = broker->format_only || broker->dirs[i] == node_metadata_dir(broker);
@@ -124,8 +124,8 @@ static bool may_go_without(struct broker *broker, int i)
         return false;
     }
     trace_error(env_trace(broker->env),
-                "log directory %s is offline, and so is what it holds; the others are served: "
-                "repair it and restart, or take it out of log.dirs (%s)",
+                "log directory %s is offline; starting without its replicas. Repair it and "
+                "restart, or remove it from log.dirs (%s)",
                 log_dir_path(broker->dirs[i]), found->text.text);
     return true;
 }
@@ -138,11 +138,11 @@ static void on_cluster_id_known(struct broker *broker)
 static void all_dirs_open(struct broker *broker)
 {
     for (int i = 0; i < broker->dir_count; i++) {
-        if (broker->found[i].error != ERR_NONE && !may_go_without(broker, i)) {
+        if (broker->found[i].error != ERR_NONE && !tolerate_offline_dir(broker, i)) {
             return;
         }
     }
-    if (!may_format(broker) || !known_cluster_id(broker) || !node_format_plan(broker)) {
+    if (!may_format(broker) || !load_cluster_id(broker) || !node_format_plan(broker)) {
         return;
     }
     init_api(broker);
@@ -153,7 +153,7 @@ static void all_dirs_open(struct broker *broker)
     }
 }
 
-/* Recovery points and log starts are written together, so by the shorter of their two intervals. */
+/* Recovery points and log start offsets are checkpointed together, at the shorter interval. */
 static void configure_checkpoints(const struct broker *broker, struct log_dir *dir)
 {
     const struct settings *values = broker->settings->values;
@@ -173,7 +173,7 @@ static void on_dir_opened(void *ctx, struct log_dir *dir, const struct log_dir_f
             broker->found[i] = *found;
         }
     }
-    if (was_last(broker)) {
+    if (finish_dir_step(broker)) {
         all_dirs_open(broker);
     }
 }
@@ -186,7 +186,7 @@ static void open_dirs(struct broker *broker)
     for (int i = 0; i < broker->dir_count; i++) {
         broker->dirs[i] = log_dir_open(broker->env, paths.items[i], on_dir_opened, broker);
         if (env_open_files_max(broker->env) > 0) {
-            /* The other half is for connections, and for ranges that are on their way. */
+            /* Reserve half of the descriptors for connections and for files that are being sent. */
             log_dir_limit_open_files(broker->dirs[i],
                                      env_open_files_max(broker->env) / 2 / broker->dir_count);
         }
@@ -214,49 +214,49 @@ void node_start_dirs(struct broker *broker)
     }
 }
 
-/* ---- listeners ---- */
-
 static void set_advertised(struct broker *broker, struct node_listener *listener)
 {
-    const struct endpoint *told = endpoints_find(&broker->settings->advertised, listener->name);
-    const char *host = told != NULL && told->host[0] != '\0' ? told->host : listener->host;
-    bool everywhere = host[0] == '\0' || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
+    const struct endpoint *advertised =
+        endpoints_find(&broker->settings->advertised, listener->name);
+    const char *host =
+        advertised != NULL && advertised->host[0] != '\0' ? advertised->host : listener->host;
+    bool wildcard = host[0] == '\0' || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
     snprintf(listener->advertised_host, sizeof listener->advertised_host, "%s",
-             everywhere ? "localhost" : host);
+             wildcard ? "localhost" : host);
     listener->advertised_port =
-        told != NULL && told->port != 0 ? told->port : listener->env.bound_port;
+        advertised != NULL && advertised->port != 0 ? advertised->port : listener->env.bound_port;
 }
 
-static const char *advice_of(enum err error)
+static const char *listen_error_hint(enum err error)
 {
-    return error == ERR_IN_USE ? ": stop what listens there, or name another port in listeners"
-           : error == ERR_UNREACHABLE
-               ? ": this machine has no such address; without one (PLAINTEXT://:9092) it listens "
-                 "on all it has"
-           : error == ERR_ACCESS ? ": name a port above 1023 in listeners"
-                                 : "";
+    return error == ERR_IN_USE
+               ? ": stop the process that uses the port, or set another port in listeners"
+           : error == ERR_UNREACHABLE ? ": this machine has no such address; omit the host "
+                                        "(PLAINTEXT://:9092) to listen on all interfaces"
+           : error == ERR_ACCESS      ? ": use a port above 1023 in listeners"
+                                      : "";
 }
 
 static bool listen_all(struct broker *broker)
 {
-    const struct endpoint_list *asked = &broker->settings->listeners;
+    const struct endpoint_list *configured = &broker->settings->listeners;
     uint32_t max_frame_bytes =
         (uint32_t)settings_int(broker->settings->values, "socket.request.max.bytes");
-    for (size_t i = 0; i < asked->count && broker->listener_count < NODE_LISTENERS_MAX; i++) {
+    for (size_t i = 0; i < configured->count && broker->listener_count < NODE_LISTENERS_MAX; i++) {
         struct node_listener *listener = &broker->listeners[broker->listener_count++];
         struct err_text text = {""};
         listener->broker = broker;
         listener->kind =
-            broker_settings_is_controller_listener(broker->settings, asked->items[i].name)
+            broker_settings_is_controller_listener(broker->settings, configured->items[i].name)
                 ? API_CONTROLLER
                 : API_BROKER;
-        snprintf(listener->name, sizeof listener->name, "%s", asked->items[i].name);
-        snprintf(listener->host, sizeof listener->host, "%s", asked->items[i].host);
-        listener->port = asked->items[i].port;
+        snprintf(listener->name, sizeof listener->name, "%s", configured->items[i].name);
+        snprintf(listener->host, sizeof listener->host, "%s", configured->items[i].host);
+        listener->port = configured->items[i].port;
         enum err error = node_listen(listener, max_frame_bytes, &text);
         if (error != ERR_NONE) {
             node_fail(broker, BROKER_EXIT_REFUSED, "listener %s: %s%s", listener->name, text.text,
-                      advice_of(error));
+                      listen_error_hint(error));
             return false;
         }
         listener->listening = true;
@@ -272,15 +272,13 @@ static void dirs_formatted(struct broker *broker)
     }
     if (broker->format_only) {
         broker->phase = BROKER_STOPPING;
-        node_then(broker, node_stop_begin);
+        node_schedule_step(broker, node_stop_begin);
         return;
     }
     if (broker->listener_count > 0 || listen_all(broker)) {
         open_quorum(broker);
     }
 }
-
-/* ---- rooms ---- */
 
 static void on_became_leader(void *ctx, struct replica *replica)
 {
@@ -300,13 +298,13 @@ static void on_lost_leadership(void *ctx, const char *topic, int32_t partition)
 
 static void on_settled(void *ctx)
 {
-    node_registration_settled(ctx);
+    node_on_replicas_opened(ctx);
 }
 
 static void on_misplaced(void *ctx)
 {
     node_assign_directories(ctx);
-    node_registration_directories(ctx);
+    node_report_failed_dirs(ctx);
 }
 
 static int32_t quorum_leader_of(void *ctx)
@@ -354,7 +352,7 @@ static void init_api(struct broker *broker)
         .auto_create = node_auto_create,
         .next_producer_id = node_next_producer_id,
         .wait_producer_ids = node_wait_producer_ids,
-        .answered = node_answered,
+        .send_response = node_send_response,
         .hold_connection = node_hold_connection,
         .drop_connection = node_drop_connection,
         .ctx = broker,
@@ -387,21 +385,21 @@ static void add_log_settings(struct quorum_config *config, const struct settings
         values, settings_has_value(values, test_bytes) ? test_bytes : "metadata.log.segment.bytes");
 }
 
-/* Our controller listeners as others reach them. At most `most`. */
+/* Writes up to `capacity` advertised controller endpoints to `out` and returns their number. */
 static int32_t controller_endpoints(const struct broker *broker, struct quorum_endpoint *out,
-                                    int32_t most)
+                                    int32_t capacity)
 {
     const struct broker_settings *settings = broker->settings;
     int32_t count = 0;
-    for (size_t i = 0; i < settings->controller_listeners.count && count < most; i++) {
+    for (size_t i = 0; i < settings->controller_listeners.count && count < capacity; i++) {
         const char *name = settings->controller_listeners.items[i];
-        const struct endpoint *told = endpoints_find(&settings->advertised_controllers, name);
-        for (int k = 0; told != NULL && k < broker->listener_count; k++) {
+        const struct endpoint *advertised = endpoints_find(&settings->advertised_controllers, name);
+        for (int k = 0; advertised != NULL && k < broker->listener_count; k++) {
             if (strcasecmp(broker->listeners[k].name, name) == 0) {
                 out[count].port =
-                    told->port != 0 ? told->port : broker->listeners[k].env.bound_port;
-                snprintf(out[count].name, sizeof out[count].name, "%s", told->name);
-                snprintf(out[count++].host, sizeof out[0].host, "%s", told->host);
+                    advertised->port != 0 ? advertised->port : broker->listeners[k].env.bound_port;
+                snprintf(out[count].name, sizeof out[count].name, "%s", advertised->name);
+                snprintf(out[count++].host, sizeof out[0].host, "%s", advertised->host);
                 break;
             }
         }
@@ -466,8 +464,8 @@ static void open_quorum(struct broker *broker)
     controller.feature_count = broker->feature_count;
     struct controller_writer writer = node_controller_writer(broker);
     struct quorum_config quorum = quorum_config_of(broker);
-    broker->replica_links = node_replica_links_new(broker);
-    replicas.links = node_replica_links_vtable(broker->replica_links);
+    broker->replica_client = node_replica_links_new(broker);
+    replicas.links = node_replica_links_vtable(broker->replica_client);
     broker->replicas = replicas_new(broker->env, broker->dirs, broker->dir_count, &replicas);
     broker->groups = groups_new(broker->env, &groups);
     broker->controller = controller_new(broker->env, &controller, &writer);

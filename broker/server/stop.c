@@ -1,5 +1,5 @@
-/* Stopping: what came last goes first. Every step waits for the one before; a step that has nothing
- * to stop passes on at once, so that a start that failed half way ends by the same road. */
+/* Shutdown: stops the modules one at a time, in the reverse order of startup. Modules that never
+ * started are skipped, so a failed startup uses the same path. */
 #include "broker/server/cluster_id.h"
 #include "broker/server/endpoint_verifier.h"
 #include "broker/server/server_internal.h"
@@ -7,14 +7,14 @@
 #include "broker/server/replica_client.h"
 #include "common/base/assert.h"
 
-static void stopped(struct broker *broker);
+static void finish_shutdown(struct broker *broker);
 
 static void on_api_drained(void *ctx)
 {
-    node_then(ctx, stopped);
+    node_schedule_step(ctx, finish_shutdown);
 }
 
-static void stopped(struct broker *broker)
+static void finish_shutdown(struct broker *broker)
 {
     if (!api_drain(&broker->api, on_api_drained)) {
         return;
@@ -29,28 +29,30 @@ static void on_dir_closed(void *ctx, enum err error, const struct err_text *text
 {
     struct broker *broker = ctx;
     if (error != ERR_NONE) {
-        trace_error(env_trace(broker->env), "close a data directory: %s", text->text);
+        trace_error(env_trace(broker->env), "cannot close a log directory: %s", text->text);
         if (broker->why[0] == '\0') {
-            snprintf(broker->why, sizeof broker->why, "close a data directory: %s", text->text);
+            snprintf(broker->why, sizeof broker->why, "cannot close a log directory: %s",
+                     text->text);
             broker->exit_code = BROKER_EXIT_FAILED;
         }
     }
     if (--broker->dirs_waiting == 0) {
-        node_then(broker, stopped);
+        node_schedule_step(broker, finish_shutdown);
     }
 }
 
-/* It had failed before, and the broker went on without it: so it may stop without it, too. */
+/* A directory that was already offline does not make the shutdown fail. */
 static void on_offline_dir_closed(void *ctx, enum err error, const struct err_text *text)
 {
     struct broker *broker = ctx;
-    trace_warn(env_trace(broker->env), "a data directory was offline to the end: %s", text->text);
+    trace_warn(env_trace(broker->env), "a log directory was still offline at shutdown: %s",
+               text->text);
     (void)error;
     on_dir_closed(broker, ERR_NONE, text);
 }
 
-/* A clean close promises that nothing needs recovery. A start that failed before the logs were
- * opened may give that promise only if it found it. */
+/* Closing a directory marks it as cleanly shut down. If startup failed before log recovery, that is
+ * correct only if the directory was already clean. */
 static bool may_close(const struct broker *broker, int i)
 {
     return broker->found[i].error == ERR_NONE && broker->found[i].formatted &&
@@ -64,7 +66,7 @@ void node_close_dirs(struct broker *broker)
         return;
     }
     int64_t epoch = broker->registration.broker_epoch;
-    broker->dirs_waiting = 1; /* our own hold while the loop runs */
+    broker->dirs_waiting = 1; /* The extra count prevents completion during the loop. */
     for (int i = 0; i < broker->dir_count; i++) {
         if (may_close(broker, i)) {
             int64_t found_epoch = broker->found[i].clean_shutdown_broker_epoch;
@@ -75,17 +77,17 @@ void node_close_dirs(struct broker *broker)
         }
     }
     if (--broker->dirs_waiting == 0) {
-        stopped(broker);
+        finish_shutdown(broker);
     }
 }
 
 static void on_quorum_closed(void *ctx)
 {
     struct broker *broker = ctx;
-    node_controller_links_free(broker);
+    node_controller_conns_free(broker);
     node_peers_free(broker->peers);
     broker->peers = NULL;
-    node_then(ctx, node_close_dirs);
+    node_schedule_step(ctx, node_close_dirs);
 }
 
 static void close_quorum(struct broker *broker)
@@ -103,8 +105,8 @@ static void close_quorum(struct broker *broker)
 static void on_replicas_closed(void *ctx)
 {
     struct broker *broker = ctx;
-    node_replica_links_close(broker->replica_links);
-    node_then(ctx, close_quorum);
+    node_replica_links_close(broker->replica_client);
+    node_schedule_step(ctx, close_quorum);
 }
 
 void node_stop_begin(struct broker *broker)
@@ -120,7 +122,7 @@ void node_stop_begin(struct broker *broker)
     }
     node_conns_close(broker);
     cluster_id_cancel(broker);
-    node_vigil_end(broker);
+    liveness_probe_cancel_all(broker);
     endpoint_verifier_stop(broker);
     node_registration_stop(broker);
     node_assignments_stop(broker);

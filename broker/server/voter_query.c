@@ -11,7 +11,7 @@ enum { QUERY_TIMEOUT_MS = 5000 };
 struct target {
     struct voter_query *query;
     struct voter voter;
-    struct node_link *link;
+    struct node_client *client;
     bool reported;
 };
 
@@ -19,26 +19,26 @@ struct voter_query {
     struct env *env;
     const struct voter_query_events *events;
     void *ctx;
-    struct env_timer timer; /* calls `done` */
-    int pending;            /* responses that the owner still wants */
+    struct env_timer timer; /* Ends the query and runs the `done` callback. */
+    int pending;            /* The number of responses that the caller still needs. */
     int target_count;
     struct target targets[QUORUM_VOTERS_MAX];
 };
 
-static void report(struct target *target, const struct client_answer *answer)
+static void report(struct target *target, const struct client_answer *reply)
 {
     struct voter_query *query = target->query;
     if (query->pending > 0 && !target->reported) {
         target->reported = true;
-        bool enough = query->events->response(query->ctx, &target->voter, answer);
+        bool enough = query->events->response(query->ctx, &target->voter, reply);
         query->pending = enough ? 0 : query->pending - 1;
     }
 }
 
-static void on_response(void *ctx, const struct client_answer *answer)
+static void on_response(void *ctx, const struct client_answer *reply)
 {
     struct target *target = ctx;
-    report(target, answer);
+    report(target, reply);
     if (target->query->pending == 0) {
         env_timer_after(target->query->env, &target->query->timer, 0);
     }
@@ -49,7 +49,7 @@ static void on_timer(struct env_timer *timer)
     struct voter_query *query = CONTAINER_OF(timer, struct voter_query, timer);
     struct client_answer timeout = {.error = ERR_TIMEOUT, .why = "timed out"};
     for (int i = 0; i < query->target_count; i++) {
-        node_link_cancel(query->targets[i].link, &query->targets[i]);
+        node_client_cancel(query->targets[i].client, &query->targets[i]);
         report(&query->targets[i], &timeout);
     }
     query->events->done(query->ctx);
@@ -61,7 +61,7 @@ static void add_target(struct voter_query *query, int32_t id, const char *host, 
         struct target *target = &query->targets[query->target_count++];
         *target = (struct target){.query = query, .voter = {.id = id, .port = port}};
         snprintf(target->voter.host, sizeof target->voter.host, "%s", host);
-        target->link = node_link_new(query->env, host, host, port, NULL, NULL);
+        target->client = node_client_new(query->env, host, host, port, NULL, NULL);
     }
 }
 
@@ -86,7 +86,7 @@ struct voter_query *voter_query_new(struct env *env, const struct broker_setting
     for (int i = 0; i < query->target_count; i++) {
         struct client_request request =
             client_request_of(api_key, body, QUERY_TIMEOUT_MS, on_response, &query->targets[i]);
-        node_link_send(query->targets[i].link, &request);
+        node_client_send(query->targets[i].client, &request);
     }
     query->pending = query->target_count;
     query->timer.fire = on_timer;
@@ -100,7 +100,7 @@ void voter_query_free(struct voter_query *query)
         return;
     }
     for (int i = 0; i < query->target_count; i++) {
-        node_link_free(query->targets[i].link);
+        node_client_free(query->targets[i].client);
     }
     env_timer_cancel(query->env, &query->timer);
     mem_free(query);

@@ -361,10 +361,12 @@ void test_configs_of_loggers(void **state)
     assert_int_equal(alter(l, LOGGER, "1", "root", "WARN", NULL), 0);
     shows(l, LOGGER, "1", "root", "WARN@6");
     assert_int_equal(trace->level, TRACE_WARN);
-    assert_int_equal(alter(l, LOGGER, "1", "root", "LOUD", "no such level"), KAFKA_INVALID_CONFIG);
-    assert_int_equal(alter(l, LOGGER, "1", "kafka", "INFO", "one logger"), KAFKA_INVALID_CONFIG);
-    assert_int_equal(alter(l, LOGGER, "1", "root", NULL, "set only"), KAFKA_INVALID_REQUEST);
-    assert_int_equal(alter(l, LOGGER, "2", "root", "INFO", "that node"), KAFKA_INVALID_REQUEST);
+    assert_int_equal(alter(l, LOGGER, "1", "root", "LOUD", "unknown log level"),
+                     KAFKA_INVALID_CONFIG);
+    assert_int_equal(alter(l, LOGGER, "1", "kafka", "INFO", "only logger"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(alter(l, LOGGER, "1", "root", NULL, "single SET"), KAFKA_INVALID_REQUEST);
+    assert_int_equal(alter(l, LOGGER, "2", "root", "INFO", "id of the node"),
+                     KAFKA_INVALID_REQUEST);
     assert_int_equal(trace->level, TRACE_WARN);
 
     /* the broker's own settings in the same request, as the Java client sends them */

@@ -17,7 +17,7 @@ static void test_transactions(void **state)
     r->key = id;
     const struct find_coordinator_response *out = line_ask(l, WIRE_FIND_COORDINATOR, 2, r, &arena);
     assert_int_equal(out->error_code, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
-    assert_non_null(strstr(wire_str_dup(&arena, out->error_message), "no transactions"));
+    assert_non_null(strstr(wire_str_dup(&arena, out->error_message), "not support transactions"));
     r->key = wire_str("");
     r->coordinator_keys.items = &id;
     r->coordinator_keys.count = 1;

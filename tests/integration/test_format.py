@@ -41,7 +41,7 @@ class Format(unittest.TestCase):
         self.assertIn('directory.id=' + directory, read(os.path.join(self.data, 'meta.properties')))
         code, out, err = run('format', '--cluster-id', ID, '--data-dir', self.data, '--set', 'node.id=7')
         self.assertEqual((code, out), (3, ''))
-        self.assertIn('formatted already, for node 7 of cluster ' + ID, err)
+        self.assertIn('already formatted for node 7 of cluster ' + ID, err)
 
     def test_without_a_cluster_id_one_is_made(self):
         code, out, err = run('format', '--data-dir', self.data)

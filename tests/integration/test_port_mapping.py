@@ -56,7 +56,7 @@ class PortMapping(unittest.TestCase):
         brokers[1].kill9()
         wait_for('broker 5 is fenced', lambda: 5 in fenced_by(controllers))
         for broker in brokers[2:]:
-            active_of(controllers).wait_log('broker %d answers at %s' % (broker.node_id, broker.address))
+            active_of(controllers).wait_log('broker %d still accepts connections at %s' % (broker.node_id, broker.address))
         self.assertEqual(fenced_by(controllers), [4, 5])
 
     def test_killed_node_was_broker_and_active_controller(self):

@@ -91,7 +91,7 @@ class Snapshots(unittest.TestCase):
             broker.kill9()
         self.cluster.start()
         for broker in brokers:
-            self.assertIn('the metadata is that of a snapshot', broker.log())
+            self.assertIn('loaded a metadata snapshot', broker.log())
             self.wait_known(broker)
         self.make_topics(1, brokers[1])
         self.wait_known(brokers[2])

@@ -116,7 +116,7 @@ class Life(unittest.TestCase):
         holder.listen()
         self.broker.start(wait=False)
         self.assertEqual(self.broker.process.wait(30), 3)
-        self.assertIn('127.0.0.1:%d: Address already in use: stop what listens there' % self.broker.port, self.broker.log())
+        self.assertIn('127.0.0.1:%d: Address already in use: stop the process that uses the port' % self.broker.port, self.broker.log())
         holder.close()
 
     def test_address_of_another_machine(self):

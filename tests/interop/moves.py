@@ -107,7 +107,7 @@ def moves_round():
     tools('Broker 4 is no longer registered', 'ClusterTool', 'unregister', *at, '--id', '4')
     servers.broker(4).start()
     tools('Broker 4 is no longer registered', 'ClusterTool', 'unregister', *at, '--id', '4')
-    servers.until('it says that it is out', lambda: 'it was unregistered' in servers.broker(4).log())
+    servers.until('it says that it is out', lambda: 'this broker was unregistered' in servers.broker(4).log())
     assert servers.broker(4).process.poll() is None  # its controller goes on
     tools('LeaderId', 'MetadataQuorumCommand', *at, 'describe', '--status')
     tools.close()

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-/* Sets, then checks; NULL ends the assignments. */
+/* Applies a NULL-terminated list of assignments, then validates the configuration. */
 static enum err build(struct broker_settings *bs, const char *const *assignments,
                       struct err_text *text)
 {
@@ -60,7 +60,7 @@ static void one_listener_needs_no_controller(void **state)
     assert_int_equal(bs->voters.count, 1);
     assert_int_equal(bs->voters.items[0].id, 7);
     assert_int_equal(bs->voters.items[0].port, 0);
-    /* The same store may be checked again after more is set. */
+    /* The settings can be validated again after further changes. */
     assert_int_equal(BUILD(bs, &text, "listeners=PLAINTEXT://127.0.0.1:9192,RAFT://127.0.0.1:1",
                            "controller.listener.names=RAFT", "broker.id=7"),
                      ERR_NONE);
@@ -70,7 +70,7 @@ static void one_listener_needs_no_controller(void **state)
     broker_settings_free(bs);
 }
 
-static void a_file_of_three(void **state)
+static void loads_three_node_config(void **state)
 {
     (void)state;
     static const char file[] = "# node 2 of three\n"
@@ -204,7 +204,7 @@ static const struct {
      "--set: log.roll.ms: '0' is out of range (expected 1..9223372036854775807 ms)"},
 };
 
-static void what_is_wrong_is_said(void **state)
+static void errors_name_the_cause(void **state)
 {
     (void)state;
     for (size_t i = 0; i < sizeof WRONG / sizeof WRONG[0]; i++) {
@@ -243,7 +243,7 @@ static void check_view(void *ctx, const struct config_view *view)
     }
 }
 
-static void views(void **state)
+static void describes_values_and_sources(void **state)
 {
     (void)state;
     struct broker_settings *bs = broker_settings_new();
@@ -276,8 +276,8 @@ static void help_lists_the_table(void **state)
     broker_settings_free(bs);
 }
 
-/* Whether the manual's words on a topic's setting hold `what`. */
-static bool manual_says(const char *text, const char *name, const char *what)
+/* Returns true if the documentation of a topic setting contains `what`. */
+static bool manual_contains(const char *text, const char *name, const char *what)
 {
     char term[80];
     snprintf(term, sizeof term, "\n.B %s = ", name);
@@ -301,11 +301,11 @@ static void the_manual_lists_topic_settings(void **state)
     assert_non_null(text);
     struct config_view view;
     for (size_t i = 0; topic_config_default_at(bs, i, &view); i++) {
-        assert_true(manual_says(text, view.name, "."));
+        assert_true(manual_contains(text, view.name, "."));
     }
-    assert_true(manual_says(text, "segment.bytes", "[implemented"));
-    assert_true(manual_says(text, "preallocate", "[ignored"));
-    assert_true(manual_says(text, "remote.storage.enable", "[unsupported"));
+    assert_true(manual_contains(text, "segment.bytes", "[implemented"));
+    assert_true(manual_contains(text, "preallocate", "[ignored"));
+    assert_true(manual_contains(text, "remote.storage.enable", "[unsupported"));
     bytes_free(&page);
     broker_settings_free(bs);
 }
@@ -315,10 +315,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(defaults),
         cmocka_unit_test(one_listener_needs_no_controller),
-        cmocka_unit_test(a_file_of_three),
+        cmocka_unit_test(loads_three_node_config),
         cmocka_unit_test(ignored_settings_are_listed),
-        cmocka_unit_test(what_is_wrong_is_said),
-        cmocka_unit_test(views),
+        cmocka_unit_test(errors_name_the_cause),
+        cmocka_unit_test(describes_values_and_sources),
         cmocka_unit_test(help_lists_the_table),
         cmocka_unit_test(the_manual_lists_topic_settings),
     };

@@ -59,7 +59,7 @@ static void listeners(void **state)
     endpoints_free(&list);
 }
 
-static void wrong_listeners(void **state)
+static void rejects_invalid_listeners(void **state)
 {
     (void)state;
     static const struct {
@@ -118,7 +118,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(host_and_port),
         cmocka_unit_test(listeners),
-        cmocka_unit_test(wrong_listeners),
+        cmocka_unit_test(rejects_invalid_listeners),
         cmocka_unit_test(voters),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

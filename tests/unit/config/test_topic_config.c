@@ -12,7 +12,7 @@ struct pair {
     const char *value;
 };
 
-/* ctx: an array of pairs that ends with a NULL name. */
+/* Looks up an override in `ctx`, an array of name-value pairs that ends with a NULL name. */
 static const char *find_pair(void *ctx, const char *name)
 {
     for (const struct pair *p = ctx; p->name != NULL; p++) {
@@ -23,7 +23,7 @@ static const char *find_pair(void *ctx, const char *name)
     return NULL;
 }
 
-static void defaults_are_kafkas_but_flush(void **state)
+static void defaults_match_kafka_except_flush(void **state)
 {
     (void)state;
     struct broker_settings *bs = broker_settings_new();
@@ -45,7 +45,7 @@ static void defaults_are_kafkas_but_flush(void **state)
     broker_settings_free(bs);
 }
 
-static void broker_then_topic(void **state)
+static void topic_overrides_broker(void **state)
 {
     (void)state;
     struct broker_settings *bs = broker_settings_new();
@@ -67,7 +67,7 @@ static void broker_then_topic(void **state)
     assert_true(t.cleanup_delete && t.cleanup_compact);
     assert_int_equal(t.retention_ms, 7200000);
     assert_int_equal(t.segment_ms, 10800000);
-    assert_int_equal(t.retention_bytes, -1); /* 'many' is no number: not given */
+    assert_int_equal(t.retention_bytes, -1); /* The malformed value 'many' is treated as unset. */
     assert_true(t.log_append_time);
     assert_int_equal(t.flush_messages, INT64_MAX);
     assert_string_equal(topic_setting_default(bs, "retention.ms"), "7200000");
@@ -76,7 +76,7 @@ static void broker_then_topic(void **state)
     t = topic_settings_resolve(bs, find_pair, small);
     assert_int_equal(t.segment_bytes, 4096);
     assert_int_equal(t.compression_type, TOPIC_COMPRESSION_LZ4);
-    /* minutes win over hours, ms over minutes; -1 has no unit */
+    /* Milliseconds take precedence over minutes, and minutes over hours. -1 is not scaled. */
     assert_int_equal(broker_settings_set(bs, "log.retention.minutes=-1", &text), ERR_NONE);
     assert_int_equal(broker_settings_check(bs, &text), ERR_NONE);
     assert_string_equal(topic_setting_default(bs, "retention.ms"), "-1");
@@ -86,8 +86,8 @@ static void broker_then_topic(void **state)
     broker_settings_free(bs);
 }
 
-/* The topic's own, log.flush.interval.ms, log.flush.scheduler.interval.ms, in this order. */
-static void flush_ms_of_three(void **state)
+/* The precedence is flush.ms, log.flush.interval.ms, log.flush.scheduler.interval.ms. */
+static void flush_ms_precedence(void **state)
 {
     (void)state;
     struct broker_settings *bs = broker_settings_new();
@@ -106,7 +106,7 @@ static void flush_ms_of_three(void **state)
     broker_settings_free(bs);
 }
 
-static void judging(void **state)
+static void validates_overrides(void **state)
 {
     (void)state;
     struct broker_settings *bs = broker_settings_new();
@@ -146,7 +146,7 @@ static void judging(void **state)
     broker_settings_free(bs);
 }
 
-static void what_is_asked_in_vain_is_refused(void **state)
+static void rejects_unsupported_overrides(void **state)
 {
     (void)state;
     struct broker_settings *bs = broker_settings_new();
@@ -171,7 +171,7 @@ static void what_is_asked_in_vain_is_refused(void **state)
     broker_settings_free(bs);
 }
 
-static void views(void **state)
+static void describes_values_and_sources(void **state)
 {
     (void)state;
     struct broker_settings *bs = broker_settings_new();
@@ -193,12 +193,12 @@ static void views(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(defaults_are_kafkas_but_flush),
-        cmocka_unit_test(broker_then_topic),
-        cmocka_unit_test(flush_ms_of_three),
-        cmocka_unit_test(judging),
-        cmocka_unit_test(what_is_asked_in_vain_is_refused),
-        cmocka_unit_test(views),
+        cmocka_unit_test(defaults_match_kafka_except_flush),
+        cmocka_unit_test(topic_overrides_broker),
+        cmocka_unit_test(flush_ms_precedence),
+        cmocka_unit_test(validates_overrides),
+        cmocka_unit_test(rejects_unsupported_overrides),
+        cmocka_unit_test(describes_values_and_sources),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

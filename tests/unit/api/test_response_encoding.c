@@ -1,4 +1,4 @@
-/* Answers on their way to the owner of connections. */
+/* Tests how request_respond() passes an encoded response to the server. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -10,32 +10,32 @@
 
 enum { RANGES_MAX = 2, RANGE_BYTES = 1 << 30 };
 
-struct owner {
-    int answered;
+struct fake_server {
+    int responses;
     int dropped;
 };
 
-static void on_answered(void *ctx, struct request *request)
+static void on_response(void *ctx, struct request *request)
 {
-    struct owner *owner = ctx;
-    owner->answered++;
+    struct fake_server *server = ctx;
+    server->responses++;
     request_free(request);
 }
 
 static void on_dropped(void *ctx, struct request *request, const char *why)
 {
-    struct owner *owner = ctx;
+    struct fake_server *server = ctx;
     assert_non_null(why);
-    owner->dropped++;
+    server->dropped++;
     request_free(request);
 }
 
-/* Answers a Fetch with so many ranges of a gigabyte, whose memory nobody touches. */
-static struct owner answer(int ranges)
+/* Responds to a Fetch with `ranges` record ranges of 1 GiB each. The memory is never touched. */
+static struct fake_server respond_with_ranges(int ranges)
 {
-    struct owner owner = {0};
+    struct fake_server server = {0};
     struct api_context api = {
-        .answered = on_answered, .drop_connection = on_dropped, .ctx = &owner};
+        .send_response = on_response, .drop_connection = on_dropped, .ctx = &server};
     struct request *request = mem_zalloc(sizeof *request);
     struct buf *bytes = buf_new(RANGE_BYTES);
     struct fetch_response_response topic = {.topic = wire_str("t")};
@@ -55,26 +55,26 @@ static struct owner answer(int ranges)
         topic.partitions.items[i].records.size = RANGE_BYTES;
     }
     request_respond(request, response);
-    assert_int_equal(atomic_load(&bytes->refs), 1); /* nothing is left of either end */
+    /* The request has released all of its references. */
+    assert_int_equal(atomic_load(&bytes->refs), 1);
     buf_unref(bytes);
-    return owner;
+    return server;
 }
 
-/* The length of a frame is an int32: a connection that would need more ends, the broker does not.
- */
-static void test_too_large(void **state)
+/* A response that overflows the int32 frame length closes the connection instead of crashing. */
+static void test_oversized_response_closes_connection(void **state)
 {
     (void)state;
-    struct owner owner = answer(RANGES_MAX - 1);
-    assert_int_equal(owner.answered, 1);
-    assert_int_equal(owner.dropped, 0);
-    owner = answer(RANGES_MAX);
-    assert_int_equal(owner.answered, 0);
-    assert_int_equal(owner.dropped, 1);
+    struct fake_server server = respond_with_ranges(RANGES_MAX - 1);
+    assert_int_equal(server.responses, 1);
+    assert_int_equal(server.dropped, 0);
+    server = respond_with_ranges(RANGES_MAX);
+    assert_int_equal(server.responses, 0);
+    assert_int_equal(server.dropped, 1);
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_too_large)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_oversized_response_closes_connection)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
