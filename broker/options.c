@@ -1,5 +1,6 @@
 #include "broker/options.h"
 
+#include <getopt.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -115,41 +116,34 @@ static enum err apply(const struct option_row *row, const char *value, struct op
     return ERR_NONE;
 }
 
-static const struct option_row *find(const char *argument, const char **value)
-{
-    for (int i = 0; i < ROWS; i++) {
-        size_t size = strlen(rows[i].name);
-        if (strncmp(argument, rows[i].name, size) != 0) {
-            continue;
-        }
-        if (argument[size] == '\0' || (argument[size] == '=' && rows[i].argument != NULL)) {
-            *value = argument[size] == '=' ? argument + size + 1 : NULL;
-            return &rows[i];
-        }
-    }
-    return NULL;
-}
-
 enum err options_parse(int argc, char **argv, struct options *out, struct err_text *text)
 {
+    /* getopt_long returns POSITIONAL for a non-option, and FIRST_ROW + i for rows[i]. */
+    enum { POSITIONAL = 1, FIRST_ROW = 256 };
+    struct option long_options[ROWS] = {{0}};
+    for (int i = 1; i < ROWS; i++) { /* Row 0 is the `format` command. */
+        int has_arg = rows[i].id == OPT_HELP     ? optional_argument
+                      : rows[i].argument != NULL ? required_argument
+                                                 : no_argument;
+        long_options[i - 1] = (struct option){rows[i].name + 2, has_arg, NULL, FIRST_ROW + i};
+    }
     *out = (struct options){0};
-    for (int i = 1; i < argc; i++) {
-        const char *value = NULL;
-        const struct option_row *row = find(argv[i], &value);
-        if (row == NULL) {
-            err_set(text, "unknown argument '%s': barnabasd --help lists them", argv[i]);
+    for (optind = 1; optind < argc;) {
+        const char *argument = argv[optind];
+        int code = getopt_long(argc, argv, "-:", long_options, NULL);
+        if (code == POSITIONAL && strcmp(argument, rows[0].name) == 0) {
+            code = FIRST_ROW;
+        }
+        if (code == ':') {
+            err_set(text, "%s needs %s", argument, rows[optopt - FIRST_ROW].argument);
             return ERR_INVALID;
         }
-        if (row->argument != NULL && value == NULL && row->id != OPT_HELP) {
-            if (i + 1 == argc) {
-                err_set(text, "%s needs %s", row->name, row->argument);
-                return ERR_INVALID;
-            }
-            value = argv[++i];
+        if (code < FIRST_ROW) {
+            err_set(text, "unknown argument '%s': see barnabasd --help", argument);
+            return ERR_INVALID;
         }
-        enum err error = apply(row, value, out, text);
-        if (error != ERR_NONE) {
-            return error;
+        if (apply(&rows[code - FIRST_ROW], optarg, out, text) != ERR_NONE) {
+            return ERR_INVALID;
         }
     }
     if (out->format_voters != BROKER_FORMAT_FROM_CONFIG && !out->format) {
@@ -162,7 +156,7 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
 
 static const struct exit_row {
     const char *code;
-    const char *means;
+    const char *meaning;
 } exits[] = {
     {"0", "clean shutdown"},
     {"1", "fatal error while running"},
@@ -185,17 +179,27 @@ static void option_text(const struct option_row *row, char out[60])
              row->argument == NULL ? "" : row->argument, optional ? "]" : "");
 }
 
+/* Prints `term` in a column of `width` characters, and `text` beside it, wrapped at 80 columns. */
+static void print_entry(const char *term, int width, const char *text)
+{
+    for (; *text != '\0'; term = "") {
+        size_t length = help_line_length(text, (size_t)(HELP_COLUMNS - width - 3));
+        printf("  %-*s %.*s\n", width, term, (int)length, text);
+        text += length + strspn(text + length, " ");
+    }
+}
+
 void options_help(void)
 {
     char left[60];
     printf("barnabasd: %s\n\nusage: %s\n\n", summary, usage);
     for (int i = 0; i < ROWS; i++) {
         option_text(&rows[i], left);
-        printf("  %-27s %s\n", left, rows[i].help);
+        print_entry(left, 27, rows[i].help);
     }
     printf("\nexit codes:\n");
     for (size_t i = 0; i < sizeof exits / sizeof exits[0]; i++) {
-        printf("  %s %s\n", exits[i].code, exits[i].means);
+        print_entry(exits[i].code, 2, exits[i].meaning);
     }
 }
 
@@ -219,7 +223,7 @@ void options_man(struct bytes *to)
     }
     man_heading(to, "EXIT STATUS");
     for (size_t i = 0; i < sizeof exits / sizeof exits[0]; i++) {
-        man_term(to, exits[i].code, exits[i].means);
+        man_term(to, exits[i].code, exits[i].meaning);
     }
     man_heading(to, "SEE ALSO");
     man_text(to, "barnabas(1)");

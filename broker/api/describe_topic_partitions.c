@@ -19,14 +19,6 @@ struct pages {
     struct wire_str cursor; /* The topic to resume at, or null. */
 };
 
-#define COPY_IDS(out, from)                                                                        \
-    do {                                                                                           \
-        API_ARRAY(request, out, (from).count);                                                     \
-        for (int32_t i_ = 0; i_ < (from).count; i_++) {                                            \
-            (out).items[i_] = (from).ids[i_];                                                      \
-        }                                                                                          \
-    } while (0)
-
 static void fill_partition(struct request *request, response_partition *out,
                            const struct image_partition *partition)
 {
@@ -40,10 +32,10 @@ static void fill_partition(struct request *request, response_partition *out,
         out->error_code = KAFKA_LISTENER_NOT_FOUND;
         out->leader_id = -1;
     }
-    COPY_IDS(out->replica_nodes, partition->replicas);
-    COPY_IDS(out->isr_nodes, partition->isr);
-    COPY_IDS(out->eligible_leader_replicas, partition->elr);
-    COPY_IDS(out->last_known_elr, partition->last_known_elr);
+    API_COPY_IDS(request, out->replica_nodes, partition->replicas);
+    API_COPY_IDS(request, out->isr_nodes, partition->isr);
+    API_COPY_IDS(request, out->eligible_leader_replicas, partition->elr);
+    API_COPY_IDS(request, out->last_known_elr, partition->last_known_elr);
     API_ARRAY(request, out->offline_replicas, partition->replicas.count);
     out->offline_replicas.count = 0;
     for (int32_t i = 0; i < partition->replicas.count; i++) {
@@ -81,8 +73,9 @@ static void add_unknown(struct pages *pages, struct wire_str name)
 }
 
 /* Returns false, after setting the next cursor, if the response is full. */
-static bool add_topic(struct pages *pages, const struct image_topic *topic)
+static bool add_topic(void *ctx, const struct image_topic *topic)
 {
+    struct pages *pages = ctx;
     struct wire_str name = wire_str(topic->name);
     bool resumed = pages->cursor.size >= 0 && wire_str_is(pages->cursor, topic->name);
     int32_t first = resumed ? pages->first : 0;
@@ -109,12 +102,6 @@ static bool add_topic(struct pages *pages, const struct image_topic *topic)
     return true;
 }
 
-static bool add_each(void *ctx, const struct image_topic *topic)
-{
-    struct pages *pages = ctx;
-    return add_topic(pages, topic);
-}
-
 static void describe_all(struct pages *pages)
 {
     struct request *request = pages->request;
@@ -124,7 +111,7 @@ static void describe_all(struct pages *pages)
     API_ARRAY(request, pages->response->topics, limit);
     pages->response->topics.count = 0;
     const char *from = pages->cursor.size > 0 ? wire_str_dup(&request->arena, pages->cursor) : "";
-    image_each_topic_from(image, from, add_each, pages);
+    image_each_topic_from(image, from, add_topic, pages);
 }
 
 static int compare(struct wire_str a, struct wire_str b)

@@ -136,10 +136,8 @@ static void expire_follower_sessions(struct fetch_sessions *cache)
         return;
     }
     cache->swept_ms = now;
-    struct list *next = NULL;
-    for (struct list *node = cache->used.next; node != &cache->used; node = next) {
+    LIST_FOREACH(node, &cache->used) {
         struct fetch_session *session = CONTAINER_OF(node, struct fetch_session, used);
-        next = node->next;
         if (now - session->used_ms < FOLLOWER_IDLE_MS) {
             break;
         }

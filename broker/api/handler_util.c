@@ -99,12 +99,10 @@ bool api_seen_has(struct api_seen *set, const void *what)
 
 bool api_seen(struct request *request, struct api_seen **set, const void *what)
 {
-    struct api_seen *seen = NULL;
-    HASH_FIND_PTR(*set, &what, seen);
-    if (seen != NULL) {
+    if (api_seen_has(*set, what)) {
         return true;
     }
-    seen = arena_alloc(&request->arena, sizeof *seen);
+    struct api_seen *seen = arena_alloc(&request->arena, sizeof *seen);
     seen->what = what;
     HASH_ADD_PTR(*set, what, seen);
     return false;

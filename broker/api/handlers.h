@@ -9,6 +9,15 @@
     ((field).count = (int32_t)(n),                                                                 \
      (field).items = arena_array(&(request)->arena, (size_t)(n), sizeof *(field).items))
 
+/* Copies a list of broker ids from the metadata image into an array field of the response. */
+#define API_COPY_IDS(request, field, from)                                                         \
+    do {                                                                                           \
+        API_ARRAY(request, field, (from).count);                                                   \
+        for (int32_t i_ = 0; i_ < (from).count; i_++) {                                            \
+            (field).items[i_] = (from).ids[i_];                                                    \
+        }                                                                                          \
+    } while (0)
+
 /* Allocates a response from the request's arena and sets the schema's default values. */
 void *api_response(struct request *request);
 

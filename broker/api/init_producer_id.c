@@ -16,7 +16,7 @@ static void respond(struct request *request, int64_t producer_id)
     request_respond(request, response);
 }
 
-static void on_ready(struct env_post *post)
+static void try_allocate(struct env_post *post)
 {
     struct init *init = CONTAINER_OF(post, struct init, ready);
     struct api_context *api = init->request->api;
@@ -37,7 +37,6 @@ static void on_cancel(struct request *request)
 void api_init_producer_id(struct request *request)
 {
     const struct init_producer_id_request *body = request->body;
-    struct api_context *api = request->api;
     bool inconsistent = (body->producer_id == -1) != (body->producer_epoch == -1);
     if (body->transactional_id.size >= 0 || inconsistent) {
         struct init_producer_id_response *response = api_response(request);
@@ -47,15 +46,10 @@ void api_init_producer_id(struct request *request)
         request_respond(request, response);
         return;
     }
-    int64_t producer_id = api->next_producer_id(api->ctx);
-    if (producer_id >= 0) {
-        respond(request, producer_id);
-        return;
-    }
     struct init *init = arena_alloc(&request->arena, sizeof *init);
     init->request = request;
-    env_post_init(&init->ready, on_ready);
+    env_post_init(&init->ready, try_allocate);
     request->state = init;
     request->cancel = on_cancel;
-    api->wait_producer_ids(api->ctx, &init->ready);
+    try_allocate(&init->ready);
 }

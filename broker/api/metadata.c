@@ -47,18 +47,14 @@ static void fill_partition(struct request *request, struct metadata_response_par
         out->error_code = KAFKA_LISTENER_NOT_FOUND;
         out->leader_id = -1;
     }
-    API_ARRAY(request, out->replica_nodes, partition->replicas.count);
-    API_ARRAY(request, out->isr_nodes, partition->isr.count);
+    API_COPY_IDS(request, out->replica_nodes, partition->replicas);
+    API_COPY_IDS(request, out->isr_nodes, partition->isr);
     API_ARRAY(request, out->offline_replicas, partition->replicas.count);
     out->offline_replicas.count = 0;
     for (int32_t i = 0; i < partition->replicas.count; i++) {
-        out->replica_nodes.items[i] = partition->replicas.ids[i];
         if (api_replica_offline(request, partition, i)) {
             out->offline_replicas.items[out->offline_replicas.count++] = partition->replicas.ids[i];
         }
-    }
-    for (int32_t i = 0; i < partition->isr.count; i++) {
-        out->isr_nodes.items[i] = partition->isr.ids[i];
     }
 }
 

@@ -137,6 +137,9 @@ bool topic_config_default_at(const struct broker_settings *bs, size_t index,
 
 /* The description, with a note if the setting is not implemented. Valid as long as `arena`. */
 const char *setting_documentation(const struct setting_def *def, struct arena *arena);
+enum { HELP_COLUMNS = 80 };
+/* Returns how many bytes of `text` fit in `width` columns, breaking at a space or after a comma. */
+size_t help_line_length(const char *text, size_t width);
 /* Emits the text of --help=settings line by line, without newlines. */
 void broker_settings_help(const struct broker_settings *bs,
                           void (*line)(void *ctx, const char *line), void *ctx);

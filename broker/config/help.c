@@ -6,26 +6,29 @@
 
 #include "common/base/manpage.h"
 
-enum { HELP_COLUMNS = 96, HELP_INDENT = 4 };
+enum { HELP_INDENT = 4 };
 
-/* Emits `text` indented and wrapped at spaces. */
-static void wrap(const char *text, void (*line)(void *ctx, const char *line), void *ctx)
+size_t help_line_length(const char *text, size_t width)
+{
+    if (strlen(text) <= width) {
+        return strlen(text);
+    }
+    size_t length = width;
+    while (length > 0 && text[length] != ' ' && text[length - 1] != ',') {
+        length--;
+    }
+    return length > 0 ? length : width;
+}
+
+/* Emits `text` wrapped. The first line is indented by `indent` and the others by HELP_INDENT. */
+static void wrap(const char *text, int indent, void (*line)(void *ctx, const char *line), void *ctx)
 {
     char out[HELP_COLUMNS + 1];
-    while (*text != '\0') {
-        size_t width = HELP_COLUMNS - HELP_INDENT;
-        size_t size = strlen(text);
-        if (size > width) {
-            size = width;
-            while (size > 0 && text[size] != ' ') {
-                size--;
-            }
-            size = size > 0 ? size : width;
-        }
-        snprintf(out, sizeof out, "%*s%.*s", HELP_INDENT, "", (int)size, text);
+    for (; *text != '\0'; indent = HELP_INDENT) {
+        size_t length = help_line_length(text, (size_t)(HELP_COLUMNS - indent));
+        snprintf(out, sizeof out, "%*s%.*s", indent, "", (int)length, text);
         line(ctx, out);
-        text += size;
-        text += strspn(text, " ");
+        text += length + strspn(text + length, " ");
     }
 }
 
@@ -89,8 +92,8 @@ static void write_table(const struct settings_table *table, bool of_topic, const
             if (out->page != NULL) {
                 man_term(out->page, head, body_of(def, of_topic, &arena));
             } else {
-                out->line(out->ctx, head);
-                wrap(body_of(def, of_topic, &arena), out->line, out->ctx);
+                wrap(head, 0, out->line, out->ctx);
+                wrap(body_of(def, of_topic, &arena), HELP_INDENT, out->line, out->ctx);
             }
         }
     }
@@ -112,12 +115,12 @@ void broker_settings_help(const struct broker_settings *bs,
 {
     const struct output out = {.line = line, .ctx = ctx};
     line(ctx, "BROKER SETTINGS");
-    wrap(BROKER_INTRO, line, ctx);
+    wrap(BROKER_INTRO, HELP_INDENT, line, ctx);
     line(ctx, "");
     write_table(bs->broker_table, false, &out);
     line(ctx, "");
     line(ctx, "TOPIC SETTINGS");
-    wrap(TOPIC_INTRO, line, ctx);
+    wrap(TOPIC_INTRO, HELP_INDENT, line, ctx);
     line(ctx, "");
     write_table(bs->topic_table, true, &out);
 }

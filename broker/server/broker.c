@@ -1,8 +1,6 @@
 /* Creates, stops and frees a node, and turns a fatal error into an exit code. */
 #include <stdarg.h>
 
-#include "broker/server/cluster_id.h"
-#include "broker/server/endpoint_verifier.h"
 #include "broker/server/server_internal.h"
 #include "broker/server/quorum_client.h"
 #include "broker/server/replica_client.h"
@@ -84,14 +82,7 @@ void broker_stop(struct broker *broker)
 void broker_free(struct broker *broker)
 {
     node_conns_free(broker);
-    cluster_id_cancel(broker);
-    liveness_probe_cancel_all(broker);
-    endpoint_verifier_stop(broker);
-    node_registration_stop(broker);
-    node_assignments_stop(broker);
-    node_register_controller_stop(broker);
-    node_producer_ids_free(broker);
-    node_auto_topics_free(broker);
+    node_cancel_tasks(broker);
     if (broker->groups != NULL) {
         groups_free(broker->groups);
     }

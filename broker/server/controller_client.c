@@ -131,35 +131,28 @@ static void submit_locally(struct pending_call *pending)
     controller_submit(broker->controller, &pending->call);
 }
 
-/* Returns true if the response to one of the broker's own requests is NOT_CONTROLLER. */
-static bool is_not_controller(int16_t key, const void *response)
+/* Returns the error code in the response to one of the broker's own requests. */
+static int16_t response_error(int16_t key, const void *response)
 {
     switch (key) {
     case WIRE_BROKER_REGISTRATION:
-        return ((const struct broker_registration_response *)response)->error_code ==
-               KAFKA_NOT_CONTROLLER;
+        return ((const struct broker_registration_response *)response)->error_code;
     case WIRE_BROKER_HEARTBEAT:
-        return ((const struct broker_heartbeat_response *)response)->error_code ==
-               KAFKA_NOT_CONTROLLER;
+        return ((const struct broker_heartbeat_response *)response)->error_code;
     case WIRE_ALLOCATE_PRODUCER_IDS:
-        return ((const struct allocate_producer_ids_response *)response)->error_code ==
-               KAFKA_NOT_CONTROLLER;
+        return ((const struct allocate_producer_ids_response *)response)->error_code;
     case WIRE_CONTROLLER_REGISTRATION:
-        return ((const struct controller_registration_response *)response)->error_code ==
-               KAFKA_NOT_CONTROLLER;
+        return ((const struct controller_registration_response *)response)->error_code;
     case WIRE_ALTER_PARTITION:
-        return ((const struct alter_partition_response *)response)->error_code ==
-               KAFKA_NOT_CONTROLLER;
+        return ((const struct alter_partition_response *)response)->error_code;
     case WIRE_ASSIGN_REPLICAS_TO_DIRS:
-        return ((const struct assign_replicas_to_dirs_response *)response)->error_code ==
-               KAFKA_NOT_CONTROLLER;
+        return ((const struct assign_replicas_to_dirs_response *)response)->error_code;
     case WIRE_CREATE_TOPICS: {
         const struct create_topics_response *created = response;
-        return created->topics.count > 0 &&
-               created->topics.items[0].error_code == KAFKA_NOT_CONTROLLER;
+        return created->topics.count > 0 ? created->topics.items[0].error_code : KAFKA_NONE;
     }
     default:
-        return false;
+        return KAFKA_NONE;
     }
 }
 
@@ -217,7 +210,7 @@ static void on_remote(void *ctx, const struct client_answer *reply)
         on_envelope(pending, reply->response);
         return;
     }
-    if (is_not_controller(outer->api_key, reply->response)) {
+    if (response_error(outer->api_key, reply->response) == KAFKA_NOT_CONTROLLER) {
         schedule_retry(pending);
         return;
     }
@@ -257,7 +250,7 @@ static struct node_client *client_for_leader(struct broker *broker, int32_t lead
     memcpy(connection->host, at.host, sizeof connection->host);
     snprintf(name, sizeof name, "controller %" PRId32 " at %s:%u", leader, at.host,
              (unsigned)at.port);
-    connection->client = node_client_new(broker->env, name, at.host, at.port, NULL, NULL);
+    connection->client = node_client_new(broker->env, name, at.host, at.port);
     return connection->client;
 }
 
@@ -330,47 +323,33 @@ static void dispatch_call(struct pending_call *pending)
     env_timer_set(broker->env, &pending->retry, now_ms + LEADER_CHECK_MS);
 }
 
-/* Returns the request's own timeout, if it has one, clamped to a sane range. Registrations and
+/* Returns the request's own timeout, if it has one. Registrations and
  * heartbeats get half of the session timeout. */
 static int64_t call_timeout_ms(const struct broker *broker, const struct api_call *call)
 {
-    int64_t timeout_ms = CALL_MS;
     switch (call->api_key) {
     case WIRE_CREATE_TOPICS:
-        timeout_ms = ((const struct create_topics_request *)call->request)->timeout_ms;
-        break;
+        return ((const struct create_topics_request *)call->request)->timeout_ms;
     case WIRE_DELETE_TOPICS:
-        timeout_ms = ((const struct delete_topics_request *)call->request)->timeout_ms;
-        break;
+        return ((const struct delete_topics_request *)call->request)->timeout_ms;
     case WIRE_CREATE_PARTITIONS:
-        timeout_ms = ((const struct create_partitions_request *)call->request)->timeout_ms;
-        break;
+        return ((const struct create_partitions_request *)call->request)->timeout_ms;
     case WIRE_ELECT_LEADERS:
-        timeout_ms = ((const struct elect_leaders_request *)call->request)->timeout_ms;
-        break;
+        return ((const struct elect_leaders_request *)call->request)->timeout_ms;
     case WIRE_ALTER_PARTITION_REASSIGNMENTS:
-        timeout_ms =
-            ((const struct alter_partition_reassignments_request *)call->request)->timeout_ms;
-        break;
+        return ((const struct alter_partition_reassignments_request *)call->request)->timeout_ms;
     case WIRE_LIST_PARTITION_REASSIGNMENTS:
-        timeout_ms =
-            ((const struct list_partition_reassignments_request *)call->request)->timeout_ms;
-        break;
+        return ((const struct list_partition_reassignments_request *)call->request)->timeout_ms;
     case WIRE_UPDATE_FEATURES:
-        timeout_ms = ((const struct update_features_request *)call->request)->timeout_ms;
-        break;
+        return ((const struct update_features_request *)call->request)->timeout_ms;
     case WIRE_ADD_RAFT_VOTER:
-        timeout_ms = ((const struct add_raft_voter_request *)call->request)->timeout_ms;
-        break;
+        return ((const struct add_raft_voter_request *)call->request)->timeout_ms;
     case WIRE_BROKER_REGISTRATION:
     case WIRE_BROKER_HEARTBEAT:
-        timeout_ms = settings_int(broker->settings->values, "broker.session.timeout.ms") / 2;
-        break;
+        return settings_int(broker->settings->values, "broker.session.timeout.ms") / 2;
     default:
-        break;
+        return CALL_MS;
     }
-    timeout_ms = timeout_ms < CALL_MIN_MS ? CALL_MIN_MS : timeout_ms;
-    return timeout_ms < CALL_MAX_MS ? timeout_ms : CALL_MAX_MS;
 }
 
 void node_controller_submit(void *ctx, struct api_call *outer)
@@ -383,7 +362,10 @@ void node_controller_submit(void *ctx, struct api_call *outer)
     pending->broker = broker;
     pending->outer = outer;
     pending->call = *outer;
-    pending->deadline_ms = env_now_ms(broker->env) + call_timeout_ms(broker, outer);
+    int64_t timeout_ms = call_timeout_ms(broker, outer);
+    timeout_ms = timeout_ms < CALL_MIN_MS ? CALL_MIN_MS : timeout_ms;
+    timeout_ms = timeout_ms < CALL_MAX_MS ? timeout_ms : CALL_MAX_MS;
+    pending->deadline_ms = env_now_ms(broker->env) + timeout_ms;
     env_post_init(&pending->completion, on_local_completion);
     outer->refused = 0;
     outer->forward = pending;

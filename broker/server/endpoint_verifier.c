@@ -98,8 +98,7 @@ static void begin_attempt(struct endpoint_check *check, const struct image_endpo
     struct client_request request = client_request_of(
         WIRE_DESCRIBE_CLUSTER, body, ATTEMPT_TIMEOUT_MS, on_cluster_response, check);
     check->identified = false;
-    check->client =
-        node_client_new(env, endpoint->host, endpoint->host, endpoint->port, NULL, NULL);
+    check->client = node_client_new(env, endpoint->host, endpoint->host, endpoint->port);
     node_client_send(check->client, &request);
     env_timer_after(env, &check->timer, ATTEMPT_TIMEOUT_MS);
 }

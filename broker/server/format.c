@@ -95,11 +95,7 @@ static bool parse_voters(struct node_format *format, const char *text)
     char *rest = copy;
     bool valid = true;
     while (valid && rest != NULL) {
-        char *item = rest;
-        rest = strchr(rest, ',');
-        if (rest != NULL) {
-            *rest++ = '\0';
-        }
+        char *item = strsep(&rest, ",");
         char shown[200];
         snprintf(shown, sizeof shown, "%s", item);
         valid = parse_voter(format, item);
@@ -154,13 +150,12 @@ static bool plan_initial(struct node_format *format)
  * accident. */
 static bool plan_start(struct broker *broker)
 {
-    bool joins = broker->settings->voters.count == 0;
-    for (int i = 0; joins && broker->cluster_id[0] == '\0' && i < broker->dir_count; i++) {
+    if (broker->settings->voters.count == 0 && broker->cluster_id[0] == '\0') {
         node_fail(
             broker, BROKER_EXIT_REFUSED,
             "%s is empty and controller.quorum.voters is not set: run barnabasd format "
             "--cluster-id ID with --standalone, --initial-controllers or --no-initial-controllers",
-            log_dir_path(broker->dirs[i]));
+            log_dir_path(broker->dirs[0]));
         return false;
     }
     return true;

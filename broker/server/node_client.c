@@ -25,11 +25,8 @@ struct node_client {
     char *name;
     char *host;
     uint16_t port;
-    const struct node_client_events *events;
-    void *ctx;
     env_conn conn;
     bool conn_open;
-    bool connected;
     struct client_conn *protocol; /* NULL while disconnected. */
     struct list waiting;
     struct list in_flight;
@@ -70,10 +67,8 @@ static void fail_requests(struct node_client *client, struct list *list, enum er
 /* Discards the failed connection and completes all requests with the error. */
 static void fail_connection(struct node_client *client, enum err error, const char *why)
 {
-    bool was_up = client->connected;
     struct client_conn *protocol = client->protocol;
     client->protocol = NULL;
-    client->connected = false;
     client->conn_open = false;
     client->conn = (env_conn){0, 0};
     client->reconnect_at_ms = env_now_ms(client->env) + NODE_CLIENT_BACKOFF_MS;
@@ -83,9 +78,6 @@ static void fail_connection(struct node_client *client, enum err error, const ch
     }
     fail_requests(client, &client->in_flight, error, why);
     fail_requests(client, &client->waiting, error, why);
-    if (was_up && client->events != NULL && client->events->down != NULL) {
-        client->events->down(client->ctx, error, why);
-    }
     arm_timer(client);
 }
 
@@ -135,7 +127,6 @@ static void on_connected(void *ctx, env_conn conn)
 {
     struct node_client *client = ctx;
     ASSERT(env_conn_equal(conn, client->conn) && client->protocol == NULL);
-    client->connected = true;
     client->protocol = client_conn_new(client->name, "barnabasd", &client_events, client);
     client_conn_start(client->protocol, env_now_ms(client->env), HANDSHAKE_TIMEOUT_MS);
     arm_timer(client);
@@ -211,16 +202,13 @@ static void on_post(struct env_post *post)
 }
 
 struct node_client *node_client_new(struct env *env, const char *name, const char *host,
-                                    uint16_t port, const struct node_client_events *events,
-                                    void *ctx)
+                                    uint16_t port)
 {
     struct node_client *client = mem_zalloc(sizeof *client);
     client->env = env;
     client->name = mem_strdup(name);
     client->host = mem_strdup(host);
     client->port = port;
-    client->events = events;
-    client->ctx = ctx;
     list_init(&client->waiting);
     list_init(&client->in_flight);
     list_init(&client->failed);

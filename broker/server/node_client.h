@@ -16,17 +16,10 @@ struct node_client;
 
 enum { NODE_CLIENT_BACKOFF_MS = 50, NODE_CLIENT_MAX_FRAME_BYTES = 100 << 20 };
 
-struct node_client_events {
-    /* A connection that had been made ended: `reason` ERR_CLOSED when the peer closed it. May be
-     * NULL. The link may not be freed from here. */
-    void (*down)(void *ctx, enum err reason, const char *why);
-};
-
 /* Creates a client. `name`, such as "node 2 at 127.0.0.1:9093", prefixes its error messages. The
  * strings are copied. */
 struct node_client *node_client_new(struct env *env, const char *name, const char *host,
-                                    uint16_t port, const struct node_client_events *events,
-                                    void *ctx);
+                                    uint16_t port);
 /* Drops pending requests without calling `done`. Accepts NULL. Must not be called from one of this
  * client's callbacks. */
 void node_client_free(struct node_client *client);

@@ -229,7 +229,7 @@ static struct peer *connect_peer(struct node_peers *peers, const struct quorum_s
         peer->peers = peers;
         peer->id = send->to;
         peer->port = send->port;
-        peer->client = node_client_new(peers->env, name.text, send->host, send->port, NULL, NULL);
+        peer->client = node_client_new(peers->env, name.text, send->host, send->port);
     }
     peer->used = ++peers->clock;
     return peer;

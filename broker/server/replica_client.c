@@ -76,10 +76,8 @@ static void finish(struct pending_call *pending, const struct replica_answer *re
     call->done(call, reply);
 }
 
-static void fail_later(struct pending_call *pending, enum err error, const char *fmt, ...)
-    __attribute__((format(printf, 3, 4)));
-
-static void fail_later(struct pending_call *pending, enum err error, const char *fmt, ...)
+__attribute__((format(printf, 3, 4))) static void fail_later(struct pending_call *pending,
+                                                             enum err error, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
@@ -157,7 +155,7 @@ static struct peer_conn *conn_new(struct node_replica_links *client,
     snprintf(conn->host, sizeof conn->host, "%s", endpoint->host);
     snprintf(name, sizeof name, "broker %" PRId32 " at %s:%u", conn->broker_id, conn->host,
              (unsigned)conn->port);
-    conn->link = node_client_new(client->broker->env, name, conn->host, conn->port, NULL, NULL);
+    conn->link = node_client_new(client->broker->env, name, conn->host, conn->port);
     list_init(&conn->calls);
     list_push(&client->conns, &conn->node);
     return conn;

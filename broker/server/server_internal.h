@@ -241,6 +241,8 @@ void node_format_free(struct broker *broker);
 
 /* Begins shutdown. The phase must already be BROKER_STOPPING. */
 void node_stop_begin(struct broker *broker);
+/* Cancels the probes and the requests to other nodes. May be called more than once. */
+void node_cancel_tasks(struct broker *broker);
 /* Closes the log directories, after waiting for any that are being opened or formatted. */
 void node_close_dirs(struct broker *broker);
 
@@ -307,9 +309,6 @@ void liveness_probe_on_disconnect(struct broker *broker, int32_t broker_id, int6
 /* Probes all brokers when the controller activates. */
 void liveness_probe_start_all(struct broker *broker);
 void liveness_probe_cancel_all(struct broker *broker); /* Cancels all liveness probes. */
-
-void node_quorum_submit(void *ctx, struct api_call *call);
-void node_quorum_cancel(void *ctx, struct api_call *call);
 
 /* These functions implement the producer id callbacks of struct api_context. */
 int64_t node_next_producer_id(void *ctx);

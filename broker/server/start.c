@@ -4,6 +4,7 @@
 
 #include "broker/server/cluster_id.h"
 #include "broker/server/server_internal.h"
+#include "common/base/assert.h"
 #include "broker/server/quorum_client.h"
 #include "broker/server/replica_client.h"
 
@@ -305,6 +306,19 @@ static void on_misplaced(void *ctx)
 {
     node_assign_directories(ctx);
     node_report_failed_dirs(ctx);
+}
+
+static void node_quorum_submit(void *ctx, struct api_call *call)
+{
+    struct broker *broker = ctx;
+    ASSERT(broker->quorum != NULL && call->done != NULL);
+    quorum_submit(broker->quorum, call);
+}
+
+static void node_quorum_cancel(void *ctx, struct api_call *call)
+{
+    struct broker *broker = ctx;
+    quorum_cancel(broker->quorum, call);
 }
 
 static int32_t quorum_leader_of(void *ctx)

@@ -109,6 +109,18 @@ static void on_replicas_closed(void *ctx)
     node_schedule_step(ctx, close_quorum);
 }
 
+void node_cancel_tasks(struct broker *broker)
+{
+    cluster_id_cancel(broker);
+    liveness_probe_cancel_all(broker);
+    endpoint_verifier_stop(broker);
+    node_registration_stop(broker);
+    node_assignments_stop(broker);
+    node_register_controller_stop(broker);
+    node_producer_ids_free(broker);
+    node_auto_topics_free(broker);
+}
+
 void node_stop_begin(struct broker *broker)
 {
     ASSERT(broker->phase == BROKER_STOPPING);
@@ -121,14 +133,7 @@ void node_stop_begin(struct broker *broker)
         }
     }
     node_conns_close(broker);
-    cluster_id_cancel(broker);
-    liveness_probe_cancel_all(broker);
-    endpoint_verifier_stop(broker);
-    node_registration_stop(broker);
-    node_assignments_stop(broker);
-    node_register_controller_stop(broker);
-    node_producer_ids_free(broker);
-    node_auto_topics_free(broker);
+    node_cancel_tasks(broker);
     if (broker->replicas == NULL) {
         close_quorum(broker);
         return;

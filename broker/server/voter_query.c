@@ -61,7 +61,7 @@ static void add_target(struct voter_query *query, int32_t id, const char *host, 
         struct target *target = &query->targets[query->target_count++];
         *target = (struct target){.query = query, .voter = {.id = id, .port = port}};
         snprintf(target->voter.host, sizeof target->voter.host, "%s", host);
-        target->client = node_client_new(query->env, host, host, port, NULL, NULL);
+        target->client = node_client_new(query->env, host, host, port);
     }
 }
 

@@ -96,7 +96,8 @@ class Cooperation(Nodes):
         self.create_at(brokers, 'one', 1)
         self.create_at(brokers, 'three', 3)
         for broker in brokers:
-            self.assertNotIn('asking again', broker.log().split('address')[-1])
+            self.assertNotRegex(broker.log().split('address')[-1],
+                                '(registration of|producer ids|log director).*; retrying')
 
     def test_offsets_are_kept_three_times(self):
         """Also when a group is the first that comes, and nobody said how often."""

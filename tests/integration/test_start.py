@@ -24,6 +24,17 @@ class Arguments(unittest.TestCase):
         for word in ('--config', '--data-dir', '--set', '--check-config', '--version', '--help', 'exit codes'):
             self.assertIn(word, text)
 
+    def test_help_fits_80_columns(self):
+        for option in ('--help', '--help=settings'):
+            self.assertLessEqual(max(map(len, run(option).stdout.splitlines())), 80, option)
+
+    def test_malformed_arguments(self):
+        for argument, message in (('--config', '--config needs FILE'), ('--verbose=1', "'--verbose=1'"),
+                                  ('-xy', "'-xy'"), ('--ver', "'--ver'"), ('formats', "'formats'")):
+            done = run('--check-config', argument)
+            self.assertEqual(done.returncode, 2, argument)
+            self.assertIn(message, done.stderr)
+
     def test_unknown_argument(self):
         done = run('--nonsense')
         self.assertEqual(done.returncode, 2)

@@ -20,7 +20,7 @@ for page in man1/barnabas.1 man8/barnabasd.8; do
         [ ! -s "$WORK/groff.log" ] || { cat "$WORK/groff.log"; fail "$page is not good roff"; }
     fi
 done
-"$ROOT/bin/barnabasd" --help=settings | grep -o '^[a-z][a-z.]* = ' | while read -r name _; do
+"$ROOT/bin/barnabasd" --help=settings | grep -o '^[a-z][a-z.]* =' | while read -r name _; do
     grep -q "^\.B $name = " "$ROOT/share/man/man8/barnabasd.8" || fail "barnabasd.8 does not know $name"
 done || exit 1
 [ -f "$ROOT/lib/sysusers.d/barnabas.conf" ] || fail 'no sysusers.d file'

@@ -261,7 +261,7 @@ static void describes_values_and_sources(void **state)
 
 static void count_entry(void *ctx, const char *line)
 {
-    assert_true(strlen(line) <= 200);
+    assert_true(strlen(line) <= 80);
     *(size_t *)ctx += strncmp(line, "    [", 5) == 0;
 }
 
