@@ -6,6 +6,8 @@
  *
  * Failure modes: the Envelope itself fails if the embedded request is malformed or not forwardable.
  * It fails with NOT_CONTROLLER if this controller is inactive, which makes the broker retry. */
+#include <arpa/inet.h>
+
 #include "broker/api/handlers.h"
 #include "common/base/assert.h"
 
@@ -13,6 +15,7 @@ struct envelope {
     struct request *request;
     struct wire_request_header header; /* The header of the embedded request. */
     struct api_call call;
+    char client_host[INET6_ADDRSTRLEN];
 };
 
 static void respond_error(struct request *request, int16_t error)
@@ -85,6 +88,9 @@ static int16_t open_envelope(struct envelope *envelope, void **body)
     if (address != 4 && address != 16) {
         return KAFKA_INVALID_REQUEST;
     }
+    envelope->call.principal =
+        inet_ntop(address == 4 ? AF_INET : AF_INET6, outer->client_host_address.data,
+                  envelope->client_host, sizeof envelope->client_host);
     if (!is_principal_valid(request, outer->request_principal)) {
         return KAFKA_PRINCIPAL_DESERIALIZATION_FAILURE;
     }

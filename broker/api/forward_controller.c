@@ -49,6 +49,7 @@ void api_controller_call_then(struct request *request,
     struct api_call *call = prepare_call(request, request->api->controller_cancel);
     ((struct forwarded_request *)request->state)->then = then;
     call->client = request;
+    call->principal = request->peer.host;
     /* Never forward a request that arrived on a controller listener. Its sender retries at the new
      * controller, so a delayed copy could be applied a second time. */
     call->here_only = request->listener == API_CONTROLLER;

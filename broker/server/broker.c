@@ -22,6 +22,18 @@ void node_schedule_step(struct broker *broker, void (*step)(struct broker *broke
     env_post(broker->env, &broker->step);
 }
 
+enum trace_level node_warning_level(struct broker *broker, struct warning_limit *limit,
+                                    int16_t error)
+{
+    enum { INTERVAL_MS = 30000 };
+    int64_t now_ms = env_now_ms(broker->env);
+    if (now_ms < limit->next_ms && error == limit->error) {
+        return TRACE_DEBUG;
+    }
+    *limit = (struct warning_limit){now_ms + INTERVAL_MS, error};
+    return TRACE_WARN;
+}
+
 void node_fail(struct broker *broker, enum broker_exit code, const char *fmt, ...)
 {
     if (broker->why[0] == '\0') {

@@ -102,8 +102,9 @@ static void on_registered(struct api_call *call)
                   kafka_error_name(error), registration_hint(error));
         return;
     }
-    trace_info(env_trace(broker->env), "registration of broker %d failed: %s%s; retrying",
-               broker->node_id, kafka_error_name(error), registration_hint(error));
+    trace_line(env_trace(broker->env), node_warning_level(broker, &self->warning, error),
+               "registration of broker %d failed: %s%s; retrying", broker->node_id,
+               kafka_error_name(error), registration_hint(error));
     arm_timer(broker, (int64_t)REGISTER_RETRY_MS << self->failures);
     self->failures += self->failures < REGISTER_DOUBLE_MAX;
 }
@@ -216,14 +217,14 @@ static struct peer_counts count_peers(const struct broker *broker)
     return others;
 }
 
-static void end_controlled_shutdown(struct broker *broker, const char *why)
+static void end_controlled_shutdown(struct broker *broker, enum trace_level level, const char *why)
 {
     struct registration *self = &broker->registration;
     if (broker->phase != BROKER_LEAVING) {
         return; /* An immediate shutdown has already begun. */
     }
     ASSERT(self->shutting_down);
-    trace_info(env_trace(broker->env), "controlled shutdown of broker %d ended: %s",
+    trace_line(env_trace(broker->env), level, "controlled shutdown of broker %d ended: %s",
                broker->node_id, why);
     self->shutting_down = false;
     env_timer_cancel(broker->env, &self->shutdown_timer);
@@ -234,7 +235,7 @@ static void end_controlled_shutdown(struct broker *broker, const char *why)
 static void on_shutdown_timeout(struct env_timer *timer)
 {
     end_controlled_shutdown(CONTAINER_OF(timer, struct broker, registration.shutdown_timer),
-                            "timed out waiting for the controller");
+                            TRACE_WARN, "timed out waiting for the controller");
 }
 
 static void wait_for_controller(struct broker *broker)
@@ -271,7 +272,7 @@ static void on_registration_lost(struct broker *broker, int16_t error)
             ? "this broker was unregistered; restart it to rejoin the cluster"
             : "another process has registered with the same id; give each broker its own node.id";
     if (self->shutting_down) {
-        end_controlled_shutdown(broker, why);
+        end_controlled_shutdown(broker, TRACE_WARN, why);
         return;
     }
     if (!unregistered && !(broker->settings->roles & BROKER_ROLE_CONTROLLER)) {
@@ -310,8 +311,9 @@ static void on_heartbeat(struct api_call *call)
         return;
     }
     if (error != KAFKA_NONE) {
-        trace_warn(env_trace(broker->env), "heartbeat of broker %d failed: %s; retrying",
-                   broker->node_id, kafka_error_name(error));
+        trace_line(env_trace(broker->env), node_warning_level(broker, &self->warning, error),
+                   "heartbeat of broker %d failed: %s; retrying", broker->node_id,
+                   kafka_error_name(error));
         arm_timer(broker, REGISTER_RETRY_MS);
         return;
     }
@@ -322,7 +324,8 @@ static void on_heartbeat(struct api_call *call)
                        settings_int(broker->settings->values, "broker.session.timeout.ms"));
     }
     if (self->shutting_down && should_shut_down && !is_controller_needed(broker)) {
-        end_controlled_shutdown(broker, "partition leaderships have moved to other brokers");
+        end_controlled_shutdown(broker, TRACE_INFO,
+                                "partition leaderships have moved to other brokers");
     } else if (self->shutting_down) {
         wait_for_controller(broker);
         arm_timer(broker, SHUTDOWN_RETRY_MS);
@@ -439,8 +442,9 @@ void node_registration_image_changed(struct broker *broker)
         self->phase = REGISTRATION_LIVE;
         node_ready(broker);
     } else if (self->phase == REGISTRATION_LIVE && registered->fenced && !self->shutting_down) {
-        trace_warn(env_trace(broker->env), "broker %d was fenced by the controller",
-                   broker->node_id);
+        trace_line(env_trace(broker->env),
+                   node_warning_level(broker, &broker->fenced_warning, KAFKA_NONE),
+                   "broker %d was fenced by the controller", broker->node_id);
         send_heartbeat(broker);
     }
     acknowledge_peer_shutdown(broker);
@@ -448,7 +452,8 @@ void node_registration_image_changed(struct broker *broker)
      * commit. */
     bool alone = controller_active(broker->controller) && count_peers(broker).unfenced == 0;
     if (self->shutting_down && alone) {
-        end_controlled_shutdown(broker, "no other broker is available to take over leadership");
+        end_controlled_shutdown(broker, TRACE_INFO,
+                                "no other broker is available to take over leadership");
     }
 }
 

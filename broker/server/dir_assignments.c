@@ -148,8 +148,9 @@ static void on_response(struct api_call *call)
     const struct assign_replicas_to_dirs_response *response = call->response;
     self->in_flight = false;
     if (response->error_code != KAFKA_NONE) {
-        trace_warn(
+        trace_line(
             env_trace(broker->env),
+            node_warning_level(broker, &self->warning, response->error_code),
             "cannot report the log directories of %zu partition(s) to the controller: %s; retrying",
             self->count, kafka_error_name(response->error_code));
         schedule_retry(broker);

@@ -1,7 +1,7 @@
 /* Finds, for each unfenced broker, an advertised endpoint that reaches it from this node.
  *
  * An advertised address can be a port mapping or a loopback address, which from another host leads
- * to a closed port or to a different broker. The liveness probe (liveness_probe.c) therefore uses verified
+ * to a closed port or to a different broker. The liveness probe therefore uses verified
  * endpoints only. Standby controllers verify too, because a broker that dies together with the
  * active controller cannot be verified afterwards. */
 #ifndef BROKER_SERVER_ENDPOINT_VERIFIER_H

@@ -26,7 +26,7 @@ enum {
 
 /* A liveness probe of one broker. */
 struct liveness_probe {
-    struct list node; /* Entry in broker->probes. */
+    struct list node; /* Entry in the list of running probes. */
     struct broker *broker;
     int32_t broker_id;
     int64_t broker_epoch;

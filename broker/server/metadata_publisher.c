@@ -100,8 +100,8 @@ static void on_leader_changed(void *ctx, int32_t leader_id, int32_t epoch)
         trace_info(env_trace(broker->env), "metadata quorum: leader %d in epoch %d", leader_id,
                    epoch);
     } else {
-        trace_info(
-            env_trace(broker->env),
+        trace_line(
+            env_trace(broker->env), broker->phase == BROKER_RUNNING ? TRACE_WARN : TRACE_INFO,
             "metadata quorum: no leader in epoch %d; an election needs a majority of the voters",
             epoch);
     }

@@ -83,8 +83,8 @@ static bool evaluate(struct node_preflight *check)
         metadata_reject_record(broker, source.text, check->unsupported.text);
         return false;
     }
-    bool log_has_features = image_feature_level(check->features, "metadata.version") > 0;
-    return bootstrap_apply(broker, &check->bootstrap, log_has_features);
+    broker->is_restart = image_feature_level(check->features, "metadata.version") > 0;
+    return bootstrap_apply(broker, &check->bootstrap, broker->is_restart);
 }
 
 static void finish(void *ctx)

@@ -27,7 +27,9 @@ static void on_block(struct api_call *call)
             env_post(broker->env, CONTAINER_OF(node, struct env_post, node));
         }
     } else {
-        trace_warn(env_trace(broker->env), "cannot allocate a block of producer ids: %s; retrying",
+        trace_line(env_trace(broker->env),
+                   node_warning_level(broker, &ids->warning, response->error_code),
+                   "cannot allocate a block of producer ids: %s; retrying",
                    kafka_error_name(response->error_code));
         ids->retry.fire = on_retry;
         env_timer_after(broker->env, &ids->retry, PRODUCER_IDS_RETRY_MS);

@@ -18,7 +18,7 @@
 /* A connection to one broker address for one channel. */
 struct peer_conn {
     struct list node; /* Entry in the list of active or of retired connections. */
-    struct node_client *link;
+    struct node_client *peer;
     int32_t broker_id;
     enum replica_channel channel;
     char host[NODE_HOST_MAX];
@@ -95,7 +95,7 @@ static void conn_free(struct peer_conn *conn)
 {
     ASSERT(list_empty(&conn->calls));
     list_remove(&conn->node);
-    node_client_free(conn->link);
+    node_client_free(conn->peer);
     mem_free(conn);
 }
 
@@ -122,7 +122,7 @@ static void retire(struct node_replica_links *client, struct peer_conn *conn)
 {
     while (!list_empty(&conn->calls)) {
         struct pending_call *pending = CONTAINER_OF(conn->calls.next, struct pending_call, node);
-        node_client_cancel(conn->link, pending);
+        node_client_cancel(conn->peer, pending);
         fail_later(pending, ERR_CLOSED, "broker %" PRId32 " is no longer at %s:%u", conn->broker_id,
                    conn->host, (unsigned)conn->port);
     }
@@ -155,7 +155,7 @@ static struct peer_conn *conn_new(struct node_replica_links *client,
     snprintf(conn->host, sizeof conn->host, "%s", endpoint->host);
     snprintf(name, sizeof name, "broker %" PRId32 " at %s:%u", conn->broker_id, conn->host,
              (unsigned)conn->port);
-    conn->link = node_client_new(client->broker->env, name, conn->host, conn->port);
+    conn->peer = node_client_new(client->broker->env, name, conn->host, conn->port);
     list_init(&conn->calls);
     list_push(&client->conns, &conn->node);
     return conn;
@@ -173,7 +173,7 @@ static struct peer_conn *conn_for_call(struct node_replica_links *client,
     if (conn != NULL) {
         bool moved = endpoint == NULL || endpoint->port != conn->port ||
                      strcmp(endpoint->host, conn->host) != 0;
-        bool blocked = list_empty(&conn->calls) && node_client_outstanding(conn->link) > 0;
+        bool blocked = list_empty(&conn->calls) && node_client_outstanding(conn->peer) > 0;
         if (!moved && !blocked) {
             return conn;
         }
@@ -200,9 +200,9 @@ static void on_timeout(struct env_timer *timer)
     struct err_text why;
     err_set(&why, "broker %" PRId32 " at %s:%u did not respond within %lld ms", conn->broker_id,
             conn->host, (unsigned)conn->port, (long long)pending->call->timeout_ms);
-    node_client_cancel(conn->link, pending);
+    node_client_cancel(conn->peer, pending);
     list_remove(&pending->node);
-    if (list_empty(&conn->calls) && !node_client_is_ready(conn->link)) {
+    if (list_empty(&conn->calls) && !node_client_is_ready(conn->peer)) {
         retire(pending->client, conn);
     }
     struct replica_answer reply = {.error = ERR_TIMEOUT, .why = why.text};
@@ -232,7 +232,7 @@ static void send_to_broker(struct node_replica_links *client, struct pending_cal
         client_request_of(call->api_key, call->request, call->timeout_ms, on_response, pending);
     request.min_version = call->min_version;
     request.max_version = call->max_version;
-    node_client_send(pending->conn->link, &request);
+    node_client_send(pending->conn->peer, &request);
     arm_timeout(pending, on_timeout);
 }
 
@@ -302,7 +302,7 @@ static void cancel_call(void *ctx, struct replica_call *call)
     if (pending->to_controller) {
         node_controller_cancel(client->broker, &pending->controller);
     } else if (pending->conn != NULL) {
-        node_client_cancel(pending->conn->link, pending);
+        node_client_cancel(pending->conn->peer, pending);
     }
     pending_free(pending);
 }

@@ -15,6 +15,12 @@ _Static_assert((int)BROKER_LISTENERS_MAX <= (int)NODE_LISTENERS_MAX &&
                    (int)BROKER_VOTERS_MAX <= (int)QUORUM_VOTERS_MAX,
                "the node must have space for every list that the settings accept");
 
+/* Rate-limits one recurring warning; see node_warning_level(). */
+struct warning_limit {
+    int64_t next_ms;
+    int16_t error;
+};
+
 struct node_listener {
     struct broker *broker;
     enum api_listener kind;
@@ -37,7 +43,7 @@ struct conn {
     struct list requests; /* Pending requests, in order of arrival. */
     int request_count;
     size_t request_bytes;     /* Total frame size of the pending requests. */
-    size_t response_bytes;    /* Total size of the responses queued behind an unfinished request. */
+    size_t answer_bytes;      /* Total size of the responses queued behind an unfinished request. */
     struct request *handling; /* The request whose handler is currently running. */
     /* Set to `handling` if the connection closes while that handler runs. */
     struct request *orphaned;
@@ -98,6 +104,7 @@ struct registration {
     int64_t shutdown_deadline_ms;
     struct arena arena;
     struct api_call call;
+    struct warning_limit warning;
 };
 
 /* The state of this node's ControllerRegistration request. */
@@ -106,6 +113,7 @@ struct controller_registration {
     struct env_timer retry;
     struct arena arena;
     struct api_call call;
+    struct warning_limit warning;
 };
 
 /* The state of this broker's AssignReplicasToDirs request. */
@@ -117,6 +125,7 @@ struct assignments {
     size_t count;
     struct arena arena;
     struct api_call call;
+    struct warning_limit warning;
 };
 
 /* Tracks whether all acknowledged records have been synced; see durability_state.c. */
@@ -137,6 +146,7 @@ struct producer_ids {
     struct env_timer retry;
     struct arena arena;
     struct api_call call;
+    struct warning_limit warning;
 };
 
 /* A cached connection to one controller address. */
@@ -171,6 +181,7 @@ struct broker {
     int dir_count;
     int dirs_waiting; /* The number of directories being opened, formatted or closed. */
     bool stop_waits;  /* Shutdown is waiting for directories that are being opened or formatted. */
+    bool is_restart;  /* The metadata log already had records at startup. */
     bool format_only;
     struct broker_format_options format_options;
     struct image_feature_range supported[NODE_FEATURES_MAX]; /* Feature ranges for ApiVersions. */
@@ -181,6 +192,10 @@ struct broker {
     struct list conns;
     struct env_timer idle_conns;
     bool serving;
+    struct warning_limit redirect_warning;
+    struct warning_limit conn_limit_warning;
+    struct warning_limit fenced_warning;
+    struct warning_limit auto_create_warning;
 
     struct node_preflight *preflight; /* Set while the metadata on disk is being checked. */
     struct controller_feature features[NODE_FEATURES_MAX];
@@ -217,6 +232,10 @@ struct broker {
 
 /* Schedules `step` as a deferred callback, replacing any step that is already scheduled. */
 void node_schedule_step(struct broker *broker, void (*step)(struct broker *broker));
+/* Returns the log level for a recurring failure: WARN every 30 seconds and whenever the Kafka
+ * error code changes, otherwise DEBUG. */
+enum trace_level node_warning_level(struct broker *broker, struct warning_limit *limit,
+                                    int16_t error);
 /* Begins a shutdown because of a fatal error. Only the first error is reported. */
 void node_fail(struct broker *broker, enum broker_exit code, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));

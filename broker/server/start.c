@@ -136,6 +136,18 @@ static void on_cluster_id_known(struct broker *broker)
     node_format_voters(broker, format_dirs);
 }
 
+static void log_unclean_dirs(const struct broker *broker)
+{
+    bool may_have_logs = broker->is_restart && (broker->settings->roles & BROKER_ROLE_BROKER);
+    for (int i = 0; may_have_logs && i < broker->dir_count; i++) {
+        if (broker->found[i].formatted && !broker->found[i].clean_shutdown) {
+            trace_warn(env_trace(broker->env),
+                       "unclean shutdown detected; recovering the logs in %s",
+                       log_dir_path(broker->dirs[i]));
+        }
+    }
+}
+
 static void all_dirs_open(struct broker *broker)
 {
     for (int i = 0; i < broker->dir_count; i++) {
@@ -146,6 +158,7 @@ static void all_dirs_open(struct broker *broker)
     if (!may_format(broker) || !load_cluster_id(broker) || !node_format_plan(broker)) {
         return;
     }
+    log_unclean_dirs(broker);
     init_api(broker);
     /* Listen early only if necessary: a random id must be durable before other nodes see it. */
     bool listen_now = !broker->format_only && cluster_id_needs_voters(broker);
@@ -211,6 +224,8 @@ void node_start_dirs(struct broker *broker)
     if (broker->format_only) {
         open_dirs(broker);
     } else {
+        trace_info(env_trace(broker->env), "starting barnabasd %s as node %d", BARNABAS_VERSION,
+                   broker->node_id);
         node_preflight(broker, paths.items[broker->settings->metadata_dir_index], open_dirs);
     }
 }

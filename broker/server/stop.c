@@ -124,8 +124,9 @@ void node_cancel_tasks(struct broker *broker)
 void node_stop_begin(struct broker *broker)
 {
     ASSERT(broker->phase == BROKER_STOPPING);
-    trace_info(env_trace(broker->env), "stopping%s%s", broker->why[0] != '\0' ? ": " : "",
-               broker->why);
+    trace_line(env_trace(broker->env),
+               broker->exit_code != BROKER_EXIT_OK ? TRACE_ERROR : TRACE_INFO, "stopping%s%s",
+               broker->why[0] != '\0' ? ": " : "", broker->why);
     for (int i = 0; i < broker->listener_count; i++) {
         if (broker->listeners[i].listening) {
             env_unlisten(broker->env, &broker->listeners[i].env);

@@ -96,6 +96,14 @@ class Life(unittest.TestCase):
         self.assertEqual(self.broker.stop(), 0)
         self.assertTrue(os.path.exists(os.path.join(self.broker.data, '.kafka_cleanshutdown')))
 
+    def test_logs_version_and_unclean_shutdown(self):
+        for _ in range(2):
+            self.assertRegex(self.broker.start().log(), r'INFO starting barnabasd [\d.]+ as node 1')
+            self.broker.stop()
+            self.assertNotRegex(self.broker.log(), ' (WARN|ERROR) ')
+        self.broker.start().kill9()
+        self.assertIn('WARN unclean shutdown', self.broker.start().log())
+
     def test_keeps_its_identity(self):
         first = self.broker.start().out().splitlines()[1]
         self.broker.stop()
@@ -127,7 +135,9 @@ class Life(unittest.TestCase):
         holder.listen()
         self.broker.start(wait=False)
         self.assertEqual(self.broker.process.wait(30), 3)
-        self.assertIn('127.0.0.1:%d: Address already in use: stop the process that uses the port' % self.broker.port, self.broker.log())
+        self.assertIn('127.0.0.1:%d: Address already in use: stop the process that uses the port' % self.broker.port,
+                      self.broker.log())
+        self.assertIn(' ERROR stopping: ', self.broker.log())
         holder.close()
 
     def test_address_of_another_machine(self):
