@@ -20,49 +20,30 @@
 
 const struct action_kind *action_kind_of(const struct action *a)
 {
-    switch (a->wish.id) {
-    case ACTION_ELECT:
-        return &action_elect;
-    case ACTION_ELECT_MANY:
-        return &action_elect_many;
-    case ACTION_MOVE:
-        return &action_move;
-    case ACTION_RESET:
-        return &action_reset;
-    case ACTION_EVACUATE:
-        return &action_evacuate;
-    case ACTION_REPLAY:
-        return &action_replay;
-    case ACTION_LEAD:
-        return &action_lead;
-    case ACTION_TOPIC_CREATE:
-        return &action_topic_create;
-    case ACTION_TOPIC_GROW:
-        return &action_topic_grow;
-    case ACTION_TOPIC_DELETE:
-        return &action_topic_delete;
-    case ACTION_CONFIG:
-        return &action_config;
-    case ACTION_GROUP_DELETE:
-        return &action_group_delete;
-    case ACTION_UNREGISTER:
-        return &action_unregister;
-    case ACTION_DRAIN:
-        return &action_drain;
-    case ACTION_SPREAD:
-        return &action_spread;
-    case ACTION_BALANCE_LEADERS:
-        return &action_balance_leaders;
-    case ACTION_BALANCE_BYTES:
-        return &action_balance_bytes;
-    case ACTION_TOPIC_REPLICAS:
-        return &action_topic_replicas;
-    case ACTION_UNCLEAN:
-        return &action_unclean;
-    case ACTION_THROTTLE:
-        return &action_throttle;
-    }
-    UNREACHABLE("no such kind of action");
+    static const struct action_kind *const table[] = {
+        [ACTION_ELECT] = &action_elect,
+        [ACTION_ELECT_MANY] = &action_elect_many,
+        [ACTION_MOVE] = &action_move,
+        [ACTION_RESET] = &action_reset,
+        [ACTION_EVACUATE] = &action_evacuate,
+        [ACTION_REPLAY] = &action_replay,
+        [ACTION_LEAD] = &action_lead,
+        [ACTION_TOPIC_CREATE] = &action_topic_create,
+        [ACTION_TOPIC_GROW] = &action_topic_grow,
+        [ACTION_TOPIC_DELETE] = &action_topic_delete,
+        [ACTION_CONFIG] = &action_config,
+        [ACTION_GROUP_DELETE] = &action_group_delete,
+        [ACTION_UNREGISTER] = &action_unregister,
+        [ACTION_DRAIN] = &action_drain,
+        [ACTION_SPREAD] = &action_spread,
+        [ACTION_BALANCE_LEADERS] = &action_balance_leaders,
+        [ACTION_BALANCE_BYTES] = &action_balance_bytes,
+        [ACTION_TOPIC_REPLICAS] = &action_topic_replicas,
+        [ACTION_UNCLEAN] = &action_unclean,
+        [ACTION_THROTTLE] = &action_throttle,
+    };
+    ASSERT(a->wish.id < sizeof table / sizeof *table && table[a->wish.id] != NULL);
+    return table[a->wish.id];
 }
 
 /* ---- the plan --------------------------------------------------------------------------------
@@ -153,7 +134,7 @@ static bool make_plan(const struct action *a, struct action_plan *plan, const st
     text_add(action_add_object(plan, "cluster"), "%s, asked at %s",
              m->cluster_id == NULL ? "of no name" : text_safe(m->cluster_id, safe),
              text_safe(a->where, where));
-    plan->objects[0].one_line = true;
+
     bool there = action_kind_of(a)->plan(plan, &a->wish, m, said, text);
     if (there && plan->already && a->wish.group[0] == '\0' && !controller_told(m)) {
         plan->already = false;
@@ -212,21 +193,6 @@ void action_offer(struct action *a, struct action_record *record)
     text_add(action_add_object(&a->plan, "written"), "%s, by %s", record->id,
              text_safe(record->user, safe));
     text_add(action_add_object(&a->plan, "partitions"), "%d", record->row_count);
-}
-
-enum action_choice action_choose(struct action *a, int key, struct action_record **record)
-{
-    ASSERT(a->state == ACTION_OFFER);
-    bool back = a->wish.record->reversible;
-    enum action_choice choice = !a->drawn            ? ACTION_LATER
-                                : key == 'r'         ? ACTION_GO_ON
-                                : key == 'b' && back ? ACTION_TAKE_BACK
-                                : key == 'c'         ? ACTION_GIVE_UP
-                                                     : ACTION_LATER;
-    *record = a->wish.record;
-    a->wish.record = NULL;
-    action_free(a);
-    return choice;
 }
 
 void action_free(struct action *a)
@@ -536,4 +502,76 @@ bool action_trouble(struct action *a, const char *why, int64_t now_ms)
         miss(a, why, now_ms);
     }
     return close_hidden(a);
+}
+
+const char *action_asked_name(const struct action *a)
+{
+    const char *names[2];
+    int count = 0;
+    if (a->protect != NULL) {
+        names[count++] = a->protect;
+    }
+    if (a->plan.type_name[0] != '\0') {
+        names[count++] = a->plan.type_name;
+    }
+    return a->typed_count < count ? names[a->typed_count] : NULL;
+}
+
+/* On to the next name, or to the check. */
+static void agree(struct action *a, int64_t now_ms)
+{
+    if (action_asked_name(a) != NULL) {
+        a->state = ACTION_TYPING;
+        a->typed[0] = '\0';
+    } else {
+        a->state = ACTION_CHECKING;
+        a->agreed_ms = now_ms;
+        a->late = false;
+    }
+}
+
+void action_confirm(struct action *a, int64_t now_ms)
+{
+    ASSERT(a->state == ACTION_PREVIEW && a->plan.possible);
+    a->typed_count = 0;
+    a->mistyped = false;
+    agree(a, now_ms);
+}
+
+bool action_type(struct action *a, const char *name, int64_t now_ms)
+{
+    const char *asked = action_asked_name(a);
+    ASSERT(a->state == ACTION_TYPING && asked != NULL);
+    a->mistyped = strcmp(asked, name) != 0;
+    a->typed_count += !a->mistyped;
+    agree(a, now_ms);
+    return !a->mistyped;
+}
+
+const char *action_asked(const struct action *a)
+{
+    const struct action_kind *kind = action_kind_of(a);
+    return kind->fresh == action_moves_fresh   ? "the active controller"
+           : kind->fresh == action_group_fresh ? "the group's coordinator"
+                                               : "all brokers";
+}
+
+bool action_has_rows(const struct action *a)
+{
+    return action_kind_of(a)->row != NULL;
+}
+
+char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
+{
+    char safe[TEXT_MAX];
+    ASSERT(row >= 0 && row < a->plan.row_count && action_kind_of(a)->row != NULL);
+    const struct action_row *r = &a->plan.rows[row];
+    out[0] = '\0';
+    text_add(out, "%s", text_safe(r->topic, safe));
+    if (r->partition >= 0) {
+        text_add(out, "-%d", (int)r->partition);
+    }
+    text_add(out, "  ");
+    action_kind_of(a)->row(r, out);
+    return out;
 }

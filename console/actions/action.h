@@ -29,14 +29,11 @@
 #include "common/base/err.h"
 #include "console/model/model.h"
 #include "console/model/command_table.h"
-#include "console/term/prompt.h"
 #include "console/model/text.h"
-#include "console/term/theme.h"
 
 enum {
     ACTION_TOPIC_BYTES = 250, /* Kafka's longest name is 249 */
     ACTION_GROUP_BYTES = 512,
-    ACTION_MAX_LINES = 20,
     ACTION_MAX_OBJECTS = 8,
     ACTION_MAX_REPLICAS = 32,
     ACTION_BATCH_ROWS = 50,   /* changed before health is looked at */
@@ -169,12 +166,10 @@ enum action_state {
     ACTION_OUTCOME
 };
 
-struct action_line {
-    const char *label; /* "" when it has none */
+/* A labelled line of the preview. The label is also its key in JSON output. */
+struct action_detail {
+    const char *label;
     char text[TEXT_MAX];
-    enum style style;
-    bool optional; /* to be left out where there is no room */
-    bool one_line; /* ... to be cut */
 };
 
 /* The requests that an action is made of, in the order in which they are sent for a batch. */
@@ -219,7 +214,7 @@ struct action_plan {
     bool futile;  /* not possible, and never will be: others changed what it is about */
     bool pending; /* not possible before something is read, which is under way: then it shows */
     char title[TEXT_MAX];
-    struct action_line objects[ACTION_MAX_OBJECTS];
+    struct action_detail objects[ACTION_MAX_OBJECTS];
     int object_count;
     char premises[TEXT_MAX];            /* compared, not shown */
     char verdict[TEXT_MAX];             /* why it is not possible, or what to know; "" */
@@ -302,19 +297,19 @@ struct action {
     bool stop;                              /* after the batch under way */
     /* The cluster's name, to be typed for every change; NULL: it need not be. Set once open. */
     const char *protect;
-    struct prompt prompt;
-    int typed_count;   /* names that were typed */
-    bool mistyped;     /* the last one was another */
-    bool drawn;        /* the preview is on the screen */
-    int row_top;       /* the first row on the screen */
-    int page;          /* how many were on the screen when it was drawn last */
-    int rows_seen;     /* how far down the rows have been on the screen */
-    bool early;        /* `y` was pressed before the last row had been there */
-    bool outdated;     /* the newest snapshot contradicts the preview */
-    bool anew;         /* the preview replaced one that no longer held */
-    bool hidden;       /* the user went on while it is under way */
-    int64_t agreed_ms; /* `y` */
-    bool late;         /* the cluster answers, and not all that is to be checked was told */
+    char typed[ACTION_GROUP_BYTES + 1]; /* The confirmation name typed so far. */
+    int typed_count;                    /* names that were typed */
+    bool mistyped;                      /* the last one was another */
+    bool drawn;                         /* the preview is on the screen */
+    int row_top;                        /* the first row on the screen */
+    int page;                           /* how many were on the screen when it was drawn last */
+    int rows_seen;                      /* how far down the rows have been on the screen */
+    bool early;                         /* `y` was pressed before the last row had been there */
+    bool outdated;                      /* the newest snapshot contradicts the preview */
+    bool anew;                          /* the preview replaced one that no longer held */
+    bool hidden;                        /* the user went on while it is under way */
+    int64_t agreed_ms;                  /* `y` */
+    bool late; /* the cluster answers, and not all that is to be checked was told */
     int64_t answered_ms;
     int64_t untold_ms; /* since when nobody tells how the batch stands; 0: somebody does */
     int64_t copied_ms; /* when data of the batch was last seen on its way */
@@ -325,6 +320,9 @@ struct action {
     bool seen;          /* ... and it is what was asked for */
 };
 
+/* Confirms the preview of a possible plan. The action then waits for any required names, and for a
+ * newer snapshot. */
+void action_confirm(struct action *a, int64_t now_ms);
 /* The name to be typed next before the action is agreed to: the cluster's if it is protected, then
  * what is lost for good; NULL: none is left. */
 const char *action_asked_name(const struct action *a);
@@ -338,21 +336,12 @@ enum err action_open(struct action *a, const struct model *m, const char *where,
  * open.
  */
 void action_offer(struct action *a, struct action_record *record);
-enum action_choice { ACTION_LATER, ACTION_GO_ON, ACTION_TAKE_BACK, ACTION_GIVE_UP };
-/* What the key makes of the offer; it is closed then, and its record, the caller's, in `*record`.
- */
-enum action_choice action_choose(struct action *a, int key, struct action_record **record);
 /* Releases what a plan holds, whatever the state. */
 void action_free(struct action *a);
 /* Every key goes here while this is true. */
 bool action_is_open(const struct action *a);
 /* A snapshot is wanted soon: to check the preview, or to see what the outcome changed. */
 bool action_wants_snapshot(const struct action *a, int64_t now_ms);
-/* False: it has closed itself. */
-bool action_key(struct action *a, int key, int64_t now_ms);
-/* The lines of action_lines come on the screen, and `rows` of its rows from row_top on, which is
- * moved up if fewer are left there; or there is no room for all of the lines (`whole` is false). */
-void action_drawn(struct action *a, bool whole, int rows);
 /* The newest snapshot that somebody answered for. False as of action_answered. */
 bool action_show(struct action *a, const struct model *m);
 /* The cluster cannot be asked at present; `why` is not "". False as of action_answered. */
@@ -376,13 +365,8 @@ bool action_has_more(const struct action *a);
  * elsewhere. */
 bool action_answered(struct action *a, const struct action_answer *answer, int64_t now_ms);
 
-/* What to show, in order: a title first. Returns how many; the rows belong after the first
- * `*rows_at` of them. Texts are safe (text.h). */
-int action_lines(const struct action *a, struct action_line lines[ACTION_MAX_LINES], int *rows_at);
 /* The command line of Apache Kafka that does the same. */
 void action_kafka(const struct action *a, char out[TEXT_MAX]);
-/* How many rows there are to be shown now. */
-int action_row_count(const struct action *a);
 /* The plan's rows are to be shown: in action_row_count, or all of them elsewhere. */
 bool action_has_rows(const struct action *a);
 /* One of them, in words. */

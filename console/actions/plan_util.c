@@ -8,9 +8,8 @@
 char *action_add_object(struct action_plan *plan, const char *label)
 {
     ASSERT(plan->object_count < ACTION_MAX_OBJECTS);
-    struct action_line *line = &plan->objects[plan->object_count++];
+    struct action_detail *line = &plan->objects[plan->object_count++];
     line->label = label;
-    line->style = STYLE_NORMAL;
     return line->text;
 }
 

@@ -441,7 +441,7 @@ static bool keep_said(struct action_plan *plan, const struct model *m,
         }
     }
     struct arena own = plan->arena;
-    struct action_line cluster = plan->objects[0];
+    struct action_detail cluster = plan->objects[0];
     *plan = *said;
     plan->arena = own;
     plan->objects[0] = cluster;

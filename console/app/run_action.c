@@ -234,9 +234,7 @@ static void open_action(struct perform *p)
         finish(p);
         return;
     }
-    action_drawn(&p->action, true,
-                 action_row_count(&p->action)); /* whoever typed it all has agreed */
-    action_key(&p->action, 'y', clock_ms());
+    action_confirm(&p->action, clock_ms()); /* Running the command is the confirmation. */
     if (!type_names(p)) {
         finish(p);
         return;

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "console/actions/action.h"
+#include "console/ui/action_panel.h"
 #include "console/model/model.h"
 #include "console/term/key_table.h"
 #include "console/term/prompt.h"

@@ -13,7 +13,7 @@
 #include "common/wire/wire.h"
 #include "console/cluster/admin_client.h"
 
-enum { WHOSE_TIMEOUT_MS = 10000, WITH_CLUSTER_ID = 2, NO_MAX = 32767 };
+enum { WHOSE_TIMEOUT_MS = 10000, WITH_CLUSTER_ID = 2 };
 
 void order_init(struct order *o, struct ledger *ledger, struct asker *asker, struct action *action,
                 void (*answered)(void *ctx, const struct action_answer *answer), void *ctx)
@@ -38,16 +38,16 @@ static void send(struct order *o)
     struct action *a = o->action;
     switch (a->batch.phase) {
     case ACTION_PHASE_REPLICAS:
-        move_send(&o->move, o->asker, &a->plan, a->batch, on_answer, o);
+        move_send(&o->request, o->asker, &a->plan, a->batch, on_answer, o);
         break;
     case ACTION_PHASE_LEADERS:
-        elect_send(&o->elect, o->asker, &a->plan, a->batch, on_answer, o);
+        elect_send(&o->request, o->asker, &a->plan, a->batch, on_answer, o);
         break;
     case ACTION_PHASE_OFFSETS:
-        reset_send(&o->reset, o->asker, a->wish.group, &a->plan, on_answer, o);
+        reset_send(&o->request, o->asker, a->wish.group, &a->plan, on_answer, o);
         break;
     case ACTION_PHASE_OBJECT:
-        object_send(&o->object, o->asker, &a->wish, &a->plan, on_answer, o);
+        object_send(&o->request, o->asker, &a->wish, &a->plan, on_answer, o);
         break;
     case ACTION_PHASE_COUNT:
         UNREACHABLE("no such phase");
@@ -85,7 +85,7 @@ static void ask_whose(struct order *o)
     struct client_request r =
         client_request_of(WIRE_METADATA, &o->whose, WHOSE_TIMEOUT_MS, on_whose, o);
     r.min_version = WITH_CLUSTER_ID;
-    r.max_version = NO_MAX;
+    r.max_version = INT16_MAX;
     asker_send(o->asker, cluster_any(), &r);
     action_sent(o->action);
 }
@@ -110,8 +110,5 @@ void order_end(struct order *o)
 
 void order_free(struct order *o)
 {
-    elect_free(&o->elect);
-    move_free(&o->move);
-    reset_free(&o->reset);
-    object_free(&o->object);
+    admin_request_free(&o->request);
 }

@@ -5,10 +5,7 @@
 #define CONSOLE_ACTIONS_REQUESTS_EXECUTOR_H
 
 #include "console/actions/journal.h"
-#include "console/actions/requests/elect_leaders.h"
-#include "console/actions/requests/alter_reassignments.h"
-#include "console/actions/requests/resource.h"
-#include "console/actions/requests/offset_commit.h"
+#include "console/actions/requests/admin_request.h"
 
 struct order {
     struct ledger *ledger;
@@ -18,10 +15,7 @@ struct order {
     void *ctx;
     struct metadata_request whose;
     bool ended;
-    struct elect elect;
-    struct move move;
-    struct reset reset;
-    struct object object;
+    struct admin_request request;
 };
 
 /* `answered` is called with each answer, after which the action wants action_answered, and this

@@ -1,107 +1,86 @@
-#include "console/actions/requests/resource.h"
-
 #include <stdlib.h>
-#include <string.h>
 
 #include "common/base/assert.h"
-#include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
-#include "console/cluster/admin_client.h"
+#include "console/actions/requests/admin_request.h"
 
-enum { BY_NAME_MAX = 5, NO_MAX = 32767 }; /* DeleteTopics names topics by id from v6 on */
-enum { GRACE_MS = 2000 };
+enum { BY_NAME_MAX = 5 }; /* DeleteTopics names topics by id from v6 on */
+
 enum { OF_TOPIC = 2, OF_BROKER = 4, SET = 0, DELETE = 1 };
 
 /* ---- answers -----------------------------------------------------------------------------------
  */
 
-static struct action_answer told(int16_t code, struct wire_str words, struct err_text *message)
+static void set_missing_result(struct admin_request *o)
 {
-    err_set(message, "%.*s", words.size > 0 ? (int)words.size : 0,
-            words.size > 0 ? words.data : "");
-    return (struct action_answer){.why = "", .code = code, .message = message->text};
+    admin_request_set_error(o, KAFKA_UNKNOWN_SERVER_ERROR, wire_str("the answer does not name it"));
 }
 
-static struct action_answer not_named(struct err_text *message)
+static void read_response(struct admin_request *o, const void *body)
 {
-    err_set(message, "the answer does not name it");
-    return (struct action_answer){
-        .why = "", .code = KAFKA_UNKNOWN_SERVER_ERROR, .message = message->text};
-}
-
-static struct action_answer read_answer(const struct object *o, const void *response,
-                                        struct err_text *message)
-{
+    set_missing_result(o);
     switch (o->id) {
     case ACTION_TOPIC_CREATE: {
-        const struct create_topics_response *r = response;
-        return r->topics.count == 1
-                   ? told(r->topics.items[0].error_code, r->topics.items[0].error_message, message)
-                   : not_named(message);
+        const struct create_topics_response *r = body;
+        if (r->topics.count == 1) {
+            admin_request_set_error(o, r->topics.items[0].error_code,
+                                    r->topics.items[0].error_message);
+        }
+        break;
     }
     case ACTION_TOPIC_GROW: {
-        const struct create_partitions_response *r = response;
-        return r->results.count == 1 ? told(r->results.items[0].error_code,
-                                            r->results.items[0].error_message, message)
-                                     : not_named(message);
+        const struct create_partitions_response *r = body;
+        if (r->results.count == 1) {
+            admin_request_set_error(o, r->results.items[0].error_code,
+                                    r->results.items[0].error_message);
+        }
+        break;
     }
     case ACTION_TOPIC_DELETE: {
-        const struct delete_topics_response *r = response;
-        return r->responses.count == 1 ? told(r->responses.items[0].error_code,
-                                              r->responses.items[0].error_message, message)
-                                       : not_named(message);
+        const struct delete_topics_response *r = body;
+        if (r->responses.count == 1) {
+            admin_request_set_error(o, r->responses.items[0].error_code,
+                                    r->responses.items[0].error_message);
+        }
+        break;
     }
     case ACTION_CONFIG: {
-        const struct incremental_alter_configs_response *r = response;
-        return r->responses.count == 1 ? told(r->responses.items[0].error_code,
-                                              r->responses.items[0].error_message, message)
-                                       : not_named(message);
+        const struct incremental_alter_configs_response *r = body;
+        if (r->responses.count == 1) {
+            admin_request_set_error(o, r->responses.items[0].error_code,
+                                    r->responses.items[0].error_message);
+        }
+        break;
     }
     case ACTION_GROUP_DELETE: {
-        const struct delete_groups_response *r = response;
-        return r->results.count == 1
-                   ? told(action_code_of_coordinator(r->results.items[0].error_code), wire_str(""),
-                          message)
-                   : not_named(message);
+        const struct delete_groups_response *r = body;
+        if (r->results.count == 1) {
+            admin_request_set_error(o, action_code_of_coordinator(r->results.items[0].error_code),
+                                    wire_str(""));
+        }
+        break;
     }
     case ACTION_UNREGISTER: {
-        const struct unregister_broker_response *r = response;
-        return told(r->error_code, r->error_message, message);
+        const struct unregister_broker_response *r = body;
+        admin_request_set_error(o, r->error_code, r->error_message);
+        break;
     }
     default:
         UNREACHABLE("no change of an object");
     }
 }
 
-static void on_answer(void *ctx, const struct client_answer *from)
-{
-    struct object *o = ctx;
-    struct err_text message;
-    struct action_answer answer = {
-        .error = from->error, .why = from->why, .not_sent = from->not_sent};
-    if (from->error == ERR_NONE) {
-        answer = read_answer(o, from->response, &message);
-    } else if (from->kafka_error != KAFKA_NONE) { /* of the search for the coordinator */
-        answer = (struct action_answer){.why = "", .code = from->kafka_error};
-    }
-    object_free(o);
-    o->done(o->ctx, &answer);
-}
-
 /* ---- requests ----------------------------------------------------------------------------------
  */
 
-static void send(struct object *o, struct asker *a, struct cluster_target to, int16_t api_key,
-                 int16_t max_version, const void *body)
+static void send(struct admin_request *o, struct asker *a, struct cluster_target to,
+                 int16_t api_key, int16_t max_version, const void *body)
 {
-    struct client_request r =
-        client_request_of(api_key, body, OBJECT_TIMEOUT_MS + GRACE_MS, on_answer, o);
-    r.min_version = 0;
+    struct client_request r = admin_request_prepare(o, api_key, body);
     r.max_version = max_version;
     asker_send(a, to, &r);
 }
 
-static void send_create(struct object *o, struct asker *a, const struct action_wish *w)
+static void send_create(struct admin_request *o, struct asker *a, const struct action_wish *w)
 {
     struct create_topics_request *r = arena_alloc(&o->arena, sizeof *r);
     wire_defaults(&wire_create_topics_request, r);
@@ -110,11 +89,11 @@ static void send_create(struct object *o, struct asker *a, const struct action_w
     r->topics.items[0].name = wire_str(arena_strdup(&o->arena, w->topic));
     r->topics.items[0].num_partitions = w->count;
     r->topics.items[0].replication_factor = (int16_t)w->factor;
-    r->timeout_ms = OBJECT_TIMEOUT_MS;
-    send(o, a, cluster_any(), WIRE_CREATE_TOPICS, NO_MAX, r);
+    r->timeout_ms = ADMIN_TIMEOUT_MS;
+    send(o, a, cluster_any(), WIRE_CREATE_TOPICS, INT16_MAX, r);
 }
 
-static void send_grow(struct object *o, struct asker *a, const struct action_wish *w)
+static void send_grow(struct admin_request *o, struct asker *a, const struct action_wish *w)
 {
     struct create_partitions_request *r = arena_alloc(&o->arena, sizeof *r);
     wire_defaults(&wire_create_partitions_request, r);
@@ -123,22 +102,22 @@ static void send_grow(struct object *o, struct asker *a, const struct action_wis
     r->topics.items[0].name = wire_str(arena_strdup(&o->arena, w->topic));
     r->topics.items[0].count = w->count;
     r->topics.items[0].assignments.count = -1; /* as the controller sees fit */
-    r->timeout_ms = OBJECT_TIMEOUT_MS;
-    send(o, a, cluster_any(), WIRE_CREATE_PARTITIONS, NO_MAX, r);
+    r->timeout_ms = ADMIN_TIMEOUT_MS;
+    send(o, a, cluster_any(), WIRE_CREATE_PARTITIONS, INT16_MAX, r);
 }
 
-static void send_delete(struct object *o, struct asker *a, const struct action_wish *w)
+static void send_delete(struct admin_request *o, struct asker *a, const struct action_wish *w)
 {
     struct delete_topics_request *r = arena_alloc(&o->arena, sizeof *r);
     wire_defaults(&wire_delete_topics_request, r);
     r->topic_names.items = arena_array(&o->arena, 1, sizeof *r->topic_names.items);
     r->topic_names.count = 1;
     r->topic_names.items[0] = wire_str(arena_strdup(&o->arena, w->topic));
-    r->timeout_ms = OBJECT_TIMEOUT_MS;
+    r->timeout_ms = ADMIN_TIMEOUT_MS;
     send(o, a, cluster_any(), WIRE_DELETE_TOPICS, BY_NAME_MAX, r);
 }
 
-static void send_config(struct object *o, struct asker *a, const struct action_wish *w,
+static void send_config(struct admin_request *o, struct asker *a, const struct action_wish *w,
                         const struct action_plan *plan)
 {
     bool topic = w->topic[0] != '\0';
@@ -165,7 +144,7 @@ static void send_config(struct object *o, struct asker *a, const struct action_w
     }
     /* A broker's own settings are told to that broker. */
     send(o, a, topic ? cluster_any() : cluster_broker(w->broker), WIRE_INCREMENTAL_ALTER_CONFIGS,
-         NO_MAX, r);
+         INT16_MAX, r);
 }
 
 /* ---- many resources
@@ -175,64 +154,64 @@ static void send_config(struct object *o, struct asker *a, const struct action_w
 /* One of the requests: each broker's own settings are told to that broker, those of topics to any.
  */
 struct part {
-    struct object *object;
+    struct admin_request *request;
     int count; /* of resources */
 };
 
 /* Reports the combined result once every request has completed. */
-static void conclude(struct object *o)
+static void conclude(struct admin_request *o)
 {
-    struct action_answer answer = {.why = o->why.text, .message = o->why.text};
-    answer.error = o->error;
+    struct action_answer answer = {.why = o->message.text, .message = o->message.text};
+    answer.error = o->result.error;
     answer.not_sent = !o->any_sent;
-    answer.code = o->code;
-    answer.done = o->code == KAFKA_NONE && o->error == ERR_NONE ? 0 : o->good;
+    answer.code = o->result.code;
+    answer.done = o->result.code == KAFKA_NONE && o->result.error == ERR_NONE ? 0 : o->result.done;
     /* One broker was not reached, but others responded. */
-    if (o->error != ERR_NONE && (o->good > 0 || (o->error_not_sent && o->any_sent))) {
+    if (o->result.error != ERR_NONE &&
+        (o->result.done > 0 || (o->result.not_sent && o->any_sent))) {
         answer.error = ERR_NONE;
-        answer.code = o->error_not_sent ? KAFKA_BROKER_NOT_AVAILABLE : KAFKA_REQUEST_TIMED_OUT;
+        answer.code = o->result.not_sent ? KAFKA_BROKER_NOT_AVAILABLE : KAFKA_REQUEST_TIMED_OUT;
     }
-    object_free(o);
-    o->done(o->ctx, &answer);
+    o->result = answer;
+    admin_request_complete(o);
 }
 
 static void on_part(void *ctx, const struct client_answer *from)
 {
     struct part *p = ctx;
-    struct object *o = p->object;
+    struct admin_request *o = p->request;
     const struct incremental_alter_configs_response *r = from->response;
-    bool fine = o->error == ERR_NONE && o->code == KAFKA_NONE;
+    bool fine = o->result.error == ERR_NONE && o->result.code == KAFKA_NONE;
     int good = 0;
     o->any_sent = o->any_sent || !from->not_sent;
     /* The first failure is reported, but an unknown outcome replaces a definite one. */
     if (from->error != ERR_NONE && (fine || !from->not_sent)) {
-        o->error = from->error;
-        o->error_not_sent = from->not_sent;
-        o->code = KAFKA_NONE;
-        err_set(&o->why, "%s", from->why);
+        o->result.error = from->error;
+        o->result.not_sent = from->not_sent;
+        o->result.code = KAFKA_NONE;
+        err_set(&o->message, "%s", from->why);
     }
     for (int32_t i = 0; from->error == ERR_NONE && i < r->responses.count; i++) {
         const struct incremental_alter_configs_response_response *one = &r->responses.items[i];
         good += one->error_code == KAFKA_NONE;
         if (one->error_code != KAFKA_NONE && (fine || action_code_tells_nothing(one->error_code))) {
             fine = false;
-            o->error = ERR_NONE;
-            o->code = one->error_code;
-            told(one->error_code, one->error_message, &o->why);
+            o->result.error = ERR_NONE;
+            admin_request_set_error(o, one->error_code, one->error_message);
         }
     }
     if (from->error == ERR_NONE && r->responses.count < p->count) {
-        o->error = ERR_NONE;
-        o->code = not_named(&o->why).code;
+        o->result.error = ERR_NONE;
+        set_missing_result(o);
     }
-    o->good += good;
+    o->result.done += good;
     if (--o->pending == 0) {
         conclude(o);
     }
 }
 
 /* Two settings of each row: as leader, as follower. */
-static void add_throttle(struct object *o, struct incremental_alter_configs_request *r,
+static void add_throttle(struct admin_request *o, struct incremental_alter_configs_request *r,
                          const struct action_row *row)
 {
     static const char *const names[2][2] = {
@@ -252,8 +231,8 @@ static void add_throttle(struct object *o, struct incremental_alter_configs_requ
     }
 }
 
-static void send_part(struct object *o, struct asker *a, const struct action_plan *plan, int from,
-                      int to)
+static void send_part(struct admin_request *o, struct asker *a, const struct action_plan *plan,
+                      int from, int to)
 {
     const struct action_row *first = &plan->rows[from];
     struct part *p = arena_alloc(&o->arena, sizeof *p);
@@ -265,10 +244,8 @@ static void send_part(struct object *o, struct asker *a, const struct action_pla
     }
     *p = (struct part){o, to - from};
     o->pending++;
-    struct client_request request = client_request_of(WIRE_INCREMENTAL_ALTER_CONFIGS, r,
-                                                      OBJECT_TIMEOUT_MS + GRACE_MS, on_part, p);
-    request.min_version = 0;
-    request.max_version = NO_MAX;
+    struct client_request request =
+        client_request_of(WIRE_INCREMENTAL_ALTER_CONFIGS, r, ADMIN_CLIENT_TIMEOUT_MS, on_part, p);
     asker_send(a,
                first->end != 0 ? cluster_broker((int32_t)strtol(first->topic, NULL, 10))
                                : cluster_any(),
@@ -276,7 +253,7 @@ static void send_part(struct object *o, struct asker *a, const struct action_pla
 }
 
 /* The rows of brokers come first. */
-static void send_throttle(struct object *o, struct asker *a, const struct action_plan *plan)
+static void send_throttle(struct admin_request *o, struct asker *a, const struct action_plan *plan)
 {
     int i = 0;
     while (i < plan->row_count && plan->rows[i].end != 0) {
@@ -288,32 +265,29 @@ static void send_throttle(struct object *o, struct asker *a, const struct action
     }
 }
 
-static void send_group(struct object *o, struct asker *a, const struct action_wish *w)
+static void send_group(struct admin_request *o, struct asker *a, const struct action_wish *w)
 {
     struct delete_groups_request *r = arena_alloc(&o->arena, sizeof *r);
     wire_defaults(&wire_delete_groups_request, r);
     r->groups_names.items = arena_array(&o->arena, 1, sizeof *r->groups_names.items);
     r->groups_names.count = 1;
     r->groups_names.items[0] = wire_str(arena_strdup(&o->arena, w->group));
-    send(o, a, cluster_coordinator(w->group), WIRE_DELETE_GROUPS, NO_MAX, r);
+    send(o, a, cluster_coordinator(w->group), WIRE_DELETE_GROUPS, INT16_MAX, r);
 }
 
-static void send_unregister(struct object *o, struct asker *a, const struct action_wish *w)
+static void send_unregister(struct admin_request *o, struct asker *a, const struct action_wish *w)
 {
     struct unregister_broker_request *r = arena_alloc(&o->arena, sizeof *r);
     wire_defaults(&wire_unregister_broker_request, r);
     r->broker_id = w->broker;
-    send(o, a, cluster_any(), WIRE_UNREGISTER_BROKER, NO_MAX, r);
+    send(o, a, cluster_any(), WIRE_UNREGISTER_BROKER, INT16_MAX, r);
 }
 
-void object_send(struct object *o, struct asker *a, const struct action_wish *wish,
-                 const struct action_plan *plan,
-                 void (*done)(void *ctx, const struct action_answer *answer), void *ctx)
+void object_send(struct admin_request *o, struct asker *a, const struct action_wish *wish,
+                 const struct action_plan *plan, admin_request_done_fn *done, void *ctx)
 {
-    memset(o, 0, sizeof *o);
-    o->id = wish->id;
-    o->done = done;
-    o->ctx = ctx;
+    *o = (struct admin_request){
+        .id = wish->id, .read_response = read_response, .done = done, .ctx = ctx};
     switch (wish->id) {
     case ACTION_TOPIC_CREATE:
         send_create(o, a, wish);
@@ -339,9 +313,4 @@ void object_send(struct object *o, struct asker *a, const struct action_wish *wi
     default:
         UNREACHABLE("no change of an object");
     }
-}
-
-void object_free(struct object *o)
-{
-    arena_free(&o->arena);
 }

@@ -2,7 +2,7 @@
 #ifndef TESTS_UNIT_CONSOLE_ACTING_H
 #define TESTS_UNIT_CONSOLE_ACTING_H
 
-#include "console/actions/action.h"
+#include "console/ui/action_panel.h"
 #include "console/cluster/admin_client.h"
 
 /* When snapshots were read and things were done, in this order. */

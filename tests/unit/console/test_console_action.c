@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/actions/requests/elect_leaders.h"
+#include "console/actions/requests/admin_request.h"
 #include "console/term/key_table.h"
 #include "tests/unit/console/acting.h"
 
@@ -513,7 +513,7 @@ static void answer_with(int16_t whole, const char *topic, int32_t number, int16_
     sent.done(sent.ctx, &(struct client_answer){.why = "", .response = &r});
 }
 
-static void send(struct elect *e)
+static void send(struct admin_request *e)
 {
     static struct action a;
     action_free(&a);
@@ -524,7 +524,7 @@ static void send(struct elect *e)
 static void test_the_request_and_its_answers(void **state)
 {
     (void)state;
-    struct elect e = {0};
+    struct admin_request e = {0};
     sent_count = 0;
     send(&e);
     const struct elect_leaders_request *r = sent.body;

@@ -7,7 +7,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/actions/journal_entry.h"
-#include "console/actions/requests/elect_leaders.h"
+#include "console/actions/requests/admin_request.h"
 #include "tests/unit/console/acting.h"
 
 /* ---- topics a and b of three partitions each, preferred leaders 1, 2, 3 ------------------------
@@ -182,7 +182,7 @@ static void answer_with(int16_t code, int missing)
     sent.done(sent.ctx, &(struct client_answer){.why = "", .response = &r});
 }
 
-static void send(struct elect *e)
+static void send(struct admin_request *e)
 {
     struct stand s = usual;
     action_free(&under_way);
@@ -200,7 +200,7 @@ static void send(struct elect *e)
 static void test_the_request_and_its_answers(void **state)
 {
     (void)state;
-    struct elect e = {0};
+    struct admin_request e = {0};
     send(&e);
     const struct elect_leaders_request *r = sent.body;
     assert_int_equal(r->topic_partitions.count, 2);
@@ -244,7 +244,7 @@ static void test_the_request_and_its_answers(void **state)
 static void test_what_is_not_known_weighs_more_than_a_refusal(void **state)
 {
     (void)state;
-    struct elect e = {0};
+    struct admin_request e = {0};
     struct elect_leaders_response_partition_result a[2] = {
         {.partition_id = 1, .error_code = KAFKA_PREFERRED_LEADER_NOT_AVAILABLE},
         {.partition_id = 2}};
@@ -265,7 +265,7 @@ static void test_what_is_not_known_weighs_more_than_a_refusal(void **state)
 static void test_who_leads_as_wanted_is_no_failure(void **state)
 {
     (void)state;
-    struct elect e = {0};
+    struct admin_request e = {0};
     struct action_row row = {.topic = "a", .before = 1, .after = 2};
     struct action_plan plan = {
         .phases = 1u << ACTION_PHASE_LEADERS, .rows = &row, .row_count = 1, .follows = true};

@@ -485,7 +485,7 @@ static void test_an_unclean_election(void **state)
     (void)state;
     struct action_wish wish;
     struct err_text why;
-    struct elect e = {0};
+    struct admin_request e = {0};
     const struct model *m = stand_model(&stand);
     assert_int_equal(action_wish_unclean(&wish, "orders", 0, &why), ERR_NONE);
     assert_int_equal(action_open(&action, m, "x", &wish, &why), ERR_NONE);
@@ -512,7 +512,7 @@ static void test_an_unclean_election(void **state)
     const struct elect_leaders_request *r = sent.body;
     assert_int_equal(r->election_type, 1);
     assert_int_equal(sent.min_version, 1);
-    elect_free(&e);
+    admin_request_free(&e);
 }
 
 static void type_quit(struct ui *ui)

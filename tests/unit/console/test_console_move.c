@@ -8,7 +8,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/cluster/responses/responses.h"
-#include "console/actions/requests/alter_reassignments.h"
+#include "console/actions/requests/admin_request.h"
 #include "tests/unit/console/acting.h"
 
 /* ---- orders-1 with replicas 2, 3, 1, led by 3; brokers 1 to 4, and 5, which is down ------------
@@ -387,7 +387,7 @@ static void answer_with(int16_t whole, const char *topic, int32_t number, int16_
 static void test_the_request_and_its_answers(void **state)
 {
     (void)state;
-    struct move v = {0};
+    struct admin_request v = {0};
     const struct action_batch batch = {ACTION_PHASE_REPLICAS, 0, 1};
     struct action a = opened(usual, "4,3");
     move_send(&v, NULL, &a.plan, batch, done, &got);

@@ -9,7 +9,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 #include "console/actions/journal_entry.h"
-#include "console/actions/requests/resource.h"
+#include "console/actions/requests/admin_request.h"
 #include "tests/unit/console/acting.h"
 
 /* ---- brokers 1 to 3, the last one down; topic orders; group readers ----------------------------
@@ -315,7 +315,7 @@ static void test_what_kafkas_own_tools_would_be_told(void **state)
 /* ---- the requests ------------------------------------------------------------------------------
  */
 
-static struct object object;
+static struct admin_request object;
 
 static void send_it(const char *words, const char *name)
 {
@@ -537,7 +537,7 @@ static void test_throttles_are_sent_to_whom_they_are_for(void **state)
     object_send(&object, NULL, &action.wish, &action.plan, done, &got);
     assert_int_equal(sent_to.kind, CLUSTER_BROKER);
     assert_int_equal(sent_to.broker_id, 2);
-    object_free(&object);
+    admin_request_free(&object);
 }
 
 /* Settings go back to what they were, also to not being set. */

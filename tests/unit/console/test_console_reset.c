@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/actions/requests/offset_commit.h"
+#include "console/actions/requests/admin_request.h"
 #include "console/term/key_table.h"
 #include "tests/unit/console/readers.h"
 
@@ -373,7 +373,7 @@ static void answer_with(int16_t first, int16_t last, int missing)
     sent.done(sent.ctx, &(struct client_answer){.why = "", .response = &r});
 }
 
-static void send(struct reset *r)
+static void send(struct admin_request *r)
 {
     struct action a = {0};
     struct stand s = usual;
@@ -389,7 +389,7 @@ static void send(struct reset *r)
 static void test_the_request_and_its_answers(void **state)
 {
     (void)state;
-    struct reset r = {0};
+    struct admin_request r = {0};
     sent_count = 0;
     send(&r);
     const struct offset_commit_request *q = sent.body;

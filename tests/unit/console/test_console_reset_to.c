@@ -12,7 +12,7 @@
 #include "common/wire/messages.h"
 #include "console/actions/journal_entry.h"
 #include "console/actions/offsets_csv.h"
-#include "console/actions/requests/offset_commit.h"
+#include "console/actions/requests/admin_request.h"
 #include "tests/unit/console/readers.h"
 
 /* The offsets have to be asked for first; the preview waits for them, and `y` does not. */
@@ -81,7 +81,7 @@ static void test_commits_are_deleted(void **state)
 {
     (void)state;
     struct action a = {0};
-    struct reset r = {0};
+    struct admin_request r = {0};
     open_with(&a, usual, "none a");
     assert_true(says(&a, "a-0  50 then none"));
     reset_send(&r, NULL, "readers", &a.plan, done, &got);

@@ -1,9 +1,13 @@
-/* What is shown of an action, in words. */
+#include "console/ui/action_panel.h"
+
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/assert.h"
 #include "console/actions/action_ops.h"
 #include "console/actions/journal_entry.h"
+#include "console/term/key_table.h"
+#include "console/term/prompt.h"
 
 struct lines {
     struct action_line *at;
@@ -26,8 +30,8 @@ static char *add_line(struct lines *l, const char *label, enum style style)
 static void add_objects(struct lines *l, const struct action_plan *plan)
 {
     for (int i = 0; i < plan->object_count; i++) {
-        ASSERT(l->count < ACTION_MAX_LINES);
-        l->at[l->count++] = plan->objects[i];
+        text_add(add_line(l, plan->objects[i].label, STYLE_NORMAL), "%s", plan->objects[i].text);
+        l->at[l->count - 1].one_line = strcmp(plan->objects[i].label, "cluster") == 0;
     }
 }
 
@@ -113,15 +117,7 @@ static void add_typing(struct lines *l, const struct action *a)
     }
     text_add(add_line(l, "", STYLE_KEY), "Type %s, and Enter, to agree. Esc changes nothing.",
              text_safe(name, safe));
-    text_add(add_line(l, "typed", STYLE_NORMAL), "%s_", text_safe(a->prompt.text, safe));
-}
-
-const char *action_asked(const struct action *a)
-{
-    const struct action_kind *kind = action_kind_of(a);
-    return kind->fresh == action_moves_fresh   ? "the active controller"
-           : kind->fresh == action_group_fresh ? "the group's coordinator"
-                                               : "all brokers";
+    text_add(add_line(l, "typed", STYLE_NORMAL), "%s_", text_safe(a->typed, safe));
 }
 
 static void add_checking(struct lines *l, const struct action *a)
@@ -191,27 +187,137 @@ int action_lines(const struct action *a, struct action_line lines[ACTION_MAX_LIN
     return l.count;
 }
 
-bool action_has_rows(const struct action *a)
-{
-    return action_kind_of(a)->row != NULL;
-}
-
 int action_row_count(const struct action *a)
 {
     return a->state == ACTION_PREVIEW && action_has_rows(a) ? a->plan.row_count : 0;
 }
 
-char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
+static bool close_action(struct action *a)
 {
-    char safe[TEXT_MAX];
-    ASSERT(row >= 0 && row < a->plan.row_count && action_kind_of(a)->row != NULL);
-    const struct action_row *r = &a->plan.rows[row];
-    out[0] = '\0';
-    text_add(out, "%s", text_safe(r->topic, safe));
-    if (r->partition >= 0) {
-        text_add(out, "-%d", (int)r->partition);
+    a->state = ACTION_CLOSED;
+    return false;
+}
+
+/* True when the key is one that shows other rows. Each press counts, however many come before the
+ * next drawing. */
+static bool scroll(struct action *a, int key)
+{
+    int page = a->page > 1 ? a->page : 1;
+    int last = action_row_count(a) - page;
+    int top = a->row_top;
+    switch ((int)keys_lookup(key)) {
+    case REQUEST_DOWN:
+        top++;
+        break;
+    case REQUEST_UP:
+        top--;
+        break;
+    case REQUEST_PAGE_DOWN:
+        top += page;
+        break;
+    case REQUEST_PAGE_UP:
+        top -= page;
+        break;
+    case REQUEST_FIRST:
+        top = 0;
+        break;
+    case REQUEST_LAST:
+        top = last;
+        break;
+    default:
+        return false;
     }
-    text_add(out, "  ");
-    action_kind_of(a)->row(r, out);
-    return out;
+    top = top > last ? last : top;
+    a->row_top = top < 0 ? 0 : top;
+    return true;
+}
+
+static bool preview_key(struct action *a, int key, int64_t now_ms)
+{
+    int rows = action_row_count(a);
+    a->early = false;
+    if (rows > 0 && scroll(a, key)) {
+        return true;
+    }
+    if (key != 'y' || !a->drawn || !a->plan.possible) {
+        return close_action(a);
+    }
+    if (a->rows_seen < rows) {
+        a->early = true;
+        return true;
+    }
+    action_confirm(a, now_ms);
+    return true;
+}
+
+static bool typing_key(struct action *a, int key, int64_t now_ms)
+{
+    struct prompt prompt;
+    prompt_open(&prompt, ' ', a->typed, NULL);
+    switch (prompt_key(&prompt, key)) {
+    case PROMPT_ACCEPTED:
+        action_type(a, prompt.text, now_ms);
+        return true;
+    case PROMPT_CANCELLED:
+        return close_action(a);
+    case PROMPT_EDITED:
+        snprintf(a->typed, sizeof a->typed, "%s", prompt.text);
+        break;
+    case PROMPT_IGNORED:
+        break;
+    }
+    return true;
+}
+
+bool action_key(struct action *a, int key, int64_t now_ms)
+{
+    ASSERT(action_is_open(a));
+    switch (a->state) {
+    case ACTION_PREVIEW:
+        return preview_key(a, key, now_ms);
+    case ACTION_TYPING:
+        return typing_key(a, key, now_ms);
+    case ACTION_CHECKING:
+        return key == 'y' ? true : close_action(a); /* nothing was sent yet */
+    case ACTION_READY:
+    case ACTION_UNDER_WAY:
+    case ACTION_SETTLING:
+        a->stop = a->stop || (key == 's' && !stage_is_last(a));
+        a->hidden = key == KEY_CODE_ESCAPE || key == 'q' || key == KEY_CTRL('c');
+        return !a->hidden;
+    case ACTION_OFFER: /* see action_choose */
+    case ACTION_OUTCOME:
+    case ACTION_CLOSED:
+        break;
+    }
+    return close_action(a);
+}
+
+void action_drawn(struct action *a, bool whole, int rows)
+{
+    int count = action_row_count(a);
+    a->drawn = whole;
+    if (!whole || count == 0) {
+        return;
+    }
+    int last = count > rows ? count - rows : 0;
+    a->page = rows;
+    a->row_top = a->row_top > last ? last : a->row_top; /* the window has grown */
+    int seen = a->row_top + rows < count ? a->row_top + rows : count;
+    a->rows_seen = seen > a->rows_seen ? seen : a->rows_seen;
+}
+
+enum action_choice action_choose(struct action *a, int key, struct action_record **record)
+{
+    ASSERT(a->state == ACTION_OFFER);
+    bool back = a->wish.record->reversible;
+    enum action_choice choice = !a->drawn            ? ACTION_LATER
+                                : key == 'r'         ? ACTION_GO_ON
+                                : key == 'b' && back ? ACTION_TAKE_BACK
+                                : key == 'c'         ? ACTION_GIVE_UP
+                                                     : ACTION_LATER;
+    *record = a->wish.record;
+    a->wish.record = NULL;
+    action_free(a);
+    return choice;
 }

@@ -1,0 +1,67 @@
+/* Builds and sends the admin request for one batch of an action, and reduces the response to a
+ * struct action_answer.
+ *
+ * The caller owns the struct admin_request and keeps it at the same address until `done` runs.
+ * `done` runs once, from a later event-loop callback, unless the client is freed first. */
+#ifndef CONSOLE_ACTIONS_REQUESTS_ADMIN_REQUEST_H
+#define CONSOLE_ACTIONS_REQUESTS_ADMIN_REQUEST_H
+
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
+#include "console/actions/action.h"
+#include "console/cluster/admin_client.h"
+
+enum {
+    ADMIN_TIMEOUT_MS = 10000,
+    /* The client waits longer than the broker, so that it receives the broker's timeout error. */
+    ADMIN_CLIENT_TIMEOUT_MS = ADMIN_TIMEOUT_MS + 2000
+};
+
+typedef void admin_request_done_fn(void *ctx, const struct action_answer *answer);
+
+struct admin_request {
+    struct arena arena; /* Holds the request body. */
+    enum action_id id;
+    const struct action_plan *plan;
+    struct action_batch batch;
+    bool *failed; /* Indexed by plan row; NULL if the API's results are not tracked per row. */
+    int partition_count; /* The number of partitions in the request. */
+    int result_count;    /* The number of partitions found in the response. */
+    int pending;         /* The number of throttle requests still in flight. */
+    bool any_sent;       /* At least one throttle request reached a connection. */
+    struct action_answer result;
+    struct err_text message;
+    void (*read_response)(struct admin_request *r, const void *body);
+    admin_request_done_fn *done;
+    void *ctx;
+};
+
+/* Sends AlterPartitionReassignments (KIP-455) through any broker. Borrows `plan` until `done`. */
+void move_send(struct admin_request *r, struct asker *a, const struct action_plan *plan,
+               struct action_batch batch, admin_request_done_fn *done, void *ctx);
+/* Sends ElectLeaders (KIP-460) through any broker. Borrows `plan` until `done`. */
+void elect_send(struct admin_request *r, struct asker *a, const struct action_plan *plan,
+                struct action_batch batch, admin_request_done_fn *done, void *ctx);
+/* Sends OffsetCommit (KIP-122) or OffsetDelete (KIP-496) to the coordinator of an inactive group.
+ * Copies what it needs from `plan`. */
+void reset_send(struct admin_request *r, struct asker *a, const char *group,
+                const struct action_plan *plan, admin_request_done_fn *done, void *ctx);
+/* Sends CreateTopics, CreatePartitions, DeleteTopics, IncrementalAlterConfigs (KIP-339),
+ * DeleteGroups or UnregisterBroker. Copies what it needs from its arguments. */
+void object_send(struct admin_request *o, struct asker *a, const struct action_wish *wish,
+                 const struct action_plan *plan, admin_request_done_fn *done, void *ctx);
+/* Releases the memory of a request whose `done` has not run. Harmless after `done`. */
+void admin_request_free(struct admin_request *r);
+
+/* Returns a client request that passes its response to r->read_response and then calls r->done. */
+struct client_request admin_request_prepare(struct admin_request *r, int16_t api_key,
+                                            const void *body);
+/* Sets the Kafka error code and message that the action will report. */
+void admin_request_set_error(struct admin_request *r, int16_t code, struct wire_str message);
+/* Records one partition's result. Partitions that were not requested are ignored. */
+void admin_request_add_result(struct admin_request *r, struct wire_str topic, int32_t partition,
+                              int16_t code, struct wire_str message);
+/* Passes r->result to r->done and releases the request's memory. */
+void admin_request_complete(struct admin_request *r);
+
+#endif
