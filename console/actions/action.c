@@ -1,13 +1,13 @@
-/* What every change goes through.
+/* The state machine shared by all actions.
  *
- * Happy path: PREVIEW -y-> CHECKING -a newer snapshot says the same-> READY -> UNDER_WAY -the
- * answer-> OUTCOME -a snapshot shows what was asked for-> the same, with how it stands -any key->
- * CLOSED.
+ * Happy path: the operator confirms the preview, a newer snapshot yields the same plan, the request
+ * is sent and succeeds, and a later snapshot verifies the result.
  *
- * Failure modes: the snapshot says something else (a new PREVIEW); what it is about is gone, or the
- * cluster cannot be asked (OUTCOME: nothing was sent); the cluster refuses (OUTCOME with Kafka's
- * name for it and what to do); no answer, the connection ends, or nobody tells how it stands
- * (OUTCOME: unknown, and where to look). */
+ * Failure modes:
+ * - The newer snapshot yields a different plan: a new preview is shown.
+ * - The target was deleted or the cluster is unreachable: nothing is sent.
+ * - The cluster rejects the request: the outcome gives the Kafka error and a remedy.
+ * - The response is lost or progress cannot be read: the outcome is reported as unknown. */
 #include "console/actions/action.h"
 
 #include <stdio.h>
@@ -45,9 +45,6 @@ const struct action_kind *action_kind_of(const struct action *a)
     ASSERT(a->wish.id < sizeof table / sizeof *table && table[a->wish.id] != NULL);
     return table[a->wish.id];
 }
-
-/* ---- the plan --------------------------------------------------------------------------------
- */
 
 static bool same_text(const char *a, const char *b)
 {
@@ -91,17 +88,17 @@ const char *action_name(const struct action *a)
 
 bool action_reversible(const struct action *a)
 {
-    /* Where a move that was called off went to is not known any more. */
+    /* Cancelling a reassignment discards its target, so the cancellation cannot be undone. */
     bool calls_off = a->wish.id == ACTION_MOVE && a->wish.replica_count == 0;
     return action_kind_of(a)->reversible && !calls_off;
 }
 
-/* The active controller alone knows of moves, and is asked in every round. Without one, brokers
- * name leaders and replicas as they were. Older clusters (an error, and nothing read) do not know
- * the question, and some users may not ask it. */
+/* Without an active controller, brokers serve stale metadata. Only the controller responds to
+ * ListPartitionReassignments, so a recent response shows that there is one. If that API is
+ * unsupported or not authorized, a controller is assumed. */
 static bool controller_told(const struct model *m)
 {
-    enum { LATE_MS = 10000 }; /* it is asked in every round that reads the cluster */
+    enum { LATE_MS = 10000 }; /* Every metadata poll also lists reassignments. */
     const struct model_part *moves = &m->parts[MODEL_MOVES];
     if (moves->state == MODEL_READ) {
         return m->parts[MODEL_CLUSTER].read_ms - moves->read_ms < LATE_MS;
@@ -114,7 +111,7 @@ static const char *cluster_id_of(const struct model *m)
     return m->cluster_id == NULL ? "" : m->cluster_id;
 }
 
-/* With the cluster and where it is asked, which every preview names. */
+/* Builds the plan, starting with the line that identifies the cluster. */
 static bool make_plan(const struct action *a, struct action_plan *plan, const struct model *m,
                       const struct action_plan *said, struct err_text *text)
 {
@@ -122,17 +119,18 @@ static bool make_plan(const struct action *a, struct action_plan *plan, const st
     char where[TEXT_MAX];
     const struct action_record *record = a->wish.record;
     memset(plan, 0, sizeof *plan);
-    /* Groups and topics are called the same on many of them. */
+    /* Different clusters often use the same group and topic names. */
     if (record != NULL && strcmp(record->cluster_id, cluster_id_of(m)) != 0) {
-        err_set(text, "%s was done on another cluster, %s", record->id, record->cluster_id);
+        err_set(text, "action %s was run on another cluster (%s)", record->id, record->cluster_id);
         return false;
     }
     if (record != NULL && a->wish.id != ACTION_REPLAY && record_is_of_other_topic(record, m)) {
-        err_set(text, "%s was done to a topic that was deleted and made anew since", record->id);
+        err_set(text, "action %s changed a topic that has since been deleted and recreated",
+                record->id);
         return false;
     }
-    text_add(action_add_object(plan, "cluster"), "%s, asked at %s",
-             m->cluster_id == NULL ? "of no name" : text_safe(m->cluster_id, safe),
+    text_add(action_add_object(plan, "cluster"), "%s at %s",
+             m->cluster_id == NULL ? "(no cluster id)" : text_safe(m->cluster_id, safe),
              text_safe(a->where, where));
 
     bool there = action_kind_of(a)->plan(plan, &a->wish, m, said, text);
@@ -140,13 +138,13 @@ static bool make_plan(const struct action *a, struct action_plan *plan, const st
         plan->already = false;
         plan->pending = true;
         plan->verdict[0] = '\0';
-        text_add(plan->verdict, "Waiting for an active controller: without one, brokers name "
-                                "leaders and replicas as they were.");
+        text_add(plan->verdict, "Waiting for an active controller; without one, leader and replica "
+                                "metadata may be stale.");
     }
     return there;
 }
 
-/* Takes over what the plan holds. */
+/* Takes ownership of the plan's memory. */
 static void open_preview(struct action *a, const struct action_plan *plan)
 {
     arena_free(&a->plan.arena);
@@ -165,7 +163,7 @@ enum err action_open(struct action *a, const struct model *m, const char *where,
     struct action next = {.where = where, .wish = *wish};
     struct action_plan plan;
     if (a->state != ACTION_CLOSED) {
-        err_set(text, "still under way: %s", a->plan.title);
+        err_set(text, "another action is still running: %s", a->plan.title);
         return ERR_BUSY;
     }
     if (!make_plan(&next, &plan, m, NULL, text)) {
@@ -189,7 +187,7 @@ void action_offer(struct action *a, struct action_record *record)
     action_free(a);
     a->state = ACTION_OFFER;
     a->wish.record = record;
-    text_add(a->plan.title, "Not finished: %s", text_safe(record->title, safe));
+    text_add(a->plan.title, "Interrupted action: %s", text_safe(record->title, safe));
     text_add(action_add_object(&a->plan, "written"), "%s, by %s", record->id,
              text_safe(record->user, safe));
     text_add(action_add_object(&a->plan, "partitions"), "%d", record->row_count);
@@ -218,9 +216,6 @@ bool action_wants_snapshot(const struct action *a, int64_t now_ms)
     return a->state == ACTION_CHECKING || a->state == ACTION_SETTLING;
 }
 
-/* ---- outcomes --------------------------------------------------------------------------------
- */
-
 static void conclude(struct action *a, enum action_result result)
 {
     a->state = ACTION_OUTCOME;
@@ -231,7 +226,7 @@ static void conclude(struct action *a, enum action_result result)
     a->seen = false;
 }
 
-/* Nothing was sent before the batch and phase under way. */
+/* Returns true if no request preceded the current one. */
 static bool is_first(const struct action *a)
 {
     return a->sent_count <= 1;
@@ -263,18 +258,18 @@ int16_t action_code_of_coordinator(int16_t code)
     return code == KAFKA_COORDINATOR_NOT_AVAILABLE ? KAFKA_REQUEST_TIMED_OUT : code;
 }
 
-/* It ends between its batches, or in the middle of one. */
+/* Ends the action before all of its batches have completed. */
 static void stopped(struct action *a, const char *why)
 {
     char safe[TEXT_MAX];
     struct action_tally t = action_tally(a);
     conclude(a, a->touched ? ACTION_PARTLY : ACTION_REFUSED);
-    text_add(a->headline, "Stopped: %s. %d done, %d failed, %d not tried.", text_safe(why, safe),
-             t.done, t.failed, t.left);
-    text_add(a->advice, "It was written down: it can be resumed or taken back.");
+    text_add(a->headline, "Stopped: %s. %d done, %d failed, %d not attempted.",
+             text_safe(why, safe), t.done, t.failed, t.left);
+    text_add(a->advice, "You can resume or undo this action; see `barnabas plans`.");
 }
 
-/* `done`: parts of the request of which it is known. */
+/* Ends the action with an unknown outcome. `done` partitions are known to have succeeded. */
 static void unknown(struct action *a, const char *why, int done)
 {
     char safe[TEXT_MAX];
@@ -282,10 +277,10 @@ static void unknown(struct action *a, const char *why, int done)
     conclude(a, ACTION_UNKNOWN);
     text_add(a->headline, "Unknown outcome: %s", text_safe(why, safe));
     if (done > 0) {
-        text_add(a->headline, "; %d others were done", done);
+        text_add(a->headline, "; %d other change%s succeeded", done, action_plural(done));
     }
     if (t.done > 0) {
-        text_add(a->headline, "; %d done before that", t.done);
+        text_add(a->headline, "; %d earlier change%s succeeded", t.done, action_plural(t.done));
     }
     action_kind_of(a)->unknown(a, a->advice);
 }
@@ -316,8 +311,9 @@ static void answered_code(struct action *a, const struct action_answer *answer)
         unknown(a, why, answer->done);
     } else if (answer->done > 0) {
         conclude(a, ACTION_PARTLY);
-        text_add(a->headline, "Only %d of %d done: %s", answer->done, a->plan.change_count, why);
-        text_add(a->advice, "The rest was not changed. Ask again for what is left.");
+        text_add(a->headline, "Only %d of %d changes succeeded: %s", answer->done,
+                 a->plan.change_count, why);
+        text_add(a->advice, "The other changes were not applied. Fix the error and retry them.");
     } else {
         conclude(a, ACTION_REFUSED);
         text_add(a->headline, "%s: %s", action_kind_of(a)->failed, why);
@@ -343,8 +339,7 @@ void action_refuse(struct action *a, const char *why)
     }
 }
 
-/* It has ended while the user was elsewhere: nothing is left to be shown. True: it goes on, or is
- * on the screen. */
+/* Closes an action that has finished in the background. Returns false if it did so. */
 static bool close_hidden(struct action *a)
 {
     bool ended = a->hidden && a->state == ACTION_OUTCOME;
@@ -369,7 +364,7 @@ bool action_answered(struct action *a, const struct action_answer *answer, int64
         stage_cut(a, false);
         stopped(a, answer->why);
     } else if (answer->error == ERR_UNSUPPORTED) {
-        text_add(advice, "This broker does not serve %s.", action_kind_of(a)->api);
+        text_add(advice, "The broker does not support %s.", action_kind_of(a)->api);
         not_sent(a, answer->why, advice);
     } else if (answer->error == ERR_ACCESS) {
         not_sent(a, answer->why, "Access was denied. Nothing was changed.");
@@ -378,9 +373,6 @@ bool action_answered(struct action *a, const struct action_answer *answer, int64
     }
     return close_hidden(a);
 }
-
-/* ---- snapshots -------------------------------------------------------------------------------
- */
 
 static void check(struct action *a, const struct model *m, const struct action_plan *now)
 {
@@ -395,14 +387,15 @@ static void check(struct action *a, const struct model *m, const struct action_p
     }
 }
 
-/* A controller or a whole cluster may go away for good, and other changes wait for the end. */
+/* Gives up once progress has been unreadable for too long. The controller may never return, and no
+ * other action can start until this one ends. */
 static void miss(struct action *a, const char *why, int64_t now_ms)
 {
     char words[TEXT_MAX] = "";
     a->untold_ms = a->untold_ms == 0 ? now_ms : a->untold_ms;
     if (now_ms - a->untold_ms > ACTION_SETTLE_MS) {
-        text_add(words, "waited %d s for %s to tell how it stands%s%s", ACTION_SETTLE_MS / 1000,
-                 action_asked(a), why[0] == '\0' ? "" : ": ", why);
+        text_add(words, "timed out after %d s waiting for %s to report progress%s%s",
+                 ACTION_SETTLE_MS / 1000, action_asked(a), why[0] == '\0' ? "" : ": ", why);
         unknown(a, words, 0);
     }
 }
@@ -433,7 +426,7 @@ static void settle(struct action *a, const struct model *m)
     }
 }
 
-/* What cannot be done stands still for whoever reads why: only another reason is news, or none. */
+/* The preview of an impossible plan is outdated only if the reason changes or disappears. */
 static bool is_outdated(const struct action_plan *shown, const struct action_plan *now)
 {
     return shown->possible || now->possible ? !same_plan(shown, now)
@@ -442,7 +435,7 @@ static bool is_outdated(const struct action_plan *shown, const struct action_pla
 
 static void not_checked(struct action *a, const char *why)
 {
-    not_sent(a, why, "What the preview said could not be checked, so nothing was changed.");
+    not_sent(a, why, "The plan could not be checked against the cluster, so nothing was changed.");
 }
 
 static void show(struct action *a, const struct model *m)
@@ -463,7 +456,7 @@ static void show(struct action *a, const struct model *m)
     bool there = make_plan(a, &now, m, &a->plan, &gone);
     if (a->state != ACTION_CHECKING) {
         a->outdated = !there || (!a->plan.pending && is_outdated(&a->plan, &now));
-        if (there && a->plan.pending && !now.pending) { /* what it waited for has come */
+        if (there && a->plan.pending && !now.pending) { /* The missing data has arrived. */
             struct action_plan whole;
             arena_free(&now.arena);
             memset(&now, 0, sizeof now);
@@ -477,7 +470,7 @@ static void show(struct action *a, const struct model *m)
             not_checked(a, why);
         }
     } else if (!there) {
-        not_sent(a, gone.text, "It is gone. Nothing was changed.");
+        not_sent(a, gone.text, "The target no longer exists. Nothing was changed.");
     } else {
         check(a, m, &now);
     }
@@ -517,7 +510,7 @@ const char *action_asked_name(const struct action *a)
     return a->typed_count < count ? names[a->typed_count] : NULL;
 }
 
-/* On to the next name, or to the check. */
+/* Prompts for the next confirmation name, or starts revalidation if none remains. */
 static void agree(struct action *a, int64_t now_ms)
 {
     if (action_asked_name(a) != NULL) {
@@ -552,7 +545,7 @@ const char *action_asked(const struct action *a)
 {
     const struct action_kind *kind = action_kind_of(a);
     return kind->fresh == action_moves_fresh   ? "the active controller"
-           : kind->fresh == action_group_fresh ? "the group's coordinator"
+           : kind->fresh == action_group_fresh ? "the group coordinator"
                                                : "all brokers";
 }
 

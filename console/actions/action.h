@@ -1,24 +1,17 @@
-/* action: the changes an operator makes from the console: elect preferred leaders, move replicas to
- * other brokers, reset the offsets that a consumer group has committed, take the leaders of a
- * broker away before maintenance and give them back.
+/* Actions: the changes that an operator makes from the console, such as leader elections, partition
+ * reassignments, offset resets and config changes.
  *
- * A state machine without terminal, loop or network: keys, snapshots and the cluster's answer in;
- * words to show, and at one point the order to send, out. Times are wall times, handed in.
+ * An action is a state machine that does no I/O. Its inputs are confirmations, cluster snapshots
+ * and responses. Its outputs are a preview, batches to send and an outcome. The caller supplies all
+ * times, as Unix time in milliseconds.
  *
- * WHAT IS SAID IS WHAT IS DONE. The preview is frozen: newer snapshots do not change its words. On
- * `y` the cluster is read again; only if every word of the preview still holds is the request sent.
- * If not, nothing is sent and the new preview is shown. `y` counts only when the preview is on the
- * screen as a whole (action_drawn), so that keys typed ahead, or text pasted by mistake, cannot
- * agree to what nobody has read: of many rows the last one must have been on the screen too. No
- * other key agrees to anything.
+ * Only the previewed plan is ever executed. After confirmation, the plan is rebuilt from a newer
+ * snapshot. If the two plans differ, nothing is sent and the new preview is shown.
  *
- * The cluster is told once. When it is not known whether it obeyed, that is said, and nothing is
- * repeated.
+ * Requests are never retried. If a request may or may not have been applied, the outcome is
+ * reported as unknown.
  *
- * MANY CHANGES go in batches (batch_runner.c). Between two of them the cluster is read: the batch
- * must stand as it was to, the rows of the next one as they were previewed, and the verdict on the
- * cluster must not be worse than at the beginning. The first thing that is not so ends it, with
- * what was done, what failed and what was not tried. */
+ * Large plans run in batches, with health checks in between; see batch_runner.c. */
 #ifndef CONSOLE_ACTIONS_ACTION_H
 #define CONSOLE_ACTIONS_ACTION_H
 
@@ -32,16 +25,16 @@
 #include "console/model/text.h"
 
 enum {
-    ACTION_TOPIC_BYTES = 250, /* Kafka's longest name is 249 */
+    ACTION_TOPIC_BYTES = 250, /* Kafka limits topic names to 249 bytes. */
     ACTION_GROUP_BYTES = 512,
     ACTION_MAX_OBJECTS = 8,
     ACTION_MAX_REPLICAS = 32,
-    ACTION_BATCH_ROWS = 50,   /* changed before health is looked at */
-    ACTION_BATCH_COPIES = 10, /* ... where data is copied */
-    /* For so long a batch may take to stand as it was to, or nobody may tell how it stands. */
+    ACTION_BATCH_ROWS = 50,   /* Partitions changed between two health checks. */
+    ACTION_BATCH_COPIES = 10, /* Partitions per batch if the batch copies data. */
+    /* How long an accepted batch may take to appear in the cluster metadata. */
     ACTION_SETTLE_MS = 30000,
-    ACTION_WATCH_MS = 10000, /* for so long after the answer the new leader is looked for */
-    ACTION_LATE_MS = 3000,   /* after `y`: who keeps it waiting is named from then on */
+    ACTION_WATCH_MS = 10000, /* How long to poll for the result after the last response. */
+    ACTION_LATE_MS = 3000,   /* Delay before the panel names the node that it is waiting for. */
     ACTION_WORDS_BYTES = 1024,
     ACTION_CLUSTER_BYTES = 64,
     ACTION_RECORD_ID_BYTES = 32
@@ -63,7 +56,7 @@ enum action_id {
     ACTION_CONFIG,
     ACTION_GROUP_DELETE,
     ACTION_UNREGISTER,
-    ACTION_DRAIN, /* these five in the order of rebalance.c */
+    ACTION_DRAIN, /* rebalance.c relies on the order of this value and the next four. */
     ACTION_SPREAD,
     ACTION_BALANCE_LEADERS,
     ACTION_BALANCE_BYTES,
@@ -77,92 +70,95 @@ enum action_to {
     ACTION_TO_LATEST,
     ACTION_TO_OFFSET,
     ACTION_TO_SHIFT,
-    ACTION_TO_TIME,    /* `offset`: wall time in ms; the first record that is not older */
-    ACTION_TO_FILE,    /* `chosen`: what a file says */
-    ACTION_TO_NOTHING, /* no commit any more */
-    ACTION_TO_RECORD   /* back to what a record says it was */
+    ACTION_TO_TIME,    /* The first record at or after a timestamp. */
+    ACTION_TO_FILE,    /* The offsets in a CSV file. */
+    ACTION_TO_NOTHING, /* Delete the committed offsets. */
+    ACTION_TO_RECORD   /* The previous offsets in a journal entry (undo). */
 };
 
-/* What was asked for. */
+/* The parameters of a requested action. Which fields apply depends on `id`. */
 struct action_wish {
     enum action_id id;
-    char topic[ACTION_TOPIC_BYTES]; /* of a reset: "" = every topic with a commit */
-    int32_t partition;              /* of a reset: -1 = every partition of the topic */
-    int32_t broker; /* of many elections: the preferred leader; MODEL_NO_BROKER = whoever it is. Of
-                       an evacuation: whose leaders */
-    char group[ACTION_GROUP_BYTES]; /* of a reset */
+    /* For an offset reset, empty means all of the group's topics. */
+    char topic[ACTION_TOPIC_BYTES];
+    int32_t partition; /* For an offset reset, -1 means all partitions of the topic. */
+    /* The target broker. A bulk election covers the partitions whose preferred leader is this
+     * broker, or all partitions for MODEL_NO_BROKER. */
+    int32_t broker;
+    char group[ACTION_GROUP_BYTES]; /* The consumer group to reset or delete. */
     enum action_to to;
-    int64_t offset; /* of a reset: to it, or by so much, or a time; of a throttle: bytes a second, 0
-                       = none */
-    int32_t replicas[ACTION_MAX_REPLICAS]; /* of a move, the preferred leader first */
-    int replica_count;                     /* 0: the move under way is to be called off */
-    /* Of a replay or of a reset to a record: what was written down. The action's own once it is
-     * open. */
+    /* For an offset reset: the target offset, the shift, or a Unix time in milliseconds. For a
+     * throttle: bytes per second, or 0 to remove it. */
+    int64_t offset;
+    int32_t replicas[ACTION_MAX_REPLICAS]; /* The new assignment, preferred leader first. */
+    int replica_count;                     /* 0 cancels the ongoing reassignment. */
+    /* The journal entry to resume or undo. The action owns it after action_open() succeeds. */
     struct action_record *record;
-    /* Of many elections: only what its rows name: a partition, a topic (partition -1), or a broker
-     * as the preferred leader ("", its id). Of a reset: only its rows' partitions. NULL: all. The
-     * action's own once it is open. */
+    /* Limits a bulk election or an offset reset to these rows; NULL means no limit. A row names a
+     * partition, a topic (partition -1) or a preferred leader (empty topic, broker id in
+     * `partition`). The action owns it after action_open() succeeds. */
     struct action_record *chosen;
-    bool back;                      /* of a replay: to how it was before; else on to its end */
-    int32_t count;                  /* of a topic made or grown: partitions; of its replicas: how
-                                       many of each partition */
-    int32_t factor;                 /* ... replicas; -1 = the cluster's default */
-    char words[ACTION_WORDS_BYTES]; /* of settings: KEY=VALUE, or KEY to take it back, by lines */
+    bool back;      /* True to undo the journal entry, false to resume it. */
+    int32_t count;  /* The partition count; for ACTION_TOPIC_REPLICAS, the replication factor. */
+    int32_t factor; /* For a new topic; -1 uses the cluster's default. */
+    /* Config changes, one per line: KEY=VALUE sets a config and KEY deletes it. */
+    char words[ACTION_WORDS_BYTES];
 };
 
-/* `words`: as typed, the first one of the command too. Not of what was written down. ERR_INVALID
- * with text. */
+/* Parses any action command except undo and resume. words[0] is the command name. Like the
+ * constructors below, returns ERR_INVALID and sets `text` if the arguments are invalid. */
 enum err action_wish_command(struct action_wish *w, const struct command *c,
                              const char *const words[], int count, int64_t now_ms,
                              struct err_text *text);
-/* ERR_INVALID with text when a name is longer than Kafka allows. */
+/* Specifies a preferred leader election for one partition. */
 enum err action_wish_elect(struct action_wish *w, const char *topic, int32_t partition,
                            struct err_text *text);
-/* A leader that was not in the ISR. */
+/* Specifies an unclean leader election for one partition. */
 enum err action_wish_unclean(struct action_wish *w, const char *topic, int32_t partition,
                              struct err_text *text);
-/* Of the topic's partitions ("" = all), those whose first replica is `broker` (MODEL_NO_BROKER =
- * all). */
+/* Specifies a preferred leader election for the partitions of `topic` (empty for all topics) whose
+ * preferred leader is `broker` (MODEL_NO_BROKER for any). */
 enum err action_wish_elect_many(struct action_wish *w, const char *topic, int32_t broker,
                                 struct err_text *text);
-/* `words`: broker ids with commas between, the preferred leader first; or cancel. ERR_INVALID with
- * text. */
+/* Specifies a reassignment. `words` is a comma-separated replica list, or "cancel". */
 enum err action_wish_move(struct action_wish *w, const char *topic, int32_t partition,
                           const char *words, struct err_text *text);
-/* `words`: earliest | latest | OFFSET | +N | -N | a time (moment.h) | @FILE (offsets_csv.h) | none,
- * then TOPIC or TOPIC:PARTITION if not everything is meant. ERR_INVALID with text. */
+/* Specifies an offset reset. `words` is a target (earliest, latest, OFFSET, +N, -N, a time, @FILE
+ * or none), optionally followed by TOPIC or TOPIC:PARTITION. */
 enum err action_wish_reset(struct action_wish *w, const char *group, const char *words,
                            int64_t now_ms, struct err_text *text);
 
-/* `words` begin with topic, config, group or unregister. ERR_INVALID with text. */
+/* Parses a topic, config, group or unregister command. */
 enum err action_wish_object(struct action_wish *w, const char *const words[], int count,
                             struct err_text *text);
-/* Settings back to what they were. ERR_TOO_LARGE with text. */
+/* Specifies the inverse of a journaled config change. Returns ERR_TOO_LARGE if the previous values
+ * do not fit in one request. */
 enum err action_wish_config_back(struct action_wish *w, const struct action_record *record,
                                  struct err_text *text);
+/* Specifies making `broker` the current and preferred leader of a partition. */
 enum err action_wish_lead(struct action_wish *w, const char *topic, int32_t partition,
                           int32_t broker, struct err_text *text);
-/* `words`: drain ID, spread ID, balance leaders or balance bytes. ERR_INVALID with text. */
+/* Parses "drain ID", "spread ID", "balance leaders" or "balance bytes". */
 enum err action_wish_place(struct action_wish *w, const char *const words[], int count,
                            struct err_text *text);
-/* `word`: 20MB a second, or off. ERR_INVALID with text. */
+/* Parses a replication throttle: a rate per second such as "20MB", or "off". */
 enum err action_wish_throttle(struct action_wish *w, const char *word, struct err_text *text);
-/* Of all partitions that `broker` leads, or is to lead. */
+/* Specifies moving all current and preferred leaderships off `broker`. */
 void action_wish_evacuate(struct action_wish *w, int32_t broker);
-/* Takes the record over, on to its end or `back`. ERR_UNSUPPORTED with text when it cannot be taken
- * back; the record is the caller's then. */
+/* Specifies resuming or undoing a journal entry, and takes ownership of the entry. Returns
+ * ERR_UNSUPPORTED if the entry does not allow that; on error the caller keeps the entry. */
 enum err action_wish_replay(struct action_wish *w, struct action_record *record, bool back,
                             struct err_text *text);
 
 enum action_state {
     ACTION_CLOSED,
-    ACTION_OFFER, /* something was cut off: what is to become of it? */
+    ACTION_OFFER, /* Prompting to resume, undo or forget an interrupted action. */
     ACTION_PREVIEW,
-    ACTION_TYPING,    /* `y` was pressed, and a name is to be typed in full */
-    ACTION_CHECKING,  /* `y` was pressed: a snapshot taken after that is awaited */
-    ACTION_READY,     /* it still holds: whoever drives this sends, and says so (action_sent) */
-    ACTION_UNDER_WAY, /* sent; the answer is awaited */
-    ACTION_SETTLING,  /* answered; a snapshot that shows the batch as it was to be is awaited */
+    ACTION_TYPING,    /* Waiting for the operator to type a confirmation name. */
+    ACTION_CHECKING,  /* Confirmed; waiting for a newer snapshot to revalidate the plan. */
+    ACTION_READY,     /* The caller must send the current batch and call action_sent(). */
+    ACTION_UNDER_WAY, /* Waiting for the response. */
+    ACTION_SETTLING,  /* Waiting for the accepted batch to appear in a snapshot. */
     ACTION_OUTCOME
 };
 
@@ -172,204 +168,216 @@ struct action_detail {
     char text[TEXT_MAX];
 };
 
-/* The requests that an action is made of, in the order in which they are sent for a batch. */
+/* The requests that a batch can need, in the order in which they are sent. */
 enum action_phase {
-    ACTION_PHASE_REPLICAS, /* AlterPartitionReassignments: to_replicas */
-    ACTION_PHASE_LEADERS,  /* ElectLeaders, preferred: `after` */
-    ACTION_PHASE_OFFSETS,  /* OffsetCommit: `after` */
-    ACTION_PHASE_OBJECT,   /* one of the requests of object.h */
+    ACTION_PHASE_REPLICAS, /* AlterPartitionReassignments */
+    ACTION_PHASE_LEADERS,  /* ElectLeaders */
+    ACTION_PHASE_OFFSETS,  /* OffsetCommit or OffsetDelete */
+    ACTION_PHASE_OBJECT,   /* A topic, config, group or broker request; see object_send(). */
     ACTION_PHASE_COUNT
 };
 
 enum action_row_state { ACTION_ROW_WAITS, ACTION_ROW_DONE, ACTION_ROW_FAILED };
 
 struct action_brokers {
-    const int32_t *ids; /* as long as the plan */
+    const int32_t *ids; /* Valid for the lifetime of the plan. */
     int count;
 };
 
-/* One of many things that change: of a reset, what is committed; else the leader. */
+/* One planned change. `before` and `after` are committed offsets in an offset reset, and leader ids
+ * otherwise. In a config or resource change, `topic` is the config or resource name. */
 struct action_row {
-    const char *topic; /* as long as the plan */
+    const char *topic; /* Valid for the lifetime of the plan. */
     int32_t partition;
     int64_t before;
     int64_t after;
-    int64_t end;      /* of the partition, to tell the lag; of an election, the first replica */
-    const char *note; /* why it stays as it is; NULL when it changes, or is so already */
-    const char *from_text; /* of settings and objects, whose `partition` is -1; NULL: nothing */
+    /* Depends on the action: the high watermark (offset reset), the preferred leader (bulk
+     * election), the partition size in bytes (rebalance), 1 for a broker row (throttle), or 1 if
+     * already applied (resume and undo). */
+    int64_t end;
+    const char *note;      /* The reason why the row is skipped, or NULL. */
+    const char *from_text; /* The old value of a config or resource; NULL if it has none. */
     const char *to_text;
-    const char *from_else; /* of settings, what counts where none is set, and whence; or NULL */
+    const char *from_else; /* The inherited config value and its source, or NULL. */
     const char *to_else;
     struct uuid topic_id;
-    struct action_brokers replicas;    /* in the order of now */
-    struct action_brokers to_replicas; /* empty with ACTION_PHASE_REPLICAS: a move is called off */
-    bool moving;                       /* to `replicas`: that is called off first */
+    struct action_brokers replicas;    /* The current assignment. */
+    struct action_brokers to_replicas; /* The target assignment; empty to cancel a reassignment. */
+    bool moving;                       /* An ongoing reassignment must be cancelled first. */
     enum action_row_state state;
 };
 
-/* What the preview says; what is compared before anything is sent. */
+/* The changes that the preview shows. The plan is rebuilt and compared before anything is sent. */
 struct action_plan {
     bool possible;
-    bool already; /* not possible, because it is so already */
-    bool futile;  /* not possible, and never will be: others changed what it is about */
-    bool pending; /* not possible before something is read, which is under way: then it shows */
+    bool already; /* The cluster is already in the requested state. */
+    bool futile;  /* Later changes have made the plan permanently inapplicable. */
+    bool pending; /* The plan needs cluster data that is still being fetched. */
     char title[TEXT_MAX];
     struct action_detail objects[ACTION_MAX_OBJECTS];
     int object_count;
-    char premises[TEXT_MAX];            /* compared, not shown */
-    char verdict[TEXT_MAX];             /* why it is not possible, or what to know; "" */
-    int32_t to;                         /* the broker to be elected */
-    char type_name[ACTION_GROUP_BYTES]; /* to be typed before `y` counts; "" */
-    unsigned phases;                    /* 1u << action_phase */
-    struct action_row *rows;            /* the plan's own */
+    char premises[TEXT_MAX]; /* Compared during revalidation, but not displayed. */
+    char verdict[TEXT_MAX];  /* A warning, or the reason why the plan cannot run; may be empty. */
+    int32_t to;              /* The broker to elect. */
+    /* The name to type to confirm a destructive action, or empty. */
+    char type_name[ACTION_GROUP_BYTES];
+    unsigned phases;         /* A bit mask of 1u << enum action_phase. */
+    struct action_row *rows; /* Allocated in `arena`. */
     int row_count;
-    int change_count; /* of the rows */
-    bool follows;     /* it is done when a snapshot shows it, not when it is answered */
-    bool unclean;     /* of elections */
-    bool copies;      /* data, which takes its time */
-    int batch_rows;   /* 0: ACTION_BATCH_ROWS */
+    int change_count; /* The number of rows that change something. */
+    bool follows;     /* The action completes only when a snapshot shows the change. */
+    bool unclean;     /* The election type is UNCLEAN. */
+    bool copies;      /* The plan adds replicas, so a batch can take a long time. */
+    int batch_rows;   /* The batch size; 0 means ACTION_BATCH_ROWS. */
     struct arena arena;
 };
 
-/* The row has something to send in that phase. */
+/* Returns true if the row must be included in the request for `phase`. */
 bool action_row_needs(const struct action_plan *plan, const struct action_row *row,
                       enum action_phase phase);
-/* ... or in any. */
+/* Returns true if the row must be included in any request. */
 bool action_row_changes(const struct action_plan *plan, const struct action_row *row);
 bool action_brokers_equal(struct action_brokers a, struct action_brokers b);
 
-/* How many of the rows from `first` on are of its topic; those of a topic stand together. */
+/* Counts the consecutive rows, starting at `first`, that have the same topic. */
 int action_rows_of_topic(const struct action_plan *plan, int first);
 
-/* What is sent at once: of the rows `from` up to, and without, `to` those that need the phase. */
+/* The contents of one request: the rows in [from, to) that need `phase`. */
 struct action_batch {
     enum action_phase phase;
     int from;
     int to;
 };
 struct wire_str;
-/* The row of the batch that is about the partition and needs the phase; -1: none is. */
+/* Returns the index of the partition's row in the plan, or -1 if the batch does not include it. */
 int action_batch_find(const struct action_plan *plan, struct action_batch batch,
                       struct wire_str topic, int32_t partition);
 
-/* What became of the request. */
+/* The result of an admin request. Its pointers are valid only during the callback. */
 struct action_answer {
-    enum err error;      /* ERR_NONE: the cluster answered, and `code` is its word */
-    const char *why;     /* of `error`; reads on its own */
-    bool not_sent;       /* with `error`: nothing was sent; otherwise the outcome is unknown */
-    int16_t code;        /* Kafka's, of the whole request or of the first part that failed */
-    const char *message; /* the cluster's own words, or NULL */
-    int done;            /* parts of the request that were carried out though `code` is an error */
-    const bool *failed;  /* by row of the plan, `row_count` of them; NULL when it is not known */
+    enum err error;      /* A transport error, or ERR_NONE if a response arrived. */
+    const char *why;     /* A complete description of `error`. */
+    bool not_sent;       /* After `error`: nothing was sent. Otherwise the outcome is unknown. */
+    int16_t code;        /* The top-level Kafka error code, or that of a failed partition. */
+    const char *message; /* The broker's error message, or NULL. */
+    int done;            /* The number of partitions or resources that succeeded despite `code`. */
+    const bool *failed;  /* Indexed by plan row; NULL if there are no per-row results. */
 };
 
-/* The request may have been carried out after the answer was given up. */
+/* Returns true if a request that failed with `code` may still have been applied. */
 bool action_code_tells_nothing(int16_t code);
-/* Of the parts of a request the first that failed is told, but rather one of which nothing is
- * known. True: `code`, in place of what was to be told so far. */
+/* Returns true if `code` should be reported instead of `so_far`. The first error wins, except that
+ * an ambiguous error such as a timeout replaces a definite one. */
 bool action_code_is_told(int16_t code, int16_t so_far);
-/* What a group's coordinator has answered to a change, for action_answer: it says that it is not
- * available, too, of what it wrote and did not see copied in time, which may count all the same. */
+/* Maps COORDINATOR_NOT_AVAILABLE to REQUEST_TIMED_OUT. A group coordinator also returns the former
+ * when a write was not replicated in time, and that write may still commit. */
 int16_t action_code_of_coordinator(int16_t code);
 
 enum action_result {
     ACTION_DONE,
     ACTION_PARTLY,
-    ACTION_REFUSED,  /* the cluster said no: nothing changed */
-    ACTION_NOT_SENT, /* it never left: nothing changed */
-    ACTION_UNKNOWN   /* it left, and no answer came that tells */
+    ACTION_REFUSED,  /* The cluster rejected the request; nothing changed. */
+    ACTION_NOT_SENT, /* The request was never sent; nothing changed. */
+    ACTION_UNKNOWN   /* The request was sent and may have been applied. */
 };
 
 struct action {
     enum action_state state;
-    const char *where; /* the addresses the console was started with; borrowed */
-    /* What Kafka's tools are to be given to get there; NULL: nothing. Borrowed; set once open. */
+    const char *where; /* The bootstrap servers; borrowed. */
+    /* The --command-config path for the equivalent Kafka command, or NULL. Borrowed; the caller
+     * sets it after action_open(). */
     const char *command_config;
     struct action_wish wish;
     struct action_plan plan;
-    struct action_batch batch;              /* from ACTION_READY on */
-    struct model_counts health;             /* as it was before the first batch */
-    enum model_verdict verdict;             /* likewise */
-    char cluster_id[ACTION_CLUSTER_BYTES];  /* of the preview; "" when it has none */
-    char record_id[ACTION_RECORD_ID_BYTES]; /* under which it was written down; "" = not yet */
-    int sent_count;                         /* requests */
-    bool touched;                           /* the cluster has carried out a part at least */
-    bool stop;                              /* after the batch under way */
-    /* The cluster's name, to be typed for every change; NULL: it need not be. Set once open. */
+    struct action_batch batch;              /* The current batch; valid from ACTION_READY on. */
+    struct model_counts health;             /* Partition health before the first batch. */
+    enum model_verdict verdict;             /* Cluster health before the first batch. */
+    char cluster_id[ACTION_CLUSTER_BYTES];  /* The previewed cluster; empty if it has no id. */
+    char record_id[ACTION_RECORD_ID_BYTES]; /* The journal entry's id; empty until written. */
+    int sent_count;                         /* The number of requests sent. */
+    bool touched;                           /* The cluster has applied at least part of the plan. */
+    bool stop; /* The operator requested a stop after the current batch. */
+    /* The name of a protected cluster, which the operator must type to confirm any action;
+     * otherwise NULL. The caller sets it after action_open(). */
     const char *protect;
     char typed[ACTION_GROUP_BYTES + 1]; /* The confirmation name typed so far. */
-    int typed_count;                    /* names that were typed */
-    bool mistyped;                      /* the last one was another */
-    bool drawn;                         /* the preview is on the screen */
-    int row_top;                        /* the first row on the screen */
-    int page;                           /* how many were on the screen when it was drawn last */
-    int rows_seen;                      /* how far down the rows have been on the screen */
-    bool early;                         /* `y` was pressed before the last row had been there */
-    bool outdated;                      /* the newest snapshot contradicts the preview */
-    bool anew;                          /* the preview replaced one that no longer held */
-    bool hidden;                        /* the user went on while it is under way */
-    int64_t agreed_ms;                  /* `y` */
-    bool late; /* the cluster answers, and not all that is to be checked was told */
+    int typed_count;                    /* The number of confirmation names typed correctly. */
+    bool mistyped;                      /* The last name typed did not match. */
+    bool drawn;                         /* The whole preview has been drawn. */
+    int row_top;                        /* The index of the first visible row. */
+    int page;                           /* The number of visible rows. */
+    int rows_seen;                      /* One past the last row that has been displayed. */
+    bool early;                         /* `y` was pressed before the last row was displayed. */
+    bool outdated;                      /* The latest snapshot no longer matches the preview. */
+    bool anew;         /* Revalidation failed, and this preview replaced the confirmed one. */
+    bool hidden;       /* The action is running in the background. */
+    int64_t agreed_ms; /* When the operator confirmed the preview. */
+    bool late;         /* Revalidation has waited ACTION_LATE_MS for fresh data. */
     int64_t answered_ms;
-    int64_t untold_ms; /* since when nobody tells how the batch stands; 0: somebody does */
-    int64_t copied_ms; /* when data of the batch was last seen on its way */
+    int64_t untold_ms; /* When the batch's progress became unreadable; 0 while it is readable. */
+    int64_t copied_ms; /* When the batch was last seen copying data. */
     enum action_result result;
-    char headline[TEXT_MAX]; /* of the outcome */
+    char headline[TEXT_MAX]; /* A one-line summary of the outcome. */
     char advice[TEXT_MAX];
-    char now[TEXT_MAX]; /* how it stands, as read after the answer; "" = not read yet */
-    bool seen;          /* ... and it is what was asked for */
+    char now[TEXT_MAX]; /* The cluster state after the response; empty until it is read. */
+    bool seen;          /* The observed state matches the plan. */
 };
 
 /* Confirms the preview of a possible plan. The action then waits for any required names, and for a
  * newer snapshot. */
 void action_confirm(struct action *a, int64_t now_ms);
-/* The name to be typed next before the action is agreed to: the cluster's if it is protected, then
- * what is lost for good; NULL: none is left. */
+/* Returns the next name that the operator must type to confirm, or NULL. The name of a protected
+ * cluster comes first, then the target of a destructive action. */
 const char *action_asked_name(const struct action *a);
-/* From ACTION_TYPING, in place of keys. False: it is another name. */
+/* Submits a confirmation name in ACTION_TYPING. Returns false if the name does not match. */
 bool action_type(struct action *a, const char *name, int64_t now_ms);
-/* Opens the preview of what is wished, from the snapshot. ERR_BUSY, ERR_NOT_FOUND with text, and
- * nothing is opened. `a` is zero-initialised before the first. */
+/* Builds a plan from the snapshot and opens its preview. `a` must be zeroed before its first use.
+ * Returns ERR_BUSY if another action is open, or ERR_NOT_FOUND if the target does not exist, and
+ * sets `text`. */
 enum err action_open(struct action *a, const struct model *m, const char *where,
                      const struct action_wish *wish, struct err_text *text);
-/* Shows what was cut off, and takes the record over. Does nothing but free it when something is
- * open.
- */
+/* Opens the prompt about an interrupted action, unless another action is open. Always takes
+ * ownership of the journal entry. */
 void action_offer(struct action *a, struct action_record *record);
-/* Releases what a plan holds, whatever the state. */
+/* Releases the action's memory and closes it. Valid in any state. */
 void action_free(struct action *a);
-/* Every key goes here while this is true. */
+/* Returns true while the action's panel is visible and receives all keys. */
 bool action_is_open(const struct action *a);
-/* A snapshot is wanted soon: to check the preview, or to see what the outcome changed. */
+/* Returns true if the action needs a fresh snapshot, to revalidate the plan or verify its
+ * result. */
 bool action_wants_snapshot(const struct action *a, int64_t now_ms);
-/* The newest snapshot that somebody answered for. False as of action_answered. */
+/* Advances the action with a new snapshot. The return value is that of action_answered(). */
 bool action_show(struct action *a, const struct model *m);
-/* The cluster cannot be asked at present; `why` is not "". False as of action_answered. */
+/* Reports that polling the cluster failed; `why` must not be empty. The return value is that of
+ * action_answered(). */
 bool action_trouble(struct action *a, const char *why, int64_t now_ms);
-void action_sent(struct action *a); /* from ACTION_READY */
-/* From ACTION_READY: it is not sent, because of `why`. */
+void action_sent(struct action *a); /* Valid only in ACTION_READY. */
+/* Ends an action in ACTION_READY without sending its batch. */
 void action_refuse(struct action *a, const char *why);
-/* "elect", "evacuate": the word for its kind in what is written down. */
+/* Returns the action's type as written to the journal, such as "elect" or "evacuate". */
 const char *action_name(const struct action *a);
-/* What it changes can be changed back. */
+/* Returns true if the action can be undone. */
 bool action_reversible(const struct action *a);
 struct action_tally {
     int done;
     int failed;
-    int left; /* not tried */
+    int left; /* Rows that have not been attempted. */
 };
 struct action_tally action_tally(const struct action *a);
-/* It is under way, and more is to be sent: by nobody, should the console end now. */
+/* Returns true if requests remain to be sent, so that quitting would leave the action
+ * unfinished. */
 bool action_has_more(const struct action *a);
-/* The answer, from ACTION_UNDER_WAY. False: the user has gone on, and a->headline is to be said
- * elsewhere. */
+/* Handles the response in ACTION_UNDER_WAY. Returns false if the action finished in the background,
+ * in which case the caller must display a->headline. */
 bool action_answered(struct action *a, const struct action_answer *answer, int64_t now_ms);
 
-/* The command line of Apache Kafka that does the same. */
+/* Writes the equivalent Apache Kafka command line to `out`. */
 void action_kafka(const struct action *a, char out[TEXT_MAX]);
-/* The plan's rows are to be shown: in action_row_count, or all of them elsewhere. */
+/* Returns true if this type of action lists its rows in the preview. */
 bool action_has_rows(const struct action *a);
-/* One of them, in words. */
+/* Returns the plural suffix for `count`: "s", or "" for 1. */
+const char *action_plural(int64_t count);
+/* Formats one row of the plan and returns `out`. */
 char *action_row_text(const struct action *a, int row, char out[TEXT_MAX]);
 
 #endif

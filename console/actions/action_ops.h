@@ -1,33 +1,32 @@
-/* kinds: what is particular to each kind of change. action.c drives; these know the words.
- * For action.c and its kinds only. */
+/* The interface that each type of action implements, and the helpers that the types share. */
 #ifndef CONSOLE_ACTIONS_ACTION_OPS_H
 #define CONSOLE_ACTIONS_ACTION_OPS_H
 
 #include "console/actions/action.h"
 
 struct action_kind {
-    const char *name; /* in what is written down */
+    const char *name; /* The type name in the journal. */
     bool reversible;
-    /* Makes the plan for what is wished, in a zeroed one. With `said`, a plan made earlier, targets
-     * that were counted from moving ends stay as they were said, so that the two can be compared.
-     * False with text: what it is about is no more. */
+    /* Builds the plan from a snapshot. During revalidation, `previewed` is the confirmed plan, and
+     * targets derived from changing values such as log end offsets are kept from it. Returns false
+     * and sets `text` if the action's target does not exist. */
     bool (*plan)(struct action_plan *plan, const struct action_wish *wish, const struct model *m,
                  const struct action_plan *said, struct err_text *text);
-    /* All that the plan rests on was read at `since_ms` or later. False with text in `why`: it
-     * cannot be read. */
+    /* Returns true if all data that the plan depends on was read at or after `since_ms`. Sets `why`
+     * if the data cannot be read. */
     bool (*fresh)(const struct action_wish *wish, const struct model *m, int64_t since_ms,
                   char why[TEXT_MAX]);
-    const char *agree;  /* "y elects" */
-    const char *failed; /* "Not elected" */
-    const char *api;    /* what a broker must serve */
-    const char *watch;  /* what `now` is about: "leader" */
-    /* What becomes of a row, after its name. NULL when there are none. */
+    const char *agree;  /* The key hint, such as "y: elect". */
+    const char *failed; /* The prefix of an error, such as "Election failed". */
+    const char *api;    /* The Kafka API that the broker must support. */
+    const char *watch;  /* The label of the observed state, such as "leader". */
+    /* Appends a description of the row's change. NULL if the preview lists no rows. */
     void (*row)(const struct action_row *row, char out[TEXT_MAX]);
     void (*done)(const struct action *a, char headline[TEXT_MAX]);
     void (*unknown)(const struct action *a, char advice[TEXT_MAX]);
     const char *(*advice)(int16_t code);
-    /* How it stands in a snapshot taken after the answer; true when as was asked for. `now` stays
-     * empty when the snapshot does not tell. */
+    /* Describes the state in a snapshot taken after the response, and returns true if it matches
+     * the plan. Writes nothing if the snapshot lacks the data. */
     bool (*look)(const struct action *a, const struct model *m, char now[TEXT_MAX]);
 };
 
@@ -53,90 +52,89 @@ extern const struct action_kind action_unclean;
 extern const struct action_kind action_throttle;
 
 const struct action_kind *action_kind_of(const struct action *a);
-/* Who tells whether its premises hold, and how it stands. */
+/* Names the node whose data the action needs, such as "the active controller". */
 const char *action_asked(const struct action *a);
-/* The next object of the plan, its text still empty. */
+/* Adds a labelled line to the preview and returns its empty text buffer. */
 char *action_add_object(struct action_plan *plan, const char *label);
-/* "3@host:9092", made safe. */
+/* Formats a broker as "3@host:9092", sanitized for display. */
 void action_broker_text(const struct model *m, int32_t id, char out[TEXT_MAX]);
-/* Adds the partition's leader, or that it has none. */
+/* Appends the partition's leader, or a note that the partition is offline. */
 void action_leader_text(const struct model *m, const struct model_partition *p, char out[TEXT_MAX]);
-/* The row of a plan about the leader of one partition, once it is known whether it is possible. */
+/* Adds the only row of a single-partition plan. plan->possible must already be set. */
 struct action_row *action_only_row(struct action_plan *plan, const struct model_partition *p,
                                    int64_t after);
-/* `fresh` of what rests on brokers, leaders and ISR alone. */
+/* The freshness check for plans that depend only on brokers, leaders and ISRs. */
 bool action_cluster_fresh(const struct action_wish *wish, const struct model *m, int64_t since_ms,
                           char why[TEXT_MAX]);
-/* ... and on moves under way. */
+/* The freshness check for plans that also depend on ongoing reassignments. */
 bool action_moves_fresh(const struct action_wish *wish, const struct model *m, int64_t since_ms,
                         char why[TEXT_MAX]);
-/* What to know of a partition that is to have `count` replicas instead of `was`, when its topic
- * wants `need` in sync; nothing when there is nothing. */
+/* Appends a warning if changing the replication factor from `old_count` to `count` puts durability
+ * or acks=all writes at risk. */
 void action_warn_replicas(char verdict[TEXT_MAX], int count, int was, int64_t need);
-/* acks=all is taken now, and refused until the copies that a move adds are whole: they count as
- * replicas at once, and as in sync only then. */
+/* Returns true if adding a replica would block acks=all writes until it catches up. The effective
+ * min ISR is capped by the replica count, which includes a new replica at once. */
 bool action_copy_blocks(const struct model_partition *p);
-/* So many bytes are to come to it, and its disks are known to have no room for them. */
+/* Returns true if the broker is known to have less than `bytes` of free disk space. */
 bool action_lacks_room(const struct model_broker *b, int64_t bytes);
-/* The plan rests on settings that were not read, "of broker 2": they are being read, or `s` says
- * why they cannot be. */
+/* Marks the plan as waiting for the configs of `resource` (such as "broker 2"), or as impossible if
+ * reading them failed. */
 void action_await_settings(struct action_plan *plan, const struct model_settings *s,
                            const char *whose);
-/* What changes of one object have in common: room for `rows`, */
+/* Starts a plan that changes a resource, with capacity for `rows` rows. */
 void action_object_begin(struct action_plan *plan, int rows);
-/* one of them, so that old and new values (NULL: none) are written down, */
+/* Adds a row with a resource's old and new values; NULL means absent. */
 struct action_row *action_object_row(struct action_plan *plan, const char *name, const char *from,
                                      const char *to);
-/* and the words about their outcome. */
+/* Outcome messages shared by all resource changes. */
 void action_object_done(const struct action *a, char headline[TEXT_MAX]);
 void action_object_unknown(const struct action *a, char advice[TEXT_MAX]);
 const char *action_object_advice(int16_t code);
-/* What to do about a move that was refused. */
+/* Returns the remedy for an AlterPartitionReassignments error. */
 const char *action_move_advice(int16_t code);
-/* The replicas in the order of the cluster's list, in the plan's memory. */
+/* Returns the partition's current assignment, allocated in the plan's arena. */
 struct action_brokers action_replicas_of(struct action_plan *plan, const struct model_partition *p);
-/* Without those that go when the move under way has ended; and whether they are these. */
+/* Returns the assignment that the partition will have once any ongoing reassignment completes. */
 struct action_brokers action_replicas_to_be(struct action_plan *plan,
                                             const struct model_partition *p);
 bool action_heads_for(const struct model_partition *p, struct action_brokers order);
-/* `first` first, `last` last if it is one of them, the others as they are. */
+/* Returns the assignment with `first` moved to the front and `last`, if present, to the end. */
 struct action_brokers action_reordered(struct action_plan *plan, const struct model_partition *p,
                                        int32_t first, int32_t last);
-/* It is not there; or it is not known, because a broker did not list its groups. */
+/* Sets the error for a group that is missing from the snapshot: either the group does not exist, or
+ * ListGroups failed on some broker. */
 void action_no_group(const struct model *m, const char *group, struct err_text *text);
-/* ... of what rests on the members and offsets of a group. */
+/* The freshness check for plans that depend on a group's members and offsets. */
 bool action_group_fresh(const struct action_wish *wish, const struct model *m, int64_t since_ms,
                         char why[TEXT_MAX]);
-/* "1,2,3". */
+/* Appends the broker ids, as in "1,2,3". */
 void action_brokers_list(char text[TEXT_MAX], struct action_brokers b);
 
-/* ---- batches (batch_runner.c) ------------------------------------------------------------------------
- */
-
-/* READY with the first batch. The plan has something to change. */
+/* Selects the first batch and enters ACTION_READY. The plan must contain a change. */
 void stage_begin(struct action *a, const struct model *m);
-/* Nothing comes after the batch and phase under way. */
+/* Returns true if no request follows the current one. */
 bool stage_is_last(const struct action *a);
-/* The rows of the batch that change and wait. */
+/* Sets the state of the current batch's pending rows. */
 void stage_mark(struct action *a, enum action_row_state state);
-/* Those that the phase was for; `failed` by row of the plan. */
+/* Applies per-row results to the current batch. `failed` is indexed by plan row. */
 void stage_mark_answered(struct action *a, const bool *failed);
 
-/* It ends with an answer in the middle of the batch: what is neither done nor failed was not tried,
- * unless the answer, or an earlier phase, has `touched` the batch. */
+/* Abandons the current batch. Its pending rows count as failed if part of the batch was applied, by
+ * this request (`touched`) or an earlier phase. Otherwise they count as not attempted. */
 void stage_cut(struct action *a, bool touched);
 
 enum stage_step { STAGE_WAIT, STAGE_SEND, STAGE_STOP, STAGE_END };
-/* From ACTION_SETTLING, with a snapshot read after the answer. STAGE_STOP: `why` says it. */
+/* Decides the next step in ACTION_SETTLING, from a snapshot taken after the response. Sets `why`
+ * when it returns STAGE_STOP. */
 enum stage_step stage_follow(struct action *a, const struct model *m, char why[TEXT_MAX]);
 
-/* Fewer replicas are to be left, and one that goes leads by now, or is in sync where one that stays
- * is not: it is deleted at once, with nobody copying it first. */
+/* Returns true if the row lowers the replication factor by removing the current leader, or by
+ * removing an in-sync replica while keeping a lagging one. */
 bool stage_loses_the_better(const struct action_row *row, const struct model_partition *p);
 
-/* What to do about an election that was refused. */
+/* Returns the remedy for an ElectLeaders error. */
 const char *action_elect_advice(int16_t code);
-/* Advice that fits every kind. */
+/* Returns the remedy for errors that any admin API can return. */
 const char *action_common_advice(int16_t code);
 
 #endif

@@ -1,11 +1,11 @@
-/* Many changes, batch by batch.
+/* Runs a plan in batches.
  *
- * Happy path: the first batch's first phase is READY -> sent -> answered -> SETTLING -a snapshot
- * read after that shows it-> the next phase, or the next batch -> ... -> OUTCOME. Failure modes,
- * each of which ends it where it is: the cluster refuses a part; no answer; a batch does not come
- * to stand as it was to in time; the verdict on the cluster is worse than at the beginning, and
- * there is more to do; a row of the next batch is no longer as it was previewed; the operator says
- * stop. */
+ * Happy path: each phase of a batch is sent, accepted and then seen in a newer snapshot, before the
+ * next phase or batch starts.
+ *
+ * Failure modes, each of which stops the action: a request fails or gets no response; a batch does
+ * not take effect in time; cluster health degrades while batches remain; a partition in the next
+ * batch has changed since the preview; the operator requests a stop. */
 #include <string.h>
 
 #include "common/base/assert.h"
@@ -76,9 +76,6 @@ bool action_has_more(const struct action *a)
            (a->state == ACTION_SETTLING && !stage_is_last(a));
 }
 
-/* ---- what comes next ---------------------------------------------------------------------------
- */
-
 static bool batch_needs(const struct action *a, int phase)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
@@ -89,7 +86,7 @@ static bool batch_needs(const struct action *a, int phase)
     return false;
 }
 
-/* The first phase from `phase` on that the batch needs; ACTION_PHASE_COUNT: none. */
+/* Returns the first phase at or after `phase` that the batch needs, or ACTION_PHASE_COUNT. */
 static int phase_from(const struct action *a, int phase)
 {
     while (phase < ACTION_PHASE_COUNT && !batch_needs(a, phase)) {
@@ -98,11 +95,11 @@ static int phase_from(const struct action *a, int phase)
     return phase;
 }
 
-/* The rows after the batch under way. False: there are none that change. */
+/* Advances to the next batch. Returns false if no changes remain. */
 static bool next_batch(struct action *a)
 {
     const struct action_plan *plan = &a->plan;
-    /* One request of one group or object. */
+    /* Offset and resource changes are never split into batches. */
     bool whole = (plan->phases & (1u << ACTION_PHASE_OFFSETS | 1u << ACTION_PHASE_OBJECT)) != 0;
     int most = plan->batch_rows > 0 ? plan->batch_rows : ACTION_BATCH_ROWS;
     int changes = 0;
@@ -125,7 +122,7 @@ void stage_begin(struct action *a, const struct model *m)
     a->state = ACTION_READY;
 }
 
-/* The request is to be sent again, for what is wanted. */
+/* Returns true if this request cancels a reassignment, so a second one must set the new target. */
 static bool calls_off(const struct action *a)
 {
     bool any = false;
@@ -166,7 +163,7 @@ void stage_mark_answered(struct action *a, const bool *failed)
         if (!action_row_needs(&a->plan, row, a->batch.phase)) {
             continue;
         }
-        bool whole = !row->moving; /* nothing more was to come for it */
+        bool whole = !row->moving; /* Whether this was the row's last request. */
         for (int phase = (int)a->batch.phase + 1; phase < ACTION_PHASE_COUNT; phase++) {
             whole = whole && !action_row_needs(&a->plan, row, (enum action_phase)phase);
         }
@@ -182,19 +179,16 @@ void stage_cut(struct action *a, bool touched)
 {
     touched = touched || phase_from(a, 0) < (int)a->batch.phase;
     if (touched) {
-        stage_mark(a, ACTION_ROW_FAILED); /* half done is not done */
+        stage_mark(a, ACTION_ROW_FAILED); /* A partly applied row counts as failed. */
     }
 }
-
-/* ---- how it stands -----------------------------------------------------------------------------
- */
 
 static bool order_is(const struct model_partition *p, struct action_brokers want)
 {
     return !model_is_moving(p) && action_heads_for(p, want);
 }
 
-/* NULL: it was deleted, and may have been made anew. */
+/* Returns NULL if the topic was deleted, even if it has been recreated. */
 static const struct model_partition *partition_of(const struct action_row *row,
                                                   const struct model *m)
 {
@@ -202,7 +196,7 @@ static const struct model_partition *partition_of(const struct action_row *row,
     return p != NULL && uuid_equal(&p->topic->id, &row->topic_id) ? p : NULL;
 }
 
-/* Data is still on its way. */
+/* Returns true if a partition in the batch is still being reassigned. */
 static bool copying(const struct action *a, const struct model *m)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
@@ -214,7 +208,7 @@ static bool copying(const struct action *a, const struct model *m)
     return false;
 }
 
-/* The batch stands as its phase was to make it. */
+/* Returns true if the snapshot shows the effect of the current phase on the whole batch. */
 static bool settled(const struct action *a, const struct model *m)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
@@ -231,7 +225,7 @@ static bool settled(const struct action *a, const struct model *m)
     return true;
 }
 
-/* The batch was cut short: each row is done if it stands as it was to, else failed. */
+/* After a stop, marks each pending row of the batch as done or failed according to the snapshot. */
 static void mark_seen(struct action *a, const struct model *m)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
@@ -265,7 +259,7 @@ bool stage_loses_the_better(const struct action_row *row, const struct model_par
            (leader_goes || (in_sync_goes && behind_stays));
 }
 
-/* As it was when it was previewed. */
+/* Returns true if the partition is still in the state that the preview assumed. */
 static bool holds(const struct action_row *row, const struct model *m)
 {
     const struct model_partition *p = partition_of(row, m);
@@ -283,7 +277,7 @@ static bool holds(const struct action_row *row, const struct model *m)
     return row->before == row->after || row->to_replicas.count == 0 || (to != NULL && to->in_sync);
 }
 
-/* The first row of the batch that is no longer as it was previewed; -1: none. */
+/* Returns the first row of the batch that has changed since the preview, or -1. */
 static int changed_row(const struct action *a, const struct model *m)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
@@ -299,7 +293,8 @@ static bool more(int64_t now, int64_t before)
     return model_known(now) && model_known(before) && now > before;
 }
 
-/* How many of the batch are under min ISR for no other reason than that they are being copied. */
+/* Counts the batch's partitions that are under min ISR only because a new replica is catching
+ * up. */
 static int64_t blocked_by_copies(const struct action *a, const struct model *m)
 {
     int64_t count = 0;
@@ -318,29 +313,29 @@ static int64_t blocked_by_copies(const struct action *a, const struct model *m)
 static bool worse(const struct action *a, const struct model *m, char why[TEXT_MAX])
 {
     struct model_counts now = model_count(m);
-    int64_t blocked = blocked_by_copies(a, m); /* the preview said so */
+    int64_t blocked = blocked_by_copies(a, m); /* The preview warned about these partitions. */
     enum model_verdict verdict = model_judge(m);
     if (more(now.offline, a->health.offline)) {
-        text_add(why, "%lld partitions more have no leader",
-                 (long long)(now.offline - a->health.offline));
+        text_add(why, "%lld more partition%s went offline",
+                 (long long)(now.offline - a->health.offline),
+                 action_plural(now.offline - a->health.offline));
     } else if (more(now.under_min_isr - blocked, a->health.under_min_isr)) {
-        text_add(why, "%lld partitions more are under min ISR",
-                 (long long)(now.under_min_isr - blocked - a->health.under_min_isr));
+        text_add(why, "%lld more partition%s fell under min ISR",
+                 (long long)(now.under_min_isr - blocked - a->health.under_min_isr),
+                 action_plural(now.under_min_isr - blocked - a->health.under_min_isr));
     } else if (verdict > a->verdict && a->verdict != MODEL_VERDICT_UNKNOWN && blocked == 0) {
         struct model_reason reasons[MODEL_MAX_REASONS];
         char text[TEXT_MAX];
-        int count = model_reasons(m, reasons); /* the worst first */
-        text_add(why, "the verdict on the cluster is %s, and was %s%s%s",
-                 model_verdict_name(verdict), model_verdict_name(a->verdict),
-                 count == 0 ? "" : ": ",
+        int count = model_reasons(m, reasons); /* The most severe reason comes first. */
+        text_add(why, "cluster health degraded to %s (was %s)%s%s", model_verdict_name(verdict),
+                 model_verdict_name(a->verdict), count == 0 ? "" : ": ",
                  count == 0 ? "" : model_reason_text(&reasons[0], text, sizeof text));
     }
     return why[0] != '\0';
 }
 
-/* What was on its way is back, but perhaps in another order: now it can be asked for what is
- * wanted.
- */
+/* Notes which cancellations have completed, and returns true if any has. The new target can then be
+ * sent; a cancellation alone may leave the replicas in a different order. */
 static bool called_off(const struct action *a, const struct model *m)
 {
     bool any = false;
@@ -355,7 +350,7 @@ static bool called_off(const struct action *a, const struct model *m)
     return any;
 }
 
-/* The first row whose move was to be called off, and where somebody began another; -1: none is. */
+/* Returns the first row whose cancelled reassignment another client has replaced, or -1. */
 static int taken_row(const struct action *a, const struct model *m)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
@@ -407,8 +402,9 @@ enum stage_step stage_follow(struct action *a, const struct model *m, char why[T
         }
         int64_t since_ms = a->copied_ms > a->answered_ms ? a->copied_ms : a->answered_ms;
         if (m->taken_ms - since_ms > ACTION_SETTLE_MS) {
-            text_add(why, "%d s after %s it still shows something else", ACTION_SETTLE_MS / 1000,
-                     since_ms == a->answered_ms ? "the cluster agreed" : "the last copy");
+            text_add(
+                why, "the metadata does not match the plan %d s after %s", ACTION_SETTLE_MS / 1000,
+                since_ms == a->answered_ms ? "the request was accepted" : "the reassignment ended");
             mark_seen(a, m);
             return STAGE_STOP;
         }
@@ -423,7 +419,7 @@ enum stage_step stage_follow(struct action *a, const struct model *m, char why[T
     bool any = next_batch(a);
     ASSERT(any);
     if (a->stop) {
-        text_add(why, "as you asked");
+        text_add(why, "requested by the operator");
         return STAGE_STOP;
     }
     int row = changed_row(a, m);

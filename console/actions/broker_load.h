@@ -1,5 +1,5 @@
-/* loads: how much each broker holds and leads, with what is planned; and who is to take a replica.
- */
+/* Tracks each broker's projected load while a plan is built, and chooses brokers for new
+ * replicas. */
 #ifndef CONSOLE_ACTIONS_BROKER_LOAD_H
 #define CONSOLE_ACTIONS_BROKER_LOAD_H
 
@@ -9,35 +9,36 @@ struct loads {
     const struct model *m;
     struct action_plan *plan;
     const struct action_wish *wish;
-    int64_t *bytes; /* by index of the model's brokers, as the next two */
+    int64_t *bytes; /* This array and the next two are indexed like m->brokers. */
     int64_t *replicas;
     int64_t *leaders;
     int64_t copied_bytes;
     int copies;
     int64_t deleted_bytes;
     int deletes;
-    bool unknown; /* the size of something that is copied or deleted */
+    bool unknown; /* The size of a copied or deleted replica is unknown. */
 };
 
-/* As the model has it; `m` is set. loads_free releases the three arrays. */
+/* Computes the current load from l->m, which must be set. Release it with loads_free(). */
 void loads_read(struct loads *l);
 void loads_free(struct loads *l);
-/* -1: the cluster lists no such broker. */
+/* Returns the broker's index in m->brokers, or -1 if it does not exist. */
 int loads_index(const struct loads *l, int32_t broker);
-/* In bytes, as its leader has it; or a mark. */
+/* Returns the size of the leader replica in bytes, or MODEL_UNKNOWN. */
 int64_t loads_size(const struct model_partition *p);
 bool loads_has(struct action_brokers b, int32_t broker);
-/* No other of `b` than the one replaced is in the broker's rack. */
+/* Returns true if no replica in `b`, other than `replaced`, is in the rack of `broker`. */
 bool loads_new_rack(const struct loads *l, struct action_brokers b, int32_t replaced,
                     int32_t broker);
-/* The first of two, by index, has less. */
+/* Compares two brokers, given by index: by bytes, then by replica count. */
 bool loads_less(const struct loads *l, int a, int b);
-/* Index of the broker that is to have it instead of `replaced` (MODEL_NO_BROKER: beside all
- * others), one that does not answer last; -1: none is left. */
+/* Returns the index of the best broker to replace `replaced` in `b` (MODEL_NO_BROKER to add a
+ * replica), or -1 if there is none. Prefers a responsive broker, then an unused rack, then the
+ * lowest load. */
 int loads_heir(const struct loads *l, struct action_brokers b, int32_t replaced);
-/* `at` is the index of a broker, which gets a replica of so many bytes, a mark allowed. */
+/* Adds a replica of `size` bytes (possibly MODEL_UNKNOWN) to the broker at index `at`. */
 void loads_copy(struct loads *l, int at, int64_t size);
-/* ... or loses one; -1: it is not listed at all. */
+/* Removes a replica from the broker at index `at`. An index of -1 is ignored. */
 void loads_lose(struct loads *l, int at, int64_t size);
 
 #endif

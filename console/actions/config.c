@@ -1,4 +1,4 @@
-/* Changes of the settings of a topic or a broker. */
+/* Alters the configs of a topic or a broker. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,20 +15,21 @@ enum err action_wish_config_back(struct action_wish *w, const struct action_reco
         const struct action_row *row = &record->rows[i];
         size_t used = strlen(w->words);
         if (row->note != NULL) {
-            continue; /* it was so already, and may be somebody else's by now */
+            continue; /* The original action did not change this config. */
         }
         int size = snprintf(w->words + used, sizeof w->words - used, "%s%s%s%s",
                             used == 0 ? "" : "\n", row->topic, row->from_text == NULL ? "" : "=",
                             row->from_text == NULL ? "" : row->from_text);
         if (size >= (int)(sizeof w->words - used)) {
-            err_set(text, "%s has more values than can be taken back at once", record->id);
+            err_set(text, "cannot undo action %s: its previous config values are too long",
+                    record->id);
             return ERR_TOO_LARGE;
         }
     }
     return ERR_NONE;
 }
 
-/* How much is kept, for a setting that bounds it. */
+/* Parses a retention limit. A negative value means unlimited. */
 static int64_t kept(const char *value)
 {
     int64_t n = strtoll(value, NULL, 10);
@@ -40,12 +41,13 @@ static bool gains(const char *from, const char *to, const char *policy)
     return strstr(from, policy) == NULL && strstr(to, policy) != NULL;
 }
 
-/* Records that are kept now would not be then. A value that is not known might be any. */
+/* Returns true if the change may delete records that are retained now. An unknown (NULL) value is
+ * treated as the worst case. */
 static bool deletes(const char *key, const char *from, const char *to)
 {
     static const char *const bounds[] = {"retention.ms", "retention.bytes", "retention.minutes",
                                          "retention.hours"};
-    key += strncmp(key, "log.", 4) == 0 ? 4 : 0; /* as a broker calls them */
+    key += strncmp(key, "log.", 4) == 0 ? 4 : 0; /* Broker configs have a "log." prefix. */
     if (strcmp(key, "cleanup.policy") == 0) {
         from = from == NULL ? "" : from;
         to = to == NULL ? "compact,delete" : to;
@@ -59,14 +61,14 @@ static bool deletes(const char *key, const char *from, const char *to)
     return false;
 }
 
-/* What counts where nothing is set: "604800000 (default)". */
+/* Formats an inherited value with its source, as in "604800000 (default)". */
 static const char *inherited(struct action_plan *plan, const char *value, const char *source)
 {
     return value == NULL ? NULL : arena_printf(&plan->arena, "%s (%s)", value, source);
 }
 
-/* What is set on the topic or the broker itself, which is what a change replaces and its inverse
- * brings back; NULL: nothing. A broker has the value of its file, or of all brokers, without it. */
+/* Returns the dynamic override on this topic or broker, or NULL. Static and cluster-wide values do
+ * not count, because an undo must not turn them into overrides. */
 static const char *own_value(const struct model_settings *s, const struct model_setting *now)
 {
     bool elsewhere = s->topic == NULL && now != NULL && now->source != NULL &&
@@ -74,7 +76,7 @@ static const char *own_value(const struct model_settings *s, const struct model_
     return now != NULL && now->set && !elsewhere ? now->value : NULL;
 }
 
-/* Why it cannot be set, or NULL. */
+/* Adds a row for KEY=VALUE or KEY. Returns the reason why the config cannot be altered, or NULL. */
 static const char *add_setting(struct action_plan *plan, const struct model_settings *s,
                                const char *word, bool *loses)
 {
@@ -86,25 +88,25 @@ static const char *add_setting(struct action_plan *plan, const struct model_sett
     const char *to = word[size] == '=' ? word + size + 1 : NULL;
     struct action_row *row = action_object_row(plan, key, from, to);
     if (now == NULL) {
-        return "there is no such setting";
+        return "unknown config name";
     }
     if (now->sensitive) {
-        return "its value is a secret, which is not to be written down";
+        return "sensitive values cannot be journaled; use kafka-configs.sh";
     }
     if (from == NULL) {
         row->from_else =
-            inherited(plan, now->value, now->source == NULL ? "not set here" : now->source);
+            inherited(plan, now->value, now->source == NULL ? "inherited" : now->source);
     }
     if (to == NULL) {
-        row->to_else = inherited(plan, from != NULL ? now->fallback : now->value, "not set here");
+        row->to_else = inherited(plan, from != NULL ? now->fallback : now->value, "inherited");
     }
     if ((from == NULL) == (to == NULL) && (from == NULL || strcmp(from, to) == 0)) {
-        row->note = "it is so already";
+        row->note = "unchanged";
         plan->change_count--;
     } else {
         *loses = *loses || deletes(key, now->value, to == NULL ? now->fallback : to);
     }
-    return now->read_only ? "only a restart with another file changes it" : NULL;
+    return now->read_only ? "read-only config; edit the broker's config file and restart it" : NULL;
 }
 
 void action_await_settings(struct action_plan *plan, const struct model_settings *s,
@@ -113,10 +115,10 @@ void action_await_settings(struct action_plan *plan, const struct model_settings
     char safe[TEXT_MAX];
     plan->pending = s == NULL || s->error == NULL;
     if (plan->pending) {
-        text_add(plan->verdict, "Waiting for the settings %s.", whose);
+        text_add(plan->verdict, "Waiting for the configs of %s.", whose);
     } else {
-        text_add(plan->verdict, "It cannot be changed: the settings %s could not be read: %s.",
-                 whose, text_safe(s->error, safe));
+        text_add(plan->verdict, "Cannot read the configs of %s: %s.", whose,
+                 text_safe(s->error, safe));
     }
 }
 
@@ -134,20 +136,17 @@ static bool plan_config(struct action_plan *plan, const struct action_wish *w,
         model_find_settings(m, topic ? w->topic : NULL, topic ? MODEL_NO_BROKER : w->broker);
     (void)said;
     const struct model_topic *t = topic ? model_find_topic(m, w->topic) : NULL;
+    const char *name = topic ? w->topic : arena_printf(&plan->arena, "%d", (int)w->broker);
     const struct uuid of = t == NULL ? (struct uuid){0} : t->id;
     if (topic ? t == NULL : model_find_broker(m, w->broker) == NULL) {
-        err_set(text, "the cluster lists no such %s", topic ? "topic" : "broker");
+        err_set(text, "%s %s does not exist", topic ? "topic" : "broker", name);
         return false;
     }
     action_object_begin(plan, (int)sizeof words);
-    text_add(plan->title, "Change settings of %s ", topic ? "topic" : "broker");
-    if (topic) {
-        text_add(plan->title, "%s", text_safe(w->topic, safe));
-    } else {
-        text_add(plan->title, "%d", (int)w->broker);
-    }
+    text_add(plan->title, "Alter configs of %s %s", topic ? "topic" : "broker",
+             text_safe(name, safe));
     if (s == NULL || s->read_ms == 0) {
-        action_await_settings(plan, s, "as they are now");
+        action_await_settings(plan, s, topic ? "the topic" : "the broker");
         return true;
     }
     snprintf(words, sizeof words, "%s", w->words);
@@ -161,20 +160,16 @@ static bool plan_config(struct action_plan *plan, const struct action_wish *w,
         }
     }
     if (why != NULL) {
-        text_add(plan->verdict, "It cannot be changed: %s.", why);
+        text_add(plan->verdict, "Cannot alter configs: %s.", why);
     } else if (plan->change_count == 0) {
-        text_add(plan->verdict, "Nothing to do: all is so already.");
+        text_add(plan->verdict, "Nothing to do: the configs already have these values.");
         plan->already = true;
     } else {
         plan->possible = true;
     }
     if (plan->possible && loses) {
-        text_add(plan->verdict, "Records that are kept now may be deleted then, for good.");
-        if (topic) {
-            snprintf(plan->type_name, sizeof plan->type_name, "%s", w->topic);
-        } else {
-            snprintf(plan->type_name, sizeof plan->type_name, "%d", (int)w->broker);
-        }
+        text_add(plan->verdict, "This change may permanently delete existing records.");
+        snprintf(plan->type_name, sizeof plan->type_name, "%s", name);
     }
     return true;
 }
@@ -194,11 +189,11 @@ static bool config_fresh(const struct action_wish *w, const struct model *m, int
     return s != NULL && s->read_ms >= since_ms;
 }
 
-/* " = 7d": nobody counts the noughts of 604800000 at night. */
+/* Appends a readable form of a duration or size, such as " = 7d" for 604800000. */
 static void add_meaning(char out[TEXT_MAX], const char *key, const char *value)
 {
     static const struct {
-        const char *end; /* of the key */
+        const char *end; /* The suffix of the config name. */
         int64_t size;
         const char *name;
     } units[] = {{".ms", 86400000, "d"},      {".ms", 3600000, "h"},
@@ -228,7 +223,7 @@ static void add_value(char out[TEXT_MAX], const char *key, const char *value, co
 static void config_row(const struct action_row *r, char out[TEXT_MAX])
 {
     add_value(out, r->topic, r->from_text, r->from_else);
-    text_add(out, ", then ");
+    text_add(out, " -> ");
     add_value(out, r->topic, r->to_text, r->to_else);
     text_add(out, "%s%s", r->note == NULL ? "" : ": ", r->note == NULL ? "" : r->note);
 }
@@ -257,8 +252,8 @@ const struct action_kind action_config = {
     .reversible = true,
     .plan = plan_config,
     .fresh = config_fresh,
-    .agree = "y changes them",
-    .failed = "Not changed",
+    .agree = "y: apply",
+    .failed = "Config change failed",
     .api = "IncrementalAlterConfigs",
     .watch = "settings",
     .row = config_row,

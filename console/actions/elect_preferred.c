@@ -1,4 +1,4 @@
-/* Electing the preferred leader of one partition. */
+/* Preferred leader election for one partition. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,7 +9,7 @@ enum err action_wish_elect(struct action_wish *w, const char *topic, int32_t par
                            struct err_text *text)
 {
     if (strlen(topic) >= sizeof w->topic) {
-        err_set(text, "this is no name that Kafka allows (more than 249 bytes)");
+        err_set(text, "invalid topic name: longer than 249 bytes");
         return ERR_INVALID;
     }
     *w = (struct action_wish){.id = ACTION_ELECT, .partition = partition};
@@ -23,20 +23,20 @@ static void judge(struct action_plan *plan, const struct model *m, const struct 
     int to = (int)plan->to;
     const struct model_broker *b = model_find_broker(m, plan->to);
     if (plan->to == MODEL_NO_BROKER) {
-        text_add(verdict, "It cannot be elected: the cluster names no replica of this partition.");
+        text_add(verdict, "Cannot elect: the partition has no replicas.");
     } else if (model_leader_is_preferred(p)) {
-        text_add(verdict, "Nothing to do: broker %d is the preferred leader and leads already.",
+        text_add(verdict, "Nothing to do: broker %d is the preferred leader and already leads.",
                  to);
         plan->already = true;
     } else if (b == NULL || !b->alive) {
-        text_add(verdict,
-                 "It cannot be elected: broker %d is down. Once it runs again and the ISR names "
-                 "it, elect again.",
-                 to);
+        text_add(
+            verdict,
+            "Cannot elect: broker %d is down. Start it, and retry when it has rejoined the ISR.",
+            to);
     } else if (!p->replicas[0].in_sync) {
         text_add(verdict,
-                 "It cannot be elected: broker %d is not in the ISR. Wait until the ISR names it; "
-                 "the follower lag shows how far it has to go.",
+                 "Cannot elect: broker %d is not in the ISR. Check its follower lag, and retry "
+                 "when it has caught up.",
                  to);
     } else {
         plan->possible = true;
@@ -66,7 +66,7 @@ static bool plan_election(struct action_plan *plan, const struct action_wish *wi
              (int)wish->partition);
     const struct model_partition *p = model_find_partition(m, wish->topic, wish->partition);
     if (p == NULL) {
-        err_set(text, "the cluster lists no partition %.249s-%d", safe, (int)wish->partition);
+        err_set(text, "partition %.249s-%d does not exist", safe, (int)wish->partition);
         return false;
     }
     bool any = p->replica_count > 0 && p->replicas[0].broker >= 0;
@@ -81,9 +81,9 @@ static bool plan_election(struct action_plan *plan, const struct action_wish *wi
     add_replicas(object, p, true);
     char *from = action_add_object(plan, "from");
     action_leader_text(m, p, from);
-    text_add(from, "%s", p->leader == MODEL_NO_BROKER ? "" : ", the leader now");
+    text_add(from, "%s", p->leader == MODEL_NO_BROKER ? "" : ", the current leader");
     action_broker_text(m, plan->to, word);
-    text_add(action_add_object(plan, "to"), "%s%s", any ? word : "nobody",
+    text_add(action_add_object(plan, "to"), "%s%s", any ? word : "none",
              any ? ", the preferred leader (first replica)" : "");
     judge(plan, m, p);
     plan->phases = 1u << ACTION_PHASE_LEADERS;
@@ -100,28 +100,26 @@ static void done(const struct action *a, char headline[TEXT_MAX])
 
 static void unknown(const struct action *a, char advice[TEXT_MAX])
 {
-    text_add(
-        advice,
-        "The cluster may have elected broker %d or not, and nothing is sent again. What counts "
-        "is the leader that the cluster shows, below and in the row.",
-        (int)a->plan.to);
+    text_add(advice,
+             "The election may have succeeded and will not be retried. Check the current leader.",
+             (int)a->plan.to);
 }
 
 const char *action_elect_advice(int16_t code)
 {
     switch (code) {
     case KAFKA_PREFERRED_LEADER_NOT_AVAILABLE:
-        return "The preferred leader is down or not in the ISR. Wait until the ISR names it, then "
-               "elect again.";
+        return "The preferred leader is down or not in the ISR. Retry when it has rejoined the "
+               "ISR.";
     case KAFKA_ELECTION_NOT_NEEDED:
-        return "It led already when the request arrived: somebody, or the controller's own "
-               "balancing, was faster.";
+        return "The preferred leader was already elected, by another client or by automatic leader "
+               "rebalancing.";
     case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
     case KAFKA_TOPIC_AUTHORIZATION_FAILED:
-        return "To elect leaders this user needs the right ALTER on the cluster.";
+        return "Electing leaders requires the ALTER permission on the cluster.";
     case KAFKA_NOT_CONTROLLER:
     case KAFKA_BROKER_NOT_AVAILABLE:
-        return "The quorum is choosing another controller. Try again in a few seconds.";
+        return "The active controller may be changing. Try again in a few seconds.";
     default:
         return action_common_advice(code);
     }
@@ -144,8 +142,8 @@ const struct action_kind action_elect = {
     .reversible = false,
     .plan = plan_election,
     .fresh = action_cluster_fresh,
-    .agree = "y elects",
-    .failed = "Not elected",
+    .agree = "y: elect",
+    .failed = "Election failed",
     .api = "ElectLeaders",
     .watch = "leader",
     .done = done,

@@ -1,5 +1,5 @@
-/* Electing the preferred leaders of many partitions at once: of a topic, of all that a broker is to
- * lead, or of the whole cluster. One request; what cannot be elected is listed and left alone. */
+/* Preferred leader election for a topic, a broker, the marked rows or the whole cluster. Partitions
+ * whose preferred leader is unavailable are listed and skipped. */
 #include <stdio.h>
 #include <string.h>
 
@@ -11,7 +11,7 @@ enum err action_wish_elect_many(struct action_wish *w, const char *topic, int32_
                                 struct err_text *text)
 {
     if (strlen(topic) >= sizeof w->topic) {
-        err_set(text, "this is no name that Kafka allows (more than 249 bytes)");
+        err_set(text, "invalid topic name: longer than 249 bytes");
         return ERR_INVALID;
     }
     *w = (struct action_wish){.id = ACTION_ELECT_MANY, .partition = -1, .broker = broker};
@@ -19,7 +19,7 @@ enum err action_wish_elect_many(struct action_wish *w, const char *topic, int32_
     return ERR_NONE;
 }
 
-/* Why the first replica cannot be elected now, or NULL. */
+/* Returns the reason why the preferred leader cannot be elected, or NULL. */
 static const char *obstacle(const struct model *m, const struct model_partition *p)
 {
     const struct model_broker *b = model_find_broker(m, p->replicas[0].broker);
@@ -85,7 +85,7 @@ static void add_rows(struct action_plan *plan, const struct action_wish *w, cons
     }
 }
 
-/* The first few by name: the rows below are only of what would change. */
+/* Names the first few marked items, because the rows list only partitions that need an election. */
 static void add_chosen(struct action_plan *plan, const struct action_record *chosen)
 {
     enum { NAMED = 5 };
@@ -111,20 +111,20 @@ static bool plan_elections(struct action_plan *plan, const struct action_wish *w
     char safe[TEXT_MAX];
     (void)said;
     if (wish->chosen != NULL) {
-        text_add(plan->title, "Elect the preferred leaders of what is marked");
+        text_add(plan->title, "Elect the preferred leaders of the marked rows");
         add_chosen(plan, wish->chosen);
     } else if (wish->topic[0] != '\0') {
         text_add(plan->title, "Elect the preferred leaders of topic %s",
                  text_safe(wish->topic, safe));
         if (model_find_topic(m, wish->topic) == NULL) {
-            err_set(text, "the cluster lists no topic %.249s", safe);
+            err_set(text, "topic %.249s does not exist", safe);
             return false;
         }
     } else if (wish->broker != MODEL_NO_BROKER) {
         text_add(plan->title, "Elect broker %d wherever it is the preferred leader",
                  (int)wish->broker);
         if (model_find_broker(m, wish->broker) == NULL) {
-            err_set(text, "the cluster lists no broker %d", (int)wish->broker);
+            err_set(text, "broker %d does not exist", (int)wish->broker);
             return false;
         }
     } else {
@@ -133,13 +133,13 @@ static bool plan_elections(struct action_plan *plan, const struct action_wish *w
     plan->phases = 1u << ACTION_PHASE_LEADERS;
     add_rows(plan, wish, m);
     text_add(action_add_object(plan, "partitions"),
-             "%d not led by their first replica, %d of them can be", plan->row_count,
+             "%d not on the preferred leader, %d eligible for election", plan->row_count,
              plan->change_count);
     if (plan->row_count == 0) {
-        text_add(plan->verdict, "Nothing to do: every one is led by its first replica.");
+        text_add(plan->verdict, "Nothing to do: every partition is on its preferred leader.");
         plan->already = true;
     } else if (plan->change_count == 0) {
-        text_add(plan->verdict, "None can be elected now: wait until the ISR names the brokers.");
+        text_add(plan->verdict, "Cannot elect: wait for the preferred leaders to rejoin the ISR.");
     }
     plan->possible = plan->change_count > 0;
     return true;
@@ -148,24 +148,26 @@ static bool plan_elections(struct action_plan *plan, const struct action_wish *w
 static void row_text(const struct action_row *r, char out[TEXT_MAX])
 {
     char number[TEXT_MAX];
-    text_add(out, "led by %s", text_number(r->before, number));
+    text_add(out, "leader %s", text_number(r->before, number));
     if (r->note == NULL) {
-        text_add(out, ", then by %d", (int)r->after);
+        text_add(out, " -> %d", (int)r->after);
     } else {
-        text_add(out, ", as it is: %d %s", (int)r->end, r->note);
+        text_add(out, ", skipped: broker %d %s", (int)r->end, r->note);
     }
 }
 
 static void done(const struct action *a, char headline[TEXT_MAX])
 {
-    text_add(headline, "Elected: %d leaders.", a->plan.change_count);
+    text_add(headline, "Elected: %d leader%s.", a->plan.change_count,
+             action_plural(a->plan.change_count));
 }
 
 static void unknown(const struct action *a, char advice[TEXT_MAX])
 {
     (void)a;
-    text_add(advice, "The cluster may have elected them or not, and nothing is sent again. What "
-                     "counts are the leaders that the cluster shows, below and in the rows.");
+    text_add(
+        advice,
+        "The elections may have succeeded and will not be retried. Check the current leaders.");
 }
 
 static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
@@ -176,7 +178,8 @@ static bool look(const struct action *a, const struct model *m, char now[TEXT_MA
         const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
         there += row->note == NULL && p != NULL && p->leader == row->after;
     }
-    text_add(now, "%d of %d have the leader they were to have", there, a->plan.change_count);
+    text_add(now, "%d of %d partition%s on the preferred leader", there, a->plan.change_count,
+             action_plural(a->plan.change_count));
     return there == a->plan.change_count;
 }
 
@@ -185,8 +188,8 @@ const struct action_kind action_elect_many = {
     .reversible = false,
     .plan = plan_elections,
     .fresh = action_cluster_fresh,
-    .agree = "y elects",
-    .failed = "Not elected",
+    .agree = "y: elect",
+    .failed = "Election failed",
     .api = "ElectLeaders",
     .watch = "leaders",
     .row = row_text,

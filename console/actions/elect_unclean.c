@@ -1,5 +1,5 @@
-/* Electing a leader that was not in the ISR, for a partition that has none: what only the lost
- * replicas had is lost for good, and so is the agreement on offsets. The last resort. */
+/* Unclean leader election for an offline partition. This is a last resort: records that the new
+ * leader lacks are lost, and their offsets are reused. */
 #include <stdio.h>
 #include <string.h>
 
@@ -13,7 +13,7 @@ enum err action_wish_unclean(struct action_wish *w, const char *topic, int32_t p
     return e;
 }
 
-/* Those that are up, "2,3". */
+/* Appends the ids of the replicas on live brokers and returns their count. */
 static int add_alive(char text[TEXT_MAX], const struct model *m, const struct model_partition *p)
 {
     int count = 0;
@@ -34,31 +34,30 @@ static bool plan_unclean(struct action_plan *plan, const struct action_wish *w,
     char safe[TEXT_MAX];
     const struct model_partition *p = model_find_partition(m, w->topic, w->partition);
     (void)said;
-    text_add(plan->title, "Elect a leader of %s-%d that was not in the ISR",
-             text_safe(w->topic, safe), (int)w->partition);
+    text_add(plan->title, "Unclean leader election for %s-%d", text_safe(w->topic, safe),
+             (int)w->partition);
     if (p == NULL) {
-        err_set(text, "the cluster lists no partition %.249s-%d", safe, (int)w->partition);
+        err_set(text, "partition %.249s-%d does not exist", safe, (int)w->partition);
         return false;
     }
     plan->phases = 1u << ACTION_PHASE_LEADERS;
     plan->unclean = true;
     char *replicas = action_add_object(plan, "replicas");
     action_brokers_list(replicas, action_replicas_of(plan, p));
-    text_add(replicas, ", of them up: ");
+    text_add(replicas, "; live: ");
     int up = add_alive(replicas, m, p);
     if (p->leader != MODEL_NO_BROKER) {
-        text_add(plan->verdict, "It cannot be done: the partition has a leader, %d.",
+        text_add(plan->verdict, "Cannot elect: the partition already has a leader (broker %d).",
                  (int)p->leader);
     } else if (up == 0) {
-        text_add(plan->verdict, "It cannot be done: none of its brokers is up.");
+        text_add(plan->verdict, "Cannot elect: all replicas are down. Start one of their brokers.");
     } else {
         plan->possible = true;
-        text_add(plan->verdict,
-                 "What only the others have is lost for good. Start them instead, if "
-                 "there is a way.");
+        text_add(plan->verdict, "Records that the new leader lacks will be lost permanently. If "
+                                "possible, restart an in-sync replica instead.");
         snprintf(plan->type_name, sizeof plan->type_name, "%s-%d", w->topic, (int)w->partition);
     }
-    action_only_row(plan, p, MODEL_UNKNOWN); /* the controller chooses */
+    action_only_row(plan, p, MODEL_UNKNOWN); /* The controller chooses the leader. */
     return true;
 }
 
@@ -72,8 +71,8 @@ static void done(const struct action *a, char headline[TEXT_MAX])
 static void unknown(const struct action *a, char advice[TEXT_MAX])
 {
     (void)a;
-    text_add(advice, "The cluster may have elected one or not, and nothing is sent again. What "
-                     "counts is the leader that the cluster shows, below and in the row.");
+    text_add(advice,
+             "The election may have succeeded and will not be retried. Check the current leader.");
 }
 
 static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
@@ -90,9 +89,9 @@ const struct action_kind action_unclean = {
     .name = "unclean-elect",
     .plan = plan_unclean,
     .fresh = action_cluster_fresh,
-    .agree = "y elects",
-    .failed = "Not elected",
-    .api = "ElectLeaders of version 1",
+    .agree = "y: elect",
+    .failed = "Election failed",
+    .api = "ElectLeaders version 1",
     .watch = "leader",
     .done = done,
     .unknown = unknown,

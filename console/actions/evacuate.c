@@ -1,10 +1,8 @@
-/* Taking the leaders away from a broker before maintenance. No data moves: the replicas of a
- * partition stay where they are, in another order, with an in-sync one first, which is then
- * elected; the broker goes to the end of the list, so that nobody gives it its leaders back before
- * it is asked for (ACTION_REPLAY, backwards).
+/* Moves all leaderships off a broker before maintenance, without copying data.
  *
- * The new leaders are spread: each partition goes to the replica whose broker leads the fewest so
- * far, of those equal to the one that comes first. */
+ * Each partition's replicas are reordered so that another in-sync replica comes first, and that
+ * replica is elected. The evacuated broker goes last, so automatic leader rebalancing does not move
+ * leadership back. The new leader is the candidate that leads the fewest partitions. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -17,19 +15,15 @@ void action_wish_evacuate(struct action_wish *w, int32_t broker)
     *w = (struct action_wish){.id = ACTION_EVACUATE, .partition = -1, .broker = broker};
 }
 
-/* ---- who is to lead ----------------------------------------------------------------------------
- */
-
 struct spread {
     const struct model *m;
-    int64_t
-        *leaders; /* by index of the model's brokers: how many it leads, with what was planned */
+    int64_t *leaders; /* Projected leader counts, indexed like m->brokers. */
 };
 
 static int64_t *leaders_of(struct spread *s, int32_t broker)
 {
     const struct model_broker *b = model_find_broker(s->m, broker);
-    ASSERT(b != NULL); /* can_lead has seen it */
+    ASSERT(b != NULL); /* can_lead() checked that the broker exists. */
     return &s->leaders[b - s->m->brokers];
 }
 
@@ -39,13 +33,13 @@ static bool can_lead(const struct model *m, const struct model_replica *r)
     return r->in_sync && !r->adding && !r->removing && !r->offline && b != NULL && b->alive;
 }
 
-/* Who hangs is in the ISR until the cluster notices, and would lead nobody. */
+/* A hung broker stays in the ISR until it is fenced, but could not serve as leader. */
 static bool is_silent(const struct model *m, const struct model_replica *r)
 {
     return model_find_broker(m, r->broker)->silent_ms != 0;
 }
 
-/* `a` is to lead rather than `b`. */
+/* Returns true if `a` is a better leader than `b`. */
 static bool is_better(struct spread *s, const struct model_replica *a,
                       const struct model_replica *b)
 {
@@ -54,7 +48,8 @@ static bool is_better(struct spread *s, const struct model_replica *a,
                                         : *leaders_of(s, a->broker) < *leaders_of(s, b->broker);
 }
 
-/* NULL: nobody else can. Who leads already goes on. */
+/* Chooses the new leader, or returns NULL if no replica is eligible. A current leader on another
+ * broker is kept. */
 static const struct model_replica *successor(struct spread *s, const struct model_partition *p,
                                              int32_t away_from)
 {
@@ -71,9 +66,6 @@ static const struct model_replica *successor(struct spread *s, const struct mode
     }
     return best;
 }
-
-/* ---- the plan ----------------------------------------------------------------------------------
- */
 
 static bool meant(const struct model_partition *p, int32_t broker)
 {
@@ -95,9 +87,9 @@ static void add_row(struct action_plan *plan, struct spread *s, const struct mod
     row->after = row->before;
     row->to_replicas = row->replicas;
     if (model_is_moving(p)) {
-        row->note = "its replicas are on their way to other brokers";
+        row->note = "a reassignment is in progress";
     } else if (p->replica_count == 1) {
-        row->note = "it has no other replica";
+        row->note = "the replication factor is 1";
     } else if (to == NULL) {
         row->note = "no other replica is in sync";
     } else {
@@ -131,7 +123,7 @@ static void add_rows(struct action_plan *plan, const struct model *m, int32_t br
     mem_free(s.leaders);
 }
 
-/* "2 gets 40, 3 gets 41" */
+/* Adds a line with the number of leaderships that each broker receives. */
 static void add_shares(struct action_plan *plan, const struct model *m)
 {
     char *text = action_add_object(plan, "to");
@@ -143,11 +135,11 @@ static void add_shares(struct action_plan *plan, const struct model *m)
             count += row->before != row->after && row->after == m->brokers[i].id;
         }
         if (count > 0) {
-            text_add(text, "%sbroker %d gets %d", named++ == 0 ? "" : ", ", (int)m->brokers[i].id,
-                     count);
+            text_add(text, "%sbroker %d gets %d leader%s", named++ == 0 ? "" : ", ",
+                     (int)m->brokers[i].id, count, action_plural(count));
         }
     }
-    text_add(text, "%s", named == 0 ? "nobody: no leader changes" : "");
+    text_add(text, "%s", named == 0 ? "no leader changes" : "");
 }
 
 static void add_work(struct action_plan *plan)
@@ -159,8 +151,8 @@ static void add_work(struct action_plan *plan)
         ordered += action_row_needs(plan, &plan->rows[i], ACTION_PHASE_REPLICAS);
     }
     text_add(action_add_object(plan, "partitions"),
-             "%d get another order of replicas, %d another leader, %d stay; no data moves", ordered,
-             led, plan->row_count - plan->change_count);
+             "%d to reorder, %d to change leader, %d skipped; no data is copied", ordered, led,
+             plan->row_count - plan->change_count);
 }
 
 static bool plan_evacuation(struct action_plan *plan, const struct action_wish *wish,
@@ -171,7 +163,7 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_wish *
     (void)said;
     text_add(plan->title, "Evacuate the leaders of broker %d", (int)wish->broker);
     if (model_find_broker(m, wish->broker) == NULL) {
-        err_set(text, "the cluster lists no broker %d", (int)wish->broker);
+        err_set(text, "broker %d does not exist", (int)wish->broker);
         return false;
     }
     plan->phases = 1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS;
@@ -183,13 +175,16 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_wish *
     add_work(plan);
     plan->possible = plan->change_count > 0;
     if (plan->row_count == 0) {
-        text_add(plan->verdict, "Nothing to do: it leads nothing, and is to lead nothing.");
+        text_add(
+            plan->verdict,
+            "Nothing to do: the broker is not the current or preferred leader of any partition.");
         plan->already = true;
     } else if (plan->change_count == 0) {
-        text_add(plan->verdict, "None can be taken from it: the rows say why.");
+        text_add(plan->verdict, "Cannot evacuate any partition; see the reasons above.");
     } else if (plan->change_count < plan->row_count) {
-        text_add(plan->verdict, "%d stay with it: the rows say why.",
-                 plan->row_count - plan->change_count);
+        text_add(plan->verdict, "%d partition%s cannot be evacuated; see the reasons above.",
+                 plan->row_count - plan->change_count,
+                 action_plural(plan->row_count - plan->change_count));
     }
     return true;
 }
@@ -197,41 +192,41 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_wish *
 static void row_text(const struct action_row *r, char out[TEXT_MAX])
 {
     char number[TEXT_MAX];
-    text_add(out, "led by %s", text_number(r->before, number));
+    text_add(out, "leader %s", text_number(r->before, number));
     if (r->note != NULL) {
-        text_add(out, ", as it is: %s", r->note);
+        text_add(out, ", skipped: %s", r->note);
         return;
     }
     if (r->before != r->after) {
-        text_add(out, ", then by %d", (int)r->after);
+        text_add(out, " -> %d", (int)r->after);
     }
     text_add(out, "; replicas ");
     action_brokers_list(out, r->replicas);
-    text_add(out, ", then ");
+    text_add(out, " -> ");
     action_brokers_list(out, r->to_replicas);
 }
 
-/* ---- outcomes ----------------------------------------------------------------------------------
- */
-
 static void done(const struct action *a, char headline[TEXT_MAX])
 {
-    text_add(headline, "Evacuated: %d partitions. When broker %d is back: barnabas restore %d",
-             action_tally(a).done, (int)a->wish.broker, (int)a->wish.broker);
+    text_add(headline,
+             "Evacuated: %d partition%s. When broker %d is back, run: barnabas restore %d",
+             action_tally(a).done, action_plural(action_tally(a).done), (int)a->wish.broker,
+             (int)a->wish.broker);
 }
 
 static void unknown(const struct action *a, char advice[TEXT_MAX])
 {
     (void)a;
-    text_add(advice, "The cluster may have begun the batch or not, and nothing is sent again. "
-                     "Resume it: what is done already is found so and left alone.");
+    text_add(advice, "The batch may have started and will not be retried. Resuming is safe: "
+                     "completed partitions are skipped.");
 }
 
 static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     const struct model_broker *b = model_find_broker(m, a->wish.broker);
     int64_t leads = b == NULL ? 0 : b->leaders;
-    text_add(now, "broker %d leads %" PRId64 " partitions", (int)a->wish.broker, leads);
+    text_add(now, "broker %d leads %" PRId64 " partition%s", (int)a->wish.broker, leads,
+             action_plural(leads));
     return leads == a->plan.row_count - a->plan.change_count;
 }
 
@@ -240,8 +235,8 @@ const struct action_kind action_evacuate = {
     .reversible = true,
     .plan = plan_evacuation,
     .fresh = action_moves_fresh,
-    .agree = "y evacuates",
-    .failed = "Not evacuated",
+    .agree = "y: evacuate",
+    .failed = "Evacuation failed",
     .api = "AlterPartitionReassignments",
     .watch = "leaders",
     .row = row_text,

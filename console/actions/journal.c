@@ -1,10 +1,11 @@
-/* What is written down, and when.
+/* Writes and queries the action journal.
  *
- * Happy path: sending (the first time: the plan, synced; each time: an audit line, synced) -> the
- * request -> answered (an audit line, a line in the plan) -> ... -> the end. Failure modes: nothing
- * can be written before (nothing is sent); nothing can be written after (the change is made all the
- * same, and said on syslog, which has it too); cut off in between (the plan has no end, its lock is
- * gone with the process). */
+ * Happy path: the plan is synced before the first request, an audit line is synced before each
+ * request, each response is appended to both files, and the final status ends the plan file.
+ *
+ * Failure modes: if a write fails before a request, the request is not sent. If a write fails
+ * afterwards, the error goes to syslog. If the process dies, the plan file is left unlocked and
+ * without a final status. */
 #include "console/actions/journal.h"
 
 #include <errno.h>
@@ -26,10 +27,11 @@
 enum { NEWEST = 100, NAME_BYTES = 64 };
 
 struct ledger {
-    int plan_fd; /* of the action under way, locked; -1: none is */
+    int plan_fd; /* The locked plan file of the running action, or -1. */
     char id[ACTION_RECORD_ID_BYTES];
-    char undoes[ACTION_RECORD_ID_BYTES];  /* "" unless it takes another back */
-    char settled[ACTION_RECORD_ID_BYTES]; /* of which nothing was left to do, last */
+    char undoes[ACTION_RECORD_ID_BYTES]; /* The id of the entry being undone, or empty. */
+    /* The last entry that was closed because nothing was left to do. */
+    char settled[ACTION_RECORD_ID_BYTES];
     char root[LEDGER_PATH_BYTES];
 };
 
@@ -57,9 +59,6 @@ void ledger_free(struct ledger *l)
     }
 }
 
-/* ---- who and when ------------------------------------------------------------------------------
- */
-
 static const char *user_name(char out[NAME_BYTES])
 {
     const struct passwd *entry = getpwuid(getuid());
@@ -71,7 +70,7 @@ static const char *user_name(char out[NAME_BYTES])
     return out;
 }
 
-/* A line that says when and who. */
+/* Creates a journal line with the current time and user. */
 static json_t *line_of_now(const char *what, const char *id)
 {
     char text[NAME_BYTES];
@@ -90,16 +89,13 @@ static json_t *line_of_now(const char *what, const char *id)
     return o;
 }
 
-/* ---- the plan ----------------------------------------------------------------------------------
- */
-
-/* The action takes back what was written down under this id; NULL: it does not. */
+/* Returns the id of the entry that the action undoes, or NULL. */
 static const char *undoes(const struct action *a)
 {
     return a->wish.record != NULL && a->wish.back ? a->wish.record->id : NULL;
 }
 
-/* It goes on with what was written down, in the same file. */
+/* A resumed action appends to its original plan file. */
 static bool resumes(const struct action *a)
 {
     return a->wish.record != NULL && !a->wish.back;
@@ -195,7 +191,7 @@ static enum err begin(struct ledger *l, struct action *a, struct err_text *text)
     }
     l->undoes[0] = '\0';
     if (undoes(a) != NULL && ledger_is_locked(l->root, undoes(a))) {
-        err_set(text, "%s is being carried out by another barnabas", undoes(a));
+        err_set(text, "action %s is running in another barnabas process", undoes(a));
         return ERR_BUSY;
     }
     if (resumes(a)) {
@@ -212,14 +208,11 @@ static enum err begin(struct ledger *l, struct action *a, struct err_text *text)
     return e;
 }
 
-/* What is open is about this action, not one before it. */
+/* Returns true if the open plan file belongs to this action. */
 static bool is_written(const struct ledger *l, const struct action *a)
 {
     return l->plan_fd >= 0 && strcmp(a->record_id, l->id) == 0;
 }
-
-/* ---- the audit ---------------------------------------------------------------------------------
- */
 
 static json_t *change_of(const struct action *a, const struct action_row *row)
 {
@@ -279,7 +272,7 @@ static enum err append_audit(const struct ledger *l, json_t *line, struct err_te
     int fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0) {
         enum err e = err_from_errno(errno);
-        err_set(text, "it cannot be written down: open %.300s: %s", path, strerror(errno));
+        err_set(text, "cannot write the audit log: open %.300s: %s", path, strerror(errno));
         json_decref(line);
         return e;
     }
@@ -294,7 +287,7 @@ static void tell_syslog(const struct ledger *l, const struct action *a, int leve
     char name[NAME_BYTES];
     const char *ssh = getenv("SSH_CONNECTION");
     char safe[TEXT_MAX];
-    syslog(level, "%s: %s (%s, rows %d to %d of %d) of cluster %s by %s%s%s: %s", l->id,
+    syslog(level, "%s: %s (%s, rows %d to %d of %d) on cluster %s by %s%s%s: %s", l->id,
            a->plan.title, ledger_phase_name(a->batch.phase), a->batch.from + 1, a->batch.to,
            a->plan.row_count, text_safe(a->cluster_id, safe), user_name(name),
            ssh == NULL ? "" : " from ", ssh == NULL ? "" : ssh, event);
@@ -355,9 +348,6 @@ void ledger_answered(struct ledger *l, const struct action *a, const struct acti
     }
 }
 
-/* ---- the end -----------------------------------------------------------------------------------
- */
-
 static void write_end(const struct ledger *l, const struct action *a, const char *ending)
 {
     struct err_text text;
@@ -372,7 +362,7 @@ static void write_end(const struct ledger *l, const struct action *a, const char
     }
 }
 
-/* In the file of an earlier one. `undone_by` may be NULL. */
+/* Appends a final status to an earlier entry. `undone_by` may be NULL. */
 static void end_earlier(struct ledger *l, const struct action *a, const char *id,
                         const char *ending, const char *undone_by)
 {
@@ -406,7 +396,7 @@ void ledger_follow(struct ledger *l, const struct action *a)
         strcmp(l->settled, from->id) != 0) {
         snprintf(l->settled, sizeof l->settled, "%s", from->id);
         end_earlier(l, a, from->id, undoes(a) != NULL ? "taken back" : "done",
-                    undoes(a) != NULL ? "what was found so" : NULL);
+                    undoes(a) != NULL ? RECORD_UNDONE_EXTERNALLY : NULL);
     }
     if (!ended || !is_written(l, a)) {
         return;
@@ -420,13 +410,13 @@ void ledger_follow(struct ledger *l, const struct action *a)
         break;
     case ACTION_NOT_SENT:
     case ACTION_REFUSED:
-        if (!resumes(a)) { /* else a part was changed before, and is unfinished still */
+        if (!resumes(a)) { /* A resumed action is partly applied and stays unfinished. */
             write_end(l, a, RECORD_CHANGED_NOTHING);
         }
         break;
     case ACTION_PARTLY:
     case ACTION_UNKNOWN:
-        if (!a->plan.follows) { /* else it can be resumed */
+        if (!a->plan.follows) { /* A resumable action gets no final status. */
             write_end(l, a, a->result == ACTION_PARTLY ? "done in part" : "unknown");
         }
         break;
@@ -434,10 +424,8 @@ void ledger_follow(struct ledger *l, const struct action *a)
     let_go(l);
 }
 
-/* ---- what was written earlier ------------------------------------------------------------------
- */
-
-/* The newest for which `fits`; of those cut off before they were whole nothing was sent. */
+/* Returns the cluster's newest matching entry. Incomplete plan files are skipped, because no
+ * request was sent for them. */
 static struct action_record *newest(struct ledger *l, const char *cluster_id,
                                     bool (*fits)(const struct ledger *l,
                                                  const struct action_record *r, int32_t broker),
@@ -484,7 +472,8 @@ struct action_record *ledger_evacuation(struct ledger *l, const char *cluster_id
     return newest(l, cluster_id, is_evacuation, broker);
 }
 
-/* The name of the newest that may have changed something; "last" when there is none. */
+/* Finds the id of the newest entry that may have changed something. Leaves "last" if there is
+ * none. */
 static void find_last(const struct ledger *l, char id[ACTION_RECORD_ID_BYTES])
 {
     char **ids = NULL;
@@ -544,11 +533,12 @@ static void print_one(const struct ledger *l, const struct action_record *r, FIL
     char user[TEXT_MAX];
     const char *ending = r->undone_by[0] != '\0' ? r->undone_by : r->ending;
     if (r->ending[0] == '\0') {
-        ending =
-            ledger_is_locked(l->root, r->id) ? "under way" : "cut off: resume, undo or forget it";
+        ending = ledger_is_locked(l->root, r->id) ? "running"
+                                                  : "interrupted (resume, undo or forget it)";
     }
     fprintf(to, "%s  %s, by %s: %s%s\n", r->id, text_safe(r->title, title),
-            text_safe(r->user, user), r->undone_by[0] != '\0' ? "taken back by " : "", ending);
+            text_safe(r->user, user), r->undone_by[0] != '\0' ? "undone by " : "",
+            record_status_text(ending));
 }
 
 void ledger_print(struct ledger *l, FILE *to)

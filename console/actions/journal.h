@@ -1,15 +1,15 @@
-/* ledger: what is written down of every change, before and after it is made.
+/* The action journal and audit log, which make actions resumable, reversible and traceable.
  *
- * In $XDG_STATE_HOME/barnabas (else ~/.local/state/barnabas), for its owner's eyes only:
- *   audit.jsonl      a line before each request and one after: who, from where, on which cluster,
- *                    what, the old and the new values, how to take it back, what came of it. The
- *                    same goes to syslog in short.
- *   plans/ID.jsonl   a line for the whole, one for each row, `planned`; then a line for each thing
- *                    that happened, `end` last. All rows are on the disk before the first request
- *                    leaves. Locked while it is carried out: an unlocked file without `end` was cut
- *                    off, by a lost terminal or a crash.
+ * The files are in $XDG_STATE_HOME/barnabas (default ~/.local/state/barnabas) and are readable only
+ * by their owner:
+ * - audit.jsonl has a line before and after each request, with the user, cluster, old and new
+ *   values, undo command and result. A summary also goes to syslog.
+ * - plans/ID.jsonl has a header, one line per row and a `planned` marker, all synced before the
+ *   first request. One line per event follows, and `end` comes last. The file is locked while the
+ *   action runs, so an unlocked file without `end` belongs to an interrupted action.
  *
- * What cannot be written down is not done: then ledger_sending fails, and nothing is sent. */
+ * A request is not sent unless it has been journaled. The caller frees returned entries with
+ * record_free(). */
 #ifndef CONSOLE_ACTIONS_JOURNAL_H
 #define CONSOLE_ACTIONS_JOURNAL_H
 
@@ -19,34 +19,31 @@
 
 struct ledger;
 
-/* Touches nothing yet. */
+/* Creates the journal handle without accessing any file. */
 struct ledger *ledger_new(void);
-/* A plan that is under way stays without an end. NULL is allowed. */
+/* Frees the handle, which may be NULL. A running action is left as interrupted. */
 void ledger_free(struct ledger *l);
 
-/* Before the batch of an action in ACTION_READY is sent. The first time it sets a->record_id. Text
- * reads on its own. */
+/* Journals the batch of an action in ACTION_READY. The first call also writes the plan and assigns
+ * the entry's id. On error, sets `text`; the batch must not be sent. */
 enum err ledger_sending(struct ledger *l, struct action *a, struct err_text *text);
-/* With the answer to it, the action not told yet. */
+/* Journals a response. Call this before action_answered(). */
 void ledger_answered(struct ledger *l, const struct action *a, const struct action_answer *answer);
-/* Writes the end, once the action has come to one, or is found to have nothing left to do; else
- * does nothing. */
+/* Writes the final status if the action has finished or has nothing left to do. */
 void ledger_follow(struct ledger *l, const struct action *a);
 
-/* ---- what was written earlier. Records are the caller's. ---------------------------------------
- */
-
-/* By its id, or "last": the newest that may have changed something. ERR_NOT_FOUND, ERR_IO,
- * ERR_CORRUPT with text. */
+/* Loads an entry by id. The id "last" means the newest entry that may have changed something.
+ * Returns ERR_NOT_FOUND, ERR_IO or ERR_CORRUPT and sets `text` on failure. */
 enum err ledger_load(struct ledger *l, const char *id, struct action_record **out,
                      struct err_text *text);
-/* The newest of the cluster that was cut off. NULL: there is none. */
+/* Returns the cluster's newest interrupted action, or NULL. */
 struct action_record *ledger_unfinished(struct ledger *l, const char *cluster_id);
-/* The newest evacuation of the broker that was not taken back. NULL: there is none. */
+/* Returns the broker's newest evacuation that has not been undone, or NULL. */
 struct action_record *ledger_evacuation(struct ledger *l, const char *cluster_id, int32_t broker);
-/* Ends one that was cut off: it is not offered again. ERR_BUSY with text: it is under way. */
+/* Marks an interrupted action as abandoned, so that the console stops offering to resume it.
+ * Returns ERR_BUSY if the action is still running. */
 enum err ledger_forget(struct ledger *l, const char *id, struct err_text *text);
-/* The newest plans, a line each. */
+/* Prints the newest entries, one per line. */
 void ledger_print(struct ledger *l, FILE *to);
 
 #endif

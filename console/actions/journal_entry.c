@@ -1,5 +1,7 @@
 #include "console/actions/journal_entry.h"
 
+#include <string.h>
+
 #include "common/base/mem.h"
 
 struct action_record *record_new(void)
@@ -22,7 +24,8 @@ void record_free(struct action_record *r)
 bool record_is_of_other_topic(const struct action_record *r, const struct model *m)
 {
     for (int i = 0; i < r->row_count; i++) {
-        const struct action_row *row = &r->rows[i]; /* of settings its name is the setting's */
+        /* In a config change, row->topic is the config name. */
+        const struct action_row *row = &r->rows[i];
         const struct model_topic *t =
             model_find_topic(m, r->topic[0] != '\0' ? r->topic : row->topic);
         if (t != NULL && !uuid_is_zero(&t->id) && !uuid_is_zero(&row->topic_id) &&
@@ -31,4 +34,18 @@ bool record_is_of_other_topic(const struct action_record *r, const struct model 
         }
     }
     return false;
+}
+
+const char *record_status_text(const char *stored)
+{
+    static const char *const names[][2] = {{"taken back", "undone"},
+                                           {"given up", "forgotten"},
+                                           {"done in part", "partly done"},
+                                           {RECORD_UNDONE_EXTERNALLY, "another change"}};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        if (strcmp(stored, names[i][0]) == 0) {
+            return names[i][1];
+        }
+    }
+    return stored;
 }

@@ -1,34 +1,40 @@
-/* record: what was written down of one action: what it was to change, from what to what, and how
- * far it came. Made by ledger.c; an action that resumes it or takes it back owns it. */
+/* A journal entry in memory: one action's planned changes, with old and new values, and its
+ * status. */
 #ifndef CONSOLE_ACTIONS_JOURNAL_ENTRY_H
 #define CONSOLE_ACTIONS_JOURNAL_ENTRY_H
 
 #include "console/actions/action.h"
 
-#define RECORD_CHANGED_NOTHING "nothing was changed" /* an ending */
+#define RECORD_CHANGED_NOTHING "nothing was changed" /* A status value stored in the journal. */
 
 struct action_record {
-    struct arena arena; /* of everything in it */
+    struct arena arena; /* Holds all strings and rows of the entry. */
     char id[ACTION_RECORD_ID_BYTES];
-    const char *kind; /* action_name */
+    const char *kind; /* The action's type, from action_name(). */
     const char *title;
-    const char *cluster_id; /* "" when it had none */
+    const char *cluster_id; /* Empty if the cluster had no id. */
     const char *user;
-    const char *group;     /* "" unless it is about one */
-    const char *topic;     /* likewise */
-    const char *ending;    /* "" = it was not ended: cut off, or still under way */
-    const char *undone_by; /* the id of the record that took it back, or "" */
+    const char *group;  /* The target group, or empty. */
+    const char *topic;  /* The target topic, or empty. */
+    const char *ending; /* The final status; empty if the action was interrupted or is running. */
+    const char *undone_by; /* The id of the entry that undid this one, or empty. */
     int64_t began_ms;
-    int32_t broker; /* that it is about, or MODEL_NO_BROKER */
+    int32_t broker; /* The target broker, or MODEL_NO_BROKER. */
     bool reversible;
     unsigned phases;
     struct action_row *rows;
     int row_count;
 };
 
+/* Stored instead of an entry id if an undo found the cluster already in its original state. */
+#define RECORD_UNDONE_EXTERNALLY "what was found so"
+
+/* Returns the display text for a status or `undone_by` value as stored in the journal. */
+const char *record_status_text(const char *stored);
+
 struct action_record *record_new(void);
-void record_free(struct action_record *r); /* NULL is allowed */
-/* A topic whose offsets or settings it changed is another of the same name by now. */
+void record_free(struct action_record *r); /* Accepts NULL. */
+/* Returns true if a topic in the entry has since been deleted and recreated with a new topic id. */
 bool record_is_of_other_topic(const struct action_record *r, const struct model *m);
 
 #endif

@@ -17,9 +17,6 @@
 
 enum { MAX_FILE_BYTES = 256 << 20, TRIES = 100 };
 
-/* ---- JSON --------------------------------------------------------------------------------------
- */
-
 void ledger_set(json_t *o, const char *name, json_t *value)
 {
     int failed = json_object_set_new(o, name, value);
@@ -52,14 +49,12 @@ const char *ledger_phase_name(enum action_phase phase)
     return names[phase];
 }
 
-/* ---- folders -----------------------------------------------------------------------------------
- */
-
 static enum err fail(struct err_text *text, const char *what, const char *path)
 {
     enum err e = err_from_errno(errno);
     err_set(text,
-            "it cannot be written down: %s %.300s: %s. XDG_STATE_HOME may name another folder",
+            "cannot write the action journal: %s %.300s: %s. Set XDG_STATE_HOME to a writable "
+            "directory",
             what, path, strerror(errno));
     return e;
 }
@@ -77,7 +72,8 @@ enum err ledger_root(char out[LEDGER_PATH_BYTES], struct err_text *text)
     }
     if (size < 0 || size + 64 > LEDGER_PATH_BYTES) {
         out[0] = '\0';
-        err_set(text, "it cannot be written down: neither XDG_STATE_HOME nor HOME names a folder");
+        err_set(text,
+                "cannot write the action journal: set XDG_STATE_HOME or HOME to an absolute path");
         return ERR_NOT_FOUND;
     }
     return ERR_NONE;
@@ -92,7 +88,7 @@ enum err ledger_make_folders(const char *root, struct err_text *text)
             *slash = '\0';
         }
         if (mkdir(path, 0700) != 0 && errno != EEXIST) {
-            return fail(text, "make the folder", path);
+            return fail(text, "mkdir", path);
         }
         if (slash == NULL) {
             return ERR_NONE;
@@ -106,10 +102,7 @@ static void plan_path(const char *root, const char *id, char out[LEDGER_PATH_BYT
     snprintf(out, LEDGER_PATH_BYTES, "%.4000s/plans/%s.jsonl", root, id);
 }
 
-/* ---- writing -----------------------------------------------------------------------------------
- */
-
-/* The line before was cut off, as when the disk was full. */
+/* Returns true if the file ends in a partial line, for example after the disk was full. */
 static bool is_torn(int fd)
 {
     char last = '\n';
@@ -122,7 +115,7 @@ enum err ledger_append_unsynced(int fd, json_t *line, const char *path, struct e
     char *words = json_dumps(line, JSON_COMPACT);
     ASSERT(words != NULL);
     size_t size = strlen(words);
-    words[size++] = '\n'; /* in place of the end: it is written by its size */
+    words[size++] = '\n'; /* The newline replaces the terminating NUL. */
     size_t written = 0;
     enum err e = is_torn(fd) && write(fd, "\n", 1) != 1 ? fail(text, "write", path) : ERR_NONE;
     while (e == ERR_NONE && written < size) {
@@ -146,8 +139,8 @@ enum err ledger_append(int fd, json_t *line, const char *path, struct err_text *
     return e;
 }
 
-/* Now, but later than the newest plan if the clock was set back: the last one by name is to be the
- * last one made. */
+/* Returns the timestamp for a new plan id. Ids must sort in creation order, even if the clock was
+ * set back. */
 static time_t next_time(const char *newest)
 {
     struct tm utc = {0};
@@ -156,7 +149,7 @@ static time_t next_time(const char *newest)
     return last > now ? last + 1 : now;
 }
 
-/* Takes the ids over. */
+/* Deletes the oldest plan files and frees `ids`. */
 static void prune(const char *root, char **ids, int count)
 {
     char path[LEDGER_PATH_BYTES];
@@ -199,14 +192,14 @@ enum err ledger_create(const char *root, char id[ACTION_RECORD_ID_BYTES], int *f
         plan_path(root, id, path);
         *fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
         if (*fd >= 0) {
-            flock(*fd, LOCK_EX | LOCK_NB); /* nobody else knows of it yet */
+            flock(*fd, LOCK_EX | LOCK_NB); /* No other process knows the new file yet. */
             return sync_folder(root, text);
         }
         if (errno != EEXIST) {
             break;
         }
     }
-    return fail(text, "make", path);
+    return fail(text, "create", path);
 }
 
 enum err ledger_reopen(const char *root, const char *id, int *fd, struct err_text *text)
@@ -220,7 +213,7 @@ enum err ledger_reopen(const char *root, const char *id, int *fd, struct err_tex
     if (flock(*fd, LOCK_EX | LOCK_NB) != 0) {
         close(*fd);
         *fd = -1;
-        err_set(text, "%s is being carried out by another barnabas", id);
+        err_set(text, "action %s is running in another barnabas process", id);
         return ERR_BUSY;
     }
     return ERR_NONE;
@@ -237,9 +230,6 @@ bool ledger_is_locked(const char *root, const char *id)
     }
     return locked;
 }
-
-/* ---- reading -----------------------------------------------------------------------------------
- */
 
 static int newest_first(const void *a, const void *b)
 {
@@ -385,7 +375,7 @@ static void read_line(struct action_record *r, const json_t *o, int64_t *promise
     } else if (json_is_string(end)) {
         r->ending = string_of(&r->arena, o, "end");
     } else if (json_object_get(o, "resumed_ms") != NULL) {
-        r->ending = r->undone_by = ""; /* it is done again, whoever took it back */
+        r->ending = r->undone_by = ""; /* Resuming reopens the entry, even after an undo. */
     } else if (json_is_string(by)) {
         r->undone_by = string_of(&r->arena, o, "undone_by");
     }
@@ -403,7 +393,7 @@ enum err ledger_read(const char *root, const char *id, struct action_record **ou
                      ? NULL
                      : slurp(path, &size, text);
     if (data == NULL) {
-        err_set(text, "no change named %.60s was written down; `barnabas plans` lists them", id);
+        err_set(text, "action %.60s is not in the journal; list actions with `barnabas plans`", id);
         return ERR_NOT_FOUND;
     }
     struct action_record *r = record_new();
@@ -417,7 +407,9 @@ enum err ledger_read(const char *root, const char *id, struct action_record **ou
     }
     mem_free(data);
     if (r->rows == NULL || !planned || r->row_count != promised) {
-        err_set(text, "%s was cut off before it was written whole: nothing was sent", id);
+        err_set(text,
+                "the journal entry for action %s is incomplete; nothing was sent to the cluster",
+                id);
         record_free(r);
         return ERR_CORRUPT;
     }

@@ -1,4 +1,4 @@
-/* The files of the ledger: for journal.c and its tests. */
+/* File access for the action journal, used only by journal.c and its tests. */
 #ifndef CONSOLE_ACTIONS_JOURNAL_FILES_H
 #define CONSOLE_ACTIONS_JOURNAL_FILES_H
 
@@ -9,27 +9,28 @@
 
 enum { LEDGER_PATH_BYTES = 4096, LEDGER_MAX_PLANS = 1000 };
 
-/* Where it is; "" with text when neither XDG_STATE_HOME nor HOME tells. */
+/* Writes the journal's directory to `out`. Fails if neither XDG_STATE_HOME nor HOME is usable. */
 enum err ledger_root(char out[LEDGER_PATH_BYTES], struct err_text *text);
-/* Makes root and root/plans. */
+/* Creates root/plans and any missing parent directories. */
 enum err ledger_make_folders(const char *root, struct err_text *text);
-/* One line, and on the disk. Takes the document over. */
+/* Appends one JSON line and syncs the file. Takes ownership of `line`. */
 enum err ledger_append(int fd, json_t *line, const char *path, struct err_text *text);
-/* Without the last step, for many lines. */
+/* Like ledger_append(), but without the fsync. */
 enum err ledger_append_unsynced(int fd, json_t *line, const char *path, struct err_text *text);
-/* A name that nobody else has, and the file, locked; LEDGER_MAX_PLANS newest are kept. */
+/* Creates and locks a plan file with a unique id. Deletes all but the newest LEDGER_MAX_PLANS. */
 enum err ledger_create(const char *root, char id[ACTION_RECORD_ID_BYTES], int *fd,
                        struct err_text *text);
-/* An earlier plan, locked. ERR_BUSY: another holds it. */
+/* Opens and locks an existing plan file. Returns ERR_BUSY if another process holds the lock. */
 enum err ledger_reopen(const char *root, const char *id, int *fd, struct err_text *text);
 bool ledger_is_locked(const char *root, const char *id);
-/* The ids of all plans, the newest first; the caller's, each and all (mem_free). */
+/* Lists all plan ids, newest first, and returns their count. The caller releases each id and the
+ * array with mem_free(). */
 int ledger_list(const char *root, char ***ids);
-/* A plan's file, read. */
+/* Parses a plan file. Returns ERR_NOT_FOUND, or ERR_CORRUPT if the plan is incomplete. */
 enum err ledger_read(const char *root, const char *id, struct action_record **out,
                      struct err_text *text);
 
-/* "replicas", "leader", "committed": what a request of that phase changes. */
+/* Returns the name under which the phase is stored in the journal. */
 const char *ledger_phase_name(enum action_phase phase);
 json_t *ledger_number(int64_t n);
 json_t *ledger_brokers(struct action_brokers b);

@@ -1,4 +1,4 @@
-/* The command line of Apache Kafka that does the same, for those who know it, and for notes. */
+/* Formats the Apache Kafka command line that is equivalent to an action. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -6,7 +6,7 @@
 #include "console/actions/action_ops.h"
 #include "console/model/time_format.h"
 
-/* One word to a shell, whatever is in it: a group may be called anything. */
+/* Appends one shell word, quoted if necessary. A group id can contain any character. */
 static void add_word(char out[TEXT_MAX], const char *word)
 {
     static const char plain[] =
@@ -24,7 +24,7 @@ static void add_word(char out[TEXT_MAX], const char *word)
     text_add(out, "'");
 }
 
-/* Where the cluster is, and how to get in. */
+/* Formats the --bootstrap-server and --command-config options. */
 static const char *server(const struct action *a, char out[TEXT_MAX])
 {
     out[0] = '\0';
@@ -46,7 +46,7 @@ static void add_reassignment(char out[TEXT_MAX], const struct action *a)
              "--reassignment-json-file ",
              server(a, safe));
     if (row == NULL) {
-        text_add(out, "FILE with the rows' replicas");
+        text_add(out, "FILE");
         return;
     }
     text_add(out,
@@ -69,7 +69,7 @@ static void add_election(char out[TEXT_MAX], const struct action *a)
                a->wish.broker == MODEL_NO_BROKER && a->wish.chosen == NULL) {
         text_add(out, "--all-topic-partitions");
     } else {
-        text_add(out, "--path-to-json-file FILE with the rows");
+        text_add(out, "--path-to-json-file FILE");
     }
 }
 
@@ -100,11 +100,11 @@ static void add_reset(char out[TEXT_MAX], const struct action *a)
         break;
     case ACTION_TO_FILE:
     case ACTION_TO_RECORD:
-        text_add(out, "--from-file FILE with the rows");
+        text_add(out, "--from-file FILE");
         break;
     }
     if (w->to != ACTION_TO_FILE && w->chosen != NULL) {
-        text_add(out, " --topic TOPIC:PARTITION of each row");
+        text_add(out, " --topic TOPIC:PARTITION ...");
     } else if (w->topic[0] == '\0') {
         text_add(out, " --all-topics");
     } else {
@@ -132,7 +132,7 @@ static void add_topic(char out[TEXT_MAX], const struct action *a)
     }
 }
 
-/* The rows that are to be set, or not; with commas between. */
+/* Appends `option` with a comma-separated list of the configs to set or, if !set, to delete. */
 static void add_settings(char out[TEXT_MAX], const struct action *a, bool set, const char *option)
 {
     char all[TEXT_MAX] = "";
@@ -190,7 +190,7 @@ static void add_command(char out[TEXT_MAX], const struct action *a)
         break;
     case ACTION_MOVE:
         if (a->wish.replica_count == 0) {
-            text_add(out, "kafka-reassign-partitions.sh --cancel, with the file it was begun with");
+            text_add(out, "kafka-reassign-partitions.sh --cancel --reassignment-json-file FILE");
         } else {
             add_reassignment(out, a);
         }
@@ -223,8 +223,8 @@ static void add_command(char out[TEXT_MAX], const struct action *a)
         add_group(out, a);
         break;
     case ACTION_THROTTLE:
-        text_add(out, "kafka-reassign-partitions.sh with --throttle, and --verify to take it "
-                      "away; or kafka-configs.sh for each row");
+        text_add(out, "kafka-reassign-partitions.sh --throttle to set, --verify to remove; or "
+                      "kafka-configs.sh for each broker and topic");
         break;
     case ACTION_UNREGISTER:
         add_unregister(out, a);
@@ -232,14 +232,14 @@ static void add_command(char out[TEXT_MAX], const struct action *a)
     }
 }
 
-/* Half a command would do something else. */
+/* A truncated command could do something different, so it is never shown. */
 void action_kafka(const struct action *a, char out[TEXT_MAX])
 {
-    enum { WIDEST = 4 }; /* bytes of a character that may have had no room */
+    enum { WIDEST = 4 }; /* The longest UTF-8 sequence, in bytes. */
     out[0] = '\0';
     add_command(out, a);
     if (strlen(out) >= TEXT_MAX - WIDEST) {
         out[0] = '\0';
-        text_add(out, "a command too long to be shown");
+        text_add(out, "(the command is too long to display)");
     }
 }

@@ -54,7 +54,7 @@ enum err reset_file_read(const char *path, struct action_record **out, struct er
     }
     fclose(in);
     if (e == ERR_NONE && count == 0) {
-        err_set(text, "%.300s holds no offsets", path);
+        err_set(text, "%.300s contains no offsets", path);
         e = ERR_INVALID;
     }
     if (e != ERR_NONE) {

@@ -1,5 +1,5 @@
-/* reset_file: offsets to go to, in a file of lines "topic,partition,offset", as Apache Kafka's
- * kafka-consumer-groups writes with --export and reads with --from-file. */
+/* Reads and writes the "topic,partition,offset" files that kafka-consumer-groups.sh uses for
+ * --export and --from-file. */
 #ifndef CONSOLE_ACTIONS_OFFSETS_CSV_H
 #define CONSOLE_ACTIONS_OFFSETS_CSV_H
 
@@ -7,10 +7,10 @@
 
 #include "console/actions/action.h"
 
-/* A record without id whose rows say `before` where to go. The caller's. ERR_INVALID with file and
- * line. */
+/* Returns the offsets in the `before` field of the rows of `*out`, which the caller frees. Returns
+ * ERR_INVALID if the file is unreadable, malformed or empty. */
 enum err reset_file_read(const char *path, struct action_record **out, struct err_text *text);
-/* The plan's rows: where they go. */
+/* Writes the plan's target offsets. */
 void reset_file_write(const struct action_plan *plan, FILE *to);
 
 #endif

@@ -1,4 +1,4 @@
-/* What a command asks for, typed on a screen or in a shell. */
+/* Parses action commands from the console's prompt or the program's arguments. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,14 +11,14 @@ static enum err read_broker(const char *word, int32_t *out, struct err_text *tex
     char *end = NULL;
     long long id = strtoll(word, &end, 10);
     if (word[0] < '0' || word[0] > '9' || *end != '\0' || id > INT32_MAX) {
-        err_set(text, "%.300s: expected a broker's id", word);
+        err_set(text, "%.300s: expected a broker id", word);
         return ERR_INVALID;
     }
     *out = (int32_t)id;
     return ERR_NONE;
 }
 
-/* `more` is the word after the partition, or "". */
+/* Parses a command that targets TOPIC:PARTITION. `more` is the next argument, or empty. */
 static enum err wish_of_partition(struct action_wish *w, enum command_id id, const char *name,
                                   const char *more, struct err_text *text)
 {
@@ -41,7 +41,7 @@ static enum err wish_of_partition(struct action_wish *w, enum command_id id, con
                    ? ERR_INVALID
                    : action_wish_lead(w, topic, partition, broker, text);
     default:
-        UNREACHABLE("not of a partition");
+        UNREACHABLE("the command does not take a partition");
     }
 }
 

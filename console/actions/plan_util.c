@@ -1,4 +1,4 @@
-/* What the kinds of actions have in common. */
+/* Helpers for building plans, shared by all types of action. */
 #include <string.h>
 
 #include "common/base/assert.h"
@@ -19,7 +19,7 @@ void action_broker_text(const struct model *m, int32_t id, char out[TEXT_MAX])
     const struct model_broker *b = model_find_broker(m, id);
     out[0] = '\0';
     if (b == NULL || b->host == NULL) {
-        text_add(out, "%d, whose address the cluster does not tell", (int)id);
+        text_add(out, "%d (address unknown)", (int)id);
     } else {
         text_add(out, "%d@%s:%d", (int)id, text_safe(b->host, safe), (int)b->port);
     }
@@ -43,7 +43,7 @@ struct action_row *action_only_row(struct action_plan *plan, const struct model_
         .partition = p->partition,
         .before = p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader,
         .after = after,
-        .note = plan->possible ? NULL : "as said below",
+        .note = plan->possible ? NULL : "the plan cannot be applied",
     };
     plan->change_count = plan->possible;
     return plan->rows;
@@ -119,7 +119,7 @@ void action_brokers_list(char text[TEXT_MAX], struct action_brokers b)
 const char *action_common_advice(int16_t code)
 {
     if (code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
-        return "The topic was deleted meanwhile.";
+        return "The topic or partition no longer exists.";
     }
     return kafka_error_retriable(code) ? "Nothing was changed. Try again in a few seconds."
                                        : "Nothing was changed.";
@@ -151,4 +151,9 @@ struct action_brokers action_reordered(struct action_plan *plan, const struct mo
     }
     ASSERT(count == p->replica_count);
     return (struct action_brokers){ids, count};
+}
+
+const char *action_plural(int64_t count)
+{
+    return count == 1 ? "" : "s";
 }

@@ -1,8 +1,7 @@
-/* Moving a partition's replicas to other brokers (KIP-455), in another order, or to more or fewer
- * of them; and calling a move off.
+/* Starts or cancels the reassignment of one partition (KIP-455).
  *
- * The brokers that are added copy the partition first; those that are removed delete theirs only
- * when the copies are in the ISR. Calling it off before that brings everything back. */
+ * Removed replicas are deleted only after the added ones have joined the ISR. Until then,
+ * cancelling restores the original replicas. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,9 +9,6 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/actions/action_ops.h"
-
-/* ---- the wish --------------------------------------------------------------------------------
- */
 
 static bool take_replicas(struct action_wish *w, const char *words)
 {
@@ -44,20 +40,17 @@ enum err action_wish_move(struct action_wish *w, const char *topic, int32_t part
 {
     *w = (struct action_wish){.id = ACTION_MOVE, .partition = partition};
     if (strlen(topic) >= sizeof w->topic) {
-        err_set(text, "this is no name that Kafka allows (more than 249 bytes)");
+        err_set(text, "invalid topic name: longer than 249 bytes");
         return ERR_INVALID;
     }
     snprintf(w->topic, sizeof w->topic, "%s", topic);
     if (strcmp(words, "cancel") != 0 && !take_replicas(w, words)) {
-        err_set(text, "say which brokers, the preferred leader first, each once, as in: reassign "
-                      "2,3,1; or: reassign cancel");
+        err_set(text,
+                "expected distinct broker ids, preferred leader first (reassign 2,3,1), or cancel");
         return ERR_INVALID;
     }
     return ERR_NONE;
 }
-
-/* ---- the plan --------------------------------------------------------------------------------
- */
 
 static bool wishes(const struct action_wish *w, int32_t broker)
 {
@@ -69,7 +62,7 @@ static bool wishes(const struct action_wish *w, int32_t broker)
     return false;
 }
 
-/* "1,2,+4,-3" as the screen of partitions has it. */
+/* Appends the replicas with adding and removing ones marked, as in "1,2,+4,-3". */
 static void add_replicas(char text[TEXT_MAX], const struct model_partition *p)
 {
     for (int i = 0; i < p->replica_count; i++) {
@@ -87,18 +80,18 @@ static void add_leader(char text[TEXT_MAX], const struct model_partition *p)
     if (p->leader == MODEL_NO_BROKER) {
         text_add(text, ", offline");
     } else {
-        text_add(text, ", led by %d", (int)p->leader);
+        text_add(text, ", leader %d", (int)p->leader);
     }
 }
 
-/* As the partition has it already, or will when the move under way has ended. */
+/* Returns true if the partition has the requested replicas or is being reassigned to them. */
 static bool is_so(const struct action_wish *w, const struct model_partition *p)
 {
     return action_heads_for(p, (struct action_brokers){w->replicas, w->replica_count});
 }
 
-/* Apache Kafka lets a move take another's place; but one that adds nobody ends only when whatever
- * the other one added is whole, wanted or not. */
+/* Returns true if the ongoing reassignment must be cancelled first. In Apache Kafka, a replacement
+ * that adds no replica would wait for the previous reassignment's unwanted replicas to catch up. */
 static bool calls_off(const struct action_wish *w, const struct model_partition *p)
 {
     bool unwanted = false;
@@ -111,7 +104,7 @@ static bool calls_off(const struct action_wish *w, const struct model_partition 
     return unwanted && w->replica_count > 0;
 }
 
-/* Once it begins, and what may have to be called off is. */
+/* Returns true if the broker will still have a replica after any required cancellation. */
 static bool is_there(const struct action_wish *w, const struct model_partition *p, int32_t broker)
 {
     const struct model_replica *r = model_find_replica(p, broker);
@@ -123,18 +116,18 @@ static void add_target(struct action_plan *plan, const struct action_wish *w,
 {
     char *to = action_add_object(plan, "to");
     if (w->replica_count == 0) {
-        text_add(to, "the replicas from before the move");
+        text_add(to, "the original replicas");
         return;
     }
     for (int i = 0; i < w->replica_count; i++) {
         text_add(to, "%s%d", i == 0 ? "" : ",", (int)w->replicas[i]);
     }
     if (p->leader != MODEL_NO_BROKER && !wishes(w, p->leader)) {
-        text_add(to, ", and another leader");
+        text_add(to, " (the leader will change)");
     }
 }
 
-/* What is copied and what is deleted. Returns how many replicas are new. */
+/* Describes the added and removed replicas, and returns the number added. */
 static int add_work(struct action_plan *plan, const struct action_wish *w,
                     const struct model_partition *p)
 {
@@ -149,11 +142,11 @@ static int add_work(struct action_plan *plan, const struct action_wish *w,
     }
     const struct model_replica *leader = model_find_replica(p, p->leader);
     int64_t bytes = leader == NULL ? MODEL_UNKNOWN : leader->size_bytes;
-    text_add(adds, "%s", added == 0 ? "nobody: nothing is copied" : "");
+    text_add(adds, "%s", added == 0 ? "none; no data is copied" : "");
     if (added > 0 && model_known(bytes)) {
-        text_add(adds, ", %s copied in all", text_size(bytes * added, size));
+        text_add(adds, " (%s to copy)", text_size(bytes * added, size));
     } else if (added > 0) {
-        text_add(adds, ", each copies the whole partition");
+        text_add(adds, " (size to copy unknown)");
     }
     char *removes = action_add_object(plan, "removes");
     for (int i = 0; i < p->replica_count; i++) {
@@ -162,7 +155,7 @@ static int add_work(struct action_plan *plan, const struct action_wish *w,
             text_add(removes, "%s%d", removed++ == 0 ? "" : ",", (int)broker);
         }
     }
-    text_add(removes, "%s", removed == 0 ? "nobody" : ", once those that stay are in the ISR");
+    text_add(removes, "%s", removed == 0 ? "none" : ", once the target replicas are in the ISR");
     return added;
 }
 
@@ -175,16 +168,16 @@ bool action_copy_blocks(const struct model_partition *p)
 void action_warn_replicas(char verdict[TEXT_MAX], int count, int was, int64_t need)
 {
     if (count == 1 && was > 1) {
-        text_add(verdict, "One replica alone: should its broker be lost, so are the records.");
+        text_add(verdict, "With replication factor 1, losing the broker loses the data.");
     } else if (count < was && model_known(need) && need > count) {
         text_add(verdict,
-                 "min.insync.replicas of the topic is %" PRId64
-                 ": while one of these is not in sync, nobody can write with acks=all.",
+                 "The topic has min.insync.replicas=%" PRId64
+                 ": acks=all writes will fail whenever a replica is out of sync.",
                  need);
     }
 }
 
-/* What one may agree to, and should know; `adds` replicas are new. */
+/* Appends warnings that do not block the reassignment. `adds` is the number of new replicas. */
 static void warn(char verdict[TEXT_MAX], const struct action_wish *w,
                  const struct model_partition *p, int adds)
 {
@@ -194,17 +187,17 @@ static void warn(char verdict[TEXT_MAX], const struct action_wish *w,
     action_warn_replicas(verdict, w->replica_count, p->replica_count, p->topic->min_insync);
     if (adds > 0 && action_copy_blocks(p)) {
         text_add(verdict,
-                 "%sUntil it is copied nobody can write to it with acks=all: min.insync.replicas "
-                 "is %" PRId64 ".",
+                 "%sWrites with acks=all will fail until the new replicas catch up, because "
+                 "min.insync.replicas=%" PRId64 ".",
                  verdict[0] == '\0' ? "" : " ", p->topic->min_insync);
     }
     if (adds > 0 && p->leader == MODEL_NO_BROKER) {
-        text_add(verdict, "%sIt is offline: nothing is copied before it has a leader again.",
+        text_add(verdict, "%sThe partition is offline; copying starts when it has a leader.",
                  verdict[0] == '\0' ? "" : " ");
     }
     if (model_is_moving(p)) {
-        text_add(verdict, "%sA move is under way already: %s.", verdict[0] == '\0' ? "" : " ",
-                 calls_off(w, p) ? "it is called off first" : "this takes its place");
+        text_add(verdict, "%sA reassignment is already in progress and will be %s.",
+                 verdict[0] == '\0' ? "" : " ", calls_off(w, p) ? "cancelled first" : "replaced");
     }
 }
 
@@ -216,27 +209,26 @@ static void judge(struct action_plan *plan, const struct action_wish *w, const s
     for (int i = 0; i < w->replica_count; i++) {
         const struct model_broker *b = model_find_broker(m, w->replicas[i]);
         if (b == NULL || b->host == NULL) {
-            text_add(verdict, "It cannot be moved: the cluster has no broker %d.",
-                     (int)w->replicas[i]);
+            text_add(verdict, "Cannot reassign: broker %d does not exist.", (int)w->replicas[i]);
             return;
         }
         if (!b->alive && !is_there(w, p, w->replicas[i])) {
-            text_add(verdict, "It cannot be moved: broker %d is down and could not copy it.",
-                     (int)w->replicas[i]);
+            text_add(verdict, "Cannot reassign: broker %d is down.", (int)w->replicas[i]);
             return;
         }
         if (leader != NULL && !is_there(w, p, b->id) && action_lacks_room(b, leader->size_bytes)) {
-            text_add(verdict, "It cannot be moved: the disks of broker %d have no room for it.",
+            text_add(verdict, "Cannot reassign: broker %d does not have enough free disk space.",
                      (int)b->id);
             return;
         }
     }
     if (w->replica_count == 0 && !model_is_moving(p)) {
-        text_add(verdict, "Nothing to do: no move of this partition is under way.");
+        text_add(verdict, "Nothing to do: the partition is not being reassigned.");
         plan->already = true;
     } else if (is_so(w, p)) {
         text_add(verdict, "Nothing to do: %s.",
-                 model_is_moving(p) ? "it is on its way there already" : "these are its replicas");
+                 model_is_moving(p) ? "this reassignment is already in progress"
+                                    : "the partition already has these replicas");
         plan->already = true;
     } else {
         plan->possible = true;
@@ -264,11 +256,11 @@ static bool plan_move(struct action_plan *plan, const struct action_wish *wish,
     char id[UUID_TEXT_BYTES];
     (void)said;
     text_add(plan->title, "%s of %s-%d",
-             wish->replica_count == 0 ? "Call off the move" : "Move the replicas",
+             wish->replica_count == 0 ? "Cancel the reassignment" : "Reassign the replicas",
              text_safe(wish->topic, safe), (int)wish->partition);
     const struct model_partition *p = model_find_partition(m, wish->topic, wish->partition);
     if (p == NULL) {
-        err_set(text, "the cluster lists no partition %.249s-%d", safe, (int)wish->partition);
+        err_set(text, "partition %.249s-%d does not exist", safe, (int)wish->partition);
         return false;
     }
     text_add(plan->premises, "%s", uuid_format(&p->topic->id, id));
@@ -283,39 +275,36 @@ static bool plan_move(struct action_plan *plan, const struct action_wish *wish,
     return true;
 }
 
-/* ---- outcomes --------------------------------------------------------------------------------
- */
-
 static void done(const struct action *a, char headline[TEXT_MAX])
 {
     char safe[TEXT_MAX];
-    text_add(headline, "%s: %s-%d. The screen of partitions shows how far it is.",
-             a->wish.replica_count == 0 ? "Called off" : "Under way",
+    text_add(headline, "%s: %s-%d. The partitions view shows its state.",
+             a->wish.replica_count == 0 ? "Reassignment cancelled" : "Reassignment started",
              text_safe(a->wish.topic, safe), (int)a->wish.partition);
 }
 
 static void unknown(const struct action *a, char advice[TEXT_MAX])
 {
     (void)a;
-    text_add(advice, "The cluster may have begun or not, and nothing is sent again. What counts is "
-                     "what the cluster shows, below and in the row.");
+    text_add(advice, "The request may have succeeded and will not be retried. Check the "
+                     "partition's replicas and leader.");
 }
 
 const char *action_move_advice(int16_t code)
 {
     switch (code) {
     case KAFKA_INVALID_REPLICA_ASSIGNMENT:
-        return "The cluster does not take these brokers. Nothing was changed.";
+        return "The controller rejected the replica list. Nothing was changed.";
     case KAFKA_INVALID_REPLICATION_FACTOR:
-        return "The cluster does not allow another number of replicas this way.";
+        return "The controller does not allow this change of replication factor.";
     case KAFKA_NO_REASSIGNMENT_IN_PROGRESS:
-        return "It had ended already.";
+        return "The reassignment had already finished.";
     case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
     case KAFKA_TOPIC_AUTHORIZATION_FAILED:
-        return "To move replicas this user needs the right ALTER on the cluster.";
+        return "Reassigning partitions requires the ALTER permission on the cluster.";
     case KAFKA_NOT_CONTROLLER:
     case KAFKA_BROKER_NOT_AVAILABLE:
-        return "The quorum is choosing another controller. Try again in a few seconds.";
+        return "The active controller may be changing. Try again in a few seconds.";
     default:
         return action_common_advice(code);
     }
@@ -329,7 +318,7 @@ static bool look(const struct action *a, const struct model *m, char now[TEXT_MA
     }
     add_replicas(now, p);
     add_leader(now, p);
-    text_add(now, "%s", model_is_moving(p) ? "; on its way" : "");
+    text_add(now, "%s", model_is_moving(p) ? "; reassignment in progress" : "");
     return !model_is_moving(p) && (a->wish.replica_count == 0 || is_so(&a->wish, p));
 }
 
@@ -338,8 +327,8 @@ const struct action_kind action_move = {
     .reversible = true,
     .plan = plan_move,
     .fresh = action_moves_fresh,
-    .agree = "y does it",
-    .failed = "Not moved",
+    .agree = "y: apply",
+    .failed = "Reassignment failed",
     .api = "AlterPartitionReassignments",
     .watch = "replicas",
     .done = done,

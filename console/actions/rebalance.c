@@ -1,10 +1,9 @@
-/* Placing replicas anew: all of a broker's on others (drain), its share on a new one (spread), or
- * so that each broker holds about as many bytes, or leads as much, as any other (balance); more or
- * fewer replicas of a topic.
+/* Plans bulk reassignments: drain a broker, spread replicas onto a new broker, balance bytes or
+ * leaders, and change a topic's replication factor.
  *
- * One replica is replaced at a time, by one on the broker that has least so far, whose rack no
- * other replica of the partition is in if there is such a broker. It takes the place in the list of
- * the one it replaces. Data is copied in batches; the next begins when the last is whole. */
+ * Placement is greedy. A replica moves to the least loaded broker, preferably in a rack that the
+ * partition does not use, and keeps its position in the replica list. Each batch finishes copying
+ * before the next one starts. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -37,9 +36,6 @@ enum err action_wish_place(struct action_wish *w, const char *const words[], int
     return ERR_NONE;
 }
 
-/* ---- one replica elsewhere ---------------------------------------------------------------------
- */
-
 static struct action_row *row_for(struct loads *l, const struct model_partition *p)
 {
     struct action_row *row = &l->plan->rows[l->plan->row_count++];
@@ -70,11 +66,11 @@ static void replace(struct loads *l, struct action_row *row, int32_t from, int t
     loads_lose(l, loads_index(l, from), row->end);
 }
 
-/* Why none of its replicas can be moved now; NULL: they can. Copies come from the leader alone. */
+/* Returns the reason why the partition cannot be reassigned now, or NULL. */
 static const char *held_back(const struct model_partition *p)
 {
-    return model_is_moving(p)             ? "its replicas are on their way to other brokers"
-           : p->leader == MODEL_NO_BROKER ? "it is offline, and nobody can copy it"
+    return model_is_moving(p)             ? "a reassignment is in progress"
+           : p->leader == MODEL_NO_BROKER ? "the partition is offline"
                                           : NULL;
 }
 
@@ -87,14 +83,11 @@ static void take_away(struct loads *l, const struct model_partition *p, int32_t 
         return;
     }
     if (to < 0) {
-        row->note = "every broker that is up has a replica of it";
+        row->note = "every live broker already has a replica";
     } else {
         replace(l, row, broker, to);
     }
 }
-
-/* ---- what is to be placed ----------------------------------------------------------------------
- */
 
 static void each(struct loads *l, int32_t broker,
                  void (*fn)(struct loads *l, const struct model_partition *p, int32_t broker))
@@ -124,7 +117,7 @@ static int64_t fair_share(const struct loads *l)
     return brokers == 0 ? 0 : all / brokers;
 }
 
-/* From the replica whose broker has most, if that is above its share. */
+/* Moves a replica to `broker` from the broker that is furthest above the average replica count. */
 static void spread_one(struct loads *l, const struct model_partition *p, int32_t broker)
 {
     int to = loads_index(l, broker);
@@ -134,7 +127,8 @@ static void spread_one(struct loads *l, const struct model_partition *p, int32_t
         return;
     }
     for (int i = 0; i < p->replica_count; i++) {
-        /* Not always from the first place: who stands there is to lead. */
+        /* Rotate the starting position, or the new broker would become the preferred leader of
+         * every partition that it receives. */
         int k = (i + l->plan->row_count) % p->replica_count;
         int at = loads_index(l, p->replicas[k].broker);
         bool above = at >= 0 && l->replicas[at] > share;
@@ -145,8 +139,8 @@ static void spread_one(struct loads *l, const struct model_partition *p, int32_t
     }
 }
 
-/* From a broker that has more than its share of bytes to one that has less, as long as the one does
- * not end up with more than the other. */
+/* Moves a replica off the partition's fullest broker, unless that would make the destination fuller
+ * than the source. */
 static void balance_one(struct loads *l, const struct model_partition *p, int32_t broker)
 {
     int64_t size = loads_size(p);
@@ -172,7 +166,8 @@ static void balance_one(struct loads *l, const struct model_partition *p, int32_
     }
 }
 
-/* To the in-sync replica whose broker leads least, if that is at least two less. */
+/* Moves leadership to the in-sync replica with the fewest leaderships, if it has at least two fewer
+ * than the current leader. */
 static void lead_one(struct loads *l, const struct model_partition *p, int32_t broker)
 {
     int from = p->leader == MODEL_NO_BROKER ? -1 : loads_index(l, p->leader);
@@ -194,9 +189,9 @@ static void lead_one(struct loads *l, const struct model_partition *p, int32_t b
     l->leaders[from]--;
 }
 
-/* Which of the replicas can best be done without: never the leader; rather one that is not in sync;
- * the first place, who is to lead, last; then one whose rack has another; then the fullest broker.
- */
+/* Returns the index of the replica to remove, which is never the leader. In order of priority,
+ * prefers a replica that is out of sync, is not the preferred leader, shares its rack with another
+ * replica, or is on the fullest broker. */
 static int least_needed(const struct loads *l, const struct model_partition *p,
                         struct action_brokers b)
 {
@@ -218,7 +213,7 @@ static int least_needed(const struct loads *l, const struct model_partition *p,
     return best;
 }
 
-/* Who is up and has no replica yet. */
+/* Counts the live brokers that are not in `b`. */
 static int free_brokers(const struct loads *l, struct action_brokers b)
 {
     int count = 0;
@@ -242,7 +237,7 @@ static void resize_one(struct loads *l, const struct model_partition *p, int32_t
         return;
     }
     if (count - p->replica_count > free_brokers(l, row->replicas)) {
-        row->note = "there are not so many brokers that are up";
+        row->note = "not enough live brokers";
         return;
     }
     int32_t *ids = arena_array(&l->plan->arena, (size_t)(p->replica_count + count), sizeof *ids);
@@ -278,26 +273,26 @@ static void add_rows(struct loads *l, const struct action_wish *w)
     each(l, w->broker, how[w->id - ACTION_DRAIN]);
 }
 
-/* ---- the plan ----------------------------------------------------------------------------------
- */
-
 static void add_work(struct action_plan *plan, const struct loads *l)
 {
     char size[TEXT_MAX];
     char age[TEXT_MAX];
     if (l->deletes > 0) {
         text_add(action_add_object(plan, "deletes"),
-                 "%d replicas, %s%s in all, once the others are in sync", l->deletes,
-                 l->unknown ? "more than " : "", text_size(l->deleted_bytes, size));
+                 "%d replica%s, %s%s in total, once the others are in sync", l->deletes,
+                 action_plural(l->deletes), l->unknown ? "more than " : "",
+                 text_size(l->deleted_bytes, size));
     }
     char *text = action_add_object(plan, "copies");
     if (l->copies == 0) {
-        text_add(text, "nothing: no data moves");
+        text_add(text, "none; no data is copied");
         return;
     }
-    text_add(text, "%d replicas, %s%s in all, %d at a time", l->copies,
-             l->unknown ? "more than " : "", text_size(l->copied_bytes, size), ACTION_BATCH_COPIES);
-    text_add(action_add_object(plan, "time"), "%s at 50 MiB/s; it goes on when this is left",
+    text_add(text, "%d replica%s, %s%s in total, %d partitions per batch", l->copies,
+             action_plural(l->copies), l->unknown ? "more than " : "",
+             text_size(l->copied_bytes, size), ACTION_BATCH_COPIES);
+    text_add(action_add_object(plan, "time"),
+             "about %s at 50 MiB/s; keep the console open until it finishes",
              text_age(l->copied_bytes / ASSUMED_BYTES_PER_S * 1000, age));
 }
 
@@ -307,16 +302,18 @@ static void add_after(struct action_plan *plan, const struct loads *l, bool lead
     char *text = action_add_object(plan, "then");
     for (int i = 0; i < l->m->broker_count; i++) {
         if (leaders) {
-            text_add(text, "%s%d leads %" PRId64, i == 0 ? "" : ", ", (int)l->m->brokers[i].id,
-                     l->leaders[i]);
+            text_add(text, "%sbroker %d leads %" PRId64, i == 0 ? "" : ", ",
+                     (int)l->m->brokers[i].id, l->leaders[i]);
         } else {
-            text_add(text, "%s%d has %" PRId64 " (%s)", i == 0 ? "" : ", ",
-                     (int)l->m->brokers[i].id, l->replicas[i], text_size(l->bytes[i], size));
+            text_add(text, "%sbroker %d: %" PRId64 " replica%s (%s)", i == 0 ? "" : ", ",
+                     (int)l->m->brokers[i].id, l->replicas[i], action_plural(l->replicas[i]),
+                     text_size(l->bytes[i], size));
         }
     }
 }
 
-/* Who is up and has not told how much it holds would pass for empty. True: there is one. */
+/* Blocks the plan and returns true if a live broker's disk usage is unknown, because that broker
+ * would appear empty. */
 static bool await_sizes(struct action_plan *plan, const struct model *m)
 {
     for (int i = 0; i < m->broker_count; i++) {
@@ -324,9 +321,9 @@ static bool await_sizes(struct action_plan *plan, const struct model *m)
         if (b->alive && !model_known(b->size_bytes)) {
             plan->pending = b->size_bytes != MODEL_DENIED;
             text_add(plan->verdict,
-                     plan->pending ? "Waiting for broker %d to tell the sizes of its replicas."
-                                   : "It cannot be done: broker %d does not tell this user the "
-                                     "sizes of its replicas.",
+                     plan->pending ? "Waiting for broker %d to report its replica sizes."
+                                   : "Cannot balance: not authorized to describe the log "
+                                     "directories of broker %d.",
                      (int)b->id);
             return true;
         }
@@ -334,7 +331,7 @@ static bool await_sizes(struct action_plan *plan, const struct model *m)
     return false;
 }
 
-/* What it costs while it lasts. */
+/* Warns about partitions that will reject acks=all writes during the reassignment. */
 static void warn_blocked(struct action_plan *plan, const struct model *m)
 {
     int blocked = 0;
@@ -346,13 +343,13 @@ static void warn_blocked(struct action_plan *plan, const struct model *m)
     }
     if (blocked > 0) {
         text_add(plan->verdict,
-                 "%s%d partitions take no acks=all until they are copied: min.insync.replicas "
-                 "is more than they have.",
-                 plan->verdict[0] == '\0' ? "" : " ", blocked);
+                 "%s%d partition%s will reject acks=all writes until copied, because "
+                 "min.insync.replicas exceeds the current replica count.",
+                 plan->verdict[0] == '\0' ? "" : " ", blocked, action_plural(blocked));
     }
 }
 
-/* Nobody writes to a full disk, whatever was on it before. True: there would be one. */
+/* Blocks the plan and returns true if it would fill a broker's disks. */
 static bool fills_disk(struct action_plan *plan, const struct model *m)
 {
     char size[TEXT_MAX];
@@ -366,8 +363,8 @@ static bool fills_disk(struct action_plan *plan, const struct model *m)
         }
         if (action_lacks_room(b, bytes)) {
             text_add(plan->verdict,
-                     "It cannot be done: %s are to come to broker %d, whose disks have no room for "
-                     "them.",
+                     "Cannot reassign: %s would be copied to broker %d, which does not have enough "
+                     "free disk space.",
                      text_size(bytes, size), (int)b->id);
             return true;
         }
@@ -381,14 +378,14 @@ static void judge(struct action_plan *plan, const struct action_wish *w, const s
     int64_t moved = m->counted[MODEL_REASON_NOT_PREFERRED];
     if (w->id == ACTION_BALANCE_LEADERS && plan->change_count > 0 && moved > 0) {
         text_add(plan->verdict,
-                 "%" PRId64 " are not led by their first replica: elect those "
-                 "first, or it will not last.",
-                 moved);
+                 "%" PRId64 " partition%s not on the preferred leader: run elect first, or "
+                            "automatic leader rebalancing will upset the balance.",
+                 moved, action_plural(moved));
         plan->possible = true;
         return;
     }
     if (w->id == ACTION_SPREAD && !b->alive) {
-        text_add(plan->verdict, "It cannot be done: broker %d is down.", (int)w->broker);
+        text_add(plan->verdict, "Cannot reassign: broker %d is down.", (int)w->broker);
         return;
     }
     if ((w->id == ACTION_BALANCE_BYTES && await_sizes(plan, m)) || fills_disk(plan, m)) {
@@ -400,13 +397,14 @@ static void judge(struct action_plan *plan, const struct action_wish *w, const s
         action_warn_replicas(plan->verdict, w->count, w->count + 1, t->min_insync);
     }
     if (plan->row_count == 0) {
-        text_add(plan->verdict, "Nothing to do: it is so already, as near as can be.");
+        text_add(plan->verdict, "Nothing to do: no partition needs to be reassigned.");
         plan->already = true;
     } else if (plan->change_count == 0) {
-        text_add(plan->verdict, "None can be moved: the rows say why.");
+        text_add(plan->verdict, "Cannot reassign any partition; see the reasons above.");
     } else if (plan->change_count < plan->row_count) {
-        text_add(plan->verdict, "%s%d stay: the rows say why.", plan->verdict[0] == '\0' ? "" : " ",
-                 plan->row_count - plan->change_count);
+        text_add(plan->verdict, "%s%d partition%s will be skipped; see the reasons above.",
+                 plan->verdict[0] == '\0' ? "" : " ", plan->row_count - plan->change_count,
+                 action_plural(plan->row_count - plan->change_count));
     }
     warn_blocked(plan, m);
 }
@@ -430,8 +428,8 @@ static bool still_holds(const struct action_plan *said, const struct action_row 
            (!elects || (p->leader == row->before && r != NULL && r->in_sync));
 }
 
-/* Bytes grow while they are looked at, and the choice with them: what was said counts for as long
- * as every row of it can be carried out. */
+/* Partition sizes change constantly, and so would the placement. The previewed plan is therefore
+ * kept as long as all of its rows can still be applied. */
 static bool keep_said(struct action_plan *plan, const struct model *m,
                       const struct action_plan *said)
 {
@@ -452,8 +450,6 @@ static bool keep_said(struct action_plan *plan, const struct model *m,
 static bool plan_place(struct action_plan *plan, const struct action_wish *w, const struct model *m,
                        const struct action_plan *said, struct err_text *text)
 {
-    static const char *const titles[] = {"Drain broker %d of all replicas",
-                                         "Spread replicas to broker %d"};
     bool leaders = w->id == ACTION_BALANCE_LEADERS;
     char safe[TEXT_MAX];
     struct loads l = {.m = m, .plan = plan, .wish = w};
@@ -461,18 +457,19 @@ static bool plan_place(struct action_plan *plan, const struct action_wish *w, co
         return true;
     }
     if (w->broker != MODEL_NO_BROKER) {
-        const char *title = titles[w->id - ACTION_DRAIN];
-        size_t at = strcspn(title, "%");
-        text_add(plan->title, "%.*s%d%s", (int)at, title, (int)w->broker, title + at + 2);
+        text_add(plan->title,
+                 w->id == ACTION_DRAIN ? "Drain broker %d of all replicas"
+                                       : "Spread replicas to broker %d",
+                 (int)w->broker);
         if (model_find_broker(m, w->broker) == NULL) {
-            err_set(text, "the cluster lists no broker %d", (int)w->broker);
+            err_set(text, "broker %d does not exist", (int)w->broker);
             return false;
         }
     } else if (w->id == ACTION_TOPIC_REPLICAS) {
-        text_add(plan->title, "Give topic %s %d replica%s", text_safe(w->topic, safe),
-                 (int)w->count, w->count == 1 ? "" : "s");
+        text_add(plan->title, "Set the replication factor of topic %s to %d",
+                 text_safe(w->topic, safe), (int)w->count);
         if (model_find_topic(m, w->topic) == NULL) {
-            err_set(text, "the cluster lists no topic %.249s", w->topic);
+            err_set(text, "topic %.249s does not exist", w->topic);
             return false;
         }
     } else {
@@ -495,32 +492,29 @@ static void row_text(const struct action_row *r, char out[TEXT_MAX])
     char size[TEXT_MAX];
     action_brokers_list(out, r->replicas);
     if (r->note != NULL) {
-        text_add(out, ", as it is: %s", r->note);
+        text_add(out, ", skipped: %s", r->note);
         return;
     }
-    text_add(out, ", then ");
+    text_add(out, " -> ");
     action_brokers_list(out, r->to_replicas);
     if (r->before != r->after) {
-        text_add(out, ", led by %d", (int)r->after);
+        text_add(out, ", leader %d", (int)r->after);
     } else {
         text_add(out, "; %s", text_size(r->end, size));
     }
 }
 
-/* ---- outcomes ----------------------------------------------------------------------------------
- */
-
 static void done(const struct action *a, char headline[TEXT_MAX])
 {
-    text_add(headline, "Done: %d partitions. :elect brings preferred leaders back.",
-             action_tally(a).done);
+    text_add(headline, "Done: %d partition%s reassigned. Run elect to restore preferred leaders.",
+             action_tally(a).done, action_plural(action_tally(a).done));
 }
 
 static void unknown(const struct action *a, char advice[TEXT_MAX])
 {
     (void)a;
-    text_add(advice, "The cluster may have begun the batch or not, and nothing is sent again. "
-                     "Resume it: what is done already is found so and left alone.");
+    text_add(advice, "The batch may have started and will not be retried. Resuming is safe: "
+                     "completed partitions are skipped.");
 }
 
 static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
@@ -531,16 +525,16 @@ static bool look(const struct action *a, const struct model *m, char now[TEXT_MA
         const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
         moving += p != NULL && model_is_moving(p);
     }
-    text_add(now, "%d on their way", moving);
+    text_add(now, "%d reassignment%s in progress", moving, action_plural(moving));
     return moving == 0;
 }
 
 #define PLACE(word)                                                                                \
     {                                                                                              \
         .name = word, .reversible = true, .plan = plan_place, .fresh = action_moves_fresh,         \
-        .agree = "y begins", .failed = "Not begun", .api = "AlterPartitionReassignments",          \
-        .watch = "partitions", .row = row_text, .done = done, .unknown = unknown,                  \
-        .advice = action_move_advice, .look = look,                                                \
+        .agree = "y: start", .failed = "Reassignment failed",                                      \
+        .api = "AlterPartitionReassignments", .watch = "partitions", .row = row_text,              \
+        .done = done, .unknown = unknown, .advice = action_move_advice, .look = look,              \
     }
 
 const struct action_kind action_drain = PLACE("drain");

@@ -1,5 +1,5 @@
-/* Resetting what a consumer group has committed (KIP-122), as kafka-consumer-groups does: offsets
- * outside of the log become its nearest end; only a group without members can be changed. */
+/* Resets a consumer group's committed offsets (KIP-122). As in kafka-consumer-groups.sh, the group
+ * must be inactive, and targets are clamped to the range of the log. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,12 +12,9 @@
 #include "console/actions/offsets_csv.h"
 #include "console/model/time_format.h"
 
-/* ---- the wish --------------------------------------------------------------------------------
- */
-
 #define USAGE                                                                                      \
-    "say where to: earliest, latest, an offset, +N, -N, " MOMENT_USAGE                             \
-    ", @FILE or none; then TOPIC or TOPIC:PARTITION"
+    "expected earliest, latest, an offset, +N, -N, " MOMENT_USAGE                                  \
+    ", @FILE or none; then optionally TOPIC or TOPIC:PARTITION"
 
 static bool number_of(const char *word, int64_t *out)
 {
@@ -50,7 +47,7 @@ static bool take_target(struct action_wish *w, const char *word, int64_t now_ms)
 static bool take_object(struct action_wish *w, char *word)
 {
     int64_t number = -1;
-    char *colon = strrchr(word, ':'); /* no topic's name has one */
+    char *colon = strrchr(word, ':'); /* Topic names cannot contain a colon. */
     if (colon != NULL) {
         *colon = '\0';
         if (colon[1] < '0' || colon[1] > '9' || !number_of(colon + 1, &number) ||
@@ -69,7 +66,7 @@ enum err action_wish_reset(struct action_wish *w, const char *group, const char 
     char copy[2 * ACTION_TOPIC_BYTES + 64];
     *w = (struct action_wish){.id = ACTION_RESET, .partition = -1};
     if (strlen(group) >= sizeof w->group || strlen(words) >= sizeof copy) {
-        err_set(text, "the group's name or the command is longer than this can take");
+        err_set(text, "the group id or the arguments are too long");
         return ERR_INVALID;
     }
     snprintf(w->group, sizeof w->group, "%s", group);
@@ -88,43 +85,41 @@ enum err action_wish_reset(struct action_wish *w, const char *group, const char 
     return file ? reset_file_read(target + 1, &w->chosen, text) : ERR_NONE;
 }
 
-/* ---- the plan --------------------------------------------------------------------------------
- */
-
 static void target_text(const struct action_wish *wish, char out[TEXT_MAX])
 {
     char when[TEXT_MAX];
     out[0] = '\0';
     switch (wish->to) {
     case ACTION_TO_TIME:
-        text_add(out, "the first record since %s", moment_text(wish->offset, when));
+        text_add(out, "the first offset at or after %s", moment_text(wish->offset, when));
         break;
     case ACTION_TO_FILE:
-        text_add(out, "what the file says");
+        text_add(out, "the offsets in the file");
         break;
     case ACTION_TO_NOTHING:
-        text_add(out, "no commit at all, as if it had never read there");
+        text_add(out, "none (delete the committed offsets)");
         break;
     case ACTION_TO_RECORD:
-        text_add(out, "what it was before %s", wish->record->id);
+        text_add(out, "the offsets from before action %s", wish->record->id);
         break;
     case ACTION_TO_EARLIEST:
-        text_add(out, "the earliest record");
+        text_add(out, "the earliest offset");
         break;
     case ACTION_TO_LATEST:
-        text_add(out, "the end, as it was when this was shown");
+        text_add(out, "the latest offset at the time of this preview");
         break;
     case ACTION_TO_OFFSET:
         text_add(out, "offset %" PRId64, wish->offset);
         break;
     case ACTION_TO_SHIFT:
-        text_add(out, "%" PRId64 " records %s", wish->offset < 0 ? -wish->offset : wish->offset,
+        text_add(out, "%" PRId64 " record%s %s", wish->offset < 0 ? -wish->offset : wish->offset,
+                 action_plural(wish->offset < 0 ? -wish->offset : wish->offset),
                  wish->offset < 0 ? "back" : "forward");
         break;
     }
 }
 
-/* Rows that say in `before` where to go; NULL: the target is the same for all. */
+/* Returns per-partition targets (in each row's `before`), or NULL if all share one target. */
 static const struct action_record *targets_of(const struct action_wish *wish)
 {
     return wish->to == ACTION_TO_RECORD ? wish->record
@@ -149,7 +144,7 @@ static const struct action_row *find_row(const struct action_row *rows, int coun
     return NULL;
 }
 
-/* A mark when it cannot be told. */
+/* Returns the new offset, MODEL_NONE to delete it, or MODEL_UNKNOWN if data is missing. */
 static int64_t target_of(const struct action_wish *wish, const struct model_partition *p,
                          const struct model_offset *o)
 {
@@ -174,7 +169,7 @@ static int64_t target_of(const struct action_wish *wish, const struct model_part
     case ACTION_TO_RECORD: {
         const struct action_record *from = targets_of(wish);
         const struct action_row *row = find_row(from->rows, from->row_count, o);
-        ASSERT(row != NULL); /* meant() has seen it, and that it is known */
+        ASSERT(row != NULL); /* is_selected() checked that the row exists. */
         return row->before == MODEL_NONE ? MODEL_NONE : within(row->before, start, end);
     }
     case ACTION_TO_EARLIEST:
@@ -187,10 +182,11 @@ static int64_t target_of(const struct action_wish *wish, const struct model_part
         return model_known(committed) ? within(committed + wish->offset, start, end)
                                       : MODEL_UNKNOWN;
     }
-    UNREACHABLE("no such target");
+    UNREACHABLE("unknown offset reset target");
 }
 
-/* Ends move while they are looked at: what was said counts for as long as the log still has it. */
+/* Log start and end offsets keep moving, so a previewed target is kept while it is still in
+ * range. */
 static int64_t settled_target(const struct action_wish *wish, const struct model_partition *p,
                               const struct model_offset *o, const struct action_plan *said)
 {
@@ -217,7 +213,7 @@ static bool meant(const struct action_wish *wish, const struct model_offset *o)
                                       (wish->partition < 0 || wish->partition == o->partition));
 }
 
-/* Returns why the row cannot be acted on, or NULL. */
+/* Adds a row. Returns the reason why its offset cannot be reset, or NULL. */
 static const char *add_row(struct action_plan *plan, const struct action_wish *wish,
                            const struct model *m, const struct model_offset *o,
                            const struct action_plan *said)
@@ -234,21 +230,21 @@ static const char *add_row(struct action_plan *plan, const struct action_wish *w
                             .end = p == NULL ? MODEL_UNKNOWN : p->high_watermark};
     plan->change_count += after != o->committed;
     if (p == NULL) {
-        return "It cannot be reset: the group has offsets of a topic that is no more; name the "
-               "others one by one.";
+        return "Cannot reset: a listed partition no longer exists. Reset the other topics one at a "
+               "time.";
     }
     if (after != MODEL_UNKNOWN) {
         return NULL;
     }
     if (p->leader == MODEL_NO_BROKER) {
-        return "It cannot be reset: a partition below has no leader, who alone knows its offsets.";
+        return "Cannot reset: a listed partition is offline, so its log offsets are unknown.";
     }
     plan->pending = true;
-    return "Waiting for the start and end of the partitions below.";
+    return "Waiting for the log start and end offsets.";
 }
 
-/* Of a file or a record the rows tell which partitions are meant, whether the group has committed
- * there or not. Returns why they cannot be acted on, or NULL. */
+/* Adds the selected partitions. A file or journal entry may name partitions without a committed
+ * offset. Returns the reason why the reset cannot run, or NULL. */
 static const char *add_rows(struct action_plan *plan, const struct action_wish *wish,
                             const struct model *m, const struct model_group *g,
                             const struct action_plan *said)
@@ -280,36 +276,33 @@ static void judge(struct action_plan *plan, const struct model_group *g, const c
 {
     char *verdict = plan->verdict;
     char safe[TEXT_MAX];
-    bool waits = plan->pending; /* for ends, which matter if nothing else is in the way */
+    bool waits = plan->pending; /* Wait for log offsets only if nothing else blocks the reset. */
     plan->pending = false;
     if (g->members_state == MODEL_UNREAD || g->offsets_state == MODEL_UNREAD) {
         plan->pending = true;
         text_add(verdict, "Waiting for the group's members and offsets.");
     } else if (g->members_state != MODEL_READ || g->offsets_state != MODEL_READ) {
-        text_add(
-            verdict,
-            "It cannot be reset: the cluster does not tell the group's members or offsets%s%s.",
-            g->error == NULL ? "" : ": ", g->error == NULL ? "" : text_safe(g->error, safe));
+        text_add(verdict, "Cannot reset: failed to read the group's members or offsets%s%s.",
+                 g->error == NULL ? "" : ": ", g->error == NULL ? "" : text_safe(g->error, safe));
     } else if (g->member_count > 0) {
-        text_add(
-            verdict,
-            "It cannot be reset: the group has %d members. Stop its consumers first; what they "
-            "commit would overwrite it.",
-            g->member_count);
+        text_add(verdict,
+                 "Cannot reset: the group has %d active member%s. Stop its consumers first.",
+                 g->member_count, action_plural(g->member_count));
     } else if (plan->row_count == 0) {
-        text_add(verdict, "Nothing to do: the group has committed nothing there.");
+        text_add(verdict,
+                 "Nothing to do: the group has no committed offsets for these partitions.");
     } else if (why != NULL) {
         plan->pending = waits;
         text_add(verdict, "%s", why);
     } else if (plan->change_count == 0) {
-        text_add(verdict, "Nothing to do: every offset is there already.");
+        text_add(verdict, "Nothing to do: all offsets are already at the target.");
         plan->already = true;
     } else {
         plan->possible = true;
     }
 }
 
-/* Commits and deletions are two requests, and an undo is one. */
+/* An undo is a single OffsetCommit, so it cannot delete offsets that the reset created. */
 static void add_begun(char verdict[TEXT_MAX], const struct action_record *from)
 {
     int begun = 0;
@@ -317,8 +310,10 @@ static void add_begun(char verdict[TEXT_MAX], const struct action_record *from)
         begun += !model_known(from->rows[i].before) && model_known(from->rows[i].after);
     }
     if (begun > 0) {
-        text_add(verdict, "%s%d had no commit before, and keep what they have: reset them to none.",
-                 verdict[0] == '\0' ? "" : " ", begun);
+        text_add(verdict,
+                 "%s%d partition%s had no committed offset before and will keep the current one. "
+                 "Reset to none to delete it.",
+                 verdict[0] == '\0' ? "" : " ", begun, action_plural(begun));
     }
 }
 
@@ -334,12 +329,12 @@ static bool plan_reset(struct action_plan *plan, const struct action_wish *wish,
         return false;
     }
     text_add(action_add_object(plan, "group"), "%s, state %s, coordinator %d", safe,
-             g->state == NULL ? "not told" : text_safe(g->state, word), (int)g->coordinator);
+             g->state == NULL ? "unknown" : text_safe(g->state, word), (int)g->coordinator);
     char *what = action_add_object(plan, "what");
     text_add(what, "%s",
-             targets_of(wish) != NULL ? "the partitions that the rows name"
-             : wish->chosen != NULL   ? "the marked partitions, of which the rows tell"
-             : wish->topic[0] == '\0' ? "everything it has committed"
+             targets_of(wish) != NULL ? "the partitions listed below"
+             : wish->chosen != NULL   ? "the marked partitions"
+             : wish->topic[0] == '\0' ? "all committed offsets"
                                       : "");
     text_add(what, "%s", wish->topic[0] == '\0' ? "" : text_safe(wish->topic, word));
     if (wish->partition >= 0) {
@@ -360,7 +355,7 @@ void action_no_group(const struct model *m, const char *group, struct err_text *
     char safe[TEXT_MAX];
     const struct model_part *groups = &m->parts[MODEL_GROUPS];
     if (groups->state == MODEL_READ) {
-        err_set(text, "the cluster lists no group %.249s", text_safe(group, safe));
+        err_set(text, "group %.249s does not exist", text_safe(group, safe));
     } else {
         err_set(text, "not all groups could be listed%s%.300s", groups->error == NULL ? "" : ": ",
                 groups->error == NULL ? "" : text_safe(groups->error, safe));
@@ -385,32 +380,29 @@ bool action_group_fresh(const struct action_wish *wish, const struct model *m, i
 static void row_text(const struct action_row *r, char out[TEXT_MAX])
 {
     char number[TEXT_MAX];
-    text_add(out, "%s", text_number(r->before, number));
+    text_add(out, "offset %s", text_number(r->before, number));
     if (r->before == r->after) {
-        text_add(out, ", as it is");
+        text_add(out, " (unchanged)");
     } else {
-        text_add(out, " then %s", text_number(r->after, number));
+        text_add(out, " -> %s", text_number(r->after, number));
     }
     if (model_known(r->end) && model_known(r->after)) {
-        text_add(out, ", lag then %" PRId64, r->end > r->after ? r->end - r->after : 0);
+        text_add(out, ", new lag %" PRId64, r->end > r->after ? r->end - r->after : 0);
     }
 }
-
-/* ---- outcomes --------------------------------------------------------------------------------
- */
 
 static void done(const struct action *a, char headline[TEXT_MAX])
 {
     char safe[TEXT_MAX];
-    text_add(headline, "Reset: %d offsets of group %s.", a->plan.change_count,
-             text_safe(a->wish.group, safe));
+    text_add(headline, "Reset: %d offset%s of group %s.", a->plan.change_count,
+             action_plural(a->plan.change_count), text_safe(a->wish.group, safe));
 }
 
 static void unknown(const struct action *a, char advice[TEXT_MAX])
 {
     (void)a;
-    text_add(advice, "The cluster may have reset them or not, and nothing is sent again. What "
-                     "counts is what the group has committed, below and in the rows.");
+    text_add(advice, "The reset may have succeeded and will not be retried. Check the group's "
+                     "committed offsets.");
 }
 
 static const char *advice(int16_t code)
@@ -419,15 +411,15 @@ static const char *advice(int16_t code)
     case KAFKA_UNKNOWN_MEMBER_ID:
     case KAFKA_REBALANCE_IN_PROGRESS:
     case KAFKA_ILLEGAL_GENERATION:
-        return "A consumer has joined the group meanwhile. Nothing was changed; stop it first.";
+        return "A consumer has joined the group. Nothing was changed; stop the consumer and retry.";
     case KAFKA_GROUP_AUTHORIZATION_FAILED:
     case KAFKA_TOPIC_AUTHORIZATION_FAILED:
-        return "To reset offsets this user needs the right READ on the group and its topics.";
+        return "Resetting offsets requires the READ permission on the group and its topics.";
     case KAFKA_COORDINATOR_NOT_AVAILABLE:
     case KAFKA_COORDINATOR_LOAD_IN_PROGRESS:
     case KAFKA_NOT_COORDINATOR:
-        return "The group's coordinator is moving. Nothing was changed; try again in a few "
-               "seconds.";
+        return "The group coordinator is unavailable or loading. Nothing was changed; try again in "
+               "a few seconds.";
     default:
         return action_common_advice(code);
     }
@@ -443,7 +435,8 @@ static bool look(const struct action *a, const struct model *m, char now[TEXT_MA
             model_find_offset(g, g->offset_count, row->topic, row->partition);
         there += o == NULL ? row->after == MODEL_NONE : o->committed == row->after;
     }
-    text_add(now, "%d of %d partitions are where they were to be", there, a->plan.row_count);
+    text_add(now, "%d of %d partition%s at the target offset", there, a->plan.row_count,
+             action_plural(a->plan.row_count));
     return there == a->plan.row_count;
 }
 
@@ -452,8 +445,8 @@ const struct action_kind action_reset = {
     .reversible = true,
     .plan = plan_reset,
     .fresh = action_group_fresh,
-    .agree = "y resets",
-    .failed = "Not reset",
+    .agree = "y: reset",
+    .failed = "Offset reset failed",
     .api = "OffsetCommit",
     .watch = "committed",
     .row = row_text,

@@ -1,5 +1,5 @@
-/* Changes of one object as a whole, each a single request: a topic made, grown or deleted, settings
- * of a topic or a broker (config.c), a group deleted, a broker unregistered. */
+/* Actions that take a single request: create, grow or delete a topic, delete a group, and
+ * unregister a broker. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,9 +8,6 @@
 #include "common/wire/kafka_error.h"
 #include "console/actions/action_ops.h"
 #include "console/actions/journal_entry.h"
-
-/* ---- the wish ----------------------------------------------------------------------------------
- */
 
 static bool number_of(const char *word, int64_t max, int32_t *out)
 {
@@ -96,9 +93,6 @@ enum err action_wish_object(struct action_wish *w, const char *const words[], in
     return ERR_NONE;
 }
 
-/* ---- plans -------------------------------------------------------------------------------------
- */
-
 struct action_row *action_object_row(struct action_plan *plan, const char *name, const char *from,
                                      const char *to)
 {
@@ -151,19 +145,20 @@ static bool plan_create(struct action_plan *plan, const struct action_wish *w,
     text_add(action_add_object(plan, "partitions"), "%d", (int)w->count);
     char *replicas = action_add_object(plan, "replicas");
     if (w->factor > 0) {
-        text_add(replicas, "%d of each", (int)w->factor);
+        text_add(replicas, "%d per partition", (int)w->factor);
     } else {
-        text_add(replicas, "as many as the cluster's default");
+        text_add(replicas, "the cluster's default.replication.factor");
     }
-    snprintf(after, sizeof after, "%d partitions", (int)w->count);
+    snprintf(after, sizeof after, "%d partition%s", (int)w->count, action_plural(w->count));
     action_object_row(plan, w->topic, NULL, after);
     if (!is_legal(w->topic)) {
-        text_add(plan->verdict, "It cannot be created: letters, digits, '.', '_' and '-' make a "
-                                "topic's name.");
+        text_add(plan->verdict, "Invalid topic name: use only letters, digits, '.', '_' and '-'.");
     } else if (model_find_topic(m, w->topic) != NULL) {
-        text_add(plan->verdict, "It cannot be created: there is a topic of that name.");
+        text_add(plan->verdict, "Cannot create the topic: it already exists.");
     } else if (w->factor > alive(m)) {
-        text_add(plan->verdict, "It cannot be created: only %d brokers are up.", alive(m));
+        text_add(plan->verdict,
+                 "Cannot create the topic: the replication factor exceeds the %d live broker%s.",
+                 alive(m), action_plural(alive(m)));
     } else {
         plan->possible = true;
     }
@@ -176,7 +171,7 @@ static const struct model_topic *topic_of(const struct action_wish *w, const str
     char id[UUID_TEXT_BYTES];
     const struct model_topic *t = model_find_topic(m, w->topic);
     if (t == NULL) {
-        err_set(text, "the cluster lists no topic %.249s", w->topic);
+        err_set(text, "topic %.249s does not exist", w->topic);
     } else {
         text_add(plan->premises, "%s %d", uuid_format(&t->id, id), t->partition_count);
     }
@@ -195,19 +190,20 @@ static bool plan_grow(struct action_plan *plan, const struct action_wish *w, con
         return false;
     }
     action_object_begin(plan, 1);
-    snprintf(before, sizeof before, "%d partitions", t->partition_count);
-    snprintf(after, sizeof after, "%d partitions", (int)w->count);
+    snprintf(before, sizeof before, "%d partition%s", t->partition_count,
+             action_plural(t->partition_count));
+    snprintf(after, sizeof after, "%d partition%s", (int)w->count, action_plural(w->count));
     action_object_row(plan, t->name, before, after)->topic_id = t->id;
-    text_add(plan->title, "Grow topic %s", text_safe(w->topic, safe));
+    text_add(plan->title, "Add partitions to topic %s", text_safe(w->topic, safe));
     text_add(action_add_object(plan, "from"), "%s", before);
     text_add(action_add_object(plan, "to"), "%s", after);
     plan->already = w->count == t->partition_count;
     plan->possible = w->count > t->partition_count;
     text_add(plan->verdict, "%s",
-             plan->already    ? "Nothing to do: it has as many."
-             : plan->possible ? "Keys go to other partitions from then on, and it cannot be made "
-                                "smaller again."
-                              : "A topic cannot be made smaller.");
+             plan->already ? "Nothing to do: the topic already has this many partitions."
+             : plan->possible
+                 ? "Keys will map to different partitions, and partitions cannot be removed later."
+                 : "The partition count of a topic cannot be reduced.");
     snprintf(plan->type_name, sizeof plan->type_name, "%s", plan->possible ? w->topic : "");
     return true;
 }
@@ -224,14 +220,15 @@ static bool plan_delete(struct action_plan *plan, const struct action_wish *w,
         return false;
     }
     action_object_begin(plan, 1);
-    snprintf(before, sizeof before, "%d partitions", t->partition_count);
+    snprintf(before, sizeof before, "%d partition%s", t->partition_count,
+             action_plural(t->partition_count));
     action_object_row(plan, t->name, before, NULL)->topic_id = t->id;
     text_add(plan->title, "Delete topic %s", text_safe(w->topic, safe));
-    text_add(action_add_object(plan, "with"), "%s, and every record in them", before);
+    text_add(action_add_object(plan, "with"), "%s and all records", before);
     plan->possible = !t->internal;
     text_add(plan->verdict, "%s",
-             plan->possible ? "Its records are lost for good."
-                            : "It cannot be deleted: the cluster itself lives on it.");
+             plan->possible ? "The topic's records will be deleted permanently."
+                            : "Cannot delete an internal topic.");
     snprintf(plan->type_name, sizeof plan->type_name, "%s", plan->possible ? w->topic : "");
     return true;
 }
@@ -248,23 +245,26 @@ static bool plan_group(struct action_plan *plan, const struct action_wish *w, co
         return false;
     }
     action_object_begin(plan, 1);
-    snprintf(before, sizeof before, "%d committed offsets", g->offset_count);
+    snprintf(before, sizeof before, "%d committed offset%s", g->offset_count,
+             action_plural(g->offset_count));
     action_object_row(plan, g->group, before, NULL);
     text_add(plan->title, "Delete group %s", text_safe(w->group, safe));
-    text_add(action_add_object(plan, "state"), "%s, %d members",
-             g->state == NULL ? "not told" : text_safe(g->state, safe), g->member_count);
+    text_add(action_add_object(plan, "state"), "%s, %d member%s",
+             g->state == NULL ? "unknown" : text_safe(g->state, safe), g->member_count,
+             action_plural(g->member_count));
     text_add(action_add_object(plan, "with"), "%s", before);
     if (g->members_state == MODEL_UNREAD) {
         plan->pending = true;
         text_add(plan->verdict, "Waiting for the members of the group.");
     } else if (g->members_state != MODEL_READ) {
-        text_add(plan->verdict, "It cannot be deleted: its members could not be read%s%s.",
+        text_add(plan->verdict, "Cannot delete the group: failed to read its members%s%s.",
                  g->error == NULL ? "" : ": ", g->error == NULL ? "" : text_safe(g->error, safe));
     } else if (g->member_count > 0) {
-        text_add(plan->verdict, "It cannot be deleted: it has members. Stop its consumers first.");
+        text_add(plan->verdict,
+                 "Cannot delete the group: it has active members. Stop its consumers first.");
     } else {
         plan->possible = true;
-        text_add(plan->verdict, "What it has committed is lost for good.");
+        text_add(plan->verdict, "The group's committed offsets will be deleted permanently.");
         snprintf(plan->type_name, sizeof plan->type_name, "%s", w->group);
     }
     return true;
@@ -279,7 +279,7 @@ static bool plan_unregister(struct action_plan *plan, const struct action_wish *
     const struct model_broker *b = model_find_broker(m, w->broker);
     (void)said;
     if (b == NULL) {
-        err_set(text, "the cluster lists no broker %d", (int)w->broker);
+        err_set(text, "broker %d does not exist", (int)w->broker);
         return false;
     }
     action_object_begin(plan, 1);
@@ -290,20 +290,17 @@ static bool plan_unregister(struct action_plan *plan, const struct action_wish *
     text_add(action_add_object(plan, "broker"), "%s", word);
     text_add(action_add_object(plan, "replicas"), "%" PRId64, b->replicas);
     if (b->alive) {
-        text_add(plan->verdict, "It cannot be unregistered: it is up. Stop it first.");
+        text_add(plan->verdict, "Cannot unregister a running broker. Stop it first.");
     } else if (b->replicas > 0) {
-        text_add(plan->verdict, "It cannot be unregistered: replicas are placed on it still. Move "
-                                "them to others first.");
+        text_add(plan->verdict,
+                 "Cannot unregister a broker that still has replicas. Drain it first.");
     } else {
         plan->possible = true;
-        text_add(plan->verdict, "The cluster forgets it, until it is started again.");
+        text_add(plan->verdict, "The broker will register again if it is restarted.");
         snprintf(plan->type_name, sizeof plan->type_name, "%s", id);
     }
     return true;
 }
-
-/* ---- outcomes ----------------------------------------------------------------------------------
- */
 
 void action_object_done(const struct action *a, char headline[TEXT_MAX])
 {
@@ -313,8 +310,8 @@ void action_object_done(const struct action *a, char headline[TEXT_MAX])
 void action_object_unknown(const struct action *a, char advice[TEXT_MAX])
 {
     (void)a;
-    text_add(advice, "The cluster may have done it or not, and nothing is sent again. What counts "
-                     "is what the cluster shows.");
+    text_add(advice,
+             "The request may have succeeded and will not be retried. Check the current state.");
 }
 
 const char *action_object_advice(int16_t code)
@@ -323,12 +320,12 @@ const char *action_object_advice(int16_t code)
     case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
     case KAFKA_TOPIC_AUTHORIZATION_FAILED:
     case KAFKA_GROUP_AUTHORIZATION_FAILED:
-        return "This user lacks the right to do it (CREATE, ALTER, DELETE or ALTER_CONFIGS).";
+        return "This user lacks the required permission (CREATE, ALTER, DELETE or ALTER_CONFIGS).";
     case KAFKA_NON_EMPTY_GROUP:
-        return "A consumer has joined it meanwhile. Stop it first.";
+        return "A consumer has joined the group. Stop it and retry.";
     case KAFKA_NOT_CONTROLLER:
     case KAFKA_BROKER_NOT_AVAILABLE:
-        return "The quorum is choosing another controller. Try again in a few seconds.";
+        return "The active controller may be changing. Try again in a few seconds.";
     default:
         return action_common_advice(code);
     }
@@ -338,9 +335,9 @@ static bool look_topic(const struct action *a, const struct model *m, char now[T
 {
     const struct model_topic *t = model_find_topic(m, a->wish.topic);
     if (t == NULL) {
-        text_add(now, "it is not there");
+        text_add(now, "the topic does not exist");
     } else {
-        text_add(now, "%d partitions", t->partition_count);
+        text_add(now, "%d partition%s", t->partition_count, action_plural(t->partition_count));
     }
     return a->wish.id == ACTION_TOPIC_DELETE ? t == NULL
                                              : t != NULL && t->partition_count == a->wish.count;
@@ -349,14 +346,14 @@ static bool look_topic(const struct action *a, const struct model *m, char now[T
 static bool look_group(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     bool there = model_find_group(m, a->wish.group) != NULL;
-    text_add(now, "%s", there ? "it is there" : "it is gone");
+    text_add(now, "%s", there ? "the group still exists" : "the group no longer exists");
     return !there;
 }
 
 static bool look_broker(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     bool there = model_find_broker(m, a->wish.broker) != NULL;
-    text_add(now, "%s", there ? "it is listed" : "it is not listed");
+    text_add(now, "%s", there ? "the broker is still registered" : "the broker is not registered");
     return !there;
 }
 
@@ -364,8 +361,8 @@ const struct action_kind action_topic_create = {
     .name = "topic-create",
     .plan = plan_create,
     .fresh = action_cluster_fresh,
-    .agree = "y creates",
-    .failed = "Not created",
+    .agree = "y: create",
+    .failed = "Topic creation failed",
     .api = "CreateTopics",
     .watch = "topic",
     .look = look_topic,
@@ -377,8 +374,8 @@ const struct action_kind action_topic_grow = {
     .name = "topic-grow",
     .plan = plan_grow,
     .fresh = action_cluster_fresh,
-    .agree = "y grows",
-    .failed = "Not grown",
+    .agree = "y: add partitions",
+    .failed = "Adding partitions failed",
     .api = "CreatePartitions",
     .watch = "topic",
     .look = look_topic,
@@ -390,8 +387,8 @@ const struct action_kind action_topic_delete = {
     .name = "topic-delete",
     .plan = plan_delete,
     .fresh = action_cluster_fresh,
-    .agree = "y deletes",
-    .failed = "Not deleted",
+    .agree = "y: delete",
+    .failed = "Deletion failed",
     .api = "DeleteTopics",
     .watch = "topic",
     .look = look_topic,
@@ -403,8 +400,8 @@ const struct action_kind action_group_delete = {
     .name = "group-delete",
     .plan = plan_group,
     .fresh = action_group_fresh,
-    .agree = "y deletes",
-    .failed = "Not deleted",
+    .agree = "y: delete",
+    .failed = "Deletion failed",
     .api = "DeleteGroups",
     .watch = "group",
     .look = look_group,
@@ -416,8 +413,8 @@ const struct action_kind action_unregister = {
     .name = "unregister",
     .plan = plan_unregister,
     .fresh = action_cluster_fresh,
-    .agree = "y unregisters",
-    .failed = "Not unregistered",
+    .agree = "y: unregister",
+    .failed = "Unregistration failed",
     .api = "UnregisterBroker",
     .watch = "broker",
     .look = look_broker,

@@ -1,8 +1,8 @@
-/* Going on with what was written down and did not come to its end, or taking it back.
+/* Resumes or undoes a journaled action.
  *
- * What counts is how the cluster stands, not what was written of the outcome: a row that is as it
- * is to be is left alone, one that is as it was is changed, and one that is neither was changed by
- * somebody else and is left to him. */
+ * The plan depends on the cluster's current state, not on the journaled results. A partition in the
+ * source state is changed. A partition in the target state is skipped, and so is one in any other
+ * state, because another client has changed it. */
 #include <stdio.h>
 #include <string.h>
 
@@ -11,14 +11,14 @@
 
 enum { MOVES = 1 << ACTION_PHASE_REPLICAS };
 
-/* Why a row stays as it is, for ever. */
-static const char was_left[] = "it was left as it was";
-static const char is_gone[] = "it was deleted since";
-static const char is_another[] = "its topic was deleted and made anew since";
-static const char is_theirs[] = "its replicas were changed since by somebody else";
+/* Permanent reasons to skip a row. They are compared by address. */
+static const char was_left[] = "not changed by the original action";
+static const char is_gone[] = "the partition was deleted";
+static const char is_another[] = "the topic was deleted and recreated";
+static const char is_theirs[] = "the replicas have changed since the action";
 
-/* Nobody can tell from how the cluster stands what of it was carried out. An unclean election costs
- * records, and is never made by the way. */
+/* These actions cannot be resumed: the cluster's state does not show whether an offset or resource
+ * change was applied, and an unclean election must never be repeated implicitly. */
 static bool is_one_request(const struct action_record *r)
 {
     return (r->phases & (1u << ACTION_PHASE_OBJECT | 1u << ACTION_PHASE_OFFSETS)) != 0 ||
@@ -29,16 +29,17 @@ enum err action_wish_replay(struct action_wish *w, struct action_record *record,
                             struct err_text *text)
 {
     if (back && !record->reversible) {
-        err_set(text, "%s, \"%s\", cannot be taken back", record->id, record->title);
+        err_set(text, "action %s (%s) cannot be undone", record->id, record->title);
         return ERR_UNSUPPORTED;
     }
     if (back && record->undone_by[0] != '\0') {
-        err_set(text, "%s was taken back already, by %s", record->id, record->undone_by);
+        err_set(text, "action %s was already undone by %s", record->id,
+                record_status_text(record->undone_by));
         return ERR_UNSUPPORTED;
     }
-    /* What many requests were to change tells itself how much of it was. */
+    /* Batched actions need no such check, because the cluster's state shows what was applied. */
     if (back && is_one_request(record) && strcmp(record->ending, RECORD_CHANGED_NOTHING) == 0) {
-        err_set(text, "%s, \"%s\", changed nothing that could be taken back", record->id,
+        err_set(text, "action %s (%s) changed nothing, so there is nothing to undo", record->id,
                 record->title);
         return ERR_UNSUPPORTED;
     }
@@ -52,7 +53,10 @@ enum err action_wish_replay(struct action_wish *w, struct action_record *record,
         return e;
     }
     if (!back && is_one_request(record)) {
-        err_set(text, "%s was one request: it is done or not, and cannot be resumed", record->id);
+        err_set(text,
+                "action %s was a single request and cannot be resumed; check its result and rerun "
+                "it if needed",
+                record->id);
         return ERR_UNSUPPORTED;
     }
     if ((record->phases & MOVES) == 0 && record->group[0] != '\0') {
@@ -63,10 +67,7 @@ enum err action_wish_replay(struct action_wish *w, struct action_record *record,
     return ERR_NONE;
 }
 
-/* ---- the plan ----------------------------------------------------------------------------------
- */
-
-/* The leader to be elected once the replicas are in their order: only the first of them can be. */
+/* A preferred election can only elect the first replica; otherwise the current leader stays. */
 static int64_t leader_to_be(struct action_brokers order, int64_t wanted, int64_t now)
 {
     return order.count > 0 && order.ids[0] == wanted ? wanted : now;
@@ -78,8 +79,8 @@ static bool in_sync(const struct model_partition *p, int64_t broker)
     return r != NULL && r->in_sync;
 }
 
-/* NULL: it can be brought from how it stands to `order` and `leader`. What is still on its way is
- * taken back, not waited for. */
+/* Returns the reason why the partition cannot be given replicas `order` and `leader`, or NULL. An
+ * undo cancels the action's own ongoing reassignment instead of waiting for it. */
 static const char *obstacle(const struct model_partition *p, const struct action_wish *wish,
                             const struct action_row *was, struct action_brokers source,
                             struct action_brokers order, int64_t leader)
@@ -92,10 +93,10 @@ static const char *obstacle(const struct model_partition *p, const struct action
         return is_another;
     }
     if ((record->phases & MOVES) != 0 && (order.count == 0 || source.count == 0)) {
-        return "it was a move called off, which cannot be taken back";
+        return "a cancelled reassignment cannot be restored";
     }
     if (model_is_moving(p) && !(wish->back && action_heads_for(p, source))) {
-        return "its replicas are on their way to other brokers";
+        return "a reassignment is in progress";
     }
     bool whose = (record->phases & MOVES) != 0
                      ? action_heads_for(p, source) || action_heads_for(p, order)
@@ -104,12 +105,12 @@ static const char *obstacle(const struct model_partition *p, const struct action
         return is_theirs;
     }
     if (leader != p->leader && !in_sync(p, leader)) {
-        return "who is to lead it is not in the ISR";
+        return "the target leader is not in the ISR";
     }
     return NULL;
 }
 
-/* A broker is to copy it. */
+/* Returns true if `order` includes a broker that has no replica yet. */
 static bool adds(const struct model_partition *p, struct action_brokers order)
 {
     bool any = false;
@@ -131,7 +132,7 @@ static void add_row(struct action_plan *plan, const struct action_wish *wish, co
     int64_t wanted = wish->back ? was->before : was->after;
     int64_t to = elects ? leader_to_be(order, wanted, leader) : leader;
     if ((record->phases & MOVES) == 0 && p != NULL && p->replica_count > 0) {
-        order = action_replicas_of(plan, p); /* which stays: the leader alone was to change */
+        order = action_replicas_of(plan, p); /* An election leaves the replicas unchanged. */
         to = wanted;
     }
     struct action_row *row = &plan->rows[plan->row_count++];
@@ -149,18 +150,18 @@ static void add_row(struct action_plan *plan, const struct action_wish *wish, co
     if (was->note != NULL) {
         row->note = was_left;
     } else if (row->note == NULL && !action_row_changes(plan, row)) {
-        row->note = "it stands so already";
+        row->note = "already done";
         row->end = 1;
     }
     bool copied = row->note == NULL && adds(p, order);
     if (copied && leader == MODEL_NONE) {
-        row->note = "it is offline, and nobody can copy it";
+        row->note = "the partition is offline";
     }
     plan->change_count += row->note == NULL;
     plan->copies = plan->copies || copied;
 }
 
-/* Of all that does not stand so already. */
+/* Returns true if every row is either already applied or permanently skipped. */
 static bool stays_for_ever(const struct action_plan *plan)
 {
     bool all = true;
@@ -176,17 +177,18 @@ static bool stays_for_ever(const struct action_plan *plan)
 static void judge(struct action_plan *plan, int there)
 {
     int stay = plan->row_count - plan->change_count - there;
-    text_add(action_add_object(plan, "partitions"), "%d: %d change, %d stand so already, %d stay",
+    text_add(action_add_object(plan, "partitions"), "%d: %d to change, %d already done, %d skipped",
              plan->row_count, plan->change_count, there, stay);
     plan->possible = plan->change_count > 0;
     plan->already = plan->change_count == 0 && stay == 0;
     plan->futile = !plan->already && stays_for_ever(plan);
     if (plan->already) {
-        text_add(plan->verdict, "Nothing to do: all stand so already.");
+        text_add(plan->verdict, "Nothing to do: all partitions already match the plan.");
     } else if (plan->change_count == 0) {
-        text_add(plan->verdict, "None can be changed: the rows say why.");
+        text_add(plan->verdict, "Cannot change any partition; see the reasons above.");
     } else if (stay > 0) {
-        text_add(plan->verdict, "%d stay as they are: the rows say why.", stay);
+        text_add(plan->verdict, "%d partition%s will be skipped; see the reasons above.", stay,
+                 action_plural(stay));
     }
 }
 
@@ -198,13 +200,13 @@ static bool plan_replay(struct action_plan *plan, const struct action_wish *wish
     const struct action_record *record = wish->record;
     (void)said;
     (void)text;
-    text_add(plan->title, "%s: %s", wish->back ? "Take back" : "Go on with",
-             text_safe(record->title, safe));
+    text_add(plan->title, "%s: %s", wish->back ? "Undo" : "Resume", text_safe(record->title, safe));
     plan->phases = record->phases;
     plan->follows = true;
     text_add(action_add_object(plan, "written"), "%s, by %s%s%s", record->id,
              text_safe(record->user, safe),
-             record->ending[0] == '\0' ? ", not ended" : "; ended: ", record->ending);
+             record->ending[0] == '\0' ? ", unfinished" : ", status: ",
+             record_status_text(record->ending));
     plan->rows = arena_array(&plan->arena, (size_t)record->row_count + 1, sizeof *plan->rows);
     int there = 0;
     for (int i = 0; i < record->row_count; i++) {
@@ -219,36 +221,33 @@ static bool plan_replay(struct action_plan *plan, const struct action_wish *wish
 static void row_text(const struct action_row *r, char out[TEXT_MAX])
 {
     char number[TEXT_MAX];
-    text_add(out, "led by %s", text_number(r->before, number));
+    text_add(out, "leader %s", text_number(r->before, number));
     if (r->note != NULL) {
-        text_add(out, ", as it is: %s", r->note);
+        text_add(out, ", skipped: %s", r->note);
         return;
     }
     if (r->before != r->after) {
-        text_add(out, ", then by %s", text_number(r->after, number));
+        text_add(out, " -> %s", text_number(r->after, number));
     }
     if (!action_brokers_equal(r->replicas, r->to_replicas)) {
         text_add(out, "; replicas ");
         action_brokers_list(out, r->replicas);
-        text_add(out, ", then ");
+        text_add(out, " -> ");
         action_brokers_list(out, r->to_replicas);
     }
 }
 
-/* ---- outcomes ----------------------------------------------------------------------------------
- */
-
 static void done(const struct action *a, char headline[TEXT_MAX])
 {
-    text_add(headline, "%s: %d partitions.", a->wish.back ? "Taken back" : "Brought to its end",
-             action_tally(a).done);
+    text_add(headline, "%s: %d partition%s.", a->wish.back ? "Undone" : "Completed",
+             action_tally(a).done, action_plural(action_tally(a).done));
 }
 
 static void unknown(const struct action *a, char advice[TEXT_MAX])
 {
     (void)a;
-    text_add(advice, "The cluster may have begun the batch or not, and nothing is sent again. Ask "
-                     "for it again: what is done already is found so and left alone.");
+    text_add(advice, "The batch may have started and will not be retried. Repeating the command is "
+                     "safe: completed partitions are skipped.");
 }
 
 static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
@@ -261,7 +260,8 @@ static bool look(const struct action *a, const struct model *m, char now[TEXT_MA
                  action_heads_for(p, row->to_replicas) &&
                  (p->leader == row->after || row->before == row->after);
     }
-    text_add(now, "%d of %d stand as they were to", there, a->plan.change_count);
+    text_add(now, "%d of %d partition%s as planned", there, a->plan.change_count,
+             action_plural(a->plan.change_count));
     return there == a->plan.change_count;
 }
 
@@ -270,8 +270,8 @@ const struct action_kind action_replay = {
     .reversible = true,
     .plan = plan_replay,
     .fresh = action_moves_fresh,
-    .agree = "y does it",
-    .failed = "Not done",
+    .agree = "y: apply",
+    .failed = "Request failed",
     .api = "AlterPartitionReassignments",
     .watch = "partitions",
     .row = row_text,

@@ -1,6 +1,5 @@
-/* Making a broker the leader of a partition. Kafka elects nobody but the first replica, so that it
- * is put first, and then elected: the preferred leader is another from then on, which the preview
- * says. */
+/* Makes a given broker the leader of a partition. Kafka can only elect the preferred leader, so the
+ * broker is first moved to the front of the replica list. */
 #include <stdio.h>
 #include <string.h>
 
@@ -10,7 +9,7 @@ enum err action_wish_lead(struct action_wish *w, const char *topic, int32_t part
                           int32_t broker, struct err_text *text)
 {
     if (strlen(topic) >= sizeof w->topic) {
-        err_set(text, "this is no name that Kafka allows (more than 249 bytes)");
+        err_set(text, "invalid topic name: longer than 249 bytes");
         return ERR_INVALID;
     }
     *w = (struct action_wish){.id = ACTION_LEAD, .partition = partition, .broker = broker};
@@ -26,23 +25,23 @@ static void judge(struct action_plan *plan, const struct action_wish *w, const s
     char *verdict = plan->verdict;
     int id = (int)w->broker;
     if (r == NULL) {
-        text_add(verdict, "It cannot lead: broker %d has no replica of it.", id);
+        text_add(verdict, "Cannot change the leader: broker %d has no replica of this partition.",
+                 id);
     } else if (b == NULL || !b->alive) {
-        text_add(verdict, "It cannot lead: broker %d is down.", id);
+        text_add(verdict, "Cannot change the leader: broker %d is down.", id);
     } else if (!r->in_sync) {
-        text_add(verdict, "It cannot lead: broker %d is not in the ISR.", id);
+        text_add(verdict, "Cannot change the leader: broker %d is not in the ISR.", id);
     } else if (model_is_moving(p)) {
-        text_add(verdict, "Its replicas are on their way to other brokers: wait for the end.");
+        text_add(verdict, "Cannot change the leader during a reassignment. Wait for it to finish.");
     } else if (p->leader == w->broker && p->replicas[0].broker == w->broker) {
-        text_add(verdict, "Nothing to do: it leads already, and is the preferred leader.");
+        text_add(verdict, "Nothing to do: the broker is already the current and preferred leader.");
         plan->already = true;
     } else {
         plan->possible = true;
         text_add(verdict, "%s",
-                 p->replicas[0].broker == w->broker
-                     ? ""
-                     : "It becomes the preferred leader: its place in the list of replicas changes "
-                       "for good, not its data.");
+                 p->replicas[0].broker == w->broker ? ""
+                                                    : "The broker also becomes the preferred "
+                                                      "leader (first replica). No data is copied.");
     }
 }
 
@@ -56,7 +55,7 @@ static bool plan_lead(struct action_plan *plan, const struct action_wish *w, con
     text_add(plan->title, "Make broker %d the leader of %s-%d", (int)w->broker,
              text_safe(w->topic, safe), (int)w->partition);
     if (p == NULL) {
-        err_set(text, "the cluster lists no partition %.249s-%d", safe, (int)w->partition);
+        err_set(text, "partition %.249s-%d does not exist", safe, (int)w->partition);
         return false;
     }
     plan->phases = 1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS;
@@ -73,7 +72,7 @@ static bool plan_lead(struct action_plan *plan, const struct action_wish *w, con
     char *order = action_add_object(plan, "replicas");
     action_brokers_list(order, row->replicas);
     if (!action_brokers_equal(row->replicas, row->to_replicas)) {
-        text_add(order, ", then ");
+        text_add(order, " -> ");
         action_brokers_list(order, row->to_replicas);
     }
     return true;
@@ -89,8 +88,8 @@ static void done(const struct action *a, char headline[TEXT_MAX])
 static void unknown(const struct action *a, char advice[TEXT_MAX])
 {
     (void)a;
-    text_add(advice, "The cluster may have begun or not, and nothing is sent again. What counts is "
-                     "what the cluster shows, below and in the row.");
+    text_add(advice, "The request may have succeeded and will not be retried. Check the "
+                     "partition's replicas and leader.");
 }
 
 static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
@@ -108,8 +107,8 @@ const struct action_kind action_lead = {
     .reversible = true,
     .plan = plan_lead,
     .fresh = action_moves_fresh,
-    .agree = "y does both",
-    .failed = "Not done",
+    .agree = "y: change leader",
+    .failed = "Request failed",
     .api = "AlterPartitionReassignments",
     .watch = "leader",
     .done = done,

@@ -1,8 +1,7 @@
-/* Bounding what the copying of replicas may take of brokers and network, and taking such bounds
- * away again: those left over from a move that nobody ended hold up followers that fell behind.
+/* Sets or removes replication throttles (KIP-73).
  *
- * A bound is a rate on every broker and, on every topic, the word that its replicas fall under it.
- */
+ * A throttle consists of a rate on every broker and a wildcard throttled-replicas list on every
+ * topic. A throttle left over from a reassignment slows the recovery of lagging followers. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,14 +29,11 @@ enum err action_wish_throttle(struct action_wish *w, const char *word, struct er
             return ERR_NONE;
         }
     }
-    err_set(text, "say how much a second, as in: throttle 20MB; or: throttle off");
+    err_set(text, "expected a rate per second (throttle 20MB), or off");
     return ERR_INVALID;
 }
 
-/* ---- the plan ----------------------------------------------------------------------------------
- */
-
-/* NULL: there is none. Apache Kafka lists the setting only where it is set. */
+/* Returns the broker's throttle rate, or NULL. Apache Kafka lists this config only if it is set. */
 static const char *rate_of(const struct model_settings *s)
 {
     const struct model_setting *now =
@@ -63,7 +59,7 @@ static void add_row(struct action_plan *plan, const char *name, bool broker, con
     plan->change_count++;
 }
 
-/* False: the settings of one were not read, or not yet. */
+/* Adds rows for the live brokers. Returns false if a broker's configs are not available. */
 static bool add_brokers(struct action_plan *plan, const struct model *m, const char *to)
 {
     for (int i = 0; i < m->broker_count; i++) {
@@ -75,7 +71,7 @@ static bool add_brokers(struct action_plan *plan, const struct model *m, const c
         }
         snprintf(id, sizeof id, "%d", (int)m->brokers[i].id);
         if (s == NULL || s->read_ms == 0) {
-            snprintf(whose, sizeof whose, "of broker %s", id);
+            snprintf(whose, sizeof whose, "broker %s", id);
             action_await_settings(plan, s, whose);
             return false;
         }
@@ -84,16 +80,17 @@ static bool add_brokers(struct action_plan *plan, const struct model *m, const c
     return true;
 }
 
-/* Only the broker itself takes its rate, and has it still when it comes back. */
+/* A broker's config is sent to the broker itself, so one that is down keeps its old rate. */
 static void add_absent(struct action_plan *plan, const struct model *m)
 {
     int count = 0;
     for (int i = 0; i < m->broker_count; i++) {
         if (!m->brokers[i].alive) {
             text_add(plan->verdict, "%s%d",
-                     count++ > 0                ? ","
-                     : plan->verdict[0] == '\0' ? "Brokers that are down keep their rate: "
-                                                : " Brokers that are down keep their rate: ",
+                     count++ > 0 ? ","
+                     : plan->verdict[0] == '\0'
+                         ? "Brokers that are down keep their current throttle: "
+                         : " Brokers that are down keep their current throttle: ",
                      (int)m->brokers[i].id);
         }
     }
@@ -114,12 +111,12 @@ static bool plan_throttle(struct action_plan *plan, const struct action_wish *w,
     plan->rows = arena_array(&plan->arena, (size_t)(m->broker_count + m->topic_count) + 1,
                              sizeof *plan->rows);
     text_add(plan->title, "%s",
-             off ? "Take every throttle of replication away" : "Throttle the copying of replicas");
+             off ? "Remove all replication throttles" : "Set a replication throttle");
     text_add(action_add_object(plan, "rate"), "%s%s", off ? "none" : text_size(w->offset, size),
-             off ? "" : " a second, of each broker as leader and as follower");
+             off ? "" : "/s per broker, for both leader and follower traffic");
     if (!off) {
-        text_add(action_add_object(plan, "note"), "it holds up followers that fell behind, too: "
-                                                  "throttle off when the move is done");
+        text_add(action_add_object(plan, "note"),
+                 "this also slows follower recovery; run throttle off after the reassignment");
     }
     bool read = add_brokers(plan, m, off ? NULL : rate);
     for (int i = 0; read && i < m->topic_count; i++) {
@@ -128,7 +125,8 @@ static bool plan_throttle(struct action_plan *plan, const struct action_wish *w,
     }
     plan->possible = read && plan->change_count > 0;
     plan->already = read && plan->change_count == 0;
-    text_add(plan->verdict, "%s", plan->already ? "Nothing to do: it is so already." : "");
+    text_add(plan->verdict, "%s",
+             plan->already ? "Nothing to do: the throttles already match." : "");
     if (read) {
         add_absent(plan, m);
     }
@@ -152,25 +150,24 @@ static bool fresh(const struct action_wish *w, const struct model *m, int64_t si
 
 static void row_text(const struct action_row *r, char out[TEXT_MAX])
 {
-    text_add(out, "%s: %s, then %s", r->end != 0 ? "broker" : "topic",
+    text_add(out, "%s: %s -> %s", r->end != 0 ? "broker" : "topic",
              r->from_text == NULL ? "not throttled" : r->from_text,
              r->to_text == NULL ? "not throttled" : r->to_text);
 }
 
-/* ---- outcomes ----------------------------------------------------------------------------------
- */
-
 static void done(const struct action *a, char headline[TEXT_MAX])
 {
-    text_add(headline, "%s: %d brokers and topics.",
-             a->wish.offset == 0 ? "No longer throttled" : "Throttled", a->plan.change_count);
+    text_add(headline, "%s: updated %d broker or topic resource%s.",
+             a->wish.offset == 0 ? "Throttles removed" : "Throttle set", a->plan.change_count,
+             action_plural(a->plan.change_count));
 }
 
 static void unknown(const struct action *a, char advice[TEXT_MAX])
 {
     (void)a;
-    text_add(advice, "The cluster may have done it or not, and nothing is sent again. Ask again: "
-                     "what is so already is left alone.");
+    text_add(
+        advice,
+        "The request may have succeeded and will not be retried. Repeating the command is safe.");
 }
 
 static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
@@ -183,7 +180,8 @@ static bool look(const struct action *a, const struct model *m, char now[TEXT_MA
     for (int i = 0; i < m->topic_count; i++) {
         topics += m->topics[i].throttled;
     }
-    text_add(now, "%d brokers and %d topics are throttled", brokers, topics);
+    text_add(now, "%d broker%s and %d topic%s are throttled", brokers, action_plural(brokers),
+             topics, action_plural(topics));
     return a->wish.offset == 0 ? brokers + topics == 0 : brokers > 0 && topics == m->topic_count;
 }
 
@@ -191,8 +189,8 @@ const struct action_kind action_throttle = {
     .name = "throttle",
     .plan = plan_throttle,
     .fresh = fresh,
-    .agree = "y does it",
-    .failed = "Not throttled",
+    .agree = "y: apply",
+    .failed = "Throttle change failed",
     .api = "IncrementalAlterConfigs",
     .watch = "throttles",
     .row = row_text,

@@ -5,7 +5,7 @@ static const char *cluster_id_of(const struct ui *ui)
     return ui->model == NULL || ui->model->cluster_id == NULL ? "" : ui->model->cluster_id;
 }
 
-/* Else an evacuation that others have taken back, or built upon, would be the broker's last. */
+/* An evacuation that can no longer be undone must not prevent a new evacuation of the broker. */
 static bool is_futile(const struct action *a)
 {
     return a->state == ACTION_PREVIEW && a->wish.id == ACTION_REPLAY && a->plan.futile;
@@ -21,7 +21,7 @@ static void look_up_evacuation(struct ui *ui, struct ledger *ledger, bool restor
             ui_evacuate(ui, ui->ask_broker);
         }
     } else if (restores) {
-        ui_say(ui, STYLE_WARNING, "no evacuation of broker %d is left to be taken back",
+        ui_say(ui, STYLE_WARNING, "no active evacuation of broker %d is recorded on this machine",
                (int)ui->ask_broker);
     } else {
         ui_evacuate(ui, ui->ask_broker);
@@ -52,7 +52,7 @@ void recall_follow(struct ui *ui, struct ledger *ledger)
     case UI_ASK_FORGET:
         e = ledger_forget(ledger, ui->ask_id, &why);
         if (e == ERR_NONE) {
-            ui_say(ui, STYLE_NORMAL, "left as it stands");
+            ui_say(ui, STYLE_NORMAL, "action forgotten; changes already applied remain in effect");
         }
         break;
     }
@@ -63,7 +63,7 @@ void recall_follow(struct ui *ui, struct ledger *ledger)
 
 bool recall_offer(struct ui *ui, struct ledger *ledger)
 {
-    /* What is typed would choose, and among the choices is to forget it. */
+    /* A key meant for another prompt could accidentally abandon the interrupted action. */
     bool typing = ui->prompt.open || ui->asks_interval || ui->action.state != ACTION_CLOSED;
     if (ui->read_only || typing || cluster_id_of(ui)[0] == '\0') {
         return false;

@@ -1,14 +1,14 @@
-/* recall: looks up, for the ui, what the ledger has written down. */
+/* Reads the action journal on behalf of the UI, which does no file I/O. */
 #ifndef CONSOLE_APP_JOURNAL_LOOKUP_H
 #define CONSOLE_APP_JOURNAL_LOOKUP_H
 
 #include "console/actions/journal.h"
 #include "console/ui/ui.h"
 
-/* Does what ui->ask says and sets it back. What cannot be done is said in the ui. */
+/* Runs and clears the UI's pending journal lookup. Errors are shown in the status line. */
 void recall_follow(struct ui *ui, struct ledger *ledger);
-/* Offers to go on with what was begun on this cluster and not ended. False: not now. The cluster is
- * not yet known, nothing may be changed on it, or somebody is typing. */
+/* Offers to resume the cluster's interrupted action, if there is one. Returns false without
+ * checking if the cluster id is unknown, the console is read-only or a prompt is open. */
 bool recall_offer(struct ui *ui, struct ledger *ledger);
 
 #endif

@@ -1,10 +1,9 @@
-/* A change without a terminal.
+/* Happy path: poll the cluster, build and print the plan, revalidate it against a newer snapshot,
+ * send it, and poll until the result is visible.
  *
- * Happy path: a whole round of questions -> the plan, printed -> agreed to as by `y` -> a newer
- * snapshot says the same -> sent -> answered -> how it stands is read until it is as asked for.
- * Failure modes: the cluster does not answer in time (nothing was sent: PERFORM_UNKNOWN); the plan
- * is not possible, or changed between the two readings (nothing was sent: PERFORM_REFUSED); no
- * answer to what was sent (PERFORM_UNKNOWN). */
+ * Failure modes: the plan is impossible, changes during revalidation or is rejected
+ * (PERFORM_REFUSED); the cluster does not respond in time, before or after the request is sent
+ * (PERFORM_UNKNOWN). */
 #include "console/app/run_action.h"
 
 #include <signal.h>
@@ -24,30 +23,27 @@
 struct perform {
     const struct options *options;
     uv_loop_t loop;
-    uv_timer_t limit; /* of what happens before it is sent, and of the watch after the answer */
+    uv_timer_t limit; /* Limits each wait for a snapshot. */
     uv_signal_t interrupt;
-    bool interrupted; /* by whoever waits no longer */
-    bool over;        /* nothing more is sent: what is said of it is settled */
+    bool interrupted; /* SIGINT was received. */
+    bool over;        /* The result is final, and nothing more is sent. */
     struct poll *poll;
     struct asker *asker;
     struct ledger *ledger;
     struct order order;
     struct action action;
     struct action_wish wish;
-    int told;                  /* how many rows were said to be done */
-    const struct model *model; /* the newest */
-    char why[512];             /* why the cluster does not answer, last heard; or */
-    bool pending;              /* ... what the plan waits for */
-    bool unwelcome;            /* nobody will have us */
+    int told;                  /* The number of completed rows last printed. */
+    const struct model *model; /* The latest snapshot. */
+    char why[512];             /* The last poll error, or the data that the plan is waiting for. */
+    bool pending;              /* The plan is waiting for more data. */
+    bool unwelcome;            /* The cluster rejected the console's connections. */
     bool opened;
-    bool printed;            /* the plan that was agreed to */
-    struct err_text refused; /* why the action could not be opened; "" = it could */
+    bool printed;            /* The confirmed plan has been printed. */
+    struct err_text refused; /* The reason why the action could not start, or empty. */
 };
 
-/* ---- the words ---------------------------------------------------------------------------------
- */
-
-/* What it is about was written down earlier, and is named. */
+/* Returns true if the command's argument is a journal entry id. */
 static bool is_recorded(enum command_id command)
 {
     return command == COMMAND_UNDO || command == COMMAND_RESUME;
@@ -58,7 +54,7 @@ static enum err read_wish(const struct options *o, struct action_wish *wish, str
     const char *words[OPTIONS_MAX_WORDS + 1] = {o->name};
     memcpy(words + 1, o->words, sizeof o->words);
     if (is_recorded(o->command)) {
-        return ERR_NONE; /* what was written down tells */
+        return ERR_NONE; /* The parameters come from the journal. */
     }
     return action_wish_command(wish, commands_find(o->name, o->words[0]), words, o->word_count + 1,
                                clock_ms(), text);
@@ -90,7 +86,7 @@ static void want_for(const struct options *o, const struct action_wish *wish,
     }
 }
 
-/* What the command is about was written down earlier. */
+/* Loads the journal entry to undo or resume. */
 static enum err read_record(struct perform *p, struct err_text *text)
 {
     struct action_record *record = NULL;
@@ -104,14 +100,16 @@ static enum err read_record(struct perform *p, struct err_text *text)
     return e;
 }
 
-/* Which evacuation is to be taken back: the cluster's id tells. */
+/* Finds the evacuation to undo. This needs the cluster id, so it runs after the first poll. */
 static enum err find_evacuation(struct perform *p, struct err_text *text)
 {
     const char *id = p->model->cluster_id == NULL ? "" : p->model->cluster_id;
     int32_t broker = p->wish.broker;
     struct action_record *record = ledger_evacuation(p->ledger, id, broker);
     if (record == NULL) {
-        err_set(text, "no evacuation of broker %d was written down that is not taken back already",
+        err_set(text,
+                "no active evacuation of broker %d is recorded on this machine; try: barnabas "
+                "balance leaders",
                 (int)broker);
         return ERR_NOT_FOUND;
     }
@@ -137,18 +135,15 @@ static void print_plan(const struct action *a, FILE *to)
     }
     if (a->plan.possible) {
         action_kafka(a, text);
-        fprintf(to, "%-11s%s\n", "in Kafka", text);
+        fprintf(to, "%-11s%s\n", "Kafka CLI", text);
     }
 }
-
-/* ---- what happens ------------------------------------------------------------------------------
- */
 
 static void finish(struct perform *p)
 {
     p->over = true;
     order_end(&p->order);
-    uv_stop(&p->loop); /* after what has come in by now */
+    uv_stop(&p->loop); /* Callbacks of the current loop iteration still run. */
 }
 
 static void on_limit(uv_timer_t *timer)
@@ -179,21 +174,22 @@ static void on_answer(void *ctx, const struct action_answer *answer)
     }
 }
 
-/* What would be typed on the screen comes with --confirm. */
+/* Takes the confirmation names from the --confirm options. */
 static bool type_names(struct perform *p)
 {
     for (int i = 0; p->action.state == ACTION_TYPING; i++) {
         const char *asked = action_asked_name(&p->action);
         const char *typed = i < OPTIONS_MAX_CONFIRM ? p->options->confirm[i] : NULL;
         if (typed == NULL || !action_type(&p->action, typed, clock_ms())) {
-            err_set(&p->refused, "nothing was changed: this wants --confirm %.300s", asked);
+            err_set(&p->refused, "nothing was changed: this action requires --confirm %.300s",
+                    asked);
             return false;
         }
     }
     return true;
 }
 
-/* The plan says what it still has to know: the next round may tell, if there is time left. */
+/* Discards a plan that lacks data, so that it is rebuilt after the next poll. */
 static void close_pending(struct perform *p)
 {
     snprintf(p->why, sizeof p->why, "%s", p->action.plan.verdict);
@@ -205,10 +201,10 @@ static void close_pending(struct perform *p)
     p->opened = false;
 }
 
-/* A whole round has told enough to make the plan of. */
+/* Builds and confirms the plan after a complete poll. */
 static void open_action(struct perform *p)
 {
-    bool finds = p->options->command == COMMAND_RESTORE && p->wish.record == NULL; /* not again */
+    bool finds = p->options->command == COMMAND_RESTORE && p->wish.record == NULL;
     p->opened = true;
     if (finds && find_evacuation(p, &p->refused) != ERR_NONE) {
         finish(p);
@@ -239,7 +235,7 @@ static void open_action(struct perform *p)
         finish(p);
         return;
     }
-    if (p->options->format == FORMAT_TABLE) { /* what takes hours is not done in silence */
+    if (p->options->format == FORMAT_TABLE) { /* Print the plan now, since it may run for hours. */
         print_plan(&p->action, stdout);
         fflush(stdout);
         p->printed = true;
@@ -247,7 +243,7 @@ static void open_action(struct perform *p)
     poll_now(p->poll);
 }
 
-/* To whoever waits for something long. */
+/* Prints progress to stderr after each batch. */
 static void tell_progress(struct perform *p)
 {
     struct action_tally t = action_tally(&p->action);
@@ -261,7 +257,7 @@ static void follow(struct perform *p)
 {
     tell_progress(p);
     if (p->action.state == ACTION_READY) {
-        uv_timer_stop(&p->limit); /* the request has a limit of its own */
+        uv_timer_stop(&p->limit); /* The request has its own timeout. */
     }
     order_follow(&p->order);
     switch (p->action.state) {
@@ -273,7 +269,7 @@ static void follow(struct perform *p)
             finish(p);
         }
         break;
-    case ACTION_PREVIEW: /* it changed in between */
+    case ACTION_PREVIEW: /* Revalidation produced a different plan. */
         finish(p);
         break;
     case ACTION_OFFER:
@@ -294,7 +290,7 @@ static void updated(void *ctx, const struct model *m)
     model_unref(p->model);
     p->model = model_ref(m);
     if (p->opened && m->unanswered_ms == 0) {
-        if (p->action.state == ACTION_SETTLING) { /* for as long as the cluster tells of it */
+        if (p->action.state == ACTION_SETTLING) { /* Keep waiting while the cluster responds. */
             uv_timer_start(&p->limit, on_limit, (uint64_t)p->options->timeout_ms, 0);
         }
         action_show(&p->action, m);
@@ -313,7 +309,8 @@ static void ended(void *ctx, const char *why)
     }
     const struct model_part *cluster = p->model != NULL ? &p->model->parts[MODEL_CLUSTER] : NULL;
     if (why[0] == '\0' && cluster != NULL && cluster->read_ms == 0 && cluster->error != NULL) {
-        snprintf(p->why, sizeof p->why, "%s", cluster->error); /* controllers cannot tell */
+        /* Controllers do not serve Metadata. */
+        snprintf(p->why, sizeof p->why, "%s", cluster->error);
         finish(p);
     } else if (why[0] != '\0' && !p->opened && poll_is_refused(p->poll)) {
         p->unwelcome = true;
@@ -324,9 +321,6 @@ static void ended(void *ctx, const char *why)
         poll_now(p->poll);
     }
 }
-
-/* ---- what is said ------------------------------------------------------------------------------
- */
 
 static int status_of(const struct perform *p)
 {
@@ -346,7 +340,7 @@ static int status_of(const struct perform *p)
     return a->result == ACTION_DONE ? PERFORM_DONE : PERFORM_REFUSED;
 }
 
-/* Words for how it ended, where the action has none of its own. */
+/* Returns the final message for a run that ended before the action had an outcome. */
 static const char *ending(const struct perform *p)
 {
     const struct action *a = &p->action;
@@ -354,26 +348,27 @@ static const char *ending(const struct perform *p)
         return p->refused.text;
     }
     if (a->anew) {
-        return "Nothing was sent: it changed between two looks at the cluster. Above is how it "
-               "stands now.";
+        return "Nothing was sent: the cluster changed while the plan was being checked. Review the "
+               "updated plan and run the command again.";
     }
     if (!a->plan.possible) {
         return "Nothing was changed.";
     }
     if (p->options->dry_run) {
-        return "A dry run: nothing was changed.";
+        return "Dry run: nothing was changed.";
     }
     if (p->interrupted) {
         return a->sent_count == 0 ? "Interrupted: nothing was sent."
-                                  : "Interrupted: what was sent goes on. To resume the rest or "
-                                    "take it back: barnabas plans.";
+                                  : "Interrupted: requests already sent still take effect. To "
+                                    "resume or undo the action, see `barnabas plans`.";
     }
     if (a->state == ACTION_SETTLING) {
-        return "Begun, and not known how it went on: the cluster could not be read again. To "
-               "resume it or take it back: barnabas plans.";
+        return "The action started, but its progress could not be read from the cluster. To resume "
+               "or undo it, see `barnabas plans`.";
     }
-    return a->state == ACTION_OUTCOME ? ""
-                                      : "Nothing was sent: the cluster could not be read again.";
+    return a->state == ACTION_OUTCOME
+               ? ""
+               : "Nothing was sent: timed out while checking the plan against the cluster.";
 }
 
 static void print_outcome(const struct perform *p, FILE *to)
@@ -382,11 +377,11 @@ static void print_outcome(const struct perform *p, FILE *to)
     if (a->state == ACTION_OUTCOME) {
         fprintf(to, "%s\n", a->headline);
         fprintf(to, "%s%s", a->advice, a->advice[0] == '\0' ? "" : "\n");
-        fprintf(to, "%s%s%s", a->now[0] == '\0' ? "" : "It stands so: ", a->now,
+        fprintf(to, "%s%s%s", a->now[0] == '\0' ? "" : "Current state: ", a->now,
                 a->now[0] == '\0' ? "" : "\n");
         if (a->record_id[0] != '\0' && action_reversible(a) &&
             (a->result == ACTION_DONE || a->result == ACTION_PARTLY)) {
-            fprintf(to, "To take it back: barnabas undo %s\n", a->record_id);
+            fprintf(to, "To undo: barnabas undo %s\n", a->record_id);
         }
     } else {
         fprintf(to, "%s\n", ending(p));
@@ -406,9 +401,10 @@ static int report(const struct perform *p)
         return status;
     }
     if (!p->opened) {
-        fprintf(stderr, "barnabas: gave up after %g s, nothing was sent: %s\n",
+        fprintf(stderr, "barnabas: timed out after %g s, nothing was sent: %s\n",
                 (double)p->options->timeout_ms / 1000.0,
-                p->why[0] == '\0' ? "no whole answer from the cluster" : text_safe(p->why, safe));
+                p->why[0] == '\0' ? "no complete response from the cluster"
+                                  : text_safe(p->why, safe));
         return status;
     }
     if (p->options->format == FORMAT_CSV && status == PERFORM_DONE) {
@@ -429,7 +425,7 @@ static int report(const struct perform *p)
     return fflush(stdout) == 0 ? status : PERFORM_UNKNOWN;
 }
 
-/* Without a cluster. */
+/* Runs the plans and forget commands, which need no cluster. */
 static int run_ledger(const struct options *o, struct ledger *ledger)
 {
     struct err_text text;
@@ -472,8 +468,8 @@ static int run(struct perform *p)
     const struct options *o = p->options;
     struct err_text text;
     if (o->target.read_only && !o->dry_run) {
-        fprintf(stderr, "barnabas: this console is read-only: nothing can be changed from it; "
-                        "--dry-run says what would be\n");
+        fprintf(stderr,
+                "barnabas: this console is read-only; use --dry-run to preview the action\n");
         return PERFORM_REFUSED;
     }
     if (read_wish(o, &p->wish, &text) != ERR_NONE) {
@@ -494,7 +490,7 @@ static int run(struct perform *p)
         return PERFORM_WRONG;
     }
     enum err e = asker_new(&p->loop, o->target.bootstrap, o->target.way, &p->asker, &text);
-    ASSERT(e == ERR_NONE); /* the addresses were read just now */
+    ASSERT(e == ERR_NONE); /* The poller has just parsed the same addresses. */
     if (o->target.read_only) {
         asker_set_read_only(p->asker);
     }

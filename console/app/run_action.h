@@ -1,16 +1,15 @@
-/* perform: one change, from the command line, by the same way that the screens go: the plan is made
- * from a snapshot and printed, the cluster is read again, and only if all still holds is it told.
- */
+/* Runs one action from the command line, with the same validation as the interactive console.
+ * perform_run() returns one of the exit codes below. */
 #ifndef CONSOLE_APP_RUN_ACTION_H
 #define CONSOLE_APP_RUN_ACTION_H
 
 #include "console/app/options.h"
 
 enum {
-    PERFORM_DONE = 0,    /* or so already; or, with --dry-run, possible */
-    PERFORM_REFUSED = 1, /* nothing was changed, or only a part */
-    PERFORM_WRONG = 2,   /* the words make no sense */
-    PERFORM_UNKNOWN = 3  /* the cluster did not answer, before or after */
+    PERFORM_DONE = 0,    /* Applied, already in effect, or possible (--dry-run). */
+    PERFORM_REFUSED = 1, /* Not applied, or only partly applied. */
+    PERFORM_WRONG = 2,   /* The arguments are invalid. */
+    PERFORM_UNKNOWN = 3  /* The cluster did not respond, or the outcome is unknown. */
 };
 
 int perform_run(const struct options *o);

@@ -1,4 +1,3 @@
-/* The changes that keys and commands begin, of what the cursor is on or what is named. */
 #include "console/ui/action_dialog.h"
 
 #include <stdio.h>
@@ -9,22 +8,23 @@
 #include "console/actions/journal_entry.h"
 #include "console/ui/command_line.h"
 
-/* What is over cannot be changed, nor may everybody. */
+/* Shows a warning and returns true if the console is read-only or in playback. */
 static bool is_forbidden(struct ui *ui)
 {
     if (ui->read_only) {
-        ui_say(ui, STYLE_WARNING, "this console is read-only: nothing can be changed from it");
+        ui_say(ui, STYLE_WARNING, "this console is read-only; actions are disabled");
         return true;
     }
     if (ui->past != NULL) {
         ui_say(ui, STYLE_WARNING, "%s",
-               ui->model == NULL ? "this is a recording: nothing can be changed in it"
-                                 : "this is how it was: Esc goes back to now, where it can change");
+               ui->model == NULL
+                   ? "actions are disabled in a recording"
+                   : "actions are disabled during playback; press Esc to return to live data");
     }
     return ui->past != NULL;
 }
 
-/* With what the console was started with; and what the plan lacks is read at once. */
+/* Applies the console's options to a new action, and polls at once if the plan needs more data. */
 static void equip(struct ui *ui)
 {
     ui->action.protect = ui->protect;
@@ -32,7 +32,7 @@ static void equip(struct ui *ui)
     ui->refresh = ui->refresh || ui->action.plan.pending;
 }
 
-/* False: it was not opened, and what the wish holds is the caller's still. */
+/* Opens the preview. On failure, shows the error; the caller keeps ownership of the selection. */
 static bool open_action(struct ui *ui, const struct action_wish *wish)
 {
     struct err_text why;
@@ -47,9 +47,6 @@ static bool open_action(struct ui *ui, const struct action_wish *wish)
     return true;
 }
 
-/* ---- which rows are meant: those that are marked, else that which the cursor is on --------------
- */
-
 static size_t marked_count(const struct ui *ui)
 {
     return marks_count(&ui_view(ui)->table.marks);
@@ -60,8 +57,8 @@ static bool is_marked(const struct ui *ui, const struct row *row)
     return marks_has(&ui_view(ui)->table.marks, row->id.name, row->id.number);
 }
 
-/* For changes of one thing. NULL: there is none, or it is one of several (is_one_too_many), or went
- * away while a command about it was typed. */
+/* Returns the single marked row or, without marks, the row under the cursor. Returns NULL if
+ * several rows are marked, or if the row disappeared while the command was typed. */
 static const struct row *row_meant(const struct ui *ui)
 {
     const struct table *t = &ui_view(ui)->table;
@@ -73,17 +70,17 @@ static const struct row *row_meant(const struct ui *ui)
     return marked_count(ui) > 0 || t->strayed ? NULL : table_selected(t);
 }
 
-/* Says so: what was marked must not be passed over for the row under the cursor. */
+/* Shows a warning and returns true if several rows are marked for a single-target action. */
 static bool is_one_too_many(struct ui *ui, const char *what)
 {
     size_t count = marked_count(ui);
     if (count > 1) {
-        ui_say(ui, STYLE_WARNING, "%s, and %zu rows are marked: U unmarks them", what, count);
+        ui_say(ui, STYLE_WARNING, "%s, but %zu rows are marked (U: unmark all)", what, count);
     }
     return count > 1;
 }
 
-/* The marked rows as they are to be acted on; the caller's. */
+/* Returns the marked rows as a selection, which the caller frees. */
 static struct action_record *marked_rows(const struct ui *ui)
 {
     const struct view *v = ui_view(ui);
@@ -99,9 +96,6 @@ static struct action_record *marked_rows(const struct ui *ui)
     }
     return chosen;
 }
-
-/* ---- the changes --------------------------------------------------------------------------------
- */
 
 static void elect_marked(struct ui *ui)
 {
@@ -124,13 +118,12 @@ static void elect(struct ui *ui)
     bool many = marked_count(ui) > 1;
     if (v->ops->elects == VIEW_ELECTS_NONE || (row == NULL && !many) || ui_shown(ui) == NULL) {
         ui_say(ui, STYLE_NORMAL,
-               "e elects on partitions (4), topics (3), brokers (2) and overview (1)");
+               "to elect, select a row in overview (1), brokers (2), topics (3) or partitions (4)");
         return;
     }
     if (v->ops->elects == VIEW_ELECTS_ALL && marked_count(ui) > 0) {
         ui_say(ui, STYLE_WARNING,
-               "e elects every preferred leader here, not those of marked rows: "
-               "U unmarks them");
+               "in this view, e elects all preferred leaders; clear the marks with U first");
         return;
     }
     if (many) {
@@ -151,7 +144,7 @@ static void elect(struct ui *ui)
         e = action_wish_elect_many(&wish, "", MODEL_NO_BROKER, &why);
         break;
     case VIEW_ELECTS_NONE:
-        UNREACHABLE("seen above");
+        UNREACHABLE("the view does not support elections");
     }
     if (e != ERR_NONE) {
         ui_say(ui, STYLE_WARNING, "%s", why.text);
@@ -160,21 +153,21 @@ static void elect(struct ui *ui)
     }
 }
 
-/* Begins with the replicas there are, to be edited. */
+/* Opens the prompt with a reassign command that lists the current replicas. */
 static void ask_reassign(struct ui *ui)
 {
     char command[TEXT_MAX] = "reassign ";
     const struct view *v = ui_view(ui);
     const struct row *row = row_meant(ui);
     const struct model_partition *p = NULL;
-    if (is_one_too_many(ui, "reassign is of one partition at a time")) {
+    if (is_one_too_many(ui, "reassign takes one partition")) {
         return;
     }
     if (v->ops->elects == VIEW_ELECTS_PARTITION && row != NULL && ui_shown(ui) != NULL) {
         p = model_find_partition(ui_shown(ui), row->id.name, (int32_t)row->id.number);
     }
     if (p == NULL) {
-        ui_say(ui, STYLE_NORMAL, "m moves replicas on the screen partitions (4), one by one");
+        ui_say(ui, STYLE_NORMAL, "to reassign, select a partition in the partitions view (4)");
         return;
     }
     bool any = false;
@@ -187,7 +180,7 @@ static void ask_reassign(struct ui *ui)
     command_ask(ui, command);
 }
 
-/* The group that the screen is about, or its row; NULL when there is none. */
+/* Returns the group of the current view or of the selected row, or NULL. */
 static const char *group_meant(const struct ui *ui)
 {
     const struct view *v = ui_view(ui);
@@ -201,11 +194,11 @@ static const char *group_meant(const struct ui *ui)
 static void ask_reset(struct ui *ui)
 {
     bool of_rows = ui_view(ui)->scope.group != NULL;
-    if (!of_rows && is_one_too_many(ui, "offsets are reset of one group at a time")) {
+    if (!of_rows && is_one_too_many(ui, "reset-offsets takes one group")) {
         return;
     }
     if (group_meant(ui) == NULL) {
-        ui_say(ui, STYLE_NORMAL, "offsets are reset on the screen groups (5), or of one group");
+        ui_say(ui, STYLE_NORMAL, "to reset offsets, select a group in the groups view (5)");
     } else {
         command_ask(ui, "reset-offsets ");
     }
@@ -225,7 +218,7 @@ void ui_replay(struct ui *ui, struct action_record *record, bool back)
     if (is_forbidden(ui)) {
         record_free(record);
     } else if (ui->model == NULL) {
-        ui_say(ui, STYLE_NORMAL, "the cluster has not answered yet");
+        ui_say(ui, STYLE_NORMAL, "the cluster has not responded yet");
         record_free(record);
     } else if (action_wish_replay(&wish, record, back, &why) != ERR_NONE ||
                action_open(&ui->action, ui->model, ui->where, &wish, &why) != ERR_NONE) {
@@ -236,7 +229,7 @@ void ui_replay(struct ui *ui, struct action_record *record, bool back)
     }
 }
 
-/* The broker of the row, or that is named. */
+/* Queues a journal lookup for the broker named by `word`, or else for the selected broker. */
 static void ask_broker(struct ui *ui, enum ui_ask ask, const char *word)
 {
     const struct view *v = ui_view(ui);
@@ -244,7 +237,7 @@ static void ask_broker(struct ui *ui, enum ui_ask ask, const char *word)
     char *end = NULL;
     long long id = -1;
     if (is_forbidden(ui) ||
-        (word == NULL && is_one_too_many(ui, "leaders are taken from one broker at a time"))) {
+        (word == NULL && is_one_too_many(ui, "evacuate and restore take one broker"))) {
         return;
     }
     if (word != NULL && word[0] >= '0' && word[0] <= '9') {
@@ -254,7 +247,8 @@ static void ask_broker(struct ui *ui, enum ui_ask ask, const char *word)
         id = row->id.number;
     }
     if (id < 0 || ui_shown(ui) == NULL) {
-        ui_say(ui, STYLE_NORMAL, "E is of the brokers on their screen (2); or type: evacuate 1");
+        ui_say(ui, STYLE_NORMAL,
+               "select a broker in the brokers view (2), or give its id, as in :evacuate 1");
         return;
     }
     ui->ask = ask;
@@ -271,19 +265,19 @@ static void ask_record(struct ui *ui, enum ui_ask ask, const char *id)
              id == NULL ? "last" : id);
 }
 
-/* Begins the command that deletes what the row is about; Enter shows what that would do. */
+/* Opens the prompt with the command that deletes the selected item. */
 static void ask_delete(struct ui *ui)
 {
     char command[PROMPT_MAX_BYTES + 1];
     const struct view *v = ui_view(ui);
     const struct row *row = row_meant(ui);
     int size = 0;
-    if (v->ops->deletes && is_one_too_many(ui, "Ctrl+D deletes one at a time")) {
+    if (v->ops->deletes && is_one_too_many(ui, "Ctrl+D deletes one item")) {
         return;
     }
     if (!v->ops->deletes || row == NULL) {
         ui_say(ui, STYLE_NORMAL,
-               "Ctrl+D is of topics (3), groups (5) and brokers that are gone (2)");
+               "to delete, select a topic (3), a group (5) or a stopped broker (2)");
         return;
     }
     if (v->ops->elects == VIEW_ELECTS_BROKER) {
@@ -297,7 +291,7 @@ static void ask_delete(struct ui *ui)
     }
 }
 
-/* " KEY=VALUE", as it is now. */
+/* Appends " KEY=VALUE" with the current value. */
 static void add_setting(char command[PROMPT_MAX_BYTES + 1], const struct model_setting *setting)
 {
     size_t used = strlen(command);
@@ -329,28 +323,26 @@ void change_setting(struct ui *ui)
     }
     if (count == 0) {
         ui_say(ui, STYLE_NORMAL,
-               "settings are changed on the screen of a topic or broker: d on its row opens it");
-    } else if (strlen(command) == PROMPT_MAX_BYTES) { /* cut off, it would say something else */
-        ui_say(ui, STYLE_WARNING, "that is longer than a command can be: mark fewer");
+               "to alter a config, press d on a topic or broker and select the config");
+    } else if (strlen(command) == PROMPT_MAX_BYTES) {
+        /* A truncated command could set a wrong value. */
+        ui_say(ui, STYLE_WARNING, "the command would be too long; mark fewer configs");
     } else {
         command_ask(ui, command);
     }
 }
 
-/* ---- commands -----------------------------------------------------------------------------------
- */
-
-/* "orders:3", the row's; false, and says why, when there is none. */
+/* Formats the selected partition as "orders:3", or shows an error and returns false. */
 static bool name_partition(struct ui *ui, const char *command, char name[PROMPT_MAX_BYTES])
 {
     const struct row *row = row_meant(ui);
     char what[64];
-    snprintf(what, sizeof what, "%s is of one partition at a time", command);
+    snprintf(what, sizeof what, "%s takes one partition", command);
     if (is_one_too_many(ui, what)) {
         return false;
     }
     if (ui_view(ui)->ops->elects != VIEW_ELECTS_PARTITION || row == NULL) {
-        ui_say(ui, STYLE_NORMAL, "%s is of a partition: name it, or choose it on their screen (4)",
+        ui_say(ui, STYLE_NORMAL, "%s needs TOPIC:PARTITION, or a row in the partitions view (4)",
                command);
         return false;
     }
@@ -364,12 +356,11 @@ static bool name_group(struct ui *ui, char name[PROMPT_MAX_BYTES], bool *of_rows
 {
     const char *group = group_meant(ui);
     *of_rows = ui_view(ui)->scope.group != NULL && marked_count(ui) > 0;
-    if (!*of_rows && is_one_too_many(ui, "offsets are reset of one group at a time")) {
+    if (!*of_rows && is_one_too_many(ui, "reset-offsets takes one group")) {
         return false;
     }
     if (group == NULL) {
-        ui_say(ui, STYLE_NORMAL,
-               "reset-offsets is of a group: name it, or choose it on their screen (5)");
+        ui_say(ui, STYLE_NORMAL, "reset-offsets needs a group id, or a row in the groups view (5)");
         return false;
     }
     if (snprintf(name, PROMPT_MAX_BYTES, "%s", group) >= PROMPT_MAX_BYTES) {
@@ -381,11 +372,11 @@ static bool name_group(struct ui *ui, char name[PROMPT_MAX_BYTES], bool *of_rows
     return true;
 }
 
-/* Whether what the command is about is named, or is that of the row. */
+/* Returns true if the command names its target; otherwise the selected row is the target. */
 static bool is_named(const struct ui *ui, enum command_id id, const char *const words[], int count)
 {
     switch ((int)id) {
-    case COMMAND_RESET: /* `latest orders` or `readers latest` */
+    case COMMAND_RESET: /* The arguments are either TARGET TOPIC or GROUP TARGET. */
         return count > 2 &&
                (!ui_view(ui)->ops->resets || model_find_group(ui_shown(ui), words[1]) != NULL);
     case COMMAND_UNCLEAN:
@@ -445,9 +436,9 @@ void change_command(struct ui *ui, const struct command *c, const char *words[],
         break;
     default:
         if (ui_shown(ui) == NULL) {
-            ui_say(ui, STYLE_NORMAL, "the cluster has not answered yet");
+            ui_say(ui, STYLE_NORMAL, "the cluster has not responded yet");
         } else if (c->id == COMMAND_ELECT && first == NULL && marked_count(ui) > 0) {
-            elect(ui); /* of the marked rows */
+            elect(ui); /* The election covers only the marked rows. */
         } else {
             change(ui, c, words, count);
         }
@@ -455,7 +446,7 @@ void change_command(struct ui *ui, const struct command *c, const char *words[],
     }
 }
 
-/* The move of the row's partition. */
+/* Cancels the reassignment of the selected partition. */
 static void call_off(struct ui *ui)
 {
     const char *words[COMMANDS_MAX_WORDS + 1] = {"reassign", "cancel"};
@@ -496,8 +487,8 @@ void change_leave(struct ui *ui)
     }
     struct action_tally t = action_tally(&ui->action);
     ui->switch_to[0] = '\0';
-    ui_say(ui, STYLE_WARNING, "still under way, %d of %d done; once more stops it there", t.done,
-           t.done + t.failed + t.left);
+    ui_say(ui, STYLE_WARNING, "an action is running (%d of %d done); quit again to interrupt it",
+           t.done, t.done + t.failed + t.left);
     ui->told_of_more = true;
 }
 
@@ -515,7 +506,7 @@ static void offer_input(struct ui *ui, int key)
         ask_record(ui, UI_ASK_FORGET, record->id);
         break;
     case ACTION_LATER:
-        ui_say(ui, STYLE_NORMAL, "later: :resume, :undo or :forget %s", record->id);
+        ui_say(ui, STYLE_NORMAL, "postponed; use :resume, :undo or :forget %s", record->id);
         break;
     }
     record_free(record);

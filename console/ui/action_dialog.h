@@ -1,21 +1,20 @@
-/* change: what ui.c leaves to action_dialog.c: the changes that an operator begins. For these two
- * only.
- */
+/* Starts actions from keys and commands. The target is the one named in the command, else the
+ * marked rows, else the row under the cursor. */
 #ifndef CONSOLE_UI_ACTION_DIALOG_H
 #define CONSOLE_UI_ACTION_DIALOG_H
 
 #include "console/ui/ui.h"
 
-/* What the key asks for, if it is a change. */
+/* Starts the action that is bound to a key, if any. */
 void change_request(struct ui *ui, enum request request);
-/* Begins the command that changes the setting the cursor is on. */
+/* Opens the prompt with a command that alters the selected configs. */
 void change_setting(struct ui *ui);
-/* One that the shell knows, too. What it is about may be left out, and is the row then; `words` has
- * room for one more. */
+/* Starts the action for a typed command. `words` must have capacity for one more element, because
+ * an omitted target is filled in from the selected row. */
 void change_command(struct ui *ui, const struct command *c, const char *words[], int count);
-/* A key while an action is open. */
+/* Handles a key while the action panel is open. */
 void change_key(struct ui *ui, int key);
-/* Leaves the console; the first time not, but says so, while a change would be left half done. */
+/* Quits the console. If an action would be left unfinished, the first attempt only warns. */
 void change_leave(struct ui *ui);
 
 #endif

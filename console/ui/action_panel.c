@@ -40,7 +40,7 @@ static void add_preview(struct lines *l, const struct action *a)
     bool unseen = a->rows_seen < action_row_count(a);
     if (a->anew) {
         text_add(add_line(l, "", STYLE_WARNING),
-                 "It changed after you were asked. Nothing was sent; this is how it stands now.");
+                 "The cluster changed, so nothing was sent. Review the updated plan.");
     }
     add_objects(l, &a->plan);
     l->rows_at = l->count;
@@ -48,26 +48,25 @@ static void add_preview(struct lines *l, const struct action *a)
         text_add(add_line(l, "", STYLE_WARNING), "%s", a->plan.verdict);
     }
     if (a->outdated) {
-        text_add(add_line(l, "", STYLE_WARNING), "The cluster has changed since this was shown.%s",
-                 a->plan.possible ? " y shows it anew before anything is sent."
-                                  : " Close it, and ask again.");
+        text_add(add_line(l, "", STYLE_WARNING), "The cluster has changed since this preview.%s",
+                 a->plan.possible ? " Press y to see the updated plan."
+                                  : " Close it and try again.");
     }
     if (a->plan.possible) {
-        action_kafka(a, add_line(l, "in Kafka", STYLE_DIM));
+        action_kafka(a, add_line(l, "Kafka CLI", STYLE_DIM));
         l->at[l->count - 1].optional = true;
     }
     char *last = add_line(l, "", STYLE_KEY);
     if (!a->plan.possible) {
-        text_add(last, "Any key closes. Nothing will be changed.");
+        text_add(last, "Press any key to close. Nothing will be changed.");
     } else if (unseen && a->early) {
-        text_add(last, "y does not count yet: only %d of %d rows were shown. End, then y.",
-                 a->rows_seen, action_row_count(a));
+        text_add(last, "Only %d of %d rows were shown. Press End, then y to confirm.", a->rows_seen,
+                 action_row_count(a));
     } else if (unseen) {
-        text_add(last, "PgDn shows more; y counts after the last. Other keys close.");
+        text_add(last, "Scroll to the end (End), then y to confirm. Esc cancels.");
     } else {
-        text_add(last, "%s%s. Any other key, even Enter, changes nothing.",
-                 action_kind_of(a)->agree,
-                 a->plan.type_name[0] == '\0' ? "" : ", once its name was typed");
+        text_add(last, "%s%s   Any other key: cancel", action_kind_of(a)->agree,
+                 a->plan.type_name[0] == '\0' ? "" : " (then type the name to confirm)");
     }
 }
 
@@ -79,18 +78,22 @@ static void add_progress(struct lines *l, const struct action *a)
         text_add(add_line(l, "done", STYLE_NORMAL), "%d of %d", t.done, t.done + t.failed + t.left);
     }
     text_add(add_line(l, "", STYLE_WARNING), "%s",
-             a->state == ACTION_SETTLING ? "Agreed. Waiting until the cluster shows it."
-                                         : "Sent. Waiting for the cluster's answer.");
+             a->state == ACTION_SETTLING
+                 ? "Request accepted. Waiting for the change to take effect."
+                 : "Request sent. Waiting for the response.");
     if (a->stop) {
-        text_add(add_line(l, "", STYLE_KEY), "It stops after these. Esc goes on meanwhile.");
+        text_add(add_line(l, "", STYLE_KEY),
+                 "Stopping after this batch.   Esc: continue in background");
     } else if (many && !stage_is_last(a)) {
-        text_add(add_line(l, "", STYLE_KEY), "s stops after these. Esc goes on meanwhile.");
+        text_add(add_line(l, "", STYLE_KEY),
+                 "s: stop after this batch   Esc: continue in background");
     } else {
-        text_add(add_line(l, "", STYLE_KEY), "Esc goes on meanwhile; it cannot be called back.");
+        text_add(add_line(l, "", STYLE_KEY),
+                 "Esc: continue in background (does not cancel the request)");
     }
 }
 
-/* Under what it was written down, and what can be made of it. */
+/* Adds the commands that resume or undo the action. */
 static void add_record(struct lines *l, const struct action *a)
 {
     bool changed = a->result == ACTION_DONE || a->result == ACTION_PARTLY;
@@ -110,12 +113,12 @@ static void add_typing(struct lines *l, const struct action *a)
     char safe[TEXT_MAX];
     const char *name = action_asked_name(a);
     if (a->plan.type_name[0] != '\0') {
-        text_add(add_line(l, "", STYLE_CRITICAL), "This cannot be taken back.");
+        text_add(add_line(l, "", STYLE_CRITICAL), "This cannot be undone.");
     }
     if (a->mistyped) {
-        text_add(add_line(l, "", STYLE_WARNING), "That was another name. Nothing was sent.");
+        text_add(add_line(l, "", STYLE_WARNING), "The name does not match. Nothing was sent.");
     }
-    text_add(add_line(l, "", STYLE_KEY), "Type %s, and Enter, to agree. Esc changes nothing.",
+    text_add(add_line(l, "", STYLE_KEY), "Type %s and press Enter to confirm. Esc cancels.",
              text_safe(name, safe));
     text_add(add_line(l, "typed", STYLE_NORMAL), "%s_", text_safe(a->typed, safe));
 }
@@ -123,11 +126,11 @@ static void add_typing(struct lines *l, const struct action *a)
 static void add_checking(struct lines *l, const struct action *a)
 {
     char *text = add_line(l, "", STYLE_WARNING);
-    text_add(text, "Reading the cluster once more before it is sent.");
+    text_add(text, "Checking the plan against the current cluster state.");
     if (a->late) {
-        text_add(text, " Waiting for an answer from %s.", action_asked(a));
+        text_add(text, " Waiting for a response from %s.", action_asked(a));
     }
-    text_add(add_line(l, "", STYLE_KEY), "Any key calls it off.");
+    text_add(add_line(l, "", STYLE_KEY), "Press any key to cancel.");
 }
 
 static void add_outcome(struct lines *l, const struct action *a)
@@ -140,10 +143,10 @@ static void add_outcome(struct lines *l, const struct action *a)
     }
     if (watched) {
         text_add(add_line(l, action_kind_of(a)->watch, STYLE_NORMAL), "%s",
-                 a->now[0] == '\0' ? "asking the cluster" : a->now);
+                 a->now[0] == '\0' ? "verifying..." : a->now);
     }
     add_record(l, a);
-    text_add(add_line(l, "", STYLE_KEY), "Any key closes.");
+    text_add(add_line(l, "", STYLE_KEY), "Press any key to close.");
 }
 
 int action_lines(const struct action *a, struct action_line lines[ACTION_MAX_LINES], int *rows_at)
@@ -155,10 +158,10 @@ int action_lines(const struct action *a, struct action_line lines[ACTION_MAX_LIN
     case ACTION_OFFER:
         add_objects(&l, &a->plan);
         text_add(add_line(&l, "", STYLE_WARNING),
-                 "It was cut off, by a lost terminal or an error. A part of it may be done.");
+                 "This action did not finish and may be partly applied.");
         text_add(add_line(&l, "", STYLE_KEY),
-                 "r goes on with it, %sc leaves it as it stands. Any other key decides later.",
-                 a->wish.record->reversible ? "b takes it back, " : "");
+                 "r: resume   %sc: forget   Any other key: decide later",
+                 a->wish.record->reversible ? "b: undo   " : "");
         break;
     case ACTION_PREVIEW:
         add_preview(&l, a);
@@ -198,8 +201,7 @@ static bool close_action(struct action *a)
     return false;
 }
 
-/* True when the key is one that shows other rows. Each press counts, however many come before the
- * next drawing. */
+/* Scrolls the rows and returns true if `key` is a navigation key. */
 static bool scroll(struct action *a, int key)
 {
     int page = a->page > 1 ? a->page : 1;
@@ -278,14 +280,14 @@ bool action_key(struct action *a, int key, int64_t now_ms)
     case ACTION_TYPING:
         return typing_key(a, key, now_ms);
     case ACTION_CHECKING:
-        return key == 'y' ? true : close_action(a); /* nothing was sent yet */
+        return key == 'y' ? true : close_action(a); /* Nothing has been sent yet. */
     case ACTION_READY:
     case ACTION_UNDER_WAY:
     case ACTION_SETTLING:
         a->stop = a->stop || (key == 's' && !stage_is_last(a));
         a->hidden = key == KEY_CODE_ESCAPE || key == 'q' || key == KEY_CTRL('c');
         return !a->hidden;
-    case ACTION_OFFER: /* see action_choose */
+    case ACTION_OFFER: /* Handled by action_choose(). */
     case ACTION_OUTCOME:
     case ACTION_CLOSED:
         break;
@@ -302,7 +304,7 @@ void action_drawn(struct action *a, bool whole, int rows)
     }
     int last = count > rows ? count - rows : 0;
     a->page = rows;
-    a->row_top = a->row_top > last ? last : a->row_top; /* the window has grown */
+    a->row_top = a->row_top > last ? last : a->row_top; /* The window may have grown. */
     int seen = a->row_top + rows < count ? a->row_top + rows : count;
     a->rows_seen = seen > a->rows_seen ? seen : a->rows_seen;
 }

@@ -44,8 +44,8 @@ static void on_answer(void *ctx, const struct client_answer *from)
         r->read_response(r, from->response);
         if (r->result_count != r->partition_count && r->result.code == KAFKA_NONE) {
             r->result.code = KAFKA_UNKNOWN_SERVER_ERROR;
-            err_set(&r->message, "the answer names %d of %d partitions", r->result_count,
-                    r->partition_count);
+            err_set(&r->message, "the response covers %d of %d partition%s", r->result_count,
+                    r->partition_count, action_plural(r->partition_count));
         }
     } else if (from->kafka_error != KAFKA_NONE) {
         r->result.code = from->kafka_error; /* FindCoordinator failed. */

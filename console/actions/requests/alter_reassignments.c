@@ -41,7 +41,8 @@ static void add_row(struct admin_request *r, struct alter_partition_reassignment
     p->partition_index = row->partition;
     p->replicas.items = arena_dup(&r->arena, row->to_replicas.ids,
                                   (size_t)row->to_replicas.count * sizeof *p->replicas.items);
-    /* Apache Kafka ends no move by another before what the first one added is whole. */
+    /* Cancel first if necessary: in Apache Kafka, a replacement reassignment would wait for the
+     * replicas that the previous one added. */
     p->replicas.count =
         row->to_replicas.count > 0 && !row->moving ? row->to_replicas.count : CALLED_OFF;
     r->partition_count++;

@@ -1,10 +1,8 @@
-/* Happy path: the action is ready -> it is written down -> whoever answers at our address is asked
- * for the cluster's id -> it is the one that the preview named -> the request is sent -> the answer
- * is written down and handed on.
+/* Happy path: the batch is journaled, a Metadata request confirms the cluster id, the admin request
+ * is sent, and its response is journaled and passed to the callback.
  *
- * Failure modes: it cannot be written down, the address leads to another cluster by now (a name
- * that was pointed elsewhere while the console stood open), or nobody answers there: nothing is
- * sent. */
+ * Failure modes: nothing is sent if the journal cannot be written, no broker responds, or the
+ * bootstrap address now resolves to a different cluster. */
 #include "console/actions/requests/executor.h"
 
 #include <string.h>
@@ -72,7 +70,7 @@ static void on_whose(void *ctx, const struct client_answer *from)
         return;
     }
     if (told) {
-        text_add(why, "%s leads to another cluster by now", text_safe(o->action->where, safe));
+        text_add(why, "%s now points to a different cluster", text_safe(o->action->where, safe));
     } else {
         text_add(why, "%s", from->why);
     }
@@ -81,7 +79,7 @@ static void on_whose(void *ctx, const struct client_answer *from)
 
 static void ask_whose(struct order *o)
 {
-    wire_defaults(&wire_metadata_request, &o->whose); /* of no topic */
+    wire_defaults(&wire_metadata_request, &o->whose); /* The topic list is empty. */
     struct client_request r =
         client_request_of(WIRE_METADATA, &o->whose, WHOSE_TIMEOUT_MS, on_whose, o);
     r.min_version = WITH_CLUSTER_ID;

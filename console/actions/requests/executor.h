@@ -1,6 +1,4 @@
-/* order: an action that was agreed to, on its way to the cluster and into what is written down.
- *
- * The state and the memory of the requests of one action after another, owned by whoever asks. */
+/* Executes a confirmed action: journals each batch and sends it to the cluster. */
 #ifndef CONSOLE_ACTIONS_REQUESTS_EXECUTOR_H
 #define CONSOLE_ACTIONS_REQUESTS_EXECUTOR_H
 
@@ -18,16 +16,16 @@ struct order {
     struct admin_request request;
 };
 
-/* `answered` is called with each answer, after which the action wants action_answered, and this
- * wants order_follow. All must stay where they are; ledger and asker are borrowed. */
+/* The callback receives each response and must call action_answered(), then order_follow(). All
+ * arguments are borrowed and must stay at the same address. */
 void order_init(struct order *o, struct ledger *ledger, struct asker *asker, struct action *action,
                 void (*answered)(void *ctx, const struct action_answer *answer), void *ctx);
-/* After everything that may have changed the action: sends what is ready, once it is written down,
- * and writes the end. */
+/* Journals and sends a batch that is ready, or journals the final status. Call this after every
+ * event that may have changed the action's state. */
 void order_follow(struct order *o);
-/* Nothing is sent any more, not even what waits for the cluster to say which one it is. */
+/* Stops sending, even if a batch is only waiting for the cluster id check. */
 void order_end(struct order *o);
-/* After the asker. */
+/* Call this after freeing the admin client. */
 void order_free(struct order *o);
 
 #endif

@@ -2,7 +2,7 @@
 #include "console/actions/requests/admin_request.h"
 
 enum {
-    BY_NAME_MAX = 9, /* later versions name topics by id */
+    BY_NAME_MAX = 9, /* Later OffsetCommit versions identify topics by id. */
     NO_GENERATION = -1
 };
 

@@ -3,16 +3,14 @@
 #include "common/base/assert.h"
 #include "console/actions/requests/admin_request.h"
 
-enum { BY_NAME_MAX = 5 }; /* DeleteTopics names topics by id from v6 on */
+enum { BY_NAME_MAX = 5 }; /* DeleteTopics identifies topics by id from version 6. */
 
 enum { OF_TOPIC = 2, OF_BROKER = 4, SET = 0, DELETE = 1 };
 
-/* ---- answers -----------------------------------------------------------------------------------
- */
-
 static void set_missing_result(struct admin_request *o)
 {
-    admin_request_set_error(o, KAFKA_UNKNOWN_SERVER_ERROR, wire_str("the answer does not name it"));
+    admin_request_set_error(o, KAFKA_UNKNOWN_SERVER_ERROR,
+                            wire_str("the response has no result for the resource"));
 }
 
 static void read_response(struct admin_request *o, const void *body)
@@ -65,12 +63,9 @@ static void read_response(struct admin_request *o, const void *body)
         break;
     }
     default:
-        UNREACHABLE("no change of an object");
+        UNREACHABLE("not a resource action");
     }
 }
-
-/* ---- requests ----------------------------------------------------------------------------------
- */
 
 static void send(struct admin_request *o, struct asker *a, struct cluster_target to,
                  int16_t api_key, int16_t max_version, const void *body)
@@ -101,7 +96,8 @@ static void send_grow(struct admin_request *o, struct asker *a, const struct act
     r->topics.count = 1;
     r->topics.items[0].name = wire_str(arena_strdup(&o->arena, w->topic));
     r->topics.items[0].count = w->count;
-    r->topics.items[0].assignments.count = -1; /* as the controller sees fit */
+    /* A null assignment lets the controller place the replicas. */
+    r->topics.items[0].assignments.count = -1;
     r->timeout_ms = ADMIN_TIMEOUT_MS;
     send(o, a, cluster_any(), WIRE_CREATE_PARTITIONS, INT16_MAX, r);
 }
@@ -142,20 +138,15 @@ static void send_config(struct admin_request *o, struct asker *a, const struct a
         c->value =
             row->to_text == NULL ? WIRE_STR_NULL : wire_str(arena_strdup(&o->arena, row->to_text));
     }
-    /* A broker's own settings are told to that broker. */
+    /* A broker's configs must be sent to that broker. */
     send(o, a, topic ? cluster_any() : cluster_broker(w->broker), WIRE_INCREMENTAL_ALTER_CONFIGS,
          INT16_MAX, r);
 }
 
-/* ---- many resources
- * ------------------------------------------------------------------------------
- */
-
-/* One of the requests: each broker's own settings are told to that broker, those of topics to any.
- */
+/* One request of a throttle change. Each broker gets its own request, and all topics share one. */
 struct part {
     struct admin_request *request;
-    int count; /* of resources */
+    int count; /* The number of resources in the request. */
 };
 
 /* Reports the combined result once every request has completed. */
@@ -210,7 +201,7 @@ static void on_part(void *ctx, const struct client_answer *from)
     }
 }
 
-/* Two settings of each row: as leader, as follower. */
+/* Adds the row's leader and follower throttle configs. */
 static void add_throttle(struct admin_request *o, struct incremental_alter_configs_request *r,
                          const struct action_row *row)
 {
@@ -252,7 +243,7 @@ static void send_part(struct admin_request *o, struct asker *a, const struct act
                &request);
 }
 
-/* The rows of brokers come first. */
+/* The plan lists brokers before topics. */
 static void send_throttle(struct admin_request *o, struct asker *a, const struct action_plan *plan)
 {
     int i = 0;
@@ -311,6 +302,6 @@ void object_send(struct admin_request *o, struct asker *a, const struct action_w
         send_unregister(o, a, wish);
         break;
     default:
-        UNREACHABLE("no change of an object");
+        UNREACHABLE("not a resource action");
     }
 }

@@ -90,7 +90,7 @@ void agree(struct action *a)
     assert_int_equal(a->state, ACTION_CHECKING);
 }
 
-/* To the point where the request is on its way. */
+/* Advances an action until its request is in flight. */
 void under_way(struct action *a, const char *words)
 {
     struct stand s = usual;

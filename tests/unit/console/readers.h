@@ -1,5 +1,5 @@
-/* A group, readers, and its cluster, for tests of what is reset: logs from 10 to 100 + number, 50 +
- * number committed. */
+/* A fake cluster with the consumer group "readers", for offset reset tests. Partition N spans
+ * offsets 10 to 100 + N, and its committed offset is 50 + N. */
 #ifndef TESTS_UNIT_CONSOLE_READERS_H
 #define TESTS_UNIT_CONSOLE_READERS_H
 
@@ -9,16 +9,18 @@ enum { NOW_MS = 100000000, TWO_HOURS_MS = 7200000 };
 
 struct stand {
     int64_t read_ms;
-    int64_t found_for_ms; /* whose offset was asked for: 60 in partition 0, none since in others */
-    int topics;           /* "a", "b", ... */
+    /* The timestamp looked up with ListOffsets. It matches offset 60 in partition 0 and nothing
+     * elsewhere. */
+    int64_t found_for_ms;
+    int topics; /* The number of topics, which are named "a", "b" and so on. */
     int partitions;
     int members;
-    int64_t moved; /* added to what is committed */
+    int64_t moved; /* Added to every committed offset. */
     int64_t written;
     int64_t start;
     bool ends_unread;
     bool gone;
-    bool topic_gone; /* the first */
+    bool topic_gone; /* The first topic has been deleted. */
     const char *error;
 };
 extern const struct stand usual;
@@ -27,7 +29,7 @@ const struct model *model_of(struct stand s);
 void show(struct action *a, struct stand s);
 void open_with(struct action *a, struct stand s, const char *words);
 void agree(struct action *a);
-/* To the point where the request is on its way. */
+/* Advances an action until its request is in flight. */
 void under_way(struct action *a, const char *words);
 
 #endif

@@ -107,7 +107,7 @@ void stand_obey(struct stand *s, struct action *a)
         if (a->batch.phase == ACTION_PHASE_LEADERS) {
             assert_int_equal(p->replicas[0], row->after);
             p->leader = (int32_t)row->after;
-        } else if (row->moving) { /* called off, which leaves the order as it is */
+        } else if (row->moving) { /* A cancellation keeps the current replica order. */
             int count = 0;
             for (int k = 0; k < 3; k++) {
                 for (int n = 0; n < row->to_replicas.count; n++) {

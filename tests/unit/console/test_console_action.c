@@ -1,4 +1,5 @@
-/* The election of a preferred leader, from the first key to the last word; and its request. */
+/* Tests the action state machine and the ElectLeaders request with a single preferred leader
+ * election. Partition orders-1 has replicas 2,3,1 and leader 3. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,9 +11,6 @@
 #include "console/actions/requests/admin_request.h"
 #include "console/term/key_table.h"
 #include "tests/unit/console/acting.h"
-
-/* ---- a cluster of three: orders-1 with replicas 2, 3, 1, led by 3 ------------------------------
- */
 
 struct stand {
     int64_t read_ms;
@@ -86,7 +84,7 @@ static struct action opened(struct stand s)
     return a;
 }
 
-/* To the point where the request is on its way. */
+/* Advances an action until its request is in flight. */
 static struct action under_way(void)
 {
     struct action a = opened(usual);
@@ -108,18 +106,15 @@ static struct action answered(struct action_answer answer)
     return a;
 }
 
-/* ---- the preview -------------------------------------------------------------------------------
- */
-
 static void test_the_preview_names_everything(void **state)
 {
     (void)state;
     struct action a = opened(usual);
-    assert_true(says(&a, "5L6g3nShT-eMCtK--X86sw, asked at 127.0.0.1:9092"));
+    assert_true(says(&a, "5L6g3nShT-eMCtK--X86sw at 127.0.0.1:9092"));
     assert_true(says(&a, "orders-1, epoch 4, replicas 2,3,1, ISR 2,3,1"));
-    assert_true(says(&a, "3@127.0.0.1:9094, the leader now"));
+    assert_true(says(&a, "3@127.0.0.1:9094, the current leader"));
     assert_true(says(&a, "2@127.0.0.1:9093, the preferred leader"));
-    assert_true(says(&a, "y elects. Any other key, even Enter, changes nothing"));
+    assert_true(says(&a, "y: elect   Any other key: cancel"));
     assert_false(action_wants_snapshot(&a, BEFORE_MS));
     action_free(&a);
 }
@@ -170,8 +165,8 @@ static void test_what_cannot_be_done_is_said_before(void **state)
     (void)state;
     struct stand cases[] = {usual, usual, usual};
     static const char *const words[] = {"Nothing to do: broker 2 is the preferred leader",
-                                        "It cannot be elected: broker 2 is not in the ISR",
-                                        "It cannot be elected: broker 2 is down"};
+                                        "Cannot elect: broker 2 is not in the ISR",
+                                        "Cannot elect: broker 2 is down"};
     cases[0].leader = 2;
     cases[1].preferred_in_sync = false;
     cases[2].preferred_up = false;
@@ -179,14 +174,14 @@ static void test_what_cannot_be_done_is_said_before(void **state)
     for (int i = 0; i < 3; i++) {
         struct action a = opened(cases[i]);
         assert_true(says(&a, words[i]));
-        assert_true(says(&a, "Any key closes. Nothing will be changed."));
+        assert_true(says(&a, "Press any key to close. Nothing will be changed."));
         action_drawn(&a, true, 0);
         assert_false(action_key(&a, 'y', AGREED_MS));
         assert_int_equal(a.state, ACTION_CLOSED);
         action_free(&a);
     }
     struct action possible = opened(usual);
-    assert_false(says(&possible, "cannot be elected"));
+    assert_false(says(&possible, "Cannot elect"));
     action_free(&possible);
 }
 
@@ -224,9 +219,6 @@ static void test_what_is_not_there_is_not_opened(void **state)
     action_free(&a);
 }
 
-/* ---- what was said is what is done -------------------------------------------------------------
- */
-
 static void test_only_a_newer_snapshot_lets_it_pass(void **state)
 {
     (void)state;
@@ -236,7 +228,7 @@ static void test_only_a_newer_snapshot_lets_it_pass(void **state)
     assert_true(action_key(&a, 'y', AGREED_MS));
     assert_int_equal(a.state, ACTION_CHECKING);
     assert_true(action_wants_snapshot(&a, AGREED_MS));
-    assert_true(action_key(&a, 'y', AGREED_MS)); /* twice is once */
+    assert_true(action_key(&a, 'y', AGREED_MS)); /* A second `y` is ignored. */
     s.read_ms = AGREED_MS - 1;
     show(&a, s);
     assert_int_equal(a.state, ACTION_CHECKING);
@@ -274,20 +266,21 @@ static void test_what_changed_is_asked_anew(void **state)
     for (int i = 0; i < 7; i++) {
         struct action a = opened(usual);
         action_drawn(&a, true, 0);
-        show(&a, cases[i]); /* not newer than `y`, but enough for a word of warning */
-        assert_true(says(&a, "The cluster has changed since this was shown."));
-        assert_true(says(&a, "orders-1, epoch 4, replicas 2,3,1, ISR 2,3,1")); /* frozen */
+        show(&a, cases[i]); /* A change before confirmation only adds a warning. */
+        assert_true(says(&a, "The cluster has changed since this preview."));
+        /* The preview itself is unchanged. */
+        assert_true(says(&a, "orders-1, epoch 4, replicas 2,3,1, ISR 2,3,1"));
         assert_true(action_key(&a, 'y', AGREED_MS));
         cases[i].read_ms = AFTER_MS;
         show(&a, cases[i]);
         assert_int_equal(a.state, ACTION_PREVIEW);
-        assert_true(says(&a, "Nothing was sent; this is how it stands now."));
+        assert_true(says(&a, "nothing was sent. Review the updated plan."));
         assert_false(says(&a, "has changed since"));
-        /* Nor does a second `y` count before the new one has been on the screen. */
+        /* Another `y` does not confirm the new preview before it has been drawn. */
         struct action hasty = a;
         assert_false(action_key(&hasty, 'y', AFTER_MS));
         assert_int_equal(hasty.state, ACTION_CLOSED);
-        action_free(&hasty); /* which has the same plan */
+        action_free(&hasty); /* The copy shares its plan with `a`. */
     }
     struct action same = opened(usual);
     show(&same, usual);
@@ -305,7 +298,7 @@ static void test_the_new_preview_can_be_agreed_to(void **state)
     s.leader = 1;
     s.read_ms = AFTER_MS;
     show(&a, s);
-    assert_true(says(&a, "1@127.0.0.1:9092, the leader now"));
+    assert_true(says(&a, "1@127.0.0.1:9092, the current leader"));
     action_drawn(&a, true, 0);
     assert_true(action_key(&a, 'y', ANSWERED_MS));
     show(&a, s);
@@ -321,7 +314,8 @@ static void test_what_is_gone_or_cannot_be_checked_is_not_sent(void **state)
     (void)state;
     struct action a = opened(usual);
     struct stand s = usual;
-    action_trouble(&a, "connection refused", BEFORE_MS); /* of no matter while nothing was agreed */
+    /* Poll errors are ignored before confirmation. */
+    action_trouble(&a, "connection refused", BEFORE_MS);
     assert_int_equal(a.state, ACTION_PREVIEW);
     action_drawn(&a, true, 0);
     struct action b = a;
@@ -331,14 +325,14 @@ static void test_what_is_gone_or_cannot_be_checked_is_not_sent(void **state)
     show(&a, s);
     assert_int_equal(a.state, ACTION_OUTCOME);
     assert_int_equal(a.result, ACTION_NOT_SENT);
-    assert_true(says(&a, "Nothing was sent: the cluster lists no partition "));
+    assert_true(says(&a, "Nothing was sent: partition orders-1 does not exist"));
     assert_true(action_key(&b, 'y', AGREED_MS));
     action_trouble(&b, "127.0.0.1:9092: connection refused", AFTER_MS);
     assert_true(says(&b, "Nothing was sent: 127.0.0.1:9092: connection refused"));
     assert_false(action_wants_snapshot(&b, AGREED_MS));
     assert_false(action_key(&b, 'y', AFTER_MS));
     assert_int_equal(b.state, ACTION_CLOSED);
-    action_free(&b); /* which has the same plan */
+    action_free(&b); /* The copy shares its plan with `a`. */
 }
 
 static void type(struct action *a, const char *text)
@@ -364,7 +358,7 @@ static void test_the_name_of_a_protected_cluster_is_typed(void **state)
     type(&a, "\n");
     type(&a, "yyy\n");
     assert_int_equal(a.state, ACTION_TYPING);
-    assert_true(says(&a, "That was another name. Nothing was sent."));
+    assert_true(says(&a, "The name does not match. Nothing was sent."));
     type(&a, "prodd\177");
     assert_true(says(&a, "prod_"));
     type(&a, "\n");
@@ -378,7 +372,7 @@ static void test_the_name_of_a_protected_cluster_is_typed(void **state)
     assert_true(action_key(&a, 'y', BEFORE_MS));
     type(&a, "prod\n");
     assert_true(says(&a, "Type orders, and Enter, to agree."));
-    assert_true(says(&a, "This cannot be taken back."));
+    assert_true(says(&a, "This cannot be undone."));
     type(&a, "prod\n");
     assert_int_equal(a.state, ACTION_TYPING);
     assert_false(action_key(&a, KEY_CODE_ESCAPE, AGREED_MS));
@@ -386,23 +380,20 @@ static void test_the_name_of_a_protected_cluster_is_typed(void **state)
     action_free(&a);
 }
 
-/* ---- outcomes ----------------------------------------------------------------------------------
- */
-
 static void test_elected(void **state)
 {
     (void)state;
     struct action a = answered((struct action_answer){.why = ""});
     struct stand s = usual;
     assert_true(says(&a, "Elected: broker 2 leads orders-1."));
-    assert_true(says(&a, "asking the cluster"));
+    assert_true(says(&a, "verifying..."));
     assert_true(action_wants_snapshot(&a, ANSWERED_MS));
     assert_false(action_wants_snapshot(&a, ANSWERED_MS + ACTION_WATCH_MS));
-    s.read_ms = AFTER_MS; /* from before the answer: proves nothing */
+    s.read_ms = AFTER_MS; /* A snapshot older than the response is ignored. */
     show(&a, s);
-    assert_true(says(&a, "asking the cluster"));
+    assert_true(says(&a, "verifying..."));
     s.read_ms = LATER_MS;
-    show(&a, s); /* the broker that was asked has not heard yet */
+    show(&a, s); /* The broker's metadata does not show the election yet. */
     assert_true(says(&a, "3@127.0.0.1:9094, epoch 4"));
     assert_true(action_wants_snapshot(&a, LATER_MS));
     s.leader = 2;
@@ -424,11 +415,14 @@ static void test_refusals_come_with_name_words_and_advice(void **state)
         const char *advice;
     } cases[] = {
         {KAFKA_PREFERRED_LEADER_NOT_AVAILABLE, "no\033[2J luck",
-         "Not elected: PREFERRED_LEADER_NOT_AVAILABLE: no?[2J luck", "Wait until the ISR names it"},
-        {KAFKA_ELECTION_NOT_NEEDED, NULL, "Not elected: ELECTION_NOT_NEEDED", "It led already"},
-        {KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "", "UNKNOWN_TOPIC_OR_PARTITION", "deleted meanwhile"},
-        {KAFKA_CLUSTER_AUTHORIZATION_FAILED, NULL, "CLUSTER_AUTHORIZATION_FAILED", "right ALTER"},
-        {KAFKA_NOT_CONTROLLER, NULL, "NOT_CONTROLLER", "choosing another controller"},
+         "Election failed: PREFERRED_LEADER_NOT_AVAILABLE: no?[2J luck",
+         "Retry when it has rejoined the ISR"},
+        {KAFKA_ELECTION_NOT_NEEDED, NULL, "Election failed: ELECTION_NOT_NEEDED",
+         "was already elected"},
+        {KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "", "UNKNOWN_TOPIC_OR_PARTITION", "no longer exists"},
+        {KAFKA_CLUSTER_AUTHORIZATION_FAILED, NULL, "CLUSTER_AUTHORIZATION_FAILED",
+         "ALTER permission"},
+        {KAFKA_NOT_CONTROLLER, NULL, "NOT_CONTROLLER", "controller may be changing"},
         {KAFKA_POLICY_VIOLATION, "no", "POLICY_VIOLATION: no", "Nothing was changed."},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -437,7 +431,7 @@ static void test_refusals_come_with_name_words_and_advice(void **state)
         assert_int_equal(a.result, ACTION_REFUSED);
         assert_true(says(&a, cases[i].headline));
         assert_true(says(&a, cases[i].advice));
-        assert_false(says(&a, "asking the cluster"));
+        assert_false(says(&a, "verifying..."));
         action_free(&a);
     }
 }
@@ -447,10 +441,10 @@ static void test_unknown_outcomes_say_where_to_look(void **state)
     (void)state;
     static const struct action_answer cases[] = {
         {.error = ERR_CLOSED, .why = "127.0.0.1:9092: closed"},
-        {.error = ERR_TIMEOUT, .why = "127.0.0.1:9092: no answer"},
+        {.error = ERR_TIMEOUT, .why = "127.0.0.1:9092: no response"},
         {.error = ERR_UNREACHABLE, .why = "127.0.0.1:9092: no route to host"},
         {.error = ERR_IO, .why = "127.0.0.1:9092: reset"},
-        {.error = ERR_CORRUPT, .why = "127.0.0.1:9092: not the protocol"},
+        {.error = ERR_CORRUPT, .why = "127.0.0.1:9092: malformed response"},
         {.why = "", .code = KAFKA_REQUEST_TIMED_OUT},
         {.why = "", .code = KAFKA_UNKNOWN_SERVER_ERROR, .message = "boom"},
     };
@@ -458,7 +452,7 @@ static void test_unknown_outcomes_say_where_to_look(void **state)
         struct action a = answered(cases[i]);
         assert_int_equal(a.result, ACTION_UNKNOWN);
         assert_true(says(&a, "Unknown outcome: "));
-        assert_true(says(&a, "may have elected broker 2 or not, and nothing is sent again"));
+        assert_true(says(&a, "election may have succeeded and will not be retried"));
         assert_true(action_wants_snapshot(&a, ANSWERED_MS));
         struct stand s = usual;
         s.read_ms = LATER_MS;
@@ -486,7 +480,7 @@ static void test_one_may_go_on_while_it_is_under_way(void **state)
 {
     (void)state;
     struct action a = under_way();
-    assert_true(says(&a, "Waiting for the cluster's answer"));
+    assert_true(says(&a, "Waiting for the response"));
     assert_true(action_key(&a, 'y', AFTER_MS));
     assert_true(action_key(&a, KEY_CODE_ENTER, AFTER_MS));
     assert_false(action_key(&a, KEY_CODE_ESCAPE, AFTER_MS));
@@ -496,9 +490,6 @@ static void test_one_may_go_on_while_it_is_under_way(void **state)
     assert_int_equal(a.state, ACTION_CLOSED);
     action_free(&a);
 }
-
-/* ---- the request -------------------------------------------------------------------------------
- */
 
 static void answer_with(int16_t whole, const char *topic, int32_t number, int16_t code)
 {
@@ -547,7 +538,7 @@ static void test_the_request_and_its_answers(void **state)
     send(&e);
     answer_with(KAFKA_CLUSTER_AUTHORIZATION_FAILED, "orders", 1, KAFKA_NONE);
     assert_int_equal(got.code, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
-    /* What does not name the partition is no success. */
+    /* A response that omits the partition is not a success. */
     send(&e);
     answer_with(KAFKA_NONE, "orders", 2, KAFKA_NONE);
     assert_int_equal(got.code, KAFKA_UNKNOWN_SERVER_ERROR);

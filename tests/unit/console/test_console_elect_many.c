@@ -1,4 +1,5 @@
-/* Preferred leaders of many partitions at once, from the preview to the answers. */
+/* Tests bulk preferred leader elections. Topics a and b have three partitions each, with preferred
+ * leaders 1, 2 and 3. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,17 +11,14 @@
 #include "console/actions/requests/admin_request.h"
 #include "tests/unit/console/acting.h"
 
-/* ---- topics a and b of three partitions each, preferred leaders 1, 2, 3 ------------------------
- */
-
 struct stand {
     int64_t read_ms;
     int32_t leaders[6];
-    int32_t down;        /* a broker */
-    int32_t out_of_sync; /* a broker, everywhere */
+    int32_t down;        /* A broker id, or 0 for none. */
+    int32_t out_of_sync; /* A broker that is in no ISR. */
 };
 
-/* 1 leads all of a; 3 leads all of b. */
+/* Broker 1 leads all of topic a, and broker 3 leads all of topic b. */
 static const struct stand usual = {.read_ms = BEFORE_MS, .leaders = {1, 1, 1, 3, 3, 3}};
 
 static const struct model *model_of(struct stand s)
@@ -67,9 +65,6 @@ static void open_for(struct action *a, struct stand s, const char *topic, int32_
     model_unref(m);
 }
 
-/* ---- the preview -------------------------------------------------------------------------------
- */
-
 static void test_only_what_is_meant(void **state)
 {
     (void)state;
@@ -80,12 +75,10 @@ static void test_only_what_is_meant(void **state)
         const char *title;
         const char *row;
     } cases[] = {
-        {"", MODEL_NO_BROKER, 4, "Elect the preferred leaders", "b-1  led by 3, then by 2"},
-        {"a", MODEL_NO_BROKER, 2, "Elect the preferred leaders of topic a",
-         "a-2  led by 1, then by 3"},
-        {"", 2, 2, "Elect broker 2 wherever it is the preferred leader",
-         "a-1  led by 1, then by 2"},
-        {"b", 1, 1, "of topic b", "b-0  led by 3, then by 1"},
+        {"", MODEL_NO_BROKER, 4, "Elect the preferred leaders", "b-1  leader 3 -> 2"},
+        {"a", MODEL_NO_BROKER, 2, "Elect the preferred leaders of topic a", "a-2  leader 1 -> 3"},
+        {"", 2, 2, "Elect broker 2 wherever it is the preferred leader", "a-1  leader 1 -> 2"},
+        {"b", 1, 1, "of topic b", "b-0  leader 3 -> 1"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct action a = {0};
@@ -94,7 +87,7 @@ static void test_only_what_is_meant(void **state)
         assert_true(says(&a, cases[i].title));
         assert_true(says(&a, cases[i].row));
         action_drawn(&a, true, cases[i].rows);
-        assert_true(says(&a, "y elects."));
+        assert_true(says(&a, "y: elect"));
         action_free(&a);
     }
 }
@@ -107,20 +100,20 @@ static void test_what_cannot_be_elected_is_left_alone(void **state)
     s.down = 2;
     s.out_of_sync = 3;
     open_for(&a, s, "", MODEL_NO_BROKER);
-    assert_true(says(&a, "a-1  led by 1, as it is: 2 is down"));
-    assert_true(says(&a, "a-2  led by 1, as it is: 3 is not in the ISR"));
-    assert_true(says(&a, "4 not led by their first replica, 1 of them can be"));
+    assert_true(says(&a, "a-1  leader 1, skipped: broker 2 is down"));
+    assert_true(says(&a, "a-2  leader 1, skipped: broker 3 is not in the ISR"));
+    assert_true(says(&a, "4 not on the preferred leader, 1 eligible for election"));
     assert_true(a.plan.possible);
     action_free(&a);
     open_for(&a, s, "a", MODEL_NO_BROKER);
-    assert_true(says(&a, "None can be elected now"));
+    assert_true(says(&a, "Cannot elect: wait for the preferred leaders"));
     assert_false(a.plan.possible);
     action_drawn(&a, true, 2);
     assert_false(action_key(&a, 'y', AGREED_MS));
     action_free(&a);
     struct stand right = {.read_ms = BEFORE_MS, .leaders = {1, 2, 3, 1, 2, 3}};
     open_for(&a, right, "", MODEL_NO_BROKER);
-    assert_true(says(&a, "Nothing to do: every one is led by its first replica"));
+    assert_true(says(&a, "Nothing to do: every partition is on its preferred leader"));
     assert_true(a.plan.already);
     action_free(&a);
     struct action_wish wish;
@@ -137,9 +130,9 @@ static void test_what_changed_is_asked_anew(void **state)
 {
     (void)state;
     struct stand cases[] = {usual, usual, usual};
-    cases[0].leaders[3] = 2; /* of one among many */
+    cases[0].leaders[3] = 2; /* The leader of b-0 changes. */
     cases[1].out_of_sync = 2;
-    cases[2].leaders[4] = 2; /* it leads already */
+    cases[2].leaders[4] = 2; /* b-1 gets its preferred leader. */
     for (int i = 0; i < 3; i++) {
         struct action a = {0};
         open_for(&a, usual, "", MODEL_NO_BROKER);
@@ -148,13 +141,10 @@ static void test_what_changed_is_asked_anew(void **state)
         cases[i].read_ms = AFTER_MS;
         show(&a, cases[i]);
         assert_int_equal(a.state, ACTION_PREVIEW);
-        assert_true(says(&a, "Nothing was sent; this is how it stands now."));
+        assert_true(says(&a, "nothing was sent. Review the updated plan."));
         action_free(&a);
     }
 }
-
-/* ---- the request and how it ends ---------------------------------------------------------------
- */
 
 static struct action under_way;
 
@@ -164,7 +154,7 @@ static void answered(void *ctx, const struct action_answer *answer)
     assert_true(action_answered(&under_way, answer, ANSWERED_MS));
 }
 
-/* a-1 and a-2, b-0 and b-1; b-0's code is given. */
+/* Responds for a-1, a-2, b-0 and b-1, with error `code` for b-0. */
 static void answer_with(int16_t code, int missing)
 {
     struct elect_leaders_response_partition_result a[2] = {{.partition_id = 1},
@@ -214,33 +204,35 @@ static void test_the_request_and_its_answers(void **state)
     s.read_ms = LATER_MS;
     s.leaders[1] = 2;
     show(&under_way, s);
-    assert_true(says(&under_way, "1 of 4 have the leader they were to have"));
+    assert_true(says(&under_way, "1 of 4 partitions on the preferred leader"));
     assert_true(action_wants_snapshot(&under_way, LATER_MS));
     struct stand all = {.read_ms = LATER_MS, .leaders = {1, 2, 3, 1, 2, 3}};
     show(&under_way, all);
     assert_false(action_wants_snapshot(&under_way, LATER_MS));
 
     send(&e);
-    answer_with(KAFKA_ELECTION_NOT_NEEDED, 0); /* somebody was faster: as well */
+    answer_with(KAFKA_ELECTION_NOT_NEEDED, 0); /* An already elected leader counts as success. */
     assert_int_equal(under_way.result, ACTION_DONE);
     send(&e);
     answer_with(KAFKA_PREFERRED_LEADER_NOT_AVAILABLE, 0);
     assert_int_equal(under_way.result, ACTION_PARTLY);
-    assert_true(says(&under_way, "Only 3 of 4 done: PREFERRED_LEADER_NOT_AVAILABLE: b-0 words"));
-    /* Of some it is not known: then nobody says that they were not changed. */
+    assert_true(says(&under_way,
+                     "Only 3 of 4 changes succeeded: PREFERRED_LEADER_NOT_AVAILABLE: b-0 words"));
+    /* A timeout for one partition makes the whole outcome unknown. */
     send(&e);
     answer_with(KAFKA_REQUEST_TIMED_OUT, 0);
     assert_int_equal(under_way.result, ACTION_UNKNOWN);
-    assert_true(
-        says(&under_way, "Unknown outcome: REQUEST_TIMED_OUT: b-0 words; 3 others were done"));
+    assert_true(says(&under_way,
+                     "Unknown outcome: REQUEST_TIMED_OUT: b-0 words; 3 other changes succeeded"));
     send(&e);
     answer_with(KAFKA_NONE, 1);
     assert_int_equal(under_way.result, ACTION_UNKNOWN);
-    assert_true(says(&under_way, "the answer names 3 of 4 partitions; 3 others were done"));
+    assert_true(
+        says(&under_way, "the response covers 3 of 4 partitions; 3 other changes succeeded"));
     action_free(&under_way);
 }
 
-/* One was refused, of another it is not known: nobody says that the rest was not changed. */
+/* With one rejection and one timeout, the outcome must not claim that the rest is unchanged. */
 static void test_what_is_not_known_weighs_more_than_a_refusal(void **state)
 {
     (void)state;
@@ -261,7 +253,7 @@ static void test_what_is_not_known_weighs_more_than_a_refusal(void **state)
     action_free(&under_way);
 }
 
-/* It was put first, and the controller's own balancing was faster. */
+/* Automatic leader rebalancing may elect the reordered replica before the console does. */
 static void test_who_leads_as_wanted_is_no_failure(void **state)
 {
     (void)state;
@@ -280,10 +272,7 @@ static void test_who_leads_as_wanted_is_no_failure(void **state)
     assert_int_equal(got.done, 1);
 }
 
-/* ---- what was cut off --------------------------------------------------------------------------
- */
-
-/* As it is read again: rows without replicas, for none were to move. */
+/* Builds the journal entry of an election, whose rows have no replica lists. */
 static struct action_record *written(const char *kind)
 {
     struct action_record *r = record_new();
@@ -303,22 +292,22 @@ static void test_elections_are_resumed(void **state)
     struct action_wish wish;
     struct err_text why;
     struct stand s = usual;
-    s.leaders[2] = 3; /* this one was elected */
+    s.leaders[2] = 3; /* The election for a-2 has already happened. */
     const struct model *m = model_of(s);
     assert_int_equal(action_wish_replay(&wish, written("elect-many"), false, &why), ERR_NONE);
     assert_int_equal(action_open(&a, m, "x", &wish, &why), ERR_NONE);
-    assert_true(says(&a, "2: 1 change, 1 stand so already, 0 stay"));
-    assert_true(says(&a, "a-1  led by 1, then by 2"));
+    assert_true(says(&a, "2: 1 to change, 1 already done, 0 skipped"));
+    assert_true(says(&a, "a-1  leader 1 -> 2"));
     assert_true(a.plan.possible);
     action_free(&a);
     struct action_record *r = written("elect-many");
-    r->rows[0].after = 3; /* its first replica then, which is another now */
+    r->rows[0].after = 3; /* The preferred leader has changed since the entry was written. */
     assert_int_equal(action_wish_replay(&wish, r, false, &why), ERR_NONE);
     assert_int_equal(action_open(&a, m, "x", &wish, &why), ERR_NONE);
-    assert_true(says(&a, "a-1  led by 1, as it is: its replicas were changed since"));
+    assert_true(says(&a, "a-1  leader 1, skipped: the replicas have changed since"));
     assert_false(a.plan.already);
     action_free(&a);
-    r = written("unclean-elect"); /* never by the way */
+    r = written("unclean-elect"); /* An unclean election is never resumed. */
     assert_int_equal(action_wish_replay(&wish, r, false, &why), ERR_UNSUPPORTED);
     record_free(r);
     model_unref(m);

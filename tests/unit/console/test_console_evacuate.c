@@ -1,5 +1,5 @@
-/* Evacuations and what goes in batches: who is to lead, how it comes to its end, and how it is cut
- * short. */
+/* Tests leader evacuation and batch execution: the choice of leaders, completion and early
+ * stops. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -50,24 +50,20 @@ static void preview(int32_t broker)
     model_unref(m);
 }
 
-/* ---- who is to lead ----------------------------------------------------------------------------
- */
-
 static void test_the_preview(void **state)
 {
     (void)state;
     preview(1);
     assert_true(says(&action, "Evacuate the leaders of broker 1"));
-    assert_true(says(&action, "5L6g3nShT-eMCtK--X86sw, asked at 127.0.0.1:9092"));
-    assert_true(says(&action, "broker 2 gets 2, broker 3 gets 1"));
-    assert_true(
-        says(&action, "3 get another order of replicas, 3 another leader, 0 stay; no data moves"));
-    assert_true(says(&action, "orders-0  led by 1, then by 2; replicas 1,2,3, then 2,3,1"));
-    assert_true(says(&action, "orders-3  led by 1, then by 3; replicas 1,2,3, then 3,2,1"));
+    assert_true(says(&action, "5L6g3nShT-eMCtK--X86sw at 127.0.0.1:9092"));
+    assert_true(says(&action, "broker 2 gets 2 leaders, broker 3 gets 1 leader"));
+    assert_true(says(&action, "3 to reorder, 3 to change leader, 0 skipped; no data is copied"));
+    assert_true(says(&action, "orders-0  leader 1 -> 2; replicas 1,2,3 -> 2,3,1"));
+    assert_true(says(&action, "orders-3  leader 1 -> 3; replicas 1,2,3 -> 3,2,1"));
     action_drawn(&action, true, 3);
-    assert_true(says(&action, "y evacuates."));
+    assert_true(says(&action, "y: evacuate"));
     preview(4);
-    assert_true(says(&action, "Nothing to do: it leads nothing"));
+    assert_true(says(&action, "Nothing to do: the broker is not the current or preferred leader"));
     assert_true(action.plan.already);
     struct action_wish wish;
     struct err_text why;
@@ -78,12 +74,12 @@ static void test_the_preview(void **state)
     model_unref(m);
 }
 
-/* 3 leads much already: all that 1 had goes to 2, until they are even. */
+/* Broker 3 already leads the most partitions, so broker 2 receives all leaderships of broker 1. */
 static void test_leaders_are_spread(void **state)
 {
     (void)state;
     for (int i = 0; i < 9; i++) {
-        stand.p[i].leader = i % 3 == 1 ? 3 : stand.p[i].leader; /* 1: 3, 3: 6 */
+        stand.p[i].leader = i % 3 == 1 ? 3 : stand.p[i].leader;
     }
     evacuate(1);
     stand_run(&stand, &action);
@@ -96,7 +92,7 @@ static void test_leaders_are_spread(void **state)
     assert_int_equal(leads[3], 6);
 }
 
-/* The cluster has not noticed yet. */
+/* Broker 2 is unresponsive but has not been fenced yet. */
 static void test_who_does_not_answer_is_chosen_last(void **state)
 {
     (void)state;
@@ -118,20 +114,20 @@ static void test_only_who_is_in_sync_is_chosen(void **state)
     assert_true(says(&action, "broker 3 gets 3"));
     stand.down = 3;
     preview(1);
-    assert_true(says(&action, "led by 1, as it is: no other replica is in sync"));
-    assert_true(says(&action, "None can be taken from it"));
+    assert_true(says(&action, "leader 1, skipped: no other replica is in sync"));
+    assert_true(says(&action, "Cannot evacuate any partition"));
     assert_false(action.plan.possible);
     stand_make(&stand, 9);
     stand.p[0].replicas[1] = 0;
     stand.p[3].moving = true;
     preview(1);
-    assert_true(says(&action, "orders-0  led by 1, as it is: it has no other replica"));
-    assert_true(says(&action, "orders-3  led by 1, as it is: its replicas are on their way"));
-    assert_true(says(&action, "2 stay with it: the rows say why"));
+    assert_true(says(&action, "orders-0  leader 1, skipped: the replication factor is 1"));
+    assert_true(says(&action, "orders-3  leader 1, skipped: a reassignment is in progress"));
+    assert_true(says(&action, "2 partitions cannot be evacuated; see the reasons above"));
     assert_true(action.plan.possible);
 }
 
-/* Where it is to lead and does not: it must not get it back, and nobody else loses it. */
+/* If the broker is only the preferred leader, the replicas are reordered without an election. */
 static void test_what_it_is_to_lead_is_kept_from_it(void **state)
 {
     (void)state;
@@ -145,15 +141,12 @@ static void test_what_it_is_to_lead_is_kept_from_it(void **state)
     assert_int_equal(stand.p[0].replicas[2], 1);
 }
 
-/* ---- in batches --------------------------------------------------------------------------------
- */
-
 static const struct action_answer fine = {.why = ""};
 
 static void test_batches_come_to_their_end(void **state)
 {
     (void)state;
-    stand_make(&stand, 180); /* 60 of them led by 1 */
+    stand_make(&stand, 180); /* Broker 1 leads 60 of the partitions. */
     evacuate(1);
     assert_int_equal(action.batch.phase, ACTION_PHASE_REPLICAS);
     assert_int_equal(action.batch.to, ACTION_BATCH_ROWS);
@@ -162,7 +155,7 @@ static void test_batches_come_to_their_end(void **state)
     action_answered(&action, &fine, ANSWERED_MS);
     assert_int_equal(action.state, ACTION_SETTLING);
     assert_true(action_wants_snapshot(&action, ANSWERED_MS));
-    stand_show(&stand, &action, AFTER_MS); /* from before the answer */
+    stand_show(&stand, &action, AFTER_MS); /* This snapshot predates the response. */
     assert_int_equal(action.state, ACTION_SETTLING);
     stand_show(&stand, &action, ANSWERED_MS + 1);
     assert_int_equal(action.state, ACTION_READY);
@@ -177,7 +170,7 @@ static void test_batches_come_to_their_end(void **state)
     stand_run(&stand, &action);
     assert_int_equal(action.result, ACTION_DONE);
     assert_true(
-        says(&action, "Evacuated: 60 partitions. When broker 1 is back: barnabas restore 1"));
+        says(&action, "Evacuated: 60 partitions. When broker 1 is back, run: barnabas restore 1"));
     assert_true(says(&action, "broker 1 leads 0 partitions"));
 }
 
@@ -189,7 +182,7 @@ static void begin(int count)
     stand_obey(&stand, &action);
 }
 
-/* Through both phases of the first batch, up to the snapshot that ends it. */
+/* Runs both phases of the first batch, stopping before the snapshot that completes it. */
 static void first_batch_of(int count)
 {
     begin(count);
@@ -201,7 +194,7 @@ static void first_batch_of(int count)
 
 static void first_batch(void)
 {
-    first_batch_of(180); /* a third of them, in two batches */
+    first_batch_of(180); /* 60 partitions change, in two batches. */
 }
 
 static void test_it_stops_when_health_is_worse(void **state)
@@ -211,17 +204,17 @@ static void test_it_stops_when_health_is_worse(void **state)
     stand.p[1].leader = MODEL_NO_BROKER;
     stand_show(&stand, &action, LATER_MS);
     assert_int_equal(action.result, ACTION_PARTLY);
-    assert_true(says(&action, "Stopped: 1 partitions more have no leader. 50 done, 0 failed, 10 "
-                              "not tried."));
+    assert_true(says(
+        &action, "Stopped: 1 more partition went offline. 50 done, 0 failed, 10 not attempted."));
     first_batch();
     stand.p[1].out_of_sync = 3;
     stand_show(&stand, &action, LATER_MS);
-    assert_true(says(&action, "the verdict on the cluster is warning, and was ok"));
-    first_batch_of(90); /* where nothing is left to do, nothing stops */
+    assert_true(says(&action, "cluster health degraded to warning (was ok)"));
+    first_batch_of(90); /* Degraded health does not stop the last batch. */
     stand.p[1].out_of_sync = 3;
     stand_show(&stand, &action, LATER_MS);
     assert_int_equal(action.result, ACTION_DONE);
-    /* What was so at the beginning is no reason. */
+    /* A problem that existed before the action started does not stop it. */
     stand_make(&stand, 180);
     stand.p[1].out_of_sync = 3;
     action_free(&action);
@@ -234,12 +227,14 @@ static void test_it_stops_when_something_changed(void **state)
 {
     (void)state;
     first_batch();
-    stand.p[150].leader = 2; /* of the second batch */
+    stand.p[150].leader = 2; /* This partition is in the second batch. */
     stand_show(&stand, &action, LATER_MS);
-    assert_true(says(&action, "Stopped: orders-150 changed after it was previewed. 50 done, 1 "
-                              "failed, 9 not tried."));
+    assert_true(says(
+        &action,
+        "Stopped: orders-150 changed after it was previewed. 50 done, 1 failed, 9 not attempted."));
     first_batch();
-    stand.p[153].out_of_sync = action.plan.rows[51].after == 2 ? 2 : 3; /* who is to lead */
+    /* The planned leader drops out of the ISR. */
+    stand.p[153].out_of_sync = action.plan.rows[51].after == 2 ? 2 : 3;
     action.verdict = MODEL_VERDICT_WARNING;
     stand_show(&stand, &action, LATER_MS);
     assert_true(says(&action, "orders-153 changed after it was previewed"));
@@ -257,31 +252,32 @@ static void test_it_stops_when_it_is_refused(void **state)
     stand_obey(&stand, &action);
     action_answered(&action, &partly, LATER_MS);
     assert_int_equal(action.state, ACTION_OUTCOME);
-    assert_true(says(&action, "Stopped: PREFERRED_LEADER_NOT_AVAILABLE. 49 done, 1 failed, 10 not "
-                              "tried."));
-    begin(180); /* in another order, but not led */
+    assert_true(says(
+        &action, "Stopped: PREFERRED_LEADER_NOT_AVAILABLE. 49 done, 1 failed, 10 not attempted."));
+    begin(180); /* The replicas are reordered, but no election follows. */
     partly.code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     action_answered(&action, &partly, ANSWERED_MS);
     assert_int_equal(action.result, ACTION_PARTLY);
-    assert_true(says(&action, "0 done, 50 failed, 10 not tried."));
+    assert_true(says(&action, "0 done, 50 failed, 10 not attempted."));
     begin(180);
     action_answered(&action,
                     &(struct action_answer){.why = "", .code = KAFKA_CLUSTER_AUTHORIZATION_FAILED},
                     ANSWERED_MS);
     assert_int_equal(action.result, ACTION_REFUSED);
-    assert_true(says(&action, "Not evacuated: CLUSTER_AUTHORIZATION_FAILED"));
+    assert_true(says(&action, "Evacuation failed: CLUSTER_AUTHORIZATION_FAILED"));
     first_batch();
     stand_show(&stand, &action, LATER_MS);
     stand_obey(&stand, &action);
     action_answered(&action, &(struct action_answer){.error = ERR_CLOSED, .why = "gone"}, LATER_MS);
-    assert_true(says(&action, "Unknown outcome: gone; 50 done before that"));
+    assert_true(says(&action, "Unknown outcome: gone; 50 earlier changes succeeded"));
     first_batch();
     stand_show(&stand, &action, LATER_MS);
     stand_obey(&stand, &action);
-    action_answered(&action,
-                    &(struct action_answer){.error = ERR_REFUSED, .why = "dial", .not_sent = true},
-                    LATER_MS);
-    assert_true(says(&action, "Stopped: dial. 50 done, 0 failed, 10 not tried."));
+    action_answered(
+        &action,
+        &(struct action_answer){.error = ERR_REFUSED, .why = "unreachable", .not_sent = true},
+        LATER_MS);
+    assert_true(says(&action, "Stopped: unreachable. 50 done, 0 failed, 10 not attempted."));
 }
 
 static void test_it_does_not_wait_for_ever(void **state)
@@ -289,15 +285,15 @@ static void test_it_does_not_wait_for_ever(void **state)
     (void)state;
     begin(180);
     action_answered(&action, &fine, ANSWERED_MS);
-    stand.p[0].replicas[0] = 1; /* it never came to be */
+    stand.p[0].replicas[0] = 1; /* The reassignment never takes effect. */
     stand.p[0].replicas[2] = 2;
     stand_show(&stand, &action, ANSWERED_MS + ACTION_SETTLE_MS);
     assert_int_equal(action.state, ACTION_SETTLING);
     stand_show(&stand, &action, ANSWERED_MS + ACTION_SETTLE_MS + 1);
-    assert_true(says(&action, "30 s after the cluster agreed it still shows something else"));
+    assert_true(says(&action, "does not match the plan 30 s after the request was accepted"));
 }
 
-/* Other changes would wait with it. A controller that is gone for a moment is none that is gone. */
+/* A short controller outage is tolerated, but a long one must not block other actions forever. */
 static void test_it_does_not_wait_for_a_controller_that_never_comes(void **state)
 {
     (void)state;
@@ -312,7 +308,8 @@ static void test_it_does_not_wait_for_a_controller_that_never_comes(void **state
     assert_int_equal(action.state, ACTION_SETTLING);
     stand_show(&stand, &action, told_ms + 2 + ACTION_SETTLE_MS);
     assert_int_equal(action.result, ACTION_UNKNOWN);
-    assert_true(says(&action, "waited 30 s for the active controller to tell how it stands"));
+    assert_true(
+        says(&action, "timed out after 30 s waiting for the active controller to report progress"));
 }
 
 static void test_it_does_not_wait_for_a_cluster_that_is_gone(void **state)
@@ -320,16 +317,17 @@ static void test_it_does_not_wait_for_a_cluster_that_is_gone(void **state)
     (void)state;
     begin(180);
     action_answered(&action, &fine, ANSWERED_MS);
-    assert_false(action_key(&action, 27, ANSWERED_MS)); /* Esc: the user goes on */
+    /* Esc moves the action to the background. */
+    assert_false(action_key(&action, 27, ANSWERED_MS));
     assert_true(action_trouble(&action, "refused", LATER_MS));
     assert_true(action_trouble(&action, "refused", LATER_MS + ACTION_SETTLE_MS));
     assert_int_equal(action.state, ACTION_SETTLING);
     assert_false(action_trouble(&action, "refused", LATER_MS + ACTION_SETTLE_MS + 1));
     assert_int_equal(action.state, ACTION_CLOSED);
-    assert_non_null(strstr(action.headline, "to tell how it stands: refused"));
+    assert_non_null(strstr(action.headline, "to report progress: refused"));
 }
 
-/* While the console was stopped, or its machine slept, nobody was asked. */
+/* Time during which the console was suspended does not count toward the timeout. */
 static void test_it_goes_on_after_a_sleep(void **state)
 {
     (void)state;
@@ -346,18 +344,19 @@ static void test_the_operator_can_stop_it(void **state)
 {
     (void)state;
     begin(180);
-    assert_true(says(&action, "s stops after these."));
+    assert_true(says(&action, "s: stop after this batch"));
     assert_true(action_key(&action, 's', ANSWERED_MS));
-    assert_true(says(&action, "It stops after these."));
+    assert_true(says(&action, "Stopping after this batch."));
     action_answered(&action, &fine, ANSWERED_MS);
     stand_show(&stand, &action, ANSWERED_MS);
     stand_obey(&stand, &action);
     action_answered(&action, &fine, LATER_MS);
     stand_show(&stand, &action, LATER_MS);
-    assert_true(says(&action, "Stopped: as you asked. 50 done, 0 failed, 10 not tried."));
+    assert_true(
+        says(&action, "Stopped: requested by the operator. 50 done, 0 failed, 10 not attempted."));
 }
 
-/* Whoever goes on meanwhile hears of its end. */
+/* An action in the background still reports its outcome. */
 static void test_it_goes_on_unseen(void **state)
 {
     (void)state;
@@ -374,9 +373,6 @@ static void test_it_goes_on_unseen(void **state)
     assert_non_null(strstr(action.headline, "Evacuated: 3 partitions"));
 }
 
-/* ---- one leader --------------------------------------------------------------------------------
- */
-
 static void test_a_broker_is_made_the_leader(void **state)
 {
     (void)state;
@@ -385,7 +381,7 @@ static void test_a_broker_is_made_the_leader(void **state)
     assert_int_equal(action_wish_lead(&wish, "orders", 0, 3, &why), ERR_NONE);
     stand_agree(&stand, &action, &wish);
     assert_true(says(&action, "Make broker 3 the leader of orders-0"));
-    assert_true(says(&action, "1,2,3, then 3,1,2"));
+    assert_true(says(&action, "1,2,3 -> 3,1,2"));
     stand_run(&stand, &action);
     assert_true(says(&action, "Broker 3 leads orders-0."));
     assert_int_equal(stand.p[0].leader, 3);
@@ -393,9 +389,9 @@ static void test_a_broker_is_made_the_leader(void **state)
     static const struct {
         int32_t broker;
         const char *words;
-    } cases[] = {{4, "broker 4 has no replica of it"},
+    } cases[] = {{4, "broker 4 has no replica of this partition"},
                  {2, "broker 2 is not in the ISR"},
-                 {3, "Nothing to do: it leads already"}};
+                 {3, "Nothing to do: the broker is already"}};
     stand.p[0].out_of_sync = 2;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         const struct model *m = stand_model(&stand);
@@ -408,9 +404,6 @@ static void test_a_broker_is_made_the_leader(void **state)
     }
 }
 
-/* ---- written down, then sent -------------------------------------------------------------------
- */
-
 static struct order orders;
 
 static void on_answer(void *ctx, const struct action_answer *answer)
@@ -419,7 +412,7 @@ static void on_answer(void *ctx, const struct action_answer *answer)
     action_answered(&action, answer, ANSWERED_MS);
 }
 
-/* Metadata is asked for, and tells of that cluster. */
+/* Responds to the pending Metadata request with the given cluster id. */
 static void answer_as(const char *cluster_id)
 {
     struct metadata_response r = {.cluster_id = wire_str(cluster_id)};
@@ -439,16 +432,16 @@ static void test_nothing_is_sent_that_is_not_written(void **state)
     order_follow(&orders);
     assert_int_equal(sent_count, 0);
     assert_int_equal(action.result, ACTION_NOT_SENT);
-    assert_true(says(&action, "Nothing was sent: it cannot be written down"));
+    assert_true(says(&action, "Nothing was sent: cannot write the action journal"));
     setenv("XDG_STATE_HOME", folder, 1);
     action_free(&action);
     evacuate(1);
     order_follow(&orders);
-    answer_as("another"); /* its name was pointed elsewhere while the console stood open */
+    answer_as("another"); /* The address now resolves to a different cluster. */
     order_follow(&orders);
     assert_int_equal(sent_count, 1);
     assert_int_equal(action.result, ACTION_NOT_SENT);
-    assert_true(says(&action, "leads to another cluster by now"));
+    assert_true(says(&action, "now points to a different cluster"));
     assert_null(ledger_unfinished(ledger, "5L6g3nShT-eMCtK--X86sw"));
     action_free(&action);
     evacuate(1);
@@ -457,28 +450,25 @@ static void test_nothing_is_sent_that_is_not_written(void **state)
     assert_int_equal(sent_count, 3);
     assert_int_equal(sent.api_key, WIRE_ALTER_PARTITION_REASSIGNMENTS);
     assert_int_equal(action.state, ACTION_UNDER_WAY);
-    order_follow(&orders); /* once */
+    order_follow(&orders); /* The batch is not sent twice. */
     assert_int_equal(sent_count, 3);
     sent.done(sent.ctx, &(struct client_answer){.error = ERR_CLOSED, .why = "gone"});
     order_follow(&orders);
     assert_int_equal(action.result, ACTION_UNKNOWN);
     struct action_record *r = ledger_unfinished(ledger, "5L6g3nShT-eMCtK--X86sw");
-    assert_non_null(r); /* it can be resumed */
+    assert_non_null(r); /* The action can be resumed. */
     assert_string_equal(r->id, action.record_id);
     record_free(r);
     action_free(&action);
     evacuate(1);
     order_follow(&orders);
-    order_end(&orders); /* the user has left */
+    order_end(&orders); /* The operator quits. */
     answer_as("5L6g3nShT-eMCtK--X86sw");
     assert_int_equal(sent_count, 4);
     order_free(&orders);
     ledger_free(ledger);
     assert_int_equal(folder_remove(), 0);
 }
-
-/* ---- the last resort ---------------------------------------------------------------------------
- */
 
 static void test_an_unclean_election(void **state)
 {
@@ -490,7 +480,7 @@ static void test_an_unclean_election(void **state)
     assert_int_equal(action_wish_unclean(&wish, "orders", 0, &why), ERR_NONE);
     assert_int_equal(action_open(&action, m, "x", &wish, &why), ERR_NONE);
     model_unref(m);
-    assert_true(says(&action, "It cannot be done: the partition has a leader, 1."));
+    assert_true(says(&action, "Cannot elect: the partition already has a leader (broker 1)."));
     assert_false(action.plan.possible);
     stand.p[0].leader = MODEL_NO_BROKER;
     stand.down = 1;
@@ -498,8 +488,8 @@ static void test_an_unclean_election(void **state)
     action_free(&action);
     assert_int_equal(action_open(&action, m, "x", &wish, &why), ERR_NONE);
     model_unref(m);
-    assert_true(says(&action, "What only the others have is lost for good."));
-    assert_true(says(&action, "1,2,3, of them up: 2,3"));
+    assert_true(says(&action, "Records that the new leader lacks will be lost permanently."));
+    assert_true(says(&action, "1,2,3; live: 2,3"));
     assert_true(says(&action, "--election-type unclean --topic orders --partition 0"));
     action_drawn(&action, true, 0);
     assert_true(action_key(&action, 'y', AGREED_MS));
@@ -522,7 +512,7 @@ static void type_quit(struct ui *ui)
     }
 }
 
-/* Whoever has put it out of sight forgets it, and would leave with half of it done. */
+/* An operator may forget a background action and quit while it is half done. */
 static void test_who_leaves_in_the_middle_is_told(void **state)
 {
     struct ui ui;
@@ -536,7 +526,8 @@ static void test_who_leaves_in_the_middle_is_told(void **state)
     ui_key(&ui, 'q', 24);
     assert_false(action_is_open(&ui.action));
     ui_key(&ui, 'q', 24);
-    assert_string_equal(ui.message, "still under way, 0 of 60 done; once more stops it there");
+    assert_string_equal(ui.message,
+                        "an action is running (0 of 60 done); quit again to interrupt it");
     ui_key(&ui, 'j', 24);
     type_quit(&ui);
     assert_false(ui.quit);

@@ -1,4 +1,4 @@
-/* What is written down: before, after, and what can be made of it later. */
+/* Tests the action journal and audit log, and resuming and undoing journaled actions. */
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -49,7 +49,7 @@ static int stop(void **state)
     return folder_remove();
 }
 
-/* The last line of a file, or the first; the caller's. */
+/* Parses the first or last line of a journal file. The caller releases the result. */
 static json_t *line_of(const char *name, bool last)
 {
     char path[256];
@@ -83,7 +83,7 @@ static void evacuate(void)
 
 static const struct action_answer fine = {.why = ""};
 
-/* Sends, answers, and shows what came of it. */
+/* Journals and applies one request, then delivers its response and a new snapshot. */
 static void step(int64_t now_ms)
 {
     assert_int_equal(ledger_sending(ledger, &action, &why), ERR_NONE);
@@ -109,9 +109,6 @@ static int mode_of(const char *name)
     assert_int_equal(stat(path, &st), 0);
     return (int)(st.st_mode & 0777);
 }
-
-/* ---- writing -----------------------------------------------------------------------------------
- */
 
 static void test_all_is_written_before_it_is_sent(void **state)
 {
@@ -178,12 +175,12 @@ static void test_what_came_of_it_is_written(void **state)
     action_answered(&action, &partly, ANSWERED_MS);
     ledger_follow(ledger, &action);
     snprintf(name, sizeof name, "plans/%s.jsonl", action.record_id);
-    line = line_of(name, true); /* it can be resumed: it has no end */
+    line = line_of(name, true); /* A resumable action has no final status. */
     assert_null(json_object_get(line, "end"));
     json_decref(line);
 }
 
-/* The controller may go on with it after its time is up. */
+/* The controller may still apply a request after it has timed out. */
 static void test_what_is_not_known_is_no_refusal(void **state)
 {
     (void)state;
@@ -204,34 +201,30 @@ static void test_what_is_not_known_is_no_refusal(void **state)
     }
 }
 
-/* Nothing is sent that is not written. */
 static void test_what_cannot_be_written_is_not_done(void **state)
 {
     (void)state;
     char path[128];
     evacuate();
     snprintf(path, sizeof path, "%s/a", folder);
-    int fd =
-        open(path, O_CREAT | O_WRONLY | O_CLOEXEC, 0600); /* a file where the folder is to be */
+    /* A regular file blocks the creation of the directory. */
+    int fd = open(path, O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
     close(fd);
     assert_int_not_equal(ledger_sending(ledger, &action, &why), ERR_NONE);
-    assert_non_null(strstr(why.text, "it cannot be written down: make the folder"));
-    assert_non_null(strstr(why.text, "XDG_STATE_HOME may name another folder"));
+    assert_non_null(strstr(why.text, "cannot write the action journal: mkdir"));
+    assert_non_null(strstr(why.text, "Set XDG_STATE_HOME to a writable directory"));
     action_refuse(&action, why.text);
     assert_int_equal(action.result, ACTION_NOT_SENT);
-    assert_true(says(&action, "Nothing was sent: it cannot be written down"));
+    assert_true(says(&action, "Nothing was sent: cannot write the action journal"));
     unsetenv("XDG_STATE_HOME");
     unsetenv("HOME");
     action_free(&action);
     evacuate();
     assert_int_not_equal(ledger_sending(ledger, &action, &why), ERR_NONE);
-    assert_non_null(strstr(why.text, "neither XDG_STATE_HOME nor HOME names a folder"));
+    assert_non_null(strstr(why.text, "set XDG_STATE_HOME or HOME"));
 }
 
-/* ---- what was cut off --------------------------------------------------------------------------
- */
-
-/* The first batch is done, of 60 rows; then whoever did it dies. */
+/* Completes the first batch of a 60-row evacuation, then simulates a console crash. */
 static void cut_off(void)
 {
     stand_make(&stand, 180);
@@ -250,7 +243,8 @@ static void test_what_was_cut_off_is_found(void **state)
     stand_make(&stand, 9);
     evacuate();
     assert_int_equal(ledger_sending(ledger, &action, &why), ERR_NONE);
-    assert_null(ledger_unfinished(ledger, "5L6g3nShT-eMCtK--X86sw")); /* it is under way */
+    /* The action is still running. */
+    assert_null(ledger_unfinished(ledger, "5L6g3nShT-eMCtK--X86sw"));
     ledger_free(ledger);
     ledger = ledger_new();
     struct action_record *r = ledger_unfinished(ledger, "5L6g3nShT-eMCtK--X86sw");
@@ -265,7 +259,7 @@ static void test_what_was_cut_off_is_found(void **state)
     record_free(r);
 }
 
-/* Its keys are letters, and what is being typed when the cluster answers is none of them. */
+/* Letters typed at the command prompt must not be taken as a reply to the resume prompt. */
 static void test_an_offer_waits_for_who_is_typing(void **state)
 {
     struct ui ui;
@@ -299,7 +293,7 @@ static void test_it_is_resumed(void **state)
     assert_int_equal(action.plan.change_count, 10);
     run();
     assert_int_equal(action.result, ACTION_DONE);
-    assert_string_equal(action.record_id, id); /* in the same file */
+    assert_string_equal(action.record_id, id); /* The original entry is reused. */
     assert_null(ledger_unfinished(ledger, "5L6g3nShT-eMCtK--X86sw"));
     for (int i = 0; i < 180; i++) {
         assert_int_not_equal(stand.p[i].leader, 1);
@@ -330,7 +324,7 @@ static void test_it_is_taken_back(void **state)
     assert_int_equal(action.plan.change_count, ACTION_BATCH_ROWS);
     run();
     assert_int_equal(action.result, ACTION_DONE);
-    assert_true(says(&action, "Taken back: 50 partitions."));
+    assert_true(says(&action, "Undone: 50 partitions."));
     assert_as_at_first();
     assert_null(ledger_unfinished(ledger, "5L6g3nShT-eMCtK--X86sw"));
     assert_null(ledger_evacuation(ledger, "5L6g3nShT-eMCtK--X86sw", 1));
@@ -358,9 +352,9 @@ static void test_restore(void **state)
     assert_int_equal(ledger_load(ledger, id, &r, &why), ERR_NONE);
     assert_string_equal(r->undone_by, action.record_id);
     assert_int_equal(action_wish_replay(&wish, r, true, &why), ERR_UNSUPPORTED);
-    assert_non_null(strstr(why.text, "was taken back already, by"));
+    assert_non_null(strstr(why.text, "was already undone by"));
     record_free(r);
-    /* And that can be taken back, too. */
+    /* An undo can itself be undone. */
     assert_int_equal(ledger_load(ledger, "last", &r, &why), ERR_NONE);
     action_free(&action);
     assert_int_equal(action_wish_replay(&wish, r, true, &why), ERR_NONE);
@@ -381,7 +375,7 @@ static void take_back_last(void)
     model_unref(m);
 }
 
-/* Whoever was wrong about it does not wait until all is copied. */
+/* An undo cancels the ongoing reassignment instead of waiting for the copy to finish. */
 static void test_a_move_under_way_is_taken_back(void **state)
 {
     (void)state;
@@ -391,29 +385,29 @@ static void test_a_move_under_way_is_taken_back(void **state)
     assert_int_equal(action_wish_move(&wish, "orders", 0, "4,2", &why), ERR_NONE);
     stand_agree(&stand, &action, &wish);
     step(ANSWERED_MS);
-    /* Nobody can bring back what nobody has. */
+    /* An offline partition has no leader to copy from. */
     stand.p[0] = (struct stand_partition){.leader = MODEL_NO_BROKER, .replicas = {4, 2}};
     take_back_last();
-    assert_true(says(&action, "it is offline, and nobody can copy it"));
-    /* Where somebody else has sent it meanwhile is his. */
+    assert_true(says(&action, "the partition is offline"));
+    /* A reassignment started by another client is left alone. */
     stand.p[0] = (struct stand_partition){.leader = 2, .replicas = {3, 2, 1}, .leaving = 1};
     take_back_last();
-    assert_true(says(&action, "its replicas are on their way to other brokers"));
+    assert_true(says(&action, "a reassignment is in progress"));
     assert_false(action.plan.possible);
     stand.p[0] = (struct stand_partition){.leader = 2, .replicas = {4, 2, 1}, .leaving = 1};
     take_back_last();
-    assert_true(says(&action, "orders-0  led by 2; replicas 4,2, then 1,2"));
+    assert_true(says(&action, "orders-0  leader 2; replicas 4,2 -> 1,2"));
     action_drawn(&action, true, 1);
     assert_true(action_key(&action, 'y', AGREED_MS));
     stand_show(&stand, &action, AFTER_MS);
     run();
     assert_int_equal(action.result, ACTION_DONE);
     assert_memory_equal(&stand.p[0], &before, sizeof before);
-    take_back_last(); /* and so can this be */
-    assert_true(says(&action, "orders-0  led by 2; replicas 1,2, then 4,2"));
+    take_back_last(); /* The undo can itself be undone. */
+    assert_true(says(&action, "orders-0  leader 2; replicas 1,2 -> 4,2"));
 }
 
-/* What was called off is not known any more. */
+/* Cancelling a reassignment discards its target. */
 static void test_a_move_called_off_stays_so(void **state)
 {
     (void)state;
@@ -431,7 +425,7 @@ static void test_a_move_called_off_stays_so(void **state)
     record_free(r);
 }
 
-/* What counts is how the cluster stands. */
+/* An undo is planned from the cluster's current state. */
 static void test_what_others_changed_is_theirs(void **state)
 {
     (void)state;
@@ -439,18 +433,18 @@ static void test_what_others_changed_is_theirs(void **state)
     evacuate();
     run();
     action_free(&action);
-    stand.p[0].replicas[1] = 4; /* 2,4,1 */
-    stand.p[3].out_of_sync = 1; /* who is to get it back */
+    stand.p[0].replicas[1] = 4; /* The replicas are now 2,4,1. */
+    stand.p[3].out_of_sync = 1; /* The original leader is out of the ISR. */
     struct action_record *r = NULL;
     assert_int_equal(ledger_load(ledger, "last", &r, &why), ERR_NONE);
     assert_int_equal(action_wish_replay(&wish, r, true, &why), ERR_NONE);
     const struct model *m = stand_model(&stand);
     assert_int_equal(action_open(&action, m, "x", &wish, &why), ERR_NONE);
     model_unref(m);
-    assert_true(says(&action, "orders-0  led by 2, as it is: its replicas were changed since"));
-    assert_true(says(&action, "orders-3  led by 3, as it is: who is to lead it is not in the ISR"));
-    assert_true(says(&action, "orders-6  led by 2, then by 1; replicas 2,3,1, then 1,2,3"));
-    assert_true(says(&action, "3: 1 change, 0 stand so already, 2 stay"));
+    assert_true(says(&action, "orders-0  leader 2, skipped: the replicas have changed since"));
+    assert_true(says(&action, "orders-3  leader 3, skipped: the target leader is not in the ISR"));
+    assert_true(says(&action, "orders-6  leader 2 -> 1; replicas 2,3,1 -> 1,2,3"));
+    assert_true(says(&action, "3: 1 to change, 0 already done, 2 skipped"));
     action_free(&action);
     stand.remade = 8;
     assert_int_equal(ledger_load(ledger, "last", &r, &why), ERR_NONE);
@@ -458,11 +452,11 @@ static void test_what_others_changed_is_theirs(void **state)
     m = stand_model(&stand);
     assert_int_equal(action_open(&action, m, "x", &wish, &why), ERR_NONE);
     model_unref(m);
-    assert_true(says(&action, "its topic was deleted and made anew since"));
+    assert_true(says(&action, "the topic was deleted and recreated"));
     assert_false(action.plan.possible);
 }
 
-/* Torn or foreign lines make no harm; what was never written whole was never sent. */
+/* An incomplete or malformed plan file is reported as corrupt and never offered for resuming. */
 static void test_files_that_are_not_whole(void **state)
 {
     (void)state;
@@ -486,11 +480,11 @@ static void test_files_that_are_not_whole(void **state)
     }
     assert_null(ledger_unfinished(ledger, ""));
     assert_int_equal(ledger_load(ledger, "../audit", &r, &why), ERR_NOT_FOUND);
-    assert_int_equal(ledger_load(ledger, "nobody", &r, &why), ERR_NOT_FOUND);
-    assert_non_null(strstr(why.text, "no change named nobody was written down"));
+    assert_int_equal(ledger_load(ledger, "missing", &r, &why), ERR_NOT_FOUND);
+    assert_non_null(strstr(why.text, "action missing is not in the journal"));
 }
 
-/* As on a disk that was full for a moment. */
+/* A temporarily full disk can leave a partial line. */
 static void test_a_torn_line_takes_no_other_with_it(void **state)
 {
     (void)state;
@@ -508,7 +502,7 @@ static void test_a_torn_line_takes_no_other_with_it(void **state)
     record_free(r);
 }
 
-/* `barnabas undo last` is to find the last one, whatever the clock did meanwhile. */
+/* `barnabas undo last` must find the newest entry even if the clock was set back. */
 static void test_the_last_is_the_last_by_any_clock(void **state)
 {
     (void)state;

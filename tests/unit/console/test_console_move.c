@@ -1,5 +1,5 @@
-/* Moving replicas, from what is typed to the last word; its request; and what the cluster tells of
- * moves. */
+/* Tests the reassignment of one partition: parsing, preview, request and outcome. Partition
+ * orders-1 has replicas 2,3,1 and leader 3. Brokers 1 to 4 are live and broker 5 is down. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,21 +11,18 @@
 #include "console/actions/requests/admin_request.h"
 #include "tests/unit/console/acting.h"
 
-/* ---- orders-1 with replicas 2, 3, 1, led by 3; brokers 1 to 4, and 5, which is down ------------
- */
-
 struct stand {
     int64_t read_ms;
     int64_t moves_ms;
     int32_t leader;
     int32_t replicas[5];
-    int adding; /* how many of the last are being added */
+    int adding; /* The number of trailing replicas that are being added. */
     int removing;
     int64_t min_insync;
     bool remade;
     bool gone;
     bool denied;
-    bool full; /* the disk of broker 4 */
+    bool full; /* The disk of broker 4 is full. */
 };
 
 static const struct stand usual = {.read_ms = BEFORE_MS,
@@ -57,7 +54,8 @@ static struct model *draft_of(const struct stand *s)
     m->parts[MODEL_CLUSTER] = (struct model_part){MODEL_READ, s->read_ms, NULL};
     m->parts[MODEL_MOVES] = (struct model_part){MODEL_READ, s->moves_ms, NULL};
     if (s->denied) {
-        m->parts[MODEL_MOVES] = (struct model_part){MODEL_REFUSED, BEFORE_MS, "moves: no right"};
+        m->parts[MODEL_MOVES] =
+            (struct model_part){MODEL_REFUSED, BEFORE_MS, "reassignments: not authorized"};
     }
     struct model_broker *b = model_set_brokers(m, 5);
     for (int i = 0; i < 5; i++) {
@@ -124,9 +122,6 @@ static struct action answered(struct stand s, const char *words, struct action_a
     return a;
 }
 
-/* ---- what is typed, and the preview ------------------------------------------------------------
- */
-
 static void test_words(void **state)
 {
     (void)state;
@@ -156,17 +151,17 @@ static void test_the_preview(void **state)
         const char *words[4];
     } cases[] = {
         {"2,1,4",
-         {"2,1,4, and another leader", "4, 1.0 MiB copied in all", "3, once those that stay",
-          "2,3,1, led by 3"}},
-        {"1,3,2", {"1,3,2", "nobody: nothing is copied", "nobody", "y does it."}},
-        {"3", {"One replica alone", "2,1, once those that stay", "", ""}},
-        {"3,2", {"y does it.", "1, once", "nobody: nothing is copied", ""}},
-        {"3,2,1,4", {"4, 1.0 MiB", "nobody", "", ""}},
+         {"2,1,4 (the leader will change)", "4 (1.0 MiB to copy)", "3, once the target replicas",
+          "2,3,1, leader 3"}},
+        {"1,3,2", {"1,3,2", "none; no data is copied", "none", "y: apply"}},
+        {"3", {"With replication factor 1", "2,1, once the target replicas", "", ""}},
+        {"3,2", {"y: apply", "1, once", "none; no data is copied", ""}},
+        {"3,2,1,4", {"4 (1.0 MiB", "none", "", ""}},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct action a = opened(usual, cases[i].typed);
-        assert_true(says(&a, "Move the replicas of orders-1"));
-        assert_true(says(&a, "5L6g3nShT-eMCtK--X86sw, asked at 127.0.0.1:9092"));
+        assert_true(says(&a, "Reassign the replicas of orders-1"));
+        assert_true(says(&a, "5L6g3nShT-eMCtK--X86sw at 127.0.0.1:9092"));
         for (int j = 0; j < 4; j++) {
             assert_true(says(&a, cases[i].words[j]));
         }
@@ -178,16 +173,16 @@ static void test_the_preview(void **state)
     struct stand strict = usual;
     strict.min_insync = 3;
     struct action a = opened(strict, "2,3");
-    assert_true(says(&a, "min.insync.replicas of the topic is 3"));
+    assert_true(says(&a, "The topic has min.insync.replicas=3"));
     assert_true(a.plan.possible);
     action_free(&a);
     a = opened((struct stand){.leader = 2, .replicas = {2}, .min_insync = 2}, "3");
-    assert_true(says(&a, "Until it is copied nobody can write to it with acks=all"));
+    assert_true(says(&a, "Writes with acks=all will fail until the new replicas catch up"));
     action_free(&a);
     struct stand offline = usual;
     offline.leader = MODEL_NO_BROKER;
     a = opened(offline, "2,3,4");
-    assert_true(says(&a, "It is offline: nothing is copied before it has a leader again."));
+    assert_true(says(&a, "The partition is offline; copying starts when it has a leader."));
     assert_true(a.plan.possible);
     action_free(&a);
 }
@@ -198,10 +193,10 @@ static void test_what_cannot_be_done_is_said_before(void **state)
     static const struct {
         const char *typed;
         const char *words;
-    } cases[] = {{"2,3,9", "the cluster has no broker 9"},
-                 {"2,3,5", "broker 5 is down and could not copy it"},
-                 {"2,3,1", "Nothing to do: these are its replicas"},
-                 {"cancel", "Nothing to do: no move of this partition is under way"}};
+    } cases[] = {{"2,3,9", "broker 9 does not exist"},
+                 {"2,3,5", "Cannot reassign: broker 5 is down"},
+                 {"2,3,1", "Nothing to do: the partition already has these replicas"},
+                 {"cancel", "Nothing to do: the partition is not being reassigned"}};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct action a = opened(usual, cases[i].typed);
         assert_true(says(&a, cases[i].words));
@@ -210,14 +205,14 @@ static void test_what_cannot_be_done_is_said_before(void **state)
         action_free(&a);
     }
     struct stand on_5 = usual;
-    on_5.replicas[2] = 5; /* one that is there already need not be up */
+    on_5.replicas[2] = 5; /* An existing replica may be on a broker that is down. */
     struct action a = opened(on_5, "3,2,5");
     assert_true(a.plan.possible);
     action_free(&a);
     struct stand full = usual;
     full.full = true;
     a = opened(full, "2,3,4");
-    assert_true(says(&a, "the disks of broker 4 have no room for it"));
+    assert_true(says(&a, "broker 4 does not have enough free disk space"));
     assert_false(a.plan.possible);
     action_free(&a);
 }
@@ -233,15 +228,15 @@ static void test_a_move_under_way(void **state)
 {
     (void)state;
     struct action a = opened(moving, "cancel");
-    assert_true(says(&a, "Call off the move of orders-1"));
-    assert_true(says(&a, "-2,3,1,+4, led by 3"));
-    assert_true(says(&a, "the replicas from before the move"));
+    assert_true(says(&a, "Cancel the reassignment of orders-1"));
+    assert_true(says(&a, "-2,3,1,+4, leader 3"));
+    assert_true(says(&a, "the original replicas"));
     assert_true(a.plan.possible);
     action_free(&a);
     a = opened(moving, "3,1,4");
-    assert_true(says(&a, "Nothing to do: it is on its way there already."));
+    assert_true(says(&a, "Nothing to do: this reassignment is already in progress."));
     action_free(&a);
-    struct stand half = moving; /* not as it is: one is being added, or one removed */
+    struct stand half = moving; /* The reassignment only removes, or only adds, a replica. */
     half.adding = 0;
     a = opened(half, "2,3,1,4");
     assert_true(a.plan.possible);
@@ -253,7 +248,8 @@ static void test_a_move_under_way(void **state)
     action_free(&a);
 }
 
-/* Apache Kafka lets a move that adds nobody wait for what the one before it adds. */
+/* In Apache Kafka, a reassignment that adds no replica waits for those that the previous one
+ * added. */
 static void test_a_move_in_place_of_another(void **state)
 {
     (void)state;
@@ -263,14 +259,14 @@ static void test_a_move_in_place_of_another(void **state)
                       .replicas = {2, 1, 4},
                       .adding = 1,
                       .removing = 1};
-    struct action a = opened(s, "1,3"); /* in place of 1,4 */
-    assert_true(says(&a, "A move is under way already: this takes its place."));
+    struct action a = opened(s, "1,3"); /* This replaces the ongoing reassignment to 1,4. */
+    assert_true(says(&a, "already in progress and will be replaced."));
     action_free(&a);
     a = answered(s, "1,2", (struct action_answer){.why = ""});
     assert_true(a.plan.rows[0].moving);
     assert_int_equal(a.state, ACTION_SETTLING);
     s.read_ms = s.moves_ms = LATER_MS;
-    show(&a, s); /* not called off yet */
+    show(&a, s); /* The cancellation has not taken effect yet. */
     assert_int_equal(a.state, ACTION_SETTLING);
     struct stand back = {
         .read_ms = LATER_MS, .moves_ms = LATER_MS, .leader = 1, .replicas = {2, 1}};
@@ -279,10 +275,10 @@ static void test_a_move_in_place_of_another(void **state)
     assert_false(a.plan.rows[0].moving);
     action_sent(&a);
     assert_true(action_answered(&a, &(struct action_answer){.why = ""}, LATER_MS));
-    assert_true(says(&a, "Under way: orders-1."));
+    assert_true(says(&a, "Reassignment started: orders-1."));
     action_free(&a);
     a = answered(s, "1,2", (struct action_answer){.why = ""});
-    struct stand other = s; /* somebody has begun another one meanwhile */
+    struct stand other = s; /* Another client has started a different reassignment. */
     other.replicas[2] = 3;
     other.read_ms = other.moves_ms = LATER_MS;
     show(&a, other);
@@ -291,13 +287,10 @@ static void test_a_move_in_place_of_another(void **state)
     action_free(&a);
     s.read_ms = s.moves_ms = BEFORE_MS;
     a = opened(s, "1,2");
-    assert_true(says(&a, "A move is under way already: it is called off first."));
-    assert_true(says(&a, "nobody: nothing is copied"));
+    assert_true(says(&a, "already in progress and will be cancelled first."));
+    assert_true(says(&a, "none; no data is copied"));
     action_free(&a);
 }
-
-/* ---- what was said is what is done -------------------------------------------------------------
- */
 
 static void test_what_changed_is_asked_anew(void **state)
 {
@@ -311,7 +304,7 @@ static void test_what_changed_is_asked_anew(void **state)
         cases[i].read_ms = cases[i].moves_ms = AFTER_MS;
         show(&a, cases[i]);
         assert_int_equal(a.state, ACTION_PREVIEW);
-        assert_true(says(&a, "Nothing was sent; this is how it stands now."));
+        assert_true(says(&a, "nothing was sent. Review the updated plan."));
         action_free(&a);
     }
 }
@@ -321,19 +314,19 @@ static void test_only_what_was_read_after_it_counts(void **state)
     (void)state;
     struct stand s = usual;
     struct action a = agreed(usual, "4,3");
-    s.read_ms = AFTER_MS; /* and the moves from before */
+    s.read_ms = AFTER_MS; /* The list of reassignments is still stale. */
     show(&a, s);
     assert_int_equal(a.state, ACTION_CHECKING);
     s.denied = true;
     show(&a, s);
-    assert_true(says(&a, "Nothing was sent: moves: no right"));
+    assert_true(says(&a, "Nothing was sent: reassignments: not authorized"));
     action_free(&a);
     a = agreed(usual, "4,3");
     s = usual;
     s.gone = true;
     s.read_ms = s.moves_ms = AFTER_MS;
     show(&a, s);
-    assert_true(says(&a, "Nothing was sent: the cluster lists no partition "));
+    assert_true(says(&a, "Nothing was sent: partition orders-1 does not exist"));
     action_free(&a);
 }
 
@@ -341,20 +334,20 @@ static void test_outcomes(void **state)
 {
     (void)state;
     struct action a = answered(usual, "3,1,4", (struct action_answer){.why = ""});
-    assert_true(says(&a, "Under way: orders-1."));
+    assert_true(says(&a, "Reassignment started: orders-1."));
     struct stand s = moving;
     s.read_ms = s.moves_ms = LATER_MS;
     show(&a, s);
-    assert_true(says(&a, "-2,3,1,+4, led by 3; on its way"));
+    assert_true(says(&a, "-2,3,1,+4, leader 3; reassignment in progress"));
     assert_true(action_wants_snapshot(&a, LATER_MS));
     struct stand ended = {
         .read_ms = LATER_MS, .moves_ms = LATER_MS, .leader = 3, .replicas = {3, 1, 4}};
     show(&a, ended);
-    assert_true(says(&a, "3,1,4, led by 3"));
+    assert_true(says(&a, "3,1,4, leader 3"));
     assert_false(action_wants_snapshot(&a, LATER_MS));
     action_free(&a);
     a = answered(moving, "cancel", (struct action_answer){.why = ""});
-    assert_true(says(&a, "Called off: orders-1."));
+    assert_true(says(&a, "Reassignment cancelled: orders-1."));
     s = usual;
     s.read_ms = s.moves_ms = LATER_MS;
     show(&a, s);
@@ -362,13 +355,10 @@ static void test_outcomes(void **state)
     action_free(&a);
     a = answered(usual, "3,1,4",
                  (struct action_answer){.why = "", .code = KAFKA_INVALID_REPLICA_ASSIGNMENT});
-    assert_true(says(&a, "Not moved: INVALID_REPLICA_ASSIGNMENT"));
-    assert_true(says(&a, "does not take these brokers"));
+    assert_true(says(&a, "Reassignment failed: INVALID_REPLICA_ASSIGNMENT"));
+    assert_true(says(&a, "rejected the replica list"));
     action_free(&a);
 }
-
-/* ---- the request -------------------------------------------------------------------------------
- */
 
 static void answer_with(int16_t whole, const char *topic, int32_t number, int16_t code)
 {
@@ -378,7 +368,7 @@ static void answer_with(int16_t whole, const char *topic, int32_t number, int16_
     struct alter_partition_reassignments_response r = {.error_code = whole};
     topics.partitions.items = &partition;
     topics.partitions.count = 1;
-    r.error_message = wire_str("on the whole");
+    r.error_message = wire_str("top-level error");
     r.responses.items = &topics;
     r.responses.count = 1;
     sent.done(sent.ctx, &(struct client_answer){.why = "", .response = &r});
@@ -408,9 +398,9 @@ static void test_the_request_and_its_answers(void **state)
     move_send(&v, NULL, &a.plan, batch, done, &got);
     answer_with(KAFKA_CLUSTER_AUTHORIZATION_FAILED, "orders", 1, KAFKA_NONE);
     assert_int_equal(got.code, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
-    assert_string_equal(got_message, "on the whole");
+    assert_string_equal(got_message, "top-level error");
     move_send(&v, NULL, &a.plan, batch, done, &got);
-    answer_with(KAFKA_NONE, "orders", 2, KAFKA_NONE); /* what is not named is no success */
+    answer_with(KAFKA_NONE, "orders", 2, KAFKA_NONE); /* A missing result is not a success. */
     assert_int_equal(got.code, KAFKA_UNKNOWN_SERVER_ERROR);
     move_send(&v, NULL, &a.plan, batch, done, &got);
     sent.done(sent.ctx, &(struct client_answer){.error = ERR_CLOSED, .why = "gone"});
@@ -425,9 +415,6 @@ static void test_the_request_and_its_answers(void **state)
     action_free(&a);
 }
 
-/* ---- what the cluster tells of moves -----------------------------------------------------------
- */
-
 static void test_moves_are_learnt(void **state)
 {
     (void)state;
@@ -435,7 +422,7 @@ static void test_moves_are_learnt(void **state)
     s.replicas[3] = 4;
     struct model *m = draft_of(&s);
     struct model_partition *p = &m->topics[0].partitions[0];
-    p->replicas[0].removing = true; /* from an earlier answer */
+    p->replicas[0].removing = true; /* Left over from an earlier response. */
     p->replicas[3].in_sync = false;
     assert_int_equal(model_partition_fault(p), MODEL_UNDER_REPLICATED);
     int32_t adding[] = {4};
@@ -452,11 +439,11 @@ static void test_moves_are_learnt(void **state)
     assert_true(p->replicas[2].removing);
     assert_true(p->replicas[3].adding);
     assert_true(model_is_moving(p));
-    /* It has as many in sync as before the move. */
+    /* An adding replica does not make the partition under-replicated. */
     assert_int_equal(model_partition_fault(p), MODEL_HEALTHY);
     r.error_code = KAFKA_CLUSTER_AUTHORIZATION_FAILED;
     learn_moves(m, &r, LATER_MS);
-    assert_true(model_is_moving(p)); /* what was told stays */
+    assert_true(model_is_moving(p)); /* An error keeps the last known state. */
     r = (struct list_partition_reassignments_response){0};
     learn_moves(m, &r, LATER_MS);
     assert_false(model_is_moving(p));
@@ -464,7 +451,7 @@ static void test_moves_are_learnt(void **state)
     model_unref(m);
 }
 
-/* Brokers go on to answer without a controller, and an operator would wait without a word. */
+/* Brokers keep responding without a controller, so the panel must explain the wait. */
 static void test_who_keeps_it_waiting_is_named(void **state)
 {
     (void)state;
@@ -472,11 +459,11 @@ static void test_who_keeps_it_waiting_is_named(void **state)
     struct action a = agreed(usual, "4,3,1");
     s.read_ms = AFTER_MS;
     show(&a, s);
-    assert_false(says(&a, "Waiting for an answer"));
+    assert_false(says(&a, "Waiting for a response"));
     s.read_ms = AGREED_MS + ACTION_LATE_MS;
     show(&a, s);
     assert_int_equal(a.state, ACTION_CHECKING);
-    assert_true(says(&a, "Waiting for an answer from the active controller."));
+    assert_true(says(&a, "Waiting for a response from the active controller."));
     s.moves_ms = s.read_ms;
     show(&a, s);
     assert_int_equal(a.state, ACTION_READY);

@@ -1,4 +1,5 @@
-/* Topics, settings, groups and brokers: what is typed, what is said before, and the requests. */
+/* Tests topic, config, group, broker and throttle actions: parsing, previews and requests. Brokers
+ * 1 and 2 are live; brokers 3 and 4 are down. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,18 +13,15 @@
 #include "console/actions/requests/admin_request.h"
 #include "tests/unit/console/acting.h"
 
-/* ---- brokers 1 to 3, the last one down; topic orders; group readers ----------------------------
- */
-
 struct stand {
     int64_t read_ms;
     int64_t settings_ms;
     int partitions;
     int members;
-    const char *retention; /* NULL: not set on the topic */
+    const char *retention; /* The topic's retention.ms override, or NULL. */
     bool settings_unread;
-    const char *rate; /* of brokers 1 and 2; NULL: not set */
-    bool throttled;   /* orders */
+    const char *rate; /* The throttle rate of brokers 1 and 2, or NULL. */
+    bool throttled;   /* Topic orders has throttled replicas. */
 };
 
 static const struct stand usual = {
@@ -40,7 +38,8 @@ static void add_settings(struct model *m, const struct stand *s)
                                        .set = s->rate != NULL};
         m->settings[i] =
             (struct model_settings){.broker = i, .read_ms = s->settings_ms, .settings = rate};
-        m->settings[i].count = i == 1 || s->rate != NULL; /* as Apache Kafka tells it */
+        /* Like Apache Kafka, broker 2 omits the config if it is not set. */
+        m->settings[i].count = i == 1 || s->rate != NULL;
     }
     struct model_settings *of = m->settings;
     of->topic = "orders";
@@ -131,9 +130,6 @@ static int stop(void **state)
     return 0;
 }
 
-/* ---- what is typed, and the previews -----------------------------------------------------------
- */
-
 static void test_words_that_make_no_sense(void **state)
 {
     (void)state;
@@ -173,40 +169,50 @@ static void test_the_previews(void **state)
     static const struct {
         const char *typed;
         const char *words[2];
-        const char *name; /* to be typed; NULL: it is not possible */
+        const char *name; /* The confirmation name; NULL if the plan is impossible. */
     } cases[] = {
         {"topic create shop 3 2", {"Create topic shop", "2 of each"}, ""},
-        {"topic create shop 3", {"as many as the cluster's default", "y creates"}, ""},
-        {"topic create orders 3", {"there is a topic of that name", ""}, NULL},
+        {"topic create shop 3", {"the cluster's default.replication.factor", "y: create"}, ""},
+        {"topic create orders 3", {"it already exists", ""}, NULL},
         {"topic create sh/op 3", {"letters, digits, '.', '_' and '-'", ""}, NULL},
         {"topic create .. 3", {"letters, digits", ""}, NULL},
-        {"topic create shop 3 3", {"only 2 brokers are up", ""}, NULL},
-        {"topic grow orders 5", {"5 partitions", "cannot be made smaller again"}, "orders"},
-        {"topic grow orders 3", {"Nothing to do: it has as many", ""}, NULL},
-        {"topic grow orders 2", {"A topic cannot be made smaller", ""}, NULL},
-        {"topic delete orders", {"Its records are lost for good", "3 partitions, and"}, "orders"},
-        {"topic delete __consumer_offsets", {"the cluster itself lives on it", ""}, NULL},
+        {"topic create shop 3 3", {"exceeds the 2 live brokers", ""}, NULL},
+        {"topic grow orders 5", {"5 partitions", "cannot be removed later"}, "orders"},
+        {"topic grow orders 3",
+         {"Nothing to do: the topic already has this many partitions", ""},
+         NULL},
+        {"topic grow orders 2", {"The partition count of a topic cannot be reduced", ""}, NULL},
+        {"topic delete orders",
+         {"The topic's records will be deleted permanently", "3 partitions and all records"},
+         "orders"},
+        {"topic delete __consumer_offsets", {"Cannot delete an internal topic", ""}, NULL},
         {"config topic orders retention.ms=5000",
-         {"retention.ms  1000 = 1s, then 5000 = 5s", "Change settings of topic orders"},
+         {"retention.ms  1000 = 1s -> 5000 = 5s", "Alter configs of topic orders"},
          ""},
         {"config topic orders retention.ms",
-         {"retention.ms  1000 = 1s, then 604800000 (not set here) = 7d", ""},
+         {"retention.ms  1000 = 1s -> 604800000 (inherited) = 7d", ""},
          ""},
-        {"config topic orders retention.ms=-1", {"retention.ms  1000 = 1s, then -1", ""}, ""},
-        {"config topic orders retention.ms=5", {"may be deleted then, for good", ""}, "orders"},
-        {"config topic orders cleanup.policy=compact",
-         {"cleanup.policy  delete (default), then compact", "may be deleted then"},
+        {"config topic orders retention.ms=-1", {"retention.ms  1000 = 1s -> -1", ""}, ""},
+        {"config topic orders retention.ms=5",
+         {"may permanently delete existing records", ""},
          "orders"},
-        {"config topic orders retention.ms=1000", {"Nothing to do: all is so already", ""}, NULL},
+        {"config topic orders cleanup.policy=compact",
+         {"cleanup.policy  delete (default) -> compact", "may permanently delete"},
+         "orders"},
+        {"config topic orders retention.ms=1000",
+         {"Nothing to do: the configs already have these values", ""},
+         NULL},
         {"config topic orders retention.ms=1000 cleanup.policy=x",
-         {"it is so already", "cleanup.policy  delete (default), then x"},
+         {"unchanged", "cleanup.policy  delete (default) -> x"},
          ""},
-        {"config topic orders nonsense=1", {"there is no such setting", ""}, NULL},
-        {"config topic orders fixed=2", {"only a restart with another file", ""}, NULL},
-        {"group delete readers", {"What it has committed is lost", "Empty, 0 members"}, "readers"},
-        {"unregister 1", {"it is up. Stop it first", ""}, NULL},
-        {"unregister 3", {"replicas are placed on it still", ""}, NULL},
-        {"unregister 4", {"The cluster forgets it", ""}, "4"},
+        {"config topic orders nonsense=1", {"unknown config name", ""}, NULL},
+        {"config topic orders fixed=2", {"read-only config", ""}, NULL},
+        {"group delete readers",
+         {"committed offsets will be deleted", "Empty, 0 members"},
+         "readers"},
+        {"unregister 1", {"running broker. Stop it first", ""}, NULL},
+        {"unregister 3", {"still has replicas", ""}, NULL},
+        {"unregister 4", {"will register again", ""}, "4"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         assert_int_equal(open_words(usual, cases[i].typed), ERR_NONE);
@@ -231,16 +237,16 @@ static void test_the_previews_of_what_is_not_there_or_not_read(void **state)
     struct stand s = usual;
     s.members = 1;
     assert_int_equal(open_words(s, "group delete readers"), ERR_NONE);
-    assert_true(says(&action, "It cannot be deleted: it has members"));
+    assert_true(says(&action, "Cannot delete the group: it has active members"));
     s.settings_unread = true;
     assert_int_equal(open_words(s, "config topic orders retention.ms=5"), ERR_NONE);
-    assert_true(says(&action, "Waiting for the settings as they are now."));
-    show(usual); /* they have come: the preview is made anew, and is to be seen first */
+    assert_true(says(&action, "Waiting for the configs of the topic."));
+    show(usual); /* The configs arrive, and the rebuilt preview must be drawn again. */
     assert_true(says(&action, "retention.ms"));
     assert_true(action.plan.possible);
     assert_false(action.drawn);
     action_drawn(&action, true, 1);
-    assert_true(says(&action, "y changes them, once its name was typed."));
+    assert_true(says(&action, "y: apply (then type the name to confirm)"));
 }
 
 static void ready(struct stand s, const char *words, const char *name)
@@ -264,10 +270,10 @@ static void test_what_changed_is_asked_anew(void **state)
     (void)state;
     assert_int_equal(open_words(usual, "config topic orders retention.ms=5000"), ERR_NONE);
     action_drawn(&action, true, 1);
-    assert_true(says(&action, "y changes them. Any"));
+    assert_true(says(&action, "y: apply   Any"));
     assert_true(action_key(&action, 'y', AGREED_MS));
     struct stand s = usual;
-    s.read_ms = AFTER_MS; /* and the settings from before */
+    s.read_ms = AFTER_MS; /* The configs are still stale. */
     const struct model *m = model_of(s);
     action_show(&action, m);
     assert_int_equal(action.state, ACTION_CHECKING);
@@ -278,7 +284,7 @@ static void test_what_changed_is_asked_anew(void **state)
     action_show(&action, m);
     model_unref(m);
     assert_int_equal(action.state, ACTION_PREVIEW);
-    assert_true(says(&action, "retention.ms  7, then 5000 = 5s"));
+    assert_true(says(&action, "retention.ms  7 -> 5000 = 5s"));
 }
 
 static void test_what_kafkas_own_tools_would_be_told(void **state)
@@ -309,11 +315,8 @@ static void test_what_kafkas_own_tools_would_be_told(void **state)
     assert_true(says(&action, "--bootstrap-server 127.0.0.1:9092 --command-config "
                               "/etc/kafka/client.properties --id 4"));
     assert_int_equal(open_words(usual, "topic grow orders 2"), ERR_NONE);
-    assert_false(says(&action, "kafka-topics.sh")); /* it is not possible */
+    assert_false(says(&action, "kafka-topics.sh")); /* An impossible plan shows no command. */
 }
-
-/* ---- the requests ------------------------------------------------------------------------------
- */
 
 static struct admin_request object;
 
@@ -349,14 +352,14 @@ static void test_requests_about_topics(void **state)
     assert_int_equal(sent.api_key, WIRE_CREATE_PARTITIONS);
     assert_int_equal(g->topics.items[0].count, 5);
     assert_int_equal(g->topics.items[0].assignments.count, -1);
-    answer(&(struct create_partitions_response){0}); /* what is not named is no success */
+    answer(&(struct create_partitions_response){0}); /* A missing result is not a success. */
     assert_int_equal(got.code, KAFKA_UNKNOWN_SERVER_ERROR);
 
     send_it("topic delete orders", "orders");
     const struct delete_topics_request *d = sent.body;
     assert_int_equal(sent.api_key, WIRE_DELETE_TOPICS);
     assert_true(wire_str_is(d->topic_names.items[0], "orders"));
-    assert_true(sent.max_version < 6); /* by name */
+    assert_true(sent.max_version < 6); /* Versions before 6 identify topics by name. */
     struct delete_topics_response_response deleted = {.error_code = KAFKA_NONE};
     answer(&(struct delete_topics_response){.responses = {&deleted, 1}});
     assert_int_equal(got.code, KAFKA_NONE);
@@ -420,38 +423,38 @@ static void test_throttles_are_set_and_found(void **state)
         assert_int_equal(action_wish_throttle(&wish, bad[i], &why), ERR_INVALID);
     }
     open_throttle(usual, "off");
-    assert_true(says(&action, "Nothing to do: it is so already."));
+    assert_true(says(&action, "Nothing to do: the throttles already match."));
     struct stand s = usual;
     s.settings_unread = true;
-    open_throttle(s, "off"); /* nobody knows */
-    assert_true(says(&action, "Waiting for the settings of broker 1."));
+    open_throttle(s, "off"); /* The current throttles are unknown. */
+    assert_true(says(&action, "Waiting for the configs of broker 1."));
     assert_false(action.plan.possible);
-    show(s); /* what has come meanwhile is something else */
+    show(s); /* This snapshot still lacks the configs. */
     assert_false(says(&action, "The cluster has changed"));
     show(usual);
-    assert_true(says(&action, "Nothing to do: it is so already."));
+    assert_true(says(&action, "Nothing to do: the throttles already match."));
     open_throttle(usual, "2KB");
-    assert_true(says(&action, "1  broker: not throttled, then 2048"));
-    assert_true(says(&action, "orders  topic: not throttled, then *"));
+    assert_true(says(&action, "1  broker: not throttled -> 2048"));
+    assert_true(says(&action, "orders  topic: not throttled -> *"));
     s = usual;
     s.rate = "2048";
     s.throttled = true;
-    open_throttle(s, "off"); /* left over */
-    assert_true(says(&action, "2  broker: 2048, then not throttled"));
-    assert_true(says(&action, "orders  topic: *, then not throttled"));
-    assert_int_equal(action.plan.row_count, 3); /* __consumer_offsets has none */
+    open_throttle(s, "off"); /* Remove a leftover throttle. */
+    assert_true(says(&action, "2  broker: 2048 -> not throttled"));
+    assert_true(says(&action, "orders  topic: * -> not throttled"));
+    assert_int_equal(action.plan.row_count, 3); /* __consumer_offsets is not throttled. */
 }
 
-/* Its bound is on it still when it comes back. */
+/* A broker that is down will still have its throttle when it restarts. */
 static void test_who_is_down_keeps_his_throttle(void **state)
 {
     (void)state;
     struct stand s = usual;
     open_throttle(s, "off");
-    assert_true(says(&action, "Brokers that are down keep their rate: 3,4."));
+    assert_true(says(&action, "Brokers that are down keep their current throttle: 3,4."));
     s.rate = "2048";
     open_throttle(s, "off");
-    assert_true(says(&action, "Brokers that are down keep their rate: 3,4."));
+    assert_true(says(&action, "Brokers that are down keep their current throttle: 3,4."));
 }
 
 /* One of three requests is not sent and the others fail with `code`: something was sent. */
@@ -468,7 +471,7 @@ static void check_unsent_part(int16_t code, int16_t expected)
     assert_int_equal(got.code, expected);
 }
 
-/* All that is asked at once is answered before the batch is; the first thing wrong counts. */
+/* The batch completes when all parallel requests have, and reports the first error. */
 static void test_throttles_are_sent_to_whom_they_are_for(void **state)
 {
     (void)state;
@@ -478,7 +481,7 @@ static void test_throttles_are_sent_to_whom_they_are_for(void **state)
     open_throttle(s, "off");
     sent_count = 0;
     object_send(&object, NULL, &action.wish, &action.plan, done, &got);
-    assert_int_equal(sent_count, 3); /* each broker for itself, the topics any: this is the last */
+    assert_int_equal(sent_count, 3); /* One request per broker, then one for all topics. */
     const struct incremental_alter_configs_request *r = sent.body;
     assert_int_equal(sent_to.kind, CLUSTER_ANY);
     assert_int_equal(r->resources.items[0].resource_type, 2);
@@ -491,7 +494,7 @@ static void test_throttles_are_sent_to_whom_they_are_for(void **state)
                                                                 .error_message = wire_str("no")};
     got.code = -2;
     answer(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
-    assert_int_equal(got.code, -2); /* not before all have answered */
+    assert_int_equal(got.code, -2); /* The callback waits for all responses. */
     answer(&(struct incremental_alter_configs_response){.responses = {&wrong, 1}});
     sent = last;
     answer(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
@@ -504,7 +507,7 @@ static void test_throttles_are_sent_to_whom_they_are_for(void **state)
     }
     sent.done(sent.ctx,
               &(struct client_answer){.error = ERR_UNREACHABLE, .why = "far", .not_sent = true});
-    assert_int_equal(got.error, ERR_NONE); /* something was done */
+    assert_int_equal(got.error, ERR_NONE); /* The change was partly applied. */
     assert_int_equal(got.code, KAFKA_BROKER_NOT_AVAILABLE);
     assert_int_equal(got.done, 2);
     object_send(&object, NULL, &action.wish, &action.plan, done, &got);
@@ -512,13 +515,14 @@ static void test_throttles_are_sent_to_whom_they_are_for(void **state)
         answer(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
     }
     sent.done(sent.ctx, &(struct client_answer){.error = ERR_TIMEOUT, .why = "late"});
-    assert_int_equal(got.code, KAFKA_REQUEST_TIMED_OUT); /* it may have done it all the same */
+    /* The broker may have applied the change. */
+    assert_int_equal(got.code, KAFKA_REQUEST_TIMED_OUT);
     object_send(&object, NULL, &action.wish, &action.plan, done, &got);
     sent.done(sent.ctx,
               &(struct client_answer){.error = ERR_REFUSED, .why = "down", .not_sent = true});
     answer(&(struct incremental_alter_configs_response){.responses = {&wrong, 1}});
     sent.done(sent.ctx, &(struct client_answer){.error = ERR_TIMEOUT, .why = "late"});
-    assert_int_equal(got.error, ERR_TIMEOUT); /* whatever became of the others */
+    assert_int_equal(got.error, ERR_TIMEOUT); /* An unknown outcome overrides definite errors. */
     check_unsent_part(KAFKA_INVALID_CONFIG, KAFKA_BROKER_NOT_AVAILABLE);
     check_unsent_part(KAFKA_REQUEST_TIMED_OUT, KAFKA_REQUEST_TIMED_OUT);
     object_send(&object, NULL, &action.wish, &action.plan, done, &got);
@@ -532,7 +536,7 @@ static void test_throttles_are_sent_to_whom_they_are_for(void **state)
     }
     assert_int_equal(got.code, KAFKA_NONE);
     assert_int_equal(got.error, ERR_NONE);
-    s.throttled = false; /* brokers alone: each is told its own */
+    s.throttled = false; /* Only the per-broker requests remain. */
     open_throttle(s, "off");
     object_send(&object, NULL, &action.wish, &action.plan, done, &got);
     assert_int_equal(sent_to.kind, CLUSTER_BROKER);
@@ -540,7 +544,7 @@ static void test_throttles_are_sent_to_whom_they_are_for(void **state)
     admin_request_free(&object);
 }
 
-/* Settings go back to what they were, also to not being set. */
+/* An undo restores old values and deletes configs that were not set before. */
 static void test_settings_are_taken_back(void **state)
 {
     (void)state;

@@ -1,4 +1,5 @@
-/* Draining, spreading, balancing: who gets what, and how it goes on. */
+/* Tests replica placement and execution for drain, spread, balance and replication factor
+ * changes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,7 +16,7 @@ static const struct action_answer fine = {.why = ""};
 static int start(void **state)
 {
     (void)state;
-    stand_make(&stand, 12); /* brokers 1 to 3 have 12 replicas each, 4 has none */
+    stand_make(&stand, 12); /* Brokers 1 to 3 have 12 replicas each, and broker 4 has none. */
     memset(&action, 0, sizeof action);
     return 0;
 }
@@ -76,9 +77,9 @@ static void test_drain(void **state)
     (void)state;
     preview("drain", "1");
     assert_true(says(&action, "Drain broker 1 of all replicas"));
-    assert_true(says(&action, "12 replicas, 12.0 MiB in all, 10 at a time"));
-    assert_true(says(&action, "orders-0  1,2,3, then 4,2,3; 1.0 MiB"));
-    assert_true(says(&action, "1 has 0 (0 B), 2 has 12"));
+    assert_true(says(&action, "12 replicas, 12.0 MiB in total, 10 partitions per batch"));
+    assert_true(says(&action, "orders-0  1,2,3 -> 4,2,3; 1.0 MiB"));
+    assert_true(says(&action, "broker 1: 0 replicas (0 B), broker 2: 12 replicas"));
     struct action_wish wish = wish_of("drain", "1");
     action_free(&action);
     stand_agree(&stand, &action, &wish);
@@ -96,31 +97,31 @@ static void test_nobody_is_left_to_take_it(void **state)
     (void)state;
     stand.down = 4;
     preview("drain", "1");
-    assert_true(says(&action, "1,2,3, as it is: every broker that is up has a replica of it"));
-    assert_true(says(&action, "None can be moved"));
+    assert_true(says(&action, "1,2,3, skipped: every live broker already has a replica"));
+    assert_true(says(&action, "Cannot reassign any partition"));
     assert_false(action.plan.possible);
     preview("spread", "4");
     assert_true(says(&action, "broker 4 is down"));
     assert_false(action.plan.possible);
 }
 
-/* Whoever waited for a copy that no leader gives would wait for ever, and all after it. */
+/* Reassigning a leaderless partition would never finish and would block later batches. */
 static void test_nobody_copies_what_is_offline(void **state)
 {
     (void)state;
     stand.down = 1;
     stand.p[0].leader = MODEL_NO_BROKER;
     preview("drain", "1");
-    assert_true(says(&action, "orders-0  1,2,3, as it is: it is offline, and nobody can copy it"));
-    assert_true(says(&action, "11 replicas, 11.0 MiB in all"));
-    assert_true(says(&action, "1 stay: the rows say why."));
+    assert_true(says(&action, "orders-0  1,2,3, skipped: the partition is offline"));
+    assert_true(says(&action, "11 replicas, 11.0 MiB in total"));
+    assert_true(says(&action, "1 partition will be skipped; see the reasons above."));
     preview("spread", "4");
     assert_false(says(&action, "orders-0"));
     stand_make(&stand, 12);
     preview("drain", "1");
     action_drawn(&action, true, 12);
     assert_true(action_key(&action, 'y', AGREED_MS));
-    stand.p[0].leader = MODEL_NO_BROKER; /* after it was asked */
+    stand.p[0].leader = MODEL_NO_BROKER; /* The partition goes offline after confirmation. */
     stand_show(&stand, &action, AFTER_MS);
     assert_int_equal(action.state, ACTION_PREVIEW);
 }
@@ -134,15 +135,15 @@ static void test_spread(void **state)
     for (int32_t broker = 1; broker <= 4; broker++) {
         assert_int_equal(held(broker), 9);
     }
-    int first = 0; /* it is not to lead all that it gets */
+    int first = 0; /* Broker 4 must not become the preferred leader of all its new partitions. */
     for (int i = 0; i < stand.count; i++) {
         first += stand.p[i].replicas[0] == 4;
     }
     assert_in_range(first, 1, 5);
 }
 
-/* A copy counts as a replica before it is in sync: min.insync.replicas, more than there were, then
- * refuses what it took. That is said before, and is no reason to stop. */
+/* Adding a replica can raise the effective min ISR before the replica is in sync. The preview warns
+ * about this, and it does not stop the action. */
 static void test_writers_that_wait_for_copies(void **state)
 {
     (void)state;
@@ -151,7 +152,7 @@ static void test_writers_that_wait_for_copies(void **state)
         stand.p[i] = (struct stand_partition){.leader = 1, .replicas = {1}};
     }
     preview("drain", "1");
-    assert_true(says(&action, "12 partitions take no acks=all until they are copied"));
+    assert_true(says(&action, "12 partitions will reject acks=all writes until copied"));
     action_free(&action);
     stand_agree(&stand, &action, &wish);
     stand_obey(&stand, &action);
@@ -161,12 +162,12 @@ static void test_writers_that_wait_for_copies(void **state)
     stand_show(&stand, &action, LATER_MS);
     assert_int_equal(action.state, ACTION_SETTLING);
     stand.p[1] = (struct stand_partition){.leader = 3, .replicas = {3, 2}, .out_of_sync = 2};
-    stand_show(&stand, &action, LATER_MS); /* that is no copy */
+    stand_show(&stand, &action, LATER_MS); /* This ISR shrink is not caused by the reassignment. */
     assert_int_equal(action.result, ACTION_PARTLY);
-    assert_true(says(&action, "Stopped: 1 partitions more are under min ISR"));
+    assert_true(says(&action, "Stopped: 1 more partition fell under min ISR"));
 }
 
-/* Nothing is left to be sent that could be held back. */
+/* Degraded health does not stop the last batch, because no request remains to be withheld. */
 static void test_the_last_copies_are_waited_for(void **state)
 {
     (void)state;
@@ -177,7 +178,7 @@ static void test_the_last_copies_are_waited_for(void **state)
     action_answered(&action, &fine, ANSWERED_MS);
     struct stand_partition copied = stand.p[0];
     stand.p[0].moving = true;
-    stand.p[0].out_of_sync = copied.replicas[1]; /* a bound on copying holds up others, too */
+    stand.p[0].out_of_sync = copied.replicas[1]; /* A throttle can make other followers lag too. */
     stand_show(&stand, &action, LATER_MS);
     assert_int_equal(action.state, ACTION_SETTLING);
     stand.p[0] = copied;
@@ -185,16 +186,15 @@ static void test_the_last_copies_are_waited_for(void **state)
     assert_int_equal(action.result, ACTION_DONE);
 }
 
-/* Nothing known of a full disk makes no empty one. */
-/* Nobody writes to a full disk, whatever had been on it before. */
+/* A full disk would also stop writes to the broker's existing partitions. */
 static void test_no_disk_is_filled(void **state)
 {
     (void)state;
     stand.full = 4;
     preview("drain", "1");
     assert_false(action.plan.possible);
-    assert_true(says(&action, "It cannot be done: 12.0 MiB are to come to broker 4, whose disks "
-                              "have no room for them."));
+    assert_true(says(&action, "Cannot reassign: 12.0 MiB would be copied to broker 4, which does "
+                              "not have enough free disk space."));
     stand_make(&stand, 2);
     stand.full = 4;
     preview("drain", "1");
@@ -204,12 +204,12 @@ static void test_no_disk_is_filled(void **state)
 static void test_balance_wants_every_size(void **state)
 {
     (void)state;
-    stand.untold = 3; /* it leads a third of all */
+    stand.untold = 3; /* Broker 3 leads a third of the partitions. */
     preview("balance", "bytes");
-    assert_true(says(&action, "Waiting for broker 3 to tell the sizes of its replicas."));
+    assert_true(says(&action, "Waiting for broker 3 to report its replica sizes."));
     assert_true(action.plan.pending);
     assert_false(action.plan.possible);
-    stand.down = 3; /* of whom nobody waits for an answer */
+    stand.down = 3; /* The plan does not wait for a broker that is down. */
     preview("balance", "bytes");
     assert_false(action.plan.pending);
 }
@@ -228,8 +228,8 @@ static void test_balance(void **state)
         stand.p[i].leader = 1;
     }
     preview("balance", "leaders");
-    assert_true(says(&action, "nothing: no data moves"));
-    assert_true(says(&action, "8 are not led by their first replica: elect those first"));
+    assert_true(says(&action, "none; no data is copied"));
+    assert_true(says(&action, "8 partitions not on the preferred leader: run elect first"));
     wish = wish_of("balance", "leaders");
     action_free(&action);
     stand_agree(&stand, &action, &wish);
@@ -268,29 +268,30 @@ static void test_more_and_fewer_replicas(void **state)
     open_replicas("3");
     assert_true(says(&action, "Nothing to do"));
     open_replicas("5");
-    assert_true(says(&action, "there are not so many brokers that are up"));
+    assert_true(says(&action, "not enough live brokers"));
     assert_false(action.plan.possible);
     open_replicas("4");
-    assert_true(says(&action, "Give topic orders 4 replicas"));
-    assert_true(says(&action, "12 replicas, 12.0 MiB in all, 10 at a time"));
-    assert_true(says(&action, "orders-0  1,2,3, then 1,2,3,4; 1.0 MiB"));
+    assert_true(says(&action, "Set the replication factor of topic orders to 4"));
+    assert_true(says(&action, "12 replicas, 12.0 MiB in total, 10 partitions per batch"));
+    assert_true(says(&action, "orders-0  1,2,3 -> 1,2,3,4; 1.0 MiB"));
     struct action_wish wish = replicas_wish("2");
     action_free(&action);
     stand_agree(&stand, &action, &wish);
-    assert_true(says(&action, "12 replicas, 12.0 MiB in all, once the others are in sync"));
+    assert_true(says(&action, "12 replicas, 12.0 MiB in total, once the others are in sync"));
     for (int i = 0; i < action.plan.row_count; i++) {
         const struct action_row *row = &action.plan.rows[i];
         assert_int_equal(row->to_replicas.count, 2);
         assert_int_equal(row->to_replicas.ids[0], row->replicas.ids[0]);
         assert_true(row->before == row->after);
     }
-    assert_true(says(&action, "1 has 8 (8.0 MiB), 2 has 8 (8.0 MiB), 3 has 8 (8.0 MiB)"));
+    assert_true(says(&action, "broker 1: 8 replicas (8.0 MiB), broker 2: 8 replicas (8.0 MiB), "
+                              "broker 3: 8 replicas (8.0 MiB)"));
     action_free(&action);
     open_replicas("1");
-    assert_true(says(&action, "One replica alone"));
+    assert_true(says(&action, "With replication factor 1"));
 }
 
-/* Copying takes its time, and leaders may change meanwhile. */
+/* Copying may outlast the batch timeout, and leaders may change in the meantime. */
 static void test_it_waits_for_the_copies(void **state)
 {
     (void)state;
@@ -309,7 +310,7 @@ static void test_it_waits_for_the_copies(void **state)
     assert_int_equal(action.batch.from, 10);
 }
 
-/* What was said is what is done, though bytes grow; not if it can no longer be. */
+/* Revalidation keeps the previewed placement unless it can no longer be applied. */
 static void test_what_was_said_counts(void **state)
 {
     (void)state;
@@ -318,7 +319,7 @@ static void test_what_was_said_counts(void **state)
         preview("drain", "1");
         action_drawn(&action, true, 12);
         assert_true(action_key(&action, 'y', AGREED_MS));
-        stand.p[7].leader = 2; /* of no matter, yet another choice could follow from it */
+        stand.p[7].leader = 2; /* A leader change does not invalidate the plan. */
         stand.p[3].replicas[2] = i == 0 ? stand.p[3].replicas[2] : 4;
         stand_show(&stand, &action, AFTER_MS);
         assert_int_equal(action.state, i == 0 ? ACTION_READY : ACTION_PREVIEW);
@@ -327,12 +328,12 @@ static void test_what_was_said_counts(void **state)
     preview("drain", "1");
     action_drawn(&action, true, 12);
     assert_true(action_key(&action, 'y', AGREED_MS));
-    stand.down = 4; /* who was to take them */
+    stand.down = 4; /* The destination broker fails. */
     stand_show(&stand, &action, AFTER_MS);
     assert_int_equal(action.state, ACTION_PREVIEW);
 }
 
-/* A replica that nobody needed may be the best one a moment later. */
+/* A replica chosen for removal may since have become the leader or the only in-sync follower. */
 static void test_no_replica_goes_that_is_needed_by_now(void **state)
 {
     (void)state;
@@ -340,7 +341,7 @@ static void test_no_replica_goes_that_is_needed_by_now(void **state)
         stand_make(&stand, 12);
         stand.p[0].out_of_sync = 3;
         open_replicas("2");
-        assert_true(says(&action, "orders-0  1,2,3, then 1,2; 1.0 MiB"));
+        assert_true(says(&action, "orders-0  1,2,3 -> 1,2; 1.0 MiB"));
         action_drawn(&action, true, 12);
         assert_true(action_key(&action, 'y', AGREED_MS));
         stand.p[0].out_of_sync = i == 1 ? 2 : i == 2 ? 0 : 3;
@@ -348,10 +349,10 @@ static void test_no_replica_goes_that_is_needed_by_now(void **state)
         stand_show(&stand, &action, AFTER_MS);
         assert_int_equal(action.state, i == 0 ? ACTION_READY : ACTION_PREVIEW);
     }
-    /* Nor in a later batch. */
+    /* The same check applies before each later batch. */
     struct action_wish wish = replicas_wish("2");
     action_free(&action);
-    stand_make(&stand, 12); /* 11: 3,1,2 */
+    stand_make(&stand, 12); /* Partition 11 has replicas 3,1,2. */
     stand.p[11].out_of_sync = 2;
     stand_agree(&stand, &action, &wish);
     stand.p[11].out_of_sync = 1;
@@ -362,7 +363,7 @@ static void test_no_replica_goes_that_is_needed_by_now(void **state)
     assert_true(says(&action, "orders-11 changed after it was previewed"));
 }
 
-/* Somebody else called it off, or deleted the topic: nobody waits for ever. */
+/* The action times out if another client cancels the reassignment or deletes the topic. */
 static void test_copies_that_will_never_come(void **state)
 {
     (void)state;
@@ -380,7 +381,8 @@ static void test_copies_that_will_never_come(void **state)
         assert_int_equal(action.state, ACTION_SETTLING);
         stand.p[0] = before.p[0];
         stand.remade = i == 0 ? stand.remade : 8;
-        stand_show(&stand, &action, ended_ms + 1000); /* what is read in turn may not fit yet */
+        /* Metadata may briefly lag behind the list of reassignments. */
+        stand_show(&stand, &action, ended_ms + 1000);
         assert_int_equal(action.state, ACTION_SETTLING);
         stand_show(&stand, &action, ended_ms + ACTION_SETTLE_MS + 1000);
         assert_int_equal(action.state, ACTION_OUTCOME);

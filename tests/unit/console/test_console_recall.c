@@ -1,5 +1,4 @@
-/* What becomes of what was written down when it is gone on with or taken back, more than once or by
- * more than one. */
+/* Tests resuming and undoing journaled actions, repeatedly and from several processes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,7 +12,7 @@
 #include "tests/unit/console/acting.h"
 #include "tests/unit/console/stand.h"
 
-static const char cluster[] = "5L6g3nShT-eMCtK--X86sw"; /* the stand's */
+static const char cluster[] = "5L6g3nShT-eMCtK--X86sw"; /* The fake cluster's id. */
 static const struct action_answer fine = {.why = ""};
 static struct stand stand;
 static struct action action;
@@ -86,7 +85,7 @@ static void replay(const char *id, bool back)
     stand_agree(&stand, &action, &wish);
 }
 
-/* Half of it is done, whatever becomes of the other half. */
+/* A failed resume leaves the action half applied, so it must stay resumable. */
 static void test_what_cannot_be_resumed_now_can_be_later(void **state)
 {
     static const struct action_answer refused = {
@@ -96,7 +95,7 @@ static void test_what_cannot_be_resumed_now_can_be_later(void **state)
     evacuate();
     step();
     step();
-    ledger_free(ledger); /* whoever did it is gone */
+    ledger_free(ledger); /* Simulate a console crash. */
     ledger = ledger_new();
     replay("last", false);
     assert_int_equal(ledger_sending(ledger, &action, &why), ERR_NONE);
@@ -111,7 +110,7 @@ static void test_what_cannot_be_resumed_now_can_be_later(void **state)
     record_free(r);
 }
 
-/* Evacuated, given back, and evacuated once more by the first record. */
+/* Evacuates, undoes, resumes the original entry, and undoes again. */
 static void test_what_is_done_again_can_be_taken_back_again(void **state)
 {
     char id[ACTION_RECORD_ID_BYTES];
@@ -132,7 +131,7 @@ static void test_what_is_done_again_can_be_taken_back_again(void **state)
     assert_int_equal(stand.p[0].leader, 1);
 }
 
-/* Else both go on, one against the other. */
+/* The action and its undo would otherwise run concurrently. */
 static void test_what_another_carries_out_is_not_taken_back(void **state)
 {
     char id[ACTION_RECORD_ID_BYTES];
@@ -149,7 +148,7 @@ static void test_what_another_carries_out_is_not_taken_back(void **state)
     ledger = ledger_new();
     replay(id, true);
     assert_int_equal(ledger_sending(ledger, &action, &why), ERR_BUSY);
-    assert_non_null(strstr(why.text, "is being carried out by another barnabas"));
+    assert_non_null(strstr(why.text, "is running in another barnabas process"));
     ledger_free(other);
     assert_int_equal(ledger_sending(ledger, &action, &why), ERR_NONE);
     action_free(&his);
@@ -165,7 +164,7 @@ static void press_evacuate(struct ui *ui)
     recall_follow(ui, ledger);
 }
 
-/* The key gives back what it took; where there is nothing left to be given it takes again. */
+/* The evacuate key undoes an earlier evacuation, or starts a new one if that undo is obsolete. */
 static void test_a_broker_can_be_evacuated_after_all_was_changed(void **state)
 {
     struct ui ui;
@@ -177,7 +176,7 @@ static void test_a_broker_can_be_evacuated_after_all_was_changed(void **state)
     assert_int_equal(ui.action.wish.id, ACTION_REPLAY);
     ui_free(&ui);
     stand_make(&stand, 9);
-    stand.remade = 8; /* another topic of that name */
+    stand.remade = 8; /* The topic has been recreated. */
     ui_init(&ui, "", 2000);
     press_evacuate(&ui);
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
@@ -186,7 +185,7 @@ static void test_a_broker_can_be_evacuated_after_all_was_changed(void **state)
     ui_free(&ui);
 }
 
-/* To call off what has ended is refused, and to copy it back is something else. */
+/* Undoing a completed reassignment copies data, unlike the cancellation that was previewed. */
 static void test_a_move_that_ends_while_it_is_read_is_previewed_anew(void **state)
 {
     struct action_record *record = NULL;
@@ -211,7 +210,7 @@ static void test_a_move_that_ends_while_it_is_read_is_previewed_anew(void **stat
     assert_true(action.anew);
 }
 
-/* Whatever was shown between them: each is found under its own name. */
+/* A new action must not append to the plan file of the previous one. */
 static void test_each_change_is_written_under_its_own_name(void **state)
 {
     char id[ACTION_RECORD_ID_BYTES];
@@ -220,7 +219,7 @@ static void test_each_change_is_written_under_its_own_name(void **state)
     evacuate();
     assert_int_equal(ledger_sending(ledger, &action, &why), ERR_NONE);
     snprintf(id, sizeof id, "%s", action.record_id);
-    action.state = ACTION_CLOSED; /* unseen, and something is offered before the ledger hears it */
+    action.state = ACTION_CLOSED; /* The action closes before its final status is journaled. */
     action_offer(&action, record_new());
     ledger_follow(ledger, &action);
     assert_int_equal(action_choose(&action, 'q', &r), ACTION_LATER);
@@ -235,13 +234,13 @@ static void test_each_change_is_written_under_its_own_name(void **state)
     record_free(r);
 }
 
-/* Somebody may have changed the others since. */
+/* Another client may since have changed a config that the action skipped. */
 static void test_only_settings_that_were_changed_are_set_back(void **state)
 {
     struct action_record *record = record_new();
     struct action_row rows[] = {
         {.topic = "retention.ms", .from_text = "1", .to_text = "2"},
-        {.topic = "segment.ms", .from_text = "3", .to_text = "3", .note = "it is so already"},
+        {.topic = "segment.ms", .from_text = "3", .to_text = "3", .note = "unchanged"},
         {.topic = "flush.ms", .to_text = "4"},
     };
     (void)state;
@@ -254,7 +253,7 @@ static void test_only_settings_that_were_changed_are_set_back(void **state)
     record_free(record);
 }
 
-/* What a broker has from its file, or from what is set for all, it has again without its own. */
+/* A static or cluster-wide value must not be journaled as the broker's own override. */
 static void test_a_broker_keeps_no_setting_of_its_own(void **state)
 {
     struct model *m = model_new();
@@ -271,11 +270,11 @@ static void test_a_broker_keeps_no_setting_of_its_own(void **state)
     assert_int_equal(action_wish_object(&wish, words, 4, &why), ERR_NONE);
     assert_int_equal(action_open(&action, m, "x", &wish, &why), ERR_NONE);
     assert_null(action.plan.rows[0].from_text);
-    assert_true(says(&action, "log.retention.ms  5000 (file) = 5s, then 6000 = 6s"));
+    assert_true(says(&action, "log.retention.ms  5000 (file) = 5s -> 6000 = 6s"));
     model_unref(m);
 }
 
-/* Copies load the brokers as they did at first: a few at a time. */
+/* A resumed drain uses the same small batches as the original. */
 static void test_copies_are_resumed_a_few_at_a_time(void **state)
 {
     struct action_wish wish;
@@ -293,7 +292,7 @@ static void test_copies_are_resumed_a_few_at_a_time(void **state)
     assert_int_equal(action.batch.to, most);
 }
 
-/* So that whoever asks again, after `undo last` was refused, takes back the same. */
+/* Repeating a failed `undo last` must target the same action. */
 static void test_the_last_change_is_one_that_was_made(void **state)
 {
     static const struct action_answer refused = {
@@ -314,7 +313,7 @@ static void test_the_last_change_is_one_that_was_made(void **state)
     record_free(r);
 }
 
-/* The group has gone on since: to reset it to where it was then would change it. */
+/* The group may have progressed since, so undoing a rejected reset would rewind it. */
 static void test_what_was_refused_is_not_taken_back(void **state)
 {
     struct action_record *record = record_new();

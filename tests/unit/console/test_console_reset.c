@@ -1,4 +1,4 @@
-/* The reset of a group's offsets, from what is typed to the last word; and its request. */
+/* Tests consumer group offset resets: parsing, preview, request and outcome. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,9 +9,6 @@
 #include "console/actions/requests/admin_request.h"
 #include "console/term/key_table.h"
 #include "tests/unit/console/readers.h"
-
-/* ---- what is typed -----------------------------------------------------------------------------
- */
 
 static void test_words(void **state)
 {
@@ -64,9 +61,6 @@ static void test_words(void **state)
     assert_int_equal(action_wish_reset(&w, name, "earliest", NOW_MS, &why), ERR_INVALID);
 }
 
-/* ---- the preview -------------------------------------------------------------------------------
- */
-
 static void test_before_and_after(void **state)
 {
     (void)state;
@@ -75,25 +69,25 @@ static void test_before_and_after(void **state)
         const char *row;
         int rows;
     } cases[] = {
-        {"earliest", "a-1  51 then 10, lag then 91", 4},
-        {"latest", "b-1  51 then 101, lag then 0", 4},
-        {"70 b", "b-0  50 then 70, lag then 30", 2},
-        {"+7 a:1", "a-1  51 then 58, lag then 43", 1},
-        {"-7 a:1", "a-1  51 then 44, lag then 57", 1},
-        {"5 a:0", "a-0  50 then 10, lag then 90", 1},    /* before the log begins */
-        {"+900 a:0", "a-0  50 then 100, lag then 0", 1}, /* after it ends */
-        {"51 a", "a-1  51, as it is, lag then 50", 2},
+        {"earliest", "a-1  offset 51 -> 10, new lag 91", 4},
+        {"latest", "b-1  offset 51 -> 101, new lag 0", 4},
+        {"70 b", "b-0  offset 50 -> 70, new lag 30", 2},
+        {"+7 a:1", "a-1  offset 51 -> 58, new lag 43", 1},
+        {"-7 a:1", "a-1  offset 51 -> 44, new lag 57", 1},
+        {"5 a:0", "a-0  offset 50 -> 10, new lag 90", 1},    /* Below the log start offset. */
+        {"+900 a:0", "a-0  offset 50 -> 100, new lag 0", 1}, /* Beyond the high watermark. */
+        {"51 a", "a-1  offset 51 (unchanged), new lag 50", 2},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct action a = {0};
         open_with(&a, usual, cases[i].words);
         assert_true(says(&a, "Reset the offsets of group readers"));
-        assert_true(says(&a, "5L6g3nShT-eMCtK--X86sw, asked at 127.0.0.1:9092"));
+        assert_true(says(&a, "5L6g3nShT-eMCtK--X86sw at 127.0.0.1:9092"));
         assert_true(says(&a, "readers, state Empty, coordinator 1"));
         assert_true(says(&a, cases[i].row));
         assert_int_equal(action_row_count(&a), cases[i].rows);
         action_drawn(&a, true, cases[i].rows);
-        assert_true(says(&a, "y resets. Any other key, even Enter, changes nothing"));
+        assert_true(says(&a, "y: reset   Any other key: cancel"));
         action_free(&a);
     }
 }
@@ -104,11 +98,11 @@ static void test_what_cannot_be_done_is_said_before(void **state)
     struct stand cases[] = {usual, usual, usual, usual, usual};
     static const char *const typed[] = {"earliest", "earliest", "earliest", "50 a:0", "5 x"};
     static const char *const words[] = {
-        "the group has 3 members. Stop its consumers first", "Waiting for the start and end",
-        "the group has offsets of a topic that is no more", "every offset is there already",
-        "the group has committed nothing there"};
+        "the group has 3 active members. Stop its consumers first",
+        "Waiting for the log start and end", "a listed partition no longer exists",
+        "all offsets are already at the target", "the group has no committed offsets"};
     cases[0].members = 3;
-    cases[0].ends_unread = true; /* which nobody needs to wait for */
+    cases[0].ends_unread = true; /* An active group is rejected without waiting for offsets. */
     cases[1].ends_unread = true;
     cases[2].topic_gone = true;
     for (int i = 0; i < 5; i++) {
@@ -116,7 +110,7 @@ static void test_what_cannot_be_done_is_said_before(void **state)
         open_with(&a, cases[i], typed[i]);
         assert_true(says(&a, words[i]));
         assert_int_equal(a.plan.pending, i == 1);
-        assert_true(says(&a, "Any key closes. Nothing will be changed."));
+        assert_true(says(&a, "Press any key to close. Nothing will be changed."));
         action_drawn(&a, true, a.plan.row_count);
         assert_false(action_key(&a, 'y', AGREED_MS));
         action_free(&a);
@@ -139,18 +133,18 @@ static void test_the_last_row_must_have_been_on_the_screen(void **state)
     struct action a = {0};
     open_with(&a, usual, "earliest");
     action_drawn(&a, true, 2);
-    assert_true(says(&a, "y counts after the last"));
+    assert_true(says(&a, "Scroll to the end"));
     assert_true(action_key(&a, 'y', AGREED_MS));
     assert_int_equal(a.state, ACTION_PREVIEW);
-    assert_true(says(&a, "y does not count yet: only 2 of 4 rows were shown. End, then y."));
+    assert_true(says(&a, "Only 2 of 4 rows were shown. Press End -> y to confirm."));
     assert_true(action_key(&a, KEY_CODE_END, AGREED_MS));
     assert_int_equal(a.row_top, 2);
-    assert_true(action_key(&a, 'y', AGREED_MS)); /* before it was drawn */
+    assert_true(action_key(&a, 'y', AGREED_MS)); /* The last row has not been drawn yet. */
     assert_int_equal(a.state, ACTION_PREVIEW);
-    action_drawn(&a, false, 0); /* the window is too small now */
+    action_drawn(&a, false, 0); /* The window is now too small. */
     assert_int_equal(a.rows_seen, 2);
     action_drawn(&a, true, 2);
-    assert_true(says(&a, "y resets."));
+    assert_true(says(&a, "y: reset"));
     assert_true(action_key(&a, KEY_CODE_HOME, AGREED_MS));
     assert_int_equal(a.row_top, 0);
     assert_true(action_key(&a, KEY_CODE_PAGE_UP, AGREED_MS));
@@ -161,7 +155,7 @@ static void test_the_last_row_must_have_been_on_the_screen(void **state)
     action_free(&a);
 }
 
-/* Keys that come together are drawn once. */
+/* Several keys can arrive between two redraws, and each must scroll. */
 static void test_pages_are_counted_and_never_empty(void **state)
 {
     (void)state;
@@ -174,15 +168,12 @@ static void test_pages_are_counted_and_never_empty(void **state)
     }
     action_drawn(&a, true, 1);
     assert_int_equal(a.rows_seen, 4);
-    action_drawn(&a, true, 2); /* a taller window */
+    action_drawn(&a, true, 2); /* The window grows. */
     assert_int_equal(a.row_top, 2);
     assert_int_equal(a.rows_seen, 4);
     assert_false(action_key(&a, 'n', AGREED_MS));
     action_free(&a);
 }
-
-/* ---- what was said is what is done -------------------------------------------------------------
- */
 
 static void test_moving_ends_do_not_move_what_was_said(void **state)
 {
@@ -199,7 +190,7 @@ static void test_moving_ends_do_not_move_what_was_said(void **state)
     action_free(&a);
 }
 
-/* The consumers of a group that cannot be reset go on committing: that is no news. */
+/* New commits by an active group do not make the rejection outdated. */
 static void test_what_cannot_be_done_stands_still(void **state)
 {
     (void)state;
@@ -207,13 +198,13 @@ static void test_what_cannot_be_done_stands_still(void **state)
     struct stand s = usual;
     s.members = 2;
     open_with(&a, s, "earliest");
-    assert_true(says(&a, "the group has 2 members"));
+    assert_true(says(&a, "the group has 2 active members"));
     s.moved = 3;
     show(&a, s);
     assert_false(says(&a, "has changed since"));
     s.members = 0;
     show(&a, s);
-    assert_true(says(&a, "The cluster has changed since this was shown. Close it, and ask again."));
+    assert_true(says(&a, "The cluster has changed since this preview. Close it and try again."));
     action_free(&a);
 }
 
@@ -223,19 +214,19 @@ static void test_what_changed_is_asked_anew(void **state)
     struct stand cases[] = {usual, usual, usual, usual};
     cases[0].members = 1;
     cases[1].moved = 3;
-    cases[2].start = 90; /* what was said is no longer in the log */
+    cases[2].start = 90; /* The previewed offset is no longer in the log. */
     cases[3].partitions = 3;
     for (int i = 0; i < 4; i++) {
         struct action a = {0};
         open_with(&a, usual, "earliest");
         show(&a, cases[i]);
-        assert_true(says(&a, "The cluster has changed since this was shown."));
+        assert_true(says(&a, "The cluster has changed since this preview."));
         agree(&a);
         cases[i].read_ms = AFTER_MS;
         show(&a, cases[i]);
         assert_int_equal(a.state, ACTION_PREVIEW);
-        assert_true(says(&a, "Nothing was sent; this is how it stands now."));
-        assert_false(action_key(&a, 'y', AFTER_MS)); /* not seen yet */
+        assert_true(says(&a, "nothing was sent. Review the updated plan."));
+        assert_false(action_key(&a, 'y', AFTER_MS)); /* The new preview has not been drawn. */
         action_free(&a);
     }
 }
@@ -255,7 +246,7 @@ static void test_only_what_was_read_after_it_counts(void **state)
     assert_int_equal(a.state, ACTION_READY);
     action_free(&a);
 
-    for (int i = 0; i < 2; i++) { /* half of it is not enough */
+    for (int i = 0; i < 2; i++) { /* Both members and offsets must be fresh. */
         open_with(&a, usual, "earliest");
         agree(&a);
         s = usual;
@@ -273,7 +264,7 @@ static void test_only_what_was_read_after_it_counts(void **state)
     s.read_ms = AFTER_MS;
     s.gone = true;
     show(&a, s);
-    assert_true(says(&a, "Nothing was sent: the cluster lists no group "));
+    assert_true(says(&a, "Nothing was sent: group readers does not exist"));
     action_free(&a);
 
     open_with(&a, usual, "earliest");
@@ -289,9 +280,6 @@ static void test_only_what_was_read_after_it_counts(void **state)
     action_free(&a);
 }
 
-/* ---- outcomes ----------------------------------------------------------------------------------
- */
-
 static void test_outcomes(void **state)
 {
     (void)state;
@@ -301,22 +289,22 @@ static void test_outcomes(void **state)
         const char *words;
         const char *advice;
     } cases[] = {
-        {{.why = ""}, ACTION_DONE, "Reset: 4 offsets of group readers.", "asking the cluster"},
+        {{.why = ""}, ACTION_DONE, "Reset: 4 offsets of group readers.", "verifying..."},
         {{.why = "", .code = KAFKA_UNKNOWN_MEMBER_ID, .message = "a-0"},
          ACTION_REFUSED,
-         "Not reset: UNKNOWN_MEMBER_ID: a-0",
-         "A consumer has joined the group meanwhile"},
+         "Offset reset failed: UNKNOWN_MEMBER_ID: a-0",
+         "A consumer has joined the group"},
         {{.why = "", .code = KAFKA_TOPIC_AUTHORIZATION_FAILED, .message = "a-0", .done = 2},
          ACTION_PARTLY,
-         "Only 2 of 4 done: TOPIC_AUTHORIZATION_FAILED: a-0",
-         "Ask again for what is left"},
+         "Only 2 of 4 changes succeeded: TOPIC_AUTHORIZATION_FAILED: a-0",
+         "Fix the error and retry them"},
         {{.error = ERR_CLOSED, .why = "closed"},
          ACTION_UNKNOWN,
          "Unknown outcome: closed",
-         "What counts is what the group has committed"},
-        {{.error = ERR_UNREACHABLE, .why = "no way", .not_sent = true},
+         "Check the group's committed offsets"},
+        {{.error = ERR_UNREACHABLE, .why = "no route", .not_sent = true},
          ACTION_NOT_SENT,
-         "Nothing was sent: no way",
+         "Nothing was sent: no route",
          "Nothing was changed."},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -338,12 +326,12 @@ static void test_how_it_stands_is_read_again(void **state)
     under_way(&a, "53 a");
     assert_true(action_answered(&a, &(struct action_answer){.why = ""}, ANSWERED_MS));
     s.moved = 2;
-    s.read_ms = AFTER_MS; /* from before the answer */
+    s.read_ms = AFTER_MS; /* This snapshot predates the response. */
     show(&a, s);
-    assert_true(says(&a, "asking the cluster"));
+    assert_true(says(&a, "verifying..."));
     s.read_ms = LATER_MS;
     show(&a, s);
-    assert_true(says(&a, "1 of 2 partitions are where they were to be"));
+    assert_true(says(&a, "1 of 2 partitions at the target offset"));
     assert_true(action_wants_snapshot(&a, LATER_MS));
     const struct model *m = model_of(s);
     m->groups[0].offsets[0].committed = 53;
@@ -354,10 +342,7 @@ static void test_how_it_stands_is_read_again(void **state)
     action_free(&a);
 }
 
-/* ---- the request -------------------------------------------------------------------------------
- */
-
-/* The answer to a-0, a-1 and b-0, but for `missing` of them. */
+/* Responds for a-0, a-1 and b-0; b-0 is omitted if `missing` is 1. */
 static void answer_with(int16_t first, int16_t last, int missing)
 {
     struct offset_commit_response_partition a[2] = {{.partition_index = 0, .error_code = first},
@@ -377,10 +362,10 @@ static void send(struct admin_request *r)
 {
     struct action a = {0};
     struct stand s = usual;
-    s.moved = 10; /* a and b: 60, 61; b-1 stays as it is */
+    s.moved = 10; /* Both topics have offsets 60 and 61, so b-1 does not change. */
     open_with(&a, s, "61");
     assert_int_equal(a.plan.change_count, 2);
-    a.plan.rows[1].after = 0; /* so that a has two */
+    a.plan.rows[1].after = 0; /* Make both partitions of topic a change. */
     a.plan.change_count++;
     reset_send(r, NULL, "readers", &a.plan, done, &got);
     action_free(&a);
@@ -422,12 +407,13 @@ static void test_the_request_and_its_answers(void **state)
     answer_with(KAFKA_NONE, KAFKA_COORDINATOR_NOT_AVAILABLE, 0);
     assert_true(action_code_tells_nothing(got.code));
     send(&r);
-    answer_with(KAFKA_NONE, KAFKA_NONE, 1); /* what is not named is no success */
+    answer_with(KAFKA_NONE, KAFKA_NONE, 1); /* A missing result is not a success. */
     assert_int_equal(got.code, KAFKA_UNKNOWN_SERVER_ERROR);
     send(&r);
     sent.done(sent.ctx, &(struct client_answer){.error = ERR_BUSY,
                                                 .kafka_error = KAFKA_COORDINATOR_NOT_AVAILABLE});
-    assert_int_equal(got.error, ERR_NONE); /* the cluster has said no: it is known what happened */
+    /* A failed coordinator lookup is a definite rejection. */
+    assert_int_equal(got.error, ERR_NONE);
     assert_int_equal(got.code, KAFKA_COORDINATOR_NOT_AVAILABLE);
     send(&r);
     sent.done(sent.ctx, &(struct client_answer){.error = ERR_CLOSED, .why = "gone"});

@@ -1,4 +1,4 @@
-/* Where offsets are reset to, when that has to be looked up; and commits that are deleted. */
+/* Tests offset resets to a timestamp, from a file and from the journal, and offset deletion. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,25 +15,26 @@
 #include "console/actions/requests/admin_request.h"
 #include "tests/unit/console/readers.h"
 
-/* The offsets have to be asked for first; the preview waits for them, and `y` does not. */
+/* The reset cannot be confirmed until the offsets for the timestamp have been fetched. */
 static void test_to_a_time(void **state)
 {
     (void)state;
     struct action a = {0};
     struct stand s = usual;
     open_with(&a, usual, "2h");
-    assert_true(says(&a, "Waiting for the start and end"));
+    assert_true(says(&a, "Waiting for the log start and end"));
     assert_false(a.plan.possible);
     action_drawn(&a, true, a.plan.row_count);
-    s.found_for_ms = 5; /* another's question */
+    s.found_for_ms = 5; /* This result is for a different timestamp. */
     show(&a, s);
     assert_false(a.plan.possible);
     s.found_for_ms = NOW_MS - TWO_HOURS_MS;
     show(&a, s);
     assert_true(a.plan.possible);
     assert_false(a.drawn);
-    assert_true(says(&a, "a-0  50 then 60, lag then 40"));
-    assert_true(says(&a, "a-1  51 then 101, lag then 0")); /* nothing was written since */
+    assert_true(says(&a, "a-0  offset 50 -> 60, new lag 40"));
+    /* No record is newer than the timestamp. */
+    assert_true(says(&a, "a-1  offset 51 -> 101, new lag 0"));
     agree(&a);
     s.read_ms = AFTER_MS;
     show(&a, s);
@@ -56,9 +57,9 @@ static void test_to_what_a_file_says(void **state)
     snprintf(words, sizeof words, "@%s", path);
     open_with(&a, usual, words);
     assert_int_equal(a.plan.row_count, 2);
-    assert_false(says(&a, "everything it has committed"));
-    assert_true(says(&a, "a-1  51 then 20, lag then 81"));
-    assert_true(says(&a, "b-0  50 then 100, lag then 0")); /* as far as the log goes */
+    assert_false(says(&a, "all committed offsets"));
+    assert_true(says(&a, "a-1  offset 51 -> 20, new lag 81"));
+    assert_true(says(&a, "b-0  offset 50 -> 100, new lag 0")); /* Clamped to the high watermark. */
     char *text = NULL;
     size_t size = 0;
     to = open_memstream(&text, &size);
@@ -83,7 +84,7 @@ static void test_commits_are_deleted(void **state)
     struct action a = {0};
     struct admin_request r = {0};
     open_with(&a, usual, "none a");
-    assert_true(says(&a, "a-0  50 then none"));
+    assert_true(says(&a, "a-0  offset 50 -> none"));
     reset_send(&r, NULL, "readers", &a.plan, done, &got);
     assert_int_equal(sent.api_key, WIRE_OFFSET_DELETE);
     const struct offset_delete_request *q = sent.body;
@@ -102,7 +103,7 @@ static void test_commits_are_deleted(void **state)
     action_free(&a);
 }
 
-/* To go on with a reset is not to take it back. */
+/* A reset can be undone but not resumed. */
 static void test_a_reset_is_not_resumed(void **state)
 {
     (void)state;
@@ -120,7 +121,7 @@ static void test_a_reset_is_not_resumed(void **state)
     record_free(r);
 }
 
-/* Where nothing was committed before, the commit stays, and nobody is told that all is undone. */
+/* An undo keeps offsets that the reset created, and warns about them. */
 static void test_what_a_reset_began_stays(void **state)
 {
     (void)state;
@@ -141,14 +142,16 @@ static void test_what_a_reset_began_stays(void **state)
     assert_int_equal(action_open(&a, m, "x", &wish, &why), ERR_NOT_FOUND);
     assert_non_null(strstr(why.text, "another cluster"));
     r->cluster_id = m->cluster_id;
-    r->rows[0].topic_id = uuid_from_number(9); /* what it called 70 is nowhere any more */
+    /* The entry refers to a deleted topic of the same name. */
+    r->rows[0].topic_id = uuid_from_number(9);
     assert_int_equal(action_open(&a, m, "x", &wish, &why), ERR_NOT_FOUND);
-    assert_non_null(strstr(why.text, "deleted and made anew"));
+    assert_non_null(strstr(why.text, "deleted and recreated"));
     r->rows[0].topic_id = uuid_from_number(1);
     assert_int_equal(action_open(&a, m, "x", &wish, &why), ERR_NONE);
     model_unref(m);
-    assert_true(says(&a, "a-0  50 then 70"));
-    assert_true(says(&a, "1 had no commit before, and keep what they have: reset them to none."));
+    assert_true(says(&a, "a-0  offset 50 -> 70"));
+    assert_true(says(&a, "1 partition had no committed offset before and will keep the current "
+                         "one. Reset to none to delete it."));
     assert_true(a.plan.possible);
     action_free(&a);
 }
