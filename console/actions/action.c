@@ -282,7 +282,7 @@ static void unknown(struct action *a, const char *why, int done)
     if (t.done > 0) {
         text_add(a->headline, "; %d earlier change%s succeeded", t.done, action_plural(t.done));
     }
-    action_kind_of(a)->unknown(a, a->advice);
+    text_add(a->advice, "%s", action_kind_of(a)->unknown);
 }
 
 static void answered_code(struct action *a, const struct action_answer *answer)

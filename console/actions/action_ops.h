@@ -23,7 +23,7 @@ struct action_kind {
     /* Appends a description of the row's change. NULL if the preview lists no rows. */
     void (*row)(const struct action_row *row, char out[TEXT_MAX]);
     void (*done)(const struct action *a, char headline[TEXT_MAX]);
-    void (*unknown)(const struct action *a, char advice[TEXT_MAX]);
+    const char *unknown; /* The advice shown if the outcome is unknown. */
     const char *(*advice)(int16_t code);
     /* Describes the state in a snapshot taken after the response, and returns true if it matches
      * the plan. Writes nothing if the snapshot lacks the data. */
@@ -60,6 +60,14 @@ char *action_add_object(struct action_plan *plan, const char *label);
 void action_broker_text(const struct model *m, int32_t id, char out[TEXT_MAX]);
 /* Appends the partition's leader, or a note that the partition is offline. */
 void action_leader_text(const struct model *m, const struct model_partition *p, char out[TEXT_MAX]);
+/* Stores the topic name. Returns ERR_INVALID and sets `text` if the name is too long. */
+enum err action_wish_set_topic(struct action_wish *w, const char *topic, struct err_text *text);
+/* Allocates enough rows for every partition in the cluster. */
+void action_reserve_rows(struct action_plan *plan, const struct model *m);
+/* Adds a row for the partition, initially with an unchanged leader. */
+struct action_row *action_add_partition(struct action_plan *plan, const struct model_partition *p);
+/* Appends the row's leader and replica changes, or the reason why it is skipped. */
+void action_format_leader_row(const struct action_row *r, char out[TEXT_MAX]);
 /* Adds the only row of a single-partition plan. plan->possible must already be set. */
 struct action_row *action_only_row(struct action_plan *plan, const struct model_partition *p,
                                    int64_t after);
@@ -88,7 +96,7 @@ struct action_row *action_object_row(struct action_plan *plan, const char *name,
                                      const char *to);
 /* Outcome messages shared by all resource changes. */
 void action_object_done(const struct action *a, char headline[TEXT_MAX]);
-void action_object_unknown(const struct action *a, char advice[TEXT_MAX]);
+extern const char action_object_unknown[];
 const char *action_object_advice(int16_t code);
 /* Returns the remedy for an AlterPartitionReassignments error. */
 const char *action_move_advice(int16_t code);
@@ -97,6 +105,7 @@ struct action_brokers action_replicas_of(struct action_plan *plan, const struct 
 /* Returns the assignment that the partition will have once any ongoing reassignment completes. */
 struct action_brokers action_replicas_to_be(struct action_plan *plan,
                                             const struct model_partition *p);
+/* Returns true if the partition has replicas `order`, or is being reassigned to them. */
 bool action_heads_for(const struct model_partition *p, struct action_brokers order);
 /* Returns the assignment with `first` moved to the front and `last`, if present, to the end. */
 struct action_brokers action_reordered(struct action_plan *plan, const struct model_partition *p,

@@ -8,13 +8,8 @@
 enum err action_wish_elect(struct action_wish *w, const char *topic, int32_t partition,
                            struct err_text *text)
 {
-    if (strlen(topic) >= sizeof w->topic) {
-        err_set(text, "invalid topic name: longer than 249 bytes");
-        return ERR_INVALID;
-    }
     *w = (struct action_wish){.id = ACTION_ELECT, .partition = partition};
-    snprintf(w->topic, sizeof w->topic, "%s", topic);
-    return ERR_NONE;
+    return action_wish_set_topic(w, topic, text);
 }
 
 static void judge(struct action_plan *plan, const struct model *m, const struct model_partition *p)
@@ -98,12 +93,8 @@ static void done(const struct action *a, char headline[TEXT_MAX])
              text_safe(a->wish.topic, safe), (int)a->wish.partition);
 }
 
-static void unknown(const struct action *a, char advice[TEXT_MAX])
-{
-    text_add(advice,
-             "The election may have succeeded and will not be retried. Check the current leader.",
-             (int)a->plan.to);
-}
+static const char unknown_advice[] =
+    "The election may have succeeded and will not be retried. Check the current leader.";
 
 const char *action_elect_advice(int16_t code)
 {
@@ -147,7 +138,7 @@ const struct action_kind action_elect = {
     .api = "ElectLeaders",
     .watch = "leader",
     .done = done,
-    .unknown = unknown,
+    .unknown = unknown_advice,
     .advice = action_elect_advice,
     .look = look,
 };

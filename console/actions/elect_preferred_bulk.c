@@ -10,13 +10,8 @@
 enum err action_wish_elect_many(struct action_wish *w, const char *topic, int32_t broker,
                                 struct err_text *text)
 {
-    if (strlen(topic) >= sizeof w->topic) {
-        err_set(text, "invalid topic name: longer than 249 bytes");
-        return ERR_INVALID;
-    }
     *w = (struct action_wish){.id = ACTION_ELECT_MANY, .partition = -1, .broker = broker};
-    snprintf(w->topic, sizeof w->topic, "%s", topic);
-    return ERR_NONE;
+    return action_wish_set_topic(w, topic, text);
 }
 
 /* Returns the reason why the preferred leader cannot be elected, or NULL. */
@@ -33,16 +28,10 @@ static void add_row(struct action_plan *plan, const struct model *m,
                     const struct model_partition *p)
 {
     const char *why = obstacle(m, p);
-    int64_t leader = p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader;
-    plan->rows[plan->row_count++] = (struct action_row){
-        .topic = arena_strdup(&plan->arena, p->topic->name),
-        .topic_id = p->topic->id,
-        .partition = p->partition,
-        .before = leader,
-        .after = why == NULL ? p->replicas[0].broker : leader,
-        .end = p->replicas[0].broker,
-        .note = why,
-    };
+    struct action_row *row = action_add_partition(plan, p);
+    row->after = why == NULL ? p->replicas[0].broker : row->before;
+    row->end = p->replicas[0].broker;
+    row->note = why;
     plan->change_count += why == NULL;
 }
 
@@ -70,11 +59,7 @@ static bool meant(const struct action_wish *w, const struct model_partition *p)
 
 static void add_rows(struct action_plan *plan, const struct action_wish *w, const struct model *m)
 {
-    size_t most = 0;
-    for (int i = 0; i < m->topic_count; i++) {
-        most += (size_t)m->topics[i].partition_count;
-    }
-    plan->rows = arena_array(&plan->arena, most + 1, sizeof *plan->rows);
+    action_reserve_rows(plan, m);
     for (int i = 0; i < m->topic_count; i++) {
         for (int j = 0; j < m->topics[i].partition_count; j++) {
             const struct model_partition *p = &m->topics[i].partitions[j];
@@ -162,13 +147,8 @@ static void done(const struct action *a, char headline[TEXT_MAX])
              action_plural(a->plan.change_count));
 }
 
-static void unknown(const struct action *a, char advice[TEXT_MAX])
-{
-    (void)a;
-    text_add(
-        advice,
-        "The elections may have succeeded and will not be retried. Check the current leaders.");
-}
+static const char unknown_advice[] =
+    "The elections may have succeeded and will not be retried. Check the current leaders.";
 
 static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
@@ -194,7 +174,7 @@ const struct action_kind action_elect_many = {
     .watch = "leaders",
     .row = row_text,
     .done = done,
-    .unknown = unknown,
+    .unknown = unknown_advice,
     .advice = action_elect_advice,
     .look = look,
 };

@@ -68,12 +68,8 @@ static void done(const struct action *a, char headline[TEXT_MAX])
              (int)a->wish.partition);
 }
 
-static void unknown(const struct action *a, char advice[TEXT_MAX])
-{
-    (void)a;
-    text_add(advice,
-             "The election may have succeeded and will not be retried. Check the current leader.");
-}
+static const char unknown_advice[] =
+    "The election may have succeeded and will not be retried. Check the current leader.";
 
 static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
@@ -94,7 +90,7 @@ const struct action_kind action_unclean = {
     .api = "ElectLeaders version 1",
     .watch = "leader",
     .done = done,
-    .unknown = unknown,
+    .unknown = unknown_advice,
     .advice = action_elect_advice,
     .look = look,
 };

@@ -76,15 +76,8 @@ static void add_row(struct action_plan *plan, struct spread *s, const struct mod
                     int32_t broker)
 {
     const struct model_replica *to = successor(s, p, broker);
-    struct action_row *row = &plan->rows[plan->row_count++];
-    *row = (struct action_row){
-        .topic = arena_strdup(&plan->arena, p->topic->name),
-        .topic_id = p->topic->id,
-        .partition = p->partition,
-        .before = p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader,
-        .replicas = action_replicas_of(plan, p),
-    };
-    row->after = row->before;
+    struct action_row *row = action_add_partition(plan, p);
+    row->replicas = action_replicas_of(plan, p);
     row->to_replicas = row->replicas;
     if (model_is_moving(p)) {
         row->note = "a reassignment is in progress";
@@ -105,14 +98,10 @@ static void add_row(struct action_plan *plan, struct spread *s, const struct mod
 static void add_rows(struct action_plan *plan, const struct model *m, int32_t broker)
 {
     struct spread s = {m, mem_array((size_t)m->broker_count, sizeof *s.leaders)};
-    size_t most = 0;
     for (int i = 0; i < m->broker_count; i++) {
         s.leaders[i] = m->brokers[i].leaders;
     }
-    for (int i = 0; i < m->topic_count; i++) {
-        most += (size_t)m->topics[i].partition_count;
-    }
-    plan->rows = arena_array(&plan->arena, most + 1, sizeof *plan->rows);
+    action_reserve_rows(plan, m);
     for (int i = 0; i < m->topic_count; i++) {
         for (int j = 0; j < m->topics[i].partition_count; j++) {
             if (meant(&m->topics[i].partitions[j], broker)) {
@@ -189,23 +178,6 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_wish *
     return true;
 }
 
-static void row_text(const struct action_row *r, char out[TEXT_MAX])
-{
-    char number[TEXT_MAX];
-    text_add(out, "leader %s", text_number(r->before, number));
-    if (r->note != NULL) {
-        text_add(out, ", skipped: %s", r->note);
-        return;
-    }
-    if (r->before != r->after) {
-        text_add(out, " -> %d", (int)r->after);
-    }
-    text_add(out, "; replicas ");
-    action_brokers_list(out, r->replicas);
-    text_add(out, " -> ");
-    action_brokers_list(out, r->to_replicas);
-}
-
 static void done(const struct action *a, char headline[TEXT_MAX])
 {
     text_add(headline,
@@ -214,12 +186,9 @@ static void done(const struct action *a, char headline[TEXT_MAX])
              (int)a->wish.broker);
 }
 
-static void unknown(const struct action *a, char advice[TEXT_MAX])
-{
-    (void)a;
-    text_add(advice, "The batch may have started and will not be retried. Resuming is safe: "
-                     "completed partitions are skipped.");
-}
+static const char unknown_advice[] =
+    "The batch may have started and will not be retried. Resuming is safe: "
+    "completed partitions are skipped.";
 
 static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
@@ -239,9 +208,9 @@ const struct action_kind action_evacuate = {
     .failed = "Evacuation failed",
     .api = "AlterPartitionReassignments",
     .watch = "leaders",
-    .row = row_text,
+    .row = action_format_leader_row,
     .done = done,
-    .unknown = unknown,
+    .unknown = unknown_advice,
     .advice = action_move_advice,
     .look = look,
 };

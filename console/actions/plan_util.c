@@ -37,16 +37,11 @@ struct action_row *action_only_row(struct action_plan *plan, const struct model_
 {
     ASSERT(plan->row_count == 0);
     plan->rows = arena_array(&plan->arena, 1, sizeof *plan->rows);
-    plan->rows[plan->row_count++] = (struct action_row){
-        .topic = arena_strdup(&plan->arena, p->topic->name),
-        .topic_id = p->topic->id,
-        .partition = p->partition,
-        .before = p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader,
-        .after = after,
-        .note = plan->possible ? NULL : "the plan cannot be applied",
-    };
+    struct action_row *row = action_add_partition(plan, p);
+    row->after = after;
+    row->note = plan->possible ? NULL : "the plan cannot be applied";
     plan->change_count = plan->possible;
-    return plan->rows;
+    return row;
 }
 
 bool action_cluster_fresh(const struct action_wish *wish, const struct model *m, int64_t since_ms,
@@ -156,4 +151,56 @@ struct action_brokers action_reordered(struct action_plan *plan, const struct mo
 const char *action_plural(int64_t count)
 {
     return count == 1 ? "" : "s";
+}
+
+enum err action_wish_set_topic(struct action_wish *w, const char *topic, struct err_text *text)
+{
+    if (strlen(topic) >= sizeof w->topic) {
+        err_set(text, "invalid topic name: longer than 249 bytes");
+        return ERR_INVALID;
+    }
+    memcpy(w->topic, topic, strlen(topic) + 1);
+    return ERR_NONE;
+}
+
+void action_reserve_rows(struct action_plan *plan, const struct model *m)
+{
+    size_t count = 0;
+    for (int i = 0; i < m->topic_count; i++) {
+        count += (size_t)m->topics[i].partition_count;
+    }
+    plan->rows = arena_array(&plan->arena, count + 1, sizeof *plan->rows);
+}
+
+struct action_row *action_add_partition(struct action_plan *plan, const struct model_partition *p)
+{
+    struct action_row *row = &plan->rows[plan->row_count++];
+    int64_t leader = p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader;
+    *row = (struct action_row){
+        .topic = arena_strdup(&plan->arena, p->topic->name),
+        .topic_id = p->topic->id,
+        .partition = p->partition,
+        .before = leader,
+        .after = leader,
+    };
+    return row;
+}
+
+void action_format_leader_row(const struct action_row *r, char out[TEXT_MAX])
+{
+    char number[TEXT_MAX];
+    text_add(out, "leader %s", text_number(r->before, number));
+    if (r->note != NULL) {
+        text_add(out, ", skipped: %s", r->note);
+        return;
+    }
+    if (r->before != r->after) {
+        text_add(out, " -> %s", text_number(r->after, number));
+    }
+    if (!action_brokers_equal(r->replicas, r->to_replicas)) {
+        text_add(out, "; replicas ");
+        action_brokers_list(out, r->replicas);
+        text_add(out, " -> ");
+        action_brokers_list(out, r->to_replicas);
+    }
 }

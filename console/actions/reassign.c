@@ -39,11 +39,9 @@ enum err action_wish_move(struct action_wish *w, const char *topic, int32_t part
                           const char *words, struct err_text *text)
 {
     *w = (struct action_wish){.id = ACTION_MOVE, .partition = partition};
-    if (strlen(topic) >= sizeof w->topic) {
-        err_set(text, "invalid topic name: longer than 249 bytes");
+    if (action_wish_set_topic(w, topic, text) != ERR_NONE) {
         return ERR_INVALID;
     }
-    snprintf(w->topic, sizeof w->topic, "%s", topic);
     if (strcmp(words, "cancel") != 0 && !take_replicas(w, words)) {
         err_set(text,
                 "expected distinct broker ids, preferred leader first (reassign 2,3,1), or cancel");
@@ -283,12 +281,9 @@ static void done(const struct action *a, char headline[TEXT_MAX])
              text_safe(a->wish.topic, safe), (int)a->wish.partition);
 }
 
-static void unknown(const struct action *a, char advice[TEXT_MAX])
-{
-    (void)a;
-    text_add(advice, "The request may have succeeded and will not be retried. Check the "
-                     "partition's replicas and leader.");
-}
+static const char unknown_advice[] =
+    "The request may have succeeded and will not be retried. Check the "
+    "partition's replicas and leader.";
 
 const char *action_move_advice(int16_t code)
 {
@@ -332,7 +327,7 @@ const struct action_kind action_move = {
     .api = "AlterPartitionReassignments",
     .watch = "replicas",
     .done = done,
-    .unknown = unknown,
+    .unknown = unknown_advice,
     .advice = action_move_advice,
     .look = look,
 };

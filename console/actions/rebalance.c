@@ -38,17 +38,9 @@ enum err action_wish_place(struct action_wish *w, const char *const words[], int
 
 static struct action_row *row_for(struct loads *l, const struct model_partition *p)
 {
-    struct action_row *row = &l->plan->rows[l->plan->row_count++];
-    int64_t leader = p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader;
-    *row = (struct action_row){
-        .topic = arena_strdup(&l->plan->arena, p->topic->name),
-        .topic_id = p->topic->id,
-        .partition = p->partition,
-        .before = leader,
-        .after = leader,
-        .replicas = action_replicas_of(l->plan, p),
-        .end = loads_size(p),
-    };
+    struct action_row *row = action_add_partition(l->plan, p);
+    row->replicas = action_replicas_of(l->plan, p);
+    row->end = loads_size(p);
     row->to_replicas = row->replicas;
     return row;
 }
@@ -264,11 +256,7 @@ static void add_rows(struct loads *l, const struct action_wish *w)
 {
     static void (*const how[])(struct loads *, const struct model_partition *, int32_t) = {
         drain_one, spread_one, lead_one, balance_one, resize_one};
-    size_t most = 0;
-    for (int i = 0; i < l->m->topic_count; i++) {
-        most += (size_t)l->m->topics[i].partition_count;
-    }
-    l->plan->rows = arena_array(&l->plan->arena, most + 1, sizeof *l->plan->rows);
+    action_reserve_rows(l->plan, l->m);
     loads_read(l);
     each(l, w->broker, how[w->id - ACTION_DRAIN]);
 }
@@ -379,7 +367,7 @@ static void judge(struct action_plan *plan, const struct action_wish *w, const s
     if (w->id == ACTION_BALANCE_LEADERS && plan->change_count > 0 && moved > 0) {
         text_add(plan->verdict,
                  "%" PRId64 " partition%s not on the preferred leader: run elect first, or "
-                            "automatic leader rebalancing will upset the balance.",
+                 "automatic leader rebalancing will upset the balance.",
                  moved, action_plural(moved));
         plan->possible = true;
         return;
@@ -510,12 +498,9 @@ static void done(const struct action *a, char headline[TEXT_MAX])
              action_tally(a).done, action_plural(action_tally(a).done));
 }
 
-static void unknown(const struct action *a, char advice[TEXT_MAX])
-{
-    (void)a;
-    text_add(advice, "The batch may have started and will not be retried. Resuming is safe: "
-                     "completed partitions are skipped.");
-}
+static const char unknown_advice[] =
+    "The batch may have started and will not be retried. Resuming is safe: "
+    "completed partitions are skipped.";
 
 static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
@@ -534,7 +519,7 @@ static bool look(const struct action *a, const struct model *m, char now[TEXT_MA
         .name = word, .reversible = true, .plan = plan_place, .fresh = action_moves_fresh,         \
         .agree = "y: start", .failed = "Reassignment failed",                                      \
         .api = "AlterPartitionReassignments", .watch = "partitions", .row = row_text,              \
-        .done = done, .unknown = unknown, .advice = action_move_advice, .look = look,              \
+        .done = done, .unknown = unknown_advice, .advice = action_move_advice, .look = look,       \
     }
 
 const struct action_kind action_drain = PLACE("drain");

@@ -398,12 +398,9 @@ static void done(const struct action *a, char headline[TEXT_MAX])
              action_plural(a->plan.change_count), text_safe(a->wish.group, safe));
 }
 
-static void unknown(const struct action *a, char advice[TEXT_MAX])
-{
-    (void)a;
-    text_add(advice, "The reset may have succeeded and will not be retried. Check the group's "
-                     "committed offsets.");
-}
+static const char unknown_advice[] =
+    "The reset may have succeeded and will not be retried. Check the group's "
+    "committed offsets.";
 
 static const char *advice(int16_t code)
 {
@@ -451,7 +448,7 @@ const struct action_kind action_reset = {
     .watch = "committed",
     .row = row_text,
     .done = done,
-    .unknown = unknown,
+    .unknown = unknown_advice,
     .advice = advice,
     .look = look,
 };

@@ -307,12 +307,8 @@ void action_object_done(const struct action *a, char headline[TEXT_MAX])
     text_add(headline, "Done: %s.", a->plan.title);
 }
 
-void action_object_unknown(const struct action *a, char advice[TEXT_MAX])
-{
-    (void)a;
-    text_add(advice,
-             "The request may have succeeded and will not be retried. Check the current state.");
-}
+const char action_object_unknown[] =
+    "The request may have succeeded and will not be retried. Check the current state.";
 
 const char *action_object_advice(int16_t code)
 {

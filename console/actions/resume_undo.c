@@ -218,37 +218,15 @@ static bool plan_replay(struct action_plan *plan, const struct action_wish *wish
     return true;
 }
 
-static void row_text(const struct action_row *r, char out[TEXT_MAX])
-{
-    char number[TEXT_MAX];
-    text_add(out, "leader %s", text_number(r->before, number));
-    if (r->note != NULL) {
-        text_add(out, ", skipped: %s", r->note);
-        return;
-    }
-    if (r->before != r->after) {
-        text_add(out, " -> %s", text_number(r->after, number));
-    }
-    if (!action_brokers_equal(r->replicas, r->to_replicas)) {
-        text_add(out, "; replicas ");
-        action_brokers_list(out, r->replicas);
-        text_add(out, " -> ");
-        action_brokers_list(out, r->to_replicas);
-    }
-}
-
 static void done(const struct action *a, char headline[TEXT_MAX])
 {
     text_add(headline, "%s: %d partition%s.", a->wish.back ? "Undone" : "Completed",
              action_tally(a).done, action_plural(action_tally(a).done));
 }
 
-static void unknown(const struct action *a, char advice[TEXT_MAX])
-{
-    (void)a;
-    text_add(advice, "The batch may have started and will not be retried. Repeating the command is "
-                     "safe: completed partitions are skipped.");
-}
+static const char unknown_advice[] =
+    "The batch may have started and will not be retried. Repeating the command is "
+    "safe: completed partitions are skipped.";
 
 static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
@@ -274,9 +252,9 @@ const struct action_kind action_replay = {
     .failed = "Request failed",
     .api = "AlterPartitionReassignments",
     .watch = "partitions",
-    .row = row_text,
+    .row = action_format_leader_row,
     .done = done,
-    .unknown = unknown,
+    .unknown = unknown_advice,
     .advice = action_move_advice,
     .look = look,
 };

@@ -8,13 +8,8 @@
 enum err action_wish_lead(struct action_wish *w, const char *topic, int32_t partition,
                           int32_t broker, struct err_text *text)
 {
-    if (strlen(topic) >= sizeof w->topic) {
-        err_set(text, "invalid topic name: longer than 249 bytes");
-        return ERR_INVALID;
-    }
     *w = (struct action_wish){.id = ACTION_LEAD, .partition = partition, .broker = broker};
-    snprintf(w->topic, sizeof w->topic, "%s", topic);
-    return ERR_NONE;
+    return action_wish_set_topic(w, topic, text);
 }
 
 static void judge(struct action_plan *plan, const struct action_wish *w, const struct model *m,
@@ -85,12 +80,9 @@ static void done(const struct action *a, char headline[TEXT_MAX])
              text_safe(a->wish.topic, safe), (int)a->wish.partition);
 }
 
-static void unknown(const struct action *a, char advice[TEXT_MAX])
-{
-    (void)a;
-    text_add(advice, "The request may have succeeded and will not be retried. Check the "
-                     "partition's replicas and leader.");
-}
+static const char unknown_advice[] =
+    "The request may have succeeded and will not be retried. Check the "
+    "partition's replicas and leader.";
 
 static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
@@ -112,7 +104,7 @@ const struct action_kind action_lead = {
     .api = "AlterPartitionReassignments",
     .watch = "leader",
     .done = done,
-    .unknown = unknown,
+    .unknown = unknown_advice,
     .advice = action_move_advice,
     .look = look,
 };

@@ -47,16 +47,7 @@ static void add_row(struct action_plan *plan, const char *name, bool broker, con
     if (from == to || (from != NULL && to != NULL && strcmp(from, to) == 0)) {
         return;
     }
-    plan->rows[plan->row_count++] = (struct action_row){
-        .topic = arena_strdup(&plan->arena, name),
-        .partition = -1,
-        .before = MODEL_NONE,
-        .after = MODEL_NONE,
-        .end = broker,
-        .from_text = from == NULL ? NULL : arena_strdup(&plan->arena, from),
-        .to_text = to == NULL ? NULL : arena_strdup(&plan->arena, to),
-    };
-    plan->change_count++;
+    action_object_row(plan, name, from, to)->end = broker;
 }
 
 /* Adds rows for the live brokers. Returns false if a broker's configs are not available. */
@@ -107,9 +98,7 @@ static bool plan_throttle(struct action_plan *plan, const struct action_wish *w,
     (void)said;
     (void)text;
     snprintf(rate, sizeof rate, "%" PRId64, w->offset);
-    plan->phases = 1u << ACTION_PHASE_OBJECT;
-    plan->rows = arena_array(&plan->arena, (size_t)(m->broker_count + m->topic_count) + 1,
-                             sizeof *plan->rows);
+    action_object_begin(plan, m->broker_count + m->topic_count + 1);
     text_add(plan->title, "%s",
              off ? "Remove all replication throttles" : "Set a replication throttle");
     text_add(action_add_object(plan, "rate"), "%s%s", off ? "none" : text_size(w->offset, size),
@@ -162,13 +151,8 @@ static void done(const struct action *a, char headline[TEXT_MAX])
              action_plural(a->plan.change_count));
 }
 
-static void unknown(const struct action *a, char advice[TEXT_MAX])
-{
-    (void)a;
-    text_add(
-        advice,
-        "The request may have succeeded and will not be retried. Repeating the command is safe.");
-}
+static const char unknown_advice[] =
+    "The request may have succeeded and will not be retried. Repeating the command is safe.";
 
 static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
@@ -195,7 +179,7 @@ const struct action_kind action_throttle = {
     .watch = "throttles",
     .row = row_text,
     .done = done,
-    .unknown = unknown,
+    .unknown = unknown_advice,
     .advice = action_move_advice,
     .look = look,
 };
