@@ -118,7 +118,7 @@ static void elect(struct ui *ui)
     bool many = marked_count(ui) > 1;
     if (v->ops->elects == VIEW_ELECTS_NONE || (row == NULL && !many) || ui_shown(ui) == NULL) {
         ui_say(ui, STYLE_NORMAL,
-               "to elect, select a row in overview (1), brokers (2), topics (3) or partitions (4)");
+               "to elect, select a row in overview (1), brokers (2), topics (3), partitions (4)");
         return;
     }
     if (v->ops->elects == VIEW_ELECTS_ALL && marked_count(ui) > 0) {

@@ -80,7 +80,7 @@ class ConsoleOnThree(unittest.TestCase):
         self.terminal.expect(r'^%s +0 +%d not %d .* under-replicated$' % (TOPIC, moved['leader'], preferred))
         # What cannot be is said before, and nothing comes of saying yes to it.
         self.terminal.keys('e')
-        self.terminal.expect('It cannot be elected: broker %d is (down|not in the ISR)' % preferred)
+        self.terminal.expect('Cannot elect: broker %d is (down|not in the ISR)' % preferred)
         self.terminal.keys('y')
         self.terminal.expect('nothing was changed')
         self.servers.broker(preferred).start()
@@ -96,11 +96,11 @@ class ConsoleOnThree(unittest.TestCase):
         for key in 'n', 'Enter', 'Escape', 'q', 'Y', 'C-y':
             terminal.keys('e')
             terminal.expect('^Elect the preferred leader of %s-0$' % TOPIC)
-            terminal.expect('^cluster +[A-Za-z0-9_-]{22}, asked at ' + re.escape(self.servers.bootstrap))
+            terminal.expect('^cluster +[A-Za-z0-9_-]{22} at ' + re.escape(self.servers.bootstrap))
             terminal.expect('^partition +%s-0, epoch %d, ' % (TOPIC, before['leader_epoch']))
-            terminal.expect('^from +%s, the leader now' % self.address(leader))
+            terminal.expect('^from +%s, the current leader' % self.address(leader))
             terminal.expect('^to +%s, the preferred leader' % self.address(preferred))
-            terminal.expect('^y elects. Any other key, even Enter, changes nothing')
+            terminal.expect('^y: elect +Any other key: cancel')
             terminal.keys(key)
             terminal.expect('nothing was changed')
         terminal.keys('e', 'y')  # as pasted text would come
@@ -110,7 +110,7 @@ class ConsoleOnThree(unittest.TestCase):
         self.assertEqual(self.leader_as_others_see_it(), leader)
 
         terminal.keys('e')
-        terminal.expect('^y elects')
+        terminal.expect('^y: elect')
         terminal.keys('y')
         terminal.expect('^Elected: broker %d leads %s-0' % (preferred, TOPIC))
         terminal.expect('^leader +%s, epoch %d$' % (self.address(preferred), before['leader_epoch'] + 1))
@@ -120,7 +120,7 @@ class ConsoleOnThree(unittest.TestCase):
         self.assertEqual(self.leader_as_others_see_it(), preferred)
 
         terminal.keys('Enter')
-        terminal.expect_gone('Any key closes')
+        terminal.expect_gone('Press any key to close')
         terminal.keys('e')
         terminal.expect('Nothing to do: broker %d is the preferred leader' % preferred)
         terminal.keys('y')
@@ -133,21 +133,21 @@ class ConsoleOnThree(unittest.TestCase):
         terminal.keys('Z')
         terminal.expect('PAUSED')
         terminal.keys('e')
-        terminal.expect('^y elects')
+        terminal.expect('^y: elect')
         # Somebody else was faster.
         other = Terminal('%s -b %s --interval 0.5' % (cluster.BARNABAS, self.servers.bootstrap))
         other.expect('barnabas overview')
         other.keys('4', 'g')
         other.expect('^%s +0 +%d not' % (TOPIC, leader))
         other.keys('e')
-        other.expect('^y elects')
+        other.expect('^y: elect')
         other.keys('y')
         other.expect('^leader +%s' % self.address(preferred))
         other.close()
         epoch = self.row()['leader_epoch']
-        terminal.expect('^from +%s, the leader now' % self.address(leader))  # paused: it has not heard
+        terminal.expect('^from +%s, the current leader' % self.address(leader))  # paused: it has not heard
         terminal.keys('y')
-        terminal.expect('It changed after you were asked. Nothing was sent')
+        terminal.expect('The cluster changed, so nothing was sent')
         terminal.expect('Nothing to do: broker %d is the preferred leader' % preferred)
         terminal.keys('y')
         terminal.expect('nothing was changed')
@@ -215,25 +215,25 @@ class ConsoleOnThree(unittest.TestCase):
             terminal.keys('m')
             terminal.expect('^:reassign %s' % ','.join(map(str, before)))
             terminal.keys(*erase, '%d,%d' % tuple(fewer), 'Enter')
-            terminal.expect('^Move the replicas of %s-0$' % TOPIC)
-            terminal.expect('^from +%s, led by %d' % (','.join(map(str, before)), leader))
+            terminal.expect('^Reassign the replicas of %s-0$' % TOPIC)
+            terminal.expect('^from +%s, leader %d' % (','.join(map(str, before)), leader))
             terminal.expect('^to +%d,%d$' % tuple(fewer))
-            terminal.expect('^removes +%d, once those that stay are in the ISR' % gone)
+            terminal.expect('^removes +%d, once the target replicas are in the ISR' % gone)
             terminal.keys(key)
             terminal.expect('nothing was changed')
         self.assertEqual(self.replicas_as_others_see_them(), before)
         terminal.keys('m', *erase, '%d,%d' % tuple(fewer), 'Enter')
-        terminal.expect('^y does it')
+        terminal.expect('^y: apply')
         terminal.keys('y')
-        terminal.expect('^Under way: %s-0' % TOPIC)
-        terminal.expect('^replicas +%d,%d, led by' % tuple(fewer))
+        terminal.expect('^Reassignment started: %s-0' % TOPIC)
+        terminal.expect('^replicas +%d,%d, leader' % tuple(fewer))
         self.assertEqual(self.replicas_as_others_see_them(), fewer)
         terminal.keys('Enter', 'm')
         terminal.expect('^:reassign %d,%d' % tuple(fewer))
         terminal.keys(',%d' % gone, 'Enter')
-        terminal.expect('^adds +%d, ' % gone)
+        terminal.expect('^adds +%d [(]' % gone)
         terminal.keys('y')
-        terminal.expect('^replicas +%d,%d,%d, led by %d$' % (*fewer, gone, leader))
+        terminal.expect('^replicas +%d,%d,%d, leader %d$' % (*fewer, gone, leader))
         self.servers.wait_in_sync(TOPIC, 1)
         self.assertEqual(self.replicas_as_others_see_them(), fewer + [gone])
 
@@ -258,7 +258,7 @@ class ConsoleOnThree(unittest.TestCase):
         terminal.expect('THE PAST \\d\\d:\\d\\d:\\d\\d, \\d+s ago, \\d+ of \\d+')
         terminal.expect('^%s +0 +\\d' % TOPIC)
         terminal.keys('e')
-        terminal.expect('this is how it was')
+        terminal.expect('actions are disabled during playback')
         terminal.keys(']')
         terminal.keys('Escape')
         terminal.expect('data \\d+s old')
@@ -274,7 +274,7 @@ class ConsoleOnThree(unittest.TestCase):
         replay.expect('^%s +0 +\\d' % TOPIC)
         replay.expect('THE PAST .* 2 of \\d+')  # it plays by itself
         replay.keys('g', 'e')
-        replay.expect('nothing can be changed in it')
+        replay.expect('actions are disabled in a recording')
         replay.close()
 
     def test_messages_can_be_looked_at(self):
@@ -335,7 +335,7 @@ class ConsoleOnThree(unittest.TestCase):
             terminal.keys('o')
             terminal.expect('^:reset-offsets')
             terminal.keys(*'5', 'Enter')
-            terminal.expect('It cannot be reset: the group has 1 members')
+            terminal.expect('Cannot reset: the group has 1 active member')
             terminal.keys('y')
             terminal.expect('nothing was changed')
         finally:
@@ -346,22 +346,22 @@ class ConsoleOnThree(unittest.TestCase):
         for key in 'n', 'Enter', 'Escape':
             terminal.keys('o', *'5', 'Enter')
             terminal.expect('^Reset the offsets of group %s$' % name)
-            terminal.expect('^cluster +[A-Za-z0-9_-]{22}, asked at ' + re.escape(self.servers.bootstrap))
-            terminal.expect('^ *%s-0 +%d then 5, lag then %d' % (TOPIC, end, end - 5))
+            terminal.expect('^cluster +[A-Za-z0-9_-]{22} at ' + re.escape(self.servers.bootstrap))
+            terminal.expect('^ *%s-0 +offset %d -> 5, new lag %d' % (TOPIC, end, end - 5))
             terminal.keys(key)
             terminal.expect('nothing was changed')
         self.assertEqual(self.committed(name), [end])
         terminal.keys('o', *'earliest', 'Enter')
-        terminal.expect('^ *%s-0 +%d then 0, lag then %d' % (TOPIC, end, end))
-        terminal.expect('^y resets')
+        terminal.expect('^ *%s-0 +offset %d -> 0, new lag %d' % (TOPIC, end, end))
+        terminal.expect('^y: reset')
         terminal.keys('y')
-        terminal.expect('^Reset: 1 offsets of group %s' % name)
-        terminal.expect('1 of 1 partitions are where they were to be')
+        terminal.expect('^Reset: 1 offset of group %s' % name)
+        terminal.expect('1 of 1 partition at the target offset')
         self.assertEqual(self.committed(name), [0])
         terminal.keys('Enter', 'o', *'latest', 'Enter')
-        terminal.expect('^y resets')
+        terminal.expect('^y: reset')
         terminal.keys('y')
-        terminal.expect('1 of 1 partitions are where they were to be')
+        terminal.expect('1 of 1 partition at the target offset')
         self.assertEqual(self.committed(name), [end])
 
     def check(self, *words):
@@ -406,11 +406,11 @@ class ConsoleOnThree(unittest.TestCase):
         place = TOPIC + ':0'
         moved = ','.join(map(str, turned))
         # What would happen; and it does not.
-        for words, said in ((('reset-offsets', name, 'earliest'), '%s-0  %d then 0, lag then' % (TOPIC, at)),
+        for words, said in ((('reset-offsets', name, 'earliest'), '%s-0  offset %d -> 0, new lag' % (TOPIC, at)),
                             (('reassign', place, moved), 'to +%s\n' % moved)):
             status, text = self.check(*words, '--dry-run')
             self.assertRegex(text, said)
-            self.assertRegex(text, 'A dry run: nothing was changed')
+            self.assertRegex(text, 'Dry run: nothing was changed')
             self.assertEqual(status, 0)
         self.assertEqual((self.committed(name), self.replicas_as_others_see_them()), (committed, replicas))
         # And it does.
@@ -423,7 +423,7 @@ class ConsoleOnThree(unittest.TestCase):
         self.assertEqual(self.check('reset-offsets', name, '-1', place)[0], 0)
         self.assertEqual(self.committed(name), [at - 1])
         status, text = self.check('reassign', place, moved)
-        self.assertRegex(text, 'Under way: %s-0(.*\n)*It stands so: %s, led by %d' % (TOPIC, moved, leader))
+        self.assertRegex(text, 'Reassignment started: %s-0(.*\n)*Current state: %s, leader %d' % (TOPIC, moved, leader))
         self.assertEqual((status, self.replicas_as_others_see_them()), (0, turned))
         status, text = self.check('elect', place)
         self.assertRegex(text, 'Elected: broker %d leads %s-0' % (turned[0], TOPIC))
@@ -432,12 +432,12 @@ class ConsoleOnThree(unittest.TestCase):
         self.assertRegex(text, 'Nothing to do: broker %d is the preferred leader' % turned[0])
         self.assertEqual(status, 0)
         # What cannot be, what makes no sense, and nobody there.
-        for words, status, said in ((('elect', 'nowhere:0'), 1, 'the cluster lists no partition nowhere-0'),
-                                    (('reassign', place, '1,9'), 1, 'the cluster has no broker 9'),
-                                    (('reassign', place, 'x'), 2, 'say which brokers'),
+        for words, status, said in ((('elect', 'nowhere:0'), 1, 'partition nowhere-0 does not exist'),
+                                    (('reassign', place, '1,9'), 1, 'broker 9 does not exist'),
+                                    (('reassign', place, 'x'), 2, 'expected distinct broker ids'),
                                     (('elect', TOPIC + ':x'), 2, 'expected TOPIC:PARTITION'),
                                     (('reset-offsets', name), 2, 'say: reset-offsets GROUP TO'),
-                                    (('reset-offsets', name, 'soon'), 2, 'say where to'),
+                                    (('reset-offsets', name, 'soon'), 2, 'expected earliest, latest'),
                                     (('evict', place), 2, 'evict is no command; --help'),
                                     (('topics',), 2, '--once topics prints it'),
                                     (('messages', place), 2, '--once messages prints it'),
@@ -453,19 +453,19 @@ class ConsoleOnThree(unittest.TestCase):
         epoch = self.row()['leader_epoch']
         terminal = self.terminal
         terminal.keys('e')
-        terminal.expect('^y elects')
+        terminal.expect('^y: elect')
         for broker in self.servers.brokers:
             broker.process.send_signal(signal.SIGSTOP)
         try:
             terminal.keys('y')
-            terminal.expect('Reading the cluster once more before it is sent')
+            terminal.expect('Checking the plan against the current cluster state')
             terminal.expect('^Nothing was sent: ', seconds=30)
         finally:
             for broker in self.servers.brokers:
                 broker.process.send_signal(signal.SIGCONT)
         self.servers.wait_in_sync(TOPIC, 1)
         terminal.keys('Escape')
-        terminal.expect_gone('Any key closes')
+        terminal.expect_gone('Press any key to close')
         if self.row()['leader'] == leader:  # the stop may have cost it its session
             self.assertEqual(self.row()['leader_epoch'], epoch)
 

@@ -86,22 +86,22 @@ class Maintenance(unittest.TestCase):
         load = Load(self.servers.bootstrap)
         try:
             status, text = self.barnabas('evacuate', '1', '--dry-run')
-            self.assertIn('60 get another order of replicas, 60 another leader, 0 stay; no data moves', text)
+            self.assertIn('60 to reorder, 60 to change leader, 0 skipped; no data is copied', text)
             self.assertEqual((status, self.places()), (0, before))
             status, text = self.barnabas('evacuate', '1')
             self.assertRegex(text, 'Evacuated: 60 partitions')
-            self.assertRegex(text, 'It stands so: broker 1 leads 0 partitions')
+            self.assertRegex(text, 'Current state: broker 1 leads 0 partitions')
             self.assertEqual((status, self.leaders()), (0, {2: 90, 3: 90}))
             for number, (replicas, _) in self.places().items():
                 self.assertEqual(set(replicas), set(before[number][0]))
             self.servers.broker(1).stop()
             status, text = self.barnabas('restore', '1')
-            self.assertRegex(text, 'who is to lead it is not in the ISR')
+            self.assertRegex(text, 'the target leader is not in the ISR')
             self.assertEqual((status, self.leaders()), (1, {2: 90, 3: 90}))
             self.servers.broker(1).start()
             self.servers.wait_in_sync(TOPIC, PARTITIONS)
             status, text = self.barnabas('restore', '1')
-            self.assertRegex(text, 'Taken back: 60 partitions')
+            self.assertRegex(text, 'Undone: 60 partitions')
             self.assertEqual((status, self.places()), (0, before))
         finally:
             written = load.end()
@@ -109,7 +109,7 @@ class Maintenance(unittest.TestCase):
         numbers = [int(n) for n in read if n != b'first']
         self.assertEqual(set(numbers), set(range(written)))
         status, text = self.barnabas('restore', '1')
-        self.assertRegex(text, 'no evacuation of broker 1 was written down that is not taken back')
+        self.assertRegex(text, 'no active evacuation of broker 1 is recorded')
         self.assertEqual(status, 1)
         lines = self.audit()
         self.assertEqual({line['event'] for line in lines}, {'sending', 'answered'})
@@ -126,7 +126,7 @@ class Maintenance(unittest.TestCase):
         terminal.expect('^Evacuate the leaders of broker 1$')
         terminal.expect('^rows 1 to ')
         for _ in range(60):
-            if 'y evacuates' in terminal.screen():
+            if 'y: evacuate' in terminal.screen():
                 break
             terminal.keys('PageDown')
             time.sleep(0.05)
@@ -139,31 +139,31 @@ class Maintenance(unittest.TestCase):
 
         terminal = Terminal(command)
         self.addCleanup(terminal.close)
-        terminal.expect('^Not finished: Evacuate the leaders of broker 1$')
-        terminal.expect('^r goes on with it')
+        terminal.expect('^Interrupted action: Evacuate the leaders of broker 1$')
+        terminal.expect('^r: resume')
         terminal.keys('r')
-        terminal.expect('^Go on with: Evacuate the leaders of broker 1$')
-        terminal.expect('(^rows 1 to |^y does it)')
+        terminal.expect('^Resume: Evacuate the leaders of broker 1$')
+        terminal.expect('(^rows 1 to |^y: apply)')
         for _ in range(60):
-            if 'y does it' in terminal.screen():
+            if 'y: apply' in terminal.screen():
                 break
             terminal.keys('PageDown')
             time.sleep(0.05)
         terminal.keys('y')
-        terminal.expect('^Brought to its end: ')
+        terminal.expect('^Completed: ')
         self.assertEqual(self.leaders(), {2: 90, 3: 90})
         terminal.keys('Enter')
         terminal.keys('2')
         terminal.expect('^ *1 +127.0.0.1.* 0 +180')
         terminal.keys('g', 'E')  # the same key gives them back
-        terminal.expect('^Take back: Evacuate the leaders of broker 1$')
+        terminal.expect('^Undo: Evacuate the leaders of broker 1$')
         for _ in range(60):
-            if 'y does it' in terminal.screen():
+            if 'y: apply' in terminal.screen():
                 break
             terminal.keys('PageDown')
             time.sleep(0.05)
         terminal.keys('y')
-        terminal.expect('^Taken back: 60 partitions')
+        terminal.expect('^Undone: 60 partitions')
         self.assertEqual(self.places(), before)
 
     def test_what_is_protected_or_only_to_be_read(self):
@@ -182,7 +182,7 @@ class Maintenance(unittest.TestCase):
             done = subprocess.run([cluster.BARNABAS, '-c', 'prod', 'evacuate', '2', *words], capture_output=True, text=True)
             self.assertEqual(done.returncode, wanted, done.stdout + done.stderr)
             if wanted == 1:
-                self.assertRegex(done.stderr, 'nothing was changed: this wants --confirm prod')
+                self.assertRegex(done.stderr, 'nothing was changed: this action requires --confirm prod')
         self.assertEqual(self.leaders().get(2), None)
         self.assertEqual(self.barnabas('undo', 'last')[0], 0)
         self.assertEqual(self.places(), before)
@@ -195,7 +195,7 @@ class Maintenance(unittest.TestCase):
     def test_topics_settings_groups_and_leaders(self):
         self.assertEqual(self.done('topic', 'create', 'shop', '2', '3')['now'], '2 partitions')
         status, text = self.barnabas('topic', 'grow', 'shop', '3')
-        self.assertRegex(text, 'this wants --confirm shop')
+        self.assertRegex(text, 'this action requires --confirm shop')
         self.assertEqual((status, len(self.servers.partitions('shop'))), (1, 2))
         self.done('topic', 'grow', 'shop', '3', '--confirm', 'shop')
         self.servers.wait_in_sync('shop', 3)
@@ -266,7 +266,7 @@ class Maintenance(unittest.TestCase):
     def plans_locked(self):
         status, text = self.barnabas('plans')
         self.assertEqual(status, 0)
-        return [line for line in text.splitlines() if line.endswith('under way')]
+        return [line for line in text.splitlines() if line.endswith('running')]
 
 
 if __name__ == '__main__':

@@ -365,13 +365,13 @@ class ConsoleOnAMock(unittest.TestCase):
             terminal.keys('m')
             terminal.expect('^:reassign 1,2,3')
             terminal.keys('BSpace', 'BSpace', 'BSpace', 'BSpace', 'BSpace', *'2,1,3', 'Enter')
-            terminal.expect('^y does it')
+            terminal.expect('^y: apply')
             terminal.keys('y')
-            terminal.expect('^(Under way|Moved|Done).*orders-0')
+            terminal.expect('^(Reassignment started|Moved|Done).*orders-0')
             terminal.keys('Enter')
             terminal.expect('^orders +0 +1 not 2')
             terminal.keys('e')
-            terminal.expect('^y elects')
+            terminal.expect('^y: elect')
             terminal.keys('y')
             terminal.expect('^Elected: broker 2 leads orders-0')
             terminal.keys('Enter')
@@ -438,7 +438,7 @@ class ConsoleOnAMock(unittest.TestCase):
             self.assertEqual(command(one, folder, 'reset-offsets', 'idle', '50').returncode, 0)
             done = command(two, folder, 'undo', 'last')
             self.assertEqual((done.returncode, done.stdout), (1, ''), done.stderr)
-            self.assertIn('was done on another cluster, one', done.stderr)
+            self.assertIn('was run on another cluster (one)', done.stderr)
             self.assertEqual(two.counts().get('OffsetCommit', 0), 0)
             self.assertEqual(command(one, folder, 'undo', 'last').returncode, 0)
 
@@ -465,7 +465,7 @@ class ConsoleOnAMock(unittest.TestCase):
         with Mock(groups=[{'name': evil, 'topic': 'orders', 'members': 0}]) as mock, tempfile.TemporaryDirectory() as folder:
             for words in ('group', 'delete', evil), ('reset-offsets', evil, 'earliest'):
                 done = command(mock, folder, *words, '--dry-run')
-                line, = [line for line in done.stdout.splitlines() if line.startswith('in Kafka')]
+                line, = [line for line in done.stdout.splitlines() if line.startswith('Kafka CLI')]
                 self.assertIn(evil, shlex.split(line))
 
     def test_a_restore_waits_for_a_controller(self):
@@ -480,7 +480,7 @@ class ConsoleOnAMock(unittest.TestCase):
 
     def test_who_interrupts_a_command_is_told_where_it_stands(self):
         for begun, fault, said in ((False, {'api': 'ListPartitionReassignments', 'delay_ms': 5000}, 'nothing was sent'),
-                                   (True, {'api': 'AlterPartitionReassignments', 'mute': True}, 'what was sent goes on')):
+                                   (True, {'api': 'AlterPartitionReassignments', 'mute': True}, 'requests already sent still take effect')):
             with Mock(faults=[fault]) as mock, tempfile.TemporaryDirectory() as folder:
                 command = subprocess.Popen([BARNABAS, '-b', mock.bootstrap, '--timeout', '20', 'evacuate', '1'], stdout=subprocess.PIPE, text=True,
                                            env={**os.environ, 'XDG_STATE_HOME': folder, 'XDG_CONFIG_HOME': folder})
@@ -510,7 +510,7 @@ class ConsoleOnAMock(unittest.TestCase):
                 time.sleep(0.05)
             mock.process.kill()
             said, _ = command.communicate(timeout=120)
-            self.assertRegex(said, 'Begun, and not known how it went on|Unknown outcome')
+            self.assertRegex(said, 'its progress could not be read|Unknown outcome')
             self.assertNotEqual(command.returncode, 0)
 
 

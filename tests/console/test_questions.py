@@ -83,8 +83,8 @@ class Questions(unittest.TestCase):
         self.ask('is broker 2 safe to restart', 2, ('2', r'^ +2 +127.* yes\b'))
 
     def test_2_evacuate_and_restore(self):
-        self.ask('evacuate broker 1 and restore it', 6, ('2', r'^ +1 +127.* up'), ('E', '^y '), ('y', r'^(Evacuated|Done).*$'),
-                 ('Escape', 'restart'), ('E', '^y '), ('y', r'^(Restored|Taken back|Done).*$'))
+        self.ask('evacuate broker 1 and restore it', 6, ('2', r'^ +1 +127.* up'), ('E', '^y: '), ('y', r'^(Evacuated|Done).*$'),
+                 ('Escape', 'restart'), ('E', '^y: '), ('y', r'^(Restored|Undone|Done).*$'))
 
     def test_3_which_follower_lags(self):
         self.terminal.keys('4')  # its lag is counted from what it said when it was last looked at

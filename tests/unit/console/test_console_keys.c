@@ -56,7 +56,7 @@ static void test_marked_rows(void **state)
     assert_true(t->shown_count < t->row_count);
     assert_int_equal(marks_count(&t->marks), 3);
     keys("!e");
-    assert_string_equal(ui.action.plan.title, "Elect the preferred leaders of what is marked");
+    assert_string_equal(ui.action.plan.title, "Elect the preferred leaders of the marked rows");
     assert_int_equal(ui.action.plan.row_count, 2); /* orders-0 is led as it ought to be */
     keys("n");
     struct model *fewer = model_copy(model);
@@ -92,7 +92,7 @@ static void test_what_is_of_one_row_is_refused_while_several_are_marked(void **s
         assert_false(ui.prompt.open);
         assert_int_equal(ui.action.state, ACTION_CLOSED);
         assert_int_equal(ui.ask, UI_ASK_NOTHING);
-        assert_non_null(strstr(ui.message, "U unmarks them"));
+        assert_non_null(strstr(ui.message, "clear the marks with U"));
     }
 }
 
@@ -106,7 +106,7 @@ static void test_the_one_marked_row_is_meant(void **state)
     keys("2g E");
     assert_int_equal(ui.ask_broker, 1);
     keys("4g m\n");
-    assert_string_equal(ui.action.plan.title, "Move the replicas of orders-0");
+    assert_string_equal(ui.action.plan.title, "Reassign the replicas of orders-0");
     keys("n");
     ui.ask = UI_ASK_NOTHING;
 }
@@ -156,12 +156,12 @@ static void test_a_command_is_of_the_row_it_was_begun_on(void **state)
     keys("4:reassign 1,3");
     rename_topic("__consumer_offsets", "first");
     keys("\n");
-    assert_string_equal(ui.action.plan.title, "Move the replicas of orders-0");
+    assert_string_equal(ui.action.plan.title, "Reassign the replicas of orders-0");
     keys("nm");
     rename_topic("orders", "others");
     keys("\n");
     assert_int_equal(ui.action.state, ACTION_CLOSED);
-    assert_non_null(strstr(ui.message, "reassign is of a partition: name it"));
+    assert_non_null(strstr(ui.message, "reassign needs TOPIC:PARTITION"));
     keys("m\n"); /* whoever presses it now sees where the cursor is */
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     keys("n");
@@ -347,7 +347,7 @@ static void test_a_move_is_called_off_where_it_is_shown(void **state)
     ui_show(&ui, m);
     model_unref(m);
     keys("8gx");
-    assert_string_equal(ui.action.plan.title, "Call off the move of orders-1");
+    assert_string_equal(ui.action.plan.title, "Cancel the reassignment of orders-1");
 }
 
 /* As in a shell, wherever one is; and shorter, of the row. */
@@ -361,12 +361,12 @@ static void test_commands_name_what_they_are_about_or_take_the_row(void **state)
         {"1:elect\n", "Elect the preferred leaders"},
         {"1:elect orders\n", "Elect the preferred leaders of topic orders"},
         {"4g:elect orders:1\n", "Elect the preferred leader of orders-1"},
-        {"4Ug  :elect\n", "Elect the preferred leaders of what is marked"},
+        {"4Ug  :elect\n", "Elect the preferred leaders of the marked rows"},
         {"U1:lead orders:0 2\n", "Make broker 2 the leader of orders-0"},
         {"4gj:lead 1\n", "Make broker 1 the leader of orders-1"},
         {"4g:lead orders:1 1\n", "Make broker 1 the leader of orders-1"},
-        {"1:reassign orders:1 1,2\n", "Move the replicas of orders-1"},
-        {"1:unclean-elect orders:1\n", "Elect a leader of orders-1 that was not in the ISR"},
+        {"1:reassign orders:1 1,2\n", "Reassign the replicas of orders-1"},
+        {"1:unclean-elect orders:1\n", "Unclean leader election for orders-1"},
         {"1:reset-offsets audit latest\n", "Reset the offsets of group audit"},
         {"5G:reset-offsets audit latest orders\n", "Reset the offsets of group audit"},
         {"5g:reset-offsets latest orders\n", "Reset the offsets of group audit"},
@@ -383,8 +383,8 @@ static void test_commands_name_what_they_are_about_or_take_the_row(void **state)
     assert_int_equal(ui.ask_broker, 2);
     ui.ask = UI_ASK_NOTHING;
     static const char *const wrong[][2] = {
-        {"1:lead 2\n", "lead is of a partition: name it"},
-        {"1:reset-offsets latest\n", "reset-offsets is of a group: name it"},
+        {"1:lead 2\n", "lead needs TOPIC:PARTITION"},
+        {"1:reset-offsets latest\n", "reset-offsets needs a group id"},
         {"1:lead orders:0\n", "say: lead TOPIC:PARTITION BROKER"},
         {"1:topic\n", "say: topic create NAME PARTITIONS [REPLICAS], topic grow NAME"},
         {"1:topic delete\n", "say: topic delete NAME"},

@@ -235,7 +235,7 @@ static void test_too_small(void **state)
     assert_int_equal(ui.action.state, ACTION_CLOSED);
 }
 
-/* Another time on every screen, and nothing can be changed in it. */
+/* Another time on every screen, and actions are disabled in a recording. */
 static void test_the_past(void **state)
 {
     (void)state;
@@ -426,9 +426,9 @@ static void test_what_was_cut_off_is_offered(void **state)
     offer();
     keys("c");
     assert_int_equal(ui.ask, UI_ASK_NOTHING);
-    assert_true(shows("later: :resume, :undo or :forget 20261123"));
+    assert_true(shows("postponed; use :resume, :undo or :forget 20261123"));
     offer();
-    assert_true(shows("r goes on with it, b takes it back, c leaves"));
+    assert_true(shows("r: resume   b: undo   c: forget"));
     keys("c");
     assert_int_equal(ui.ask, UI_ASK_FORGET);
     assert_string_equal(ui.ask_id, "20261123-065131-00");
@@ -436,7 +436,7 @@ static void test_what_was_cut_off_is_offered(void **state)
     offer();
     free(dump());
     keys("r"); /* on another cluster than this */
-    assert_true(shows("20261123-065131-00 was done on another cluster"));
+    assert_true(shows("20261123-065131-00 was run on another cluster"));
     keys(":undo 20261123-065131-00\n");
     assert_int_equal(ui.ask, UI_ASK_UNDO);
     keys(":restore 2\n");
@@ -445,7 +445,7 @@ static void test_what_was_cut_off_is_offered(void **state)
     ui.ask = UI_ASK_NOTHING;
     keys(":evacuate x\n4E");
     assert_int_equal(ui.ask, UI_ASK_NOTHING);
-    assert_true(shows("E is of the brokers on their screen (2)"));
+    assert_true(shows("select a broker in the brokers view (2)"));
 }
 
 static void test_a_read_only_console_changes_nothing(void **state)
@@ -461,7 +461,7 @@ static void test_a_read_only_console_changes_nothing(void **state)
         keys(tries[i]);
         assert_int_equal(ui.action.state, ACTION_CLOSED);
         assert_int_equal(ui.ask, UI_ASK_NOTHING);
-        assert_true(shows("this console is read-only: nothing can be changed"));
+        assert_true(shows("this console is read-only; actions are disabled"));
         keys("g");
     }
 }
@@ -475,7 +475,7 @@ static void test_only_a_question_that_was_seen_is_agreed_to(void **state)
     assert_int_equal(ui.action.state, ACTION_CLOSED);
     assert_true(shows("nothing was changed"));
     keys("e");
-    assert_true(shows("y elects."));
+    assert_true(shows("y: elect"));
     ui.refresh = false;
     ui.now_ms = FIXTURE_NOW_MS + 1;
     keys("y");
@@ -485,7 +485,7 @@ static void test_only_a_question_that_was_seen_is_agreed_to(void **state)
     assert_false(ui.quit);
     assert_true(shows("nothing was changed"));
     keys("5e");
-    assert_true(shows("e elects on partitions (4), topics (3), brokers (2)"));
+    assert_true(shows("to elect, select a row in overview (1), brokers (2)"));
 }
 
 /* Scrolled down in a window that was smaller. */
@@ -496,8 +496,8 @@ static void test_all_changes_are_shown_where_there_is_room(void **state)
     keys("2gE");
     look_up();
     ui.action.row_top = 1;
-    assert_true(shows("orders-0  led by 1, then by 2"));
-    assert_true(shows("offsets-0  led by 1, then by 2"));
+    assert_true(shows("orders-0  leader 1 -> 2"));
+    assert_true(shows("offsets-0  leader 1 -> 2"));
 }
 
 static void test_what_does_not_fit_is_not_agreed_to(void **state)
@@ -516,7 +516,7 @@ static void test_what_does_not_fit_is_not_agreed_to(void **state)
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     bool fits = screen_rows(screen) >= 24;
     ui.action.drawn = true; /* before the window was made so small */
-    assert_true(shows("y elects.") == fits);
+    assert_true(shows("y: elect") == fits);
     assert_true(shows("Enlarge it, or Esc.") == !fits);
     assert_true(ui.action.drawn == fits);
     keys("y");
@@ -529,7 +529,7 @@ static void test_an_answer_after_one_went_on_is_said_in_the_message_line(void **
     (void)state;
     ui_show(&ui, model);
     keys("4je");
-    assert_true(shows("y elects."));
+    assert_true(shows("y: elect"));
     keys("y");
     ui_show(&ui, model); /* times are 0 here: it counts as newer */
     assert_int_equal(ui.action.state, ACTION_READY);
@@ -537,7 +537,7 @@ static void test_an_answer_after_one_went_on_is_said_in_the_message_line(void **
     ui_key(&ui, KEY_CODE_ESCAPE, 24);
     assert_false(shows("nothing was changed"));
     keys("e");
-    assert_true(shows("still under way: Elect the preferred leader of orders-1"));
+    assert_true(shows("another action is still running: Elect the preferred leader of orders-1"));
     ui_answered(&ui, &(struct action_answer){.why = ""});
     keys("j"); /* pressed before it could be read */
     assert_true(shows("Elected: broker 2 leads orders-1."));
