@@ -18,16 +18,16 @@
 #include "console/actions/action_ops.h"
 #include "console/actions/journal_entry.h"
 
-const struct action_kind *action_kind_of(const struct action *a)
+const struct action_ops *action_ops_of(const struct action *a)
 {
-    static const struct action_kind *const table[] = {
+    static const struct action_ops *const table[] = {
         [ACTION_ELECT] = &action_elect,
         [ACTION_ELECT_MANY] = &action_elect_many,
-        [ACTION_MOVE] = &action_move,
+        [ACTION_REASSIGN] = &action_reassign,
         [ACTION_RESET] = &action_reset,
         [ACTION_EVACUATE] = &action_evacuate,
         [ACTION_REPLAY] = &action_replay,
-        [ACTION_LEAD] = &action_lead,
+        [ACTION_SET_LEADER] = &action_set_leader,
         [ACTION_TOPIC_CREATE] = &action_topic_create,
         [ACTION_TOPIC_GROW] = &action_topic_grow,
         [ACTION_TOPIC_DELETE] = &action_topic_delete,
@@ -83,20 +83,20 @@ static bool same_plan(const struct action_plan *a, const struct action_plan *b)
 
 const char *action_name(const struct action *a)
 {
-    return action_kind_of(a)->name;
+    return action_ops_of(a)->name;
 }
 
 bool action_reversible(const struct action *a)
 {
     /* Cancelling a reassignment discards its target, so the cancellation cannot be undone. */
-    bool calls_off = a->wish.id == ACTION_MOVE && a->wish.replica_count == 0;
-    return action_kind_of(a)->reversible && !calls_off;
+    bool cancels = a->wish.id == ACTION_REASSIGN && a->wish.replica_count == 0;
+    return action_ops_of(a)->reversible && !cancels;
 }
 
 /* Without an active controller, brokers serve stale metadata. Only the controller responds to
  * ListPartitionReassignments, so a recent response shows that there is one. If that API is
  * unsupported or not authorized, a controller is assumed. */
-static bool controller_told(const struct model *m)
+static bool has_active_controller(const struct model *m)
 {
     enum { LATE_MS = 10000 }; /* Every metadata poll also lists reassignments. */
     const struct model_part *moves = &m->parts[MODEL_MOVES];
@@ -112,36 +112,37 @@ static const char *cluster_id_of(const struct model *m)
 }
 
 /* Builds the plan, starting with the line that identifies the cluster. */
-static bool make_plan(const struct action *a, struct action_plan *plan, const struct model *m,
-                      const struct action_plan *said, struct err_text *text)
+static bool build_plan(const struct action *a, struct action_plan *plan, const struct model *m,
+                       const struct action_plan *previewed, struct err_text *text)
 {
     char safe[TEXT_MAX];
     char where[TEXT_MAX];
-    const struct action_record *record = a->wish.record;
+    const struct action_record *entry = a->wish.record;
     memset(plan, 0, sizeof *plan);
     /* Different clusters often use the same group and topic names. */
-    if (record != NULL && strcmp(record->cluster_id, cluster_id_of(m)) != 0) {
-        err_set(text, "action %s was run on another cluster (%s)", record->id, record->cluster_id);
+    if (entry != NULL && strcmp(entry->cluster_id, cluster_id_of(m)) != 0) {
+        err_set(text, "action %s was run on another cluster (%s)", entry->id, entry->cluster_id);
         return false;
     }
-    if (record != NULL && a->wish.id != ACTION_REPLAY && record_is_of_other_topic(record, m)) {
+    if (entry != NULL && a->wish.id != ACTION_REPLAY &&
+        journal_entry_has_recreated_topic(entry, m)) {
         err_set(text, "action %s changed a topic that has since been deleted and recreated",
-                record->id);
+                entry->id);
         return false;
     }
-    text_add(action_add_object(plan, "cluster"), "%s at %s",
+    text_add(action_add_detail(plan, "cluster"), "%s at %s",
              m->cluster_id == NULL ? "(no cluster id)" : text_safe(m->cluster_id, safe),
              text_safe(a->where, where));
 
-    bool there = action_kind_of(a)->plan(plan, &a->wish, m, said, text);
-    if (there && plan->already && a->wish.group[0] == '\0' && !controller_told(m)) {
+    bool exists = action_ops_of(a)->plan(plan, &a->wish, m, previewed, text);
+    if (exists && plan->already && a->wish.group[0] == '\0' && !has_active_controller(m)) {
         plan->already = false;
         plan->pending = true;
         plan->verdict[0] = '\0';
         text_add(plan->verdict, "Waiting for an active controller; without one, leader and replica "
                                 "metadata may be stale.");
     }
-    return there;
+    return exists;
 }
 
 /* Takes ownership of the plan's memory. */
@@ -158,15 +159,15 @@ static void open_preview(struct action *a, const struct action_plan *plan)
 }
 
 enum err action_open(struct action *a, const struct model *m, const char *where,
-                     const struct action_wish *wish, struct err_text *text)
+                     const struct action_spec *spec, struct err_text *text)
 {
-    struct action next = {.where = where, .wish = *wish};
+    struct action next = {.where = where, .wish = *spec};
     struct action_plan plan;
     if (a->state != ACTION_CLOSED) {
         err_set(text, "another action is still running: %s", a->plan.title);
         return ERR_BUSY;
     }
-    if (!make_plan(&next, &plan, m, NULL, text)) {
+    if (!build_plan(&next, &plan, m, NULL, text)) {
         arena_free(&plan.arena);
         return ERR_NOT_FOUND;
     }
@@ -177,26 +178,26 @@ enum err action_open(struct action *a, const struct model *m, const char *where,
     return ERR_NONE;
 }
 
-void action_offer(struct action *a, struct action_record *record)
+void action_offer(struct action *a, struct action_record *entry)
 {
     char safe[TEXT_MAX];
     if (a->state != ACTION_CLOSED) {
-        record_free(record);
+        journal_entry_free(entry);
         return;
     }
     action_free(a);
-    a->state = ACTION_OFFER;
-    a->wish.record = record;
-    text_add(a->plan.title, "Interrupted action: %s", text_safe(record->title, safe));
-    text_add(action_add_object(&a->plan, "written"), "%s, by %s", record->id,
-             text_safe(record->user, safe));
-    text_add(action_add_object(&a->plan, "partitions"), "%d", record->row_count);
+    a->state = ACTION_RESUME_PROMPT;
+    a->wish.record = entry;
+    text_add(a->plan.title, "Interrupted action: %s", text_safe(entry->title, safe));
+    text_add(action_add_detail(&a->plan, "written"), "%s, by %s", entry->id,
+             text_safe(entry->user, safe));
+    text_add(action_add_detail(&a->plan, "partitions"), "%d", entry->row_count);
 }
 
 void action_free(struct action *a)
 {
-    record_free(a->wish.record);
-    record_free(a->wish.chosen);
+    journal_entry_free(a->wish.record);
+    journal_entry_free(a->wish.chosen);
     arena_free(&a->plan.arena);
     memset(a, 0, sizeof *a);
 }
@@ -210,13 +211,13 @@ bool action_wants_snapshot(const struct action *a, int64_t now_ms)
 {
     if (a->state == ACTION_OUTCOME) {
         return !a->seen && now_ms - a->answered_ms < ACTION_WATCH_MS &&
-               (a->result == ACTION_DONE || a->result == ACTION_PARTLY ||
+               (a->result == ACTION_DONE || a->result == ACTION_PARTIAL ||
                 a->result == ACTION_UNKNOWN);
     }
-    return a->state == ACTION_CHECKING || a->state == ACTION_SETTLING;
+    return a->state == ACTION_CHECKING || a->state == ACTION_VERIFYING;
 }
 
-static void conclude(struct action *a, enum action_result result)
+static void set_outcome(struct action *a, enum action_result result)
 {
     a->state = ACTION_OUTCOME;
     a->result = result;
@@ -227,54 +228,54 @@ static void conclude(struct action *a, enum action_result result)
 }
 
 /* Returns true if no request preceded the current one. */
-static bool is_first(const struct action *a)
+static bool is_first_request(const struct action *a)
 {
     return a->sent_count <= 1;
 }
 
-static void not_sent(struct action *a, const char *why, const char *advice)
+static void finish_not_sent(struct action *a, const char *why, const char *advice)
 {
     char safe[TEXT_MAX];
-    conclude(a, ACTION_NOT_SENT);
+    set_outcome(a, ACTION_NOT_SENT);
     text_add(a->headline, "Nothing was sent: %s", text_safe(why, safe));
     text_add(a->advice, "%s", advice);
 }
 
-bool action_code_tells_nothing(int16_t code)
+bool action_error_is_ambiguous(int16_t code)
 {
     return code == KAFKA_REQUEST_TIMED_OUT || code == KAFKA_UNKNOWN_SERVER_ERROR ||
            code == KAFKA_NETWORK_EXCEPTION;
 }
 
-bool action_code_is_told(int16_t code, int16_t so_far)
+bool action_error_takes_priority(int16_t code, int16_t so_far)
 {
     return so_far == KAFKA_NONE
                ? code != KAFKA_NONE
-               : action_code_tells_nothing(code) && !action_code_tells_nothing(so_far);
+               : action_error_is_ambiguous(code) && !action_error_is_ambiguous(so_far);
 }
 
-int16_t action_code_of_coordinator(int16_t code)
+int16_t action_map_coordinator_error(int16_t code)
 {
     return code == KAFKA_COORDINATOR_NOT_AVAILABLE ? KAFKA_REQUEST_TIMED_OUT : code;
 }
 
 /* Ends the action before all of its batches have completed. */
-static void stopped(struct action *a, const char *why)
+static void finish_stopped(struct action *a, const char *why)
 {
     char safe[TEXT_MAX];
     struct action_tally t = action_tally(a);
-    conclude(a, a->touched ? ACTION_PARTLY : ACTION_REFUSED);
+    set_outcome(a, a->touched ? ACTION_PARTIAL : ACTION_REJECTED);
     text_add(a->headline, "Stopped: %s. %d done, %d failed, %d not attempted.",
              text_safe(why, safe), t.done, t.failed, t.left);
     text_add(a->advice, "You can resume or undo this action; see `barnabas plans`.");
 }
 
 /* Ends the action with an unknown outcome. `done` partitions are known to have succeeded. */
-static void unknown(struct action *a, const char *why, int done)
+static void finish_unknown(struct action *a, const char *why, int done)
 {
     char safe[TEXT_MAX];
     struct action_tally t = action_tally(a);
-    conclude(a, ACTION_UNKNOWN);
+    set_outcome(a, ACTION_UNKNOWN);
     text_add(a->headline, "Unknown outcome: %s", text_safe(why, safe));
     if (done > 0) {
         text_add(a->headline, "; %d other change%s succeeded", done, action_plural(done));
@@ -282,60 +283,60 @@ static void unknown(struct action *a, const char *why, int done)
     if (t.done > 0) {
         text_add(a->headline, "; %d earlier change%s succeeded", t.done, action_plural(t.done));
     }
-    text_add(a->advice, "%s", action_kind_of(a)->unknown);
+    text_add(a->advice, "%s", action_ops_of(a)->unknown);
 }
 
-static void answered_code(struct action *a, const struct action_answer *answer)
+static void handle_error_code(struct action *a, const struct action_answer *response)
 {
     char safe[TEXT_MAX];
     char why[TEXT_MAX] = "";
-    text_add(why, "%s", kafka_error_name(answer->code));
-    if (answer->message != NULL && answer->message[0] != '\0') {
-        text_add(why, ": %s", text_safe(answer->message, safe));
+    text_add(why, "%s", kafka_error_name(response->code));
+    if (response->message != NULL && response->message[0] != '\0') {
+        text_add(why, ": %s", text_safe(response->message, safe));
     }
-    a->touched = a->touched || answer->code == KAFKA_NONE || answer->done > 0;
-    if (answer->failed != NULL && !action_code_tells_nothing(answer->code)) {
-        stage_mark_answered(a, answer->failed);
+    a->touched = a->touched || response->code == KAFKA_NONE || response->done > 0;
+    if (response->failed != NULL && !action_error_is_ambiguous(response->code)) {
+        batch_apply_results(a, response->failed);
     }
-    if (answer->code == KAFKA_NONE && (a->plan.follows || !stage_is_last(a))) {
-        a->state = ACTION_SETTLING;
-    } else if (answer->code == KAFKA_NONE) {
-        stage_mark(a, ACTION_ROW_DONE);
-        conclude(a, ACTION_DONE);
-        action_kind_of(a)->done(a, a->headline);
-    } else if (!action_code_tells_nothing(answer->code) &&
-               (!is_first(a) || (answer->done > 0 && !stage_is_last(a)))) {
-        stage_cut(a, answer->done > 0);
-        stopped(a, why);
-    } else if (action_code_tells_nothing(answer->code)) {
-        unknown(a, why, answer->done);
-    } else if (answer->done > 0) {
-        conclude(a, ACTION_PARTLY);
-        text_add(a->headline, "Only %d of %d changes succeeded: %s", answer->done,
+    if (response->code == KAFKA_NONE && (a->plan.follows || !batch_is_last_request(a))) {
+        a->state = ACTION_VERIFYING;
+    } else if (response->code == KAFKA_NONE) {
+        batch_mark_rows(a, ACTION_ROW_DONE);
+        set_outcome(a, ACTION_DONE);
+        action_ops_of(a)->done(a, a->headline);
+    } else if (!action_error_is_ambiguous(response->code) &&
+               (!is_first_request(a) || (response->done > 0 && !batch_is_last_request(a)))) {
+        batch_abort(a, response->done > 0);
+        finish_stopped(a, why);
+    } else if (action_error_is_ambiguous(response->code)) {
+        finish_unknown(a, why, response->done);
+    } else if (response->done > 0) {
+        set_outcome(a, ACTION_PARTIAL);
+        text_add(a->headline, "Only %d of %d changes succeeded: %s", response->done,
                  a->plan.change_count, why);
         text_add(a->advice, "The other changes were not applied. Fix the error and retry them.");
     } else {
-        conclude(a, ACTION_REFUSED);
-        text_add(a->headline, "%s: %s", action_kind_of(a)->failed, why);
-        text_add(a->advice, "%s", action_kind_of(a)->advice(answer->code));
+        set_outcome(a, ACTION_REJECTED);
+        text_add(a->headline, "%s: %s", action_ops_of(a)->failed, why);
+        text_add(a->advice, "%s", action_ops_of(a)->advice(response->code));
     }
 }
 
 void action_sent(struct action *a)
 {
     ASSERT(a->state == ACTION_READY);
-    a->state = ACTION_UNDER_WAY;
+    a->state = ACTION_IN_FLIGHT;
     a->sent_count++;
 }
 
-void action_refuse(struct action *a, const char *why)
+void action_abort(struct action *a, const char *why)
 {
     ASSERT(a->state == ACTION_READY);
     if (!a->touched) {
-        not_sent(a, why, "Nothing was changed.");
+        finish_not_sent(a, why, "Nothing was changed.");
     } else {
-        stage_cut(a, false);
-        stopped(a, why);
+        batch_abort(a, false);
+        finish_stopped(a, why);
     }
 }
 
@@ -350,78 +351,79 @@ static bool close_hidden(struct action *a)
     return !ended;
 }
 
-bool action_answered(struct action *a, const struct action_answer *answer, int64_t now_ms)
+bool action_answered(struct action *a, const struct action_answer *response, int64_t now_ms)
 {
     char advice[TEXT_MAX] = "";
-    ASSERT(a->state == ACTION_UNDER_WAY);
+    ASSERT(a->state == ACTION_IN_FLIGHT);
     a->answered_ms = now_ms;
     a->untold_ms = 0;
-    if (answer->error == ERR_NONE) {
-        answered_code(a, answer);
-    } else if (!answer->not_sent) {
-        unknown(a, answer->why, 0);
-    } else if (!is_first(a)) {
-        stage_cut(a, false);
-        stopped(a, answer->why);
-    } else if (answer->error == ERR_UNSUPPORTED) {
-        text_add(advice, "The broker does not support %s.", action_kind_of(a)->api);
-        not_sent(a, answer->why, advice);
-    } else if (answer->error == ERR_ACCESS) {
-        not_sent(a, answer->why, "Access was denied. Nothing was changed.");
+    if (response->error == ERR_NONE) {
+        handle_error_code(a, response);
+    } else if (!response->not_sent) {
+        finish_unknown(a, response->why, 0);
+    } else if (!is_first_request(a)) {
+        batch_abort(a, false);
+        finish_stopped(a, response->why);
+    } else if (response->error == ERR_UNSUPPORTED) {
+        text_add(advice, "The broker does not support %s.", action_ops_of(a)->api);
+        finish_not_sent(a, response->why, advice);
+    } else if (response->error == ERR_ACCESS) {
+        finish_not_sent(a, response->why, "Access was denied. Nothing was changed.");
     } else {
-        not_sent(a, answer->why, "The broker could not be reached. Nothing was changed.");
+        finish_not_sent(a, response->why, "The broker could not be reached. Nothing was changed.");
     }
     return close_hidden(a);
 }
 
-static void check(struct action *a, const struct model *m, const struct action_plan *now)
+static void revalidate(struct action *a, const struct model *m, const struct action_plan *now)
 {
-    struct action_plan anew;
+    struct action_plan rebuilt;
     struct err_text why;
     if (same_plan(&a->plan, now)) {
-        stage_begin(a, m);
-    } else if (make_plan(a, &anew, m, NULL, &why)) {
+        batch_begin(a, m);
+    } else if (build_plan(a, &rebuilt, m, NULL, &why)) {
         snprintf(a->cluster_id, sizeof a->cluster_id, "%s", cluster_id_of(m));
-        open_preview(a, &anew);
+        open_preview(a, &rebuilt);
         a->anew = true;
     }
 }
 
 /* Gives up once progress has been unreadable for too long. The controller may never return, and no
  * other action can start until this one ends. */
-static void miss(struct action *a, const char *why, int64_t now_ms)
+static void check_progress_timeout(struct action *a, const char *why, int64_t now_ms)
 {
-    char words[TEXT_MAX] = "";
+    char message[TEXT_MAX] = "";
     a->untold_ms = a->untold_ms == 0 ? now_ms : a->untold_ms;
-    if (now_ms - a->untold_ms > ACTION_SETTLE_MS) {
-        text_add(words, "timed out after %d s waiting for %s to report progress%s%s",
-                 ACTION_SETTLE_MS / 1000, action_asked(a), why[0] == '\0' ? "" : ": ", why);
-        unknown(a, words, 0);
+    if (now_ms - a->untold_ms > ACTION_VERIFY_TIMEOUT_MS) {
+        text_add(message, "timed out after %d s waiting for %s to report progress%s%s",
+                 ACTION_VERIFY_TIMEOUT_MS / 1000, action_awaited_node(a),
+                 why[0] == '\0' ? "" : ": ", why);
+        finish_unknown(a, message, 0);
     }
 }
 
-static void settle(struct action *a, const struct model *m)
+static void verify_batch(struct action *a, const struct model *m)
 {
     char why[TEXT_MAX] = "";
-    if (!action_kind_of(a)->fresh(&a->wish, m, a->answered_ms, why)) {
-        miss(a, why, m->taken_ms);
+    if (!action_ops_of(a)->is_fresh(&a->wish, m, a->answered_ms, why)) {
+        check_progress_timeout(a, why, m->taken_ms);
         return;
     }
     a->untold_ms = 0;
     why[0] = '\0';
-    switch (stage_follow(a, m, why)) {
-    case STAGE_WAIT:
+    switch (batch_advance(a, m, why)) {
+    case BATCH_STEP_WAIT:
         break;
-    case STAGE_SEND:
+    case BATCH_STEP_SEND:
         a->state = ACTION_READY;
         break;
-    case STAGE_STOP:
-        stopped(a, why);
+    case BATCH_STEP_STOP:
+        finish_stopped(a, why);
         break;
-    case STAGE_END:
-        conclude(a, ACTION_DONE);
-        action_kind_of(a)->done(a, a->headline);
-        a->seen = action_kind_of(a)->look(a, m, a->now);
+    case BATCH_STEP_END:
+        set_outcome(a, ACTION_DONE);
+        action_ops_of(a)->done(a, a->headline);
+        a->seen = action_ops_of(a)->verify(a, m, a->now);
         break;
     }
 }
@@ -433,71 +435,72 @@ static bool is_outdated(const struct action_plan *shown, const struct action_pla
                                             : strcmp(shown->verdict, now->verdict) != 0;
 }
 
-static void not_checked(struct action *a, const char *why)
+static void finish_unchecked(struct action *a, const char *why)
 {
-    not_sent(a, why, "The plan could not be checked against the cluster, so nothing was changed.");
+    finish_not_sent(a, why,
+                    "The plan could not be checked against the cluster, so nothing was changed.");
 }
 
-static void show(struct action *a, const struct model *m)
+static void refresh_plan(struct action *a, const struct model *m)
 {
     struct action_plan now;
-    struct err_text gone;
+    struct err_text error;
     char why[TEXT_MAX] = "";
     if (a->state == ACTION_OUTCOME) {
-        if (action_kind_of(a)->fresh(&a->wish, m, a->answered_ms, why)) {
+        if (action_ops_of(a)->is_fresh(&a->wish, m, a->answered_ms, why)) {
             a->now[0] = '\0';
-            a->seen = action_kind_of(a)->look(a, m, a->now);
+            a->seen = action_ops_of(a)->verify(a, m, a->now);
         }
         return;
     }
     if (a->state != ACTION_PREVIEW && a->state != ACTION_TYPING && a->state != ACTION_CHECKING) {
         return;
     }
-    bool there = make_plan(a, &now, m, &a->plan, &gone);
+    bool exists = build_plan(a, &now, m, &a->plan, &error);
     if (a->state != ACTION_CHECKING) {
-        a->outdated = !there || (!a->plan.pending && is_outdated(&a->plan, &now));
-        if (there && a->plan.pending && !now.pending) { /* The missing data has arrived. */
-            struct action_plan whole;
+        a->outdated = !exists || (!a->plan.pending && is_outdated(&a->plan, &now));
+        if (exists && a->plan.pending && !now.pending) { /* The missing data has arrived. */
+            struct action_plan complete;
             arena_free(&now.arena);
             memset(&now, 0, sizeof now);
-            if (make_plan(a, &whole, m, NULL, &gone)) {
-                open_preview(a, &whole);
+            if (build_plan(a, &complete, m, NULL, &error)) {
+                open_preview(a, &complete);
             }
         }
-    } else if (!action_kind_of(a)->fresh(&a->wish, m, a->agreed_ms, why)) {
+    } else if (!action_ops_of(a)->is_fresh(&a->wish, m, a->agreed_ms, why)) {
         a->late = m->parts[MODEL_CLUSTER].read_ms - a->agreed_ms >= ACTION_LATE_MS;
         if (why[0] != '\0') {
-            not_checked(a, why);
+            finish_unchecked(a, why);
         }
-    } else if (!there) {
-        not_sent(a, gone.text, "The target no longer exists. Nothing was changed.");
+    } else if (!exists) {
+        finish_not_sent(a, error.text, "The target no longer exists. Nothing was changed.");
     } else {
-        check(a, m, &now);
+        revalidate(a, m, &now);
     }
     arena_free(&now.arena);
 }
 
 bool action_show(struct action *a, const struct model *m)
 {
-    if (a->state == ACTION_SETTLING) {
-        settle(a, m);
+    if (a->state == ACTION_VERIFYING) {
+        verify_batch(a, m);
         return close_hidden(a);
     }
-    show(a, m);
+    refresh_plan(a, m);
     return true;
 }
 
 bool action_trouble(struct action *a, const char *why, int64_t now_ms)
 {
     if (a->state == ACTION_CHECKING) {
-        not_checked(a, why);
-    } else if (a->state == ACTION_SETTLING) {
-        miss(a, why, now_ms);
+        finish_unchecked(a, why);
+    } else if (a->state == ACTION_VERIFYING) {
+        check_progress_timeout(a, why, now_ms);
     }
     return close_hidden(a);
 }
 
-const char *action_asked_name(const struct action *a)
+const char *action_required_name(const struct action *a)
 {
     const char *names[2];
     int count = 0;
@@ -511,9 +514,9 @@ const char *action_asked_name(const struct action *a)
 }
 
 /* Prompts for the next confirmation name, or starts revalidation if none remains. */
-static void agree(struct action *a, int64_t now_ms)
+static void advance_confirmation(struct action *a, int64_t now_ms)
 {
-    if (action_asked_name(a) != NULL) {
+    if (action_required_name(a) != NULL) {
         a->state = ACTION_TYPING;
         a->typed[0] = '\0';
     } else {
@@ -528,36 +531,36 @@ void action_confirm(struct action *a, int64_t now_ms)
     ASSERT(a->state == ACTION_PREVIEW && a->plan.possible);
     a->typed_count = 0;
     a->mistyped = false;
-    agree(a, now_ms);
+    advance_confirmation(a, now_ms);
 }
 
-bool action_type(struct action *a, const char *name, int64_t now_ms)
+bool action_submit_name(struct action *a, const char *name, int64_t now_ms)
 {
-    const char *asked = action_asked_name(a);
-    ASSERT(a->state == ACTION_TYPING && asked != NULL);
-    a->mistyped = strcmp(asked, name) != 0;
+    const char *required = action_required_name(a);
+    ASSERT(a->state == ACTION_TYPING && required != NULL);
+    a->mistyped = strcmp(required, name) != 0;
     a->typed_count += !a->mistyped;
-    agree(a, now_ms);
+    advance_confirmation(a, now_ms);
     return !a->mistyped;
 }
 
-const char *action_asked(const struct action *a)
+const char *action_awaited_node(const struct action *a)
 {
-    const struct action_kind *kind = action_kind_of(a);
-    return kind->fresh == action_moves_fresh   ? "the active controller"
-           : kind->fresh == action_group_fresh ? "the group coordinator"
-                                               : "all brokers";
+    const struct action_ops *kind = action_ops_of(a);
+    return kind->is_fresh == action_reassignments_fresh ? "the active controller"
+           : kind->is_fresh == action_group_fresh       ? "the group coordinator"
+                                                        : "all brokers";
 }
 
 bool action_has_rows(const struct action *a)
 {
-    return action_kind_of(a)->row != NULL;
+    return action_ops_of(a)->row != NULL;
 }
 
 char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
 {
     char safe[TEXT_MAX];
-    ASSERT(row >= 0 && row < a->plan.row_count && action_kind_of(a)->row != NULL);
+    ASSERT(row >= 0 && row < a->plan.row_count && action_ops_of(a)->row != NULL);
     const struct action_row *r = &a->plan.rows[row];
     out[0] = '\0';
     text_add(out, "%s", text_safe(r->topic, safe));
@@ -565,6 +568,6 @@ char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
         text_add(out, "-%d", (int)r->partition);
     }
     text_add(out, "  ");
-    action_kind_of(a)->row(r, out);
+    action_ops_of(a)->row(r, out);
     return out;
 }

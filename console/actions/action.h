@@ -27,15 +27,15 @@
 enum {
     ACTION_TOPIC_BYTES = 250, /* Kafka limits topic names to 249 bytes. */
     ACTION_GROUP_BYTES = 512,
-    ACTION_MAX_OBJECTS = 8,
+    ACTION_MAX_DETAILS = 8,
     ACTION_MAX_REPLICAS = 32,
     ACTION_BATCH_ROWS = 50,   /* Partitions changed between two health checks. */
     ACTION_BATCH_COPIES = 10, /* Partitions per batch if the batch copies data. */
     /* How long an accepted batch may take to appear in the cluster metadata. */
-    ACTION_SETTLE_MS = 30000,
+    ACTION_VERIFY_TIMEOUT_MS = 30000,
     ACTION_WATCH_MS = 10000, /* How long to poll for the result after the last response. */
     ACTION_LATE_MS = 3000,   /* Delay before the panel names the node that it is waiting for. */
-    ACTION_WORDS_BYTES = 1024,
+    ACTION_CONFIGS_BYTES = 1024,
     ACTION_CLUSTER_BYTES = 64,
     ACTION_RECORD_ID_BYTES = 32
 };
@@ -45,11 +45,11 @@ struct action_record;
 enum action_id {
     ACTION_ELECT,
     ACTION_ELECT_MANY,
-    ACTION_MOVE,
+    ACTION_REASSIGN,
     ACTION_RESET,
     ACTION_EVACUATE,
     ACTION_REPLAY,
-    ACTION_LEAD,
+    ACTION_SET_LEADER,
     ACTION_TOPIC_CREATE,
     ACTION_TOPIC_GROW,
     ACTION_TOPIC_DELETE,
@@ -65,7 +65,7 @@ enum action_id {
     ACTION_THROTTLE
 };
 
-enum action_to {
+enum action_reset_target {
     ACTION_TO_EARLIEST,
     ACTION_TO_LATEST,
     ACTION_TO_OFFSET,
@@ -73,11 +73,11 @@ enum action_to {
     ACTION_TO_TIME,    /* The first record at or after a timestamp. */
     ACTION_TO_FILE,    /* The offsets in a CSV file. */
     ACTION_TO_NOTHING, /* Delete the committed offsets. */
-    ACTION_TO_RECORD   /* The previous offsets in a journal entry (undo). */
+    ACTION_TO_JOURNAL  /* The previous offsets in a journal entry (undo). */
 };
 
 /* The parameters of a requested action. Which fields apply depends on `id`. */
-struct action_wish {
+struct action_spec {
     enum action_id id;
     /* For an offset reset, empty means all of the group's topics. */
     char topic[ACTION_TOPIC_BYTES];
@@ -86,7 +86,7 @@ struct action_wish {
      * broker, or all partitions for MODEL_NO_BROKER. */
     int32_t broker;
     char group[ACTION_GROUP_BYTES]; /* The consumer group to reset or delete. */
-    enum action_to to;
+    enum action_reset_target to;
     /* For an offset reset: the target offset, the shift, or a Unix time in milliseconds. For a
      * throttle: bytes per second, or 0 to remove it. */
     int64_t offset;
@@ -102,63 +102,63 @@ struct action_wish {
     int32_t count;  /* The partition count; for ACTION_TOPIC_REPLICAS, the replication factor. */
     int32_t factor; /* For a new topic; -1 uses the cluster's default. */
     /* Config changes, one per line: KEY=VALUE sets a config and KEY deletes it. */
-    char words[ACTION_WORDS_BYTES];
+    char words[ACTION_CONFIGS_BYTES];
 };
 
 /* Parses any action command except undo and resume. words[0] is the command name. Like the
  * constructors below, returns ERR_INVALID and sets `text` if the arguments are invalid. */
-enum err action_wish_command(struct action_wish *w, const struct command *c,
-                             const char *const words[], int count, int64_t now_ms,
-                             struct err_text *text);
+enum err action_spec_parse(struct action_spec *spec, const struct command *c,
+                           const char *const words[], int count, int64_t now_ms,
+                           struct err_text *text);
 /* Specifies a preferred leader election for one partition. */
-enum err action_wish_elect(struct action_wish *w, const char *topic, int32_t partition,
+enum err action_spec_elect(struct action_spec *spec, const char *topic, int32_t partition,
                            struct err_text *text);
 /* Specifies an unclean leader election for one partition. */
-enum err action_wish_unclean(struct action_wish *w, const char *topic, int32_t partition,
+enum err action_spec_unclean(struct action_spec *spec, const char *topic, int32_t partition,
                              struct err_text *text);
 /* Specifies a preferred leader election for the partitions of `topic` (empty for all topics) whose
  * preferred leader is `broker` (MODEL_NO_BROKER for any). */
-enum err action_wish_elect_many(struct action_wish *w, const char *topic, int32_t broker,
+enum err action_spec_elect_many(struct action_spec *spec, const char *topic, int32_t broker,
                                 struct err_text *text);
 /* Specifies a reassignment. `words` is a comma-separated replica list, or "cancel". */
-enum err action_wish_move(struct action_wish *w, const char *topic, int32_t partition,
-                          const char *words, struct err_text *text);
+enum err action_spec_reassign(struct action_spec *spec, const char *topic, int32_t partition,
+                              const char *words, struct err_text *text);
 /* Specifies an offset reset. `words` is a target (earliest, latest, OFFSET, +N, -N, a time, @FILE
  * or none), optionally followed by TOPIC or TOPIC:PARTITION. */
-enum err action_wish_reset(struct action_wish *w, const char *group, const char *words,
+enum err action_spec_reset(struct action_spec *spec, const char *group, const char *words,
                            int64_t now_ms, struct err_text *text);
 
 /* Parses a topic, config, group or unregister command. */
-enum err action_wish_object(struct action_wish *w, const char *const words[], int count,
-                            struct err_text *text);
+enum err action_spec_resource(struct action_spec *spec, const char *const words[], int count,
+                              struct err_text *text);
 /* Specifies the inverse of a journaled config change. Returns ERR_TOO_LARGE if the previous values
  * do not fit in one request. */
-enum err action_wish_config_back(struct action_wish *w, const struct action_record *record,
+enum err action_spec_undo_config(struct action_spec *spec, const struct action_record *entry,
                                  struct err_text *text);
 /* Specifies making `broker` the current and preferred leader of a partition. */
-enum err action_wish_lead(struct action_wish *w, const char *topic, int32_t partition,
-                          int32_t broker, struct err_text *text);
+enum err action_spec_set_leader(struct action_spec *spec, const char *topic, int32_t partition,
+                                int32_t broker, struct err_text *text);
 /* Parses "drain ID", "spread ID", "balance leaders" or "balance bytes". */
-enum err action_wish_place(struct action_wish *w, const char *const words[], int count,
-                           struct err_text *text);
+enum err action_spec_rebalance(struct action_spec *spec, const char *const words[], int count,
+                               struct err_text *text);
 /* Parses a replication throttle: a rate per second such as "20MB", or "off". */
-enum err action_wish_throttle(struct action_wish *w, const char *word, struct err_text *text);
+enum err action_spec_throttle(struct action_spec *spec, const char *word, struct err_text *text);
 /* Specifies moving all current and preferred leaderships off `broker`. */
-void action_wish_evacuate(struct action_wish *w, int32_t broker);
+void action_spec_evacuate(struct action_spec *spec, int32_t broker);
 /* Specifies resuming or undoing a journal entry, and takes ownership of the entry. Returns
  * ERR_UNSUPPORTED if the entry does not allow that; on error the caller keeps the entry. */
-enum err action_wish_replay(struct action_wish *w, struct action_record *record, bool back,
+enum err action_spec_replay(struct action_spec *spec, struct action_record *entry, bool undo,
                             struct err_text *text);
 
 enum action_state {
     ACTION_CLOSED,
-    ACTION_OFFER, /* Prompting to resume, undo or forget an interrupted action. */
+    ACTION_RESUME_PROMPT, /* Prompting to resume, undo or forget an interrupted action. */
     ACTION_PREVIEW,
     ACTION_TYPING,    /* Waiting for the operator to type a confirmation name. */
     ACTION_CHECKING,  /* Confirmed; waiting for a newer snapshot to revalidate the plan. */
     ACTION_READY,     /* The caller must send the current batch and call action_sent(). */
-    ACTION_UNDER_WAY, /* Waiting for the response. */
-    ACTION_SETTLING,  /* Waiting for the accepted batch to appear in a snapshot. */
+    ACTION_IN_FLIGHT, /* Waiting for the response. */
+    ACTION_VERIFYING, /* Waiting for the accepted batch to appear in a snapshot. */
     ACTION_OUTCOME
 };
 
@@ -173,11 +173,12 @@ enum action_phase {
     ACTION_PHASE_REPLICAS, /* AlterPartitionReassignments */
     ACTION_PHASE_LEADERS,  /* ElectLeaders */
     ACTION_PHASE_OFFSETS,  /* OffsetCommit or OffsetDelete */
-    ACTION_PHASE_OBJECT,   /* A topic, config, group or broker request; see object_send(). */
+    ACTION_PHASE_RESOURCE, /* A topic, config, group or broker request; see
+                              admin_send_resource_change(). */
     ACTION_PHASE_COUNT
 };
 
-enum action_row_state { ACTION_ROW_WAITS, ACTION_ROW_DONE, ACTION_ROW_FAILED };
+enum action_row_state { ACTION_ROW_PENDING, ACTION_ROW_DONE, ACTION_ROW_FAILED };
 
 struct action_brokers {
     const int32_t *ids; /* Valid for the lifetime of the plan. */
@@ -214,7 +215,7 @@ struct action_plan {
     bool futile;  /* Later changes have made the plan permanently inapplicable. */
     bool pending; /* The plan needs cluster data that is still being fetched. */
     char title[TEXT_MAX];
-    struct action_detail objects[ACTION_MAX_OBJECTS];
+    struct action_detail objects[ACTION_MAX_DETAILS];
     int object_count;
     char premises[TEXT_MAX]; /* Compared during revalidation, but not displayed. */
     char verdict[TEXT_MAX];  /* A warning, or the reason why the plan cannot run; may be empty. */
@@ -265,18 +266,18 @@ struct action_answer {
 };
 
 /* Returns true if a request that failed with `code` may still have been applied. */
-bool action_code_tells_nothing(int16_t code);
+bool action_error_is_ambiguous(int16_t code);
 /* Returns true if `code` should be reported instead of `so_far`. The first error wins, except that
  * an ambiguous error such as a timeout replaces a definite one. */
-bool action_code_is_told(int16_t code, int16_t so_far);
+bool action_error_takes_priority(int16_t code, int16_t so_far);
 /* Maps COORDINATOR_NOT_AVAILABLE to REQUEST_TIMED_OUT. A group coordinator also returns the former
  * when a write was not replicated in time, and that write may still commit. */
-int16_t action_code_of_coordinator(int16_t code);
+int16_t action_map_coordinator_error(int16_t code);
 
 enum action_result {
     ACTION_DONE,
-    ACTION_PARTLY,
-    ACTION_REFUSED,  /* The cluster rejected the request; nothing changed. */
+    ACTION_PARTIAL,
+    ACTION_REJECTED, /* The cluster rejected the request; nothing changed. */
     ACTION_NOT_SENT, /* The request was never sent; nothing changed. */
     ACTION_UNKNOWN   /* The request was sent and may have been applied. */
 };
@@ -287,7 +288,7 @@ struct action {
     /* The --command-config path for the equivalent Kafka command, or NULL. Borrowed; the caller
      * sets it after action_open(). */
     const char *command_config;
-    struct action_wish wish;
+    struct action_spec wish;
     struct action_plan plan;
     struct action_batch batch;              /* The current batch; valid from ACTION_READY on. */
     struct model_counts health;             /* Partition health before the first batch. */
@@ -328,17 +329,17 @@ struct action {
 void action_confirm(struct action *a, int64_t now_ms);
 /* Returns the next name that the operator must type to confirm, or NULL. The name of a protected
  * cluster comes first, then the target of a destructive action. */
-const char *action_asked_name(const struct action *a);
+const char *action_required_name(const struct action *a);
 /* Submits a confirmation name in ACTION_TYPING. Returns false if the name does not match. */
-bool action_type(struct action *a, const char *name, int64_t now_ms);
+bool action_submit_name(struct action *a, const char *name, int64_t now_ms);
 /* Builds a plan from the snapshot and opens its preview. `a` must be zeroed before its first use.
  * Returns ERR_BUSY if another action is open, or ERR_NOT_FOUND if the target does not exist, and
  * sets `text`. */
 enum err action_open(struct action *a, const struct model *m, const char *where,
-                     const struct action_wish *wish, struct err_text *text);
+                     const struct action_spec *spec, struct err_text *text);
 /* Opens the prompt about an interrupted action, unless another action is open. Always takes
  * ownership of the journal entry. */
-void action_offer(struct action *a, struct action_record *record);
+void action_offer(struct action *a, struct action_record *entry);
 /* Releases the action's memory and closes it. Valid in any state. */
 void action_free(struct action *a);
 /* Returns true while the action's panel is visible and receives all keys. */
@@ -353,7 +354,7 @@ bool action_show(struct action *a, const struct model *m);
 bool action_trouble(struct action *a, const char *why, int64_t now_ms);
 void action_sent(struct action *a); /* Valid only in ACTION_READY. */
 /* Ends an action in ACTION_READY without sending its batch. */
-void action_refuse(struct action *a, const char *why);
+void action_abort(struct action *a, const char *why);
 /* Returns the action's type as written to the journal, such as "elect" or "evacuate". */
 const char *action_name(const struct action *a);
 /* Returns true if the action can be undone. */
@@ -367,9 +368,9 @@ struct action_tally action_tally(const struct action *a);
 /* Returns true if requests remain to be sent, so that quitting would leave the action
  * unfinished. */
 bool action_has_more(const struct action *a);
-/* Handles the response in ACTION_UNDER_WAY. Returns false if the action finished in the background,
+/* Handles the response in ACTION_IN_FLIGHT. Returns false if the action finished in the background,
  * in which case the caller must display a->headline. */
-bool action_answered(struct action *a, const struct action_answer *answer, int64_t now_ms);
+bool action_answered(struct action *a, const struct action_answer *response, int64_t now_ms);
 
 /* Writes the equivalent Apache Kafka command line to `out`. */
 void action_kafka(const struct action *a, char out[TEXT_MAX]);

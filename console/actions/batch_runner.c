@@ -27,7 +27,7 @@ bool action_row_needs(const struct action_plan *plan, const struct action_row *r
     if (row->note != NULL || (plan->phases >> phase & 1) == 0) {
         return false;
     }
-    if (phase == ACTION_PHASE_OBJECT) {
+    if (phase == ACTION_PHASE_RESOURCE) {
         return true;
     }
     return phase == ACTION_PHASE_REPLICAS ? !action_brokers_equal(row->replicas, row->to_replicas)
@@ -64,7 +64,7 @@ struct action_tally action_tally(const struct action *a)
         if (action_row_changes(&a->plan, row)) {
             t.done += row->state == ACTION_ROW_DONE;
             t.failed += row->state == ACTION_ROW_FAILED;
-            t.left += row->state == ACTION_ROW_WAITS;
+            t.left += row->state == ACTION_ROW_PENDING;
         }
     }
     return t;
@@ -72,8 +72,9 @@ struct action_tally action_tally(const struct action *a)
 
 bool action_has_more(const struct action *a)
 {
-    return a->state == ACTION_READY || (a->state == ACTION_UNDER_WAY && !stage_is_last(a)) ||
-           (a->state == ACTION_SETTLING && !stage_is_last(a));
+    return a->state == ACTION_READY ||
+           (a->state == ACTION_IN_FLIGHT && !batch_is_last_request(a)) ||
+           (a->state == ACTION_VERIFYING && !batch_is_last_request(a));
 }
 
 static bool batch_needs(const struct action *a, int phase)
@@ -100,17 +101,17 @@ static bool next_batch(struct action *a)
 {
     const struct action_plan *plan = &a->plan;
     /* Offset and resource changes are never split into batches. */
-    bool whole = (plan->phases & (1u << ACTION_PHASE_OFFSETS | 1u << ACTION_PHASE_OBJECT)) != 0;
-    int most = plan->batch_rows > 0 ? plan->batch_rows : ACTION_BATCH_ROWS;
+    bool whole = (plan->phases & (1u << ACTION_PHASE_OFFSETS | 1u << ACTION_PHASE_RESOURCE)) != 0;
+    int max_rows = plan->batch_rows > 0 ? plan->batch_rows : ACTION_BATCH_ROWS;
     int changes = 0;
     a->batch.from = a->batch.to;
-    while (a->batch.to < plan->row_count && (whole || changes < most)) {
+    while (a->batch.to < plan->row_count && (whole || changes < max_rows)) {
         changes += action_row_changes(plan, &plan->rows[a->batch.to++]);
     }
     return changes > 0;
 }
 
-void stage_begin(struct action *a, const struct model *m)
+void batch_begin(struct action *a, const struct model *m)
 {
     a->health = model_count(m);
     a->verdict = model_judge(m);
@@ -123,7 +124,7 @@ void stage_begin(struct action *a, const struct model *m)
 }
 
 /* Returns true if this request cancels a reassignment, so a second one must set the new target. */
-static bool calls_off(const struct action *a)
+static bool needs_cancellation(const struct action *a)
 {
     bool any = false;
     for (int i = a->batch.from; i < a->batch.to && a->batch.phase == ACTION_PHASE_REPLICAS; i++) {
@@ -133,9 +134,9 @@ static bool calls_off(const struct action *a)
     return any;
 }
 
-bool stage_is_last(const struct action *a)
+bool batch_is_last_request(const struct action *a)
 {
-    if (calls_off(a) || phase_from(a, (int)a->batch.phase + 1) < ACTION_PHASE_COUNT) {
+    if (needs_cancellation(a) || phase_from(a, (int)a->batch.phase + 1) < ACTION_PHASE_COUNT) {
         return false;
     }
     for (int i = a->batch.to; i < a->plan.row_count; i++) {
@@ -146,17 +147,17 @@ bool stage_is_last(const struct action *a)
     return true;
 }
 
-void stage_mark(struct action *a, enum action_row_state state)
+void batch_mark_rows(struct action *a, enum action_row_state state)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
         struct action_row *row = &a->plan.rows[i];
-        if (row->state == ACTION_ROW_WAITS && action_row_changes(&a->plan, row)) {
+        if (row->state == ACTION_ROW_PENDING && action_row_changes(&a->plan, row)) {
             row->state = state;
         }
     }
 }
 
-void stage_mark_answered(struct action *a, const bool *failed)
+void batch_apply_results(struct action *a, const bool *failed)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
         struct action_row *row = &a->plan.rows[i];
@@ -175,17 +176,17 @@ void stage_mark_answered(struct action *a, const bool *failed)
     }
 }
 
-void stage_cut(struct action *a, bool touched)
+void batch_abort(struct action *a, bool touched)
 {
     touched = touched || phase_from(a, 0) < (int)a->batch.phase;
     if (touched) {
-        stage_mark(a, ACTION_ROW_FAILED); /* A partly applied row counts as failed. */
+        batch_mark_rows(a, ACTION_ROW_FAILED); /* A partly applied row counts as failed. */
     }
 }
 
 static bool order_is(const struct model_partition *p, struct action_brokers want)
 {
-    return !model_is_moving(p) && action_heads_for(p, want);
+    return !model_is_moving(p) && action_has_target_replicas(p, want);
 }
 
 /* Returns NULL if the topic was deleted, even if it has been recreated. */
@@ -197,7 +198,7 @@ static const struct model_partition *partition_of(const struct action_row *row,
 }
 
 /* Returns true if a partition in the batch is still being reassigned. */
-static bool copying(const struct action *a, const struct model *m)
+static bool is_copying(const struct action *a, const struct model *m)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
         const struct model_partition *p = partition_of(&a->plan.rows[i], m);
@@ -209,7 +210,7 @@ static bool copying(const struct action *a, const struct model *m)
 }
 
 /* Returns true if the snapshot shows the effect of the current phase on the whole batch. */
-static bool settled(const struct action *a, const struct model *m)
+static bool is_applied(const struct action *a, const struct model *m)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
         const struct action_row *row = &a->plan.rows[i];
@@ -226,41 +227,41 @@ static bool settled(const struct action *a, const struct model *m)
 }
 
 /* After a stop, marks each pending row of the batch as done or failed according to the snapshot. */
-static void mark_seen(struct action *a, const struct model *m)
+static void mark_from_snapshot(struct action *a, const struct model *m)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
         struct action_row *row = &a->plan.rows[i];
         const struct model_partition *p = partition_of(row, m);
-        if (row->state == ACTION_ROW_WAITS && action_row_changes(&a->plan, row)) {
+        if (row->state == ACTION_ROW_PENDING && action_row_changes(&a->plan, row)) {
             bool led = row->before == row->after || (p != NULL && p->leader == row->after);
-            bool there =
+            bool applied =
                 p != NULL && led && (row->replicas.count == 0 || order_is(p, row->to_replicas));
-            row->state = there ? ACTION_ROW_DONE : ACTION_ROW_FAILED;
+            row->state = applied ? ACTION_ROW_DONE : ACTION_ROW_FAILED;
         }
     }
 }
 
-bool stage_loses_the_better(const struct action_row *row, const struct model_partition *p)
+bool batch_removes_needed_replica(const struct action_row *row, const struct model_partition *p)
 {
-    bool in_sync_goes = false;
-    bool leader_goes = false;
-    bool behind_stays = false;
+    bool removes_in_sync = false;
+    bool removes_leader = false;
+    bool keeps_lagging = false;
     for (int i = 0; i < p->replica_count; i++) {
         const struct model_replica *r = &p->replicas[i];
         bool stays = false;
         for (int k = 0; k < row->to_replicas.count; k++) {
             stays = stays || row->to_replicas.ids[k] == r->broker;
         }
-        in_sync_goes = in_sync_goes || (!stays && r->in_sync);
-        leader_goes = leader_goes || (!stays && r->broker == p->leader);
-        behind_stays = behind_stays || (stays && !r->in_sync);
+        removes_in_sync = removes_in_sync || (!stays && r->in_sync);
+        removes_leader = removes_leader || (!stays && r->broker == p->leader);
+        keeps_lagging = keeps_lagging || (stays && !r->in_sync);
     }
     return row->to_replicas.count < row->replicas.count &&
-           (leader_goes || (in_sync_goes && behind_stays));
+           (removes_leader || (removes_in_sync && keeps_lagging));
 }
 
 /* Returns true if the partition is still in the state that the preview assumed. */
-static bool holds(const struct action_row *row, const struct model *m)
+static bool matches_preview(const struct action_row *row, const struct model *m)
 {
     const struct model_partition *p = partition_of(row, m);
     if (p == NULL) {
@@ -269,8 +270,8 @@ static bool holds(const struct action_row *row, const struct model *m)
     int64_t leader = p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader;
     if ((row->before != row->after && leader != row->before) ||
         (row->replicas.count > 0 &&
-         (row->moving != model_is_moving(p) || !action_heads_for(p, row->replicas))) ||
-        stage_loses_the_better(row, p)) {
+         (row->moving != model_is_moving(p) || !action_has_target_replicas(p, row->replicas))) ||
+        batch_removes_needed_replica(row, p)) {
         return false;
     }
     const struct model_replica *to = model_find_replica(p, (int32_t)row->after);
@@ -278,17 +279,18 @@ static bool holds(const struct action_row *row, const struct model *m)
 }
 
 /* Returns the first row of the batch that has changed since the preview, or -1. */
-static int changed_row(const struct action *a, const struct model *m)
+static int find_changed_row(const struct action *a, const struct model *m)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
-        if (action_row_changes(&a->plan, &a->plan.rows[i]) && !holds(&a->plan.rows[i], m)) {
+        if (action_row_changes(&a->plan, &a->plan.rows[i]) &&
+            !matches_preview(&a->plan.rows[i], m)) {
             return i;
         }
     }
     return -1;
 }
 
-static bool more(int64_t now, int64_t before)
+static bool has_increased(int64_t now, int64_t before)
 {
     return model_known(now) && model_known(before) && now > before;
 }
@@ -310,24 +312,24 @@ static int64_t blocked_by_copies(const struct action *a, const struct model *m)
     return count;
 }
 
-static bool worse(const struct action *a, const struct model *m, char why[TEXT_MAX])
+static bool health_degraded(const struct action *a, const struct model *m, char why[TEXT_MAX])
 {
     struct model_counts now = model_count(m);
     int64_t blocked = blocked_by_copies(a, m); /* The preview warned about these partitions. */
-    enum model_verdict verdict = model_judge(m);
-    if (more(now.offline, a->health.offline)) {
+    enum model_verdict status = model_judge(m);
+    if (has_increased(now.offline, a->health.offline)) {
         text_add(why, "%lld more partition%s went offline",
                  (long long)(now.offline - a->health.offline),
                  action_plural(now.offline - a->health.offline));
-    } else if (more(now.under_min_isr - blocked, a->health.under_min_isr)) {
+    } else if (has_increased(now.under_min_isr - blocked, a->health.under_min_isr)) {
         text_add(why, "%lld more partition%s fell under min ISR",
                  (long long)(now.under_min_isr - blocked - a->health.under_min_isr),
                  action_plural(now.under_min_isr - blocked - a->health.under_min_isr));
-    } else if (verdict > a->verdict && a->verdict != MODEL_VERDICT_UNKNOWN && blocked == 0) {
+    } else if (status > a->verdict && a->verdict != MODEL_VERDICT_UNKNOWN && blocked == 0) {
         struct model_reason reasons[MODEL_MAX_REASONS];
         char text[TEXT_MAX];
         int count = model_reasons(m, reasons); /* The most severe reason comes first. */
-        text_add(why, "cluster health degraded to %s (was %s)%s%s", model_verdict_name(verdict),
+        text_add(why, "cluster health degraded to %s (was %s)%s%s", model_verdict_name(status),
                  model_verdict_name(a->verdict), count == 0 ? "" : ": ",
                  count == 0 ? "" : model_reason_text(&reasons[0], text, sizeof text));
     }
@@ -336,7 +338,7 @@ static bool worse(const struct action *a, const struct model *m, char why[TEXT_M
 
 /* Notes which cancellations have completed, and returns true if any has. The new target can then be
  * sent; a cancellation alone may leave the replicas in a different order. */
-static bool called_off(const struct action *a, const struct model *m)
+static bool collect_cancellations(const struct action *a, const struct model *m)
 {
     bool any = false;
     for (int i = a->batch.from; i < a->batch.to; i++) {
@@ -351,82 +353,83 @@ static bool called_off(const struct action *a, const struct model *m)
 }
 
 /* Returns the first row whose cancelled reassignment another client has replaced, or -1. */
-static int taken_row(const struct action *a, const struct model *m)
+static int find_conflicting_row(const struct action *a, const struct model *m)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
         const struct action_row *row = &a->plan.rows[i];
         const struct model_partition *p = partition_of(row, m);
         if (row->moving && action_row_needs(&a->plan, row, a->batch.phase) && p != NULL &&
-            model_is_moving(p) && !action_heads_for(p, row->replicas)) {
+            model_is_moving(p) && !action_has_target_replicas(p, row->replicas)) {
             return i;
         }
     }
     return -1;
 }
 
-static enum stage_step stop_at(struct action *a, int index, char why[TEXT_MAX])
+static enum batch_step stop_at(struct action *a, int index, char why[TEXT_MAX])
 {
     char safe[TEXT_MAX];
     struct action_row *row = &a->plan.rows[index];
     row->state = ACTION_ROW_FAILED;
     text_add(why, "%s-%d changed after it was previewed", text_safe(row->topic, safe),
              (int)row->partition);
-    return STAGE_STOP;
+    return BATCH_STEP_STOP;
 }
 
-enum stage_step stage_follow(struct action *a, const struct model *m, char why[TEXT_MAX])
+enum batch_step batch_advance(struct action *a, const struct model *m, char why[TEXT_MAX])
 {
-    ASSERT(a->state == ACTION_SETTLING);
-    bool back = called_off(a, m);
-    bool there = settled(a, m);
-    if (there && stage_is_last(a)) {
-        stage_mark(a, ACTION_ROW_DONE);
+    ASSERT(a->state == ACTION_VERIFYING);
+    bool cancelled = collect_cancellations(a, m);
+    bool applied = is_applied(a, m);
+    if (applied && batch_is_last_request(a)) {
+        batch_mark_rows(a, ACTION_ROW_DONE);
         (void)next_batch(a);
-        return STAGE_END;
+        return BATCH_STEP_END;
     }
-    if (!stage_is_last(a) && worse(a, m, why)) {
-        mark_seen(a, m);
-        return STAGE_STOP;
+    if (!batch_is_last_request(a) && health_degraded(a, m, why)) {
+        mark_from_snapshot(a, m);
+        return BATCH_STEP_STOP;
     }
-    int taken = taken_row(a, m);
-    if (taken >= 0) {
-        mark_seen(a, m);
-        return stop_at(a, taken, why);
+    int conflict = find_conflicting_row(a, m);
+    if (conflict >= 0) {
+        mark_from_snapshot(a, m);
+        return stop_at(a, conflict, why);
     }
-    if (!there && back) {
-        return STAGE_SEND;
+    if (!applied && cancelled) {
+        return BATCH_STEP_SEND;
     }
-    if (!there) {
-        if (a->plan.copies && copying(a, m)) {
+    if (!applied) {
+        if (a->plan.copies && is_copying(a, m)) {
             a->copied_ms = m->taken_ms;
         }
         int64_t since_ms = a->copied_ms > a->answered_ms ? a->copied_ms : a->answered_ms;
-        if (m->taken_ms - since_ms > ACTION_SETTLE_MS) {
-            text_add(
-                why, "the metadata does not match the plan %d s after %s", ACTION_SETTLE_MS / 1000,
-                since_ms == a->answered_ms ? "the request was accepted" : "the reassignment ended");
-            mark_seen(a, m);
-            return STAGE_STOP;
+        if (m->taken_ms - since_ms > ACTION_VERIFY_TIMEOUT_MS) {
+            text_add(why, "the metadata does not match the plan %d s after %s",
+                     ACTION_VERIFY_TIMEOUT_MS / 1000,
+                     since_ms == a->answered_ms ? "the request was accepted"
+                                                : "the reassignment ended");
+            mark_from_snapshot(a, m);
+            return BATCH_STEP_STOP;
         }
-        return STAGE_WAIT;
+        return BATCH_STEP_WAIT;
     }
     int phase = phase_from(a, (int)a->batch.phase + 1);
     if (phase < ACTION_PHASE_COUNT) {
         a->batch.phase = (enum action_phase)phase;
-        return STAGE_SEND;
+        return BATCH_STEP_SEND;
     }
-    stage_mark(a, ACTION_ROW_DONE);
+    batch_mark_rows(a, ACTION_ROW_DONE);
     bool any = next_batch(a);
     ASSERT(any);
     if (a->stop) {
         text_add(why, "requested by the operator");
-        return STAGE_STOP;
+        return BATCH_STEP_STOP;
     }
-    int row = changed_row(a, m);
+    int row = find_changed_row(a, m);
     if (row >= 0) {
         return stop_at(a, row, why);
     }
     a->batch.phase = (enum action_phase)phase_from(a, 0);
     ASSERT(a->batch.phase < ACTION_PHASE_COUNT);
-    return STAGE_SEND;
+    return BATCH_STEP_SEND;
 }

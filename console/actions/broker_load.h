@@ -5,10 +5,10 @@
 
 #include "console/actions/action.h"
 
-struct loads {
+struct broker_load {
     const struct model *m;
     struct action_plan *plan;
-    const struct action_wish *wish;
+    const struct action_spec *spec;
     int64_t *bytes; /* This array and the next two are indexed like m->brokers. */
     int64_t *replicas;
     int64_t *leaders;
@@ -19,26 +19,27 @@ struct loads {
     bool unknown; /* The size of a copied or deleted replica is unknown. */
 };
 
-/* Computes the current load from l->m, which must be set. Release it with loads_free(). */
-void loads_read(struct loads *l);
-void loads_free(struct loads *l);
+/* Computes the current load from l->m, which must be set. Release it with broker_load_free(). */
+void broker_load_init(struct broker_load *l);
+void broker_load_free(struct broker_load *l);
 /* Returns the broker's index in m->brokers, or -1 if it does not exist. */
-int loads_index(const struct loads *l, int32_t broker);
+int broker_load_index(const struct broker_load *l, int32_t broker);
 /* Returns the size of the leader replica in bytes, or MODEL_UNKNOWN. */
-int64_t loads_size(const struct model_partition *p);
-bool loads_has(struct action_brokers b, int32_t broker);
+int64_t broker_load_partition_bytes(const struct model_partition *p);
+bool action_brokers_contain(struct action_brokers b, int32_t broker);
 /* Returns true if no replica in `b`, other than `replaced`, is in the rack of `broker`. */
-bool loads_new_rack(const struct loads *l, struct action_brokers b, int32_t replaced,
-                    int32_t broker);
+bool broker_load_is_new_rack(const struct broker_load *l, struct action_brokers b, int32_t replaced,
+                             int32_t broker);
 /* Compares two brokers, given by index: by bytes, then by replica count. */
-bool loads_less(const struct loads *l, int a, int b);
+bool broker_load_less(const struct broker_load *l, int a, int b);
 /* Returns the index of the best broker to replace `replaced` in `b` (MODEL_NO_BROKER to add a
  * replica), or -1 if there is none. Prefers a responsive broker, then an unused rack, then the
  * lowest load. */
-int loads_heir(const struct loads *l, struct action_brokers b, int32_t replaced);
+int broker_load_choose_target(const struct broker_load *l, struct action_brokers b,
+                              int32_t replaced);
 /* Adds a replica of `size` bytes (possibly MODEL_UNKNOWN) to the broker at index `at`. */
-void loads_copy(struct loads *l, int at, int64_t size);
+void broker_load_add_replica(struct broker_load *l, int at, int64_t size);
 /* Removes a replica from the broker at index `at`. An index of -1 is ignored. */
-void loads_lose(struct loads *l, int at, int64_t size);
+void broker_load_remove_replica(struct broker_load *l, int at, int64_t size);
 
 #endif

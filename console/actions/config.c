@@ -6,23 +6,23 @@
 #include "console/actions/action_ops.h"
 #include "console/actions/journal_entry.h"
 
-enum err action_wish_config_back(struct action_wish *w, const struct action_record *record,
+enum err action_spec_undo_config(struct action_spec *spec, const struct action_record *entry,
                                  struct err_text *text)
 {
-    *w = (struct action_wish){.id = ACTION_CONFIG, .partition = -1, .broker = record->broker};
-    snprintf(w->topic, sizeof w->topic, "%s", record->topic);
-    for (int i = 0; i < record->row_count; i++) {
-        const struct action_row *row = &record->rows[i];
-        size_t used = strlen(w->words);
+    *spec = (struct action_spec){.id = ACTION_CONFIG, .partition = -1, .broker = entry->broker};
+    snprintf(spec->topic, sizeof spec->topic, "%s", entry->topic);
+    for (int i = 0; i < entry->row_count; i++) {
+        const struct action_row *row = &entry->rows[i];
+        size_t used = strlen(spec->words);
         if (row->note != NULL) {
             continue; /* The original action did not change this config. */
         }
-        int size = snprintf(w->words + used, sizeof w->words - used, "%s%s%s%s",
+        int size = snprintf(spec->words + used, sizeof spec->words - used, "%s%s%s%s",
                             used == 0 ? "" : "\n", row->topic, row->from_text == NULL ? "" : "=",
                             row->from_text == NULL ? "" : row->from_text);
-        if (size >= (int)(sizeof w->words - used)) {
+        if (size >= (int)(sizeof spec->words - used)) {
             err_set(text, "cannot undo action %s: its previous config values are too long",
-                    record->id);
+                    entry->id);
             return ERR_TOO_LARGE;
         }
     }
@@ -30,20 +30,20 @@ enum err action_wish_config_back(struct action_wish *w, const struct action_reco
 }
 
 /* Parses a retention limit. A negative value means unlimited. */
-static int64_t kept(const char *value)
+static int64_t retention_limit(const char *value)
 {
     int64_t n = strtoll(value, NULL, 10);
     return n < 0 ? INT64_MAX : n;
 }
 
-static bool gains(const char *from, const char *to, const char *policy)
+static bool adds_policy(const char *from, const char *to, const char *policy)
 {
     return strstr(from, policy) == NULL && strstr(to, policy) != NULL;
 }
 
 /* Returns true if the change may delete records that are retained now. An unknown (NULL) value is
  * treated as the worst case. */
-static bool deletes(const char *key, const char *from, const char *to)
+static bool may_delete_records(const char *key, const char *from, const char *to)
 {
     static const char *const bounds[] = {"retention.ms", "retention.bytes", "retention.minutes",
                                          "retention.hours"};
@@ -51,11 +51,12 @@ static bool deletes(const char *key, const char *from, const char *to)
     if (strcmp(key, "cleanup.policy") == 0) {
         from = from == NULL ? "" : from;
         to = to == NULL ? "compact,delete" : to;
-        return gains(from, to, "compact") || gains(from, to, "delete");
+        return adds_policy(from, to, "compact") || adds_policy(from, to, "delete");
     }
     for (size_t i = 0; i < sizeof bounds / sizeof *bounds; i++) {
         if (strcmp(key, bounds[i]) == 0) {
-            return kept(to == NULL ? "0" : to) < kept(from == NULL ? "-1" : from);
+            return retention_limit(to == NULL ? "0" : to) <
+                   retention_limit(from == NULL ? "-1" : from);
         }
     }
     return false;
@@ -78,7 +79,7 @@ static const char *own_value(const struct model_settings *s, const struct model_
 
 /* Adds a row for KEY=VALUE or KEY. Returns the reason why the config cannot be altered, or NULL. */
 static const char *add_setting(struct action_plan *plan, const struct model_settings *s,
-                               const char *word, bool *loses)
+                               const char *word, bool *loses_data)
 {
     char key[TEXT_MAX];
     size_t size = strcspn(word, "=");
@@ -86,7 +87,7 @@ static const char *add_setting(struct action_plan *plan, const struct model_sett
     const struct model_setting *now = model_find_setting(s, key);
     const char *from = own_value(s, now);
     const char *to = word[size] == '=' ? word + size + 1 : NULL;
-    struct action_row *row = action_object_row(plan, key, from, to);
+    struct action_row *row = action_resource_row(plan, key, from, to);
     if (now == NULL) {
         return "unknown config name";
     }
@@ -104,59 +105,60 @@ static const char *add_setting(struct action_plan *plan, const struct model_sett
         row->note = "unchanged";
         plan->change_count--;
     } else {
-        *loses = *loses || deletes(key, now->value, to == NULL ? now->fallback : to);
+        *loses_data =
+            *loses_data || may_delete_records(key, now->value, to == NULL ? now->fallback : to);
     }
     return now->read_only ? "read-only config; edit the broker's config file and restart it" : NULL;
 }
 
 void action_await_settings(struct action_plan *plan, const struct model_settings *s,
-                           const char *whose)
+                           const char *resource)
 {
     char safe[TEXT_MAX];
     plan->pending = s == NULL || s->error == NULL;
     if (plan->pending) {
-        text_add(plan->verdict, "Waiting for the configs of %s.", whose);
+        text_add(plan->verdict, "Waiting for the configs of %s.", resource);
     } else {
-        text_add(plan->verdict, "Cannot read the configs of %s: %s.", whose,
+        text_add(plan->verdict, "Cannot read the configs of %s: %s.", resource,
                  text_safe(s->error, safe));
     }
 }
 
-static bool plan_config(struct action_plan *plan, const struct action_wish *w,
-                        const struct model *m, const struct action_plan *said,
+static bool plan_config(struct action_plan *plan, const struct action_spec *spec,
+                        const struct model *m, const struct action_plan *previewed,
                         struct err_text *text)
 {
     char safe[TEXT_MAX];
-    char words[sizeof w->words];
+    char words[sizeof spec->words];
     char *rest = NULL;
     const char *why = NULL;
-    bool loses = false;
-    bool topic = w->topic[0] != '\0';
+    bool loses_data = false;
+    bool topic = spec->topic[0] != '\0';
     const struct model_settings *s =
-        model_find_settings(m, topic ? w->topic : NULL, topic ? MODEL_NO_BROKER : w->broker);
-    (void)said;
-    const struct model_topic *t = topic ? model_find_topic(m, w->topic) : NULL;
-    const char *name = topic ? w->topic : arena_printf(&plan->arena, "%d", (int)w->broker);
-    const struct uuid of = t == NULL ? (struct uuid){0} : t->id;
-    if (topic ? t == NULL : model_find_broker(m, w->broker) == NULL) {
+        model_find_settings(m, topic ? spec->topic : NULL, topic ? MODEL_NO_BROKER : spec->broker);
+    (void)previewed;
+    const struct model_topic *t = topic ? model_find_topic(m, spec->topic) : NULL;
+    const char *name = topic ? spec->topic : arena_printf(&plan->arena, "%d", (int)spec->broker);
+    const struct uuid topic_id = t == NULL ? (struct uuid){0} : t->id;
+    if (topic ? t == NULL : model_find_broker(m, spec->broker) == NULL) {
         err_set(text, "%s %s does not exist", topic ? "topic" : "broker", name);
         return false;
     }
-    action_object_begin(plan, (int)sizeof words);
+    action_resource_begin(plan, (int)sizeof words);
     text_add(plan->title, "Alter configs of %s %s", topic ? "topic" : "broker",
              text_safe(name, safe));
     if (s == NULL || s->read_ms == 0) {
         action_await_settings(plan, s, topic ? "the topic" : "the broker");
         return true;
     }
-    snprintf(words, sizeof words, "%s", w->words);
+    snprintf(words, sizeof words, "%s", spec->words);
     for (char *word = strtok_r(words, "\n", &rest); word != NULL;
          word = strtok_r(NULL, "\n", &rest)) {
-        const char *obstacle = add_setting(plan, s, word, &loses);
-        plan->rows[plan->row_count - 1].topic_id = of;
-        if (obstacle != NULL) {
-            plan->rows[plan->row_count - 1].note = obstacle;
-            why = obstacle;
+        const char *blocker = add_setting(plan, s, word, &loses_data);
+        plan->rows[plan->row_count - 1].topic_id = topic_id;
+        if (blocker != NULL) {
+            plan->rows[plan->row_count - 1].note = blocker;
+            why = blocker;
         }
     }
     if (why != NULL) {
@@ -167,20 +169,20 @@ static bool plan_config(struct action_plan *plan, const struct action_wish *w,
     } else {
         plan->possible = true;
     }
-    if (plan->possible && loses) {
+    if (plan->possible && loses_data) {
         text_add(plan->verdict, "This change may permanently delete existing records.");
         snprintf(plan->type_name, sizeof plan->type_name, "%s", name);
     }
     return true;
 }
 
-static bool config_fresh(const struct action_wish *w, const struct model *m, int64_t since_ms,
+static bool config_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
                          char why[TEXT_MAX])
 {
-    bool topic = w->topic[0] != '\0';
+    bool topic = spec->topic[0] != '\0';
     const struct model_settings *s =
-        model_find_settings(m, topic ? w->topic : NULL, topic ? MODEL_NO_BROKER : w->broker);
-    if (!action_cluster_fresh(w, m, since_ms, why)) {
+        model_find_settings(m, topic ? spec->topic : NULL, topic ? MODEL_NO_BROKER : spec->broker);
+    if (!action_cluster_fresh(spec, m, since_ms, why)) {
         return false;
     }
     if (s != NULL && s->error != NULL) {
@@ -190,7 +192,7 @@ static bool config_fresh(const struct action_wish *w, const struct model *m, int
 }
 
 /* Appends a readable form of a duration or size, such as " = 7d" for 604800000. */
-static void add_meaning(char out[TEXT_MAX], const char *key, const char *value)
+static void add_readable_value(char out[TEXT_MAX], const char *key, const char *value)
 {
     static const struct {
         const char *end; /* The suffix of the config name. */
@@ -217,7 +219,7 @@ static void add_value(char out[TEXT_MAX], const char *key, const char *value, co
     char safe[TEXT_MAX];
     value = value == NULL ? otherwise : value;
     text_add(out, "%s", value == NULL ? "not set" : text_safe(value, safe));
-    add_meaning(out, key, value == NULL ? "" : value);
+    add_readable_value(out, key, value == NULL ? "" : value);
 }
 
 static void config_row(const struct action_row *r, char out[TEXT_MAX])
@@ -228,37 +230,37 @@ static void config_row(const struct action_row *r, char out[TEXT_MAX])
     text_add(out, "%s%s", r->note == NULL ? "" : ": ", r->note == NULL ? "" : r->note);
 }
 
-static bool look_config(const struct action *a, const struct model *m, char now[TEXT_MAX])
+static bool verify_config(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     char safe[TEXT_MAX];
     bool topic = a->wish.topic[0] != '\0';
     const struct model_settings *s = model_find_settings(m, topic ? a->wish.topic : NULL,
                                                          topic ? MODEL_NO_BROKER : a->wish.broker);
-    int there = 0;
+    int matching = 0;
     for (int i = 0; s != NULL && i < a->plan.row_count; i++) {
         const struct action_row *row = &a->plan.rows[i];
-        const struct model_setting *is = model_find_setting(s, row->topic);
-        const char *value = own_value(s, is);
+        const struct model_setting *current = model_find_setting(s, row->topic);
+        const char *value = own_value(s, current);
         text_add(now, "%s%s = %s", i == 0 ? "" : ", ", row->topic,
                  value == NULL ? "not set" : text_safe(value, safe));
-        there += (value == NULL) == (row->to_text == NULL) &&
-                 (value == NULL || strcmp(value, row->to_text) == 0);
+        matching += (value == NULL) == (row->to_text == NULL) &&
+                    (value == NULL || strcmp(value, row->to_text) == 0);
     }
-    return there == a->plan.row_count;
+    return matching == a->plan.row_count;
 }
 
-const struct action_kind action_config = {
+const struct action_ops action_config = {
     .name = "config",
     .reversible = true,
     .plan = plan_config,
-    .fresh = config_fresh,
-    .agree = "y: apply",
+    .is_fresh = config_fresh,
+    .confirm_hint = "y: apply",
     .failed = "Config change failed",
     .api = "IncrementalAlterConfigs",
-    .watch = "settings",
+    .state_label = "settings",
     .row = config_row,
-    .look = look_config,
-    .done = action_object_done,
-    .unknown = action_object_unknown,
-    .advice = action_object_advice,
+    .verify = verify_config,
+    .done = action_resource_done,
+    .unknown = action_resource_unknown,
+    .advice = action_resource_advice,
 };

@@ -5,31 +5,31 @@
 #include "common/wire/kafka_error.h"
 #include "console/actions/action_ops.h"
 
-enum err action_wish_elect(struct action_wish *w, const char *topic, int32_t partition,
+enum err action_spec_elect(struct action_spec *spec, const char *topic, int32_t partition,
                            struct err_text *text)
 {
-    *w = (struct action_wish){.id = ACTION_ELECT, .partition = partition};
-    return action_wish_set_topic(w, topic, text);
+    *spec = (struct action_spec){.id = ACTION_ELECT, .partition = partition};
+    return action_spec_set_topic(spec, topic, text);
 }
 
-static void judge(struct action_plan *plan, const struct model *m, const struct model_partition *p)
+static void validate(struct action_plan *plan, const struct model *m,
+                     const struct model_partition *p)
 {
-    char *verdict = plan->verdict;
+    char *notice = plan->verdict;
     int to = (int)plan->to;
     const struct model_broker *b = model_find_broker(m, plan->to);
     if (plan->to == MODEL_NO_BROKER) {
-        text_add(verdict, "Cannot elect: the partition has no replicas.");
+        text_add(notice, "Cannot elect: the partition has no replicas.");
     } else if (model_leader_is_preferred(p)) {
-        text_add(verdict, "Nothing to do: broker %d is the preferred leader and already leads.",
-                 to);
+        text_add(notice, "Nothing to do: broker %d is the preferred leader and already leads.", to);
         plan->already = true;
     } else if (b == NULL || !b->alive) {
         text_add(
-            verdict,
+            notice,
             "Cannot elect: broker %d is down. Start it, and retry when it has rejoined the ISR.",
             to);
     } else if (!p->replicas[0].in_sync) {
-        text_add(verdict,
+        text_add(notice,
                  "Cannot elect: broker %d is not in the ISR. Check its follower lag, and retry "
                  "when it has caught up.",
                  to);
@@ -50,43 +50,43 @@ static void add_replicas(char text[TEXT_MAX], const struct model_partition *p, b
     text_add(text, "%s", any || !in_sync ? "" : "empty");
 }
 
-static bool plan_election(struct action_plan *plan, const struct action_wish *wish,
-                          const struct model *m, const struct action_plan *said,
+static bool plan_election(struct action_plan *plan, const struct action_spec *spec,
+                          const struct model *m, const struct action_plan *previewed,
                           struct err_text *text)
 {
     char safe[TEXT_MAX];
     char word[TEXT_MAX];
-    (void)said;
-    text_add(plan->title, "Elect the preferred leader of %s-%d", text_safe(wish->topic, safe),
-             (int)wish->partition);
-    const struct model_partition *p = model_find_partition(m, wish->topic, wish->partition);
+    (void)previewed;
+    text_add(plan->title, "Elect the preferred leader of %s-%d", text_safe(spec->topic, safe),
+             (int)spec->partition);
+    const struct model_partition *p = model_find_partition(m, spec->topic, spec->partition);
     if (p == NULL) {
-        err_set(text, "partition %.249s-%d does not exist", safe, (int)wish->partition);
+        err_set(text, "partition %.249s-%d does not exist", safe, (int)spec->partition);
         return false;
     }
     bool any = p->replica_count > 0 && p->replicas[0].broker >= 0;
     plan->to = any ? p->replicas[0].broker : MODEL_NO_BROKER;
     char id[UUID_TEXT_BYTES];
     text_add(plan->premises, "%s", uuid_format(&p->topic->id, id));
-    char *object = action_add_object(plan, "partition");
+    char *object = action_add_detail(plan, "partition");
     text_add(object, "%s-%d, epoch %s, replicas ", safe, (int)p->partition,
              text_number(p->leader_epoch, word));
     add_replicas(object, p, false);
     text_add(object, ", ISR ");
     add_replicas(object, p, true);
-    char *from = action_add_object(plan, "from");
+    char *from = action_add_detail(plan, "from");
     action_leader_text(m, p, from);
     text_add(from, "%s", p->leader == MODEL_NO_BROKER ? "" : ", the current leader");
     action_broker_text(m, plan->to, word);
-    text_add(action_add_object(plan, "to"), "%s%s", any ? word : "none",
+    text_add(action_add_detail(plan, "to"), "%s%s", any ? word : "none",
              any ? ", the preferred leader (first replica)" : "");
-    judge(plan, m, p);
+    validate(plan, m, p);
     plan->phases = 1u << ACTION_PHASE_LEADERS;
-    action_only_row(plan, p, plan->to);
+    action_add_single_row(plan, p, plan->to);
     return true;
 }
 
-static void done(const struct action *a, char headline[TEXT_MAX])
+static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     char safe[TEXT_MAX];
     text_add(headline, "Elected: broker %d leads %s-%d.", (int)a->plan.to,
@@ -116,7 +116,7 @@ const char *action_elect_advice(int16_t code)
     }
 }
 
-static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     char word[TEXT_MAX];
     const struct model_partition *p = model_find_partition(m, a->wish.topic, a->wish.partition);
@@ -128,17 +128,17 @@ static bool look(const struct action *a, const struct model *m, char now[TEXT_MA
     return p->leader == a->plan.to;
 }
 
-const struct action_kind action_elect = {
+const struct action_ops action_elect = {
     .name = "elect",
     .reversible = false,
     .plan = plan_election,
-    .fresh = action_cluster_fresh,
-    .agree = "y: elect",
+    .is_fresh = action_cluster_fresh,
+    .confirm_hint = "y: elect",
     .failed = "Election failed",
     .api = "ElectLeaders",
-    .watch = "leader",
-    .done = done,
+    .state_label = "leader",
+    .done = format_success,
     .unknown = unknown_advice,
     .advice = action_elect_advice,
-    .look = look,
+    .verify = verify,
 };

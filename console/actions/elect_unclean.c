@@ -5,11 +5,11 @@
 
 #include "console/actions/action_ops.h"
 
-enum err action_wish_unclean(struct action_wish *w, const char *topic, int32_t partition,
+enum err action_spec_unclean(struct action_spec *spec, const char *topic, int32_t partition,
                              struct err_text *text)
 {
-    enum err e = action_wish_elect(w, topic, partition, text);
-    w->id = ACTION_UNCLEAN;
+    enum err e = action_spec_elect(spec, topic, partition, text);
+    spec->id = ACTION_UNCLEAN;
     return e;
 }
 
@@ -27,22 +27,22 @@ static int add_alive(char text[TEXT_MAX], const struct model *m, const struct mo
     return count;
 }
 
-static bool plan_unclean(struct action_plan *plan, const struct action_wish *w,
-                         const struct model *m, const struct action_plan *said,
+static bool plan_unclean(struct action_plan *plan, const struct action_spec *spec,
+                         const struct model *m, const struct action_plan *previewed,
                          struct err_text *text)
 {
     char safe[TEXT_MAX];
-    const struct model_partition *p = model_find_partition(m, w->topic, w->partition);
-    (void)said;
-    text_add(plan->title, "Unclean leader election for %s-%d", text_safe(w->topic, safe),
-             (int)w->partition);
+    const struct model_partition *p = model_find_partition(m, spec->topic, spec->partition);
+    (void)previewed;
+    text_add(plan->title, "Unclean leader election for %s-%d", text_safe(spec->topic, safe),
+             (int)spec->partition);
     if (p == NULL) {
-        err_set(text, "partition %.249s-%d does not exist", safe, (int)w->partition);
+        err_set(text, "partition %.249s-%d does not exist", safe, (int)spec->partition);
         return false;
     }
     plan->phases = 1u << ACTION_PHASE_LEADERS;
     plan->unclean = true;
-    char *replicas = action_add_object(plan, "replicas");
+    char *replicas = action_add_detail(plan, "replicas");
     action_brokers_list(replicas, action_replicas_of(plan, p));
     text_add(replicas, "; live: ");
     int up = add_alive(replicas, m, p);
@@ -55,13 +55,14 @@ static bool plan_unclean(struct action_plan *plan, const struct action_wish *w,
         plan->possible = true;
         text_add(plan->verdict, "Records that the new leader lacks will be lost permanently. If "
                                 "possible, restart an in-sync replica instead.");
-        snprintf(plan->type_name, sizeof plan->type_name, "%s-%d", w->topic, (int)w->partition);
+        snprintf(plan->type_name, sizeof plan->type_name, "%s-%d", spec->topic,
+                 (int)spec->partition);
     }
-    action_only_row(plan, p, MODEL_UNKNOWN); /* The controller chooses the leader. */
+    action_add_single_row(plan, p, MODEL_UNKNOWN); /* The controller chooses the leader. */
     return true;
 }
 
-static void done(const struct action *a, char headline[TEXT_MAX])
+static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     char safe[TEXT_MAX];
     text_add(headline, "Elected: %s-%d has a leader.", text_safe(a->wish.topic, safe),
@@ -71,7 +72,7 @@ static void done(const struct action *a, char headline[TEXT_MAX])
 static const char unknown_advice[] =
     "The election may have succeeded and will not be retried. Check the current leader.";
 
-static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     const struct model_partition *p = model_find_partition(m, a->wish.topic, a->wish.partition);
     if (p == NULL) {
@@ -81,16 +82,16 @@ static bool look(const struct action *a, const struct model *m, char now[TEXT_MA
     return p->leader != MODEL_NO_BROKER;
 }
 
-const struct action_kind action_unclean = {
+const struct action_ops action_unclean = {
     .name = "unclean-elect",
     .plan = plan_unclean,
-    .fresh = action_cluster_fresh,
-    .agree = "y: elect",
+    .is_fresh = action_cluster_fresh,
+    .confirm_hint = "y: elect",
     .failed = "Election failed",
     .api = "ElectLeaders version 1",
-    .watch = "leader",
-    .done = done,
+    .state_label = "leader",
+    .done = format_success,
     .unknown = unknown_advice,
     .advice = action_elect_advice,
-    .look = look,
+    .verify = verify,
 };

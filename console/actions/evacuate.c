@@ -10,17 +10,17 @@
 #include "common/base/mem.h"
 #include "console/actions/action_ops.h"
 
-void action_wish_evacuate(struct action_wish *w, int32_t broker)
+void action_spec_evacuate(struct action_spec *spec, int32_t broker)
 {
-    *w = (struct action_wish){.id = ACTION_EVACUATE, .partition = -1, .broker = broker};
+    *spec = (struct action_spec){.id = ACTION_EVACUATE, .partition = -1, .broker = broker};
 }
 
-struct spread {
+struct leader_counts {
     const struct model *m;
     int64_t *leaders; /* Projected leader counts, indexed like m->brokers. */
 };
 
-static int64_t *leaders_of(struct spread *s, int32_t broker)
+static int64_t *leaders_of(struct leader_counts *s, int32_t broker)
 {
     const struct model_broker *b = model_find_broker(s->m, broker);
     ASSERT(b != NULL); /* can_lead() checked that the broker exists. */
@@ -34,24 +34,25 @@ static bool can_lead(const struct model *m, const struct model_replica *r)
 }
 
 /* A hung broker stays in the ISR until it is fenced, but could not serve as leader. */
-static bool is_silent(const struct model *m, const struct model_replica *r)
+static bool is_unresponsive(const struct model *m, const struct model_replica *r)
 {
     return model_find_broker(m, r->broker)->silent_ms != 0;
 }
 
 /* Returns true if `a` is a better leader than `b`. */
-static bool is_better(struct spread *s, const struct model_replica *a,
+static bool is_better(struct leader_counts *s, const struct model_replica *a,
                       const struct model_replica *b)
 {
-    bool silent = is_silent(s->m, a);
-    return silent != is_silent(s->m, b) ? !silent
-                                        : *leaders_of(s, a->broker) < *leaders_of(s, b->broker);
+    bool silent = is_unresponsive(s->m, a);
+    return silent != is_unresponsive(s->m, b)
+               ? !silent
+               : *leaders_of(s, a->broker) < *leaders_of(s, b->broker);
 }
 
 /* Chooses the new leader, or returns NULL if no replica is eligible. A current leader on another
  * broker is kept. */
-static const struct model_replica *successor(struct spread *s, const struct model_partition *p,
-                                             int32_t away_from)
+static const struct model_replica *choose_leader(struct leader_counts *s,
+                                                 const struct model_partition *p, int32_t away_from)
 {
     const struct model_replica *best = NULL;
     for (int i = 0; i < p->replica_count; i++) {
@@ -67,15 +68,15 @@ static const struct model_replica *successor(struct spread *s, const struct mode
     return best;
 }
 
-static bool meant(const struct model_partition *p, int32_t broker)
+static bool is_selected(const struct model_partition *p, int32_t broker)
 {
     return p->replica_count > 0 && (p->leader == broker || p->replicas[0].broker == broker);
 }
 
-static void add_row(struct action_plan *plan, struct spread *s, const struct model_partition *p,
-                    int32_t broker)
+static void add_row(struct action_plan *plan, struct leader_counts *s,
+                    const struct model_partition *p, int32_t broker)
 {
-    const struct model_replica *to = successor(s, p, broker);
+    const struct model_replica *to = choose_leader(s, p, broker);
     struct action_row *row = action_add_partition(plan, p);
     row->replicas = action_replicas_of(plan, p);
     row->to_replicas = row->replicas;
@@ -97,14 +98,14 @@ static void add_row(struct action_plan *plan, struct spread *s, const struct mod
 
 static void add_rows(struct action_plan *plan, const struct model *m, int32_t broker)
 {
-    struct spread s = {m, mem_array((size_t)m->broker_count, sizeof *s.leaders)};
+    struct leader_counts s = {m, mem_array((size_t)m->broker_count, sizeof *s.leaders)};
     for (int i = 0; i < m->broker_count; i++) {
         s.leaders[i] = m->brokers[i].leaders;
     }
     action_reserve_rows(plan, m);
     for (int i = 0; i < m->topic_count; i++) {
         for (int j = 0; j < m->topics[i].partition_count; j++) {
-            if (meant(&m->topics[i].partitions[j], broker)) {
+            if (is_selected(&m->topics[i].partitions[j], broker)) {
                 add_row(plan, &s, &m->topics[i].partitions[j], broker);
             }
         }
@@ -115,7 +116,7 @@ static void add_rows(struct action_plan *plan, const struct model *m, int32_t br
 /* Adds a line with the number of leaderships that each broker receives. */
 static void add_shares(struct action_plan *plan, const struct model *m)
 {
-    char *text = action_add_object(plan, "to");
+    char *text = action_add_detail(plan, "to");
     int named = 0;
     for (int i = 0; i < m->broker_count; i++) {
         int count = 0;
@@ -131,7 +132,7 @@ static void add_shares(struct action_plan *plan, const struct model *m)
     text_add(text, "%s", named == 0 ? "no leader changes" : "");
 }
 
-static void add_work(struct action_plan *plan)
+static void describe_changes(struct action_plan *plan)
 {
     int led = 0;
     int ordered = 0;
@@ -139,29 +140,29 @@ static void add_work(struct action_plan *plan)
         led += plan->rows[i].before != plan->rows[i].after;
         ordered += action_row_needs(plan, &plan->rows[i], ACTION_PHASE_REPLICAS);
     }
-    text_add(action_add_object(plan, "partitions"),
+    text_add(action_add_detail(plan, "partitions"),
              "%d to reorder, %d to change leader, %d skipped; no data is copied", ordered, led,
              plan->row_count - plan->change_count);
 }
 
-static bool plan_evacuation(struct action_plan *plan, const struct action_wish *wish,
-                            const struct model *m, const struct action_plan *said,
+static bool plan_evacuation(struct action_plan *plan, const struct action_spec *spec,
+                            const struct model *m, const struct action_plan *previewed,
                             struct err_text *text)
 {
     char word[TEXT_MAX];
-    (void)said;
-    text_add(plan->title, "Evacuate the leaders of broker %d", (int)wish->broker);
-    if (model_find_broker(m, wish->broker) == NULL) {
-        err_set(text, "broker %d does not exist", (int)wish->broker);
+    (void)previewed;
+    text_add(plan->title, "Evacuate the leaders of broker %d", (int)spec->broker);
+    if (model_find_broker(m, spec->broker) == NULL) {
+        err_set(text, "broker %d does not exist", (int)spec->broker);
         return false;
     }
     plan->phases = 1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS;
     plan->follows = true;
-    action_broker_text(m, wish->broker, word);
-    text_add(action_add_object(plan, "from"), "%s", word);
-    add_rows(plan, m, wish->broker);
+    action_broker_text(m, spec->broker, word);
+    text_add(action_add_detail(plan, "from"), "%s", word);
+    add_rows(plan, m, spec->broker);
     add_shares(plan, m);
-    add_work(plan);
+    describe_changes(plan);
     plan->possible = plan->change_count > 0;
     if (plan->row_count == 0) {
         text_add(
@@ -178,7 +179,7 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_wish *
     return true;
 }
 
-static void done(const struct action *a, char headline[TEXT_MAX])
+static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     text_add(headline,
              "Evacuated: %d partition%s. When broker %d is back, run: barnabas restore %d",
@@ -190,7 +191,7 @@ static const char unknown_advice[] =
     "The batch may have started and will not be retried. Resuming is safe: "
     "completed partitions are skipped.";
 
-static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     const struct model_broker *b = model_find_broker(m, a->wish.broker);
     int64_t leads = b == NULL ? 0 : b->leaders;
@@ -199,18 +200,18 @@ static bool look(const struct action *a, const struct model *m, char now[TEXT_MA
     return leads == a->plan.row_count - a->plan.change_count;
 }
 
-const struct action_kind action_evacuate = {
+const struct action_ops action_evacuate = {
     .name = "evacuate",
     .reversible = true,
     .plan = plan_evacuation,
-    .fresh = action_moves_fresh,
-    .agree = "y: evacuate",
+    .is_fresh = action_reassignments_fresh,
+    .confirm_hint = "y: evacuate",
     .failed = "Evacuation failed",
     .api = "AlterPartitionReassignments",
-    .watch = "leaders",
+    .state_label = "leaders",
     .row = action_format_leader_row,
-    .done = done,
+    .done = format_success,
     .unknown = unknown_advice,
-    .advice = action_move_advice,
-    .look = look,
+    .advice = action_reassign_advice,
+    .verify = verify,
 };

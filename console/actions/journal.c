@@ -24,14 +24,14 @@
 #include "console/model/clock.h"
 #include "console/model/json_text.h"
 
-enum { NEWEST = 100, NAME_BYTES = 64 };
+enum { MAX_SCANNED_ENTRIES = 100, NAME_BYTES = 64 };
 
 struct ledger {
     int plan_fd; /* The locked plan file of the running action, or -1. */
     char id[ACTION_RECORD_ID_BYTES];
     char undoes[ACTION_RECORD_ID_BYTES]; /* The id of the entry being undone, or empty. */
     /* The last entry that was closed because nothing was left to do. */
-    char settled[ACTION_RECORD_ID_BYTES];
+    char last_closed_id[ACTION_RECORD_ID_BYTES];
     char root[LEDGER_PATH_BYTES];
 };
 
@@ -43,7 +43,7 @@ struct ledger *ledger_new(void)
     return l;
 }
 
-static void let_go(struct ledger *l)
+static void close_plan_file(struct ledger *l)
 {
     if (l->plan_fd >= 0) {
         close(l->plan_fd);
@@ -54,7 +54,7 @@ static void let_go(struct ledger *l)
 void ledger_free(struct ledger *l)
 {
     if (l != NULL) {
-        let_go(l);
+        close_plan_file(l);
         mem_free(l);
     }
 }
@@ -71,7 +71,7 @@ static const char *user_name(char out[NAME_BYTES])
 }
 
 /* Creates a journal line with the current time and user. */
-static json_t *line_of_now(const char *what, const char *id)
+static json_t *new_event_line(const char *what, const char *id)
 {
     char text[NAME_BYTES];
     struct tm utc;
@@ -80,49 +80,49 @@ static json_t *line_of_now(const char *what, const char *id)
     json_t *o = json_object();
     gmtime_r(&seconds, &utc);
     strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &utc);
-    ledger_set(o, what, json_text_encode(id));
-    ledger_set(o, "time", json_text_encode(text));
-    ledger_set(o, "time_ms", json_integer(ms));
-    ledger_set(o, "user", json_text_encode(user_name(text)));
-    ledger_set(o, "sudo_user", json_text_encode(getenv("SUDO_USER")));
-    ledger_set(o, "ssh_connection", json_text_encode(getenv("SSH_CONNECTION")));
+    journal_set(o, what, json_text_encode(id));
+    journal_set(o, "time", json_text_encode(text));
+    journal_set(o, "time_ms", json_integer(ms));
+    journal_set(o, "user", json_text_encode(user_name(text)));
+    journal_set(o, "sudo_user", json_text_encode(getenv("SUDO_USER")));
+    journal_set(o, "ssh_connection", json_text_encode(getenv("SSH_CONNECTION")));
     return o;
 }
 
 /* Returns the id of the entry that the action undoes, or NULL. */
-static const char *undoes(const struct action *a)
+static const char *undone_id(const struct action *a)
 {
     return a->wish.record != NULL && a->wish.back ? a->wish.record->id : NULL;
 }
 
 /* A resumed action appends to its original plan file. */
-static bool resumes(const struct action *a)
+static bool is_resume(const struct action *a)
 {
     return a->wish.record != NULL && !a->wish.back;
 }
 
 static json_t *head_of(const struct ledger *l, const struct action *a)
 {
-    json_t *o = line_of_now("plan", l->id);
+    json_t *o = new_event_line("plan", l->id);
     json_t *changes = json_array();
     const struct action_record *from = a->wish.record;
     for (int phase = 0; phase < ACTION_PHASE_COUNT; phase++) {
         if ((a->plan.phases >> phase & 1) != 0) {
             json_array_append_new(changes,
-                                  json_string(ledger_phase_name((enum action_phase)phase)));
+                                  json_string(journal_phase_name((enum action_phase)phase)));
         }
     }
-    ledger_set(o, "cluster_id", json_text_encode(a->cluster_id));
-    ledger_set(o, "asked_at", json_text_encode(a->where));
-    ledger_set(o, "action", json_text_encode(action_name(a)));
-    ledger_set(o, "what", json_text_encode(a->plan.title));
-    ledger_set(o, "changes", changes);
-    ledger_set(o, "reversible", json_boolean(action_reversible(a)));
-    ledger_set(o, "undoes", json_text_encode(undoes(a)));
-    ledger_set(o, "broker", json_integer(from != NULL ? from->broker : a->wish.broker));
-    ledger_set(o, "group", json_text_encode(a->wish.group));
-    ledger_set(o, "topic", json_text_encode(a->wish.topic));
-    ledger_set(o, "rows", json_integer(a->plan.row_count));
+    journal_set(o, "cluster_id", json_text_encode(a->cluster_id));
+    journal_set(o, "asked_at", json_text_encode(a->where));
+    journal_set(o, "action", json_text_encode(action_name(a)));
+    journal_set(o, "what", json_text_encode(a->plan.title));
+    journal_set(o, "changes", changes);
+    journal_set(o, "reversible", json_boolean(action_reversible(a)));
+    journal_set(o, "undoes", json_text_encode(undone_id(a)));
+    journal_set(o, "broker", json_integer(from != NULL ? from->broker : a->wish.broker));
+    journal_set(o, "group", json_text_encode(a->wish.group));
+    journal_set(o, "topic", json_text_encode(a->wish.topic));
+    journal_set(o, "rows", json_integer(a->plan.row_count));
     return o;
 }
 
@@ -131,79 +131,79 @@ static json_t *row_of(const struct action *a, int i)
     const struct action_row *row = &a->plan.rows[i];
     char id[UUID_TEXT_BYTES];
     json_t *o = json_object();
-    ledger_set(o, "row", json_integer(i));
-    ledger_set(o, "topic", json_text_encode(row->topic));
-    ledger_set(o, "topic_id", json_text_encode(uuid_format(&row->topic_id, id)));
-    ledger_set(o, "partition", json_integer(row->partition));
-    ledger_set(o, "before", ledger_number(row->before));
-    ledger_set(o, "after", ledger_number(row->after));
-    if ((a->plan.phases >> ACTION_PHASE_OBJECT & 1) != 0) {
-        ledger_set(o, "from", json_text_encode(row->from_text));
-        ledger_set(o, "to", json_text_encode(row->to_text));
+    journal_set(o, "row", json_integer(i));
+    journal_set(o, "topic", json_text_encode(row->topic));
+    journal_set(o, "topic_id", json_text_encode(uuid_format(&row->topic_id, id)));
+    journal_set(o, "partition", json_integer(row->partition));
+    journal_set(o, "before", journal_number(row->before));
+    journal_set(o, "after", journal_number(row->after));
+    if ((a->plan.phases >> ACTION_PHASE_RESOURCE & 1) != 0) {
+        journal_set(o, "from", json_text_encode(row->from_text));
+        journal_set(o, "to", json_text_encode(row->to_text));
     }
     if ((a->plan.phases >> ACTION_PHASE_REPLICAS & 1) != 0) {
-        ledger_set(o, "replicas_before", ledger_brokers(row->replicas));
-        ledger_set(o, "replicas_after", ledger_brokers(row->to_replicas));
+        journal_set(o, "replicas_before", journal_brokers(row->replicas));
+        journal_set(o, "replicas_after", journal_brokers(row->to_replicas));
     }
     if (row->note != NULL) {
-        ledger_set(o, "stays", json_text_encode(row->note));
+        journal_set(o, "stays", json_text_encode(row->note));
     }
     return o;
 }
 
 static enum err write_plan(struct ledger *l, const struct action *a, struct err_text *text)
 {
-    enum err e = ledger_create(l->root, l->id, &l->plan_fd, text);
+    enum err e = journal_create(l->root, l->id, &l->plan_fd, text);
     if (e == ERR_NONE) {
-        e = ledger_append_unsynced(l->plan_fd, head_of(l, a), l->id, text);
+        e = journal_append_unsynced(l->plan_fd, head_of(l, a), l->id, text);
     }
     for (int i = 0; e == ERR_NONE && i < a->plan.row_count; i++) {
-        e = ledger_append_unsynced(l->plan_fd, row_of(a, i), l->id, text);
+        e = journal_append_unsynced(l->plan_fd, row_of(a, i), l->id, text);
     }
     if (e == ERR_NONE) {
         json_t *o = json_object();
-        ledger_set(o, "planned", json_integer(a->plan.row_count));
-        e = ledger_append(l->plan_fd, o, l->id, text);
+        journal_set(o, "planned", json_integer(a->plan.row_count));
+        e = journal_append(l->plan_fd, o, l->id, text);
     }
     return e;
 }
 
-static enum err go_on_with(struct ledger *l, const char *id, struct err_text *text)
+static enum err reopen_plan(struct ledger *l, const char *id, struct err_text *text)
 {
-    enum err e = ledger_reopen(l->root, id, &l->plan_fd, text);
+    enum err e = journal_reopen(l->root, id, &l->plan_fd, text);
     if (e == ERR_NONE) {
         snprintf(l->id, sizeof l->id, "%s", id);
-        json_t *o = line_of_now("resumed", id);
-        ledger_set(o, "resumed_ms", json_integer(clock_ms()));
-        e = ledger_append(l->plan_fd, o, id, text);
+        json_t *o = new_event_line("resumed", id);
+        journal_set(o, "resumed_ms", json_integer(clock_ms()));
+        e = journal_append(l->plan_fd, o, id, text);
     }
     return e;
 }
 
-static enum err begin(struct ledger *l, struct action *a, struct err_text *text)
+static enum err open_plan_file(struct ledger *l, struct action *a, struct err_text *text)
 {
     enum err e = ledger_root(l->root, text);
     if (e == ERR_NONE) {
-        e = ledger_make_folders(l->root, text);
+        e = journal_create_dirs(l->root, text);
     }
     if (e != ERR_NONE) {
         return e;
     }
     l->undoes[0] = '\0';
-    if (undoes(a) != NULL && ledger_is_locked(l->root, undoes(a))) {
-        err_set(text, "action %s is running in another barnabas process", undoes(a));
+    if (undone_id(a) != NULL && journal_is_locked(l->root, undone_id(a))) {
+        err_set(text, "action %s is running in another barnabas process", undone_id(a));
         return ERR_BUSY;
     }
-    if (resumes(a)) {
-        e = go_on_with(l, a->wish.record->id, text);
+    if (is_resume(a)) {
+        e = reopen_plan(l, a->wish.record->id, text);
     } else {
-        snprintf(l->undoes, sizeof l->undoes, "%s", undoes(a) == NULL ? "" : undoes(a));
+        snprintf(l->undoes, sizeof l->undoes, "%s", undone_id(a) == NULL ? "" : undone_id(a));
         e = write_plan(l, a, text);
     }
     if (e == ERR_NONE) {
         snprintf(a->record_id, sizeof a->record_id, "%s", l->id);
     } else {
-        let_go(l);
+        close_plan_file(l);
     }
     return e;
 }
@@ -218,16 +218,17 @@ static json_t *change_of(const struct action *a, const struct action_row *row)
 {
     bool replicas = a->batch.phase == ACTION_PHASE_REPLICAS;
     json_t *o = json_object();
-    if (a->batch.phase == ACTION_PHASE_OBJECT) {
-        ledger_set(o, "name", json_text_encode(row->topic));
-        ledger_set(o, "old", json_text_encode(row->from_text));
-        ledger_set(o, "new", json_text_encode(row->to_text));
+    if (a->batch.phase == ACTION_PHASE_RESOURCE) {
+        journal_set(o, "name", json_text_encode(row->topic));
+        journal_set(o, "old", json_text_encode(row->from_text));
+        journal_set(o, "new", json_text_encode(row->to_text));
         return o;
     }
-    ledger_set(o, "topic", json_text_encode(row->topic));
-    ledger_set(o, "partition", json_integer(row->partition));
-    ledger_set(o, "old", replicas ? ledger_brokers(row->replicas) : ledger_number(row->before));
-    ledger_set(o, "new", replicas ? ledger_brokers(row->to_replicas) : ledger_number(row->after));
+    journal_set(o, "topic", json_text_encode(row->topic));
+    journal_set(o, "partition", json_integer(row->partition));
+    journal_set(o, "old", replicas ? journal_brokers(row->replicas) : journal_number(row->before));
+    journal_set(o, "new",
+                replicas ? journal_brokers(row->to_replicas) : journal_number(row->after));
     return o;
 }
 
@@ -238,7 +239,7 @@ static json_t *changes_of(const struct action *a, const bool *failed)
         if (action_row_needs(&a->plan, &a->plan.rows[i], a->batch.phase)) {
             json_t *o = change_of(a, &a->plan.rows[i]);
             if (failed != NULL) {
-                ledger_set(o, "failed", json_boolean(failed[i]));
+                journal_set(o, "failed", json_boolean(failed[i]));
             }
             json_array_append_new(list, o);
         }
@@ -251,17 +252,17 @@ static json_t *audit_line(const struct ledger *l, const struct action *a, const 
 {
     char inverse[NAME_BYTES];
     snprintf(inverse, sizeof inverse, "barnabas undo %s", l->id);
-    json_t *o = line_of_now("id", l->id);
-    ledger_set(o, "event", json_text_encode(event));
-    ledger_set(o, "cluster_id", json_text_encode(a->cluster_id));
-    ledger_set(o, "asked_at", json_text_encode(a->where));
-    ledger_set(o, "action", json_text_encode(action_name(a)));
-    ledger_set(o, "what", json_text_encode(a->plan.title));
-    ledger_set(o, "group",
-               a->wish.group[0] == '\0' ? json_null() : json_text_encode(a->wish.group));
-    ledger_set(o, "changes_what", json_text_encode(ledger_phase_name(a->batch.phase)));
-    ledger_set(o, "changes", changes_of(a, failed));
-    ledger_set(o, "inverse", action_reversible(a) ? json_text_encode(inverse) : json_null());
+    json_t *o = new_event_line("id", l->id);
+    journal_set(o, "event", json_text_encode(event));
+    journal_set(o, "cluster_id", json_text_encode(a->cluster_id));
+    journal_set(o, "asked_at", json_text_encode(a->where));
+    journal_set(o, "action", json_text_encode(action_name(a)));
+    journal_set(o, "what", json_text_encode(a->plan.title));
+    journal_set(o, "group",
+                a->wish.group[0] == '\0' ? json_null() : json_text_encode(a->wish.group));
+    journal_set(o, "changes_what", json_text_encode(journal_phase_name(a->batch.phase)));
+    journal_set(o, "changes", changes_of(a, failed));
+    journal_set(o, "inverse", action_reversible(a) ? json_text_encode(inverse) : json_null());
     return o;
 }
 
@@ -276,114 +277,115 @@ static enum err append_audit(const struct ledger *l, json_t *line, struct err_te
         json_decref(line);
         return e;
     }
-    enum err e = ledger_append(fd, line, path, text);
+    enum err e = journal_append(fd, line, path, text);
     close(fd);
     return e;
 }
 
-static void tell_syslog(const struct ledger *l, const struct action *a, int level,
-                        const char *event)
+static void write_syslog(const struct ledger *l, const struct action *a, int level,
+                         const char *event)
 {
     char name[NAME_BYTES];
     const char *ssh = getenv("SSH_CONNECTION");
     char safe[TEXT_MAX];
     syslog(level, "%s: %s (%s, rows %d to %d of %d) on cluster %s by %s%s%s: %s", l->id,
-           a->plan.title, ledger_phase_name(a->batch.phase), a->batch.from + 1, a->batch.to,
+           a->plan.title, journal_phase_name(a->batch.phase), a->batch.from + 1, a->batch.to,
            a->plan.row_count, text_safe(a->cluster_id, safe), user_name(name),
            ssh == NULL ? "" : " from ", ssh == NULL ? "" : ssh, event);
 }
 
-enum err ledger_sending(struct ledger *l, struct action *a, struct err_text *text)
+enum err journal_write_request(struct ledger *l, struct action *a, struct err_text *text)
 {
     ASSERT(a->state == ACTION_READY);
     if (!is_written(l, a)) {
-        let_go(l);
-        enum err e = begin(l, a, text);
+        close_plan_file(l);
+        enum err e = open_plan_file(l, a, text);
         if (e != ERR_NONE) {
             return e;
         }
     }
     enum err e = append_audit(l, audit_line(l, a, "sending", NULL), text);
     if (e == ERR_NONE) {
-        tell_syslog(l, a, LOG_NOTICE, "sending");
+        write_syslog(l, a, LOG_NOTICE, "sending");
     }
     return e;
 }
 
-static const char *result_of(const struct action_answer *answer)
+static const char *result_of(const struct action_answer *response)
 {
-    if (answer->error == ERR_NONE) {
-        return answer->code == KAFKA_NONE                ? "done"
-               : action_code_tells_nothing(answer->code) ? "unknown"
-               : answer->done > 0                        ? "partly"
-                                                         : "refused";
+    if (response->error == ERR_NONE) {
+        return response->code == KAFKA_NONE                ? "done"
+               : action_error_is_ambiguous(response->code) ? "unknown"
+               : response->done > 0                        ? "partly"
+                                                           : "refused";
     }
-    return answer->not_sent ? "not sent" : "unknown";
+    return response->not_sent ? "not sent" : "unknown";
 }
 
-void ledger_answered(struct ledger *l, const struct action *a, const struct action_answer *answer)
+void journal_write_response(struct ledger *l, const struct action *a,
+                            const struct action_answer *response)
 {
     struct err_text text;
     ASSERT(l->plan_fd >= 0);
-    const char *result = result_of(answer);
-    json_t *o = audit_line(l, a, "answered", answer->failed);
-    const char *why = answer->error != ERR_NONE    ? answer->why
-                      : answer->code != KAFKA_NONE ? kafka_error_name(answer->code)
-                                                   : NULL;
-    ledger_set(o, "result", json_text_encode(result));
-    ledger_set(o, "error", json_text_encode(why));
-    ledger_set(o, "message", json_text_encode(answer->message));
+    const char *result = result_of(response);
+    json_t *o = audit_line(l, a, "answered", response->failed);
+    const char *why = response->error != ERR_NONE    ? response->why
+                      : response->code != KAFKA_NONE ? kafka_error_name(response->code)
+                                                     : NULL;
+    journal_set(o, "result", json_text_encode(result));
+    journal_set(o, "error", json_text_encode(why));
+    journal_set(o, "message", json_text_encode(response->message));
     if (append_audit(l, o, &text) != ERR_NONE) {
-        tell_syslog(l, a, LOG_ERR, text.text);
+        write_syslog(l, a, LOG_ERR, text.text);
     }
-    tell_syslog(l, a, LOG_NOTICE, result);
-    json_t *line = line_of_now("answered", l->id);
-    ledger_set(line, "changes", json_text_encode(ledger_phase_name(a->batch.phase)));
-    ledger_set(line, "from", json_integer(a->batch.from));
-    ledger_set(line, "to", json_integer(a->batch.to));
-    ledger_set(line, "result", json_text_encode(result));
-    ledger_set(line, "error", json_text_encode(why));
-    if (ledger_append(l->plan_fd, line, l->id, &text) != ERR_NONE) {
-        tell_syslog(l, a, LOG_ERR, text.text);
+    write_syslog(l, a, LOG_NOTICE, result);
+    json_t *line = new_event_line("answered", l->id);
+    journal_set(line, "changes", json_text_encode(journal_phase_name(a->batch.phase)));
+    journal_set(line, "from", json_integer(a->batch.from));
+    journal_set(line, "to", json_integer(a->batch.to));
+    journal_set(line, "result", json_text_encode(result));
+    journal_set(line, "error", json_text_encode(why));
+    if (journal_append(l->plan_fd, line, l->id, &text) != ERR_NONE) {
+        write_syslog(l, a, LOG_ERR, text.text);
     }
 }
 
-static void write_end(const struct ledger *l, const struct action *a, const char *ending)
+static void write_end(const struct ledger *l, const struct action *a, const char *status)
 {
     struct err_text text;
     struct action_tally t = action_tally(a);
-    json_t *o = line_of_now("ended", l->id);
-    ledger_set(o, "end", json_text_encode(ending));
-    ledger_set(o, "done", json_integer(t.done));
-    ledger_set(o, "failed", json_integer(t.failed));
-    ledger_set(o, "not_tried", json_integer(t.left));
-    if (ledger_append(l->plan_fd, o, l->id, &text) != ERR_NONE) {
-        tell_syslog(l, a, LOG_ERR, text.text);
+    json_t *o = new_event_line("ended", l->id);
+    journal_set(o, "end", json_text_encode(status));
+    journal_set(o, "done", json_integer(t.done));
+    journal_set(o, "failed", json_integer(t.failed));
+    journal_set(o, "not_tried", json_integer(t.left));
+    if (journal_append(l->plan_fd, o, l->id, &text) != ERR_NONE) {
+        write_syslog(l, a, LOG_ERR, text.text);
     }
 }
 
 /* Appends a final status to an earlier entry. `undone_by` may be NULL. */
 static void end_earlier(struct ledger *l, const struct action *a, const char *id,
-                        const char *ending, const char *undone_by)
+                        const char *status, const char *undone_by)
 {
     struct err_text text;
     int fd = -1;
-    enum err e = ledger_reopen(l->root, id, &fd, &text);
+    enum err e = journal_reopen(l->root, id, &fd, &text);
     if (e == ERR_NONE) {
-        json_t *end = line_of_now("ended", id);
-        ledger_set(end, "end", json_text_encode(ending));
-        e = ledger_append_unsynced(fd, end, id, &text);
+        json_t *end = new_event_line("ended", id);
+        journal_set(end, "end", json_text_encode(status));
+        e = journal_append_unsynced(fd, end, id, &text);
     }
     if (e == ERR_NONE && undone_by != NULL) {
-        json_t *o = line_of_now("taken_back", id);
-        ledger_set(o, "undone_by", json_text_encode(undone_by));
-        e = ledger_append(fd, o, id, &text);
+        json_t *o = new_event_line("taken_back", id);
+        journal_set(o, "undone_by", json_text_encode(undone_by));
+        e = journal_append(fd, o, id, &text);
     }
     if (fd >= 0) {
         close(fd);
     }
     if (e != ERR_NONE) {
-        tell_syslog(l, a, LOG_ERR, text.text);
+        write_syslog(l, a, LOG_ERR, text.text);
     }
 }
 
@@ -392,11 +394,11 @@ void ledger_follow(struct ledger *l, const struct action *a)
     bool ended = a->state == ACTION_OUTCOME || a->state == ACTION_CLOSED;
     const struct action_record *from = a->wish.record;
     if (a->state == ACTION_PREVIEW && a->plan.already && from != NULL &&
-        from->undone_by[0] == '\0' && (undoes(a) != NULL || from->ending[0] == '\0') &&
-        strcmp(l->settled, from->id) != 0) {
-        snprintf(l->settled, sizeof l->settled, "%s", from->id);
-        end_earlier(l, a, from->id, undoes(a) != NULL ? "taken back" : "done",
-                    undoes(a) != NULL ? RECORD_UNDONE_EXTERNALLY : NULL);
+        from->undone_by[0] == '\0' && (undone_id(a) != NULL || from->ending[0] == '\0') &&
+        strcmp(l->last_closed_id, from->id) != 0) {
+        snprintf(l->last_closed_id, sizeof l->last_closed_id, "%s", from->id);
+        end_earlier(l, a, from->id, undone_id(a) != NULL ? "taken back" : "done",
+                    undone_id(a) != NULL ? JOURNAL_UNDONE_EXTERNALLY : NULL);
     }
     if (!ended || !is_written(l, a)) {
         return;
@@ -409,39 +411,40 @@ void ledger_follow(struct ledger *l, const struct action *a)
         }
         break;
     case ACTION_NOT_SENT:
-    case ACTION_REFUSED:
-        if (!resumes(a)) { /* A resumed action is partly applied and stays unfinished. */
-            write_end(l, a, RECORD_CHANGED_NOTHING);
+    case ACTION_REJECTED:
+        if (!is_resume(a)) { /* A resumed action is partly applied and stays unfinished. */
+            write_end(l, a, JOURNAL_CHANGED_NOTHING);
         }
         break;
-    case ACTION_PARTLY:
+    case ACTION_PARTIAL:
     case ACTION_UNKNOWN:
         if (!a->plan.follows) { /* A resumable action gets no final status. */
-            write_end(l, a, a->result == ACTION_PARTLY ? "done in part" : "unknown");
+            write_end(l, a, a->result == ACTION_PARTIAL ? "done in part" : "unknown");
         }
         break;
     }
-    let_go(l);
+    close_plan_file(l);
 }
 
 /* Returns the cluster's newest matching entry. Incomplete plan files are skipped, because no
  * request was sent for them. */
-static struct action_record *newest(struct ledger *l, const char *cluster_id,
-                                    bool (*fits)(const struct ledger *l,
-                                                 const struct action_record *r, int32_t broker),
-                                    int32_t broker)
+static struct action_record *
+find_newest(struct ledger *l, const char *cluster_id,
+            bool (*matches)(const struct ledger *l, const struct action_record *r, int32_t broker),
+            int32_t broker)
 {
     struct action_record *found = NULL;
     char **ids = NULL;
     struct err_text text;
-    int count = ledger_root(l->root, &text) == ERR_NONE ? ledger_list(l->root, &ids) : 0;
+    int count = ledger_root(l->root, &text) == ERR_NONE ? journal_list(l->root, &ids) : 0;
     for (int i = 0; i < count; i++) {
         struct action_record *r = NULL;
-        if (found == NULL && i < NEWEST && ledger_read(l->root, ids[i], &r, &text) == ERR_NONE) {
-            if (strcmp(r->cluster_id, cluster_id) == 0 && fits(l, r, broker)) {
+        if (found == NULL && i < MAX_SCANNED_ENTRIES &&
+            journal_read(l->root, ids[i], &r, &text) == ERR_NONE) {
+            if (strcmp(r->cluster_id, cluster_id) == 0 && matches(l, r, broker)) {
                 found = r;
             } else {
-                record_free(r);
+                journal_entry_free(r);
             }
         }
         mem_free(ids[i]);
@@ -450,26 +453,27 @@ static struct action_record *newest(struct ledger *l, const char *cluster_id,
     return found;
 }
 
-static bool is_cut_off(const struct ledger *l, const struct action_record *r, int32_t broker)
+static bool is_interrupted(const struct ledger *l, const struct action_record *r, int32_t broker)
 {
     (void)broker;
-    return r->ending[0] == '\0' && !ledger_is_locked(l->root, r->id);
+    return r->ending[0] == '\0' && !journal_is_locked(l->root, r->id);
 }
 
 static bool is_evacuation(const struct ledger *l, const struct action_record *r, int32_t broker)
 {
     return strcmp(r->kind, "evacuate") == 0 && r->broker == broker && r->undone_by[0] == '\0' &&
-           strcmp(r->ending, RECORD_CHANGED_NOTHING) != 0 && !ledger_is_locked(l->root, r->id);
+           strcmp(r->ending, JOURNAL_CHANGED_NOTHING) != 0 && !journal_is_locked(l->root, r->id);
 }
 
-struct action_record *ledger_unfinished(struct ledger *l, const char *cluster_id)
+struct action_record *journal_find_unfinished(struct ledger *l, const char *cluster_id)
 {
-    return newest(l, cluster_id, is_cut_off, MODEL_NO_BROKER);
+    return find_newest(l, cluster_id, is_interrupted, MODEL_NO_BROKER);
 }
 
-struct action_record *ledger_evacuation(struct ledger *l, const char *cluster_id, int32_t broker)
+struct action_record *journal_find_evacuation(struct ledger *l, const char *cluster_id,
+                                              int32_t broker)
 {
-    return newest(l, cluster_id, is_evacuation, broker);
+    return find_newest(l, cluster_id, is_evacuation, broker);
 }
 
 /* Finds the id of the newest entry that may have changed something. Leaves "last" if there is
@@ -478,21 +482,21 @@ static void find_last(const struct ledger *l, char id[ACTION_RECORD_ID_BYTES])
 {
     char **ids = NULL;
     bool found = false;
-    int count = ledger_list(l->root, &ids);
+    int count = journal_list(l->root, &ids);
     for (int i = 0; i < count; i++) {
         struct action_record *r = NULL;
-        if (!found && ledger_read(l->root, ids[i], &r, NULL) == ERR_NONE) {
-            found = strcmp(r->ending, RECORD_CHANGED_NOTHING) != 0;
+        if (!found && journal_read(l->root, ids[i], &r, NULL) == ERR_NONE) {
+            found = strcmp(r->ending, JOURNAL_CHANGED_NOTHING) != 0;
             snprintf(id, ACTION_RECORD_ID_BYTES, "%s", found ? r->id : "last");
-            record_free(r);
+            journal_entry_free(r);
         }
         mem_free(ids[i]);
     }
     mem_free(ids);
 }
 
-enum err ledger_load(struct ledger *l, const char *id, struct action_record **out,
-                     struct err_text *text)
+enum err journal_load(struct ledger *l, const char *id, struct action_record **out,
+                      struct err_text *text)
 {
     char name[ACTION_RECORD_ID_BYTES];
     enum err e = ledger_root(l->root, text);
@@ -503,27 +507,27 @@ enum err ledger_load(struct ledger *l, const char *id, struct action_record **ou
     if (strcmp(id, "last") == 0) {
         find_last(l, name);
     }
-    return ledger_read(l->root, name, out, text);
+    return journal_read(l->root, name, out, text);
 }
 
-enum err ledger_forget(struct ledger *l, const char *id, struct err_text *text)
+enum err journal_forget(struct ledger *l, const char *id, struct err_text *text)
 {
     struct action_record *r = NULL;
     int fd = -1;
-    enum err e = ledger_load(l, id, &r, text);
+    enum err e = journal_load(l, id, &r, text);
     if (e != ERR_NONE) {
         return e;
     }
-    e = ledger_reopen(l->root, r->id, &fd, text);
+    e = journal_reopen(l->root, r->id, &fd, text);
     if (e == ERR_NONE && r->ending[0] == '\0') {
-        json_t *o = line_of_now("ended", r->id);
-        ledger_set(o, "end", json_text_encode("given up"));
-        e = ledger_append(fd, o, r->id, text);
+        json_t *o = new_event_line("ended", r->id);
+        journal_set(o, "end", json_text_encode("given up"));
+        e = journal_append(fd, o, r->id, text);
     }
     if (fd >= 0) {
         close(fd);
     }
-    record_free(r);
+    journal_entry_free(r);
     return e;
 }
 
@@ -531,26 +535,26 @@ static void print_one(const struct ledger *l, const struct action_record *r, FIL
 {
     char title[TEXT_MAX];
     char user[TEXT_MAX];
-    const char *ending = r->undone_by[0] != '\0' ? r->undone_by : r->ending;
+    const char *status = r->undone_by[0] != '\0' ? r->undone_by : r->ending;
     if (r->ending[0] == '\0') {
-        ending = ledger_is_locked(l->root, r->id) ? "running"
-                                                  : "interrupted (resume, undo or forget it)";
+        status = journal_is_locked(l->root, r->id) ? "running"
+                                                   : "interrupted (resume, undo or forget it)";
     }
     fprintf(to, "%s  %s, by %s: %s%s\n", r->id, text_safe(r->title, title),
             text_safe(r->user, user), r->undone_by[0] != '\0' ? "undone by " : "",
-            record_status_text(ending));
+            journal_status_text(status));
 }
 
-void ledger_print(struct ledger *l, FILE *to)
+void journal_print(struct ledger *l, FILE *to)
 {
     char **ids = NULL;
     struct err_text text;
-    int count = ledger_root(l->root, &text) == ERR_NONE ? ledger_list(l->root, &ids) : 0;
+    int count = ledger_root(l->root, &text) == ERR_NONE ? journal_list(l->root, &ids) : 0;
     for (int i = 0; i < count; i++) {
         struct action_record *r = NULL;
-        if (i < NEWEST && ledger_read(l->root, ids[i], &r, &text) == ERR_NONE) {
+        if (i < MAX_SCANNED_ENTRIES && journal_read(l->root, ids[i], &r, &text) == ERR_NONE) {
             print_one(l, r, to);
-            record_free(r);
+            journal_entry_free(r);
         }
         mem_free(ids[i]);
     }

@@ -9,7 +9,7 @@
  *   action runs, so an unlocked file without `end` belongs to an interrupted action.
  *
  * A request is not sent unless it has been journaled. The caller frees returned entries with
- * record_free(). */
+ * journal_entry_free(). */
 #ifndef CONSOLE_ACTIONS_JOURNAL_H
 #define CONSOLE_ACTIONS_JOURNAL_H
 
@@ -26,24 +26,26 @@ void ledger_free(struct ledger *l);
 
 /* Journals the batch of an action in ACTION_READY. The first call also writes the plan and assigns
  * the entry's id. On error, sets `text`; the batch must not be sent. */
-enum err ledger_sending(struct ledger *l, struct action *a, struct err_text *text);
+enum err journal_write_request(struct ledger *l, struct action *a, struct err_text *text);
 /* Journals a response. Call this before action_answered(). */
-void ledger_answered(struct ledger *l, const struct action *a, const struct action_answer *answer);
+void journal_write_response(struct ledger *l, const struct action *a,
+                            const struct action_answer *response);
 /* Writes the final status if the action has finished or has nothing left to do. */
 void ledger_follow(struct ledger *l, const struct action *a);
 
 /* Loads an entry by id. The id "last" means the newest entry that may have changed something.
  * Returns ERR_NOT_FOUND, ERR_IO or ERR_CORRUPT and sets `text` on failure. */
-enum err ledger_load(struct ledger *l, const char *id, struct action_record **out,
-                     struct err_text *text);
+enum err journal_load(struct ledger *l, const char *id, struct action_record **out,
+                      struct err_text *text);
 /* Returns the cluster's newest interrupted action, or NULL. */
-struct action_record *ledger_unfinished(struct ledger *l, const char *cluster_id);
+struct action_record *journal_find_unfinished(struct ledger *l, const char *cluster_id);
 /* Returns the broker's newest evacuation that has not been undone, or NULL. */
-struct action_record *ledger_evacuation(struct ledger *l, const char *cluster_id, int32_t broker);
+struct action_record *journal_find_evacuation(struct ledger *l, const char *cluster_id,
+                                              int32_t broker);
 /* Marks an interrupted action as abandoned, so that the console stops offering to resume it.
  * Returns ERR_BUSY if the action is still running. */
-enum err ledger_forget(struct ledger *l, const char *id, struct err_text *text);
+enum err journal_forget(struct ledger *l, const char *id, struct err_text *text);
 /* Prints the newest entries, one per line. */
-void ledger_print(struct ledger *l, FILE *to);
+void journal_print(struct ledger *l, FILE *to);
 
 #endif

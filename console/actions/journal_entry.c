@@ -13,7 +13,7 @@ struct action_record *record_new(void)
     return r;
 }
 
-void record_free(struct action_record *r)
+void journal_entry_free(struct action_record *r)
 {
     if (r != NULL) {
         arena_free(&r->arena);
@@ -21,7 +21,7 @@ void record_free(struct action_record *r)
     }
 }
 
-bool record_is_of_other_topic(const struct action_record *r, const struct model *m)
+bool journal_entry_has_recreated_topic(const struct action_record *r, const struct model *m)
 {
     for (int i = 0; i < r->row_count; i++) {
         /* In a config change, row->topic is the config name. */
@@ -36,12 +36,12 @@ bool record_is_of_other_topic(const struct action_record *r, const struct model 
     return false;
 }
 
-const char *record_status_text(const char *stored)
+const char *journal_status_text(const char *stored)
 {
     static const char *const names[][2] = {{"taken back", "undone"},
                                            {"given up", "forgotten"},
                                            {"done in part", "partly done"},
-                                           {RECORD_UNDONE_EXTERNALLY, "another change"}};
+                                           {JOURNAL_UNDONE_EXTERNALLY, "another change"}};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         if (strcmp(stored, names[i][0]) == 0) {
             return names[i][1];

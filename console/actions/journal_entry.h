@@ -5,7 +5,7 @@
 
 #include "console/actions/action.h"
 
-#define RECORD_CHANGED_NOTHING "nothing was changed" /* A status value stored in the journal. */
+#define JOURNAL_CHANGED_NOTHING "nothing was changed" /* A status value stored in the journal. */
 
 struct action_record {
     struct arena arena; /* Holds all strings and rows of the entry. */
@@ -27,14 +27,14 @@ struct action_record {
 };
 
 /* Stored instead of an entry id if an undo found the cluster already in its original state. */
-#define RECORD_UNDONE_EXTERNALLY "what was found so"
+#define JOURNAL_UNDONE_EXTERNALLY "what was found so"
 
 /* Returns the display text for a status or `undone_by` value as stored in the journal. */
-const char *record_status_text(const char *stored);
+const char *journal_status_text(const char *stored);
 
 struct action_record *record_new(void);
-void record_free(struct action_record *r); /* Accepts NULL. */
+void journal_entry_free(struct action_record *r); /* Accepts NULL. */
 /* Returns true if a topic in the entry has since been deleted and recreated with a new topic id. */
-bool record_is_of_other_topic(const struct action_record *r, const struct model *m);
+bool journal_entry_has_recreated_topic(const struct action_record *r, const struct model *m);
 
 #endif

@@ -17,18 +17,18 @@
 
 enum { MAX_FILE_BYTES = 256 << 20, TRIES = 100 };
 
-void ledger_set(json_t *o, const char *name, json_t *value)
+void journal_set(json_t *o, const char *name, json_t *value)
 {
     int failed = json_object_set_new(o, name, value);
     ASSERT(failed == 0);
 }
 
-json_t *ledger_number(int64_t n)
+json_t *journal_number(int64_t n)
 {
     return model_known(n) ? json_integer(n) : json_null();
 }
 
-json_t *ledger_brokers(struct action_brokers b)
+json_t *journal_brokers(struct action_brokers b)
 {
     json_t *list = json_array();
     for (int i = 0; i < b.count; i++) {
@@ -37,13 +37,13 @@ json_t *ledger_brokers(struct action_brokers b)
     return list;
 }
 
-const char *ledger_phase_name(enum action_phase phase)
+const char *journal_phase_name(enum action_phase phase)
 {
     static const char *const names[ACTION_PHASE_COUNT] = {
         [ACTION_PHASE_REPLICAS] = "replicas",
         [ACTION_PHASE_LEADERS] = "leader",
         [ACTION_PHASE_OFFSETS] = "committed",
-        [ACTION_PHASE_OBJECT] = "object",
+        [ACTION_PHASE_RESOURCE] = "object",
     };
     ASSERT(phase < ACTION_PHASE_COUNT);
     return names[phase];
@@ -79,7 +79,7 @@ enum err ledger_root(char out[LEDGER_PATH_BYTES], struct err_text *text)
     return ERR_NONE;
 }
 
-enum err ledger_make_folders(const char *root, struct err_text *text)
+enum err journal_create_dirs(const char *root, struct err_text *text)
 {
     char path[LEDGER_PATH_BYTES];
     snprintf(path, sizeof path, "%s/plans", root);
@@ -110,29 +110,29 @@ static bool is_torn(int fd)
     return end > 0 && pread(fd, &last, 1, end - 1) == 1 && last != '\n';
 }
 
-enum err ledger_append_unsynced(int fd, json_t *line, const char *path, struct err_text *text)
+enum err journal_append_unsynced(int fd, json_t *line, const char *path, struct err_text *text)
 {
-    char *words = json_dumps(line, JSON_COMPACT);
-    ASSERT(words != NULL);
-    size_t size = strlen(words);
-    words[size++] = '\n'; /* The newline replaces the terminating NUL. */
+    char *json = json_dumps(line, JSON_COMPACT);
+    ASSERT(json != NULL);
+    size_t size = strlen(json);
+    json[size++] = '\n'; /* The newline replaces the terminating NUL. */
     size_t written = 0;
     enum err e = is_torn(fd) && write(fd, "\n", 1) != 1 ? fail(text, "write", path) : ERR_NONE;
     while (e == ERR_NONE && written < size) {
-        ssize_t got = write(fd, words + written, size - written);
+        ssize_t got = write(fd, json + written, size - written);
         if (got < 0 && errno != EINTR) {
             e = fail(text, "write", path);
         }
         written += got > 0 ? (size_t)got : 0;
     }
-    free(words);
+    free(json);
     json_decref(line);
     return e;
 }
 
-enum err ledger_append(int fd, json_t *line, const char *path, struct err_text *text)
+enum err journal_append(int fd, json_t *line, const char *path, struct err_text *text)
 {
-    enum err e = ledger_append_unsynced(fd, line, path, text);
+    enum err e = journal_append_unsynced(fd, line, path, text);
     if (e == ERR_NONE && fsync(fd) != 0 && errno != EINVAL && errno != EROFS) {
         e = fail(text, "sync", path);
     }
@@ -154,7 +154,7 @@ static void prune(const char *root, char **ids, int count)
 {
     char path[LEDGER_PATH_BYTES];
     for (int i = 0; i < count; i++) {
-        if (i >= LEDGER_MAX_PLANS && !ledger_is_locked(root, ids[i])) {
+        if (i >= JOURNAL_MAX_PLANS && !journal_is_locked(root, ids[i])) {
             plan_path(root, ids[i], path);
             unlink(path);
         }
@@ -176,12 +176,12 @@ static enum err sync_folder(const char *root, struct err_text *text)
     return e;
 }
 
-enum err ledger_create(const char *root, char id[ACTION_RECORD_ID_BYTES], int *fd,
-                       struct err_text *text)
+enum err journal_create(const char *root, char id[ACTION_RECORD_ID_BYTES], int *fd,
+                        struct err_text *text)
 {
     char path[LEDGER_PATH_BYTES];
     char **ids = NULL;
-    int count = ledger_list(root, &ids);
+    int count = journal_list(root, &ids);
     time_t seconds = next_time(count == 0 ? "" : ids[0]);
     struct tm utc;
     gmtime_r(&seconds, &utc);
@@ -202,7 +202,7 @@ enum err ledger_create(const char *root, char id[ACTION_RECORD_ID_BYTES], int *f
     return fail(text, "create", path);
 }
 
-enum err ledger_reopen(const char *root, const char *id, int *fd, struct err_text *text)
+enum err journal_reopen(const char *root, const char *id, int *fd, struct err_text *text)
 {
     char path[LEDGER_PATH_BYTES];
     plan_path(root, id, path);
@@ -219,7 +219,7 @@ enum err ledger_reopen(const char *root, const char *id, int *fd, struct err_tex
     return ERR_NONE;
 }
 
-bool ledger_is_locked(const char *root, const char *id)
+bool journal_is_locked(const char *root, const char *id)
 {
     char path[LEDGER_PATH_BYTES];
     plan_path(root, id, path);
@@ -238,7 +238,7 @@ static int newest_first(const void *a, const void *b)
     return strcmp(*y, *x);
 }
 
-int ledger_list(const char *root, char ***ids)
+int journal_list(const char *root, char ***ids)
 {
     char path[LEDGER_PATH_BYTES];
     size_t count = 0;
@@ -265,7 +265,7 @@ int ledger_list(const char *root, char ***ids)
     return (int)count;
 }
 
-static char *slurp(const char *path, size_t *size, struct err_text *text)
+static char *read_file(const char *path, size_t *size, struct err_text *text)
 {
     FILE *in = fopen(path, "re");
     struct stat st;
@@ -353,7 +353,7 @@ static void read_head(struct action_record *r, const json_t *o)
         const char *name = json_string_value(json_array_get(changes, i));
         for (int phase = 0; name != NULL && phase < ACTION_PHASE_COUNT; phase++) {
             r->phases |=
-                strcmp(name, ledger_phase_name((enum action_phase)phase)) == 0 ? 1u << phase : 0;
+                strcmp(name, journal_phase_name((enum action_phase)phase)) == 0 ? 1u << phase : 0;
         }
     }
     int64_t rows = number_of(o, "rows");
@@ -361,14 +361,15 @@ static void read_head(struct action_record *r, const json_t *o)
     r->rows = arena_array(&r->arena, (size_t)rows + 1, sizeof *r->rows);
 }
 
-static void read_line(struct action_record *r, const json_t *o, int64_t *promised, bool *planned)
+static void read_line(struct action_record *r, const json_t *o, int64_t *expected_rows,
+                      bool *planned)
 {
     const json_t *end = json_object_get(o, "end");
     const json_t *by = json_object_get(o, "undone_by");
     if (json_object_get(o, "plan") != NULL && r->rows == NULL) {
         read_head(r, o);
-        *promised = number_of(o, "rows");
-    } else if (json_object_get(o, "row") != NULL && r->row_count < *promised) {
+        *expected_rows = number_of(o, "rows");
+    } else if (json_object_get(o, "row") != NULL && r->row_count < *expected_rows) {
         read_row(r, o);
     } else if (json_object_get(o, "planned") != NULL) {
         *planned = true;
@@ -381,17 +382,17 @@ static void read_line(struct action_record *r, const json_t *o, int64_t *promise
     }
 }
 
-enum err ledger_read(const char *root, const char *id, struct action_record **out,
-                     struct err_text *text)
+enum err journal_read(const char *root, const char *id, struct action_record **out,
+                      struct err_text *text)
 {
     char path[LEDGER_PATH_BYTES];
     size_t size = 0;
-    int64_t promised = 0;
+    int64_t expected_rows = 0;
     bool planned = false;
     plan_path(root, id, path);
     char *data = strchr(id, '/') != NULL || strlen(id) >= ACTION_RECORD_ID_BYTES
                      ? NULL
-                     : slurp(path, &size, text);
+                     : read_file(path, &size, text);
     if (data == NULL) {
         err_set(text, "action %.60s is not in the journal; list actions with `barnabas plans`", id);
         return ERR_NOT_FOUND;
@@ -401,16 +402,16 @@ enum err ledger_read(const char *root, const char *id, struct action_record **ou
     for (char *line = data, *next; (next = strchr(line, '\n')) != NULL; line = next + 1) {
         json_t *o = json_loadb(line, (size_t)(next - line), JSON_ALLOW_NUL, NULL);
         if (o != NULL) {
-            read_line(r, o, &promised, &planned);
+            read_line(r, o, &expected_rows, &planned);
             json_decref(o);
         }
     }
     mem_free(data);
-    if (r->rows == NULL || !planned || r->row_count != promised) {
+    if (r->rows == NULL || !planned || r->row_count != expected_rows) {
         err_set(text,
                 "the journal entry for action %s is incomplete; nothing was sent to the cluster",
                 id);
-        record_free(r);
+        journal_entry_free(r);
         return ERR_CORRUPT;
     }
     *out = r;

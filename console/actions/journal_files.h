@@ -7,33 +7,33 @@
 
 #include "console/actions/journal_entry.h"
 
-enum { LEDGER_PATH_BYTES = 4096, LEDGER_MAX_PLANS = 1000 };
+enum { LEDGER_PATH_BYTES = 4096, JOURNAL_MAX_PLANS = 1000 };
 
 /* Writes the journal's directory to `out`. Fails if neither XDG_STATE_HOME nor HOME is usable. */
 enum err ledger_root(char out[LEDGER_PATH_BYTES], struct err_text *text);
 /* Creates root/plans and any missing parent directories. */
-enum err ledger_make_folders(const char *root, struct err_text *text);
+enum err journal_create_dirs(const char *root, struct err_text *text);
 /* Appends one JSON line and syncs the file. Takes ownership of `line`. */
-enum err ledger_append(int fd, json_t *line, const char *path, struct err_text *text);
-/* Like ledger_append(), but without the fsync. */
-enum err ledger_append_unsynced(int fd, json_t *line, const char *path, struct err_text *text);
-/* Creates and locks a plan file with a unique id. Deletes all but the newest LEDGER_MAX_PLANS. */
-enum err ledger_create(const char *root, char id[ACTION_RECORD_ID_BYTES], int *fd,
-                       struct err_text *text);
+enum err journal_append(int fd, json_t *line, const char *path, struct err_text *text);
+/* Like journal_append(), but without the fsync. */
+enum err journal_append_unsynced(int fd, json_t *line, const char *path, struct err_text *text);
+/* Creates and locks a plan file with a unique id. Deletes all but the newest JOURNAL_MAX_PLANS. */
+enum err journal_create(const char *root, char id[ACTION_RECORD_ID_BYTES], int *fd,
+                        struct err_text *text);
 /* Opens and locks an existing plan file. Returns ERR_BUSY if another process holds the lock. */
-enum err ledger_reopen(const char *root, const char *id, int *fd, struct err_text *text);
-bool ledger_is_locked(const char *root, const char *id);
+enum err journal_reopen(const char *root, const char *id, int *fd, struct err_text *text);
+bool journal_is_locked(const char *root, const char *id);
 /* Lists all plan ids, newest first, and returns their count. The caller releases each id and the
  * array with mem_free(). */
-int ledger_list(const char *root, char ***ids);
+int journal_list(const char *root, char ***ids);
 /* Parses a plan file. Returns ERR_NOT_FOUND, or ERR_CORRUPT if the plan is incomplete. */
-enum err ledger_read(const char *root, const char *id, struct action_record **out,
-                     struct err_text *text);
+enum err journal_read(const char *root, const char *id, struct action_record **out,
+                      struct err_text *text);
 
 /* Returns the name under which the phase is stored in the journal. */
-const char *ledger_phase_name(enum action_phase phase);
-json_t *ledger_number(int64_t n);
-json_t *ledger_brokers(struct action_brokers b);
-void ledger_set(json_t *o, const char *name, json_t *value);
+const char *journal_phase_name(enum action_phase phase);
+json_t *journal_number(int64_t n);
+json_t *journal_brokers(struct action_brokers b);
+void journal_set(json_t *o, const char *name, json_t *value);
 
 #endif

@@ -75,12 +75,12 @@ static void add_election(char out[TEXT_MAX], const struct action *a)
 
 static void add_reset(char out[TEXT_MAX], const struct action *a)
 {
-    const struct action_wish *w = &a->wish;
+    const struct action_spec *spec = &a->wish;
     char safe[TEXT_MAX];
     text_add(out, "kafka-consumer-groups.sh %s --group ", server(a, safe));
-    add_word(out, w->group);
-    text_add(out, "%s", w->to == ACTION_TO_NOTHING ? " --delete-offsets" : " --reset-offsets ");
-    switch (w->to) {
+    add_word(out, spec->group);
+    text_add(out, "%s", spec->to == ACTION_TO_NOTHING ? " --delete-offsets" : " --reset-offsets ");
+    switch (spec->to) {
     case ACTION_TO_NOTHING:
         break;
     case ACTION_TO_EARLIEST:
@@ -90,30 +90,30 @@ static void add_reset(char out[TEXT_MAX], const struct action *a)
         text_add(out, "--to-latest");
         break;
     case ACTION_TO_OFFSET:
-        text_add(out, "--to-offset %" PRId64, w->offset);
+        text_add(out, "--to-offset %" PRId64, spec->offset);
         break;
     case ACTION_TO_SHIFT:
-        text_add(out, "--shift-by %" PRId64, w->offset);
+        text_add(out, "--shift-by %" PRId64, spec->offset);
         break;
     case ACTION_TO_TIME:
-        text_add(out, "--to-datetime %s", moment_utc(w->offset, safe));
+        text_add(out, "--to-datetime %s", moment_utc(spec->offset, safe));
         break;
     case ACTION_TO_FILE:
-    case ACTION_TO_RECORD:
+    case ACTION_TO_JOURNAL:
         text_add(out, "--from-file FILE");
         break;
     }
-    if (w->to != ACTION_TO_FILE && w->chosen != NULL) {
+    if (spec->to != ACTION_TO_FILE && spec->chosen != NULL) {
         text_add(out, " --topic TOPIC:PARTITION ...");
-    } else if (w->topic[0] == '\0') {
+    } else if (spec->topic[0] == '\0') {
         text_add(out, " --all-topics");
     } else {
-        text_add(out, " --topic %s", text_safe(w->topic, safe));
+        text_add(out, " --topic %s", text_safe(spec->topic, safe));
     }
-    if (w->partition >= 0) {
-        text_add(out, ":%d", (int)w->partition);
+    if (spec->partition >= 0) {
+        text_add(out, ":%d", (int)spec->partition);
     }
-    text_add(out, "%s", w->to == ACTION_TO_NOTHING ? "" : " --execute");
+    text_add(out, "%s", spec->to == ACTION_TO_NOTHING ? "" : " --execute");
 }
 
 static void add_topic(char out[TEXT_MAX], const struct action *a)
@@ -188,7 +188,7 @@ static void add_command(char out[TEXT_MAX], const struct action *a)
     case ACTION_RESET:
         add_reset(out, a);
         break;
-    case ACTION_MOVE:
+    case ACTION_REASSIGN:
         if (a->wish.replica_count == 0) {
             text_add(out, "kafka-reassign-partitions.sh --cancel --reassignment-json-file FILE");
         } else {
@@ -204,7 +204,7 @@ static void add_command(char out[TEXT_MAX], const struct action *a)
     case ACTION_BALANCE_LEADERS:
     case ACTION_EVACUATE:
     case ACTION_REPLAY:
-    case ACTION_LEAD:
+    case ACTION_SET_LEADER:
         add_reassignment(out, a);
         if ((a->plan.phases >> ACTION_PHASE_LEADERS & 1) != 0) {
             text_add(out, "; then ");

@@ -21,7 +21,7 @@ static bool read_line(const char *line, char topic[ACTION_TOPIC_BYTES], int32_t 
     return fields == 3 && *partition >= 0 && *offset >= 0;
 }
 
-enum err reset_file_read(const char *path, struct action_record **out, struct err_text *text)
+enum err offsets_csv_read(const char *path, struct action_record **out, struct err_text *text)
 {
     char line[LINE_BYTES];
     char topic[ACTION_TOPIC_BYTES];
@@ -58,7 +58,7 @@ enum err reset_file_read(const char *path, struct action_record **out, struct er
         e = ERR_INVALID;
     }
     if (e != ERR_NONE) {
-        record_free(r);
+        journal_entry_free(r);
     } else {
         r->rows = arena_dup(&r->arena, rows, count * sizeof *rows);
         r->row_count = (int)count;
@@ -68,7 +68,7 @@ enum err reset_file_read(const char *path, struct action_record **out, struct er
     return e;
 }
 
-void reset_file_write(const struct action_plan *plan, FILE *to)
+void offsets_csv_write(const struct action_plan *plan, FILE *to)
 {
     for (int i = 0; i < plan->row_count; i++) {
         if (model_known(plan->rows[i].after)) {

@@ -19,8 +19,8 @@ static enum err read_broker(const char *word, int32_t *out, struct err_text *tex
 }
 
 /* Parses a command that targets TOPIC:PARTITION. `more` is the next argument, or empty. */
-static enum err wish_of_partition(struct action_wish *w, enum command_id id, const char *name,
-                                  const char *more, struct err_text *text)
+static enum err parse_partition_command(struct action_spec *spec, enum command_id id,
+                                        const char *name, const char *more, struct err_text *text)
 {
     char topic[ACTION_TOPIC_BYTES];
     int32_t partition = 0;
@@ -31,23 +31,23 @@ static enum err wish_of_partition(struct action_wish *w, enum command_id id, con
     }
     switch ((int)id) {
     case COMMAND_ELECT:
-        return action_wish_elect(w, topic, partition, text);
+        return action_spec_elect(spec, topic, partition, text);
     case COMMAND_UNCLEAN:
-        return action_wish_unclean(w, topic, partition, text);
+        return action_spec_unclean(spec, topic, partition, text);
     case COMMAND_REASSIGN:
-        return action_wish_move(w, topic, partition, more, text);
+        return action_spec_reassign(spec, topic, partition, more, text);
     case COMMAND_LEAD:
         return read_broker(more, &broker, text) != ERR_NONE
                    ? ERR_INVALID
-                   : action_wish_lead(w, topic, partition, broker, text);
+                   : action_spec_set_leader(spec, topic, partition, broker, text);
     default:
         UNREACHABLE("the command does not take a partition");
     }
 }
 
-enum err action_wish_command(struct action_wish *w, const struct command *c,
-                             const char *const words[], int count, int64_t now_ms,
-                             struct err_text *text)
+enum err action_spec_parse(struct action_spec *spec, const struct command *c,
+                           const char *const words[], int count, int64_t now_ms,
+                           struct err_text *text)
 {
     const char *first = count > 1 ? words[1] : "";
     const char *second = count > 2 ? words[2] : "";
@@ -60,23 +60,23 @@ enum err action_wish_command(struct action_wish *w, const struct command *c,
     switch ((int)c->id) {
     case COMMAND_RESET:
         snprintf(rest, sizeof rest, "%.300s %.300s", second, count > 3 ? words[3] : "");
-        return action_wish_reset(w, first, rest, now_ms, text);
+        return action_spec_reset(spec, first, rest, now_ms, text);
     case COMMAND_EVACUATE:
     case COMMAND_RESTORE:
         if (read_broker(first, &broker, text) != ERR_NONE) {
             return ERR_INVALID;
         }
-        action_wish_evacuate(w, broker);
+        action_spec_evacuate(spec, broker);
         return ERR_NONE;
     case COMMAND_THROTTLE:
-        return action_wish_throttle(w, first, text);
+        return action_spec_throttle(spec, first, text);
     case COMMAND_PLACE:
-        return action_wish_place(w, words, count, text);
+        return action_spec_rebalance(spec, words, count, text);
     case COMMAND_OBJECT:
-        return action_wish_object(w, words, count, text);
+        return action_spec_resource(spec, words, count, text);
     default:
         return c->id == COMMAND_ELECT && strchr(first, ':') == NULL
-                   ? action_wish_elect_many(w, first, MODEL_NO_BROKER, text)
-                   : wish_of_partition(w, c->id, first, second, text);
+                   ? action_spec_elect_many(spec, first, MODEL_NO_BROKER, text)
+                   : parse_partition_command(spec, c->id, first, second, text);
     }
 }

@@ -5,9 +5,9 @@
 #include "common/wire/kafka_error.h"
 #include "console/actions/action_ops.h"
 
-char *action_add_object(struct action_plan *plan, const char *label)
+char *action_add_detail(struct action_plan *plan, const char *label)
 {
-    ASSERT(plan->object_count < ACTION_MAX_OBJECTS);
+    ASSERT(plan->object_count < ACTION_MAX_DETAILS);
     struct action_detail *line = &plan->objects[plan->object_count++];
     line->label = label;
     return line->text;
@@ -32,8 +32,8 @@ void action_leader_text(const struct model *m, const struct model_partition *p, 
     text_add(out, "%s", p->leader == MODEL_NO_BROKER ? "none: the partition is offline" : word);
 }
 
-struct action_row *action_only_row(struct action_plan *plan, const struct model_partition *p,
-                                   int64_t after)
+struct action_row *action_add_single_row(struct action_plan *plan, const struct model_partition *p,
+                                         int64_t after)
 {
     ASSERT(plan->row_count == 0);
     plan->rows = arena_array(&plan->arena, 1, sizeof *plan->rows);
@@ -44,23 +44,23 @@ struct action_row *action_only_row(struct action_plan *plan, const struct model_
     return row;
 }
 
-bool action_cluster_fresh(const struct action_wish *wish, const struct model *m, int64_t since_ms,
+bool action_cluster_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
                           char why[TEXT_MAX])
 {
-    (void)wish;
+    (void)spec;
     (void)why;
     return m->parts[MODEL_CLUSTER].state == MODEL_READ &&
            m->parts[MODEL_CLUSTER].read_ms >= since_ms;
 }
 
-bool action_moves_fresh(const struct action_wish *wish, const struct model *m, int64_t since_ms,
-                        char why[TEXT_MAX])
+bool action_reassignments_fresh(const struct action_spec *spec, const struct model *m,
+                                int64_t since_ms, char why[TEXT_MAX])
 {
     const struct model_part *moves = &m->parts[MODEL_MOVES];
     if (m->parts[MODEL_CLUSTER].read_ms >= since_ms && moves->state == MODEL_REFUSED) {
         text_add(why, "%s", moves->error);
     }
-    return action_cluster_fresh(wish, m, since_ms, why) && moves->state == MODEL_READ &&
+    return action_cluster_fresh(spec, m, since_ms, why) && moves->state == MODEL_READ &&
            moves->read_ms >= since_ms;
 }
 
@@ -73,8 +73,8 @@ struct action_brokers action_replicas_of(struct action_plan *plan, const struct 
     return (struct action_brokers){ids, p->replica_count};
 }
 
-struct action_brokers action_replicas_to_be(struct action_plan *plan,
-                                            const struct model_partition *p)
+struct action_brokers action_target_replicas(struct action_plan *plan,
+                                             const struct model_partition *p)
 {
     int32_t *ids = arena_array(&plan->arena, (size_t)p->replica_count + 1, sizeof *ids);
     int count = 0;
@@ -86,7 +86,7 @@ struct action_brokers action_replicas_to_be(struct action_plan *plan,
     return (struct action_brokers){ids, count};
 }
 
-bool action_heads_for(const struct model_partition *p, struct action_brokers order)
+bool action_has_target_replicas(const struct model_partition *p, struct action_brokers order)
 {
     int count = 0;
     bool same = true;
@@ -99,7 +99,7 @@ bool action_heads_for(const struct model_partition *p, struct action_brokers ord
     return same && count == order.count;
 }
 
-bool action_lacks_room(const struct model_broker *b, int64_t bytes)
+bool action_lacks_disk_space(const struct model_broker *b, int64_t bytes)
 {
     return model_known(b->usable_bytes) && model_known(bytes) && bytes > b->usable_bytes;
 }
@@ -153,13 +153,13 @@ const char *action_plural(int64_t count)
     return count == 1 ? "" : "s";
 }
 
-enum err action_wish_set_topic(struct action_wish *w, const char *topic, struct err_text *text)
+enum err action_spec_set_topic(struct action_spec *spec, const char *topic, struct err_text *text)
 {
-    if (strlen(topic) >= sizeof w->topic) {
+    if (strlen(topic) >= sizeof spec->topic) {
         err_set(text, "invalid topic name: longer than 249 bytes");
         return ERR_INVALID;
     }
-    memcpy(w->topic, topic, strlen(topic) + 1);
+    memcpy(spec->topic, topic, strlen(topic) + 1);
     return ERR_NONE;
 }
 

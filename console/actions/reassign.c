@@ -10,20 +10,20 @@
 #include "common/wire/kafka_error.h"
 #include "console/actions/action_ops.h"
 
-static bool take_replicas(struct action_wish *w, const char *words)
+static bool parse_replicas(struct action_spec *spec, const char *words)
 {
-    while (w->replica_count < ACTION_MAX_REPLICAS && words[0] >= '0' && words[0] <= '9') {
+    while (spec->replica_count < ACTION_MAX_REPLICAS && words[0] >= '0' && words[0] <= '9') {
         char *end = NULL;
         long long id = strtoll(words, &end, 10);
-        for (int i = 0; i < w->replica_count; i++) {
-            if (w->replicas[i] == id) {
+        for (int i = 0; i < spec->replica_count; i++) {
+            if (spec->replicas[i] == id) {
                 return false;
             }
         }
         if (id > INT32_MAX) {
             return false;
         }
-        w->replicas[w->replica_count++] = (int32_t)id;
+        spec->replicas[spec->replica_count++] = (int32_t)id;
         if (*end == '\0') {
             return true;
         }
@@ -35,14 +35,14 @@ static bool take_replicas(struct action_wish *w, const char *words)
     return false;
 }
 
-enum err action_wish_move(struct action_wish *w, const char *topic, int32_t partition,
-                          const char *words, struct err_text *text)
+enum err action_spec_reassign(struct action_spec *spec, const char *topic, int32_t partition,
+                              const char *words, struct err_text *text)
 {
-    *w = (struct action_wish){.id = ACTION_MOVE, .partition = partition};
-    if (action_wish_set_topic(w, topic, text) != ERR_NONE) {
+    *spec = (struct action_spec){.id = ACTION_REASSIGN, .partition = partition};
+    if (action_spec_set_topic(spec, topic, text) != ERR_NONE) {
         return ERR_INVALID;
     }
-    if (strcmp(words, "cancel") != 0 && !take_replicas(w, words)) {
+    if (strcmp(words, "cancel") != 0 && !parse_replicas(spec, words)) {
         err_set(text,
                 "expected distinct broker ids, preferred leader first (reassign 2,3,1), or cancel");
         return ERR_INVALID;
@@ -50,10 +50,10 @@ enum err action_wish_move(struct action_wish *w, const char *topic, int32_t part
     return ERR_NONE;
 }
 
-static bool wishes(const struct action_wish *w, int32_t broker)
+static bool is_requested(const struct action_spec *spec, int32_t broker)
 {
-    for (int i = 0; i < w->replica_count; i++) {
-        if (w->replicas[i] == broker) {
+    for (int i = 0; i < spec->replica_count; i++) {
+        if (spec->replicas[i] == broker) {
             return true;
         }
     }
@@ -83,59 +83,62 @@ static void add_leader(char text[TEXT_MAX], const struct model_partition *p)
 }
 
 /* Returns true if the partition has the requested replicas or is being reassigned to them. */
-static bool is_so(const struct action_wish *w, const struct model_partition *p)
+static bool matches_spec(const struct action_spec *spec, const struct model_partition *p)
 {
-    return action_heads_for(p, (struct action_brokers){w->replicas, w->replica_count});
+    return action_has_target_replicas(p,
+                                      (struct action_brokers){spec->replicas, spec->replica_count});
 }
 
 /* Returns true if the ongoing reassignment must be cancelled first. In Apache Kafka, a replacement
  * that adds no replica would wait for the previous reassignment's unwanted replicas to catch up. */
-static bool calls_off(const struct action_wish *w, const struct model_partition *p)
+static bool needs_cancellation(const struct action_spec *spec, const struct model_partition *p)
 {
     bool unwanted = false;
     for (int i = 0; i < p->replica_count; i++) {
-        unwanted = unwanted || (p->replicas[i].adding && !wishes(w, p->replicas[i].broker));
+        unwanted =
+            unwanted || (p->replicas[i].adding && !is_requested(spec, p->replicas[i].broker));
     }
-    for (int i = 0; i < w->replica_count; i++) {
-        unwanted = unwanted && model_find_replica(p, w->replicas[i]) != NULL;
+    for (int i = 0; i < spec->replica_count; i++) {
+        unwanted = unwanted && model_find_replica(p, spec->replicas[i]) != NULL;
     }
-    return unwanted && w->replica_count > 0;
+    return unwanted && spec->replica_count > 0;
 }
 
 /* Returns true if the broker will still have a replica after any required cancellation. */
-static bool is_there(const struct action_wish *w, const struct model_partition *p, int32_t broker)
+static bool has_replica(const struct action_spec *spec, const struct model_partition *p,
+                        int32_t broker)
 {
     const struct model_replica *r = model_find_replica(p, broker);
-    return r != NULL && !(r->adding && calls_off(w, p));
+    return r != NULL && !(r->adding && needs_cancellation(spec, p));
 }
 
-static void add_target(struct action_plan *plan, const struct action_wish *w,
+static void add_target(struct action_plan *plan, const struct action_spec *spec,
                        const struct model_partition *p)
 {
-    char *to = action_add_object(plan, "to");
-    if (w->replica_count == 0) {
+    char *to = action_add_detail(plan, "to");
+    if (spec->replica_count == 0) {
         text_add(to, "the original replicas");
         return;
     }
-    for (int i = 0; i < w->replica_count; i++) {
-        text_add(to, "%s%d", i == 0 ? "" : ",", (int)w->replicas[i]);
+    for (int i = 0; i < spec->replica_count; i++) {
+        text_add(to, "%s%d", i == 0 ? "" : ",", (int)spec->replicas[i]);
     }
-    if (p->leader != MODEL_NO_BROKER && !wishes(w, p->leader)) {
+    if (p->leader != MODEL_NO_BROKER && !is_requested(spec, p->leader)) {
         text_add(to, " (the leader will change)");
     }
 }
 
 /* Describes the added and removed replicas, and returns the number added. */
-static int add_work(struct action_plan *plan, const struct action_wish *w,
-                    const struct model_partition *p)
+static int describe_changes(struct action_plan *plan, const struct action_spec *spec,
+                            const struct model_partition *p)
 {
     char size[TEXT_MAX];
     int added = 0;
     int removed = 0;
-    char *adds = action_add_object(plan, "adds");
-    for (int i = 0; i < w->replica_count; i++) {
-        if (!is_there(w, p, w->replicas[i])) {
-            text_add(adds, "%s%d", added++ == 0 ? "" : ",", (int)w->replicas[i]);
+    char *adds = action_add_detail(plan, "adds");
+    for (int i = 0; i < spec->replica_count; i++) {
+        if (!has_replica(spec, p, spec->replicas[i])) {
+            text_add(adds, "%s%d", added++ == 0 ? "" : ",", (int)spec->replicas[i]);
         }
     }
     const struct model_replica *leader = model_find_replica(p, p->leader);
@@ -146,10 +149,10 @@ static int add_work(struct action_plan *plan, const struct action_wish *w,
     } else if (added > 0) {
         text_add(adds, " (size to copy unknown)");
     }
-    char *removes = action_add_object(plan, "removes");
+    char *removes = action_add_detail(plan, "removes");
     for (int i = 0; i < p->replica_count; i++) {
         int32_t broker = p->replicas[i].broker;
-        if (!wishes(w, broker) && is_there(w, p, broker)) {
+        if (!is_requested(spec, broker) && has_replica(spec, p, broker)) {
             text_add(removes, "%s%d", removed++ == 0 ? "" : ",", (int)broker);
         }
     }
@@ -157,123 +160,127 @@ static int add_work(struct action_plan *plan, const struct action_wish *w,
     return added;
 }
 
-bool action_copy_blocks(const struct model_partition *p)
+bool action_copy_blocks_writes(const struct model_partition *p)
 {
     return model_known(p->topic->min_insync) && p->topic->min_insync > p->replica_count &&
            model_partition_fault(p) < MODEL_UNDER_MIN_ISR;
 }
 
-void action_warn_replicas(char verdict[TEXT_MAX], int count, int was, int64_t need)
+void action_warn_replicas(char notice[TEXT_MAX], int count, int old_count, int64_t min_isr)
 {
-    if (count == 1 && was > 1) {
-        text_add(verdict, "With replication factor 1, losing the broker loses the data.");
-    } else if (count < was && model_known(need) && need > count) {
-        text_add(verdict,
+    if (count == 1 && old_count > 1) {
+        text_add(notice, "With replication factor 1, losing the broker loses the data.");
+    } else if (count < old_count && model_known(min_isr) && min_isr > count) {
+        text_add(notice,
                  "The topic has min.insync.replicas=%" PRId64
                  ": acks=all writes will fail whenever a replica is out of sync.",
-                 need);
+                 min_isr);
     }
 }
 
 /* Appends warnings that do not block the reassignment. `adds` is the number of new replicas. */
-static void warn(char verdict[TEXT_MAX], const struct action_wish *w,
-                 const struct model_partition *p, int adds)
+static void add_warnings(char notice[TEXT_MAX], const struct action_spec *spec,
+                         const struct model_partition *p, int adds)
 {
-    if (w->replica_count == 0) {
+    if (spec->replica_count == 0) {
         return;
     }
-    action_warn_replicas(verdict, w->replica_count, p->replica_count, p->topic->min_insync);
-    if (adds > 0 && action_copy_blocks(p)) {
-        text_add(verdict,
+    action_warn_replicas(notice, spec->replica_count, p->replica_count, p->topic->min_insync);
+    if (adds > 0 && action_copy_blocks_writes(p)) {
+        text_add(notice,
                  "%sWrites with acks=all will fail until the new replicas catch up, because "
                  "min.insync.replicas=%" PRId64 ".",
-                 verdict[0] == '\0' ? "" : " ", p->topic->min_insync);
+                 notice[0] == '\0' ? "" : " ", p->topic->min_insync);
     }
     if (adds > 0 && p->leader == MODEL_NO_BROKER) {
-        text_add(verdict, "%sThe partition is offline; copying starts when it has a leader.",
-                 verdict[0] == '\0' ? "" : " ");
+        text_add(notice, "%sThe partition is offline; copying starts when it has a leader.",
+                 notice[0] == '\0' ? "" : " ");
     }
     if (model_is_moving(p)) {
-        text_add(verdict, "%sA reassignment is already in progress and will be %s.",
-                 verdict[0] == '\0' ? "" : " ", calls_off(w, p) ? "cancelled first" : "replaced");
+        text_add(notice, "%sA reassignment is already in progress and will be %s.",
+                 notice[0] == '\0' ? "" : " ",
+                 needs_cancellation(spec, p) ? "cancelled first" : "replaced");
     }
 }
 
-static void judge(struct action_plan *plan, const struct action_wish *w, const struct model *m,
-                  const struct model_partition *p, int adds)
+static void validate(struct action_plan *plan, const struct action_spec *spec,
+                     const struct model *m, const struct model_partition *p, int adds)
 {
-    char *verdict = plan->verdict;
+    char *notice = plan->verdict;
     const struct model_replica *leader = model_find_replica(p, p->leader);
-    for (int i = 0; i < w->replica_count; i++) {
-        const struct model_broker *b = model_find_broker(m, w->replicas[i]);
+    for (int i = 0; i < spec->replica_count; i++) {
+        const struct model_broker *b = model_find_broker(m, spec->replicas[i]);
         if (b == NULL || b->host == NULL) {
-            text_add(verdict, "Cannot reassign: broker %d does not exist.", (int)w->replicas[i]);
+            text_add(notice, "Cannot reassign: broker %d does not exist.", (int)spec->replicas[i]);
             return;
         }
-        if (!b->alive && !is_there(w, p, w->replicas[i])) {
-            text_add(verdict, "Cannot reassign: broker %d is down.", (int)w->replicas[i]);
+        if (!b->alive && !has_replica(spec, p, spec->replicas[i])) {
+            text_add(notice, "Cannot reassign: broker %d is down.", (int)spec->replicas[i]);
             return;
         }
-        if (leader != NULL && !is_there(w, p, b->id) && action_lacks_room(b, leader->size_bytes)) {
-            text_add(verdict, "Cannot reassign: broker %d does not have enough free disk space.",
+        if (leader != NULL && !has_replica(spec, p, b->id) &&
+            action_lacks_disk_space(b, leader->size_bytes)) {
+            text_add(notice, "Cannot reassign: broker %d does not have enough free disk space.",
                      (int)b->id);
             return;
         }
     }
-    if (w->replica_count == 0 && !model_is_moving(p)) {
-        text_add(verdict, "Nothing to do: the partition is not being reassigned.");
+    if (spec->replica_count == 0 && !model_is_moving(p)) {
+        text_add(notice, "Nothing to do: the partition is not being reassigned.");
         plan->already = true;
-    } else if (is_so(w, p)) {
-        text_add(verdict, "Nothing to do: %s.",
+    } else if (matches_spec(spec, p)) {
+        text_add(notice, "Nothing to do: %s.",
                  model_is_moving(p) ? "this reassignment is already in progress"
                                     : "the partition already has these replicas");
         plan->already = true;
     } else {
         plan->possible = true;
-        warn(verdict, w, p, adds);
+        add_warnings(notice, spec, p, adds);
     }
 }
 
-static void add_row(struct action_plan *plan, const struct action_wish *w,
+static void add_row(struct action_plan *plan, const struct action_spec *spec,
                     const struct model_partition *p)
 {
     struct action_row *row =
-        action_only_row(plan, p, p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader);
+        action_add_single_row(plan, p, p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader);
     plan->phases = 1u << ACTION_PHASE_REPLICAS;
-    row->replicas = action_replicas_to_be(plan, p);
-    row->to_replicas = (struct action_brokers){
-        arena_dup(&plan->arena, w->replicas, (size_t)w->replica_count * sizeof *w->replicas),
-        w->replica_count};
-    row->moving = calls_off(w, p);
+    row->replicas = action_target_replicas(plan, p);
+    row->to_replicas =
+        (struct action_brokers){arena_dup(&plan->arena, spec->replicas,
+                                          (size_t)spec->replica_count * sizeof *spec->replicas),
+                                spec->replica_count};
+    row->moving = needs_cancellation(spec, p);
 }
 
-static bool plan_move(struct action_plan *plan, const struct action_wish *wish,
-                      const struct model *m, const struct action_plan *said, struct err_text *text)
+static bool plan_reassignment(struct action_plan *plan, const struct action_spec *spec,
+                              const struct model *m, const struct action_plan *previewed,
+                              struct err_text *text)
 {
     char safe[TEXT_MAX];
     char id[UUID_TEXT_BYTES];
-    (void)said;
+    (void)previewed;
     text_add(plan->title, "%s of %s-%d",
-             wish->replica_count == 0 ? "Cancel the reassignment" : "Reassign the replicas",
-             text_safe(wish->topic, safe), (int)wish->partition);
-    const struct model_partition *p = model_find_partition(m, wish->topic, wish->partition);
+             spec->replica_count == 0 ? "Cancel the reassignment" : "Reassign the replicas",
+             text_safe(spec->topic, safe), (int)spec->partition);
+    const struct model_partition *p = model_find_partition(m, spec->topic, spec->partition);
     if (p == NULL) {
-        err_set(text, "partition %.249s-%d does not exist", safe, (int)wish->partition);
+        err_set(text, "partition %.249s-%d does not exist", safe, (int)spec->partition);
         return false;
     }
     text_add(plan->premises, "%s", uuid_format(&p->topic->id, id));
-    text_add(action_add_object(plan, "partition"), "%s-%d", safe, (int)p->partition);
-    char *from = action_add_object(plan, "from");
+    text_add(action_add_detail(plan, "partition"), "%s-%d", safe, (int)p->partition);
+    char *from = action_add_detail(plan, "from");
     add_replicas(from, p);
     add_leader(from, p);
-    add_target(plan, wish, p);
-    int adds = wish->replica_count > 0 ? add_work(plan, wish, p) : 0;
-    judge(plan, wish, m, p, adds);
-    add_row(plan, wish, p);
+    add_target(plan, spec, p);
+    int adds = spec->replica_count > 0 ? describe_changes(plan, spec, p) : 0;
+    validate(plan, spec, m, p, adds);
+    add_row(plan, spec, p);
     return true;
 }
 
-static void done(const struct action *a, char headline[TEXT_MAX])
+static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     char safe[TEXT_MAX];
     text_add(headline, "%s: %s-%d. The partitions view shows its state.",
@@ -285,7 +292,7 @@ static const char unknown_advice[] =
     "The request may have succeeded and will not be retried. Check the "
     "partition's replicas and leader.";
 
-const char *action_move_advice(int16_t code)
+const char *action_reassign_advice(int16_t code)
 {
     switch (code) {
     case KAFKA_INVALID_REPLICA_ASSIGNMENT:
@@ -305,7 +312,7 @@ const char *action_move_advice(int16_t code)
     }
 }
 
-static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     const struct model_partition *p = model_find_partition(m, a->wish.topic, a->wish.partition);
     if (p == NULL) {
@@ -314,20 +321,20 @@ static bool look(const struct action *a, const struct model *m, char now[TEXT_MA
     add_replicas(now, p);
     add_leader(now, p);
     text_add(now, "%s", model_is_moving(p) ? "; reassignment in progress" : "");
-    return !model_is_moving(p) && (a->wish.replica_count == 0 || is_so(&a->wish, p));
+    return !model_is_moving(p) && (a->wish.replica_count == 0 || matches_spec(&a->wish, p));
 }
 
-const struct action_kind action_move = {
+const struct action_ops action_reassign = {
     .name = "move",
     .reversible = true,
-    .plan = plan_move,
-    .fresh = action_moves_fresh,
-    .agree = "y: apply",
+    .plan = plan_reassignment,
+    .is_fresh = action_reassignments_fresh,
+    .confirm_hint = "y: apply",
     .failed = "Reassignment failed",
     .api = "AlterPartitionReassignments",
-    .watch = "replicas",
-    .done = done,
+    .state_label = "replicas",
+    .done = format_success,
     .unknown = unknown_advice,
-    .advice = action_move_advice,
-    .look = look,
+    .advice = action_reassign_advice,
+    .verify = verify,
 };

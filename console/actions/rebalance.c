@@ -15,37 +15,37 @@
 
 enum { ASSUMED_BYTES_PER_S = 50 << 20 };
 
-enum err action_wish_place(struct action_wish *w, const char *const words[], int count,
-                           struct err_text *text)
+enum err action_spec_rebalance(struct action_spec *spec, const char *const words[], int count,
+                               struct err_text *text)
 {
     char *end = NULL;
     long long id = count == 2 ? strtoll(words[1], &end, 10) : -1;
     bool number =
         count == 2 && words[1][0] >= '0' && words[1][0] <= '9' && *end == '\0' && id <= INT32_MAX;
-    *w = (struct action_wish){.partition = -1, .broker = number ? (int32_t)id : MODEL_NO_BROKER};
+    *spec = (struct action_spec){.partition = -1, .broker = number ? (int32_t)id : MODEL_NO_BROKER};
     if (strcmp(words[0], "balance") == 0 && count == 2 &&
         (strcmp(words[1], "leaders") == 0 || strcmp(words[1], "bytes") == 0)) {
-        w->id = words[1][0] == 'l' ? ACTION_BALANCE_LEADERS : ACTION_BALANCE_BYTES;
+        spec->id = words[1][0] == 'l' ? ACTION_BALANCE_LEADERS : ACTION_BALANCE_BYTES;
         return ERR_NONE;
     }
     if (strcmp(words[0], "balance") == 0 || !number) {
         commands_usage(words[0], "", text);
         return ERR_INVALID;
     }
-    w->id = strcmp(words[0], "drain") == 0 ? ACTION_DRAIN : ACTION_SPREAD;
+    spec->id = strcmp(words[0], "drain") == 0 ? ACTION_DRAIN : ACTION_SPREAD;
     return ERR_NONE;
 }
 
-static struct action_row *row_for(struct loads *l, const struct model_partition *p)
+static struct action_row *row_for(struct broker_load *l, const struct model_partition *p)
 {
     struct action_row *row = action_add_partition(l->plan, p);
     row->replicas = action_replicas_of(l->plan, p);
-    row->end = loads_size(p);
+    row->end = broker_load_partition_bytes(p);
     row->to_replicas = row->replicas;
     return row;
 }
 
-static void replace(struct loads *l, struct action_row *row, int32_t from, int to)
+static void replace(struct broker_load *l, struct action_row *row, int32_t from, int to)
 {
     int32_t *ids =
         arena_dup(&l->plan->arena, row->replicas.ids, (size_t)row->replicas.count * sizeof *ids);
@@ -54,23 +54,23 @@ static void replace(struct loads *l, struct action_row *row, int32_t from, int t
     }
     row->to_replicas = (struct action_brokers){ids, row->replicas.count};
     l->plan->change_count++;
-    loads_copy(l, to, row->end);
-    loads_lose(l, loads_index(l, from), row->end);
+    broker_load_add_replica(l, to, row->end);
+    broker_load_remove_replica(l, broker_load_index(l, from), row->end);
 }
 
 /* Returns the reason why the partition cannot be reassigned now, or NULL. */
-static const char *held_back(const struct model_partition *p)
+static const char *skip_reason(const struct model_partition *p)
 {
     return model_is_moving(p)             ? "a reassignment is in progress"
            : p->leader == MODEL_NO_BROKER ? "the partition is offline"
                                           : NULL;
 }
 
-static void take_away(struct loads *l, const struct model_partition *p, int32_t broker)
+static void move_replica_off(struct broker_load *l, const struct model_partition *p, int32_t broker)
 {
     struct action_row *row = row_for(l, p);
-    int to = loads_heir(l, row->replicas, broker);
-    row->note = held_back(p);
+    int to = broker_load_choose_target(l, row->replicas, broker);
+    row->note = skip_reason(p);
     if (row->note != NULL) {
         return;
     }
@@ -81,8 +81,9 @@ static void take_away(struct loads *l, const struct model_partition *p, int32_t 
     }
 }
 
-static void each(struct loads *l, int32_t broker,
-                 void (*fn)(struct loads *l, const struct model_partition *p, int32_t broker))
+static void for_each_partition(struct broker_load *l, int32_t broker,
+                               void (*fn)(struct broker_load *l, const struct model_partition *p,
+                                          int32_t broker))
 {
     for (int i = 0; i < l->m->topic_count; i++) {
         for (int j = 0; j < l->m->topics[i].partition_count; j++) {
@@ -91,14 +92,14 @@ static void each(struct loads *l, int32_t broker,
     }
 }
 
-static void drain_one(struct loads *l, const struct model_partition *p, int32_t broker)
+static void drain_one(struct broker_load *l, const struct model_partition *p, int32_t broker)
 {
     if (model_find_replica(p, broker) != NULL) {
-        take_away(l, p, broker);
+        move_replica_off(l, p, broker);
     }
 }
 
-static int64_t fair_share(const struct loads *l)
+static int64_t fair_share(const struct broker_load *l)
 {
     int64_t all = 0;
     int64_t brokers = 0;
@@ -110,39 +111,40 @@ static int64_t fair_share(const struct loads *l)
 }
 
 /* Moves a replica to `broker` from the broker that is furthest above the average replica count. */
-static void spread_one(struct loads *l, const struct model_partition *p, int32_t broker)
+static void spread_one(struct broker_load *l, const struct model_partition *p, int32_t broker)
 {
-    int to = loads_index(l, broker);
+    int to = broker_load_index(l, broker);
     int64_t share = fair_share(l);
-    int most = -1;
-    if (l->replicas[to] >= share || model_find_replica(p, broker) != NULL || held_back(p) != NULL) {
+    int fullest = -1;
+    if (l->replicas[to] >= share || model_find_replica(p, broker) != NULL ||
+        skip_reason(p) != NULL) {
         return;
     }
     for (int i = 0; i < p->replica_count; i++) {
         /* Rotate the starting position, or the new broker would become the preferred leader of
          * every partition that it receives. */
         int k = (i + l->plan->row_count) % p->replica_count;
-        int at = loads_index(l, p->replicas[k].broker);
+        int at = broker_load_index(l, p->replicas[k].broker);
         bool above = at >= 0 && l->replicas[at] > share;
-        most = above && (most < 0 || l->replicas[at] > l->replicas[most]) ? at : most;
+        fullest = above && (fullest < 0 || l->replicas[at] > l->replicas[fullest]) ? at : fullest;
     }
-    if (most >= 0) {
-        replace(l, row_for(l, p), l->m->brokers[most].id, to);
+    if (fullest >= 0) {
+        replace(l, row_for(l, p), l->m->brokers[fullest].id, to);
     }
 }
 
 /* Moves a replica off the partition's fullest broker, unless that would make the destination fuller
  * than the source. */
-static void balance_one(struct loads *l, const struct model_partition *p, int32_t broker)
+static void balance_one(struct broker_load *l, const struct model_partition *p, int32_t broker)
 {
-    int64_t size = loads_size(p);
-    int most = -1;
+    int64_t size = broker_load_partition_bytes(p);
+    int fullest = -1;
     (void)broker;
     for (int i = 0; i < p->replica_count; i++) {
-        int at = loads_index(l, p->replicas[i].broker);
-        most = at >= 0 && (most < 0 || l->bytes[at] > l->bytes[most]) ? at : most;
+        int at = broker_load_index(l, p->replicas[i].broker);
+        fullest = at >= 0 && (fullest < 0 || l->bytes[at] > l->bytes[fullest]) ? at : fullest;
     }
-    if (most < 0 || !model_known(size) || size == 0 || model_is_moving(p)) {
+    if (fullest < 0 || !model_known(size) || size == 0 || model_is_moving(p)) {
         return;
     }
     struct action_brokers now = {NULL, 0};
@@ -152,21 +154,21 @@ static void balance_one(struct loads *l, const struct model_partition *p, int32_
         now.count++;
     }
     now.ids = ids;
-    int to = loads_heir(l, now, l->m->brokers[most].id);
-    if (to >= 0 && l->bytes[to] + size <= l->bytes[most] - size) {
-        replace(l, row_for(l, p), l->m->brokers[most].id, to);
+    int to = broker_load_choose_target(l, now, l->m->brokers[fullest].id);
+    if (to >= 0 && l->bytes[to] + size <= l->bytes[fullest] - size) {
+        replace(l, row_for(l, p), l->m->brokers[fullest].id, to);
     }
 }
 
 /* Moves leadership to the in-sync replica with the fewest leaderships, if it has at least two fewer
  * than the current leader. */
-static void lead_one(struct loads *l, const struct model_partition *p, int32_t broker)
+static void balance_leader(struct broker_load *l, const struct model_partition *p, int32_t broker)
 {
-    int from = p->leader == MODEL_NO_BROKER ? -1 : loads_index(l, p->leader);
+    int from = p->leader == MODEL_NO_BROKER ? -1 : broker_load_index(l, p->leader);
     int to = from;
     (void)broker;
     for (int i = 0; from >= 0 && i < p->replica_count; i++) {
-        int at = loads_index(l, p->replicas[i].broker);
+        int at = broker_load_index(l, p->replicas[i].broker);
         bool can = at >= 0 && p->replicas[i].in_sync && l->m->brokers[at].alive;
         to = can && l->leaders[at] < l->leaders[to] ? at : to;
     }
@@ -184,18 +186,18 @@ static void lead_one(struct loads *l, const struct model_partition *p, int32_t b
 /* Returns the index of the replica to remove, which is never the leader. In order of priority,
  * prefers a replica that is out of sync, is not the preferred leader, shares its rack with another
  * replica, or is on the fullest broker. */
-static int least_needed(const struct loads *l, const struct model_partition *p,
+static int least_needed(const struct broker_load *l, const struct model_partition *p,
                         struct action_brokers b)
 {
     int best = -1;
     int best_rank = -1;
     for (int i = 0; i < b.count; i++) {
         const struct model_replica *r = model_find_replica(p, b.ids[i]);
-        int at = loads_index(l, b.ids[i]);
-        int rank =
-            (r->in_sync ? 0 : 4) + (i == 0 ? 0 : 2) + !loads_new_rack(l, b, b.ids[i], b.ids[i]);
-        bool fuller = rank == best_rank && at >= 0 && loads_index(l, b.ids[best]) >= 0 &&
-                      loads_less(l, loads_index(l, b.ids[best]), at);
+        int at = broker_load_index(l, b.ids[i]);
+        int rank = (r->in_sync ? 0 : 4) + (i == 0 ? 0 : 2) +
+                   !broker_load_is_new_rack(l, b, b.ids[i], b.ids[i]);
+        bool fuller = rank == best_rank && at >= 0 && broker_load_index(l, b.ids[best]) >= 0 &&
+                      broker_load_less(l, broker_load_index(l, b.ids[best]), at);
         if (b.ids[i] != p->leader && (rank > best_rank || fuller)) {
             best = i;
             best_rank = rank;
@@ -206,25 +208,25 @@ static int least_needed(const struct loads *l, const struct model_partition *p,
 }
 
 /* Counts the live brokers that are not in `b`. */
-static int free_brokers(const struct loads *l, struct action_brokers b)
+static int free_brokers(const struct broker_load *l, struct action_brokers b)
 {
     int count = 0;
     for (int i = 0; i < l->m->broker_count; i++) {
-        count += l->m->brokers[i].alive && !loads_has(b, l->m->brokers[i].id);
+        count += l->m->brokers[i].alive && !action_brokers_contain(b, l->m->brokers[i].id);
     }
     return count;
 }
 
-static void resize_one(struct loads *l, const struct model_partition *p, int32_t broker)
+static void resize_one(struct broker_load *l, const struct model_partition *p, int32_t broker)
 {
-    int count = l->wish->count;
+    int count = l->spec->count;
     (void)broker;
-    if (strcmp(p->topic->name, l->wish->topic) != 0 ||
+    if (strcmp(p->topic->name, l->spec->topic) != 0 ||
         (p->replica_count == count && !model_is_moving(p))) {
         return;
     }
     struct action_row *row = row_for(l, p);
-    row->note = held_back(p);
+    row->note = skip_reason(p);
     if (row->note != NULL) {
         return;
     }
@@ -237,41 +239,42 @@ static void resize_one(struct loads *l, const struct model_partition *p, int32_t
     struct action_brokers to = {ids, p->replica_count};
     for (; to.count > count; to.count--) {
         int gone = least_needed(l, p, to);
-        loads_lose(l, loads_index(l, ids[gone]), row->end);
+        broker_load_remove_replica(l, broker_load_index(l, ids[gone]), row->end);
         l->deletes++;
         l->deleted_bytes += model_known(row->end) ? row->end : 0;
         l->unknown = l->unknown || !model_known(row->end);
         memmove(ids + gone, ids + gone + 1, (size_t)(to.count - gone - 1) * sizeof *ids);
     }
     for (; to.count < count; to.count++) {
-        int at = loads_heir(l, to, MODEL_NO_BROKER);
+        int at = broker_load_choose_target(l, to, MODEL_NO_BROKER);
         ids[to.count] = l->m->brokers[at].id;
-        loads_copy(l, at, row->end);
+        broker_load_add_replica(l, at, row->end);
     }
     row->to_replicas = to;
     l->plan->change_count++;
 }
 
-static void add_rows(struct loads *l, const struct action_wish *w)
+static void add_rows(struct broker_load *l, const struct action_spec *spec)
 {
-    static void (*const how[])(struct loads *, const struct model_partition *, int32_t) = {
-        drain_one, spread_one, lead_one, balance_one, resize_one};
+    static void (*const planners[])(struct broker_load *, const struct model_partition *,
+                                    int32_t) = {drain_one, spread_one, balance_leader, balance_one,
+                                                resize_one};
     action_reserve_rows(l->plan, l->m);
-    loads_read(l);
-    each(l, w->broker, how[w->id - ACTION_DRAIN]);
+    broker_load_init(l);
+    for_each_partition(l, spec->broker, planners[spec->id - ACTION_DRAIN]);
 }
 
-static void add_work(struct action_plan *plan, const struct loads *l)
+static void describe_changes(struct action_plan *plan, const struct broker_load *l)
 {
     char size[TEXT_MAX];
     char age[TEXT_MAX];
     if (l->deletes > 0) {
-        text_add(action_add_object(plan, "deletes"),
+        text_add(action_add_detail(plan, "deletes"),
                  "%d replica%s, %s%s in total, once the others are in sync", l->deletes,
                  action_plural(l->deletes), l->unknown ? "more than " : "",
                  text_size(l->deleted_bytes, size));
     }
-    char *text = action_add_object(plan, "copies");
+    char *text = action_add_detail(plan, "copies");
     if (l->copies == 0) {
         text_add(text, "none; no data is copied");
         return;
@@ -279,15 +282,15 @@ static void add_work(struct action_plan *plan, const struct loads *l)
     text_add(text, "%d replica%s, %s%s in total, %d partitions per batch", l->copies,
              action_plural(l->copies), l->unknown ? "more than " : "",
              text_size(l->copied_bytes, size), ACTION_BATCH_COPIES);
-    text_add(action_add_object(plan, "time"),
+    text_add(action_add_detail(plan, "time"),
              "about %s at 50 MiB/s; keep the console open until it finishes",
              text_age(l->copied_bytes / ASSUMED_BYTES_PER_S * 1000, age));
 }
 
-static void add_after(struct action_plan *plan, const struct loads *l, bool leaders)
+static void describe_final_load(struct action_plan *plan, const struct broker_load *l, bool leaders)
 {
     char size[TEXT_MAX];
-    char *text = action_add_object(plan, "then");
+    char *text = action_add_detail(plan, "then");
     for (int i = 0; i < l->m->broker_count; i++) {
         if (leaders) {
             text_add(text, "%sbroker %d leads %" PRId64, i == 0 ? "" : ", ",
@@ -327,7 +330,7 @@ static void warn_blocked(struct action_plan *plan, const struct model *m)
         const struct action_row *row = &plan->rows[i];
         const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
         blocked += row->to_replicas.count >= row->replicas.count && action_row_changes(plan, row) &&
-                   action_copy_blocks(p);
+                   action_copy_blocks_writes(p);
     }
     if (blocked > 0) {
         text_add(plan->verdict,
@@ -346,10 +349,11 @@ static bool fills_disk(struct action_plan *plan, const struct model *m)
         int64_t bytes = 0;
         for (int k = 0; k < plan->row_count; k++) {
             const struct action_row *row = &plan->rows[k];
-            bool comes = loads_has(row->to_replicas, b->id) && !loads_has(row->replicas, b->id);
+            bool comes = action_brokers_contain(row->to_replicas, b->id) &&
+                         !action_brokers_contain(row->replicas, b->id);
             bytes += comes && model_known(row->end) ? row->end : 0;
         }
-        if (action_lacks_room(b, bytes)) {
+        if (action_lacks_disk_space(b, bytes)) {
             text_add(plan->verdict,
                      "Cannot reassign: %s would be copied to broker %d, which does not have enough "
                      "free disk space.",
@@ -360,11 +364,12 @@ static bool fills_disk(struct action_plan *plan, const struct model *m)
     return false;
 }
 
-static void judge(struct action_plan *plan, const struct action_wish *w, const struct model *m)
+static void validate(struct action_plan *plan, const struct action_spec *spec,
+                     const struct model *m)
 {
-    const struct model_broker *b = model_find_broker(m, w->broker);
+    const struct model_broker *b = model_find_broker(m, spec->broker);
     int64_t moved = m->counted[MODEL_REASON_NOT_PREFERRED];
-    if (w->id == ACTION_BALANCE_LEADERS && plan->change_count > 0 && moved > 0) {
+    if (spec->id == ACTION_BALANCE_LEADERS && plan->change_count > 0 && moved > 0) {
         text_add(plan->verdict,
                  "%" PRId64 " partition%s not on the preferred leader: run elect first, or "
                  "automatic leader rebalancing will upset the balance.",
@@ -372,17 +377,17 @@ static void judge(struct action_plan *plan, const struct action_wish *w, const s
         plan->possible = true;
         return;
     }
-    if (w->id == ACTION_SPREAD && !b->alive) {
-        text_add(plan->verdict, "Cannot reassign: broker %d is down.", (int)w->broker);
+    if (spec->id == ACTION_SPREAD && !b->alive) {
+        text_add(plan->verdict, "Cannot reassign: broker %d is down.", (int)spec->broker);
         return;
     }
-    if ((w->id == ACTION_BALANCE_BYTES && await_sizes(plan, m)) || fills_disk(plan, m)) {
+    if ((spec->id == ACTION_BALANCE_BYTES && await_sizes(plan, m)) || fills_disk(plan, m)) {
         return;
     }
     plan->possible = plan->change_count > 0;
-    if (w->id == ACTION_TOPIC_REPLICAS && plan->possible) {
-        const struct model_topic *t = model_find_topic(m, w->topic);
-        action_warn_replicas(plan->verdict, w->count, w->count + 1, t->min_insync);
+    if (spec->id == ACTION_TOPIC_REPLICAS && plan->possible) {
+        const struct model_topic *t = model_find_topic(m, spec->topic);
+        action_warn_replicas(plan->verdict, spec->count, spec->count + 1, t->min_insync);
     }
     if (plan->row_count == 0) {
         text_add(plan->verdict, "Nothing to do: no partition needs to be reassigned.");
@@ -397,67 +402,70 @@ static void judge(struct action_plan *plan, const struct action_wish *w, const s
     warn_blocked(plan, m);
 }
 
-static bool still_holds(const struct action_plan *said, const struct action_row *row,
-                        const struct model *m)
+static bool is_applicable(const struct action_plan *previewed, const struct action_row *row,
+                          const struct model *m)
 {
     const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
-    bool so = p != NULL && uuid_equal(&p->topic->id, &row->topic_id) && held_back(p) == NULL &&
-              p->replica_count == row->replicas.count;
-    for (int i = 0; so && i < row->replicas.count; i++) {
-        so = p->replicas[i].broker == row->replicas.ids[i];
+    bool valid = p != NULL && uuid_equal(&p->topic->id, &row->topic_id) && skip_reason(p) == NULL &&
+                 p->replica_count == row->replicas.count;
+    for (int i = 0; valid && i < row->replicas.count; i++) {
+        valid = p->replicas[i].broker == row->replicas.ids[i];
     }
-    for (int i = 0; so && i < row->to_replicas.count; i++) {
+    for (int i = 0; valid && i < row->to_replicas.count; i++) {
         const struct model_broker *to = model_find_broker(m, row->to_replicas.ids[i]);
-        so = to != NULL && (to->alive || loads_has(row->replicas, to->id));
+        valid = to != NULL && (to->alive || action_brokers_contain(row->replicas, to->id));
     }
-    const struct model_replica *r = so ? model_find_replica(p, (int32_t)row->after) : NULL;
-    bool elects = action_row_needs(said, row, ACTION_PHASE_LEADERS);
-    return so && !stage_loses_the_better(row, p) &&
+    const struct model_replica *r = valid ? model_find_replica(p, (int32_t)row->after) : NULL;
+    bool elects = action_row_needs(previewed, row, ACTION_PHASE_LEADERS);
+    return valid && !batch_removes_needed_replica(row, p) &&
            (!elects || (p->leader == row->before && r != NULL && r->in_sync));
 }
 
 /* Partition sizes change constantly, and so would the placement. The previewed plan is therefore
  * kept as long as all of its rows can still be applied. */
-static bool keep_said(struct action_plan *plan, const struct model *m,
-                      const struct action_plan *said)
+static bool reuse_previewed(struct action_plan *plan, const struct model *m,
+                            const struct action_plan *previewed)
 {
-    for (int i = 0; i < said->row_count; i++) {
-        if (action_row_changes(said, &said->rows[i]) && !still_holds(said, &said->rows[i], m)) {
+    for (int i = 0; i < previewed->row_count; i++) {
+        if (action_row_changes(previewed, &previewed->rows[i]) &&
+            !is_applicable(previewed, &previewed->rows[i], m)) {
             return false;
         }
     }
     struct arena own = plan->arena;
     struct action_detail cluster = plan->objects[0];
-    *plan = *said;
+    *plan = *previewed;
     plan->arena = own;
     plan->objects[0] = cluster;
-    plan->rows = arena_dup(&plan->arena, said->rows, (size_t)said->row_count * sizeof *plan->rows);
+    plan->rows =
+        arena_dup(&plan->arena, previewed->rows, (size_t)previewed->row_count * sizeof *plan->rows);
     return true;
 }
 
-static bool plan_place(struct action_plan *plan, const struct action_wish *w, const struct model *m,
-                       const struct action_plan *said, struct err_text *text)
+static bool plan_rebalance(struct action_plan *plan, const struct action_spec *spec,
+                           const struct model *m, const struct action_plan *previewed,
+                           struct err_text *text)
 {
-    bool leaders = w->id == ACTION_BALANCE_LEADERS;
+    bool leaders = spec->id == ACTION_BALANCE_LEADERS;
     char safe[TEXT_MAX];
-    struct loads l = {.m = m, .plan = plan, .wish = w};
-    if (said != NULL && said->row_count > 0 && keep_said(plan, m, said)) {
+    struct broker_load l = {.m = m, .plan = plan, .spec = spec};
+    if (previewed != NULL && previewed->row_count > 0 && reuse_previewed(plan, m, previewed)) {
         return true;
     }
-    if (w->broker != MODEL_NO_BROKER) {
+    if (spec->broker != MODEL_NO_BROKER) {
         text_add(plan->title,
-                 w->id == ACTION_DRAIN ? "Drain broker %d of all replicas"
-                                       : "Spread replicas to broker %d",
-                 (int)w->broker);
-        if (model_find_broker(m, w->broker) == NULL) {
-            err_set(text, "broker %d does not exist", (int)w->broker);
+                 spec->id == ACTION_DRAIN ? "Drain broker %d of all replicas"
+                                          : "Spread replicas to broker %d",
+                 (int)spec->broker);
+        if (model_find_broker(m, spec->broker) == NULL) {
+            err_set(text, "broker %d does not exist", (int)spec->broker);
             return false;
         }
-    } else if (w->id == ACTION_TOPIC_REPLICAS) {
+    } else if (spec->id == ACTION_TOPIC_REPLICAS) {
         text_add(plan->title, "Set the replication factor of topic %s to %d",
-                 text_safe(w->topic, safe), (int)w->count);
-        if (model_find_topic(m, w->topic) == NULL) {
-            err_set(text, "topic %.249s does not exist", w->topic);
+                 text_safe(spec->topic, safe), (int)spec->count);
+        if (model_find_topic(m, spec->topic) == NULL) {
+            err_set(text, "topic %.249s does not exist", spec->topic);
             return false;
         }
     } else {
@@ -467,15 +475,15 @@ static bool plan_place(struct action_plan *plan, const struct action_wish *w, co
     plan->follows = true;
     plan->copies = !leaders;
     plan->batch_rows = leaders ? 0 : ACTION_BATCH_COPIES;
-    add_rows(&l, w);
-    add_work(plan, &l);
-    add_after(plan, &l, leaders);
-    loads_free(&l);
-    judge(plan, w, m);
+    add_rows(&l, spec);
+    describe_changes(plan, &l);
+    describe_final_load(plan, &l, leaders);
+    broker_load_free(&l);
+    validate(plan, spec, m);
     return true;
 }
 
-static void row_text(const struct action_row *r, char out[TEXT_MAX])
+static void format_row(const struct action_row *r, char out[TEXT_MAX])
 {
     char size[TEXT_MAX];
     action_brokers_list(out, r->replicas);
@@ -492,7 +500,7 @@ static void row_text(const struct action_row *r, char out[TEXT_MAX])
     }
 }
 
-static void done(const struct action *a, char headline[TEXT_MAX])
+static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     text_add(headline, "Done: %d partition%s reassigned. Run elect to restore preferred leaders.",
              action_tally(a).done, action_plural(action_tally(a).done));
@@ -502,7 +510,7 @@ static const char unknown_advice[] =
     "The batch may have started and will not be retried. Resuming is safe: "
     "completed partitions are skipped.";
 
-static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     int moving = 0;
     for (int i = 0; i < a->plan.row_count; i++) {
@@ -514,16 +522,17 @@ static bool look(const struct action *a, const struct model *m, char now[TEXT_MA
     return moving == 0;
 }
 
-#define PLACE(word)                                                                                \
+#define REBALANCE_OPS(word)                                                                        \
     {                                                                                              \
-        .name = word, .reversible = true, .plan = plan_place, .fresh = action_moves_fresh,         \
-        .agree = "y: start", .failed = "Reassignment failed",                                      \
-        .api = "AlterPartitionReassignments", .watch = "partitions", .row = row_text,              \
-        .done = done, .unknown = unknown_advice, .advice = action_move_advice, .look = look,       \
+        .name = word, .reversible = true, .plan = plan_rebalance,                                  \
+        .is_fresh = action_reassignments_fresh, .confirm_hint = "y: start",                        \
+        .failed = "Reassignment failed", .api = "AlterPartitionReassignments",                     \
+        .state_label = "partitions", .row = format_row, .done = format_success,                    \
+        .unknown = unknown_advice, .advice = action_reassign_advice, .verify = verify,             \
     }
 
-const struct action_kind action_drain = PLACE("drain");
-const struct action_kind action_spread = PLACE("spread");
-const struct action_kind action_balance_leaders = PLACE("balance-leaders");
-const struct action_kind action_balance_bytes = PLACE("balance-bytes");
-const struct action_kind action_topic_replicas = PLACE("topic-replicas");
+const struct action_ops action_drain = REBALANCE_OPS("drain");
+const struct action_ops action_spread = REBALANCE_OPS("spread");
+const struct action_ops action_balance_leaders = REBALANCE_OPS("balance-leaders");
+const struct action_ops action_balance_bytes = REBALANCE_OPS("balance-bytes");
+const struct action_ops action_topic_replicas = REBALANCE_OPS("topic-replicas");

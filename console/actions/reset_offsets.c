@@ -16,7 +16,7 @@
     "expected earliest, latest, an offset, +N, -N, " MOMENT_USAGE                                  \
     ", @FILE or none; then optionally TOPIC or TOPIC:PARTITION"
 
-static bool number_of(const char *word, int64_t *out)
+static bool parse_number(const char *word, int64_t *out)
 {
     char *end = NULL;
     if (word[strspn(word, "+-")] < '0' || word[strspn(word, "+-")] > '9' || strlen(word) > 18) {
@@ -26,72 +26,72 @@ static bool number_of(const char *word, int64_t *out)
     return *end == '\0';
 }
 
-static bool take_target(struct action_wish *w, const char *word, int64_t now_ms)
+static bool parse_target(struct action_spec *spec, const char *word, int64_t now_ms)
 {
     if (strcmp(word, "none") == 0) {
-        w->to = ACTION_TO_NOTHING;
+        spec->to = ACTION_TO_NOTHING;
         return true;
     }
     if (strcmp(word, "earliest") == 0 || strcmp(word, "latest") == 0) {
-        w->to = word[0] == 'e' ? ACTION_TO_EARLIEST : ACTION_TO_LATEST;
+        spec->to = word[0] == 'e' ? ACTION_TO_EARLIEST : ACTION_TO_LATEST;
         return true;
     }
-    w->to = word[0] == '+' || word[0] == '-' ? ACTION_TO_SHIFT : ACTION_TO_OFFSET;
-    if (number_of(word, &w->offset)) {
+    spec->to = word[0] == '+' || word[0] == '-' ? ACTION_TO_SHIFT : ACTION_TO_OFFSET;
+    if (parse_number(word, &spec->offset)) {
         return true;
     }
-    w->to = ACTION_TO_TIME;
-    return moment_read(word, now_ms, &w->offset);
+    spec->to = ACTION_TO_TIME;
+    return moment_read(word, now_ms, &spec->offset);
 }
 
-static bool take_object(struct action_wish *w, char *word)
+static bool parse_scope(struct action_spec *spec, char *word)
 {
     int64_t number = -1;
     char *colon = strrchr(word, ':'); /* Topic names cannot contain a colon. */
     if (colon != NULL) {
         *colon = '\0';
-        if (colon[1] < '0' || colon[1] > '9' || !number_of(colon + 1, &number) ||
+        if (colon[1] < '0' || colon[1] > '9' || !parse_number(colon + 1, &number) ||
             number > INT32_MAX) {
             return false;
         }
     }
-    w->partition = (int32_t)number;
+    spec->partition = (int32_t)number;
     return word[0] != '\0' &&
-           snprintf(w->topic, sizeof w->topic, "%s", word) < (int)sizeof w->topic;
+           snprintf(spec->topic, sizeof spec->topic, "%s", word) < (int)sizeof spec->topic;
 }
 
-enum err action_wish_reset(struct action_wish *w, const char *group, const char *words,
+enum err action_spec_reset(struct action_spec *spec, const char *group, const char *words,
                            int64_t now_ms, struct err_text *text)
 {
     char copy[2 * ACTION_TOPIC_BYTES + 64];
-    *w = (struct action_wish){.id = ACTION_RESET, .partition = -1};
-    if (strlen(group) >= sizeof w->group || strlen(words) >= sizeof copy) {
+    *spec = (struct action_spec){.id = ACTION_RESET, .partition = -1};
+    if (strlen(group) >= sizeof spec->group || strlen(words) >= sizeof copy) {
         err_set(text, "the group id or the arguments are too long");
         return ERR_INVALID;
     }
-    snprintf(w->group, sizeof w->group, "%s", group);
+    snprintf(spec->group, sizeof spec->group, "%s", group);
     snprintf(copy, sizeof copy, "%s", words);
     char *rest = NULL;
     char *target = strtok_r(copy, " ", &rest);
     char *object = target == NULL ? NULL : strtok_r(NULL, " ", &rest);
     char *more = object == NULL ? NULL : strtok_r(NULL, " ", &rest);
     bool file = target != NULL && target[0] == '@';
-    if (target == NULL || more != NULL || (!file && !take_target(w, target, now_ms)) ||
-        (object != NULL && !take_object(w, object))) {
+    if (target == NULL || more != NULL || (!file && !parse_target(spec, target, now_ms)) ||
+        (object != NULL && !parse_scope(spec, object))) {
         err_set(text, "%s", USAGE);
         return ERR_INVALID;
     }
-    w->to = file ? ACTION_TO_FILE : w->to;
-    return file ? reset_file_read(target + 1, &w->chosen, text) : ERR_NONE;
+    spec->to = file ? ACTION_TO_FILE : spec->to;
+    return file ? offsets_csv_read(target + 1, &spec->chosen, text) : ERR_NONE;
 }
 
-static void target_text(const struct action_wish *wish, char out[TEXT_MAX])
+static void target_text(const struct action_spec *spec, char out[TEXT_MAX])
 {
     char when[TEXT_MAX];
     out[0] = '\0';
-    switch (wish->to) {
+    switch (spec->to) {
     case ACTION_TO_TIME:
-        text_add(out, "the first offset at or after %s", moment_text(wish->offset, when));
+        text_add(out, "the first offset at or after %s", moment_text(spec->offset, when));
         break;
     case ACTION_TO_FILE:
         text_add(out, "the offsets in the file");
@@ -99,8 +99,8 @@ static void target_text(const struct action_wish *wish, char out[TEXT_MAX])
     case ACTION_TO_NOTHING:
         text_add(out, "none (delete the committed offsets)");
         break;
-    case ACTION_TO_RECORD:
-        text_add(out, "the offsets from before action %s", wish->record->id);
+    case ACTION_TO_JOURNAL:
+        text_add(out, "the offsets from before action %s", spec->record->id);
         break;
     case ACTION_TO_EARLIEST:
         text_add(out, "the earliest offset");
@@ -109,25 +109,25 @@ static void target_text(const struct action_wish *wish, char out[TEXT_MAX])
         text_add(out, "the latest offset at the time of this preview");
         break;
     case ACTION_TO_OFFSET:
-        text_add(out, "offset %" PRId64, wish->offset);
+        text_add(out, "offset %" PRId64, spec->offset);
         break;
     case ACTION_TO_SHIFT:
-        text_add(out, "%" PRId64 " record%s %s", wish->offset < 0 ? -wish->offset : wish->offset,
-                 action_plural(wish->offset < 0 ? -wish->offset : wish->offset),
-                 wish->offset < 0 ? "back" : "forward");
+        text_add(out, "%" PRId64 " record%s %s", spec->offset < 0 ? -spec->offset : spec->offset,
+                 action_plural(spec->offset < 0 ? -spec->offset : spec->offset),
+                 spec->offset < 0 ? "back" : "forward");
         break;
     }
 }
 
 /* Returns per-partition targets (in each row's `before`), or NULL if all share one target. */
-static const struct action_record *targets_of(const struct action_wish *wish)
+static const struct action_record *targets_of(const struct action_spec *spec)
 {
-    return wish->to == ACTION_TO_RECORD ? wish->record
-           : wish->to == ACTION_TO_FILE ? wish->chosen
-                                        : NULL;
+    return spec->to == ACTION_TO_JOURNAL ? spec->record
+           : spec->to == ACTION_TO_FILE  ? spec->chosen
+                                         : NULL;
 }
 
-static int64_t within(int64_t offset, int64_t start, int64_t end)
+static int64_t clamp(int64_t offset, int64_t start, int64_t end)
 {
     offset = offset < start ? start : offset;
     return offset > end ? end : offset;
@@ -145,81 +145,81 @@ static const struct action_row *find_row(const struct action_row *rows, int coun
 }
 
 /* Returns the new offset, MODEL_NONE to delete it, or MODEL_UNKNOWN if data is missing. */
-static int64_t target_of(const struct action_wish *wish, const struct model_partition *p,
+static int64_t target_of(const struct action_spec *spec, const struct model_partition *p,
                          const struct model_offset *o)
 {
     int64_t committed = o->committed;
     int64_t start = p->log_start_offset;
     int64_t end = p->high_watermark;
-    if (wish->to == ACTION_TO_NOTHING) {
+    if (spec->to == ACTION_TO_NOTHING) {
         return MODEL_NONE;
     }
     if (!model_known(start) || !model_known(end)) {
         return MODEL_UNKNOWN;
     }
-    switch (wish->to) {
+    switch (spec->to) {
     case ACTION_TO_TIME:
-        return p->found_for_ms != wish->offset ? MODEL_UNKNOWN
+        return p->found_for_ms != spec->offset ? MODEL_UNKNOWN
                : p->found_offset == MODEL_NONE ? end
                : !model_known(p->found_offset) ? MODEL_UNKNOWN
-                                               : within(p->found_offset, start, end);
+                                               : clamp(p->found_offset, start, end);
     case ACTION_TO_NOTHING:
         return MODEL_NONE;
     case ACTION_TO_FILE:
-    case ACTION_TO_RECORD: {
-        const struct action_record *from = targets_of(wish);
+    case ACTION_TO_JOURNAL: {
+        const struct action_record *from = targets_of(spec);
         const struct action_row *row = find_row(from->rows, from->row_count, o);
         ASSERT(row != NULL); /* is_selected() checked that the row exists. */
-        return row->before == MODEL_NONE ? MODEL_NONE : within(row->before, start, end);
+        return row->before == MODEL_NONE ? MODEL_NONE : clamp(row->before, start, end);
     }
     case ACTION_TO_EARLIEST:
         return start;
     case ACTION_TO_LATEST:
         return end;
     case ACTION_TO_OFFSET:
-        return within(wish->offset, start, end);
+        return clamp(spec->offset, start, end);
     case ACTION_TO_SHIFT:
-        return model_known(committed) ? within(committed + wish->offset, start, end)
-                                      : MODEL_UNKNOWN;
+        return model_known(committed) ? clamp(committed + spec->offset, start, end) : MODEL_UNKNOWN;
     }
     UNREACHABLE("unknown offset reset target");
 }
 
 /* Log start and end offsets keep moving, so a previewed target is kept while it is still in
  * range. */
-static int64_t settled_target(const struct action_wish *wish, const struct model_partition *p,
-                              const struct model_offset *o, const struct action_plan *said)
+static int64_t stable_target(const struct action_spec *spec, const struct model_partition *p,
+                             const struct model_offset *o, const struct action_plan *previewed)
 {
-    const struct action_row *row = said == NULL ? NULL : find_row(said->rows, said->row_count, o);
+    const struct action_row *row =
+        previewed == NULL ? NULL : find_row(previewed->rows, previewed->row_count, o);
     if (row == NULL || !model_known(row->after) || !model_known(p->log_start_offset) ||
         !model_known(p->high_watermark)) {
-        return target_of(wish, p, o);
+        return target_of(spec, p, o);
     }
-    return within(row->after, p->log_start_offset, p->high_watermark);
+    return clamp(row->after, p->log_start_offset, p->high_watermark);
 }
 
-static bool meant(const struct action_wish *wish, const struct model_offset *o)
+static bool is_selected(const struct action_spec *spec, const struct model_offset *o)
 {
-    const struct action_record *from = targets_of(wish);
+    const struct action_record *from = targets_of(spec);
     const struct action_row *row = from == NULL ? NULL : find_row(from->rows, from->row_count, o);
     if (from != NULL && (row == NULL || !model_known(row->before) || row->before == row->after)) {
         return false;
     }
-    if (from == NULL && wish->chosen != NULL &&
-        find_row(wish->chosen->rows, wish->chosen->row_count, o) == NULL) {
+    if (from == NULL && spec->chosen != NULL &&
+        find_row(spec->chosen->rows, spec->chosen->row_count, o) == NULL) {
         return false;
     }
-    return wish->topic[0] == '\0' || (strcmp(wish->topic, o->topic) == 0 &&
-                                      (wish->partition < 0 || wish->partition == o->partition));
+    return spec->topic[0] == '\0' || (strcmp(spec->topic, o->topic) == 0 &&
+                                      (spec->partition < 0 || spec->partition == o->partition));
 }
 
 /* Adds a row. Returns the reason why its offset cannot be reset, or NULL. */
-static const char *add_row(struct action_plan *plan, const struct action_wish *wish,
+static const char *add_row(struct action_plan *plan, const struct action_spec *spec,
                            const struct model *m, const struct model_offset *o,
-                           const struct action_plan *said)
+                           const struct action_plan *previewed)
 {
     const struct model_partition *p = model_find_partition(m, o->topic, o->partition);
-    int64_t after = p == NULL ? MODEL_UNKNOWN : settled_target(wish, p, o, said);
+    int64_t after = p == NULL ? MODEL_UNKNOWN : stable_target(spec, p, o, previewed);
     const struct uuid topic_id = p == NULL ? (struct uuid){0} : p->topic->id;
     plan->rows[plan->row_count++] =
         (struct action_row){.topic = arena_strdup(&plan->arena, o->topic),
@@ -245,11 +245,11 @@ static const char *add_row(struct action_plan *plan, const struct action_wish *w
 
 /* Adds the selected partitions. A file or journal entry may name partitions without a committed
  * offset. Returns the reason why the reset cannot run, or NULL. */
-static const char *add_rows(struct action_plan *plan, const struct action_wish *wish,
+static const char *add_rows(struct action_plan *plan, const struct action_spec *spec,
                             const struct model *m, const struct model_group *g,
-                            const struct action_plan *said)
+                            const struct action_plan *previewed)
 {
-    const struct action_record *from = targets_of(wish);
+    const struct action_record *from = targets_of(spec);
     int count = from != NULL ? from->row_count : g->offset_count;
     const char *why = NULL;
     plan->rows = arena_array(&plan->arena, (size_t)count + 1, sizeof *plan->rows);
@@ -264,38 +264,37 @@ static const char *add_rows(struct action_plan *plan, const struct action_wish *
             none.committed = MODEL_NONE;
             o = &none;
         }
-        if (meant(wish, o)) {
-            const char *obstacle = add_row(plan, wish, m, o, said);
-            why = obstacle != NULL ? obstacle : why;
+        if (is_selected(spec, o)) {
+            const char *blocker = add_row(plan, spec, m, o, previewed);
+            why = blocker != NULL ? blocker : why;
         }
     }
     return why;
 }
 
-static void judge(struct action_plan *plan, const struct model_group *g, const char *why)
+static void validate(struct action_plan *plan, const struct model_group *g, const char *why)
 {
-    char *verdict = plan->verdict;
+    char *notice = plan->verdict;
     char safe[TEXT_MAX];
     bool waits = plan->pending; /* Wait for log offsets only if nothing else blocks the reset. */
     plan->pending = false;
     if (g->members_state == MODEL_UNREAD || g->offsets_state == MODEL_UNREAD) {
         plan->pending = true;
-        text_add(verdict, "Waiting for the group's members and offsets.");
+        text_add(notice, "Waiting for the group's members and offsets.");
     } else if (g->members_state != MODEL_READ || g->offsets_state != MODEL_READ) {
-        text_add(verdict, "Cannot reset: failed to read the group's members or offsets%s%s.",
+        text_add(notice, "Cannot reset: failed to read the group's members or offsets%s%s.",
                  g->error == NULL ? "" : ": ", g->error == NULL ? "" : text_safe(g->error, safe));
     } else if (g->member_count > 0) {
-        text_add(verdict,
+        text_add(notice,
                  "Cannot reset: the group has %d active member%s. Stop its consumers first.",
                  g->member_count, action_plural(g->member_count));
     } else if (plan->row_count == 0) {
-        text_add(verdict,
-                 "Nothing to do: the group has no committed offsets for these partitions.");
+        text_add(notice, "Nothing to do: the group has no committed offsets for these partitions.");
     } else if (why != NULL) {
         plan->pending = waits;
-        text_add(verdict, "%s", why);
+        text_add(notice, "%s", why);
     } else if (plan->change_count == 0) {
-        text_add(verdict, "Nothing to do: all offsets are already at the target.");
+        text_add(notice, "Nothing to do: all offsets are already at the target.");
         plan->already = true;
     } else {
         plan->possible = true;
@@ -303,54 +302,55 @@ static void judge(struct action_plan *plan, const struct model_group *g, const c
 }
 
 /* An undo is a single OffsetCommit, so it cannot delete offsets that the reset created. */
-static void add_begun(char verdict[TEXT_MAX], const struct action_record *from)
+static void warn_created_offsets(char notice[TEXT_MAX], const struct action_record *from)
 {
-    int begun = 0;
+    int created = 0;
     for (int i = 0; i < from->row_count; i++) {
-        begun += !model_known(from->rows[i].before) && model_known(from->rows[i].after);
+        created += !model_known(from->rows[i].before) && model_known(from->rows[i].after);
     }
-    if (begun > 0) {
-        text_add(verdict,
+    if (created > 0) {
+        text_add(notice,
                  "%s%d partition%s had no committed offset before and will keep the current one. "
                  "Reset to none to delete it.",
-                 verdict[0] == '\0' ? "" : " ", begun, action_plural(begun));
+                 notice[0] == '\0' ? "" : " ", created, action_plural(created));
     }
 }
 
-static bool plan_reset(struct action_plan *plan, const struct action_wish *wish,
-                       const struct model *m, const struct action_plan *said, struct err_text *text)
+static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
+                       const struct model *m, const struct action_plan *previewed,
+                       struct err_text *text)
 {
     char safe[TEXT_MAX];
     char word[TEXT_MAX];
-    text_add(plan->title, "Reset the offsets of group %s", text_safe(wish->group, safe));
-    const struct model_group *g = model_find_group(m, wish->group);
+    text_add(plan->title, "Reset the offsets of group %s", text_safe(spec->group, safe));
+    const struct model_group *g = model_find_group(m, spec->group);
     if (g == NULL) {
-        action_no_group(m, wish->group, text);
+        action_set_missing_group_error(m, spec->group, text);
         return false;
     }
-    text_add(action_add_object(plan, "group"), "%s, state %s, coordinator %d", safe,
+    text_add(action_add_detail(plan, "group"), "%s, state %s, coordinator %d", safe,
              g->state == NULL ? "unknown" : text_safe(g->state, word), (int)g->coordinator);
-    char *what = action_add_object(plan, "what");
+    char *what = action_add_detail(plan, "what");
     text_add(what, "%s",
-             targets_of(wish) != NULL ? "the partitions listed below"
-             : wish->chosen != NULL   ? "the marked partitions"
-             : wish->topic[0] == '\0' ? "all committed offsets"
+             targets_of(spec) != NULL ? "the partitions listed below"
+             : spec->chosen != NULL   ? "the marked partitions"
+             : spec->topic[0] == '\0' ? "all committed offsets"
                                       : "");
-    text_add(what, "%s", wish->topic[0] == '\0' ? "" : text_safe(wish->topic, word));
-    if (wish->partition >= 0) {
-        text_add(what, "-%d", (int)wish->partition);
+    text_add(what, "%s", spec->topic[0] == '\0' ? "" : text_safe(spec->topic, word));
+    if (spec->partition >= 0) {
+        text_add(what, "-%d", (int)spec->partition);
     }
-    target_text(wish, word);
-    text_add(action_add_object(plan, "to"), "%s", word);
+    target_text(spec, word);
+    text_add(action_add_detail(plan, "to"), "%s", word);
     plan->phases = 1u << ACTION_PHASE_OFFSETS;
-    judge(plan, g, add_rows(plan, wish, m, g, said));
-    if (wish->to == ACTION_TO_RECORD) {
-        add_begun(plan->verdict, wish->record);
+    validate(plan, g, add_rows(plan, spec, m, g, previewed));
+    if (spec->to == ACTION_TO_JOURNAL) {
+        warn_created_offsets(plan->verdict, spec->record);
     }
     return true;
 }
 
-void action_no_group(const struct model *m, const char *group, struct err_text *text)
+void action_set_missing_group_error(const struct model *m, const char *group, struct err_text *text)
 {
     char safe[TEXT_MAX];
     const struct model_part *groups = &m->parts[MODEL_GROUPS];
@@ -362,10 +362,10 @@ void action_no_group(const struct model *m, const char *group, struct err_text *
     }
 }
 
-bool action_group_fresh(const struct action_wish *wish, const struct model *m, int64_t since_ms,
+bool action_group_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
                         char why[TEXT_MAX])
 {
-    const struct model_group *g = model_find_group(m, wish->group);
+    const struct model_group *g = model_find_group(m, spec->group);
     bool listed = m->parts[MODEL_GROUPS].read_ms >= since_ms;
     if (g == NULL) {
         return listed;
@@ -377,7 +377,7 @@ bool action_group_fresh(const struct action_wish *wish, const struct model *m, i
            g->offsets_read_ms >= since_ms;
 }
 
-static void row_text(const struct action_row *r, char out[TEXT_MAX])
+static void format_row(const struct action_row *r, char out[TEXT_MAX])
 {
     char number[TEXT_MAX];
     text_add(out, "offset %s", text_number(r->before, number));
@@ -391,7 +391,7 @@ static void row_text(const struct action_row *r, char out[TEXT_MAX])
     }
 }
 
-static void done(const struct action *a, char headline[TEXT_MAX])
+static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     char safe[TEXT_MAX];
     text_add(headline, "Reset: %d offset%s of group %s.", a->plan.change_count,
@@ -422,33 +422,33 @@ static const char *advice(int16_t code)
     }
 }
 
-static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     const struct model_group *g = model_find_group(m, a->wish.group);
-    int there = 0;
+    int matching = 0;
     for (int i = 0; g != NULL && i < a->plan.row_count; i++) {
         const struct action_row *row = &a->plan.rows[i];
         const struct model_offset *o =
             model_find_offset(g, g->offset_count, row->topic, row->partition);
-        there += o == NULL ? row->after == MODEL_NONE : o->committed == row->after;
+        matching += o == NULL ? row->after == MODEL_NONE : o->committed == row->after;
     }
-    text_add(now, "%d of %d partition%s at the target offset", there, a->plan.row_count,
+    text_add(now, "%d of %d partition%s at the target offset", matching, a->plan.row_count,
              action_plural(a->plan.row_count));
-    return there == a->plan.row_count;
+    return matching == a->plan.row_count;
 }
 
-const struct action_kind action_reset = {
+const struct action_ops action_reset = {
     .name = "reset",
     .reversible = true,
     .plan = plan_reset,
-    .fresh = action_group_fresh,
-    .agree = "y: reset",
+    .is_fresh = action_group_fresh,
+    .confirm_hint = "y: reset",
     .failed = "Offset reset failed",
     .api = "OffsetCommit",
-    .watch = "committed",
-    .row = row_text,
-    .done = done,
+    .state_label = "committed",
+    .row = format_row,
+    .done = format_success,
     .unknown = unknown_advice,
     .advice = advice,
-    .look = look,
+    .verify = verify,
 };

@@ -9,7 +9,7 @@
 #include "console/actions/action_ops.h"
 #include "console/actions/journal_entry.h"
 
-static bool number_of(const char *word, int64_t max, int32_t *out)
+static bool parse_number(const char *word, int64_t max, int32_t *out)
 {
     char *end = NULL;
     long long n = strtoll(word, &end, 10);
@@ -20,71 +20,72 @@ static bool number_of(const char *word, int64_t max, int32_t *out)
     return true;
 }
 
-static bool take_name(char *to, size_t size, const char *word)
+static bool copy_name(char *to, size_t size, const char *word)
 {
     return word != NULL && word[0] != '\0' && snprintf(to, size, "%s", word) < (int)size;
 }
 
-static bool wish_topic(struct action_wish *w, const char *const words[], int count)
+static bool parse_topic_command(struct action_spec *spec, const char *const words[], int count)
 {
-    if (count < 3 || !take_name(w->topic, sizeof w->topic, words[2])) {
+    if (count < 3 || !copy_name(spec->topic, sizeof spec->topic, words[2])) {
         return false;
     }
-    w->factor = -1;
+    spec->factor = -1;
     if (strcmp(words[1], "delete") == 0) {
-        w->id = ACTION_TOPIC_DELETE;
+        spec->id = ACTION_TOPIC_DELETE;
         return count == 3;
     }
     if (strcmp(words[1], "grow") == 0) {
-        w->id = ACTION_TOPIC_GROW;
-        return count == 4 && number_of(words[3], 1000000, &w->count) && w->count > 0;
+        spec->id = ACTION_TOPIC_GROW;
+        return count == 4 && parse_number(words[3], 1000000, &spec->count) && spec->count > 0;
     }
     if (strcmp(words[1], "replicas") == 0) {
-        w->id = ACTION_TOPIC_REPLICAS;
-        return count == 4 && number_of(words[3], ACTION_MAX_REPLICAS, &w->count) && w->count > 0;
+        spec->id = ACTION_TOPIC_REPLICAS;
+        return count == 4 && parse_number(words[3], ACTION_MAX_REPLICAS, &spec->count) &&
+               spec->count > 0;
     }
-    w->id = ACTION_TOPIC_CREATE;
+    spec->id = ACTION_TOPIC_CREATE;
     return strcmp(words[1], "create") == 0 && (count == 4 || count == 5) &&
-           number_of(words[3], 1000000, &w->count) && w->count > 0 &&
-           (count == 4 || (number_of(words[4], 100, &w->factor) && w->factor > 0));
+           parse_number(words[3], 1000000, &spec->count) && spec->count > 0 &&
+           (count == 4 || (parse_number(words[4], 100, &spec->factor) && spec->factor > 0));
 }
 
-static bool wish_config(struct action_wish *w, const char *const words[], int count)
+static bool parse_config_command(struct action_spec *spec, const char *const words[], int count)
 {
-    w->id = ACTION_CONFIG;
+    spec->id = ACTION_CONFIG;
     if (count < 4) {
         return false;
     }
     for (int i = 3; i < count; i++) {
-        size_t used = strlen(w->words);
-        int size = snprintf(w->words + used, sizeof w->words - used, "%s%s", used == 0 ? "" : "\n",
-                            words[i]);
-        if (words[i][0] == '\0' || words[i][0] == '=' || size >= (int)(sizeof w->words - used)) {
+        size_t used = strlen(spec->words);
+        int size = snprintf(spec->words + used, sizeof spec->words - used, "%s%s",
+                            used == 0 ? "" : "\n", words[i]);
+        if (words[i][0] == '\0' || words[i][0] == '=' || size >= (int)(sizeof spec->words - used)) {
             return false;
         }
     }
     if (strcmp(words[1], "broker") == 0) {
-        return number_of(words[2], INT32_MAX, &w->broker);
+        return parse_number(words[2], INT32_MAX, &spec->broker);
     }
-    return strcmp(words[1], "topic") == 0 && take_name(w->topic, sizeof w->topic, words[2]);
+    return strcmp(words[1], "topic") == 0 && copy_name(spec->topic, sizeof spec->topic, words[2]);
 }
 
-enum err action_wish_object(struct action_wish *w, const char *const words[], int count,
-                            struct err_text *text)
+enum err action_spec_resource(struct action_spec *spec, const char *const words[], int count,
+                              struct err_text *text)
 {
     bool good = false;
-    *w = (struct action_wish){.partition = -1, .broker = MODEL_NO_BROKER};
+    *spec = (struct action_spec){.partition = -1, .broker = MODEL_NO_BROKER};
     if (strcmp(words[0], "topic") == 0) {
-        good = wish_topic(w, words, count);
+        good = parse_topic_command(spec, words, count);
     } else if (strcmp(words[0], "config") == 0) {
-        good = wish_config(w, words, count);
+        good = parse_config_command(spec, words, count);
     } else if (strcmp(words[0], "group") == 0) {
-        w->id = ACTION_GROUP_DELETE;
+        spec->id = ACTION_GROUP_DELETE;
         good = count == 3 && strcmp(words[1], "delete") == 0 &&
-               take_name(w->group, sizeof w->group, words[2]);
+               copy_name(spec->group, sizeof spec->group, words[2]);
     } else {
-        w->id = ACTION_UNREGISTER;
-        good = count == 2 && number_of(words[1], INT32_MAX, &w->broker);
+        spec->id = ACTION_UNREGISTER;
+        good = count == 2 && parse_number(words[1], INT32_MAX, &spec->broker);
     }
     if (!good) {
         commands_usage(words[0], count > 1 ? words[1] : "", text);
@@ -93,8 +94,8 @@ enum err action_wish_object(struct action_wish *w, const char *const words[], in
     return ERR_NONE;
 }
 
-struct action_row *action_object_row(struct action_plan *plan, const char *name, const char *from,
-                                     const char *to)
+struct action_row *action_resource_row(struct action_plan *plan, const char *name, const char *from,
+                                       const char *to)
 {
     struct action_row *row = &plan->rows[plan->row_count++];
     *row = (struct action_row){
@@ -109,9 +110,9 @@ struct action_row *action_object_row(struct action_plan *plan, const char *name,
     return row;
 }
 
-void action_object_begin(struct action_plan *plan, int rows)
+void action_resource_begin(struct action_plan *plan, int rows)
 {
-    plan->phases = 1u << ACTION_PHASE_OBJECT;
+    plan->phases = 1u << ACTION_PHASE_RESOURCE;
     plan->rows = arena_array(&plan->arena, (size_t)rows, sizeof *plan->rows);
 }
 
@@ -123,7 +124,7 @@ static bool is_legal(const char *topic)
            strcmp(topic, "..") != 0;
 }
 
-static int alive(const struct model *m)
+static int count_live_brokers(const struct model *m)
 {
     int count = 0;
     for (int i = 0; i < m->broker_count; i++) {
@@ -132,127 +133,129 @@ static int alive(const struct model *m)
     return count;
 }
 
-static bool plan_create(struct action_plan *plan, const struct action_wish *w,
-                        const struct model *m, const struct action_plan *said,
+static bool plan_create(struct action_plan *plan, const struct action_spec *spec,
+                        const struct model *m, const struct action_plan *previewed,
                         struct err_text *text)
 {
     char safe[TEXT_MAX];
     char after[64];
-    (void)said;
+    (void)previewed;
     (void)text;
-    action_object_begin(plan, 1);
-    text_add(plan->title, "Create topic %s", text_safe(w->topic, safe));
-    text_add(action_add_object(plan, "partitions"), "%d", (int)w->count);
-    char *replicas = action_add_object(plan, "replicas");
-    if (w->factor > 0) {
-        text_add(replicas, "%d per partition", (int)w->factor);
+    action_resource_begin(plan, 1);
+    text_add(plan->title, "Create topic %s", text_safe(spec->topic, safe));
+    text_add(action_add_detail(plan, "partitions"), "%d", (int)spec->count);
+    char *replicas = action_add_detail(plan, "replicas");
+    if (spec->factor > 0) {
+        text_add(replicas, "%d per partition", (int)spec->factor);
     } else {
         text_add(replicas, "the cluster's default.replication.factor");
     }
-    snprintf(after, sizeof after, "%d partition%s", (int)w->count, action_plural(w->count));
-    action_object_row(plan, w->topic, NULL, after);
-    if (!is_legal(w->topic)) {
+    snprintf(after, sizeof after, "%d partition%s", (int)spec->count, action_plural(spec->count));
+    action_resource_row(plan, spec->topic, NULL, after);
+    if (!is_legal(spec->topic)) {
         text_add(plan->verdict, "Invalid topic name: use only letters, digits, '.', '_' and '-'.");
-    } else if (model_find_topic(m, w->topic) != NULL) {
+    } else if (model_find_topic(m, spec->topic) != NULL) {
         text_add(plan->verdict, "Cannot create the topic: it already exists.");
-    } else if (w->factor > alive(m)) {
+    } else if (spec->factor > count_live_brokers(m)) {
         text_add(plan->verdict,
                  "Cannot create the topic: the replication factor exceeds the %d live broker%s.",
-                 alive(m), action_plural(alive(m)));
+                 count_live_brokers(m), action_plural(count_live_brokers(m)));
     } else {
         plan->possible = true;
     }
     return true;
 }
 
-static const struct model_topic *topic_of(const struct action_wish *w, const struct model *m,
+static const struct model_topic *topic_of(const struct action_spec *spec, const struct model *m,
                                           struct action_plan *plan, struct err_text *text)
 {
     char id[UUID_TEXT_BYTES];
-    const struct model_topic *t = model_find_topic(m, w->topic);
+    const struct model_topic *t = model_find_topic(m, spec->topic);
     if (t == NULL) {
-        err_set(text, "topic %.249s does not exist", w->topic);
+        err_set(text, "topic %.249s does not exist", spec->topic);
     } else {
         text_add(plan->premises, "%s %d", uuid_format(&t->id, id), t->partition_count);
     }
     return t;
 }
 
-static bool plan_grow(struct action_plan *plan, const struct action_wish *w, const struct model *m,
-                      const struct action_plan *said, struct err_text *text)
+static bool plan_grow(struct action_plan *plan, const struct action_spec *spec,
+                      const struct model *m, const struct action_plan *previewed,
+                      struct err_text *text)
 {
     char safe[TEXT_MAX];
     char before[64];
     char after[64];
-    const struct model_topic *t = topic_of(w, m, plan, text);
-    (void)said;
+    const struct model_topic *t = topic_of(spec, m, plan, text);
+    (void)previewed;
     if (t == NULL) {
         return false;
     }
-    action_object_begin(plan, 1);
+    action_resource_begin(plan, 1);
     snprintf(before, sizeof before, "%d partition%s", t->partition_count,
              action_plural(t->partition_count));
-    snprintf(after, sizeof after, "%d partition%s", (int)w->count, action_plural(w->count));
-    action_object_row(plan, t->name, before, after)->topic_id = t->id;
-    text_add(plan->title, "Add partitions to topic %s", text_safe(w->topic, safe));
-    text_add(action_add_object(plan, "from"), "%s", before);
-    text_add(action_add_object(plan, "to"), "%s", after);
-    plan->already = w->count == t->partition_count;
-    plan->possible = w->count > t->partition_count;
+    snprintf(after, sizeof after, "%d partition%s", (int)spec->count, action_plural(spec->count));
+    action_resource_row(plan, t->name, before, after)->topic_id = t->id;
+    text_add(plan->title, "Add partitions to topic %s", text_safe(spec->topic, safe));
+    text_add(action_add_detail(plan, "from"), "%s", before);
+    text_add(action_add_detail(plan, "to"), "%s", after);
+    plan->already = spec->count == t->partition_count;
+    plan->possible = spec->count > t->partition_count;
     text_add(plan->verdict, "%s",
              plan->already ? "Nothing to do: the topic already has this many partitions."
              : plan->possible
                  ? "Keys will map to different partitions, and partitions cannot be removed later."
                  : "The partition count of a topic cannot be reduced.");
-    snprintf(plan->type_name, sizeof plan->type_name, "%s", plan->possible ? w->topic : "");
+    snprintf(plan->type_name, sizeof plan->type_name, "%s", plan->possible ? spec->topic : "");
     return true;
 }
 
-static bool plan_delete(struct action_plan *plan, const struct action_wish *w,
-                        const struct model *m, const struct action_plan *said,
+static bool plan_delete(struct action_plan *plan, const struct action_spec *spec,
+                        const struct model *m, const struct action_plan *previewed,
                         struct err_text *text)
 {
     char safe[TEXT_MAX];
     char before[64];
-    const struct model_topic *t = topic_of(w, m, plan, text);
-    (void)said;
+    const struct model_topic *t = topic_of(spec, m, plan, text);
+    (void)previewed;
     if (t == NULL) {
         return false;
     }
-    action_object_begin(plan, 1);
+    action_resource_begin(plan, 1);
     snprintf(before, sizeof before, "%d partition%s", t->partition_count,
              action_plural(t->partition_count));
-    action_object_row(plan, t->name, before, NULL)->topic_id = t->id;
-    text_add(plan->title, "Delete topic %s", text_safe(w->topic, safe));
-    text_add(action_add_object(plan, "with"), "%s and all records", before);
+    action_resource_row(plan, t->name, before, NULL)->topic_id = t->id;
+    text_add(plan->title, "Delete topic %s", text_safe(spec->topic, safe));
+    text_add(action_add_detail(plan, "with"), "%s and all records", before);
     plan->possible = !t->internal;
     text_add(plan->verdict, "%s",
              plan->possible ? "The topic's records will be deleted permanently."
                             : "Cannot delete an internal topic.");
-    snprintf(plan->type_name, sizeof plan->type_name, "%s", plan->possible ? w->topic : "");
+    snprintf(plan->type_name, sizeof plan->type_name, "%s", plan->possible ? spec->topic : "");
     return true;
 }
 
-static bool plan_group(struct action_plan *plan, const struct action_wish *w, const struct model *m,
-                       const struct action_plan *said, struct err_text *text)
+static bool plan_group(struct action_plan *plan, const struct action_spec *spec,
+                       const struct model *m, const struct action_plan *previewed,
+                       struct err_text *text)
 {
     char safe[TEXT_MAX];
     char before[64];
-    const struct model_group *g = model_find_group(m, w->group);
-    (void)said;
+    const struct model_group *g = model_find_group(m, spec->group);
+    (void)previewed;
     if (g == NULL) {
-        action_no_group(m, w->group, text);
+        action_set_missing_group_error(m, spec->group, text);
         return false;
     }
-    action_object_begin(plan, 1);
+    action_resource_begin(plan, 1);
     snprintf(before, sizeof before, "%d committed offset%s", g->offset_count,
              action_plural(g->offset_count));
-    action_object_row(plan, g->group, before, NULL);
-    text_add(plan->title, "Delete group %s", text_safe(w->group, safe));
-    text_add(action_add_object(plan, "state"), "%s, %d member%s",
+    action_resource_row(plan, g->group, before, NULL);
+    text_add(plan->title, "Delete group %s", text_safe(spec->group, safe));
+    text_add(action_add_detail(plan, "state"), "%s, %d member%s",
              g->state == NULL ? "unknown" : text_safe(g->state, safe), g->member_count,
              action_plural(g->member_count));
-    text_add(action_add_object(plan, "with"), "%s", before);
+    text_add(action_add_detail(plan, "with"), "%s", before);
     if (g->members_state == MODEL_UNREAD) {
         plan->pending = true;
         text_add(plan->verdict, "Waiting for the members of the group.");
@@ -265,30 +268,30 @@ static bool plan_group(struct action_plan *plan, const struct action_wish *w, co
     } else {
         plan->possible = true;
         text_add(plan->verdict, "The group's committed offsets will be deleted permanently.");
-        snprintf(plan->type_name, sizeof plan->type_name, "%s", w->group);
+        snprintf(plan->type_name, sizeof plan->type_name, "%s", spec->group);
     }
     return true;
 }
 
-static bool plan_unregister(struct action_plan *plan, const struct action_wish *w,
-                            const struct model *m, const struct action_plan *said,
+static bool plan_unregister(struct action_plan *plan, const struct action_spec *spec,
+                            const struct model *m, const struct action_plan *previewed,
                             struct err_text *text)
 {
     char id[16];
     char word[TEXT_MAX];
-    const struct model_broker *b = model_find_broker(m, w->broker);
-    (void)said;
+    const struct model_broker *b = model_find_broker(m, spec->broker);
+    (void)previewed;
     if (b == NULL) {
-        err_set(text, "broker %d does not exist", (int)w->broker);
+        err_set(text, "broker %d does not exist", (int)spec->broker);
         return false;
     }
-    action_object_begin(plan, 1);
-    snprintf(id, sizeof id, "%d", (int)w->broker);
-    action_object_row(plan, id, "registered", NULL);
-    text_add(plan->title, "Unregister broker %d", (int)w->broker);
-    action_broker_text(m, w->broker, word);
-    text_add(action_add_object(plan, "broker"), "%s", word);
-    text_add(action_add_object(plan, "replicas"), "%" PRId64, b->replicas);
+    action_resource_begin(plan, 1);
+    snprintf(id, sizeof id, "%d", (int)spec->broker);
+    action_resource_row(plan, id, "registered", NULL);
+    text_add(plan->title, "Unregister broker %d", (int)spec->broker);
+    action_broker_text(m, spec->broker, word);
+    text_add(action_add_detail(plan, "broker"), "%s", word);
+    text_add(action_add_detail(plan, "replicas"), "%" PRId64, b->replicas);
     if (b->alive) {
         text_add(plan->verdict, "Cannot unregister a running broker. Stop it first.");
     } else if (b->replicas > 0) {
@@ -302,15 +305,15 @@ static bool plan_unregister(struct action_plan *plan, const struct action_wish *
     return true;
 }
 
-void action_object_done(const struct action *a, char headline[TEXT_MAX])
+void action_resource_done(const struct action *a, char headline[TEXT_MAX])
 {
     text_add(headline, "Done: %s.", a->plan.title);
 }
 
-const char action_object_unknown[] =
+const char action_resource_unknown[] =
     "The request may have succeeded and will not be retried. Check the current state.";
 
-const char *action_object_advice(int16_t code)
+const char *action_resource_advice(int16_t code)
 {
     switch (code) {
     case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
@@ -327,7 +330,7 @@ const char *action_object_advice(int16_t code)
     }
 }
 
-static bool look_topic(const struct action *a, const struct model *m, char now[TEXT_MAX])
+static bool verify_topic(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     const struct model_topic *t = model_find_topic(m, a->wish.topic);
     if (t == NULL) {
@@ -339,82 +342,82 @@ static bool look_topic(const struct action *a, const struct model *m, char now[T
                                              : t != NULL && t->partition_count == a->wish.count;
 }
 
-static bool look_group(const struct action *a, const struct model *m, char now[TEXT_MAX])
+static bool verify_group(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
-    bool there = model_find_group(m, a->wish.group) != NULL;
-    text_add(now, "%s", there ? "the group still exists" : "the group no longer exists");
-    return !there;
+    bool exists = model_find_group(m, a->wish.group) != NULL;
+    text_add(now, "%s", exists ? "the group still exists" : "the group no longer exists");
+    return !exists;
 }
 
-static bool look_broker(const struct action *a, const struct model *m, char now[TEXT_MAX])
+static bool verify_broker(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
-    bool there = model_find_broker(m, a->wish.broker) != NULL;
-    text_add(now, "%s", there ? "the broker is still registered" : "the broker is not registered");
-    return !there;
+    bool exists = model_find_broker(m, a->wish.broker) != NULL;
+    text_add(now, "%s", exists ? "the broker is still registered" : "the broker is not registered");
+    return !exists;
 }
 
-const struct action_kind action_topic_create = {
+const struct action_ops action_topic_create = {
     .name = "topic-create",
     .plan = plan_create,
-    .fresh = action_cluster_fresh,
-    .agree = "y: create",
+    .is_fresh = action_cluster_fresh,
+    .confirm_hint = "y: create",
     .failed = "Topic creation failed",
     .api = "CreateTopics",
-    .watch = "topic",
-    .look = look_topic,
-    .done = action_object_done,
-    .unknown = action_object_unknown,
-    .advice = action_object_advice,
+    .state_label = "topic",
+    .verify = verify_topic,
+    .done = action_resource_done,
+    .unknown = action_resource_unknown,
+    .advice = action_resource_advice,
 };
-const struct action_kind action_topic_grow = {
+const struct action_ops action_topic_grow = {
     .name = "topic-grow",
     .plan = plan_grow,
-    .fresh = action_cluster_fresh,
-    .agree = "y: add partitions",
+    .is_fresh = action_cluster_fresh,
+    .confirm_hint = "y: add partitions",
     .failed = "Adding partitions failed",
     .api = "CreatePartitions",
-    .watch = "topic",
-    .look = look_topic,
-    .done = action_object_done,
-    .unknown = action_object_unknown,
-    .advice = action_object_advice,
+    .state_label = "topic",
+    .verify = verify_topic,
+    .done = action_resource_done,
+    .unknown = action_resource_unknown,
+    .advice = action_resource_advice,
 };
-const struct action_kind action_topic_delete = {
+const struct action_ops action_topic_delete = {
     .name = "topic-delete",
     .plan = plan_delete,
-    .fresh = action_cluster_fresh,
-    .agree = "y: delete",
+    .is_fresh = action_cluster_fresh,
+    .confirm_hint = "y: delete",
     .failed = "Deletion failed",
     .api = "DeleteTopics",
-    .watch = "topic",
-    .look = look_topic,
-    .done = action_object_done,
-    .unknown = action_object_unknown,
-    .advice = action_object_advice,
+    .state_label = "topic",
+    .verify = verify_topic,
+    .done = action_resource_done,
+    .unknown = action_resource_unknown,
+    .advice = action_resource_advice,
 };
-const struct action_kind action_group_delete = {
+const struct action_ops action_group_delete = {
     .name = "group-delete",
     .plan = plan_group,
-    .fresh = action_group_fresh,
-    .agree = "y: delete",
+    .is_fresh = action_group_fresh,
+    .confirm_hint = "y: delete",
     .failed = "Deletion failed",
     .api = "DeleteGroups",
-    .watch = "group",
-    .look = look_group,
-    .done = action_object_done,
-    .unknown = action_object_unknown,
-    .advice = action_object_advice,
+    .state_label = "group",
+    .verify = verify_group,
+    .done = action_resource_done,
+    .unknown = action_resource_unknown,
+    .advice = action_resource_advice,
 };
-const struct action_kind action_unregister = {
+const struct action_ops action_unregister = {
     .name = "unregister",
     .plan = plan_unregister,
-    .fresh = action_cluster_fresh,
-    .agree = "y: unregister",
+    .is_fresh = action_cluster_fresh,
+    .confirm_hint = "y: unregister",
     .failed = "Unregistration failed",
     .api = "UnregisterBroker",
-    .watch = "broker",
-    .look = look_broker,
-    .done = action_object_done,
-    .unknown = action_object_unknown,
-    .advice = action_object_advice,
+    .state_label = "broker",
+    .verify = verify_broker,
+    .done = action_resource_done,
+    .unknown = action_resource_unknown,
+    .advice = action_resource_advice,
 };

@@ -5,66 +5,68 @@
 
 #include "console/actions/action_ops.h"
 
-enum err action_wish_lead(struct action_wish *w, const char *topic, int32_t partition,
-                          int32_t broker, struct err_text *text)
+enum err action_spec_set_leader(struct action_spec *spec, const char *topic, int32_t partition,
+                                int32_t broker, struct err_text *text)
 {
-    *w = (struct action_wish){.id = ACTION_LEAD, .partition = partition, .broker = broker};
-    return action_wish_set_topic(w, topic, text);
+    *spec = (struct action_spec){.id = ACTION_SET_LEADER, .partition = partition, .broker = broker};
+    return action_spec_set_topic(spec, topic, text);
 }
 
-static void judge(struct action_plan *plan, const struct action_wish *w, const struct model *m,
-                  const struct model_partition *p)
+static void validate(struct action_plan *plan, const struct action_spec *spec,
+                     const struct model *m, const struct model_partition *p)
 {
-    const struct model_replica *r = model_find_replica(p, w->broker);
-    const struct model_broker *b = model_find_broker(m, w->broker);
-    char *verdict = plan->verdict;
-    int id = (int)w->broker;
+    const struct model_replica *r = model_find_replica(p, spec->broker);
+    const struct model_broker *b = model_find_broker(m, spec->broker);
+    char *notice = plan->verdict;
+    int id = (int)spec->broker;
     if (r == NULL) {
-        text_add(verdict, "Cannot change the leader: broker %d has no replica of this partition.",
+        text_add(notice, "Cannot change the leader: broker %d has no replica of this partition.",
                  id);
     } else if (b == NULL || !b->alive) {
-        text_add(verdict, "Cannot change the leader: broker %d is down.", id);
+        text_add(notice, "Cannot change the leader: broker %d is down.", id);
     } else if (!r->in_sync) {
-        text_add(verdict, "Cannot change the leader: broker %d is not in the ISR.", id);
+        text_add(notice, "Cannot change the leader: broker %d is not in the ISR.", id);
     } else if (model_is_moving(p)) {
-        text_add(verdict, "Cannot change the leader during a reassignment. Wait for it to finish.");
-    } else if (p->leader == w->broker && p->replicas[0].broker == w->broker) {
-        text_add(verdict, "Nothing to do: the broker is already the current and preferred leader.");
+        text_add(notice, "Cannot change the leader during a reassignment. Wait for it to finish.");
+    } else if (p->leader == spec->broker && p->replicas[0].broker == spec->broker) {
+        text_add(notice, "Nothing to do: the broker is already the current and preferred leader.");
         plan->already = true;
     } else {
         plan->possible = true;
-        text_add(verdict, "%s",
-                 p->replicas[0].broker == w->broker ? ""
-                                                    : "The broker also becomes the preferred "
-                                                      "leader (first replica). No data is copied.");
+        text_add(notice, "%s",
+                 p->replicas[0].broker == spec->broker
+                     ? ""
+                     : "The broker also becomes the preferred "
+                       "leader (first replica). No data is copied.");
     }
 }
 
-static bool plan_lead(struct action_plan *plan, const struct action_wish *w, const struct model *m,
-                      const struct action_plan *said, struct err_text *text)
+static bool plan_lead(struct action_plan *plan, const struct action_spec *spec,
+                      const struct model *m, const struct action_plan *previewed,
+                      struct err_text *text)
 {
     char safe[TEXT_MAX];
     char word[TEXT_MAX];
-    const struct model_partition *p = model_find_partition(m, w->topic, w->partition);
-    (void)said;
-    text_add(plan->title, "Make broker %d the leader of %s-%d", (int)w->broker,
-             text_safe(w->topic, safe), (int)w->partition);
+    const struct model_partition *p = model_find_partition(m, spec->topic, spec->partition);
+    (void)previewed;
+    text_add(plan->title, "Make broker %d the leader of %s-%d", (int)spec->broker,
+             text_safe(spec->topic, safe), (int)spec->partition);
     if (p == NULL) {
-        err_set(text, "partition %.249s-%d does not exist", safe, (int)w->partition);
+        err_set(text, "partition %.249s-%d does not exist", safe, (int)spec->partition);
         return false;
     }
     plan->phases = 1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS;
     plan->follows = true;
-    plan->to = w->broker;
-    judge(plan, w, m, p);
-    struct action_row *row = action_only_row(plan, p, w->broker);
+    plan->to = spec->broker;
+    validate(plan, spec, m, p);
+    struct action_row *row = action_add_single_row(plan, p, spec->broker);
     row->replicas = action_replicas_of(plan, p);
     row->to_replicas =
-        plan->possible ? action_reordered(plan, p, w->broker, MODEL_NO_BROKER) : row->replicas;
-    action_leader_text(m, p, action_add_object(plan, "from"));
-    action_broker_text(m, w->broker, word);
-    text_add(action_add_object(plan, "to"), "%s", word);
-    char *order = action_add_object(plan, "replicas");
+        plan->possible ? action_reordered(plan, p, spec->broker, MODEL_NO_BROKER) : row->replicas;
+    action_leader_text(m, p, action_add_detail(plan, "from"));
+    action_broker_text(m, spec->broker, word);
+    text_add(action_add_detail(plan, "to"), "%s", word);
+    char *order = action_add_detail(plan, "replicas");
     action_brokers_list(order, row->replicas);
     if (!action_brokers_equal(row->replicas, row->to_replicas)) {
         text_add(order, " -> ");
@@ -73,7 +75,7 @@ static bool plan_lead(struct action_plan *plan, const struct action_wish *w, con
     return true;
 }
 
-static void done(const struct action *a, char headline[TEXT_MAX])
+static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     char safe[TEXT_MAX];
     text_add(headline, "Broker %d leads %s-%d.", (int)a->wish.broker,
@@ -84,7 +86,7 @@ static const char unknown_advice[] =
     "The request may have succeeded and will not be retried. Check the "
     "partition's replicas and leader.";
 
-static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     const struct model_partition *p = model_find_partition(m, a->wish.topic, a->wish.partition);
     if (p == NULL) {
@@ -94,17 +96,17 @@ static bool look(const struct action *a, const struct model *m, char now[TEXT_MA
     return p->leader == a->wish.broker;
 }
 
-const struct action_kind action_lead = {
+const struct action_ops action_set_leader = {
     .name = "lead",
     .reversible = true,
     .plan = plan_lead,
-    .fresh = action_moves_fresh,
-    .agree = "y: change leader",
+    .is_fresh = action_reassignments_fresh,
+    .confirm_hint = "y: change leader",
     .failed = "Request failed",
     .api = "AlterPartitionReassignments",
-    .watch = "leader",
-    .done = done,
+    .state_label = "leader",
+    .done = format_success,
     .unknown = unknown_advice,
-    .advice = action_move_advice,
-    .look = look,
+    .advice = action_reassign_advice,
+    .verify = verify,
 };

@@ -9,7 +9,7 @@
 
 #include "console/actions/action_ops.h"
 
-enum err action_wish_throttle(struct action_wish *w, const char *word, struct err_text *text)
+enum err action_spec_throttle(struct action_spec *spec, const char *word, struct err_text *text)
 {
     static const struct {
         const char *unit;
@@ -17,7 +17,7 @@ enum err action_wish_throttle(struct action_wish *w, const char *word, struct er
     } units[] = {{"", 1}, {"KB", 1 << 10}, {"MB", 1 << 20}, {"GB", 1 << 30}};
     char *end = NULL;
     long long n = strtoll(word, &end, 10);
-    *w = (struct action_wish){
+    *spec = (struct action_spec){
         .id = ACTION_THROTTLE, .partition = -1, .broker = MODEL_NO_BROKER, .offset = 0};
     if (strcmp(word, "off") == 0) {
         return ERR_NONE;
@@ -25,7 +25,7 @@ enum err action_wish_throttle(struct action_wish *w, const char *word, struct er
     for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
         if (word[0] > '0' && word[0] <= '9' && strcmp(end, units[i].unit) == 0 && n > 0 &&
             n <= INT64_MAX / units[i].bytes) {
-            w->offset = n * units[i].bytes;
+            spec->offset = n * units[i].bytes;
             return ERR_NONE;
         }
     }
@@ -47,7 +47,7 @@ static void add_row(struct action_plan *plan, const char *name, bool broker, con
     if (from == to || (from != NULL && to != NULL && strcmp(from, to) == 0)) {
         return;
     }
-    action_object_row(plan, name, from, to)->end = broker;
+    action_resource_row(plan, name, from, to)->end = broker;
 }
 
 /* Adds rows for the live brokers. Returns false if a broker's configs are not available. */
@@ -55,15 +55,15 @@ static bool add_brokers(struct action_plan *plan, const struct model *m, const c
 {
     for (int i = 0; i < m->broker_count; i++) {
         char id[16];
-        char whose[32];
+        char resource[32];
         const struct model_settings *s = model_find_settings(m, NULL, m->brokers[i].id);
         if (!m->brokers[i].alive) {
             continue;
         }
         snprintf(id, sizeof id, "%d", (int)m->brokers[i].id);
         if (s == NULL || s->read_ms == 0) {
-            snprintf(whose, sizeof whose, "broker %s", id);
-            action_await_settings(plan, s, whose);
+            snprintf(resource, sizeof resource, "broker %s", id);
+            action_await_settings(plan, s, resource);
             return false;
         }
         add_row(plan, id, true, rate_of(s), to);
@@ -72,7 +72,7 @@ static bool add_brokers(struct action_plan *plan, const struct model *m, const c
 }
 
 /* A broker's config is sent to the broker itself, so one that is down keeps its old rate. */
-static void add_absent(struct action_plan *plan, const struct model *m)
+static void warn_down_brokers(struct action_plan *plan, const struct model *m)
 {
     int count = 0;
     for (int i = 0; i < m->broker_count; i++) {
@@ -88,23 +88,23 @@ static void add_absent(struct action_plan *plan, const struct model *m)
     text_add(plan->verdict, "%s", count > 0 ? "." : "");
 }
 
-static bool plan_throttle(struct action_plan *plan, const struct action_wish *w,
-                          const struct model *m, const struct action_plan *said,
+static bool plan_throttle(struct action_plan *plan, const struct action_spec *spec,
+                          const struct model *m, const struct action_plan *previewed,
                           struct err_text *text)
 {
     char rate[32];
     char size[TEXT_MAX];
-    bool off = w->offset == 0;
-    (void)said;
+    bool off = spec->offset == 0;
+    (void)previewed;
     (void)text;
-    snprintf(rate, sizeof rate, "%" PRId64, w->offset);
-    action_object_begin(plan, m->broker_count + m->topic_count + 1);
+    snprintf(rate, sizeof rate, "%" PRId64, spec->offset);
+    action_resource_begin(plan, m->broker_count + m->topic_count + 1);
     text_add(plan->title, "%s",
              off ? "Remove all replication throttles" : "Set a replication throttle");
-    text_add(action_add_object(plan, "rate"), "%s%s", off ? "none" : text_size(w->offset, size),
+    text_add(action_add_detail(plan, "rate"), "%s%s", off ? "none" : text_size(spec->offset, size),
              off ? "" : "/s per broker, for both leader and follower traffic");
     if (!off) {
-        text_add(action_add_object(plan, "note"),
+        text_add(action_add_detail(plan, "note"),
                  "this also slows follower recovery; run throttle off after the reassignment");
     }
     bool read = add_brokers(plan, m, off ? NULL : rate);
@@ -117,15 +117,16 @@ static bool plan_throttle(struct action_plan *plan, const struct action_wish *w,
     text_add(plan->verdict, "%s",
              plan->already ? "Nothing to do: the throttles already match." : "");
     if (read) {
-        add_absent(plan, m);
+        warn_down_brokers(plan, m);
     }
     return true;
 }
 
-static bool fresh(const struct action_wish *w, const struct model *m, int64_t since_ms,
-                  char why[TEXT_MAX])
+static bool is_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
+                     char why[TEXT_MAX])
 {
-    if (!action_cluster_fresh(w, m, since_ms, why) || m->parts[MODEL_CONFIGS].read_ms < since_ms) {
+    if (!action_cluster_fresh(spec, m, since_ms, why) ||
+        m->parts[MODEL_CONFIGS].read_ms < since_ms) {
         return false;
     }
     for (int i = 0; i < m->broker_count; i++) {
@@ -137,14 +138,14 @@ static bool fresh(const struct action_wish *w, const struct model *m, int64_t si
     return true;
 }
 
-static void row_text(const struct action_row *r, char out[TEXT_MAX])
+static void format_row(const struct action_row *r, char out[TEXT_MAX])
 {
     text_add(out, "%s: %s -> %s", r->end != 0 ? "broker" : "topic",
              r->from_text == NULL ? "not throttled" : r->from_text,
              r->to_text == NULL ? "not throttled" : r->to_text);
 }
 
-static void done(const struct action *a, char headline[TEXT_MAX])
+static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     text_add(headline, "%s: updated %d broker or topic resource%s.",
              a->wish.offset == 0 ? "Throttles removed" : "Throttle set", a->plan.change_count,
@@ -154,7 +155,7 @@ static void done(const struct action *a, char headline[TEXT_MAX])
 static const char unknown_advice[] =
     "The request may have succeeded and will not be retried. Repeating the command is safe.";
 
-static bool look(const struct action *a, const struct model *m, char now[TEXT_MAX])
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     int brokers = 0;
     int topics = 0;
@@ -169,17 +170,17 @@ static bool look(const struct action *a, const struct model *m, char now[TEXT_MA
     return a->wish.offset == 0 ? brokers + topics == 0 : brokers > 0 && topics == m->topic_count;
 }
 
-const struct action_kind action_throttle = {
+const struct action_ops action_throttle = {
     .name = "throttle",
     .plan = plan_throttle,
-    .fresh = fresh,
-    .agree = "y: apply",
+    .is_fresh = is_fresh,
+    .confirm_hint = "y: apply",
     .failed = "Throttle change failed",
     .api = "IncrementalAlterConfigs",
-    .watch = "throttles",
-    .row = row_text,
-    .done = done,
+    .state_label = "throttles",
+    .row = format_row,
+    .done = format_success,
     .unknown = unknown_advice,
-    .advice = action_move_advice,
-    .look = look,
+    .advice = action_reassign_advice,
+    .verify = verify,
 };

@@ -2,8 +2,8 @@
  * send it, and poll until the result is visible.
  *
  * Failure modes: the plan is impossible, changes during revalidation or is rejected
- * (PERFORM_REFUSED); the cluster does not respond in time, before or after the request is sent
- * (PERFORM_UNKNOWN). */
+ * (RUN_ACTION_FAILED); the cluster does not respond in time, before or after the request is sent
+ * (RUN_ACTION_UNKNOWN). */
 #include "console/app/run_action.h"
 
 #include <signal.h>
@@ -20,102 +20,102 @@
 #include "console/app/json_output.h"
 #include "console/app/poll_scope.h"
 
-struct perform {
+struct action_run {
     const struct options *options;
     uv_loop_t loop;
-    uv_timer_t limit; /* Limits each wait for a snapshot. */
+    uv_timer_t timeout; /* Limits each wait for a snapshot. */
     uv_signal_t interrupt;
     bool interrupted; /* SIGINT was received. */
-    bool over;        /* The result is final, and nothing more is sent. */
+    bool finished;    /* The result is final, and nothing more is sent. */
     struct poll *poll;
-    struct asker *asker;
-    struct ledger *ledger;
-    struct order order;
+    struct asker *client;
+    struct ledger *journal;
+    struct order executor;
     struct action action;
-    struct action_wish wish;
-    int told;                  /* The number of completed rows last printed. */
+    struct action_spec spec;
+    int reported_count;        /* The number of completed rows last printed. */
     const struct model *model; /* The latest snapshot. */
     char why[512];             /* The last poll error, or the data that the plan is waiting for. */
     bool pending;              /* The plan is waiting for more data. */
-    bool unwelcome;            /* The cluster rejected the console's connections. */
+    bool access_denied;        /* The cluster rejected the console's connections. */
     bool opened;
-    bool printed;            /* The confirmed plan has been printed. */
-    struct err_text refused; /* The reason why the action could not start, or empty. */
+    bool printed;                /* The confirmed plan has been printed. */
+    struct err_text start_error; /* The reason why the action could not start, or empty. */
 };
 
 /* Returns true if the command's argument is a journal entry id. */
-static bool is_recorded(enum command_id command)
+static bool takes_entry_id(enum command_id command)
 {
     return command == COMMAND_UNDO || command == COMMAND_RESUME;
 }
 
-static enum err read_wish(const struct options *o, struct action_wish *wish, struct err_text *text)
+static enum err parse_spec(const struct options *o, struct action_spec *spec, struct err_text *text)
 {
     const char *words[OPTIONS_MAX_WORDS + 1] = {o->name};
     memcpy(words + 1, o->words, sizeof o->words);
-    if (is_recorded(o->command)) {
+    if (takes_entry_id(o->command)) {
         return ERR_NONE; /* The parameters come from the journal. */
     }
-    return action_wish_command(wish, commands_find(o->name, o->words[0]), words, o->word_count + 1,
-                               clock_ms(), text);
+    return action_spec_parse(spec, commands_find(o->name, o->words[0]), words, o->word_count + 1,
+                             clock_ms(), text);
 }
 
-static void want_for(const struct options *o, const struct action_wish *wish,
-                     struct poll_want *want)
+static void build_poll_scope(const struct options *o, const struct action_spec *spec,
+                             struct poll_want *want)
 {
     *want = (struct poll_want){.parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS};
     if (o->command == COMMAND_RESET) {
         want->parts |= 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;
         poll_want_add_group(want, o->words[0]);
-        wants_add_rows(wish->chosen, want);
-        want->at_ms = wish->to == ACTION_TO_TIME ? wish->offset : 0;
-    } else if (wish->id == ACTION_THROTTLE) {
+        wants_add_rows(spec->chosen, want);
+        want->at_ms = spec->to == ACTION_TO_TIME ? spec->offset : 0;
+    } else if (spec->id == ACTION_THROTTLE) {
         want->parts |= 1u << MODEL_SETTINGS;
         want->broker_settings = true;
-    } else if (wish->id == ACTION_CONFIG) {
+    } else if (spec->id == ACTION_CONFIG) {
         want->parts |= 1u << MODEL_SETTINGS;
-        poll_want_add_settings(want, wish->topic, wish->broker);
-    } else if (wish->id == ACTION_GROUP_DELETE ||
-               (o->command == COMMAND_UNDO && wish->id == ACTION_RESET)) {
+        poll_want_add_settings(want, spec->topic, spec->broker);
+    } else if (spec->id == ACTION_GROUP_DELETE ||
+               (o->command == COMMAND_UNDO && spec->id == ACTION_RESET)) {
         want->parts |= 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;
-        poll_want_add_group(want, wish->group);
-        wants_add_rows(wish->record, want);
+        poll_want_add_group(want, spec->group);
+        wants_add_rows(spec->record, want);
     } else if (o->command == COMMAND_REASSIGN || o->command == COMMAND_PLACE ||
-               wish->id == ACTION_TOPIC_REPLICAS) {
+               spec->id == ACTION_TOPIC_REPLICAS) {
         want->parts |= 1u << MODEL_LOG_DIRS;
     }
 }
 
 /* Loads the journal entry to undo or resume. */
-static enum err read_record(struct perform *p, struct err_text *text)
+static enum err load_entry(struct action_run *p, struct err_text *text)
 {
-    struct action_record *record = NULL;
-    enum err e = ledger_load(p->ledger, p->options->words[0], &record, text);
+    struct action_record *entry = NULL;
+    enum err e = journal_load(p->journal, p->options->words[0], &entry, text);
     if (e == ERR_NONE) {
-        e = action_wish_replay(&p->wish, record, p->options->command == COMMAND_UNDO, text);
+        e = action_spec_replay(&p->spec, entry, p->options->command == COMMAND_UNDO, text);
         if (e != ERR_NONE) {
-            record_free(record);
+            journal_entry_free(entry);
         }
     }
     return e;
 }
 
 /* Finds the evacuation to undo. This needs the cluster id, so it runs after the first poll. */
-static enum err find_evacuation(struct perform *p, struct err_text *text)
+static enum err find_evacuation(struct action_run *p, struct err_text *text)
 {
     const char *id = p->model->cluster_id == NULL ? "" : p->model->cluster_id;
-    int32_t broker = p->wish.broker;
-    struct action_record *record = ledger_evacuation(p->ledger, id, broker);
-    if (record == NULL) {
+    int32_t broker = p->spec.broker;
+    struct action_record *entry = journal_find_evacuation(p->journal, id, broker);
+    if (entry == NULL) {
         err_set(text,
                 "no active evacuation of broker %d is recorded on this machine; try: barnabas "
                 "balance leaders",
                 (int)broker);
         return ERR_NOT_FOUND;
     }
-    enum err e = action_wish_replay(&p->wish, record, true, text);
+    enum err e = action_spec_replay(&p->spec, entry, true, text);
     if (e != ERR_NONE) {
-        record_free(record);
+        journal_entry_free(entry);
     }
     return e;
 }
@@ -139,34 +139,34 @@ static void print_plan(const struct action *a, FILE *to)
     }
 }
 
-static void finish(struct perform *p)
+static void finish(struct action_run *p)
 {
-    p->over = true;
-    order_end(&p->order);
+    p->finished = true;
+    order_end(&p->executor);
     uv_stop(&p->loop); /* Callbacks of the current loop iteration still run. */
 }
 
-static void on_limit(uv_timer_t *timer)
+static void on_timeout(uv_timer_t *timer)
 {
     finish(timer->data);
 }
 
 static void on_interrupt(uv_signal_t *signal, int number)
 {
-    struct perform *p = signal->data;
+    struct action_run *p = signal->data;
     (void)number;
     p->interrupted = true;
     finish(p);
 }
 
-static void on_answer(void *ctx, const struct action_answer *answer)
+static void on_response(void *ctx, const struct action_answer *response)
 {
-    struct perform *p = ctx;
-    action_answered(&p->action, answer, clock_ms());
-    order_follow(&p->order);
+    struct action_run *p = ctx;
+    action_answered(&p->action, response, clock_ms());
+    order_follow(&p->executor);
     if (action_wants_snapshot(&p->action, clock_ms())) {
         bool ended = p->action.state == ACTION_OUTCOME;
-        uv_timer_start(&p->limit, on_limit,
+        uv_timer_start(&p->timeout, on_timeout,
                        ended ? ACTION_WATCH_MS : (uint64_t)p->options->timeout_ms, 0);
         poll_now(p->poll);
     } else {
@@ -175,14 +175,14 @@ static void on_answer(void *ctx, const struct action_answer *answer)
 }
 
 /* Takes the confirmation names from the --confirm options. */
-static bool type_names(struct perform *p)
+static bool submit_names(struct action_run *p)
 {
     for (int i = 0; p->action.state == ACTION_TYPING; i++) {
-        const char *asked = action_asked_name(&p->action);
+        const char *required = action_required_name(&p->action);
         const char *typed = i < OPTIONS_MAX_CONFIRM ? p->options->confirm[i] : NULL;
-        if (typed == NULL || !action_type(&p->action, typed, clock_ms())) {
-            err_set(&p->refused, "nothing was changed: this action requires --confirm %.300s",
-                    asked);
+        if (typed == NULL || !action_submit_name(&p->action, typed, clock_ms())) {
+            err_set(&p->start_error, "nothing was changed: this action requires --confirm %.300s",
+                    required);
             return false;
         }
     }
@@ -190,11 +190,11 @@ static bool type_names(struct perform *p)
 }
 
 /* Discards a plan that lacks data, so that it is rebuilt after the next poll. */
-static void close_pending(struct perform *p)
+static void close_pending(struct action_run *p)
 {
     snprintf(p->why, sizeof p->why, "%s", p->action.plan.verdict);
     p->pending = true;
-    p->wish = p->action.wish;
+    p->spec = p->action.wish;
     p->action.wish.record = NULL;
     p->action.wish.chosen = NULL;
     action_free(&p->action);
@@ -202,18 +202,18 @@ static void close_pending(struct perform *p)
 }
 
 /* Builds and confirms the plan after a complete poll. */
-static void open_action(struct perform *p)
+static void open_action(struct action_run *p)
 {
-    bool finds = p->options->command == COMMAND_RESTORE && p->wish.record == NULL;
+    bool finds = p->options->command == COMMAND_RESTORE && p->spec.record == NULL;
     p->opened = true;
-    if (finds && find_evacuation(p, &p->refused) != ERR_NONE) {
+    if (finds && find_evacuation(p, &p->start_error) != ERR_NONE) {
         finish(p);
         return;
     }
-    if (action_open(&p->action, p->model, p->options->target.bootstrap, &p->wish, &p->refused) !=
-        ERR_NONE) {
-        record_free(p->wish.record);
-        record_free(p->wish.chosen);
+    if (action_open(&p->action, p->model, p->options->target.bootstrap, &p->spec,
+                    &p->start_error) != ERR_NONE) {
+        journal_entry_free(p->spec.record);
+        journal_entry_free(p->spec.chosen);
         finish(p);
         return;
     }
@@ -224,14 +224,14 @@ static void open_action(struct perform *p)
     p->action.command_config = p->options->target.command_config;
     p->action.protect = p->options->target.is_protected ? p->options->target.context : NULL;
     if (!p->options->dry_run) {
-        order_follow(&p->order);
+        order_follow(&p->executor);
     }
     if (!p->action.plan.possible || p->options->dry_run) {
         finish(p);
         return;
     }
     action_confirm(&p->action, clock_ms()); /* Running the command is the confirmation. */
-    if (!type_names(p)) {
+    if (!submit_names(p)) {
         finish(p);
         return;
     }
@@ -244,25 +244,25 @@ static void open_action(struct perform *p)
 }
 
 /* Prints progress to stderr after each batch. */
-static void tell_progress(struct perform *p)
+static void print_progress(struct action_run *p)
 {
     struct action_tally t = action_tally(&p->action);
-    if (p->action.state >= ACTION_READY && t.done != p->told && t.left > 0) {
-        p->told = t.done;
+    if (p->action.state >= ACTION_READY && t.done != p->reported_count && t.left > 0) {
+        p->reported_count = t.done;
         fprintf(stderr, "barnabas: %d of %d done\n", t.done, t.done + t.failed + t.left);
     }
 }
 
-static void follow(struct perform *p)
+static void advance(struct action_run *p)
 {
-    tell_progress(p);
+    print_progress(p);
     if (p->action.state == ACTION_READY) {
-        uv_timer_stop(&p->limit); /* The request has its own timeout. */
+        uv_timer_stop(&p->timeout); /* The request has its own timeout. */
     }
-    order_follow(&p->order);
+    order_follow(&p->executor);
     switch (p->action.state) {
     case ACTION_READY:
-    case ACTION_SETTLING:
+    case ACTION_VERIFYING:
         break;
     case ACTION_OUTCOME:
         if (!action_wants_snapshot(&p->action, clock_ms())) {
@@ -272,36 +272,36 @@ static void follow(struct perform *p)
     case ACTION_PREVIEW: /* Revalidation produced a different plan. */
         finish(p);
         break;
-    case ACTION_OFFER:
+    case ACTION_RESUME_PROMPT:
     case ACTION_TYPING:
     case ACTION_CHECKING:
-    case ACTION_UNDER_WAY:
+    case ACTION_IN_FLIGHT:
     case ACTION_CLOSED:
         break;
     }
 }
 
-static void updated(void *ctx, const struct model *m)
+static void on_snapshot(void *ctx, const struct model *m)
 {
-    struct perform *p = ctx;
-    if (p->over) {
+    struct action_run *p = ctx;
+    if (p->finished) {
         return;
     }
     model_unref(p->model);
     p->model = model_ref(m);
     if (p->opened && m->unanswered_ms == 0) {
-        if (p->action.state == ACTION_SETTLING) { /* Keep waiting while the cluster responds. */
-            uv_timer_start(&p->limit, on_limit, (uint64_t)p->options->timeout_ms, 0);
+        if (p->action.state == ACTION_VERIFYING) { /* Keep waiting while the cluster responds. */
+            uv_timer_start(&p->timeout, on_timeout, (uint64_t)p->options->timeout_ms, 0);
         }
         action_show(&p->action, m);
-        follow(p);
+        advance(p);
     }
 }
 
-static void ended(void *ctx, const char *why)
+static void on_poll_end(void *ctx, const char *why)
 {
-    struct perform *p = ctx;
-    if (p->over) {
+    struct action_run *p = ctx;
+    if (p->finished) {
         return;
     }
     if (!p->pending) {
@@ -313,7 +313,7 @@ static void ended(void *ctx, const char *why)
         snprintf(p->why, sizeof p->why, "%s", cluster->error);
         finish(p);
     } else if (why[0] != '\0' && !p->opened && poll_is_refused(p->poll)) {
-        p->unwelcome = true;
+        p->access_denied = true;
         finish(p);
     } else if (why[0] == '\0' && p->model != NULL && !p->opened) {
         open_action(p);
@@ -322,30 +322,30 @@ static void ended(void *ctx, const char *why)
     }
 }
 
-static int status_of(const struct perform *p)
+static int status_of(const struct action_run *p)
 {
     const struct action *a = &p->action;
     if (!p->opened) {
-        return PERFORM_UNKNOWN;
+        return RUN_ACTION_UNKNOWN;
     }
-    if (p->refused.text[0] != '\0' || (!a->plan.possible && !a->plan.already) || a->anew) {
-        return PERFORM_REFUSED;
+    if (p->start_error.text[0] != '\0' || (!a->plan.possible && !a->plan.already) || a->anew) {
+        return RUN_ACTION_FAILED;
     }
     if (p->options->dry_run || a->plan.already) {
-        return PERFORM_DONE;
+        return RUN_ACTION_DONE;
     }
     if (a->state != ACTION_OUTCOME || a->result == ACTION_UNKNOWN) {
-        return PERFORM_UNKNOWN;
+        return RUN_ACTION_UNKNOWN;
     }
-    return a->result == ACTION_DONE ? PERFORM_DONE : PERFORM_REFUSED;
+    return a->result == ACTION_DONE ? RUN_ACTION_DONE : RUN_ACTION_FAILED;
 }
 
 /* Returns the final message for a run that ended before the action had an outcome. */
-static const char *ending(const struct perform *p)
+static const char *final_message(const struct action_run *p)
 {
     const struct action *a = &p->action;
-    if (p->refused.text[0] != '\0') {
-        return p->refused.text;
+    if (p->start_error.text[0] != '\0') {
+        return p->start_error.text;
     }
     if (a->anew) {
         return "Nothing was sent: the cluster changed while the plan was being checked. Review the "
@@ -362,7 +362,7 @@ static const char *ending(const struct perform *p)
                                   : "Interrupted: requests already sent still take effect. To "
                                     "resume or undo the action, see `barnabas plans`.";
     }
-    if (a->state == ACTION_SETTLING) {
+    if (a->state == ACTION_VERIFYING) {
         return "The action started, but its progress could not be read from the cluster. To resume "
                "or undo it, see `barnabas plans`.";
     }
@@ -371,7 +371,7 @@ static const char *ending(const struct perform *p)
                : "Nothing was sent: timed out while checking the plan against the cluster.";
 }
 
-static void print_outcome(const struct perform *p, FILE *to)
+static void print_outcome(const struct action_run *p, FILE *to)
 {
     const struct action *a = &p->action;
     if (a->state == ACTION_OUTCOME) {
@@ -380,19 +380,19 @@ static void print_outcome(const struct perform *p, FILE *to)
         fprintf(to, "%s%s%s", a->now[0] == '\0' ? "" : "Current state: ", a->now,
                 a->now[0] == '\0' ? "" : "\n");
         if (a->record_id[0] != '\0' && action_reversible(a) &&
-            (a->result == ACTION_DONE || a->result == ACTION_PARTLY)) {
+            (a->result == ACTION_DONE || a->result == ACTION_PARTIAL)) {
             fprintf(to, "To undo: barnabas undo %s\n", a->record_id);
         }
     } else {
-        fprintf(to, "%s\n", ending(p));
+        fprintf(to, "%s\n", final_message(p));
     }
 }
 
-static int report(const struct perform *p)
+static int report(const struct action_run *p)
 {
     char safe[TEXT_MAX];
     int status = status_of(p);
-    if (p->unwelcome) {
+    if (p->access_denied) {
         fprintf(stderr, "barnabas: nothing was sent: %s\n", text_safe(p->why, safe));
         return status;
     }
@@ -407,98 +407,98 @@ static int report(const struct perform *p)
                                   : text_safe(p->why, safe));
         return status;
     }
-    if (p->options->format == FORMAT_CSV && status == PERFORM_DONE) {
-        reset_file_write(&p->action.plan, stdout);
+    if (p->options->format == FORMAT_CSV && status == RUN_ACTION_DONE) {
+        offsets_csv_write(&p->action.plan, stdout);
     } else if (p->options->format == FORMAT_JSON) {
-        json_print_action(&p->action, status, ending(p), stdout);
-    } else if (p->refused.text[0] != '\0') {
+        json_print_action(&p->action, status, final_message(p), stdout);
+    } else if (p->start_error.text[0] != '\0') {
         if (p->action.state != ACTION_CLOSED) {
             print_plan(&p->action, stdout);
         }
-        fprintf(stderr, "barnabas: %s\n", text_safe(p->refused.text, safe));
+        fprintf(stderr, "barnabas: %s\n", text_safe(p->start_error.text, safe));
     } else {
         if (!p->printed || p->action.anew) {
             print_plan(&p->action, stdout);
         }
         print_outcome(p, stdout);
     }
-    return fflush(stdout) == 0 ? status : PERFORM_UNKNOWN;
+    return fflush(stdout) == 0 ? status : RUN_ACTION_UNKNOWN;
 }
 
 /* Runs the plans and forget commands, which need no cluster. */
-static int run_ledger(const struct options *o, struct ledger *ledger)
+static int run_journal_command(const struct options *o, struct ledger *journal)
 {
     struct err_text text;
     if (o->command == COMMAND_PLANS) {
-        ledger_print(ledger, stdout);
-        return fflush(stdout) == 0 ? PERFORM_DONE : PERFORM_UNKNOWN;
+        journal_print(journal, stdout);
+        return fflush(stdout) == 0 ? RUN_ACTION_DONE : RUN_ACTION_UNKNOWN;
     }
-    if (ledger_forget(ledger, o->words[0], &text) != ERR_NONE) {
+    if (journal_forget(journal, o->words[0], &text) != ERR_NONE) {
         fprintf(stderr, "barnabas: %s\n", text.text);
-        return PERFORM_REFUSED;
+        return RUN_ACTION_FAILED;
     }
-    return PERFORM_DONE;
+    return RUN_ACTION_DONE;
 }
 
-static void run_loop(struct perform *p)
+static void run_loop(struct action_run *p)
 {
     struct poll_want want;
-    uv_timer_init(&p->loop, &p->limit);
-    p->limit.data = p;
-    uv_timer_start(&p->limit, on_limit, (uint64_t)p->options->timeout_ms, 0);
+    uv_timer_init(&p->loop, &p->timeout);
+    p->timeout.data = p;
+    uv_timer_start(&p->timeout, on_timeout, (uint64_t)p->options->timeout_ms, 0);
     uv_signal_init(&p->loop, &p->interrupt);
     p->interrupt.data = p;
     uv_signal_start(&p->interrupt, on_interrupt, SIGINT);
-    order_init(&p->order, p->ledger, p->asker, &p->action, on_answer, p);
-    want_for(p->options, &p->wish, &want);
+    order_init(&p->executor, p->journal, p->client, &p->action, on_response, p);
+    build_poll_scope(p->options, &p->spec, &want);
     poll_set_interval(p->poll, POLL_MIN_GAP_MS);
     poll_set_want(p->poll, &want);
     uv_run(&p->loop, UV_RUN_DEFAULT);
     poll_free(p->poll);
-    asker_free(p->asker);
-    order_free(&p->order);
-    uv_close((uv_handle_t *)&p->limit, NULL);
+    asker_free(p->client);
+    order_free(&p->executor);
+    uv_close((uv_handle_t *)&p->timeout, NULL);
     uv_close((uv_handle_t *)&p->interrupt, NULL);
     uv_run(&p->loop, UV_RUN_DEFAULT);
 }
 
-static int run(struct perform *p)
+static int run(struct action_run *p)
 {
-    static const struct poll_events events = {updated, ended};
+    static const struct poll_events events = {on_snapshot, on_poll_end};
     const struct options *o = p->options;
     struct err_text text;
     if (o->target.read_only && !o->dry_run) {
         fprintf(stderr,
                 "barnabas: this console is read-only; use --dry-run to preview the action\n");
-        return PERFORM_REFUSED;
+        return RUN_ACTION_FAILED;
     }
-    if (read_wish(o, &p->wish, &text) != ERR_NONE) {
+    if (parse_spec(o, &p->spec, &text) != ERR_NONE) {
         fprintf(stderr, "barnabas: %s\n", text.text);
-        return PERFORM_WRONG;
+        return RUN_ACTION_USAGE;
     }
-    if (is_recorded(o->command) && read_record(p, &text) != ERR_NONE) {
+    if (takes_entry_id(o->command) && load_entry(p, &text) != ERR_NONE) {
         fprintf(stderr, "barnabas: %s\n", text.text);
-        return PERFORM_REFUSED;
+        return RUN_ACTION_FAILED;
     }
     uv_loop_init(&p->loop);
     if (poll_new(&p->loop, o->target.bootstrap, o->target.way, POLL_STAGE_MS, o->timeout_ms,
                  &events, p, &p->poll, &text) != ERR_NONE) {
         fprintf(stderr, "barnabas: %s\n", text.text);
-        record_free(p->wish.record);
-        record_free(p->wish.chosen);
+        journal_entry_free(p->spec.record);
+        journal_entry_free(p->spec.chosen);
         uv_loop_close(&p->loop);
-        return PERFORM_WRONG;
+        return RUN_ACTION_USAGE;
     }
-    enum err e = asker_new(&p->loop, o->target.bootstrap, o->target.way, &p->asker, &text);
+    enum err e = asker_new(&p->loop, o->target.bootstrap, o->target.way, &p->client, &text);
     ASSERT(e == ERR_NONE); /* The poller has just parsed the same addresses. */
     if (o->target.read_only) {
-        asker_set_read_only(p->asker);
+        asker_set_read_only(p->client);
     }
     run_loop(p);
     int status = report(p);
     if (!p->opened) {
-        record_free(p->wish.record);
-        record_free(p->wish.chosen);
+        journal_entry_free(p->spec.record);
+        journal_entry_free(p->spec.chosen);
     }
     action_free(&p->action);
     model_unref(p->model);
@@ -508,12 +508,12 @@ static int run(struct perform *p)
 
 int perform_run(const struct options *o)
 {
-    struct perform p;
+    struct action_run p;
     memset(&p, 0, sizeof p);
     p.options = o;
-    p.ledger = ledger_new();
+    p.journal = ledger_new();
     bool offline = o->command == COMMAND_PLANS || o->command == COMMAND_FORGET;
-    int status = offline ? run_ledger(o, p.ledger) : run(&p);
-    ledger_free(p.ledger);
+    int status = offline ? run_journal_command(o, p.journal) : run(&p);
+    ledger_free(p.journal);
     return status;
 }

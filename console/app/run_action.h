@@ -6,10 +6,10 @@
 #include "console/app/options.h"
 
 enum {
-    PERFORM_DONE = 0,    /* Applied, already in effect, or possible (--dry-run). */
-    PERFORM_REFUSED = 1, /* Not applied, or only partly applied. */
-    PERFORM_WRONG = 2,   /* The arguments are invalid. */
-    PERFORM_UNKNOWN = 3  /* The cluster did not respond, or the outcome is unknown. */
+    RUN_ACTION_DONE = 0,   /* Applied, already in effect, or possible (--dry-run). */
+    RUN_ACTION_FAILED = 1, /* Not applied, or only partly applied. */
+    RUN_ACTION_USAGE = 2,  /* The arguments are invalid. */
+    RUN_ACTION_UNKNOWN = 3 /* The cluster did not respond, or the outcome is unknown. */
 };
 
 int perform_run(const struct options *o);

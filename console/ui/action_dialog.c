@@ -25,7 +25,7 @@ static bool is_forbidden(struct ui *ui)
 }
 
 /* Applies the console's options to a new action, and polls at once if the plan needs more data. */
-static void equip(struct ui *ui)
+static void apply_options(struct ui *ui)
 {
     ui->action.protect = ui->protect;
     ui->action.command_config = ui->command_config;
@@ -33,17 +33,17 @@ static void equip(struct ui *ui)
 }
 
 /* Opens the preview. On failure, shows the error; the caller keeps ownership of the selection. */
-static bool open_action(struct ui *ui, const struct action_wish *wish)
+static bool open_action(struct ui *ui, const struct action_spec *spec)
 {
     struct err_text why;
     if (is_forbidden(ui)) {
         return false;
     }
-    if (action_open(&ui->action, ui->model, ui->where, wish, &why) != ERR_NONE) {
+    if (action_open(&ui->action, ui->model, ui->where, spec, &why) != ERR_NONE) {
         ui_say(ui, STYLE_WARNING, "%s", why.text);
         return false;
     }
-    equip(ui);
+    apply_options(ui);
     return true;
 }
 
@@ -59,7 +59,7 @@ static bool is_marked(const struct ui *ui, const struct row *row)
 
 /* Returns the single marked row or, without marks, the row under the cursor. Returns NULL if
  * several rows are marked, or if the row disappeared while the command was typed. */
-static const struct row *row_meant(const struct ui *ui)
+static const struct row *selected_row(const struct ui *ui)
 {
     const struct table *t = &ui_view(ui)->table;
     for (size_t i = 0; i < t->row_count && marked_count(ui) == 1; i++) {
@@ -71,7 +71,7 @@ static const struct row *row_meant(const struct ui *ui)
 }
 
 /* Shows a warning and returns true if several rows are marked for a single-target action. */
-static bool is_one_too_many(struct ui *ui, const char *what)
+static bool reject_multiple_marks(struct ui *ui, const char *what)
 {
     size_t count = marked_count(ui);
     if (count > 1) {
@@ -84,35 +84,35 @@ static bool is_one_too_many(struct ui *ui, const char *what)
 static struct action_record *marked_rows(const struct ui *ui)
 {
     const struct view *v = ui_view(ui);
-    struct action_record *chosen = record_new();
-    chosen->rows = arena_array(&chosen->arena, marked_count(ui), sizeof *chosen->rows);
+    struct action_record *selection = record_new();
+    selection->rows = arena_array(&selection->arena, marked_count(ui), sizeof *selection->rows);
     for (size_t i = 0; i < v->table.row_count; i++) {
         const struct row *from = &v->table.rows[i];
         if (is_marked(ui, from)) {
-            struct action_row *row = &chosen->rows[chosen->row_count++];
-            row->topic = arena_strdup(&chosen->arena, from->id.name);
+            struct action_row *row = &selection->rows[selection->row_count++];
+            row->topic = arena_strdup(&selection->arena, from->id.name);
             row->partition = v->ops->elects == VIEW_ELECTS_TOPIC ? -1 : (int32_t)from->id.number;
         }
     }
-    return chosen;
+    return selection;
 }
 
 static void elect_marked(struct ui *ui)
 {
-    struct action_wish wish;
+    struct action_spec spec;
     struct err_text why;
-    action_wish_elect_many(&wish, "", MODEL_NO_BROKER, &why);
-    wish.chosen = marked_rows(ui);
-    if (!open_action(ui, &wish)) {
-        record_free(wish.chosen);
+    action_spec_elect_many(&spec, "", MODEL_NO_BROKER, &why);
+    spec.chosen = marked_rows(ui);
+    if (!open_action(ui, &spec)) {
+        journal_entry_free(spec.chosen);
     }
 }
 
 static void elect(struct ui *ui)
 {
     const struct view *v = ui_view(ui);
-    const struct row *row = row_meant(ui);
-    struct action_wish wish;
+    const struct row *row = selected_row(ui);
+    struct action_spec spec;
     struct err_text why;
     enum err e = ERR_NONE;
     bool many = marked_count(ui) > 1;
@@ -132,16 +132,16 @@ static void elect(struct ui *ui)
     }
     switch (v->ops->elects) {
     case VIEW_ELECTS_PARTITION:
-        e = action_wish_elect(&wish, row->id.name, (int32_t)row->id.number, &why);
+        e = action_spec_elect(&spec, row->id.name, (int32_t)row->id.number, &why);
         break;
     case VIEW_ELECTS_TOPIC:
-        e = action_wish_elect_many(&wish, row->id.name, MODEL_NO_BROKER, &why);
+        e = action_spec_elect_many(&spec, row->id.name, MODEL_NO_BROKER, &why);
         break;
     case VIEW_ELECTS_BROKER:
-        e = action_wish_elect_many(&wish, "", (int32_t)row->id.number, &why);
+        e = action_spec_elect_many(&spec, "", (int32_t)row->id.number, &why);
         break;
     case VIEW_ELECTS_ALL:
-        e = action_wish_elect_many(&wish, "", MODEL_NO_BROKER, &why);
+        e = action_spec_elect_many(&spec, "", MODEL_NO_BROKER, &why);
         break;
     case VIEW_ELECTS_NONE:
         UNREACHABLE("the view does not support elections");
@@ -149,18 +149,18 @@ static void elect(struct ui *ui)
     if (e != ERR_NONE) {
         ui_say(ui, STYLE_WARNING, "%s", why.text);
     } else {
-        open_action(ui, &wish);
+        open_action(ui, &spec);
     }
 }
 
 /* Opens the prompt with a reassign command that lists the current replicas. */
-static void ask_reassign(struct ui *ui)
+static void prompt_reassign(struct ui *ui)
 {
     char command[TEXT_MAX] = "reassign ";
     const struct view *v = ui_view(ui);
-    const struct row *row = row_meant(ui);
+    const struct row *row = selected_row(ui);
     const struct model_partition *p = NULL;
-    if (is_one_too_many(ui, "reassign takes one partition")) {
+    if (reject_multiple_marks(ui, "reassign takes one partition")) {
         return;
     }
     if (v->ops->elects == VIEW_ELECTS_PARTITION && row != NULL && ui_shown(ui) != NULL) {
@@ -181,23 +181,23 @@ static void ask_reassign(struct ui *ui)
 }
 
 /* Returns the group of the current view or of the selected row, or NULL. */
-static const char *group_meant(const struct ui *ui)
+static const char *selected_group(const struct ui *ui)
 {
     const struct view *v = ui_view(ui);
-    const struct row *row = row_meant(ui);
+    const struct row *row = selected_row(ui);
     if (!v->ops->resets || ui_shown(ui) == NULL) {
         return NULL;
     }
     return v->scope.group != NULL ? v->scope.group : row == NULL ? NULL : row->id.name;
 }
 
-static void ask_reset(struct ui *ui)
+static void prompt_reset(struct ui *ui)
 {
     bool of_rows = ui_view(ui)->scope.group != NULL;
-    if (!of_rows && is_one_too_many(ui, "reset-offsets takes one group")) {
+    if (!of_rows && reject_multiple_marks(ui, "reset-offsets takes one group")) {
         return;
     }
-    if (group_meant(ui) == NULL) {
+    if (selected_group(ui) == NULL) {
         ui_say(ui, STYLE_NORMAL, "to reset offsets, select a group in the groups view (5)");
     } else {
         command_ask(ui, "reset-offsets ");
@@ -206,38 +206,38 @@ static void ask_reset(struct ui *ui)
 
 void ui_evacuate(struct ui *ui, int32_t broker)
 {
-    struct action_wish wish;
-    action_wish_evacuate(&wish, broker);
-    open_action(ui, &wish);
+    struct action_spec spec;
+    action_spec_evacuate(&spec, broker);
+    open_action(ui, &spec);
 }
 
-void ui_replay(struct ui *ui, struct action_record *record, bool back)
+void ui_replay(struct ui *ui, struct action_record *entry, bool undo)
 {
-    struct action_wish wish;
+    struct action_spec spec;
     struct err_text why;
     if (is_forbidden(ui)) {
-        record_free(record);
+        journal_entry_free(entry);
     } else if (ui->model == NULL) {
         ui_say(ui, STYLE_NORMAL, "the cluster has not responded yet");
-        record_free(record);
-    } else if (action_wish_replay(&wish, record, back, &why) != ERR_NONE ||
-               action_open(&ui->action, ui->model, ui->where, &wish, &why) != ERR_NONE) {
+        journal_entry_free(entry);
+    } else if (action_spec_replay(&spec, entry, undo, &why) != ERR_NONE ||
+               action_open(&ui->action, ui->model, ui->where, &spec, &why) != ERR_NONE) {
         ui_say(ui, STYLE_WARNING, "%s", why.text);
-        record_free(record);
+        journal_entry_free(entry);
     } else {
-        equip(ui);
+        apply_options(ui);
     }
 }
 
 /* Queues a journal lookup for the broker named by `word`, or else for the selected broker. */
-static void ask_broker(struct ui *ui, enum ui_ask ask, const char *word)
+static void queue_broker_lookup(struct ui *ui, enum ui_ask lookup, const char *word)
 {
     const struct view *v = ui_view(ui);
-    const struct row *row = row_meant(ui);
+    const struct row *row = selected_row(ui);
     char *end = NULL;
     long long id = -1;
     if (is_forbidden(ui) ||
-        (word == NULL && is_one_too_many(ui, "evacuate and restore take one broker"))) {
+        (word == NULL && reject_multiple_marks(ui, "evacuate and restore take one broker"))) {
         return;
     }
     if (word != NULL && word[0] >= '0' && word[0] <= '9') {
@@ -251,28 +251,28 @@ static void ask_broker(struct ui *ui, enum ui_ask ask, const char *word)
                "select a broker in the brokers view (2), or give its id, as in :evacuate 1");
         return;
     }
-    ui->ask = ask;
+    ui->ask = lookup;
     ui->ask_broker = (int32_t)id;
 }
 
-static void ask_record(struct ui *ui, enum ui_ask ask, const char *id)
+static void queue_entry_lookup(struct ui *ui, enum ui_ask lookup, const char *id)
 {
     if (is_forbidden(ui)) {
         return;
     }
-    ui->ask = ask;
+    ui->ask = lookup;
     snprintf(ui->ask_id, sizeof ui->ask_id, "%.*s", ACTION_RECORD_ID_BYTES - 1,
              id == NULL ? "last" : id);
 }
 
 /* Opens the prompt with the command that deletes the selected item. */
-static void ask_delete(struct ui *ui)
+static void prompt_delete(struct ui *ui)
 {
     char command[PROMPT_MAX_BYTES + 1];
     const struct view *v = ui_view(ui);
-    const struct row *row = row_meant(ui);
+    const struct row *row = selected_row(ui);
     int size = 0;
-    if (v->ops->deletes && is_one_too_many(ui, "Ctrl+D deletes one item")) {
+    if (v->ops->deletes && reject_multiple_marks(ui, "Ctrl+D deletes one item")) {
         return;
     }
     if (!v->ops->deletes || row == NULL) {
@@ -304,7 +304,7 @@ void change_setting(struct ui *ui)
     char command[PROMPT_MAX_BYTES + 1];
     const struct view *v = ui_view(ui);
     const struct table *t = &v->table;
-    const struct row *cursor = row_meant(ui);
+    const struct row *cursor = selected_row(ui);
     const struct model_settings *s =
         ui_shown(ui) == NULL ? NULL
                              : model_find_settings(ui_shown(ui), v->scope.topic, v->scope.broker);
@@ -335,10 +335,10 @@ void change_setting(struct ui *ui)
 /* Formats the selected partition as "orders:3", or shows an error and returns false. */
 static bool name_partition(struct ui *ui, const char *command, char name[PROMPT_MAX_BYTES])
 {
-    const struct row *row = row_meant(ui);
+    const struct row *row = selected_row(ui);
     char what[64];
     snprintf(what, sizeof what, "%s takes one partition", command);
-    if (is_one_too_many(ui, what)) {
+    if (reject_multiple_marks(ui, what)) {
         return false;
     }
     if (ui_view(ui)->ops->elects != VIEW_ELECTS_PARTITION || row == NULL) {
@@ -354,9 +354,9 @@ static bool name_partition(struct ui *ui, const char *command, char name[PROMPT_
  * set if the view lists the partitions of that group and some are marked. */
 static bool name_group(struct ui *ui, char name[PROMPT_MAX_BYTES], bool *of_rows)
 {
-    const char *group = group_meant(ui);
+    const char *group = selected_group(ui);
     *of_rows = ui_view(ui)->scope.group != NULL && marked_count(ui) > 0;
-    if (!*of_rows && is_one_too_many(ui, "reset-offsets takes one group")) {
+    if (!*of_rows && reject_multiple_marks(ui, "reset-offsets takes one group")) {
         return false;
     }
     if (group == NULL) {
@@ -388,10 +388,10 @@ static bool is_named(const struct ui *ui, enum command_id id, const char *const 
     }
 }
 
-static void change(struct ui *ui, const struct command *c, const char *words[], int count)
+static void start_command(struct ui *ui, const struct command *c, const char *words[], int count)
 {
     char name[PROMPT_MAX_BYTES];
-    struct action_wish wish;
+    struct action_spec spec;
     struct err_text why;
     bool of_rows = false;
     if (!is_named(ui, c->id, words, count)) {
@@ -403,15 +403,15 @@ static void change(struct ui *ui, const struct command *c, const char *words[], 
         words[1] = name;
         count++;
     }
-    if (action_wish_command(&wish, c, words, count, ui->now_ms, &why) != ERR_NONE) {
+    if (action_spec_parse(&spec, c, words, count, ui->now_ms, &why) != ERR_NONE) {
         ui_say(ui, STYLE_WARNING, "%s", why.text);
         return;
     }
-    if (of_rows && wish.topic[0] == '\0' && wish.chosen == NULL) {
-        wish.chosen = marked_rows(ui);
+    if (of_rows && spec.topic[0] == '\0' && spec.chosen == NULL) {
+        spec.chosen = marked_rows(ui);
     }
-    if (!open_action(ui, &wish)) {
-        record_free(wish.chosen);
+    if (!open_action(ui, &spec)) {
+        journal_entry_free(spec.chosen);
     }
 }
 
@@ -420,19 +420,19 @@ void change_command(struct ui *ui, const struct command *c, const char *words[],
     const char *first = count > 1 ? words[1] : NULL;
     switch ((int)c->id) {
     case COMMAND_EVACUATE:
-        ask_broker(ui, UI_ASK_EVACUATE, first);
+        queue_broker_lookup(ui, UI_ASK_EVACUATE, first);
         break;
     case COMMAND_RESTORE:
-        ask_broker(ui, UI_ASK_RESTORE, first);
+        queue_broker_lookup(ui, UI_ASK_RESTORE, first);
         break;
     case COMMAND_UNDO:
-        ask_record(ui, UI_ASK_UNDO, first);
+        queue_entry_lookup(ui, UI_ASK_UNDO, first);
         break;
     case COMMAND_RESUME:
-        ask_record(ui, UI_ASK_RESUME, first);
+        queue_entry_lookup(ui, UI_ASK_RESUME, first);
         break;
     case COMMAND_FORGET:
-        ask_record(ui, UI_ASK_FORGET, first);
+        queue_entry_lookup(ui, UI_ASK_FORGET, first);
         break;
     default:
         if (ui_shown(ui) == NULL) {
@@ -440,14 +440,14 @@ void change_command(struct ui *ui, const struct command *c, const char *words[],
         } else if (c->id == COMMAND_ELECT && first == NULL && marked_count(ui) > 0) {
             elect(ui); /* The election covers only the marked rows. */
         } else {
-            change(ui, c, words, count);
+            start_command(ui, c, words, count);
         }
         break;
     }
 }
 
 /* Cancels the reassignment of the selected partition. */
-static void call_off(struct ui *ui)
+static void cancel_reassignment(struct ui *ui)
 {
     const char *words[COMMANDS_MAX_WORDS + 1] = {"reassign", "cancel"};
     change_command(ui, commands_find(words[0], ""), words, 2);
@@ -460,19 +460,19 @@ void change_request(struct ui *ui, enum request request)
         elect(ui);
         break;
     case REQUEST_MOVE:
-        ask_reassign(ui);
+        prompt_reassign(ui);
         break;
     case REQUEST_CANCEL:
-        call_off(ui);
+        cancel_reassignment(ui);
         break;
     case REQUEST_RESET:
-        ask_reset(ui);
+        prompt_reset(ui);
         break;
     case REQUEST_DELETE:
-        ask_delete(ui);
+        prompt_delete(ui);
         break;
     case REQUEST_EVACUATE:
-        ask_broker(ui, UI_ASK_EVACUATE, NULL);
+        queue_broker_lookup(ui, UI_ASK_EVACUATE, NULL);
         break;
     default:
         break;
@@ -492,34 +492,34 @@ void change_leave(struct ui *ui)
     ui->told_of_more = true;
 }
 
-static void offer_input(struct ui *ui, int key)
+static void handle_resume_key(struct ui *ui, int key)
 {
-    struct action_record *record = NULL;
-    switch (action_choose(&ui->action, key, &record)) {
-    case ACTION_GO_ON:
-        ui_replay(ui, record, false);
+    struct action_record *entry = NULL;
+    switch (action_choose(&ui->action, key, &entry)) {
+    case ACTION_CHOICE_RESUME:
+        ui_replay(ui, entry, false);
         return;
-    case ACTION_TAKE_BACK:
-        ui_replay(ui, record, true);
+    case ACTION_CHOICE_UNDO:
+        ui_replay(ui, entry, true);
         return;
-    case ACTION_GIVE_UP:
-        ask_record(ui, UI_ASK_FORGET, record->id);
+    case ACTION_CHOICE_FORGET:
+        queue_entry_lookup(ui, UI_ASK_FORGET, entry->id);
         break;
-    case ACTION_LATER:
-        ui_say(ui, STYLE_NORMAL, "postponed; use :resume, :undo or :forget %s", record->id);
+    case ACTION_CHOICE_LATER:
+        ui_say(ui, STYLE_NORMAL, "postponed; use :resume, :undo or :forget %s", entry->id);
         break;
     }
-    record_free(record);
+    journal_entry_free(entry);
 }
 
 void change_key(struct ui *ui, int key)
 {
-    if (ui->action.state == ACTION_OFFER) {
-        offer_input(ui, key);
+    if (ui->action.state == ACTION_RESUME_PROMPT) {
+        handle_resume_key(ui, key);
         return;
     }
     bool changes_nothing = ui->action.state <= ACTION_CHECKING;
-    if (!action_key(&ui->action, key, ui->now_ms) && changes_nothing) {
+    if (!action_handle_key(&ui->action, key, ui->now_ms) && changes_nothing) {
         ui_say(ui, STYLE_NORMAL, "nothing was changed");
     }
     ui->refresh = ui->refresh || action_wants_snapshot(&ui->action, ui->now_ms);

@@ -27,7 +27,7 @@ static char *add_line(struct lines *l, const char *label, enum style style)
     return line->text;
 }
 
-static void add_objects(struct lines *l, const struct action_plan *plan)
+static void add_details(struct lines *l, const struct action_plan *plan)
 {
     for (int i = 0; i < plan->object_count; i++) {
         text_add(add_line(l, plan->objects[i].label, STYLE_NORMAL), "%s", plan->objects[i].text);
@@ -42,7 +42,7 @@ static void add_preview(struct lines *l, const struct action *a)
         text_add(add_line(l, "", STYLE_WARNING),
                  "The cluster changed, so nothing was sent. Review the updated plan.");
     }
-    add_objects(l, &a->plan);
+    add_details(l, &a->plan);
     l->rows_at = l->count;
     if (a->plan.verdict[0] != '\0') {
         text_add(add_line(l, "", STYLE_WARNING), "%s", a->plan.verdict);
@@ -65,7 +65,7 @@ static void add_preview(struct lines *l, const struct action *a)
     } else if (unseen) {
         text_add(last, "Scroll to the end (End), then y to confirm. Esc cancels.");
     } else {
-        text_add(last, "%s%s   Any other key: cancel", action_kind_of(a)->agree,
+        text_add(last, "%s%s   Any other key: cancel", action_ops_of(a)->confirm_hint,
                  a->plan.type_name[0] == '\0' ? "" : " (then type the name to confirm)");
     }
 }
@@ -73,18 +73,18 @@ static void add_preview(struct lines *l, const struct action *a)
 static void add_progress(struct lines *l, const struct action *a)
 {
     struct action_tally t = action_tally(a);
-    bool many = a->batch.from > 0 || !stage_is_last(a);
+    bool many = a->batch.from > 0 || !batch_is_last_request(a);
     if (a->plan.follows || many) {
         text_add(add_line(l, "done", STYLE_NORMAL), "%d of %d", t.done, t.done + t.failed + t.left);
     }
     text_add(add_line(l, "", STYLE_WARNING), "%s",
-             a->state == ACTION_SETTLING
+             a->state == ACTION_VERIFYING
                  ? "Request accepted. Waiting for the change to take effect."
                  : "Request sent. Waiting for the response.");
     if (a->stop) {
         text_add(add_line(l, "", STYLE_KEY),
                  "Stopping after this batch.   Esc: continue in background");
-    } else if (many && !stage_is_last(a)) {
+    } else if (many && !batch_is_last_request(a)) {
         text_add(add_line(l, "", STYLE_KEY),
                  "s: stop after this batch   Esc: continue in background");
     } else {
@@ -94,13 +94,13 @@ static void add_progress(struct lines *l, const struct action *a)
 }
 
 /* Adds the commands that resume or undo the action. */
-static void add_record(struct lines *l, const struct action *a)
+static void add_journal_commands(struct lines *l, const struct action *a)
 {
-    bool changed = a->result == ACTION_DONE || a->result == ACTION_PARTLY;
+    bool changed = a->result == ACTION_DONE || a->result == ACTION_PARTIAL;
     if (a->record_id[0] == '\0') {
         return;
     }
-    if ((a->result == ACTION_PARTLY || a->result == ACTION_UNKNOWN) && a->plan.follows) {
+    if ((a->result == ACTION_PARTIAL || a->result == ACTION_UNKNOWN) && a->plan.follows) {
         text_add(add_line(l, "to resume", STYLE_NORMAL), "barnabas resume %s", a->record_id);
     }
     if (changed && action_reversible(a)) {
@@ -111,7 +111,7 @@ static void add_record(struct lines *l, const struct action *a)
 static void add_typing(struct lines *l, const struct action *a)
 {
     char safe[TEXT_MAX];
-    const char *name = action_asked_name(a);
+    const char *name = action_required_name(a);
     if (a->plan.type_name[0] != '\0') {
         text_add(add_line(l, "", STYLE_CRITICAL), "This cannot be undone.");
     }
@@ -128,24 +128,24 @@ static void add_checking(struct lines *l, const struct action *a)
     char *text = add_line(l, "", STYLE_WARNING);
     text_add(text, "Checking the plan against the current cluster state.");
     if (a->late) {
-        text_add(text, " Waiting for a response from %s.", action_asked(a));
+        text_add(text, " Waiting for a response from %s.", action_awaited_node(a));
     }
     text_add(add_line(l, "", STYLE_KEY), "Press any key to cancel.");
 }
 
 static void add_outcome(struct lines *l, const struct action *a)
 {
-    bool watched = a->result != ACTION_REFUSED && a->result != ACTION_NOT_SENT;
+    bool watched = a->result != ACTION_REJECTED && a->result != ACTION_NOT_SENT;
     text_add(add_line(l, "", a->result == ACTION_DONE ? STYLE_GOOD : STYLE_WARNING), "%s",
              a->headline);
     if (a->advice[0] != '\0') {
         text_add(add_line(l, "", STYLE_NORMAL), "%s", a->advice);
     }
     if (watched) {
-        text_add(add_line(l, action_kind_of(a)->watch, STYLE_NORMAL), "%s",
+        text_add(add_line(l, action_ops_of(a)->state_label, STYLE_NORMAL), "%s",
                  a->now[0] == '\0' ? "verifying..." : a->now);
     }
-    add_record(l, a);
+    add_journal_commands(l, a);
     text_add(add_line(l, "", STYLE_KEY), "Press any key to close.");
 }
 
@@ -155,8 +155,8 @@ int action_lines(const struct action *a, struct action_line lines[ACTION_MAX_LIN
     ASSERT(a->state != ACTION_CLOSED);
     text_add(add_line(&l, "", STYLE_TITLE), "%s", a->plan.title);
     switch (a->state) {
-    case ACTION_OFFER:
-        add_objects(&l, &a->plan);
+    case ACTION_RESUME_PROMPT:
+        add_details(&l, &a->plan);
         text_add(add_line(&l, "", STYLE_WARNING),
                  "This action did not finish and may be partly applied.");
         text_add(add_line(&l, "", STYLE_KEY),
@@ -167,17 +167,17 @@ int action_lines(const struct action *a, struct action_line lines[ACTION_MAX_LIN
         add_preview(&l, a);
         break;
     case ACTION_TYPING:
-        add_objects(&l, &a->plan);
+        add_details(&l, &a->plan);
         add_typing(&l, a);
         break;
     case ACTION_CHECKING:
-        add_objects(&l, &a->plan);
+        add_details(&l, &a->plan);
         add_checking(&l, a);
         break;
     case ACTION_READY:
-    case ACTION_UNDER_WAY:
-    case ACTION_SETTLING:
-        add_objects(&l, &a->plan);
+    case ACTION_IN_FLIGHT:
+    case ACTION_VERIFYING:
+        add_details(&l, &a->plan);
         add_progress(&l, a);
         break;
     case ACTION_OUTCOME:
@@ -258,7 +258,7 @@ static bool typing_key(struct action *a, int key, int64_t now_ms)
     prompt_open(&prompt, ' ', a->typed, NULL);
     switch (prompt_key(&prompt, key)) {
     case PROMPT_ACCEPTED:
-        action_type(a, prompt.text, now_ms);
+        action_submit_name(a, prompt.text, now_ms);
         return true;
     case PROMPT_CANCELLED:
         return close_action(a);
@@ -271,7 +271,7 @@ static bool typing_key(struct action *a, int key, int64_t now_ms)
     return true;
 }
 
-bool action_key(struct action *a, int key, int64_t now_ms)
+bool action_handle_key(struct action *a, int key, int64_t now_ms)
 {
     ASSERT(action_is_open(a));
     switch (a->state) {
@@ -282,12 +282,12 @@ bool action_key(struct action *a, int key, int64_t now_ms)
     case ACTION_CHECKING:
         return key == 'y' ? true : close_action(a); /* Nothing has been sent yet. */
     case ACTION_READY:
-    case ACTION_UNDER_WAY:
-    case ACTION_SETTLING:
-        a->stop = a->stop || (key == 's' && !stage_is_last(a));
+    case ACTION_IN_FLIGHT:
+    case ACTION_VERIFYING:
+        a->stop = a->stop || (key == 's' && !batch_is_last_request(a));
         a->hidden = key == KEY_CODE_ESCAPE || key == 'q' || key == KEY_CTRL('c');
         return !a->hidden;
-    case ACTION_OFFER: /* Handled by action_choose(). */
+    case ACTION_RESUME_PROMPT: /* Handled by action_choose(). */
     case ACTION_OUTCOME:
     case ACTION_CLOSED:
         break;
@@ -309,16 +309,16 @@ void action_drawn(struct action *a, bool whole, int rows)
     a->rows_seen = seen > a->rows_seen ? seen : a->rows_seen;
 }
 
-enum action_choice action_choose(struct action *a, int key, struct action_record **record)
+enum action_choice action_choose(struct action *a, int key, struct action_record **entry)
 {
-    ASSERT(a->state == ACTION_OFFER);
-    bool back = a->wish.record->reversible;
-    enum action_choice choice = !a->drawn            ? ACTION_LATER
-                                : key == 'r'         ? ACTION_GO_ON
-                                : key == 'b' && back ? ACTION_TAKE_BACK
-                                : key == 'c'         ? ACTION_GIVE_UP
-                                                     : ACTION_LATER;
-    *record = a->wish.record;
+    ASSERT(a->state == ACTION_RESUME_PROMPT);
+    bool undo = a->wish.record->reversible;
+    enum action_choice choice = !a->drawn            ? ACTION_CHOICE_LATER
+                                : key == 'r'         ? ACTION_CHOICE_RESUME
+                                : key == 'b' && undo ? ACTION_CHOICE_UNDO
+                                : key == 'c'         ? ACTION_CHOICE_FORGET
+                                                     : ACTION_CHOICE_LATER;
+    *entry = a->wish.record;
     a->wish.record = NULL;
     action_free(a);
     return choice;

@@ -27,11 +27,16 @@ int action_row_count(const struct action *a);
  * if the window was too small for the panel. */
 void action_drawn(struct action *a, bool whole, int rows);
 /* Handles a key while the panel is open. Returns false if the key closed or hid the panel. */
-bool action_key(struct action *a, int key, int64_t now_ms);
+bool action_handle_key(struct action *a, int key, int64_t now_ms);
 
-enum action_choice { ACTION_LATER, ACTION_GO_ON, ACTION_TAKE_BACK, ACTION_GIVE_UP };
+enum action_choice {
+    ACTION_CHOICE_LATER,
+    ACTION_CHOICE_RESUME,
+    ACTION_CHOICE_UNDO,
+    ACTION_CHOICE_FORGET
+};
 /* Handles a key at the prompt about an interrupted action, and closes the prompt. The caller owns
  * the journal entry returned in `*record`. */
-enum action_choice action_choose(struct action *a, int key, struct action_record **record);
+enum action_choice action_choose(struct action *a, int key, struct action_record **entry);
 
 #endif

@@ -17,7 +17,7 @@ void admin_request_add_result(struct admin_request *r, struct wire_str topic, in
     r->result_count++;
     r->result.done += code == KAFKA_NONE;
     r->failed[row] = code != KAFKA_NONE;
-    if (action_code_is_told(code, r->result.code)) {
+    if (action_error_takes_priority(code, r->result.code)) {
         admin_request_set_error(r, code, message);
         if (r->partition_count > 1) {
             struct err_text detail = r->message;
@@ -35,7 +35,7 @@ void admin_request_complete(struct admin_request *r)
     arena_free(&completed.arena);
 }
 
-static void on_answer(void *ctx, const struct client_answer *from)
+static void on_response(void *ctx, const struct client_answer *from)
 {
     struct admin_request *r = ctx;
     r->result.why = "";
@@ -59,7 +59,7 @@ static void on_answer(void *ctx, const struct client_answer *from)
 struct client_request admin_request_prepare(struct admin_request *r, int16_t api_key,
                                             const void *body)
 {
-    return client_request_of(api_key, body, ADMIN_CLIENT_TIMEOUT_MS, on_answer, r);
+    return client_request_of(api_key, body, ADMIN_CLIENT_TIMEOUT_MS, on_response, r);
 }
 
 void admin_request_free(struct admin_request *r)

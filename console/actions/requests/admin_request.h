@@ -17,7 +17,7 @@ enum {
     ADMIN_CLIENT_TIMEOUT_MS = ADMIN_TIMEOUT_MS + 2000
 };
 
-typedef void admin_request_done_fn(void *ctx, const struct action_answer *answer);
+typedef void admin_request_done_fn(void *ctx, const struct action_answer *response);
 
 struct admin_request {
     struct arena arena; /* Holds the request body. */
@@ -37,19 +37,21 @@ struct admin_request {
 };
 
 /* Sends AlterPartitionReassignments (KIP-455) through any broker. Borrows `plan` until `done`. */
-void move_send(struct admin_request *r, struct asker *a, const struct action_plan *plan,
-               struct action_batch batch, admin_request_done_fn *done, void *ctx);
+void admin_send_reassignments(struct admin_request *r, struct asker *a,
+                              const struct action_plan *plan, struct action_batch batch,
+                              admin_request_done_fn *done, void *ctx);
 /* Sends ElectLeaders (KIP-460) through any broker. Borrows `plan` until `done`. */
-void elect_send(struct admin_request *r, struct asker *a, const struct action_plan *plan,
-                struct action_batch batch, admin_request_done_fn *done, void *ctx);
+void admin_send_elections(struct admin_request *r, struct asker *a, const struct action_plan *plan,
+                          struct action_batch batch, admin_request_done_fn *done, void *ctx);
 /* Sends OffsetCommit (KIP-122) or OffsetDelete (KIP-496) to the coordinator of an inactive group.
  * Copies what it needs from `plan`. */
-void reset_send(struct admin_request *r, struct asker *a, const char *group,
-                const struct action_plan *plan, admin_request_done_fn *done, void *ctx);
+void admin_send_offsets(struct admin_request *r, struct asker *a, const char *group,
+                        const struct action_plan *plan, admin_request_done_fn *done, void *ctx);
 /* Sends CreateTopics, CreatePartitions, DeleteTopics, IncrementalAlterConfigs (KIP-339),
  * DeleteGroups or UnregisterBroker. Copies what it needs from its arguments. */
-void object_send(struct admin_request *o, struct asker *a, const struct action_wish *wish,
-                 const struct action_plan *plan, admin_request_done_fn *done, void *ctx);
+void admin_send_resource_change(struct admin_request *o, struct asker *a,
+                                const struct action_spec *spec, const struct action_plan *plan,
+                                admin_request_done_fn *done, void *ctx);
 /* Releases the memory of a request whose `done` has not run. Harmless after `done`. */
 void admin_request_free(struct admin_request *r);
 

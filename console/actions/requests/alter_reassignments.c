@@ -1,7 +1,7 @@
 #include "common/base/assert.h"
 #include "console/actions/requests/admin_request.h"
 
-enum { CALLED_OFF = -1 }; /* A null replica list cancels the reassignment. */
+enum { CANCEL = -1 }; /* A null replica list cancels the reassignment. */
 
 static void read_response(struct admin_request *r, const void *body)
 {
@@ -44,12 +44,13 @@ static void add_row(struct admin_request *r, struct alter_partition_reassignment
     /* Cancel first if necessary: in Apache Kafka, a replacement reassignment would wait for the
      * replicas that the previous one added. */
     p->replicas.count =
-        row->to_replicas.count > 0 && !row->moving ? row->to_replicas.count : CALLED_OFF;
+        row->to_replicas.count > 0 && !row->moving ? row->to_replicas.count : CANCEL;
     r->partition_count++;
 }
 
-void move_send(struct admin_request *r, struct asker *a, const struct action_plan *plan,
-               struct action_batch batch, admin_request_done_fn *done, void *ctx)
+void admin_send_reassignments(struct admin_request *r, struct asker *a,
+                              const struct action_plan *plan, struct action_batch batch,
+                              admin_request_done_fn *done, void *ctx)
 {
     ASSERT(batch.from < batch.to && batch.to <= plan->row_count);
     *r = (struct admin_request){

@@ -43,8 +43,8 @@ static void add_row(struct admin_request *r, struct elect_leaders_request *body,
     r->partition_count++;
 }
 
-void elect_send(struct admin_request *r, struct asker *a, const struct action_plan *plan,
-                struct action_batch batch, admin_request_done_fn *done, void *ctx)
+void admin_send_elections(struct admin_request *r, struct asker *a, const struct action_plan *plan,
+                          struct action_batch batch, admin_request_done_fn *done, void *ctx)
 {
     ASSERT(batch.from < batch.to && batch.to <= plan->row_count);
     *r = (struct admin_request){

@@ -11,102 +11,110 @@
 #include "common/wire/wire.h"
 #include "console/cluster/admin_client.h"
 
-enum { WHOSE_TIMEOUT_MS = 10000, WITH_CLUSTER_ID = 2 };
+enum { METADATA_TIMEOUT_MS = 10000, WITH_CLUSTER_ID = 2 };
 
-void order_init(struct order *o, struct ledger *ledger, struct asker *asker, struct action *action,
-                void (*answered)(void *ctx, const struct action_answer *answer), void *ctx)
+void order_init(struct order *executor, struct ledger *journal, struct asker *client,
+                struct action *action,
+                void (*callback)(void *ctx, const struct action_answer *response), void *ctx)
 {
-    memset(o, 0, sizeof *o);
-    o->ledger = ledger;
-    o->asker = asker;
-    o->action = action;
-    o->answered = answered;
-    o->ctx = ctx;
+    memset(executor, 0, sizeof *executor);
+    executor->ledger = journal;
+    executor->asker = client;
+    executor->action = action;
+    executor->callback = callback;
+    executor->ctx = ctx;
 }
 
-static void on_answer(void *ctx, const struct action_answer *answer)
+static void on_response(void *ctx, const struct action_answer *response)
 {
-    struct order *o = ctx;
-    ledger_answered(o->ledger, o->action, answer);
-    o->answered(o->ctx, answer);
+    struct order *executor = ctx;
+    journal_write_response(executor->ledger, executor->action, response);
+    executor->callback(executor->ctx, response);
 }
 
-static void send(struct order *o)
+static void send(struct order *executor)
 {
-    struct action *a = o->action;
+    struct action *a = executor->action;
     switch (a->batch.phase) {
     case ACTION_PHASE_REPLICAS:
-        move_send(&o->request, o->asker, &a->plan, a->batch, on_answer, o);
+        admin_send_reassignments(&executor->request, executor->asker, &a->plan, a->batch,
+                                 on_response, executor);
         break;
     case ACTION_PHASE_LEADERS:
-        elect_send(&o->request, o->asker, &a->plan, a->batch, on_answer, o);
+        admin_send_elections(&executor->request, executor->asker, &a->plan, a->batch, on_response,
+                             executor);
         break;
     case ACTION_PHASE_OFFSETS:
-        reset_send(&o->request, o->asker, a->wish.group, &a->plan, on_answer, o);
+        admin_send_offsets(&executor->request, executor->asker, a->wish.group, &a->plan,
+                           on_response, executor);
         break;
-    case ACTION_PHASE_OBJECT:
-        object_send(&o->request, o->asker, &a->wish, &a->plan, on_answer, o);
+    case ACTION_PHASE_RESOURCE:
+        admin_send_resource_change(&executor->request, executor->asker, &a->wish, &a->plan,
+                                   on_response, executor);
         break;
     case ACTION_PHASE_COUNT:
         UNREACHABLE("no such phase");
     }
 }
 
-static void on_whose(void *ctx, const struct client_answer *from)
+static void on_cluster_id(void *ctx, const struct client_answer *from)
 {
-    struct order *o = ctx;
+    struct order *executor = ctx;
     char safe[TEXT_MAX];
     char why[TEXT_MAX] = "";
     const struct metadata_response *r = from->response;
-    const char *wanted = o->action->cluster_id;
-    bool told = from->error == ERR_NONE && r->cluster_id.size > 0;
-    if (o->ended) {
+    const char *wanted = executor->action->cluster_id;
+    bool has_id = from->error == ERR_NONE && r->cluster_id.size > 0;
+    if (executor->ended) {
         return;
     }
     /* Old brokers cannot report a cluster id. */
-    if ((from->not_sent && from->error == ERR_UNSUPPORTED) || (from->error == ERR_NONE && !told) ||
-        (told && (wanted[0] == '\0' || wire_str_is(r->cluster_id, wanted)))) {
-        send(o);
+    if ((from->not_sent && from->error == ERR_UNSUPPORTED) ||
+        (from->error == ERR_NONE && !has_id) ||
+        (has_id && (wanted[0] == '\0' || wire_str_is(r->cluster_id, wanted)))) {
+        send(executor);
         return;
     }
-    if (told) {
-        text_add(why, "%s now points to a different cluster", text_safe(o->action->where, safe));
+    if (has_id) {
+        text_add(why, "%s now points to a different cluster",
+                 text_safe(executor->action->where, safe));
     } else {
         text_add(why, "%s", from->why);
     }
-    on_answer(o, &(struct action_answer){.error = ERR_REFUSED, .why = why, .not_sent = true});
+    on_response(executor,
+                &(struct action_answer){.error = ERR_REFUSED, .why = why, .not_sent = true});
 }
 
-static void ask_whose(struct order *o)
+static void check_cluster_id(struct order *executor)
 {
-    wire_defaults(&wire_metadata_request, &o->whose); /* The topic list is empty. */
-    struct client_request r =
-        client_request_of(WIRE_METADATA, &o->whose, WHOSE_TIMEOUT_MS, on_whose, o);
+    wire_defaults(&wire_metadata_request, &executor->metadata); /* The topic list is empty. */
+    struct client_request r = client_request_of(WIRE_METADATA, &executor->metadata,
+                                                METADATA_TIMEOUT_MS, on_cluster_id, executor);
     r.min_version = WITH_CLUSTER_ID;
     r.max_version = INT16_MAX;
-    asker_send(o->asker, cluster_any(), &r);
-    action_sent(o->action);
+    asker_send(executor->asker, cluster_any(), &r);
+    action_sent(executor->action);
 }
 
-void order_follow(struct order *o)
+void order_follow(struct order *executor)
 {
     struct err_text text;
-    if (o->action->state == ACTION_READY) {
-        if (ledger_sending(o->ledger, o->action, &text) == ERR_NONE) {
-            ask_whose(o);
+    if (executor->action->state == ACTION_READY) {
+        if (journal_write_request(executor->ledger, executor->action, &text) == ERR_NONE) {
+            check_cluster_id(executor);
         } else {
-            action_refuse(o->action, text.text);
+            action_abort(executor->action, text.text);
         }
     }
-    ledger_follow(o->ledger, o->action);
+    ledger_follow(executor->ledger, executor->action);
 }
 
-void order_end(struct order *o)
+void order_end(struct order *executor)
 {
-    o->ended = true;
+    executor->ended = true;
 }
 
-void order_free(struct order *o)
+void order_free(struct order *executor)
 {
-    admin_request_free(&o->request);
+    admin_request_free(&executor->request);
 }

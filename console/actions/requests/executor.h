@@ -9,23 +9,24 @@ struct order {
     struct ledger *ledger;
     struct asker *asker;
     struct action *action;
-    void (*answered)(void *ctx, const struct action_answer *answer);
+    void (*callback)(void *ctx, const struct action_answer *response);
     void *ctx;
-    struct metadata_request whose;
+    struct metadata_request metadata;
     bool ended;
     struct admin_request request;
 };
 
 /* The callback receives each response and must call action_answered(), then order_follow(). All
  * arguments are borrowed and must stay at the same address. */
-void order_init(struct order *o, struct ledger *ledger, struct asker *asker, struct action *action,
-                void (*answered)(void *ctx, const struct action_answer *answer), void *ctx);
+void order_init(struct order *executor, struct ledger *journal, struct asker *client,
+                struct action *action,
+                void (*callback)(void *ctx, const struct action_answer *response), void *ctx);
 /* Journals and sends a batch that is ready, or journals the final status. Call this after every
  * event that may have changed the action's state. */
-void order_follow(struct order *o);
+void order_follow(struct order *executor);
 /* Stops sending, even if a batch is only waiting for the cluster id check. */
-void order_end(struct order *o);
+void order_end(struct order *executor);
 /* Call this after freeing the admin client. */
-void order_free(struct order *o);
+void order_free(struct order *executor);
 
 #endif

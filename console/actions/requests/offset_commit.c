@@ -9,10 +9,10 @@ enum {
 static void add_result(struct admin_request *r, struct wire_str topic, int32_t partition,
                        int16_t code)
 {
-    code = action_code_of_coordinator(code);
+    code = action_map_coordinator_error(code);
     r->result_count++;
     r->result.done += code == KAFKA_NONE;
-    if (action_code_is_told(code, r->result.code)) {
+    if (action_error_takes_priority(code, r->result.code)) {
         r->result.code = code;
         err_set(&r->message, "%.*s-%d", topic.size > 0 ? (int)topic.size : 0,
                 topic.size > 0 ? topic.data : "", (int)partition);
@@ -34,7 +34,7 @@ static void read_commit_response(struct admin_request *r, const void *body)
 static void read_delete_response(struct admin_request *r, const void *body)
 {
     const struct offset_delete_response *from = body;
-    r->result.code = action_code_of_coordinator(from->error_code);
+    r->result.code = action_map_coordinator_error(from->error_code);
     for (int32_t i = 0; i < from->topics.count; i++) {
         const struct offset_delete_response_topic *t = &from->topics.items[i];
         for (int32_t j = 0; j < t->partitions.count; j++) {
@@ -116,8 +116,8 @@ static void send_delete(struct admin_request *r, struct asker *a, const char *gr
     asker_send(a, cluster_coordinator(group), &request);
 }
 
-void reset_send(struct admin_request *r, struct asker *a, const char *group,
-                const struct action_plan *plan, admin_request_done_fn *done, void *ctx)
+void admin_send_offsets(struct admin_request *r, struct asker *a, const char *group,
+                        const struct action_plan *plan, admin_request_done_fn *done, void *ctx)
 {
     ASSERT(plan->possible && plan->change_count > 0);
     *r = (struct admin_request){.done = done, .ctx = ctx};

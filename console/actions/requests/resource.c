@@ -5,7 +5,7 @@
 
 enum { BY_NAME_MAX = 5 }; /* DeleteTopics identifies topics by id from version 6. */
 
-enum { OF_TOPIC = 2, OF_BROKER = 4, SET = 0, DELETE = 1 };
+enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SET = 0, DELETE = 1 };
 
 static void set_missing_result(struct admin_request *o)
 {
@@ -52,7 +52,7 @@ static void read_response(struct admin_request *o, const void *body)
     case ACTION_GROUP_DELETE: {
         const struct delete_groups_response *r = body;
         if (r->results.count == 1) {
-            admin_request_set_error(o, action_code_of_coordinator(r->results.items[0].error_code),
+            admin_request_set_error(o, action_map_coordinator_error(r->results.items[0].error_code),
                                     wire_str(""));
         }
         break;
@@ -75,56 +75,56 @@ static void send(struct admin_request *o, struct asker *a, struct cluster_target
     asker_send(a, to, &r);
 }
 
-static void send_create(struct admin_request *o, struct asker *a, const struct action_wish *w)
+static void send_create(struct admin_request *o, struct asker *a, const struct action_spec *spec)
 {
     struct create_topics_request *r = arena_alloc(&o->arena, sizeof *r);
     wire_defaults(&wire_create_topics_request, r);
     r->topics.items = arena_array(&o->arena, 1, sizeof *r->topics.items);
     r->topics.count = 1;
-    r->topics.items[0].name = wire_str(arena_strdup(&o->arena, w->topic));
-    r->topics.items[0].num_partitions = w->count;
-    r->topics.items[0].replication_factor = (int16_t)w->factor;
+    r->topics.items[0].name = wire_str(arena_strdup(&o->arena, spec->topic));
+    r->topics.items[0].num_partitions = spec->count;
+    r->topics.items[0].replication_factor = (int16_t)spec->factor;
     r->timeout_ms = ADMIN_TIMEOUT_MS;
     send(o, a, cluster_any(), WIRE_CREATE_TOPICS, INT16_MAX, r);
 }
 
-static void send_grow(struct admin_request *o, struct asker *a, const struct action_wish *w)
+static void send_grow(struct admin_request *o, struct asker *a, const struct action_spec *spec)
 {
     struct create_partitions_request *r = arena_alloc(&o->arena, sizeof *r);
     wire_defaults(&wire_create_partitions_request, r);
     r->topics.items = arena_array(&o->arena, 1, sizeof *r->topics.items);
     r->topics.count = 1;
-    r->topics.items[0].name = wire_str(arena_strdup(&o->arena, w->topic));
-    r->topics.items[0].count = w->count;
+    r->topics.items[0].name = wire_str(arena_strdup(&o->arena, spec->topic));
+    r->topics.items[0].count = spec->count;
     /* A null assignment lets the controller place the replicas. */
     r->topics.items[0].assignments.count = -1;
     r->timeout_ms = ADMIN_TIMEOUT_MS;
     send(o, a, cluster_any(), WIRE_CREATE_PARTITIONS, INT16_MAX, r);
 }
 
-static void send_delete(struct admin_request *o, struct asker *a, const struct action_wish *w)
+static void send_delete(struct admin_request *o, struct asker *a, const struct action_spec *spec)
 {
     struct delete_topics_request *r = arena_alloc(&o->arena, sizeof *r);
     wire_defaults(&wire_delete_topics_request, r);
     r->topic_names.items = arena_array(&o->arena, 1, sizeof *r->topic_names.items);
     r->topic_names.count = 1;
-    r->topic_names.items[0] = wire_str(arena_strdup(&o->arena, w->topic));
+    r->topic_names.items[0] = wire_str(arena_strdup(&o->arena, spec->topic));
     r->timeout_ms = ADMIN_TIMEOUT_MS;
     send(o, a, cluster_any(), WIRE_DELETE_TOPICS, BY_NAME_MAX, r);
 }
 
-static void send_config(struct admin_request *o, struct asker *a, const struct action_wish *w,
+static void send_config(struct admin_request *o, struct asker *a, const struct action_spec *spec,
                         const struct action_plan *plan)
 {
-    bool topic = w->topic[0] != '\0';
+    bool topic = spec->topic[0] != '\0';
     struct incremental_alter_configs_request *r = arena_alloc(&o->arena, sizeof *r);
     wire_defaults(&wire_incremental_alter_configs_request, r);
     r->resources.items = arena_array(&o->arena, 1, sizeof *r->resources.items);
     r->resources.count = 1;
     struct incremental_alter_configs_request_resource *to = r->resources.items;
-    to->resource_type = topic ? OF_TOPIC : OF_BROKER;
-    to->resource_name = wire_str(topic ? arena_strdup(&o->arena, w->topic)
-                                       : arena_printf(&o->arena, "%d", (int)w->broker));
+    to->resource_type = topic ? RESOURCE_TOPIC : RESOURCE_BROKER;
+    to->resource_name = wire_str(topic ? arena_strdup(&o->arena, spec->topic)
+                                       : arena_printf(&o->arena, "%d", (int)spec->broker));
     to->configs.items = arena_array(&o->arena, (size_t)plan->row_count, sizeof *to->configs.items);
     for (int i = 0; i < plan->row_count; i++) {
         const struct action_row *row = &plan->rows[i];
@@ -139,7 +139,7 @@ static void send_config(struct admin_request *o, struct asker *a, const struct a
             row->to_text == NULL ? WIRE_STR_NULL : wire_str(arena_strdup(&o->arena, row->to_text));
     }
     /* A broker's configs must be sent to that broker. */
-    send(o, a, topic ? cluster_any() : cluster_broker(w->broker), WIRE_INCREMENTAL_ALTER_CONFIGS,
+    send(o, a, topic ? cluster_any() : cluster_broker(spec->broker), WIRE_INCREMENTAL_ALTER_CONFIGS,
          INT16_MAX, r);
 }
 
@@ -150,20 +150,21 @@ struct part {
 };
 
 /* Reports the combined result once every request has completed. */
-static void conclude(struct admin_request *o)
+static void complete_throttle(struct admin_request *o)
 {
-    struct action_answer answer = {.why = o->message.text, .message = o->message.text};
-    answer.error = o->result.error;
-    answer.not_sent = !o->any_sent;
-    answer.code = o->result.code;
-    answer.done = o->result.code == KAFKA_NONE && o->result.error == ERR_NONE ? 0 : o->result.done;
+    struct action_answer response = {.why = o->message.text, .message = o->message.text};
+    response.error = o->result.error;
+    response.not_sent = !o->any_sent;
+    response.code = o->result.code;
+    response.done =
+        o->result.code == KAFKA_NONE && o->result.error == ERR_NONE ? 0 : o->result.done;
     /* One broker was not reached, but others responded. */
     if (o->result.error != ERR_NONE &&
         (o->result.done > 0 || (o->result.not_sent && o->any_sent))) {
-        answer.error = ERR_NONE;
-        answer.code = o->result.not_sent ? KAFKA_BROKER_NOT_AVAILABLE : KAFKA_REQUEST_TIMED_OUT;
+        response.error = ERR_NONE;
+        response.code = o->result.not_sent ? KAFKA_BROKER_NOT_AVAILABLE : KAFKA_REQUEST_TIMED_OUT;
     }
-    o->result = answer;
+    o->result = response;
     admin_request_complete(o);
 }
 
@@ -172,11 +173,11 @@ static void on_part(void *ctx, const struct client_answer *from)
     struct part *p = ctx;
     struct admin_request *o = p->request;
     const struct incremental_alter_configs_response *r = from->response;
-    bool fine = o->result.error == ERR_NONE && o->result.code == KAFKA_NONE;
-    int good = 0;
+    bool no_error_yet = o->result.error == ERR_NONE && o->result.code == KAFKA_NONE;
+    int succeeded = 0;
     o->any_sent = o->any_sent || !from->not_sent;
     /* The first failure is reported, but an unknown outcome replaces a definite one. */
-    if (from->error != ERR_NONE && (fine || !from->not_sent)) {
+    if (from->error != ERR_NONE && (no_error_yet || !from->not_sent)) {
         o->result.error = from->error;
         o->result.not_sent = from->not_sent;
         o->result.code = KAFKA_NONE;
@@ -184,9 +185,10 @@ static void on_part(void *ctx, const struct client_answer *from)
     }
     for (int32_t i = 0; from->error == ERR_NONE && i < r->responses.count; i++) {
         const struct incremental_alter_configs_response_response *one = &r->responses.items[i];
-        good += one->error_code == KAFKA_NONE;
-        if (one->error_code != KAFKA_NONE && (fine || action_code_tells_nothing(one->error_code))) {
-            fine = false;
+        succeeded += one->error_code == KAFKA_NONE;
+        if (one->error_code != KAFKA_NONE &&
+            (no_error_yet || action_error_is_ambiguous(one->error_code))) {
+            no_error_yet = false;
             o->result.error = ERR_NONE;
             admin_request_set_error(o, one->error_code, one->error_message);
         }
@@ -195,9 +197,9 @@ static void on_part(void *ctx, const struct client_answer *from)
         o->result.error = ERR_NONE;
         set_missing_result(o);
     }
-    o->result.done += good;
+    o->result.done += succeeded;
     if (--o->pending == 0) {
-        conclude(o);
+        complete_throttle(o);
     }
 }
 
@@ -210,7 +212,7 @@ static void add_throttle(struct admin_request *o, struct incremental_alter_confi
         {"leader.replication.throttled.rate", "follower.replication.throttled.rate"}};
     struct incremental_alter_configs_request_resource *to =
         &r->resources.items[r->resources.count++];
-    to->resource_type = row->end != 0 ? OF_BROKER : OF_TOPIC;
+    to->resource_type = row->end != 0 ? RESOURCE_BROKER : RESOURCE_TOPIC;
     to->resource_name = wire_str(arena_strdup(&o->arena, row->topic));
     to->configs.items = arena_array(&o->arena, 2, sizeof *to->configs.items);
     to->configs.count = 2;
@@ -256,50 +258,52 @@ static void send_throttle(struct admin_request *o, struct asker *a, const struct
     }
 }
 
-static void send_group(struct admin_request *o, struct asker *a, const struct action_wish *w)
+static void send_group(struct admin_request *o, struct asker *a, const struct action_spec *spec)
 {
     struct delete_groups_request *r = arena_alloc(&o->arena, sizeof *r);
     wire_defaults(&wire_delete_groups_request, r);
     r->groups_names.items = arena_array(&o->arena, 1, sizeof *r->groups_names.items);
     r->groups_names.count = 1;
-    r->groups_names.items[0] = wire_str(arena_strdup(&o->arena, w->group));
-    send(o, a, cluster_coordinator(w->group), WIRE_DELETE_GROUPS, INT16_MAX, r);
+    r->groups_names.items[0] = wire_str(arena_strdup(&o->arena, spec->group));
+    send(o, a, cluster_coordinator(spec->group), WIRE_DELETE_GROUPS, INT16_MAX, r);
 }
 
-static void send_unregister(struct admin_request *o, struct asker *a, const struct action_wish *w)
+static void send_unregister(struct admin_request *o, struct asker *a,
+                            const struct action_spec *spec)
 {
     struct unregister_broker_request *r = arena_alloc(&o->arena, sizeof *r);
     wire_defaults(&wire_unregister_broker_request, r);
-    r->broker_id = w->broker;
+    r->broker_id = spec->broker;
     send(o, a, cluster_any(), WIRE_UNREGISTER_BROKER, INT16_MAX, r);
 }
 
-void object_send(struct admin_request *o, struct asker *a, const struct action_wish *wish,
-                 const struct action_plan *plan, admin_request_done_fn *done, void *ctx)
+void admin_send_resource_change(struct admin_request *o, struct asker *a,
+                                const struct action_spec *spec, const struct action_plan *plan,
+                                admin_request_done_fn *done, void *ctx)
 {
     *o = (struct admin_request){
-        .id = wish->id, .read_response = read_response, .done = done, .ctx = ctx};
-    switch (wish->id) {
+        .id = spec->id, .read_response = read_response, .done = done, .ctx = ctx};
+    switch (spec->id) {
     case ACTION_TOPIC_CREATE:
-        send_create(o, a, wish);
+        send_create(o, a, spec);
         break;
     case ACTION_TOPIC_GROW:
-        send_grow(o, a, wish);
+        send_grow(o, a, spec);
         break;
     case ACTION_TOPIC_DELETE:
-        send_delete(o, a, wish);
+        send_delete(o, a, spec);
         break;
     case ACTION_CONFIG:
-        send_config(o, a, wish, plan);
+        send_config(o, a, spec, plan);
         break;
     case ACTION_THROTTLE:
         send_throttle(o, a, plan);
         break;
     case ACTION_GROUP_DELETE:
-        send_group(o, a, wish);
+        send_group(o, a, spec);
         break;
     case ACTION_UNREGISTER:
-        send_unregister(o, a, wish);
+        send_unregister(o, a, spec);
         break;
     default:
         UNREACHABLE("not a resource action");

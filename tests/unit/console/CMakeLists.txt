@@ -46,36 +46,36 @@ unit_test(test_console_way
   LINKS PkgConfig::LIBUV)
 # The test is the asker.
 unit_test(test_console_action
-  SOURCES test_console_action.c acting.c
+  SOURCES test_console_action.c action_fixture.c
   USES console_requests console_actions console_ui console_model client wire base)
-unit_test(test_console_elect_many
-  SOURCES test_console_elect_many.c acting.c
+unit_test(test_console_elect_bulk
+  SOURCES test_console_elect_bulk.c action_fixture.c
   USES console_requests console_actions console_ui console_model client wire base)
-unit_test(test_console_move
-  SOURCES test_console_move.c acting.c
+unit_test(test_console_reassign
+  SOURCES test_console_reassign.c action_fixture.c
   USES console_requests console_actions console_ui console_responses console_model client wire base)
-unit_test(test_console_object
-  SOURCES test_console_object.c acting.c
+unit_test(test_console_resource_actions
+  SOURCES test_console_resource_actions.c action_fixture.c
   USES console_requests console_actions console_ui console_model client wire base)
-unit_test(test_console_place
-  SOURCES test_console_place.c acting.c stand.c
+unit_test(test_console_rebalance
+  SOURCES test_console_rebalance.c action_fixture.c bulk_fixture.c
   USES console_requests console_actions console_ui console_model client wire base)
 unit_test(test_console_evacuate
-  SOURCES test_console_evacuate.c acting.c stand.c
+  SOURCES test_console_evacuate.c action_fixture.c bulk_fixture.c
   USES console_requests console_actions console_ui console_model client wire base)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET GLOBAL jansson)
-unit_test(test_console_ledger
-  SOURCES test_console_ledger.c acting.c stand.c
+unit_test(test_console_journal
+  SOURCES test_console_journal.c action_fixture.c bulk_fixture.c
   USES console_app console_actions console_ui console_model client wire base
   LINKS PkgConfig::JANSSON)
-unit_test(test_console_recall
-  SOURCES test_console_recall.c acting.c stand.c
+unit_test(test_console_resume_undo
+  SOURCES test_console_resume_undo.c action_fixture.c bulk_fixture.c
   USES console_app console_actions console_ui console_model client wire base)
-unit_test(test_console_reset
-  SOURCES test_console_reset.c acting.c readers.c
+unit_test(test_console_reset_offsets
+  SOURCES test_console_reset_offsets.c action_fixture.c group_fixture.c
   USES console_requests console_actions console_ui console_model client wire base)
-unit_test(test_console_reset_to
-  SOURCES test_console_reset_to.c acting.c readers.c
+unit_test(test_console_reset_targets
+  SOURCES test_console_reset_targets.c action_fixture.c group_fixture.c
   USES console_requests console_actions console_ui console_model client wire base)
 unit_test(test_console_rewind
   SOURCES test_console_rewind.c fixture.c

@@ -10,28 +10,28 @@
 #include "common/wire/kafka_error.h"
 #include "console/actions/requests/admin_request.h"
 #include "console/term/key_table.h"
-#include "tests/unit/console/acting.h"
+#include "tests/unit/console/action_fixture.h"
 
-struct stand {
+struct cluster_state {
     int64_t read_ms;
     int32_t leader;
     int64_t epoch;
     bool preferred_in_sync;
     bool preferred_up;
     bool other_out_of_sync;
-    bool topic_made_anew;
+    bool topic_recreated;
     bool gone;
     int32_t port;
 };
 
-static const struct stand usual = {.read_ms = BEFORE_MS,
-                                   .leader = 3,
-                                   .epoch = 4,
-                                   .preferred_in_sync = true,
-                                   .preferred_up = true,
-                                   .port = 9092};
+static const struct cluster_state defaults = {.read_ms = BEFORE_MS,
+                                              .leader = 3,
+                                              .epoch = 4,
+                                              .preferred_in_sync = true,
+                                              .preferred_up = true,
+                                              .port = 9092};
 
-static const struct model *model_of(struct stand s)
+static const struct model *model_of(struct cluster_state s)
 {
     struct model *m = model_new();
     m->cluster_id = "5L6g3nShT-eMCtK--X86sw";
@@ -47,7 +47,7 @@ static const struct model *model_of(struct stand s)
     struct model_topic *t = model_set_topics(m, s.gone ? 0 : 1);
     if (!s.gone) {
         t->name = "orders";
-        t->id = uuid_from_number(s.topic_made_anew ? 8 : 7);
+        t->id = uuid_from_number(s.topic_recreated ? 8 : 7);
         struct model_partition *p = model_set_partitions(m, t, 1);
         p->partition = 1;
         p->leader = s.leader;
@@ -63,21 +63,21 @@ static const struct model *model_of(struct stand s)
     return m;
 }
 
-static void show(struct action *a, struct stand s)
+static void deliver_snapshot(struct action *a, struct cluster_state s)
 {
     const struct model *m = model_of(s);
     action_show(a, m);
     model_unref(m);
 }
 
-static struct action opened(struct stand s)
+static struct action opened(struct cluster_state s)
 {
     struct action a = {0};
     struct err_text why;
-    struct action_wish wish;
+    struct action_spec spec;
     const struct model *m = model_of(s);
-    assert_int_equal(action_wish_elect(&wish, "orders", 1, &why), ERR_NONE);
-    assert_int_equal(action_open(&a, m, "127.0.0.1:9092", &wish, &why), ERR_NONE);
+    assert_int_equal(action_spec_elect(&spec, "orders", 1, &why), ERR_NONE);
+    assert_int_equal(action_open(&a, m, "127.0.0.1:9092", &spec, &why), ERR_NONE);
     model_unref(m);
     assert_int_equal(a.state, ACTION_PREVIEW);
     assert_true(action_is_open(&a));
@@ -85,41 +85,41 @@ static struct action opened(struct stand s)
 }
 
 /* Advances an action until its request is in flight. */
-static struct action under_way(void)
+static struct action in_flight(void)
 {
-    struct action a = opened(usual);
-    struct stand s = usual;
+    struct action a = opened(defaults);
+    struct cluster_state s = defaults;
     action_drawn(&a, true, 0);
-    assert_true(action_key(&a, 'y', AGREED_MS));
+    assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     s.read_ms = AFTER_MS;
-    show(&a, s);
+    deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_READY);
     action_sent(&a);
     return a;
 }
 
-static struct action answered(struct action_answer answer)
+static struct action responded(struct action_answer reply)
 {
-    struct action a = under_way();
-    assert_true(action_answered(&a, &answer, ANSWERED_MS));
+    struct action a = in_flight();
+    assert_true(action_answered(&a, &reply, RESPONSE_MS));
     assert_int_equal(a.state, ACTION_OUTCOME);
     return a;
 }
 
-static void test_the_preview_names_everything(void **state)
+static void test_preview_shows_cluster_and_leaders(void **state)
 {
     (void)state;
-    struct action a = opened(usual);
-    assert_true(says(&a, "5L6g3nShT-eMCtK--X86sw at 127.0.0.1:9092"));
-    assert_true(says(&a, "orders-1, epoch 4, replicas 2,3,1, ISR 2,3,1"));
-    assert_true(says(&a, "3@127.0.0.1:9094, the current leader"));
-    assert_true(says(&a, "2@127.0.0.1:9093, the preferred leader"));
-    assert_true(says(&a, "y: elect   Any other key: cancel"));
+    struct action a = opened(defaults);
+    assert_true(panel_contains(&a, "5L6g3nShT-eMCtK--X86sw at 127.0.0.1:9092"));
+    assert_true(panel_contains(&a, "orders-1, epoch 4, replicas 2,3,1, ISR 2,3,1"));
+    assert_true(panel_contains(&a, "3@127.0.0.1:9094, the current leader"));
+    assert_true(panel_contains(&a, "2@127.0.0.1:9093, the preferred leader"));
+    assert_true(panel_contains(&a, "y: elect   Any other key: cancel"));
     assert_false(action_wants_snapshot(&a, BEFORE_MS));
     action_free(&a);
 }
 
-static void test_no_key_but_y_agrees(void **state)
+static void test_only_y_confirms(void **state)
 {
     (void)state;
     static const int named[] = {KEY_CODE_ENTER,
@@ -137,33 +137,33 @@ static void test_no_key_but_y_agrees(void **state)
                                 KEY_CTRL('c'),
                                 KEY_CODE_UNKNOWN};
     for (size_t i = 0; i < sizeof named / sizeof *named; i++) {
-        struct action a = opened(usual);
+        struct action a = opened(defaults);
         action_drawn(&a, true, 0);
-        assert_false(action_key(&a, named[i], AGREED_MS));
+        assert_false(action_handle_key(&a, named[i], CONFIRMED_MS));
         assert_int_equal(a.state, ACTION_CLOSED);
         action_free(&a);
     }
     for (int key = 0; key < 1000; key++) {
-        struct action a = opened(usual);
+        struct action a = opened(defaults);
         action_drawn(&a, true, 0);
-        assert_true(action_key(&a, key, AGREED_MS) == (key == 'y'));
+        assert_true(action_handle_key(&a, key, CONFIRMED_MS) == (key == 'y'));
         action_free(&a);
     }
 }
 
-static void test_y_before_anything_was_read_agrees_to_nothing(void **state)
+static void test_y_before_draw_cancels(void **state)
 {
     (void)state;
-    struct action a = opened(usual);
-    assert_false(action_key(&a, 'y', AGREED_MS));
+    struct action a = opened(defaults);
+    assert_false(action_handle_key(&a, 'y', CONFIRMED_MS));
     assert_int_equal(a.state, ACTION_CLOSED);
     action_free(&a);
 }
 
-static void test_what_cannot_be_done_is_said_before(void **state)
+static void test_impossible_election_shows_reason(void **state)
 {
     (void)state;
-    struct stand cases[] = {usual, usual, usual};
+    struct cluster_state cases[] = {defaults, defaults, defaults};
     static const char *const words[] = {"Nothing to do: broker 2 is the preferred leader",
                                         "Cannot elect: broker 2 is not in the ISR",
                                         "Cannot elect: broker 2 is down"};
@@ -173,164 +173,165 @@ static void test_what_cannot_be_done_is_said_before(void **state)
     cases[2].preferred_in_sync = false;
     for (int i = 0; i < 3; i++) {
         struct action a = opened(cases[i]);
-        assert_true(says(&a, words[i]));
-        assert_true(says(&a, "Press any key to close. Nothing will be changed."));
+        assert_true(panel_contains(&a, words[i]));
+        assert_true(panel_contains(&a, "Press any key to close. Nothing will be changed."));
         action_drawn(&a, true, 0);
-        assert_false(action_key(&a, 'y', AGREED_MS));
+        assert_false(action_handle_key(&a, 'y', CONFIRMED_MS));
         assert_int_equal(a.state, ACTION_CLOSED);
         action_free(&a);
     }
-    struct action possible = opened(usual);
-    assert_false(says(&possible, "Cannot elect"));
+    struct action possible = opened(defaults);
+    assert_false(panel_contains(&possible, "Cannot elect"));
     action_free(&possible);
 }
 
-static void test_offline_partitions_have_no_from(void **state)
+static void test_offline_partition_preview(void **state)
 {
     (void)state;
-    struct stand s = usual;
+    struct cluster_state s = defaults;
     s.leader = MODEL_NO_BROKER;
     struct action a = opened(s);
-    assert_true(says(&a, "none: the partition is offline"));
+    assert_true(panel_contains(&a, "none: the partition is offline"));
     action_free(&a);
 }
 
-static void test_what_is_not_there_is_not_opened(void **state)
+static void test_open_errors(void **state)
 {
     (void)state;
     struct action a = {0};
     struct err_text why;
-    const struct model *m = model_of(usual);
-    struct action_wish wish;
+    const struct model *m = model_of(defaults);
+    struct action_spec spec;
     char long_name[300];
     memset(long_name, 'x', sizeof long_name);
     long_name[sizeof long_name - 1] = '\0';
-    assert_int_equal(action_wish_elect(&wish, long_name, 1, &why), ERR_INVALID);
-    action_wish_elect(&wish, "orders", 0, &why);
-    assert_int_equal(action_open(&a, m, "x", &wish, &why), ERR_NOT_FOUND);
-    action_wish_elect(&wish, "other", 1, &why);
-    assert_int_equal(action_open(&a, m, "x", &wish, &why), ERR_NOT_FOUND);
+    assert_int_equal(action_spec_elect(&spec, long_name, 1, &why), ERR_INVALID);
+    action_spec_elect(&spec, "orders", 0, &why);
+    assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NOT_FOUND);
+    action_spec_elect(&spec, "other", 1, &why);
+    assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NOT_FOUND);
     assert_false(action_is_open(&a));
     action_free(&a);
-    a = under_way();
-    action_wish_elect(&wish, "orders", 1, &why);
-    assert_int_equal(action_open(&a, m, "x", &wish, &why), ERR_BUSY);
+    a = in_flight();
+    action_spec_elect(&spec, "orders", 1, &why);
+    assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_BUSY);
     model_unref(m);
     action_free(&a);
 }
 
-static void test_only_a_newer_snapshot_lets_it_pass(void **state)
+static void test_revalidation_needs_newer_snapshot(void **state)
 {
     (void)state;
-    struct action a = opened(usual);
-    struct stand s = usual;
+    struct action a = opened(defaults);
+    struct cluster_state s = defaults;
     action_drawn(&a, true, 0);
-    assert_true(action_key(&a, 'y', AGREED_MS));
+    assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     assert_int_equal(a.state, ACTION_CHECKING);
-    assert_true(action_wants_snapshot(&a, AGREED_MS));
-    assert_true(action_key(&a, 'y', AGREED_MS)); /* A second `y` is ignored. */
-    s.read_ms = AGREED_MS - 1;
-    show(&a, s);
+    assert_true(action_wants_snapshot(&a, CONFIRMED_MS));
+    assert_true(action_handle_key(&a, 'y', CONFIRMED_MS)); /* A second `y` is ignored. */
+    s.read_ms = CONFIRMED_MS - 1;
+    deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_CHECKING);
-    s.read_ms = AGREED_MS;
-    show(&a, s);
+    s.read_ms = CONFIRMED_MS;
+    deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_READY);
     action_free(&a);
 }
 
-static void test_it_can_be_called_off_while_it_is_checked(void **state)
+static void test_cancel_during_revalidation(void **state)
 {
     (void)state;
-    struct action a = opened(usual);
+    struct action a = opened(defaults);
     action_drawn(&a, true, 0);
-    assert_true(action_key(&a, 'y', AGREED_MS));
-    assert_false(action_key(&a, KEY_CODE_ESCAPE, AGREED_MS));
-    struct stand s = usual;
+    assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
+    assert_false(action_handle_key(&a, KEY_CODE_ESCAPE, CONFIRMED_MS));
+    struct cluster_state s = defaults;
     s.read_ms = AFTER_MS;
-    show(&a, s);
+    deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_CLOSED);
     action_free(&a);
 }
 
-static void test_what_changed_is_asked_anew(void **state)
+static void test_changed_plan_needs_confirmation(void **state)
 {
     (void)state;
-    struct stand cases[] = {usual, usual, usual, usual, usual, usual, usual};
+    struct cluster_state cases[] = {defaults, defaults, defaults, defaults,
+                                    defaults, defaults, defaults};
     cases[0].leader = 1;
     cases[1].epoch = 5;
     cases[2].preferred_in_sync = false;
     cases[3].preferred_up = false;
-    cases[4].topic_made_anew = true;
+    cases[4].topic_recreated = true;
     cases[5].port = 19092;
     cases[6].other_out_of_sync = true;
     for (int i = 0; i < 7; i++) {
-        struct action a = opened(usual);
+        struct action a = opened(defaults);
         action_drawn(&a, true, 0);
-        show(&a, cases[i]); /* A change before confirmation only adds a warning. */
-        assert_true(says(&a, "The cluster has changed since this preview."));
+        deliver_snapshot(&a, cases[i]); /* A change before confirmation only adds a warning. */
+        assert_true(panel_contains(&a, "The cluster has changed since this preview."));
         /* The preview itself is unchanged. */
-        assert_true(says(&a, "orders-1, epoch 4, replicas 2,3,1, ISR 2,3,1"));
-        assert_true(action_key(&a, 'y', AGREED_MS));
+        assert_true(panel_contains(&a, "orders-1, epoch 4, replicas 2,3,1, ISR 2,3,1"));
+        assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
         cases[i].read_ms = AFTER_MS;
-        show(&a, cases[i]);
+        deliver_snapshot(&a, cases[i]);
         assert_int_equal(a.state, ACTION_PREVIEW);
-        assert_true(says(&a, "nothing was sent. Review the updated plan."));
-        assert_false(says(&a, "has changed since"));
+        assert_true(panel_contains(&a, "nothing was sent. Review the updated plan."));
+        assert_false(panel_contains(&a, "has changed since"));
         /* Another `y` does not confirm the new preview before it has been drawn. */
         struct action hasty = a;
-        assert_false(action_key(&hasty, 'y', AFTER_MS));
+        assert_false(action_handle_key(&hasty, 'y', AFTER_MS));
         assert_int_equal(hasty.state, ACTION_CLOSED);
         action_free(&hasty); /* The copy shares its plan with `a`. */
     }
-    struct action same = opened(usual);
-    show(&same, usual);
-    assert_false(says(&same, "has changed since"));
+    struct action same = opened(defaults);
+    deliver_snapshot(&same, defaults);
+    assert_false(panel_contains(&same, "has changed since"));
     action_free(&same);
 }
 
-static void test_the_new_preview_can_be_agreed_to(void **state)
+static void test_updated_preview_can_be_confirmed(void **state)
 {
     (void)state;
-    struct action a = opened(usual);
-    struct stand s = usual;
+    struct action a = opened(defaults);
+    struct cluster_state s = defaults;
     action_drawn(&a, true, 0);
-    assert_true(action_key(&a, 'y', AGREED_MS));
+    assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     s.leader = 1;
     s.read_ms = AFTER_MS;
-    show(&a, s);
-    assert_true(says(&a, "1@127.0.0.1:9092, the current leader"));
+    deliver_snapshot(&a, s);
+    assert_true(panel_contains(&a, "1@127.0.0.1:9092, the current leader"));
     action_drawn(&a, true, 0);
-    assert_true(action_key(&a, 'y', ANSWERED_MS));
-    show(&a, s);
+    assert_true(action_handle_key(&a, 'y', RESPONSE_MS));
+    deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_CHECKING);
     s.read_ms = LATER_MS;
-    show(&a, s);
+    deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_READY);
     action_free(&a);
 }
 
-static void test_what_is_gone_or_cannot_be_checked_is_not_sent(void **state)
+static void test_failed_revalidation_sends_nothing(void **state)
 {
     (void)state;
-    struct action a = opened(usual);
-    struct stand s = usual;
+    struct action a = opened(defaults);
+    struct cluster_state s = defaults;
     /* Poll errors are ignored before confirmation. */
     action_trouble(&a, "connection refused", BEFORE_MS);
     assert_int_equal(a.state, ACTION_PREVIEW);
     action_drawn(&a, true, 0);
     struct action b = a;
-    assert_true(action_key(&a, 'y', AGREED_MS));
+    assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     s.gone = true;
     s.read_ms = AFTER_MS;
-    show(&a, s);
+    deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_OUTCOME);
     assert_int_equal(a.result, ACTION_NOT_SENT);
-    assert_true(says(&a, "Nothing was sent: partition orders-1 does not exist"));
-    assert_true(action_key(&b, 'y', AGREED_MS));
+    assert_true(panel_contains(&a, "Nothing was sent: partition orders-1 does not exist"));
+    assert_true(action_handle_key(&b, 'y', CONFIRMED_MS));
     action_trouble(&b, "127.0.0.1:9092: connection refused", AFTER_MS);
-    assert_true(says(&b, "Nothing was sent: 127.0.0.1:9092: connection refused"));
-    assert_false(action_wants_snapshot(&b, AGREED_MS));
-    assert_false(action_key(&b, 'y', AFTER_MS));
+    assert_true(panel_contains(&b, "Nothing was sent: 127.0.0.1:9092: connection refused"));
+    assert_false(action_wants_snapshot(&b, CONFIRMED_MS));
+    assert_false(action_handle_key(&b, 'y', AFTER_MS));
     assert_int_equal(b.state, ACTION_CLOSED);
     action_free(&b); /* The copy shares its plan with `a`. */
 }
@@ -338,74 +339,74 @@ static void test_what_is_gone_or_cannot_be_checked_is_not_sent(void **state)
 static void type(struct action *a, const char *text)
 {
     for (; *text != '\0'; text++) {
-        assert_true(action_key(a, *text, AGREED_MS));
+        assert_true(action_handle_key(a, *text, CONFIRMED_MS));
     }
 }
 
-static void test_the_name_of_a_protected_cluster_is_typed(void **state)
+static void test_protected_cluster_requires_name(void **state)
 {
     (void)state;
-    struct action a = opened(usual);
-    struct stand s = usual;
+    struct action a = opened(defaults);
+    struct cluster_state s = defaults;
     a.protect = "prod";
     action_drawn(&a, true, 0);
-    assert_true(action_key(&a, 'y', BEFORE_MS));
+    assert_true(action_handle_key(&a, 'y', BEFORE_MS));
     assert_int_equal(a.state, ACTION_TYPING);
-    assert_true(says(&a, "Type prod, and Enter, to agree."));
+    assert_true(panel_contains(&a, "Type prod, and Enter, to agree."));
     s.read_ms = LATER_MS;
-    show(&a, s);
+    deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_TYPING);
     type(&a, "\n");
     type(&a, "yyy\n");
     assert_int_equal(a.state, ACTION_TYPING);
-    assert_true(says(&a, "The name does not match. Nothing was sent."));
+    assert_true(panel_contains(&a, "The name does not match. Nothing was sent."));
     type(&a, "prodd\177");
-    assert_true(says(&a, "prod_"));
+    assert_true(panel_contains(&a, "prod_"));
     type(&a, "\n");
     assert_int_equal(a.state, ACTION_CHECKING);
-    assert_int_equal(a.agreed_ms, AGREED_MS);
+    assert_int_equal(a.agreed_ms, CONFIRMED_MS);
     action_free(&a);
-    a = opened(usual);
+    a = opened(defaults);
     a.protect = "prod";
     snprintf(a.plan.type_name, sizeof a.plan.type_name, "orders");
     action_drawn(&a, true, 0);
-    assert_true(action_key(&a, 'y', BEFORE_MS));
+    assert_true(action_handle_key(&a, 'y', BEFORE_MS));
     type(&a, "prod\n");
-    assert_true(says(&a, "Type orders, and Enter, to agree."));
-    assert_true(says(&a, "This cannot be undone."));
+    assert_true(panel_contains(&a, "Type orders, and Enter, to agree."));
+    assert_true(panel_contains(&a, "This cannot be undone."));
     type(&a, "prod\n");
     assert_int_equal(a.state, ACTION_TYPING);
-    assert_false(action_key(&a, KEY_CODE_ESCAPE, AGREED_MS));
+    assert_false(action_handle_key(&a, KEY_CODE_ESCAPE, CONFIRMED_MS));
     assert_int_equal(a.state, ACTION_CLOSED);
     action_free(&a);
 }
 
-static void test_elected(void **state)
+static void test_successful_election(void **state)
 {
     (void)state;
-    struct action a = answered((struct action_answer){.why = ""});
-    struct stand s = usual;
-    assert_true(says(&a, "Elected: broker 2 leads orders-1."));
-    assert_true(says(&a, "verifying..."));
-    assert_true(action_wants_snapshot(&a, ANSWERED_MS));
-    assert_false(action_wants_snapshot(&a, ANSWERED_MS + ACTION_WATCH_MS));
+    struct action a = responded((struct action_answer){.why = ""});
+    struct cluster_state s = defaults;
+    assert_true(panel_contains(&a, "Elected: broker 2 leads orders-1."));
+    assert_true(panel_contains(&a, "verifying..."));
+    assert_true(action_wants_snapshot(&a, RESPONSE_MS));
+    assert_false(action_wants_snapshot(&a, RESPONSE_MS + ACTION_WATCH_MS));
     s.read_ms = AFTER_MS; /* A snapshot older than the response is ignored. */
-    show(&a, s);
-    assert_true(says(&a, "verifying..."));
+    deliver_snapshot(&a, s);
+    assert_true(panel_contains(&a, "verifying..."));
     s.read_ms = LATER_MS;
-    show(&a, s); /* The broker's metadata does not show the election yet. */
-    assert_true(says(&a, "3@127.0.0.1:9094, epoch 4"));
+    deliver_snapshot(&a, s); /* The broker's metadata does not show the election yet. */
+    assert_true(panel_contains(&a, "3@127.0.0.1:9094, epoch 4"));
     assert_true(action_wants_snapshot(&a, LATER_MS));
     s.leader = 2;
     s.epoch = 5;
-    show(&a, s);
-    assert_true(says(&a, "2@127.0.0.1:9093, epoch 5"));
+    deliver_snapshot(&a, s);
+    assert_true(panel_contains(&a, "2@127.0.0.1:9093, epoch 5"));
     assert_false(action_wants_snapshot(&a, LATER_MS));
-    assert_false(action_key(&a, KEY_CODE_ENTER, LATER_MS));
+    assert_false(action_handle_key(&a, KEY_CODE_ENTER, LATER_MS));
     action_free(&a);
 }
 
-static void test_refusals_come_with_name_words_and_advice(void **state)
+static void test_rejection_shows_error_and_advice(void **state)
 {
     (void)state;
     static const struct {
@@ -426,17 +427,17 @@ static void test_refusals_come_with_name_words_and_advice(void **state)
         {KAFKA_POLICY_VIOLATION, "no", "POLICY_VIOLATION: no", "Nothing was changed."},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        struct action a = answered(
+        struct action a = responded(
             (struct action_answer){.why = "", .code = cases[i].code, .message = cases[i].message});
-        assert_int_equal(a.result, ACTION_REFUSED);
-        assert_true(says(&a, cases[i].headline));
-        assert_true(says(&a, cases[i].advice));
-        assert_false(says(&a, "verifying..."));
+        assert_int_equal(a.result, ACTION_REJECTED);
+        assert_true(panel_contains(&a, cases[i].headline));
+        assert_true(panel_contains(&a, cases[i].advice));
+        assert_false(panel_contains(&a, "verifying..."));
         action_free(&a);
     }
 }
 
-static void test_unknown_outcomes_say_where_to_look(void **state)
+static void test_unknown_outcome(void **state)
 {
     (void)state;
     static const struct action_answer cases[] = {
@@ -449,49 +450,49 @@ static void test_unknown_outcomes_say_where_to_look(void **state)
         {.why = "", .code = KAFKA_UNKNOWN_SERVER_ERROR, .message = "boom"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        struct action a = answered(cases[i]);
+        struct action a = responded(cases[i]);
         assert_int_equal(a.result, ACTION_UNKNOWN);
-        assert_true(says(&a, "Unknown outcome: "));
-        assert_true(says(&a, "election may have succeeded and will not be retried"));
-        assert_true(action_wants_snapshot(&a, ANSWERED_MS));
-        struct stand s = usual;
+        assert_true(panel_contains(&a, "Unknown outcome: "));
+        assert_true(panel_contains(&a, "election may have succeeded and will not be retried"));
+        assert_true(action_wants_snapshot(&a, RESPONSE_MS));
+        struct cluster_state s = defaults;
         s.read_ms = LATER_MS;
-        show(&a, s);
-        assert_true(says(&a, "3@127.0.0.1:9094, epoch 4"));
+        deliver_snapshot(&a, s);
+        assert_true(panel_contains(&a, "3@127.0.0.1:9094, epoch 4"));
         action_free(&a);
     }
 }
 
-static void test_what_never_left_is_not_unknown(void **state)
+static void test_unsent_request_is_definite_failure(void **state)
 {
     (void)state;
     static const enum err errors[] = {ERR_REFUSED,     ERR_UNREACHABLE, ERR_NOT_FOUND,
                                       ERR_UNSUPPORTED, ERR_TIMEOUT,     ERR_ACCESS};
     for (size_t i = 0; i < sizeof errors / sizeof *errors; i++) {
         struct action a =
-            answered((struct action_answer){.error = errors[i], .why = "so", .not_sent = true});
+            responded((struct action_answer){.error = errors[i], .why = "so", .not_sent = true});
         assert_int_equal(a.result, ACTION_NOT_SENT);
-        assert_true(says(&a, "Nothing was sent: so"));
+        assert_true(panel_contains(&a, "Nothing was sent: so"));
         action_free(&a);
     }
 }
 
-static void test_one_may_go_on_while_it_is_under_way(void **state)
+static void test_completes_in_background(void **state)
 {
     (void)state;
-    struct action a = under_way();
-    assert_true(says(&a, "Waiting for the response"));
-    assert_true(action_key(&a, 'y', AFTER_MS));
-    assert_true(action_key(&a, KEY_CODE_ENTER, AFTER_MS));
-    assert_false(action_key(&a, KEY_CODE_ESCAPE, AFTER_MS));
+    struct action a = in_flight();
+    assert_true(panel_contains(&a, "Waiting for the response"));
+    assert_true(action_handle_key(&a, 'y', AFTER_MS));
+    assert_true(action_handle_key(&a, KEY_CODE_ENTER, AFTER_MS));
+    assert_false(action_handle_key(&a, KEY_CODE_ESCAPE, AFTER_MS));
     assert_false(action_is_open(&a));
-    assert_false(action_answered(&a, &(struct action_answer){.why = ""}, ANSWERED_MS));
+    assert_false(action_answered(&a, &(struct action_answer){.why = ""}, RESPONSE_MS));
     assert_string_equal(a.headline, "Elected: broker 2 leads orders-1.");
     assert_int_equal(a.state, ACTION_CLOSED);
     action_free(&a);
 }
 
-static void answer_with(int16_t whole, const char *topic, int32_t number, int16_t code)
+static void respond_with(int16_t whole, const char *topic, int32_t number, int16_t code)
 {
     struct elect_leaders_response_partition_result partition = {
         .partition_id = number, .error_code = code, .error_message = wire_str("words")};
@@ -508,11 +509,12 @@ static void send(struct admin_request *e)
 {
     static struct action a;
     action_free(&a);
-    a = opened(usual);
-    elect_send(e, NULL, &a.plan, (struct action_batch){ACTION_PHASE_LEADERS, 0, 1}, done, &got);
+    a = opened(defaults);
+    admin_send_elections(e, NULL, &a.plan, (struct action_batch){ACTION_PHASE_LEADERS, 0, 1},
+                         save_response, &last_response);
 }
 
-static void test_the_request_and_its_answers(void **state)
+static void test_request_and_responses(void **state)
 {
     (void)state;
     struct admin_request e = {0};
@@ -528,50 +530,50 @@ static void test_the_request_and_its_answers(void **state)
     assert_int_equal(r->topic_partitions.items[0].partitions.count, 1);
     assert_int_equal(r->topic_partitions.items[0].partitions.items[0], 1);
     assert_true(r->timeout_ms > 0 && sent.timeout_ms > r->timeout_ms);
-    answer_with(KAFKA_NONE, "orders", 1, KAFKA_NONE);
-    assert_int_equal(got.error, ERR_NONE);
-    assert_int_equal(got.code, KAFKA_NONE);
+    respond_with(KAFKA_NONE, "orders", 1, KAFKA_NONE);
+    assert_int_equal(last_response.error, ERR_NONE);
+    assert_int_equal(last_response.code, KAFKA_NONE);
     send(&e);
-    answer_with(KAFKA_NONE, "orders", 1, KAFKA_ELECTION_NOT_NEEDED);
-    assert_int_equal(got.code, KAFKA_ELECTION_NOT_NEEDED);
-    assert_string_equal(got_message, "words");
+    respond_with(KAFKA_NONE, "orders", 1, KAFKA_ELECTION_NOT_NEEDED);
+    assert_int_equal(last_response.code, KAFKA_ELECTION_NOT_NEEDED);
+    assert_string_equal(last_message, "words");
     send(&e);
-    answer_with(KAFKA_CLUSTER_AUTHORIZATION_FAILED, "orders", 1, KAFKA_NONE);
-    assert_int_equal(got.code, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
+    respond_with(KAFKA_CLUSTER_AUTHORIZATION_FAILED, "orders", 1, KAFKA_NONE);
+    assert_int_equal(last_response.code, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
     /* A response that omits the partition is not a success. */
     send(&e);
-    answer_with(KAFKA_NONE, "orders", 2, KAFKA_NONE);
-    assert_int_equal(got.code, KAFKA_UNKNOWN_SERVER_ERROR);
+    respond_with(KAFKA_NONE, "orders", 2, KAFKA_NONE);
+    assert_int_equal(last_response.code, KAFKA_UNKNOWN_SERVER_ERROR);
     send(&e);
-    answer_with(KAFKA_NONE, "order", 1, KAFKA_NONE);
-    assert_int_equal(got.code, KAFKA_UNKNOWN_SERVER_ERROR);
+    respond_with(KAFKA_NONE, "order", 1, KAFKA_NONE);
+    assert_int_equal(last_response.code, KAFKA_UNKNOWN_SERVER_ERROR);
     send(&e);
     sent.done(sent.ctx, &(struct client_answer){.error = ERR_CLOSED, .why = "gone"});
-    assert_int_equal(got.error, ERR_CLOSED);
-    assert_string_equal(got.why, "gone");
+    assert_int_equal(last_response.error, ERR_CLOSED);
+    assert_string_equal(last_response.why, "gone");
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_preview_names_everything),
-        cmocka_unit_test(test_no_key_but_y_agrees),
-        cmocka_unit_test(test_y_before_anything_was_read_agrees_to_nothing),
-        cmocka_unit_test(test_what_cannot_be_done_is_said_before),
-        cmocka_unit_test(test_offline_partitions_have_no_from),
-        cmocka_unit_test(test_what_is_not_there_is_not_opened),
-        cmocka_unit_test(test_only_a_newer_snapshot_lets_it_pass),
-        cmocka_unit_test(test_it_can_be_called_off_while_it_is_checked),
-        cmocka_unit_test(test_what_changed_is_asked_anew),
-        cmocka_unit_test(test_the_new_preview_can_be_agreed_to),
-        cmocka_unit_test(test_what_is_gone_or_cannot_be_checked_is_not_sent),
-        cmocka_unit_test(test_the_name_of_a_protected_cluster_is_typed),
-        cmocka_unit_test(test_elected),
-        cmocka_unit_test(test_refusals_come_with_name_words_and_advice),
-        cmocka_unit_test(test_unknown_outcomes_say_where_to_look),
-        cmocka_unit_test(test_what_never_left_is_not_unknown),
-        cmocka_unit_test(test_one_may_go_on_while_it_is_under_way),
-        cmocka_unit_test(test_the_request_and_its_answers),
+        cmocka_unit_test(test_preview_shows_cluster_and_leaders),
+        cmocka_unit_test(test_only_y_confirms),
+        cmocka_unit_test(test_y_before_draw_cancels),
+        cmocka_unit_test(test_impossible_election_shows_reason),
+        cmocka_unit_test(test_offline_partition_preview),
+        cmocka_unit_test(test_open_errors),
+        cmocka_unit_test(test_revalidation_needs_newer_snapshot),
+        cmocka_unit_test(test_cancel_during_revalidation),
+        cmocka_unit_test(test_changed_plan_needs_confirmation),
+        cmocka_unit_test(test_updated_preview_can_be_confirmed),
+        cmocka_unit_test(test_failed_revalidation_sends_nothing),
+        cmocka_unit_test(test_protected_cluster_requires_name),
+        cmocka_unit_test(test_successful_election),
+        cmocka_unit_test(test_rejection_shows_error_and_advice),
+        cmocka_unit_test(test_unknown_outcome),
+        cmocka_unit_test(test_unsent_request_is_definite_failure),
+        cmocka_unit_test(test_completes_in_background),
+        cmocka_unit_test(test_request_and_responses),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

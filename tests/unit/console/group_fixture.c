@@ -1,13 +1,14 @@
-#include "tests/unit/console/readers.h"
+#include "tests/unit/console/group_fixture.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <cmocka.h>
 
-const struct stand usual = {.read_ms = BEFORE_MS, .topics = 2, .partitions = 2, .start = 10};
+const struct cluster_state defaults = {
+    .read_ms = BEFORE_MS, .topics = 2, .partitions = 2, .start = 10};
 
-static void add_group(struct model *m, const struct stand *s)
+static void add_group(struct model *m, const struct cluster_state *s)
 {
     static char names[26][2];
     struct model_group *g = model_set_groups(m, 1);
@@ -32,7 +33,8 @@ static void add_group(struct model *m, const struct stand *s)
     }
 }
 
-static void add_topic(struct model *m, struct model_topic *t, const struct stand *s, int number)
+static void add_topic(struct model *m, struct model_topic *t, const struct cluster_state *s,
+                      int number)
 {
     char name[2] = {(char)('a' + number), '\0'};
     t->name = arena_strdup(&m->arena, name);
@@ -48,7 +50,7 @@ static void add_topic(struct model *m, struct model_topic *t, const struct stand
     }
 }
 
-const struct model *model_of(struct stand s)
+const struct model *model_of(struct cluster_state s)
 {
     struct model *m = model_new();
     m->cluster_id = "5L6g3nShT-eMCtK--X86sw";
@@ -66,38 +68,38 @@ const struct model *model_of(struct stand s)
     return m;
 }
 
-void show(struct action *a, struct stand s)
+void deliver_snapshot(struct action *a, struct cluster_state s)
 {
     const struct model *m = model_of(s);
     action_show(a, m);
     model_unref(m);
 }
 
-void open_with(struct action *a, struct stand s, const char *words)
+void open_with(struct action *a, struct cluster_state s, const char *words)
 {
-    struct action_wish wish;
+    struct action_spec spec;
     struct err_text why;
     const struct model *m = model_of(s);
-    assert_int_equal(action_wish_reset(&wish, "readers", words, NOW_MS, &why), ERR_NONE);
-    assert_int_equal(action_open(a, m, "127.0.0.1:9092", &wish, &why), ERR_NONE);
+    assert_int_equal(action_spec_reset(&spec, "readers", words, NOW_MS, &why), ERR_NONE);
+    assert_int_equal(action_open(a, m, "127.0.0.1:9092", &spec, &why), ERR_NONE);
     model_unref(m);
 }
 
-void agree(struct action *a)
+void confirm(struct action *a)
 {
     action_drawn(a, true, a->plan.row_count);
-    assert_true(action_key(a, 'y', AGREED_MS));
+    assert_true(action_handle_key(a, 'y', CONFIRMED_MS));
     assert_int_equal(a->state, ACTION_CHECKING);
 }
 
 /* Advances an action until its request is in flight. */
-void under_way(struct action *a, const char *words)
+void in_flight(struct action *a, const char *words)
 {
-    struct stand s = usual;
-    open_with(a, usual, words);
-    agree(a);
+    struct cluster_state s = defaults;
+    open_with(a, defaults, words);
+    confirm(a);
     s.read_ms = AFTER_MS;
-    show(a, s);
+    deliver_snapshot(a, s);
     assert_int_equal(a->state, ACTION_READY);
     action_sent(a);
 }

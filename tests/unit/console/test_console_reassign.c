@@ -9,9 +9,9 @@
 #include "common/wire/kafka_error.h"
 #include "console/cluster/responses/responses.h"
 #include "console/actions/requests/admin_request.h"
-#include "tests/unit/console/acting.h"
+#include "tests/unit/console/action_fixture.h"
 
-struct stand {
+struct cluster_state {
     int64_t read_ms;
     int64_t moves_ms;
     int32_t leader;
@@ -19,19 +19,19 @@ struct stand {
     int adding; /* The number of trailing replicas that are being added. */
     int removing;
     int64_t min_insync;
-    bool remade;
+    bool recreated;
     bool gone;
     bool denied;
     bool full; /* The disk of broker 4 is full. */
 };
 
-static const struct stand usual = {.read_ms = BEFORE_MS,
-                                   .moves_ms = BEFORE_MS,
-                                   .leader = 3,
-                                   .replicas = {2, 3, 1},
-                                   .min_insync = 2};
+static const struct cluster_state defaults = {.read_ms = BEFORE_MS,
+                                              .moves_ms = BEFORE_MS,
+                                              .leader = 3,
+                                              .replicas = {2, 3, 1},
+                                              .min_insync = 2};
 
-static void add_replicas(struct model *m, struct model_partition *p, const struct stand *s)
+static void add_replicas(struct model *m, struct model_partition *p, const struct cluster_state *s)
 {
     int count = 0;
     while (count < 5 && s->replicas[count] != 0) {
@@ -47,7 +47,7 @@ static void add_replicas(struct model *m, struct model_partition *p, const struc
     }
 }
 
-static struct model *draft_of(const struct stand *s)
+static struct model *draft_of(const struct cluster_state *s)
 {
     struct model *m = model_new();
     m->cluster_id = "5L6g3nShT-eMCtK--X86sw";
@@ -65,7 +65,7 @@ static struct model *draft_of(const struct stand *s)
     struct model_topic *t = model_set_topics(m, s->gone ? 0 : 1);
     if (!s->gone) {
         t->name = "orders";
-        t->id = uuid_from_number(s->remade ? 8 : 7);
+        t->id = uuid_from_number(s->recreated ? 8 : 7);
         t->min_insync = s->min_insync;
         struct model_partition *p = model_set_partitions(m, t, 1);
         p->partition = 1;
@@ -76,74 +76,75 @@ static struct model *draft_of(const struct stand *s)
     return m;
 }
 
-static const struct model *model_of(struct stand s)
+static const struct model *model_of(struct cluster_state s)
 {
     struct model *m = draft_of(&s);
     model_freeze(m);
     return m;
 }
 
-static void show(struct action *a, struct stand s)
+static void deliver_snapshot(struct action *a, struct cluster_state s)
 {
     const struct model *m = model_of(s);
     action_show(a, m);
     model_unref(m);
 }
 
-static struct action opened(struct stand s, const char *words)
+static struct action opened(struct cluster_state s, const char *words)
 {
     struct action a = {0};
-    struct action_wish wish;
+    struct action_spec spec;
     struct err_text why;
     const struct model *m = model_of(s);
-    assert_int_equal(action_wish_move(&wish, "orders", 1, words, &why), ERR_NONE);
-    assert_int_equal(action_open(&a, m, "127.0.0.1:9092", &wish, &why), ERR_NONE);
+    assert_int_equal(action_spec_reassign(&spec, "orders", 1, words, &why), ERR_NONE);
+    assert_int_equal(action_open(&a, m, "127.0.0.1:9092", &spec, &why), ERR_NONE);
     model_unref(m);
     return a;
 }
 
-static struct action agreed(struct stand s, const char *words)
+static struct action confirmed(struct cluster_state s, const char *words)
 {
     struct action a = opened(s, words);
     action_drawn(&a, true, 0);
-    assert_true(action_key(&a, 'y', AGREED_MS));
+    assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     assert_int_equal(a.state, ACTION_CHECKING);
     return a;
 }
 
-static struct action answered(struct stand s, const char *words, struct action_answer answer)
+static struct action responded(struct cluster_state s, const char *words,
+                               struct action_answer reply)
 {
-    struct action a = agreed(s, words);
+    struct action a = confirmed(s, words);
     s.read_ms = s.moves_ms = AFTER_MS;
-    show(&a, s);
+    deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_READY);
     action_sent(&a);
-    assert_true(action_answered(&a, &answer, ANSWERED_MS));
+    assert_true(action_answered(&a, &reply, RESPONSE_MS));
     return a;
 }
 
-static void test_words(void **state)
+static void test_parsing(void **state)
 {
     (void)state;
     static const char too_many[] = "1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17,18,19,20,21,22,23,24,"
                                    "25,26,27,28,29,30,31,32,33";
     static const char *const bad[] = {"",    "2,", ",2",  "2,2",         "a",        "2 3",
                                       "2,x", "-1", "2;3", "99999999999", "cancel 1", too_many};
-    struct action_wish w;
+    struct action_spec w;
     struct err_text why;
-    assert_int_equal(action_wish_move(&w, "orders", 1, "4,0,2147483647", &why), ERR_NONE);
+    assert_int_equal(action_spec_reassign(&w, "orders", 1, "4,0,2147483647", &why), ERR_NONE);
     assert_int_equal(w.replica_count, 3);
     assert_int_equal(w.replicas[0], 4);
     assert_int_equal(w.replicas[2], INT32_MAX);
-    assert_int_equal(action_wish_move(&w, "orders", 1, "cancel", &why), ERR_NONE);
+    assert_int_equal(action_spec_reassign(&w, "orders", 1, "cancel", &why), ERR_NONE);
     assert_int_equal(w.replica_count, 0);
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-        assert_int_equal(action_wish_move(&w, "orders", 1, bad[i], &why), ERR_INVALID);
+        assert_int_equal(action_spec_reassign(&w, "orders", 1, bad[i], &why), ERR_INVALID);
         assert_non_null(strstr(why.text, "reassign 2,3,1"));
     }
 }
 
-static void test_the_preview(void **state)
+static void test_preview(void **state)
 {
     (void)state;
     static const struct {
@@ -159,35 +160,37 @@ static void test_the_preview(void **state)
         {"3,2,1,4", {"4 (1.0 MiB", "none", "", ""}},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        struct action a = opened(usual, cases[i].typed);
-        assert_true(says(&a, "Reassign the replicas of orders-1"));
-        assert_true(says(&a, "5L6g3nShT-eMCtK--X86sw at 127.0.0.1:9092"));
+        struct action a = opened(defaults, cases[i].typed);
+        assert_true(panel_contains(&a, "Reassign the replicas of orders-1"));
+        assert_true(panel_contains(&a, "5L6g3nShT-eMCtK--X86sw at 127.0.0.1:9092"));
         for (int j = 0; j < 4; j++) {
-            assert_true(says(&a, cases[i].words[j]));
+            assert_true(panel_contains(&a, cases[i].words[j]));
         }
         assert_true(a.plan.possible);
         action_drawn(&a, true, 0);
-        assert_false(action_key(&a, '\n', AGREED_MS));
+        assert_false(action_handle_key(&a, '\n', CONFIRMED_MS));
         action_free(&a);
     }
-    struct stand strict = usual;
+    struct cluster_state strict = defaults;
     strict.min_insync = 3;
     struct action a = opened(strict, "2,3");
-    assert_true(says(&a, "The topic has min.insync.replicas=3"));
+    assert_true(panel_contains(&a, "The topic has min.insync.replicas=3"));
     assert_true(a.plan.possible);
     action_free(&a);
-    a = opened((struct stand){.leader = 2, .replicas = {2}, .min_insync = 2}, "3");
-    assert_true(says(&a, "Writes with acks=all will fail until the new replicas catch up"));
+    a = opened((struct cluster_state){.leader = 2, .replicas = {2}, .min_insync = 2}, "3");
+    assert_true(
+        panel_contains(&a, "Writes with acks=all will fail until the new replicas catch up"));
     action_free(&a);
-    struct stand offline = usual;
+    struct cluster_state offline = defaults;
     offline.leader = MODEL_NO_BROKER;
     a = opened(offline, "2,3,4");
-    assert_true(says(&a, "The partition is offline; copying starts when it has a leader."));
+    assert_true(
+        panel_contains(&a, "The partition is offline; copying starts when it has a leader."));
     assert_true(a.plan.possible);
     action_free(&a);
 }
 
-static void test_what_cannot_be_done_is_said_before(void **state)
+static void test_impossible_plan_shows_reason(void **state)
 {
     (void)state;
     static const struct {
@@ -198,45 +201,46 @@ static void test_what_cannot_be_done_is_said_before(void **state)
                  {"2,3,1", "Nothing to do: the partition already has these replicas"},
                  {"cancel", "Nothing to do: the partition is not being reassigned"}};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        struct action a = opened(usual, cases[i].typed);
-        assert_true(says(&a, cases[i].words));
+        struct action a = opened(defaults, cases[i].typed);
+        assert_true(panel_contains(&a, cases[i].words));
         action_drawn(&a, true, 0);
-        assert_false(action_key(&a, 'y', AGREED_MS));
+        assert_false(action_handle_key(&a, 'y', CONFIRMED_MS));
         action_free(&a);
     }
-    struct stand on_5 = usual;
+    struct cluster_state on_5 = defaults;
     on_5.replicas[2] = 5; /* An existing replica may be on a broker that is down. */
     struct action a = opened(on_5, "3,2,5");
     assert_true(a.plan.possible);
     action_free(&a);
-    struct stand full = usual;
+    struct cluster_state full = defaults;
     full.full = true;
     a = opened(full, "2,3,4");
-    assert_true(says(&a, "broker 4 does not have enough free disk space"));
+    assert_true(panel_contains(&a, "broker 4 does not have enough free disk space"));
     assert_false(a.plan.possible);
     action_free(&a);
 }
 
-static const struct stand moving = {.read_ms = BEFORE_MS,
-                                    .moves_ms = BEFORE_MS,
-                                    .leader = 3,
-                                    .replicas = {2, 3, 1, 4},
-                                    .adding = 1,
-                                    .removing = 1};
+static const struct cluster_state moving = {.read_ms = BEFORE_MS,
+                                            .moves_ms = BEFORE_MS,
+                                            .leader = 3,
+                                            .replicas = {2, 3, 1, 4},
+                                            .adding = 1,
+                                            .removing = 1};
 
-static void test_a_move_under_way(void **state)
+static void test_ongoing_reassignment(void **state)
 {
     (void)state;
     struct action a = opened(moving, "cancel");
-    assert_true(says(&a, "Cancel the reassignment of orders-1"));
-    assert_true(says(&a, "-2,3,1,+4, leader 3"));
-    assert_true(says(&a, "the original replicas"));
+    assert_true(panel_contains(&a, "Cancel the reassignment of orders-1"));
+    assert_true(panel_contains(&a, "-2,3,1,+4, leader 3"));
+    assert_true(panel_contains(&a, "the original replicas"));
     assert_true(a.plan.possible);
     action_free(&a);
     a = opened(moving, "3,1,4");
-    assert_true(says(&a, "Nothing to do: this reassignment is already in progress."));
+    assert_true(panel_contains(&a, "Nothing to do: this reassignment is already in progress."));
     action_free(&a);
-    struct stand half = moving; /* The reassignment only removes, or only adds, a replica. */
+    struct cluster_state half =
+        moving; /* The reassignment only removes, or only adds, a replica. */
     half.adding = 0;
     a = opened(half, "2,3,1,4");
     assert_true(a.plan.possible);
@@ -250,117 +254,117 @@ static void test_a_move_under_way(void **state)
 
 /* In Apache Kafka, a reassignment that adds no replica waits for those that the previous one
  * added. */
-static void test_a_move_in_place_of_another(void **state)
+static void test_replacing_a_reassignment(void **state)
 {
     (void)state;
-    struct stand s = {.read_ms = BEFORE_MS,
-                      .moves_ms = BEFORE_MS,
-                      .leader = 1,
-                      .replicas = {2, 1, 4},
-                      .adding = 1,
-                      .removing = 1};
+    struct cluster_state s = {.read_ms = BEFORE_MS,
+                              .moves_ms = BEFORE_MS,
+                              .leader = 1,
+                              .replicas = {2, 1, 4},
+                              .adding = 1,
+                              .removing = 1};
     struct action a = opened(s, "1,3"); /* This replaces the ongoing reassignment to 1,4. */
-    assert_true(says(&a, "already in progress and will be replaced."));
+    assert_true(panel_contains(&a, "already in progress and will be replaced."));
     action_free(&a);
-    a = answered(s, "1,2", (struct action_answer){.why = ""});
+    a = responded(s, "1,2", (struct action_answer){.why = ""});
     assert_true(a.plan.rows[0].moving);
-    assert_int_equal(a.state, ACTION_SETTLING);
+    assert_int_equal(a.state, ACTION_VERIFYING);
     s.read_ms = s.moves_ms = LATER_MS;
-    show(&a, s); /* The cancellation has not taken effect yet. */
-    assert_int_equal(a.state, ACTION_SETTLING);
-    struct stand back = {
+    deliver_snapshot(&a, s); /* The cancellation has not taken effect yet. */
+    assert_int_equal(a.state, ACTION_VERIFYING);
+    struct cluster_state back = {
         .read_ms = LATER_MS, .moves_ms = LATER_MS, .leader = 1, .replicas = {2, 1}};
-    show(&a, back);
+    deliver_snapshot(&a, back);
     assert_int_equal(a.state, ACTION_READY);
     assert_false(a.plan.rows[0].moving);
     action_sent(&a);
     assert_true(action_answered(&a, &(struct action_answer){.why = ""}, LATER_MS));
-    assert_true(says(&a, "Reassignment started: orders-1."));
+    assert_true(panel_contains(&a, "Reassignment started: orders-1."));
     action_free(&a);
-    a = answered(s, "1,2", (struct action_answer){.why = ""});
-    struct stand other = s; /* Another client has started a different reassignment. */
+    a = responded(s, "1,2", (struct action_answer){.why = ""});
+    struct cluster_state other = s; /* Another client has started a different reassignment. */
     other.replicas[2] = 3;
     other.read_ms = other.moves_ms = LATER_MS;
-    show(&a, other);
+    deliver_snapshot(&a, other);
     assert_int_equal(a.state, ACTION_OUTCOME);
-    assert_true(says(&a, "Stopped: orders-1 changed after it was previewed."));
+    assert_true(panel_contains(&a, "Stopped: orders-1 changed after it was previewed."));
     action_free(&a);
     s.read_ms = s.moves_ms = BEFORE_MS;
     a = opened(s, "1,2");
-    assert_true(says(&a, "already in progress and will be cancelled first."));
-    assert_true(says(&a, "none; no data is copied"));
+    assert_true(panel_contains(&a, "already in progress and will be cancelled first."));
+    assert_true(panel_contains(&a, "none; no data is copied"));
     action_free(&a);
 }
 
-static void test_what_changed_is_asked_anew(void **state)
+static void test_changed_plan_needs_confirmation(void **state)
 {
     (void)state;
-    struct stand cases[] = {usual, usual, usual, moving};
+    struct cluster_state cases[] = {defaults, defaults, defaults, moving};
     cases[0].leader = 1;
-    cases[1].remade = true;
+    cases[1].recreated = true;
     cases[2].replicas[3] = 4;
     for (int i = 0; i < 4; i++) {
-        struct action a = agreed(usual, "4,3");
+        struct action a = confirmed(defaults, "4,3");
         cases[i].read_ms = cases[i].moves_ms = AFTER_MS;
-        show(&a, cases[i]);
+        deliver_snapshot(&a, cases[i]);
         assert_int_equal(a.state, ACTION_PREVIEW);
-        assert_true(says(&a, "nothing was sent. Review the updated plan."));
+        assert_true(panel_contains(&a, "nothing was sent. Review the updated plan."));
         action_free(&a);
     }
 }
 
-static void test_only_what_was_read_after_it_counts(void **state)
+static void test_revalidation_needs_newer_snapshot(void **state)
 {
     (void)state;
-    struct stand s = usual;
-    struct action a = agreed(usual, "4,3");
+    struct cluster_state s = defaults;
+    struct action a = confirmed(defaults, "4,3");
     s.read_ms = AFTER_MS; /* The list of reassignments is still stale. */
-    show(&a, s);
+    deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_CHECKING);
     s.denied = true;
-    show(&a, s);
-    assert_true(says(&a, "Nothing was sent: reassignments: not authorized"));
+    deliver_snapshot(&a, s);
+    assert_true(panel_contains(&a, "Nothing was sent: reassignments: not authorized"));
     action_free(&a);
-    a = agreed(usual, "4,3");
-    s = usual;
+    a = confirmed(defaults, "4,3");
+    s = defaults;
     s.gone = true;
     s.read_ms = s.moves_ms = AFTER_MS;
-    show(&a, s);
-    assert_true(says(&a, "Nothing was sent: partition orders-1 does not exist"));
+    deliver_snapshot(&a, s);
+    assert_true(panel_contains(&a, "Nothing was sent: partition orders-1 does not exist"));
     action_free(&a);
 }
 
 static void test_outcomes(void **state)
 {
     (void)state;
-    struct action a = answered(usual, "3,1,4", (struct action_answer){.why = ""});
-    assert_true(says(&a, "Reassignment started: orders-1."));
-    struct stand s = moving;
+    struct action a = responded(defaults, "3,1,4", (struct action_answer){.why = ""});
+    assert_true(panel_contains(&a, "Reassignment started: orders-1."));
+    struct cluster_state s = moving;
     s.read_ms = s.moves_ms = LATER_MS;
-    show(&a, s);
-    assert_true(says(&a, "-2,3,1,+4, leader 3; reassignment in progress"));
+    deliver_snapshot(&a, s);
+    assert_true(panel_contains(&a, "-2,3,1,+4, leader 3; reassignment in progress"));
     assert_true(action_wants_snapshot(&a, LATER_MS));
-    struct stand ended = {
+    struct cluster_state ended = {
         .read_ms = LATER_MS, .moves_ms = LATER_MS, .leader = 3, .replicas = {3, 1, 4}};
-    show(&a, ended);
-    assert_true(says(&a, "3,1,4, leader 3"));
+    deliver_snapshot(&a, ended);
+    assert_true(panel_contains(&a, "3,1,4, leader 3"));
     assert_false(action_wants_snapshot(&a, LATER_MS));
     action_free(&a);
-    a = answered(moving, "cancel", (struct action_answer){.why = ""});
-    assert_true(says(&a, "Reassignment cancelled: orders-1."));
-    s = usual;
+    a = responded(moving, "cancel", (struct action_answer){.why = ""});
+    assert_true(panel_contains(&a, "Reassignment cancelled: orders-1."));
+    s = defaults;
     s.read_ms = s.moves_ms = LATER_MS;
-    show(&a, s);
+    deliver_snapshot(&a, s);
     assert_false(action_wants_snapshot(&a, LATER_MS));
     action_free(&a);
-    a = answered(usual, "3,1,4",
-                 (struct action_answer){.why = "", .code = KAFKA_INVALID_REPLICA_ASSIGNMENT});
-    assert_true(says(&a, "Reassignment failed: INVALID_REPLICA_ASSIGNMENT"));
-    assert_true(says(&a, "rejected the replica list"));
+    a = responded(defaults, "3,1,4",
+                  (struct action_answer){.why = "", .code = KAFKA_INVALID_REPLICA_ASSIGNMENT});
+    assert_true(panel_contains(&a, "Reassignment failed: INVALID_REPLICA_ASSIGNMENT"));
+    assert_true(panel_contains(&a, "rejected the replica list"));
     action_free(&a);
 }
 
-static void answer_with(int16_t whole, const char *topic, int32_t number, int16_t code)
+static void respond_with(int16_t whole, const char *topic, int32_t number, int16_t code)
 {
     struct alter_partition_reassignments_response_partition partition = {
         .partition_index = number, .error_code = code, .error_message = wire_str("words")};
@@ -374,13 +378,13 @@ static void answer_with(int16_t whole, const char *topic, int32_t number, int16_
     sent.done(sent.ctx, &(struct client_answer){.why = "", .response = &r});
 }
 
-static void test_the_request_and_its_answers(void **state)
+static void test_request_and_responses(void **state)
 {
     (void)state;
     struct admin_request v = {0};
     const struct action_batch batch = {ACTION_PHASE_REPLICAS, 0, 1};
-    struct action a = opened(usual, "4,3");
-    move_send(&v, NULL, &a.plan, batch, done, &got);
+    struct action a = opened(defaults, "4,3");
+    admin_send_reassignments(&v, NULL, &a.plan, batch, save_response, &last_response);
     const struct alter_partition_reassignments_request *r = sent.body;
     assert_int_equal(sent.api_key, WIRE_ALTER_PARTITION_REASSIGNMENTS);
     assert_int_equal(sent_to.kind, CLUSTER_ANY);
@@ -389,36 +393,36 @@ static void test_the_request_and_its_answers(void **state)
     assert_int_equal(r->topics.items[0].partitions.items[0].replicas.count, 2);
     assert_int_equal(r->topics.items[0].partitions.items[0].replicas.items[0], 4);
     assert_true(r->timeout_ms > 0 && sent.timeout_ms > r->timeout_ms);
-    answer_with(KAFKA_NONE, "orders", 1, KAFKA_NONE);
-    assert_int_equal(got.code, KAFKA_NONE);
-    move_send(&v, NULL, &a.plan, batch, done, &got);
-    answer_with(KAFKA_NONE, "orders", 1, KAFKA_INVALID_REPLICA_ASSIGNMENT);
-    assert_int_equal(got.code, KAFKA_INVALID_REPLICA_ASSIGNMENT);
-    assert_string_equal(got_message, "words");
-    move_send(&v, NULL, &a.plan, batch, done, &got);
-    answer_with(KAFKA_CLUSTER_AUTHORIZATION_FAILED, "orders", 1, KAFKA_NONE);
-    assert_int_equal(got.code, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
-    assert_string_equal(got_message, "top-level error");
-    move_send(&v, NULL, &a.plan, batch, done, &got);
-    answer_with(KAFKA_NONE, "orders", 2, KAFKA_NONE); /* A missing result is not a success. */
-    assert_int_equal(got.code, KAFKA_UNKNOWN_SERVER_ERROR);
-    move_send(&v, NULL, &a.plan, batch, done, &got);
+    respond_with(KAFKA_NONE, "orders", 1, KAFKA_NONE);
+    assert_int_equal(last_response.code, KAFKA_NONE);
+    admin_send_reassignments(&v, NULL, &a.plan, batch, save_response, &last_response);
+    respond_with(KAFKA_NONE, "orders", 1, KAFKA_INVALID_REPLICA_ASSIGNMENT);
+    assert_int_equal(last_response.code, KAFKA_INVALID_REPLICA_ASSIGNMENT);
+    assert_string_equal(last_message, "words");
+    admin_send_reassignments(&v, NULL, &a.plan, batch, save_response, &last_response);
+    respond_with(KAFKA_CLUSTER_AUTHORIZATION_FAILED, "orders", 1, KAFKA_NONE);
+    assert_int_equal(last_response.code, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
+    assert_string_equal(last_message, "top-level error");
+    admin_send_reassignments(&v, NULL, &a.plan, batch, save_response, &last_response);
+    respond_with(KAFKA_NONE, "orders", 2, KAFKA_NONE); /* A missing result is not a success. */
+    assert_int_equal(last_response.code, KAFKA_UNKNOWN_SERVER_ERROR);
+    admin_send_reassignments(&v, NULL, &a.plan, batch, save_response, &last_response);
     sent.done(sent.ctx, &(struct client_answer){.error = ERR_CLOSED, .why = "gone"});
-    assert_int_equal(got.error, ERR_CLOSED);
+    assert_int_equal(last_response.error, ERR_CLOSED);
     action_free(&a);
     a = opened(moving, "cancel");
-    move_send(&v, NULL, &a.plan, batch, done, &got);
+    admin_send_reassignments(&v, NULL, &a.plan, batch, save_response, &last_response);
     r = sent.body;
     assert_int_equal(r->topics.items[0].partitions.items[0].replicas.count, -1);
-    answer_with(KAFKA_NONE, "orders", 1, KAFKA_NONE);
-    assert_int_equal(got.code, KAFKA_NONE);
+    respond_with(KAFKA_NONE, "orders", 1, KAFKA_NONE);
+    assert_int_equal(last_response.code, KAFKA_NONE);
     action_free(&a);
 }
 
-static void test_moves_are_learnt(void **state)
+static void test_list_reassignments_updates_model(void **state)
 {
     (void)state;
-    struct stand s = usual;
+    struct cluster_state s = defaults;
     s.replicas[3] = 4;
     struct model *m = draft_of(&s);
     struct model_partition *p = &m->topics[0].partitions[0];
@@ -452,20 +456,20 @@ static void test_moves_are_learnt(void **state)
 }
 
 /* Brokers keep responding without a controller, so the panel must explain the wait. */
-static void test_who_keeps_it_waiting_is_named(void **state)
+static void test_slow_revalidation_names_controller(void **state)
 {
     (void)state;
-    struct stand s = usual;
-    struct action a = agreed(usual, "4,3,1");
+    struct cluster_state s = defaults;
+    struct action a = confirmed(defaults, "4,3,1");
     s.read_ms = AFTER_MS;
-    show(&a, s);
-    assert_false(says(&a, "Waiting for a response"));
-    s.read_ms = AGREED_MS + ACTION_LATE_MS;
-    show(&a, s);
+    deliver_snapshot(&a, s);
+    assert_false(panel_contains(&a, "Waiting for a response"));
+    s.read_ms = CONFIRMED_MS + ACTION_LATE_MS;
+    deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_CHECKING);
-    assert_true(says(&a, "Waiting for a response from the active controller."));
+    assert_true(panel_contains(&a, "Waiting for a response from the active controller."));
     s.moves_ms = s.read_ms;
-    show(&a, s);
+    deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_READY);
     action_free(&a);
 }
@@ -473,17 +477,17 @@ static void test_who_keeps_it_waiting_is_named(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_who_keeps_it_waiting_is_named),
-        cmocka_unit_test(test_words),
-        cmocka_unit_test(test_the_preview),
-        cmocka_unit_test(test_what_cannot_be_done_is_said_before),
-        cmocka_unit_test(test_a_move_under_way),
-        cmocka_unit_test(test_a_move_in_place_of_another),
-        cmocka_unit_test(test_what_changed_is_asked_anew),
-        cmocka_unit_test(test_only_what_was_read_after_it_counts),
+        cmocka_unit_test(test_slow_revalidation_names_controller),
+        cmocka_unit_test(test_parsing),
+        cmocka_unit_test(test_preview),
+        cmocka_unit_test(test_impossible_plan_shows_reason),
+        cmocka_unit_test(test_ongoing_reassignment),
+        cmocka_unit_test(test_replacing_a_reassignment),
+        cmocka_unit_test(test_changed_plan_needs_confirmation),
+        cmocka_unit_test(test_revalidation_needs_newer_snapshot),
         cmocka_unit_test(test_outcomes),
-        cmocka_unit_test(test_the_request_and_its_answers),
-        cmocka_unit_test(test_moves_are_learnt),
+        cmocka_unit_test(test_request_and_responses),
+        cmocka_unit_test(test_list_reassignments_updates_model),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

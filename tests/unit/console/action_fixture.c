@@ -1,4 +1,4 @@
-#include "tests/unit/console/acting.h"
+#include "tests/unit/console/action_fixture.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -8,29 +8,29 @@
 #include <string.h>
 #include <cmocka.h>
 
-char folder[64];
+char state_dir[64];
 
-void folder_make(void)
+void state_dir_create(void)
 {
-    snprintf(folder, sizeof folder, "/tmp/barnabas-state-XXXXXX");
-    assert_non_null(mkdtemp(folder));
-    setenv("XDG_STATE_HOME", folder, 1);
+    snprintf(state_dir, sizeof state_dir, "/tmp/barnabas-state-XXXXXX");
+    assert_non_null(mkdtemp(state_dir));
+    setenv("XDG_STATE_HOME", state_dir, 1);
 }
 
-int folder_remove(void)
+int state_dir_remove(void)
 {
     char command[128];
-    snprintf(command, sizeof command, "rm -r %s", folder);
+    snprintf(command, sizeof command, "rm -r %s", state_dir);
     return system(command);
 }
 
 struct client_request sent;
 struct cluster_target sent_to;
 int sent_count;
-struct action_answer got;
-char got_message[100];
+struct action_answer last_response;
+char last_message[100];
 
-bool says(const struct action *a, const char *what)
+bool panel_contains(const struct action *a, const char *what)
 {
     struct action_line lines[ACTION_MAX_LINES];
     char row[TEXT_MAX];
@@ -54,9 +54,9 @@ void asker_send(struct asker *a, struct cluster_target target, const struct clie
     sent_count++;
 }
 
-void done(void *ctx, const struct action_answer *answer)
+void save_response(void *ctx, const struct action_answer *reply)
 {
-    assert_ptr_equal(ctx, &got);
-    got = *answer;
-    snprintf(got_message, sizeof got_message, "%s", answer->message == NULL ? "" : answer->message);
+    assert_ptr_equal(ctx, &last_response);
+    last_response = *reply;
+    snprintf(last_message, sizeof last_message, "%s", reply->message == NULL ? "" : reply->message);
 }

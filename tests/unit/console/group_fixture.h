@@ -1,13 +1,13 @@
 /* A fake cluster with the consumer group "readers", for offset reset tests. Partition N spans
  * offsets 10 to 100 + N, and its committed offset is 50 + N. */
-#ifndef TESTS_UNIT_CONSOLE_READERS_H
-#define TESTS_UNIT_CONSOLE_READERS_H
+#ifndef TESTS_UNIT_CONSOLE_GROUP_FIXTURE_H
+#define TESTS_UNIT_CONSOLE_GROUP_FIXTURE_H
 
-#include "tests/unit/console/acting.h"
+#include "tests/unit/console/action_fixture.h"
 
 enum { NOW_MS = 100000000, TWO_HOURS_MS = 7200000 };
 
-struct stand {
+struct cluster_state {
     int64_t read_ms;
     /* The timestamp looked up with ListOffsets. It matches offset 60 in partition 0 and nothing
      * elsewhere. */
@@ -23,13 +23,13 @@ struct stand {
     bool topic_gone; /* The first topic has been deleted. */
     const char *error;
 };
-extern const struct stand usual;
+extern const struct cluster_state defaults;
 
-const struct model *model_of(struct stand s);
-void show(struct action *a, struct stand s);
-void open_with(struct action *a, struct stand s, const char *words);
-void agree(struct action *a);
+const struct model *model_of(struct cluster_state s);
+void deliver_snapshot(struct action *a, struct cluster_state s);
+void open_with(struct action *a, struct cluster_state s, const char *words);
+void confirm(struct action *a);
 /* Advances an action until its request is in flight. */
-void under_way(struct action *a, const char *words);
+void in_flight(struct action *a, const char *words);
 
 #endif

@@ -1,4 +1,4 @@
-#include "tests/unit/console/stand.h"
+#include "tests/unit/console/bulk_fixture.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -6,15 +6,15 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "tests/unit/console/acting.h"
+#include "tests/unit/console/action_fixture.h"
 
-void stand_make(struct stand *s, int count)
+void bulk_init(struct cluster_state *s, int count)
 {
-    assert_true(count <= STAND_MAX);
+    assert_true(count <= BULK_MAX_PARTITIONS);
     memset(s, 0, sizeof *s);
     s->read_ms = BEFORE_MS;
     s->count = count;
-    s->remade = 7;
+    s->recreated = 7;
     for (int i = 0; i < count; i++) {
         for (int k = 0; k < 3; k++) {
             s->p[i].replicas[k] = (i + k) % 3 + 1;
@@ -23,8 +23,8 @@ void stand_make(struct stand *s, int count)
     }
 }
 
-static void add_replicas(struct model *m, struct model_partition *p, const struct stand *s,
-                         const struct stand_partition *from)
+static void add_replicas(struct model *m, struct model_partition *p, const struct cluster_state *s,
+                         const struct bulk_partition *from)
 {
     int count = 0;
     while (count < 3 && from->replicas[count] != 0) {
@@ -34,13 +34,13 @@ static void add_replicas(struct model *m, struct model_partition *p, const struc
     for (int k = 0; k < count; k++) {
         r[k].broker = from->replicas[k];
         r[k].in_sync = r[k].broker != from->out_of_sync && r[k].broker != s->down;
-        r[k].size_bytes = r[k].broker == s->untold ? MODEL_UNKNOWN : 1 << 20;
+        r[k].size_bytes = r[k].broker == s->size_unknown ? MODEL_UNKNOWN : 1 << 20;
         r[k].adding = from->moving && k == count - 1;
         r[k].removing = r[k].broker == from->leaving;
     }
 }
 
-const struct model *stand_model(const struct stand *s)
+const struct model *bulk_snapshot(const struct cluster_state *s)
 {
     struct model *m = model_new();
     m->cluster_id = "5L6g3nShT-eMCtK--X86sw";
@@ -50,16 +50,16 @@ const struct model *stand_model(const struct stand *s)
     }
     m->parts[MODEL_MOVES].state = s->no_controller ? MODEL_FAILED : MODEL_READ;
     m->quorum.leader = 1;
-    struct model_broker *b = model_set_brokers(m, STAND_BROKERS);
-    for (int i = 0; i < STAND_BROKERS; i++) {
+    struct model_broker *b = model_set_brokers(m, BULK_BROKERS);
+    for (int i = 0; i < BULK_BROKERS; i++) {
         b[i] = (struct model_broker){.id = i + 1, .host = "127.0.0.1", .alive = s->down != i + 1};
-        b[i].silent_ms = i + 1 == s->silent ? 1 : 0;
-        b[i].size_bytes = i + 1 == s->untold ? MODEL_UNKNOWN : 12 << 20;
+        b[i].silent_ms = i + 1 == s->unresponsive ? 1 : 0;
+        b[i].size_bytes = i + 1 == s->size_unknown ? MODEL_UNKNOWN : 12 << 20;
         b[i].usable_bytes = i + 1 == s->full ? 2 << 20 : 1 << 30;
     }
     struct model_topic *t = model_set_topics(m, 1);
     t->name = "orders";
-    t->id = uuid_from_number((uint64_t)s->remade);
+    t->id = uuid_from_number((uint64_t)s->recreated);
     t->min_insync = 2;
     struct model_partition *p = model_set_partitions(m, t, s->count);
     for (int i = 0; i < s->count; i++) {
@@ -72,35 +72,35 @@ const struct model *stand_model(const struct stand *s)
     return m;
 }
 
-bool stand_show(struct stand *s, struct action *a, int64_t read_ms)
+bool bulk_deliver_snapshot(struct cluster_state *s, struct action *a, int64_t read_ms)
 {
     s->read_ms = read_ms;
-    const struct model *m = stand_model(s);
+    const struct model *m = bulk_snapshot(s);
     bool shown = action_show(a, m);
     model_unref(m);
     return shown;
 }
 
-void stand_agree(struct stand *s, struct action *a, const struct action_wish *wish)
+void bulk_confirm(struct cluster_state *s, struct action *a, const struct action_spec *spec)
 {
     struct err_text why = {""};
-    const struct model *m = stand_model(s);
-    enum err e = action_open(a, m, "127.0.0.1:9092", wish, &why);
+    const struct model *m = bulk_snapshot(s);
+    enum err e = action_open(a, m, "127.0.0.1:9092", spec, &why);
     model_unref(m);
     assert_string_equal(why.text, "");
     assert_int_equal(e, ERR_NONE);
     action_drawn(a, true, action_row_count(a));
-    assert_true(action_key(a, 'y', AGREED_MS));
-    stand_show(s, a, AFTER_MS);
+    assert_true(action_handle_key(a, 'y', CONFIRMED_MS));
+    bulk_deliver_snapshot(s, a, AFTER_MS);
     assert_int_equal(a->state, ACTION_READY);
 }
 
-void stand_obey(struct stand *s, struct action *a)
+void bulk_apply_batch(struct cluster_state *s, struct action *a)
 {
     assert_int_equal(a->state, ACTION_READY);
     for (int i = a->batch.from; i < a->batch.to; i++) {
         const struct action_row *row = &a->plan.rows[i];
-        struct stand_partition *p = &s->p[row->partition];
+        struct bulk_partition *p = &s->p[row->partition];
         if (!action_row_needs(&a->plan, row, a->batch.phase)) {
             continue;
         }
@@ -128,13 +128,13 @@ void stand_obey(struct stand *s, struct action *a)
     action_sent(a);
 }
 
-void stand_run(struct stand *s, struct action *a)
+void bulk_run(struct cluster_state *s, struct action *a)
 {
-    int64_t now = ANSWERED_MS;
+    int64_t now = RESPONSE_MS;
     while (a->state != ACTION_OUTCOME) {
-        stand_obey(s, a);
+        bulk_apply_batch(s, a);
         action_answered(a, &(struct action_answer){.why = ""}, now);
         now += 100;
-        stand_show(s, a, now);
+        bulk_deliver_snapshot(s, a, now);
     }
 }

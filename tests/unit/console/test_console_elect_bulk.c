@@ -9,9 +9,9 @@
 #include "common/wire/kafka_error.h"
 #include "console/actions/journal_entry.h"
 #include "console/actions/requests/admin_request.h"
-#include "tests/unit/console/acting.h"
+#include "tests/unit/console/action_fixture.h"
 
-struct stand {
+struct cluster_state {
     int64_t read_ms;
     int32_t leaders[6];
     int32_t down;        /* A broker id, or 0 for none. */
@@ -19,9 +19,9 @@ struct stand {
 };
 
 /* Broker 1 leads all of topic a, and broker 3 leads all of topic b. */
-static const struct stand usual = {.read_ms = BEFORE_MS, .leaders = {1, 1, 1, 3, 3, 3}};
+static const struct cluster_state defaults = {.read_ms = BEFORE_MS, .leaders = {1, 1, 1, 3, 3, 3}};
 
-static const struct model *model_of(struct stand s)
+static const struct model *model_of(struct cluster_state s)
 {
     struct model *m = model_new();
     m->parts[MODEL_CLUSTER] = (struct model_part){MODEL_READ, s.read_ms, NULL};
@@ -48,24 +48,24 @@ static const struct model *model_of(struct stand s)
     return m;
 }
 
-static void show(struct action *a, struct stand s)
+static void deliver_snapshot(struct action *a, struct cluster_state s)
 {
     const struct model *m = model_of(s);
     action_show(a, m);
     model_unref(m);
 }
 
-static void open_for(struct action *a, struct stand s, const char *topic, int32_t broker)
+static void open_for(struct action *a, struct cluster_state s, const char *topic, int32_t broker)
 {
-    struct action_wish wish;
+    struct action_spec spec;
     struct err_text why;
     const struct model *m = model_of(s);
-    assert_int_equal(action_wish_elect_many(&wish, topic, broker, &why), ERR_NONE);
-    assert_int_equal(action_open(a, m, "127.0.0.1:9092", &wish, &why), ERR_NONE);
+    assert_int_equal(action_spec_elect_many(&spec, topic, broker, &why), ERR_NONE);
+    assert_int_equal(action_open(a, m, "127.0.0.1:9092", &spec, &why), ERR_NONE);
     model_unref(m);
 }
 
-static void test_only_what_is_meant(void **state)
+static void test_topic_and_broker_filters(void **state)
 {
     (void)state;
     static const struct {
@@ -82,80 +82,80 @@ static void test_only_what_is_meant(void **state)
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct action a = {0};
-        open_for(&a, usual, cases[i].topic, cases[i].broker);
+        open_for(&a, defaults, cases[i].topic, cases[i].broker);
         assert_int_equal(action_row_count(&a), cases[i].rows);
-        assert_true(says(&a, cases[i].title));
-        assert_true(says(&a, cases[i].row));
+        assert_true(panel_contains(&a, cases[i].title));
+        assert_true(panel_contains(&a, cases[i].row));
         action_drawn(&a, true, cases[i].rows);
-        assert_true(says(&a, "y: elect"));
+        assert_true(panel_contains(&a, "y: elect"));
         action_free(&a);
     }
 }
 
-static void test_what_cannot_be_elected_is_left_alone(void **state)
+static void test_ineligible_partitions_are_skipped(void **state)
 {
     (void)state;
     struct action a = {0};
-    struct stand s = usual;
+    struct cluster_state s = defaults;
     s.down = 2;
     s.out_of_sync = 3;
     open_for(&a, s, "", MODEL_NO_BROKER);
-    assert_true(says(&a, "a-1  leader 1, skipped: broker 2 is down"));
-    assert_true(says(&a, "a-2  leader 1, skipped: broker 3 is not in the ISR"));
-    assert_true(says(&a, "4 not on the preferred leader, 1 eligible for election"));
+    assert_true(panel_contains(&a, "a-1  leader 1, skipped: broker 2 is down"));
+    assert_true(panel_contains(&a, "a-2  leader 1, skipped: broker 3 is not in the ISR"));
+    assert_true(panel_contains(&a, "4 not on the preferred leader, 1 eligible for election"));
     assert_true(a.plan.possible);
     action_free(&a);
     open_for(&a, s, "a", MODEL_NO_BROKER);
-    assert_true(says(&a, "Cannot elect: wait for the preferred leaders"));
+    assert_true(panel_contains(&a, "Cannot elect: wait for the preferred leaders"));
     assert_false(a.plan.possible);
     action_drawn(&a, true, 2);
-    assert_false(action_key(&a, 'y', AGREED_MS));
+    assert_false(action_handle_key(&a, 'y', CONFIRMED_MS));
     action_free(&a);
-    struct stand right = {.read_ms = BEFORE_MS, .leaders = {1, 2, 3, 1, 2, 3}};
+    struct cluster_state right = {.read_ms = BEFORE_MS, .leaders = {1, 2, 3, 1, 2, 3}};
     open_for(&a, right, "", MODEL_NO_BROKER);
-    assert_true(says(&a, "Nothing to do: every partition is on its preferred leader"));
+    assert_true(panel_contains(&a, "Nothing to do: every partition is on its preferred leader"));
     assert_true(a.plan.already);
     action_free(&a);
-    struct action_wish wish;
+    struct action_spec spec;
     struct err_text why;
-    const struct model *m = model_of(usual);
-    assert_int_equal(action_wish_elect_many(&wish, "c", MODEL_NO_BROKER, &why), ERR_NONE);
-    assert_int_equal(action_open(&a, m, "x", &wish, &why), ERR_NOT_FOUND);
-    assert_int_equal(action_wish_elect_many(&wish, "", 9, &why), ERR_NONE);
-    assert_int_equal(action_open(&a, m, "x", &wish, &why), ERR_NOT_FOUND);
+    const struct model *m = model_of(defaults);
+    assert_int_equal(action_spec_elect_many(&spec, "c", MODEL_NO_BROKER, &why), ERR_NONE);
+    assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NOT_FOUND);
+    assert_int_equal(action_spec_elect_many(&spec, "", 9, &why), ERR_NONE);
+    assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NOT_FOUND);
     model_unref(m);
 }
 
-static void test_what_changed_is_asked_anew(void **state)
+static void test_changed_plan_needs_confirmation(void **state)
 {
     (void)state;
-    struct stand cases[] = {usual, usual, usual};
+    struct cluster_state cases[] = {defaults, defaults, defaults};
     cases[0].leaders[3] = 2; /* The leader of b-0 changes. */
     cases[1].out_of_sync = 2;
     cases[2].leaders[4] = 2; /* b-1 gets its preferred leader. */
     for (int i = 0; i < 3; i++) {
         struct action a = {0};
-        open_for(&a, usual, "", MODEL_NO_BROKER);
+        open_for(&a, defaults, "", MODEL_NO_BROKER);
         action_drawn(&a, true, 4);
-        assert_true(action_key(&a, 'y', AGREED_MS));
+        assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
         cases[i].read_ms = AFTER_MS;
-        show(&a, cases[i]);
+        deliver_snapshot(&a, cases[i]);
         assert_int_equal(a.state, ACTION_PREVIEW);
-        assert_true(says(&a, "nothing was sent. Review the updated plan."));
+        assert_true(panel_contains(&a, "nothing was sent. Review the updated plan."));
         action_free(&a);
     }
 }
 
-static struct action under_way;
+static struct action in_flight;
 
-static void answered(void *ctx, const struct action_answer *answer)
+static void responded(void *ctx, const struct action_answer *reply)
 {
-    assert_ptr_equal(ctx, &under_way);
-    assert_true(action_answered(&under_way, answer, ANSWERED_MS));
+    assert_ptr_equal(ctx, &in_flight);
+    assert_true(action_answered(&in_flight, reply, RESPONSE_MS));
 }
 
 /* Responds for a-1, a-2, b-0 and b-1, with error `code` for b-0. */
-static void answer_with(int16_t code, int missing)
+static void respond_with(int16_t code, int missing)
 {
     struct elect_leaders_response_partition_result a[2] = {{.partition_id = 1},
                                                            {.partition_id = 2}};
@@ -174,20 +174,20 @@ static void answer_with(int16_t code, int missing)
 
 static void send(struct admin_request *e)
 {
-    struct stand s = usual;
-    action_free(&under_way);
-    open_for(&under_way, usual, "", MODEL_NO_BROKER);
-    action_drawn(&under_way, true, 4);
-    assert_true(action_key(&under_way, 'y', AGREED_MS));
+    struct cluster_state s = defaults;
+    action_free(&in_flight);
+    open_for(&in_flight, defaults, "", MODEL_NO_BROKER);
+    action_drawn(&in_flight, true, 4);
+    assert_true(action_handle_key(&in_flight, 'y', CONFIRMED_MS));
     s.read_ms = AFTER_MS;
-    show(&under_way, s);
-    assert_int_equal(under_way.state, ACTION_READY);
-    elect_send(e, NULL, &under_way.plan, under_way.batch, answered, &under_way);
+    deliver_snapshot(&in_flight, s);
+    assert_int_equal(in_flight.state, ACTION_READY);
+    admin_send_elections(e, NULL, &in_flight.plan, in_flight.batch, responded, &in_flight);
     assert_int_equal(sent_to.kind, CLUSTER_ANY);
-    action_sent(&under_way);
+    action_sent(&in_flight);
 }
 
-static void test_the_request_and_its_answers(void **state)
+static void test_request_and_responses(void **state)
 {
     (void)state;
     struct admin_request e = {0};
@@ -198,42 +198,42 @@ static void test_the_request_and_its_answers(void **state)
     assert_int_equal(r->topic_partitions.items[0].partitions.count, 2);
     assert_int_equal(r->topic_partitions.items[0].partitions.items[1], 2);
     assert_int_equal(r->topic_partitions.items[1].partitions.items[0], 0);
-    answer_with(KAFKA_NONE, 0);
-    assert_true(says(&under_way, "Elected: 4 leaders."));
-    struct stand s = usual;
+    respond_with(KAFKA_NONE, 0);
+    assert_true(panel_contains(&in_flight, "Elected: 4 leaders."));
+    struct cluster_state s = defaults;
     s.read_ms = LATER_MS;
     s.leaders[1] = 2;
-    show(&under_way, s);
-    assert_true(says(&under_way, "1 of 4 partitions on the preferred leader"));
-    assert_true(action_wants_snapshot(&under_way, LATER_MS));
-    struct stand all = {.read_ms = LATER_MS, .leaders = {1, 2, 3, 1, 2, 3}};
-    show(&under_way, all);
-    assert_false(action_wants_snapshot(&under_way, LATER_MS));
+    deliver_snapshot(&in_flight, s);
+    assert_true(panel_contains(&in_flight, "1 of 4 partitions on the preferred leader"));
+    assert_true(action_wants_snapshot(&in_flight, LATER_MS));
+    struct cluster_state all = {.read_ms = LATER_MS, .leaders = {1, 2, 3, 1, 2, 3}};
+    deliver_snapshot(&in_flight, all);
+    assert_false(action_wants_snapshot(&in_flight, LATER_MS));
 
     send(&e);
-    answer_with(KAFKA_ELECTION_NOT_NEEDED, 0); /* An already elected leader counts as success. */
-    assert_int_equal(under_way.result, ACTION_DONE);
+    respond_with(KAFKA_ELECTION_NOT_NEEDED, 0); /* An already elected leader counts as success. */
+    assert_int_equal(in_flight.result, ACTION_DONE);
     send(&e);
-    answer_with(KAFKA_PREFERRED_LEADER_NOT_AVAILABLE, 0);
-    assert_int_equal(under_way.result, ACTION_PARTLY);
-    assert_true(says(&under_way,
-                     "Only 3 of 4 changes succeeded: PREFERRED_LEADER_NOT_AVAILABLE: b-0 words"));
+    respond_with(KAFKA_PREFERRED_LEADER_NOT_AVAILABLE, 0);
+    assert_int_equal(in_flight.result, ACTION_PARTIAL);
+    assert_true(panel_contains(
+        &in_flight, "Only 3 of 4 changes succeeded: PREFERRED_LEADER_NOT_AVAILABLE: b-0 words"));
     /* A timeout for one partition makes the whole outcome unknown. */
     send(&e);
-    answer_with(KAFKA_REQUEST_TIMED_OUT, 0);
-    assert_int_equal(under_way.result, ACTION_UNKNOWN);
-    assert_true(says(&under_way,
-                     "Unknown outcome: REQUEST_TIMED_OUT: b-0 words; 3 other changes succeeded"));
+    respond_with(KAFKA_REQUEST_TIMED_OUT, 0);
+    assert_int_equal(in_flight.result, ACTION_UNKNOWN);
+    assert_true(panel_contains(
+        &in_flight, "Unknown outcome: REQUEST_TIMED_OUT: b-0 words; 3 other changes succeeded"));
     send(&e);
-    answer_with(KAFKA_NONE, 1);
-    assert_int_equal(under_way.result, ACTION_UNKNOWN);
-    assert_true(
-        says(&under_way, "the response covers 3 of 4 partitions; 3 other changes succeeded"));
-    action_free(&under_way);
+    respond_with(KAFKA_NONE, 1);
+    assert_int_equal(in_flight.result, ACTION_UNKNOWN);
+    assert_true(panel_contains(&in_flight,
+                               "the response covers 3 of 4 partitions; 3 other changes succeeded"));
+    action_free(&in_flight);
 }
 
 /* With one rejection and one timeout, the outcome must not claim that the rest is unchanged. */
-static void test_what_is_not_known_weighs_more_than_a_refusal(void **state)
+static void test_timeout_overrides_rejection(void **state)
 {
     (void)state;
     struct admin_request e = {0};
@@ -248,13 +248,13 @@ static void test_what_is_not_known_weighs_more_than_a_refusal(void **state)
     struct elect_leaders_response r = {.replica_election_results = {results, 2}};
     send(&e);
     sent.done(sent.ctx, &(struct client_answer){.why = "", .response = &r});
-    assert_int_equal(under_way.result, ACTION_UNKNOWN);
-    assert_true(says(&under_way, "Unknown outcome: REQUEST_TIMED_OUT: b-0"));
-    action_free(&under_way);
+    assert_int_equal(in_flight.result, ACTION_UNKNOWN);
+    assert_true(panel_contains(&in_flight, "Unknown outcome: REQUEST_TIMED_OUT: b-0"));
+    action_free(&in_flight);
 }
 
 /* Automatic leader rebalancing may elect the reordered replica before the console does. */
-static void test_who_leads_as_wanted_is_no_failure(void **state)
+static void test_election_not_needed_is_success(void **state)
 {
     (void)state;
     struct admin_request e = {0};
@@ -266,10 +266,11 @@ static void test_who_leads_as_wanted_is_no_failure(void **state)
     struct elect_leaders_response_replica_election_result result = {
         .topic = wire_str("a"), .partition_result = {&there, 1}};
     struct elect_leaders_response r = {.replica_election_results = {&result, 1}};
-    elect_send(&e, NULL, &plan, (struct action_batch){ACTION_PHASE_LEADERS, 0, 1}, done, &got);
+    admin_send_elections(&e, NULL, &plan, (struct action_batch){ACTION_PHASE_LEADERS, 0, 1},
+                         save_response, &last_response);
     sent.done(sent.ctx, &(struct client_answer){.why = "", .response = &r});
-    assert_int_equal(got.code, KAFKA_NONE);
-    assert_int_equal(got.done, 1);
+    assert_int_equal(last_response.code, KAFKA_NONE);
+    assert_int_equal(last_response.done, 1);
 }
 
 /* Builds the journal entry of an election, whose rows have no replica lists. */
@@ -289,39 +290,39 @@ static void test_elections_are_resumed(void **state)
 {
     (void)state;
     struct action a = {0};
-    struct action_wish wish;
+    struct action_spec spec;
     struct err_text why;
-    struct stand s = usual;
+    struct cluster_state s = defaults;
     s.leaders[2] = 3; /* The election for a-2 has already happened. */
     const struct model *m = model_of(s);
-    assert_int_equal(action_wish_replay(&wish, written("elect-many"), false, &why), ERR_NONE);
-    assert_int_equal(action_open(&a, m, "x", &wish, &why), ERR_NONE);
-    assert_true(says(&a, "2: 1 to change, 1 already done, 0 skipped"));
-    assert_true(says(&a, "a-1  leader 1 -> 2"));
+    assert_int_equal(action_spec_replay(&spec, written("elect-many"), false, &why), ERR_NONE);
+    assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NONE);
+    assert_true(panel_contains(&a, "2: 1 to change, 1 already done, 0 skipped"));
+    assert_true(panel_contains(&a, "a-1  leader 1 -> 2"));
     assert_true(a.plan.possible);
     action_free(&a);
     struct action_record *r = written("elect-many");
     r->rows[0].after = 3; /* The preferred leader has changed since the entry was written. */
-    assert_int_equal(action_wish_replay(&wish, r, false, &why), ERR_NONE);
-    assert_int_equal(action_open(&a, m, "x", &wish, &why), ERR_NONE);
-    assert_true(says(&a, "a-1  leader 1, skipped: the replicas have changed since"));
+    assert_int_equal(action_spec_replay(&spec, r, false, &why), ERR_NONE);
+    assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NONE);
+    assert_true(panel_contains(&a, "a-1  leader 1, skipped: the replicas have changed since"));
     assert_false(a.plan.already);
     action_free(&a);
     r = written("unclean-elect"); /* An unclean election is never resumed. */
-    assert_int_equal(action_wish_replay(&wish, r, false, &why), ERR_UNSUPPORTED);
-    record_free(r);
+    assert_int_equal(action_spec_replay(&spec, r, false, &why), ERR_UNSUPPORTED);
+    journal_entry_free(r);
     model_unref(m);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_what_is_meant),
-        cmocka_unit_test(test_what_cannot_be_elected_is_left_alone),
-        cmocka_unit_test(test_what_changed_is_asked_anew),
-        cmocka_unit_test(test_the_request_and_its_answers),
-        cmocka_unit_test(test_what_is_not_known_weighs_more_than_a_refusal),
-        cmocka_unit_test(test_who_leads_as_wanted_is_no_failure),
+        cmocka_unit_test(test_topic_and_broker_filters),
+        cmocka_unit_test(test_ineligible_partitions_are_skipped),
+        cmocka_unit_test(test_changed_plan_needs_confirmation),
+        cmocka_unit_test(test_request_and_responses),
+        cmocka_unit_test(test_timeout_overrides_rejection),
+        cmocka_unit_test(test_election_not_needed_is_success),
         cmocka_unit_test(test_elections_are_resumed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -13,57 +13,58 @@
 #include "console/actions/journal_entry.h"
 #include "console/actions/offsets_csv.h"
 #include "console/actions/requests/admin_request.h"
-#include "tests/unit/console/readers.h"
+#include "tests/unit/console/group_fixture.h"
 
 /* The reset cannot be confirmed until the offsets for the timestamp have been fetched. */
-static void test_to_a_time(void **state)
+static void test_reset_to_timestamp(void **state)
 {
     (void)state;
     struct action a = {0};
-    struct stand s = usual;
-    open_with(&a, usual, "2h");
-    assert_true(says(&a, "Waiting for the log start and end"));
+    struct cluster_state s = defaults;
+    open_with(&a, defaults, "2h");
+    assert_true(panel_contains(&a, "Waiting for the log start and end"));
     assert_false(a.plan.possible);
     action_drawn(&a, true, a.plan.row_count);
     s.found_for_ms = 5; /* This result is for a different timestamp. */
-    show(&a, s);
+    deliver_snapshot(&a, s);
     assert_false(a.plan.possible);
     s.found_for_ms = NOW_MS - TWO_HOURS_MS;
-    show(&a, s);
+    deliver_snapshot(&a, s);
     assert_true(a.plan.possible);
     assert_false(a.drawn);
-    assert_true(says(&a, "a-0  offset 50 -> 60, new lag 40"));
+    assert_true(panel_contains(&a, "a-0  offset 50 -> 60, new lag 40"));
     /* No record is newer than the timestamp. */
-    assert_true(says(&a, "a-1  offset 51 -> 101, new lag 0"));
-    agree(&a);
+    assert_true(panel_contains(&a, "a-1  offset 51 -> 101, new lag 0"));
+    confirm(&a);
     s.read_ms = AFTER_MS;
-    show(&a, s);
+    deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_READY);
     action_free(&a);
 }
 
-static void test_to_what_a_file_says(void **state)
+static void test_reset_from_file(void **state)
 {
     (void)state;
     char path[] = "/tmp/reset.XXXXXX";
     char words[64];
     struct action a = {0};
-    struct action_wish wish;
+    struct action_spec spec;
     struct err_text why;
     int fd = mkstemp(path);
     FILE *to = fdopen(fd, "w");
     fputs("a,1,20\n\n\"b\",0,9999\n", to);
     fclose(to);
     snprintf(words, sizeof words, "@%s", path);
-    open_with(&a, usual, words);
+    open_with(&a, defaults, words);
     assert_int_equal(a.plan.row_count, 2);
-    assert_false(says(&a, "all committed offsets"));
-    assert_true(says(&a, "a-1  offset 51 -> 20, new lag 81"));
-    assert_true(says(&a, "b-0  offset 50 -> 100, new lag 0")); /* Clamped to the high watermark. */
+    assert_false(panel_contains(&a, "all committed offsets"));
+    assert_true(panel_contains(&a, "a-1  offset 51 -> 20, new lag 81"));
+    assert_true(panel_contains(
+        &a, "b-0  offset 50 -> 100, new lag 0")); /* Clamped to the high watermark. */
     char *text = NULL;
     size_t size = 0;
     to = open_memstream(&text, &size);
-    reset_file_write(&a.plan, to);
+    offsets_csv_write(&a.plan, to);
     fclose(to);
     assert_string_equal(text, "a,1,20\nb,0,100\n");
     free(text);
@@ -71,21 +72,21 @@ static void test_to_what_a_file_says(void **state)
     to = fopen(path, "we");
     fputs("a,1,20\na,1\n", to);
     fclose(to);
-    assert_int_equal(action_wish_reset(&wish, "readers", words, NOW_MS, &why), ERR_INVALID);
+    assert_int_equal(action_spec_reset(&spec, "readers", words, NOW_MS, &why), ERR_INVALID);
     assert_non_null(strstr(why.text, ":2: expected topic,partition,offset"));
     unlink(path);
-    assert_int_equal(action_wish_reset(&wish, "readers", words, NOW_MS, &why), ERR_INVALID);
+    assert_int_equal(action_spec_reset(&spec, "readers", words, NOW_MS, &why), ERR_INVALID);
     assert_non_null(strstr(why.text, "No such file"));
 }
 
-static void test_commits_are_deleted(void **state)
+static void test_offset_deletion(void **state)
 {
     (void)state;
     struct action a = {0};
     struct admin_request r = {0};
-    open_with(&a, usual, "none a");
-    assert_true(says(&a, "a-0  offset 50 -> none"));
-    reset_send(&r, NULL, "readers", &a.plan, done, &got);
+    open_with(&a, defaults, "none a");
+    assert_true(panel_contains(&a, "a-0  offset 50 -> none"));
+    admin_send_offsets(&r, NULL, "readers", &a.plan, save_response, &last_response);
     assert_int_equal(sent.api_key, WIRE_OFFSET_DELETE);
     const struct offset_delete_request *q = sent.body;
     assert_int_equal(q->topics.count, 1);
@@ -94,39 +95,39 @@ static void test_commits_are_deleted(void **state)
     struct offset_delete_response_topic t = {.name = wire_str("a")};
     t.partitions.items = p;
     t.partitions.count = 2;
-    struct offset_delete_response told = {0};
-    told.topics.items = &t;
-    told.topics.count = 1;
-    sent.done(sent.ctx, &(struct client_answer){.why = "", .response = &told});
-    assert_int_equal(got.code, KAFKA_GROUP_SUBSCRIBED_TO_TOPIC);
-    assert_int_equal(got.done, 1);
+    struct offset_delete_response response = {0};
+    response.topics.items = &t;
+    response.topics.count = 1;
+    sent.done(sent.ctx, &(struct client_answer){.why = "", .response = &response});
+    assert_int_equal(last_response.code, KAFKA_GROUP_SUBSCRIBED_TO_TOPIC);
+    assert_int_equal(last_response.done, 1);
     action_free(&a);
 }
 
 /* A reset can be undone but not resumed. */
-static void test_a_reset_is_not_resumed(void **state)
+static void test_reset_cannot_be_resumed(void **state)
 {
     (void)state;
-    struct action_wish wish;
+    struct action_spec spec;
     struct err_text why;
     struct action_record *r = record_new();
     r->kind = "reset";
     r->group = "readers";
     r->reversible = true;
     r->phases = 1u << ACTION_PHASE_OFFSETS;
-    assert_int_equal(action_wish_replay(&wish, r, false, &why), ERR_UNSUPPORTED);
+    assert_int_equal(action_spec_replay(&spec, r, false, &why), ERR_UNSUPPORTED);
     assert_non_null(strstr(why.text, "cannot be resumed"));
-    assert_int_equal(action_wish_replay(&wish, r, true, &why), ERR_NONE);
-    assert_int_equal(wish.to, ACTION_TO_RECORD);
-    record_free(r);
+    assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
+    assert_int_equal(spec.to, ACTION_TO_JOURNAL);
+    journal_entry_free(r);
 }
 
 /* An undo keeps offsets that the reset created, and warns about them. */
-static void test_what_a_reset_began_stays(void **state)
+static void test_undo_keeps_created_offsets(void **state)
 {
     (void)state;
     struct action a = {0};
-    struct action_wish wish;
+    struct action_spec spec;
     struct err_text why;
     struct action_record *r = record_new();
     r->group = "readers";
@@ -137,21 +138,22 @@ static void test_what_a_reset_began_stays(void **state)
     r->rows[0] = (struct action_row){.topic = "a", .partition = 0, .before = 70, .after = 50};
     r->rows[1] =
         (struct action_row){.topic = "a", .partition = 1, .before = MODEL_NONE, .after = 51};
-    assert_int_equal(action_wish_replay(&wish, r, true, &why), ERR_NONE);
-    const struct model *m = model_of(usual);
-    assert_int_equal(action_open(&a, m, "x", &wish, &why), ERR_NOT_FOUND);
+    assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
+    const struct model *m = model_of(defaults);
+    assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NOT_FOUND);
     assert_non_null(strstr(why.text, "another cluster"));
     r->cluster_id = m->cluster_id;
     /* The entry refers to a deleted topic of the same name. */
     r->rows[0].topic_id = uuid_from_number(9);
-    assert_int_equal(action_open(&a, m, "x", &wish, &why), ERR_NOT_FOUND);
+    assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NOT_FOUND);
     assert_non_null(strstr(why.text, "deleted and recreated"));
     r->rows[0].topic_id = uuid_from_number(1);
-    assert_int_equal(action_open(&a, m, "x", &wish, &why), ERR_NONE);
+    assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NONE);
     model_unref(m);
-    assert_true(says(&a, "a-0  offset 50 -> 70"));
-    assert_true(says(&a, "1 partition had no committed offset before and will keep the current "
-                         "one. Reset to none to delete it."));
+    assert_true(panel_contains(&a, "a-0  offset 50 -> 70"));
+    assert_true(
+        panel_contains(&a, "1 partition had no committed offset before and will keep the current "
+                           "one. Reset to none to delete it."));
     assert_true(a.plan.possible);
     action_free(&a);
 }
@@ -159,11 +161,11 @@ static void test_what_a_reset_began_stays(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_to_a_time),
-        cmocka_unit_test(test_to_what_a_file_says),
-        cmocka_unit_test(test_commits_are_deleted),
-        cmocka_unit_test(test_a_reset_is_not_resumed),
-        cmocka_unit_test(test_what_a_reset_began_stays),
+        cmocka_unit_test(test_reset_to_timestamp),
+        cmocka_unit_test(test_reset_from_file),
+        cmocka_unit_test(test_offset_deletion),
+        cmocka_unit_test(test_reset_cannot_be_resumed),
+        cmocka_unit_test(test_undo_keeps_created_offsets),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,9 +11,9 @@
 #include "common/wire/messages.h"
 #include "console/actions/journal_entry.h"
 #include "console/actions/requests/admin_request.h"
-#include "tests/unit/console/acting.h"
+#include "tests/unit/console/action_fixture.h"
 
-struct stand {
+struct cluster_state {
     int64_t read_ms;
     int64_t settings_ms;
     int partitions;
@@ -24,10 +24,10 @@ struct stand {
     bool throttled;   /* Topic orders has throttled replicas. */
 };
 
-static const struct stand usual = {
+static const struct cluster_state defaults = {
     .read_ms = BEFORE_MS, .settings_ms = BEFORE_MS, .partitions = 3, .retention = "1000"};
 
-static void add_settings(struct model *m, const struct stand *s)
+static void add_settings(struct model *m, const struct cluster_state *s)
 {
     m->settings = arena_array(&m->arena, 3, sizeof *m->settings);
     m->settings_count = s->settings_unread ? 0 : 3;
@@ -57,7 +57,7 @@ static void add_settings(struct model *m, const struct stand *s)
                                              .set = s->retention != NULL};
 }
 
-static const struct model *model_of(struct stand s)
+static const struct model *model_of(struct cluster_state s)
 {
     struct model *m = model_new();
     m->cluster_id = "5L6g3nShT-eMCtK--X86sw";
@@ -94,43 +94,43 @@ static const struct model *model_of(struct stand s)
 
 static struct action action;
 
-static void show(struct stand s)
+static void deliver_snapshot(struct cluster_state s)
 {
     const struct model *m = model_of(s);
     action_show(&action, m);
     model_unref(m);
 }
 
-static enum err open_words(struct stand s, const char *text)
+static enum err open_command(struct cluster_state s, const char *text)
 {
     char copy[300];
     const char *words[8];
     char *more = NULL;
     int count = 0;
-    struct action_wish wish;
+    struct action_spec spec;
     struct err_text why;
     snprintf(copy, sizeof copy, "%s", text);
     for (char *w = strtok_r(copy, " ", &more); w != NULL; w = strtok_r(NULL, " ", &more)) {
         words[count++] = w;
     }
-    enum err e = action_wish_object(&wish, words, count, &why);
+    enum err e = action_spec_resource(&spec, words, count, &why);
     if (e == ERR_NONE) {
         const struct model *m = model_of(s);
         action_free(&action);
-        e = action_open(&action, m, "127.0.0.1:9092", &wish, &why);
+        e = action_open(&action, m, "127.0.0.1:9092", &spec, &why);
         model_unref(m);
     }
     return e;
 }
 
-static int stop(void **state)
+static int teardown(void **state)
 {
     (void)state;
     action_free(&action);
     return 0;
 }
 
-static void test_words_that_make_no_sense(void **state)
+static void test_invalid_commands(void **state)
 {
     (void)state;
     static const char *const bad[] = {
@@ -159,11 +159,11 @@ static void test_words_that_make_no_sense(void **state)
         "unregister 1 2",
     };
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-        assert_int_equal(open_words(usual, bad[i]), ERR_INVALID);
+        assert_int_equal(open_command(defaults, bad[i]), ERR_INVALID);
     }
 }
 
-static void test_the_previews(void **state)
+static void test_previews(void **state)
 {
     (void)state;
     static const struct {
@@ -215,9 +215,9 @@ static void test_the_previews(void **state)
         {"unregister 4", {"will register again", ""}, "4"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        assert_int_equal(open_words(usual, cases[i].typed), ERR_NONE);
-        assert_true(says(&action, cases[i].words[0]));
-        assert_true(says(&action, cases[i].words[1]));
+        assert_int_equal(open_command(defaults, cases[i].typed), ERR_NONE);
+        assert_true(panel_contains(&action, cases[i].words[0]));
+        assert_true(panel_contains(&action, cases[i].words[1]));
         assert_int_equal(action.plan.possible, cases[i].name != NULL);
         if (cases[i].name != NULL) {
             assert_string_equal(action.plan.type_name, cases[i].name);
@@ -225,54 +225,55 @@ static void test_the_previews(void **state)
     }
 }
 
-static void test_the_previews_of_what_is_not_there_or_not_read(void **state)
+static void test_missing_or_unread_resources(void **state)
 {
     (void)state;
     static const char *const gone[] = {"topic delete x",     "topic grow x 3",
                                        "config topic x a=b", "config broker 9 a=b",
                                        "group delete x",     "unregister 9"};
     for (size_t i = 0; i < sizeof gone / sizeof *gone; i++) {
-        assert_int_equal(open_words(usual, gone[i]), ERR_NOT_FOUND);
+        assert_int_equal(open_command(defaults, gone[i]), ERR_NOT_FOUND);
     }
-    struct stand s = usual;
+    struct cluster_state s = defaults;
     s.members = 1;
-    assert_int_equal(open_words(s, "group delete readers"), ERR_NONE);
-    assert_true(says(&action, "Cannot delete the group: it has active members"));
+    assert_int_equal(open_command(s, "group delete readers"), ERR_NONE);
+    assert_true(panel_contains(&action, "Cannot delete the group: it has active members"));
     s.settings_unread = true;
-    assert_int_equal(open_words(s, "config topic orders retention.ms=5"), ERR_NONE);
-    assert_true(says(&action, "Waiting for the configs of the topic."));
-    show(usual); /* The configs arrive, and the rebuilt preview must be drawn again. */
-    assert_true(says(&action, "retention.ms"));
+    assert_int_equal(open_command(s, "config topic orders retention.ms=5"), ERR_NONE);
+    assert_true(panel_contains(&action, "Waiting for the configs of the topic."));
+    deliver_snapshot(
+        defaults); /* The configs arrive, and the rebuilt preview must be drawn again. */
+    assert_true(panel_contains(&action, "retention.ms"));
     assert_true(action.plan.possible);
     assert_false(action.drawn);
     action_drawn(&action, true, 1);
-    assert_true(says(&action, "y: apply (then type the name to confirm)"));
+    assert_true(panel_contains(&action, "y: apply (then type the name to confirm)"));
 }
 
-static void ready(struct stand s, const char *words, const char *name)
+static void ready(struct cluster_state s, const char *words, const char *name)
 {
-    assert_int_equal(open_words(s, words), ERR_NONE);
+    assert_int_equal(open_command(s, words), ERR_NONE);
     action_drawn(&action, true, action_row_count(&action));
-    assert_true(action_key(&action, 'y', AGREED_MS));
+    assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
     if (name != NULL) {
         assert_int_equal(action.state, ACTION_TYPING);
-        assert_true(action_type(&action, name, AGREED_MS));
+        assert_true(action_submit_name(&action, name, CONFIRMED_MS));
     }
     assert_int_equal(action.state, ACTION_CHECKING);
     s.read_ms = s.settings_ms = AFTER_MS;
-    show(s);
+    deliver_snapshot(s);
     assert_int_equal(action.state, ACTION_READY);
-    assert_int_equal(action.batch.phase, ACTION_PHASE_OBJECT);
+    assert_int_equal(action.batch.phase, ACTION_PHASE_RESOURCE);
 }
 
-static void test_what_changed_is_asked_anew(void **state)
+static void test_changed_plan_needs_confirmation(void **state)
 {
     (void)state;
-    assert_int_equal(open_words(usual, "config topic orders retention.ms=5000"), ERR_NONE);
+    assert_int_equal(open_command(defaults, "config topic orders retention.ms=5000"), ERR_NONE);
     action_drawn(&action, true, 1);
-    assert_true(says(&action, "y: apply   Any"));
-    assert_true(action_key(&action, 'y', AGREED_MS));
-    struct stand s = usual;
+    assert_true(panel_contains(&action, "y: apply   Any"));
+    assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
+    struct cluster_state s = defaults;
     s.read_ms = AFTER_MS; /* The configs are still stale. */
     const struct model *m = model_of(s);
     action_show(&action, m);
@@ -284,10 +285,10 @@ static void test_what_changed_is_asked_anew(void **state)
     action_show(&action, m);
     model_unref(m);
     assert_int_equal(action.state, ACTION_PREVIEW);
-    assert_true(says(&action, "retention.ms  7 -> 5000 = 5s"));
+    assert_true(panel_contains(&action, "retention.ms  7 -> 5000 = 5s"));
 }
 
-static void test_what_kafkas_own_tools_would_be_told(void **state)
+static void test_kafka_cli_equivalents(void **state)
 {
     (void)state;
     static const struct {
@@ -308,33 +309,35 @@ static void test_what_kafkas_own_tools_would_be_told(void **state)
         {"unregister 4", "kafka-cluster.sh unregister --bootstrap-server 127.0.0.1:9092 --id 4"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        assert_int_equal(open_words(usual, cases[i].typed), ERR_NONE);
-        assert_true(says(&action, cases[i].words));
+        assert_int_equal(open_command(defaults, cases[i].typed), ERR_NONE);
+        assert_true(panel_contains(&action, cases[i].words));
     }
     action.command_config = "/etc/kafka/client.properties";
-    assert_true(says(&action, "--bootstrap-server 127.0.0.1:9092 --command-config "
-                              "/etc/kafka/client.properties --id 4"));
-    assert_int_equal(open_words(usual, "topic grow orders 2"), ERR_NONE);
-    assert_false(says(&action, "kafka-topics.sh")); /* An impossible plan shows no command. */
+    assert_true(panel_contains(&action, "--bootstrap-server 127.0.0.1:9092 --command-config "
+                                        "/etc/kafka/client.properties --id 4"));
+    assert_int_equal(open_command(defaults, "topic grow orders 2"), ERR_NONE);
+    assert_false(
+        panel_contains(&action, "kafka-topics.sh")); /* An impossible plan shows no command. */
 }
 
 static struct admin_request object;
 
-static void send_it(const char *words, const char *name)
+static void send_command(const char *words, const char *name)
 {
-    ready(usual, words, name);
-    object_send(&object, NULL, &action.wish, &action.plan, done, &got);
+    ready(defaults, words, name);
+    admin_send_resource_change(&object, NULL, &action.wish, &action.plan, save_response,
+                               &last_response);
 }
 
-static void answer(const void *response)
+static void reply(const void *response)
 {
     sent.done(sent.ctx, &(struct client_answer){.why = "", .response = response});
 }
 
-static void test_requests_about_topics(void **state)
+static void test_topic_requests(void **state)
 {
     (void)state;
-    send_it("topic create shop 3 2", NULL);
+    send_command("topic create shop 3 2", NULL);
     const struct create_topics_request *c = sent.body;
     assert_int_equal(sent.api_key, WIRE_CREATE_TOPICS);
     assert_true(wire_str_is(c->topics.items[0].name, "shop"));
@@ -343,32 +346,32 @@ static void test_requests_about_topics(void **state)
     assert_false(c->validate_only);
     struct create_topics_response_topic created = {.error_code = KAFKA_TOPIC_ALREADY_EXISTS,
                                                    .error_message = wire_str("words")};
-    answer(&(struct create_topics_response){.topics = {&created, 1}});
-    assert_int_equal(got.code, KAFKA_TOPIC_ALREADY_EXISTS);
-    assert_string_equal(got_message, "words");
+    reply(&(struct create_topics_response){.topics = {&created, 1}});
+    assert_int_equal(last_response.code, KAFKA_TOPIC_ALREADY_EXISTS);
+    assert_string_equal(last_message, "words");
 
-    send_it("topic grow orders 5", "orders");
+    send_command("topic grow orders 5", "orders");
     const struct create_partitions_request *g = sent.body;
     assert_int_equal(sent.api_key, WIRE_CREATE_PARTITIONS);
     assert_int_equal(g->topics.items[0].count, 5);
     assert_int_equal(g->topics.items[0].assignments.count, -1);
-    answer(&(struct create_partitions_response){0}); /* A missing result is not a success. */
-    assert_int_equal(got.code, KAFKA_UNKNOWN_SERVER_ERROR);
+    reply(&(struct create_partitions_response){0}); /* A missing result is not a success. */
+    assert_int_equal(last_response.code, KAFKA_UNKNOWN_SERVER_ERROR);
 
-    send_it("topic delete orders", "orders");
+    send_command("topic delete orders", "orders");
     const struct delete_topics_request *d = sent.body;
     assert_int_equal(sent.api_key, WIRE_DELETE_TOPICS);
     assert_true(wire_str_is(d->topic_names.items[0], "orders"));
     assert_true(sent.max_version < 6); /* Versions before 6 identify topics by name. */
     struct delete_topics_response_response deleted = {.error_code = KAFKA_NONE};
-    answer(&(struct delete_topics_response){.responses = {&deleted, 1}});
-    assert_int_equal(got.code, KAFKA_NONE);
+    reply(&(struct delete_topics_response){.responses = {&deleted, 1}});
+    assert_int_equal(last_response.code, KAFKA_NONE);
 }
 
-static void test_requests_about_the_rest(void **state)
+static void test_config_group_and_broker_requests(void **state)
 {
     (void)state;
-    send_it("config topic orders retention.ms cleanup.policy=compact", "orders");
+    send_command("config topic orders retention.ms cleanup.policy=compact", "orders");
     const struct incremental_alter_configs_request *i = sent.body;
     assert_int_equal(i->resources.items[0].resource_type, 2);
     assert_int_equal(i->resources.items[0].configs.count, 2);
@@ -377,110 +380,112 @@ static void test_requests_about_the_rest(void **state)
     assert_true(wire_str_is(i->resources.items[0].configs.items[1].value, "compact"));
     struct incremental_alter_configs_response_response altered = {
         .error_code = KAFKA_INVALID_CONFIG, .error_message = wire_str("no")};
-    answer(&(struct incremental_alter_configs_response){.responses = {&altered, 1}});
-    assert_int_equal(got.code, KAFKA_INVALID_CONFIG);
+    reply(&(struct incremental_alter_configs_response){.responses = {&altered, 1}});
+    assert_int_equal(last_response.code, KAFKA_INVALID_CONFIG);
 
-    send_it("group delete readers", "readers");
+    send_command("group delete readers", "readers");
     const struct delete_groups_request *g = sent.body;
     assert_int_equal(sent_to.kind, CLUSTER_COORDINATOR);
     assert_true(wire_str_is(g->groups_names.items[0], "readers"));
     struct delete_groups_response_result gone = {.error_code = KAFKA_NON_EMPTY_GROUP};
-    answer(&(struct delete_groups_response){.results = {&gone, 1}});
-    assert_int_equal(got.code, KAFKA_NON_EMPTY_GROUP);
-    send_it("group delete readers", "readers");
+    reply(&(struct delete_groups_response){.results = {&gone, 1}});
+    assert_int_equal(last_response.code, KAFKA_NON_EMPTY_GROUP);
+    send_command("group delete readers", "readers");
     gone.error_code = KAFKA_COORDINATOR_NOT_AVAILABLE;
-    answer(&(struct delete_groups_response){.results = {&gone, 1}});
-    assert_true(action_code_tells_nothing(got.code));
+    reply(&(struct delete_groups_response){.results = {&gone, 1}});
+    assert_true(action_error_is_ambiguous(last_response.code));
 
-    send_it("unregister 4", "4");
+    send_command("unregister 4", "4");
     const struct unregister_broker_request *u = sent.body;
     assert_int_equal(u->broker_id, 4);
-    answer(&(struct unregister_broker_response){.error_code = KAFKA_NONE});
-    assert_int_equal(got.code, KAFKA_NONE);
+    reply(&(struct unregister_broker_response){.error_code = KAFKA_NONE});
+    assert_int_equal(last_response.code, KAFKA_NONE);
     action_sent(&action);
-    action_answered(&action, &got, ANSWERED_MS);
-    assert_true(says(&action, "Done: Unregister broker 4."));
+    action_answered(&action, &last_response, RESPONSE_MS);
+    assert_true(panel_contains(&action, "Done: Unregister broker 4."));
 }
 
-static void open_throttle(struct stand s, const char *word)
+static void open_throttle(struct cluster_state s, const char *word)
 {
-    struct action_wish wish;
+    struct action_spec spec;
     struct err_text why;
     const struct model *m = model_of(s);
-    assert_int_equal(action_wish_throttle(&wish, word, &why), ERR_NONE);
+    assert_int_equal(action_spec_throttle(&spec, word, &why), ERR_NONE);
     action_free(&action);
-    assert_int_equal(action_open(&action, m, "127.0.0.1:9092", &wish, &why), ERR_NONE);
+    assert_int_equal(action_open(&action, m, "127.0.0.1:9092", &spec, &why), ERR_NONE);
     model_unref(m);
 }
 
-static void test_throttles_are_set_and_found(void **state)
+static void test_throttle_previews(void **state)
 {
     (void)state;
     static const char *const bad[] = {"", "0", "-1", "x", "20mb", "20 MB", "9999999999999GB", "on"};
-    struct action_wish wish;
+    struct action_spec spec;
     struct err_text why;
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-        assert_int_equal(action_wish_throttle(&wish, bad[i], &why), ERR_INVALID);
+        assert_int_equal(action_spec_throttle(&spec, bad[i], &why), ERR_INVALID);
     }
-    open_throttle(usual, "off");
-    assert_true(says(&action, "Nothing to do: the throttles already match."));
-    struct stand s = usual;
+    open_throttle(defaults, "off");
+    assert_true(panel_contains(&action, "Nothing to do: the throttles already match."));
+    struct cluster_state s = defaults;
     s.settings_unread = true;
     open_throttle(s, "off"); /* The current throttles are unknown. */
-    assert_true(says(&action, "Waiting for the configs of broker 1."));
+    assert_true(panel_contains(&action, "Waiting for the configs of broker 1."));
     assert_false(action.plan.possible);
-    show(s); /* This snapshot still lacks the configs. */
-    assert_false(says(&action, "The cluster has changed"));
-    show(usual);
-    assert_true(says(&action, "Nothing to do: the throttles already match."));
-    open_throttle(usual, "2KB");
-    assert_true(says(&action, "1  broker: not throttled -> 2048"));
-    assert_true(says(&action, "orders  topic: not throttled -> *"));
-    s = usual;
+    deliver_snapshot(s); /* This snapshot still lacks the configs. */
+    assert_false(panel_contains(&action, "The cluster has changed"));
+    deliver_snapshot(defaults);
+    assert_true(panel_contains(&action, "Nothing to do: the throttles already match."));
+    open_throttle(defaults, "2KB");
+    assert_true(panel_contains(&action, "1  broker: not throttled -> 2048"));
+    assert_true(panel_contains(&action, "orders  topic: not throttled -> *"));
+    s = defaults;
     s.rate = "2048";
     s.throttled = true;
     open_throttle(s, "off"); /* Remove a leftover throttle. */
-    assert_true(says(&action, "2  broker: 2048 -> not throttled"));
-    assert_true(says(&action, "orders  topic: * -> not throttled"));
+    assert_true(panel_contains(&action, "2  broker: 2048 -> not throttled"));
+    assert_true(panel_contains(&action, "orders  topic: * -> not throttled"));
     assert_int_equal(action.plan.row_count, 3); /* __consumer_offsets is not throttled. */
 }
 
 /* A broker that is down will still have its throttle when it restarts. */
-static void test_who_is_down_keeps_his_throttle(void **state)
+static void test_down_broker_keeps_throttle(void **state)
 {
     (void)state;
-    struct stand s = usual;
+    struct cluster_state s = defaults;
     open_throttle(s, "off");
-    assert_true(says(&action, "Brokers that are down keep their current throttle: 3,4."));
+    assert_true(panel_contains(&action, "Brokers that are down keep their current throttle: 3,4."));
     s.rate = "2048";
     open_throttle(s, "off");
-    assert_true(says(&action, "Brokers that are down keep their current throttle: 3,4."));
+    assert_true(panel_contains(&action, "Brokers that are down keep their current throttle: 3,4."));
 }
 
 /* One of three requests is not sent and the others fail with `code`: something was sent. */
 static void check_unsent_part(int16_t code, int16_t expected)
 {
     struct incremental_alter_configs_response_response failed = {.error_code = code};
-    object_send(&object, NULL, &action.wish, &action.plan, done, &got);
+    admin_send_resource_change(&object, NULL, &action.wish, &action.plan, save_response,
+                               &last_response);
     sent.done(sent.ctx,
               &(struct client_answer){.error = ERR_REFUSED, .why = "down", .not_sent = true});
     for (int i = 0; i < 2; i++) {
-        answer(&(struct incremental_alter_configs_response){.responses = {&failed, 1}});
+        reply(&(struct incremental_alter_configs_response){.responses = {&failed, 1}});
     }
-    assert_int_equal(got.error, ERR_NONE);
-    assert_int_equal(got.code, expected);
+    assert_int_equal(last_response.error, ERR_NONE);
+    assert_int_equal(last_response.code, expected);
 }
 
 /* The batch completes when all parallel requests have, and reports the first error. */
-static void test_throttles_are_sent_to_whom_they_are_for(void **state)
+static void test_throttle_requests(void **state)
 {
     (void)state;
-    struct stand s = usual;
+    struct cluster_state s = defaults;
     s.rate = "2048";
     s.throttled = true;
     open_throttle(s, "off");
     sent_count = 0;
-    object_send(&object, NULL, &action.wish, &action.plan, done, &got);
+    admin_send_resource_change(&object, NULL, &action.wish, &action.plan, save_response,
+                               &last_response);
     assert_int_equal(sent_count, 3); /* One request per broker, then one for all topics. */
     const struct incremental_alter_configs_request *r = sent.body;
     assert_int_equal(sent_to.kind, CLUSTER_ANY);
@@ -492,95 +497,102 @@ static void test_throttles_are_sent_to_whom_they_are_for(void **state)
     struct incremental_alter_configs_response_response good = {0};
     struct incremental_alter_configs_response_response wrong = {.error_code = KAFKA_INVALID_REQUEST,
                                                                 .error_message = wire_str("no")};
-    got.code = -2;
-    answer(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
-    assert_int_equal(got.code, -2); /* The callback waits for all responses. */
-    answer(&(struct incremental_alter_configs_response){.responses = {&wrong, 1}});
+    last_response.code = -2;
+    reply(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
+    assert_int_equal(last_response.code, -2); /* The callback waits for all responses. */
+    reply(&(struct incremental_alter_configs_response){.responses = {&wrong, 1}});
     sent = last;
-    answer(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
-    assert_int_equal(got.code, KAFKA_INVALID_REQUEST);
-    assert_int_equal(got.done, 2);
-    assert_string_equal(got_message, "no");
-    object_send(&object, NULL, &action.wish, &action.plan, done, &got);
+    reply(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
+    assert_int_equal(last_response.code, KAFKA_INVALID_REQUEST);
+    assert_int_equal(last_response.done, 2);
+    assert_string_equal(last_message, "no");
+    admin_send_resource_change(&object, NULL, &action.wish, &action.plan, save_response,
+                               &last_response);
     for (int i = 0; i < 2; i++) {
-        answer(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
+        reply(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
     }
     sent.done(sent.ctx,
               &(struct client_answer){.error = ERR_UNREACHABLE, .why = "far", .not_sent = true});
-    assert_int_equal(got.error, ERR_NONE); /* The change was partly applied. */
-    assert_int_equal(got.code, KAFKA_BROKER_NOT_AVAILABLE);
-    assert_int_equal(got.done, 2);
-    object_send(&object, NULL, &action.wish, &action.plan, done, &got);
+    assert_int_equal(last_response.error, ERR_NONE); /* The change was partly applied. */
+    assert_int_equal(last_response.code, KAFKA_BROKER_NOT_AVAILABLE);
+    assert_int_equal(last_response.done, 2);
+    admin_send_resource_change(&object, NULL, &action.wish, &action.plan, save_response,
+                               &last_response);
     for (int i = 0; i < 2; i++) {
-        answer(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
+        reply(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
     }
     sent.done(sent.ctx, &(struct client_answer){.error = ERR_TIMEOUT, .why = "late"});
     /* The broker may have applied the change. */
-    assert_int_equal(got.code, KAFKA_REQUEST_TIMED_OUT);
-    object_send(&object, NULL, &action.wish, &action.plan, done, &got);
+    assert_int_equal(last_response.code, KAFKA_REQUEST_TIMED_OUT);
+    admin_send_resource_change(&object, NULL, &action.wish, &action.plan, save_response,
+                               &last_response);
     sent.done(sent.ctx,
               &(struct client_answer){.error = ERR_REFUSED, .why = "down", .not_sent = true});
-    answer(&(struct incremental_alter_configs_response){.responses = {&wrong, 1}});
+    reply(&(struct incremental_alter_configs_response){.responses = {&wrong, 1}});
     sent.done(sent.ctx, &(struct client_answer){.error = ERR_TIMEOUT, .why = "late"});
-    assert_int_equal(got.error, ERR_TIMEOUT); /* An unknown outcome overrides definite errors. */
+    assert_int_equal(last_response.error,
+                     ERR_TIMEOUT); /* An unknown outcome overrides definite errors. */
     check_unsent_part(KAFKA_INVALID_CONFIG, KAFKA_BROKER_NOT_AVAILABLE);
     check_unsent_part(KAFKA_REQUEST_TIMED_OUT, KAFKA_REQUEST_TIMED_OUT);
-    object_send(&object, NULL, &action.wish, &action.plan, done, &got);
+    admin_send_resource_change(&object, NULL, &action.wish, &action.plan, save_response,
+                               &last_response);
     for (int i = 0; i < 3; i++) {
-        answer(&(struct incremental_alter_configs_response){.responses = {&good, i == 1 ? 0 : 1}});
+        reply(&(struct incremental_alter_configs_response){.responses = {&good, i == 1 ? 0 : 1}});
     }
-    assert_int_equal(got.code, KAFKA_UNKNOWN_SERVER_ERROR);
-    object_send(&object, NULL, &action.wish, &action.plan, done, &got);
+    assert_int_equal(last_response.code, KAFKA_UNKNOWN_SERVER_ERROR);
+    admin_send_resource_change(&object, NULL, &action.wish, &action.plan, save_response,
+                               &last_response);
     for (int i = 0; i < 3; i++) {
-        answer(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
+        reply(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
     }
-    assert_int_equal(got.code, KAFKA_NONE);
-    assert_int_equal(got.error, ERR_NONE);
+    assert_int_equal(last_response.code, KAFKA_NONE);
+    assert_int_equal(last_response.error, ERR_NONE);
     s.throttled = false; /* Only the per-broker requests remain. */
     open_throttle(s, "off");
-    object_send(&object, NULL, &action.wish, &action.plan, done, &got);
+    admin_send_resource_change(&object, NULL, &action.wish, &action.plan, save_response,
+                               &last_response);
     assert_int_equal(sent_to.kind, CLUSTER_BROKER);
     assert_int_equal(sent_to.broker_id, 2);
     admin_request_free(&object);
 }
 
 /* An undo restores old values and deletes configs that were not set before. */
-static void test_settings_are_taken_back(void **state)
+static void test_config_undo(void **state)
 {
     (void)state;
     struct err_text why;
-    struct action_wish wish;
+    struct action_spec spec;
     struct action_row rows[2] = {{.topic = "retention.ms", .from_text = "5", .to_text = "6"},
                                  {.topic = "cleanup.policy", .to_text = "compact"}};
     struct action_record *r = record_new();
     r->kind = "config";
     r->topic = "orders";
     r->reversible = true;
-    r->phases = 1u << ACTION_PHASE_OBJECT;
+    r->phases = 1u << ACTION_PHASE_RESOURCE;
     r->cluster_id = "5L6g3nShT-eMCtK--X86sw";
     r->rows = rows;
     r->row_count = 2;
-    assert_int_equal(action_wish_replay(&wish, r, false, &why), ERR_UNSUPPORTED);
-    assert_int_equal(action_wish_replay(&wish, r, true, &why), ERR_NONE);
-    assert_string_equal(wish.words, "retention.ms=5\ncleanup.policy");
-    assert_string_equal(wish.topic, "orders");
-    record_free(r);
+    assert_int_equal(action_spec_replay(&spec, r, false, &why), ERR_UNSUPPORTED);
+    assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
+    assert_string_equal(spec.words, "retention.ms=5\ncleanup.policy");
+    assert_string_equal(spec.topic, "orders");
+    journal_entry_free(r);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(test_words_that_make_no_sense, stop),
-        cmocka_unit_test_teardown(test_the_previews, stop),
-        cmocka_unit_test_teardown(test_the_previews_of_what_is_not_there_or_not_read, stop),
-        cmocka_unit_test_teardown(test_what_kafkas_own_tools_would_be_told, stop),
-        cmocka_unit_test_teardown(test_what_changed_is_asked_anew, stop),
-        cmocka_unit_test_teardown(test_requests_about_topics, stop),
-        cmocka_unit_test_teardown(test_requests_about_the_rest, stop),
-        cmocka_unit_test_teardown(test_throttles_are_set_and_found, stop),
-        cmocka_unit_test_teardown(test_who_is_down_keeps_his_throttle, stop),
-        cmocka_unit_test_teardown(test_throttles_are_sent_to_whom_they_are_for, stop),
-        cmocka_unit_test_teardown(test_settings_are_taken_back, stop),
+        cmocka_unit_test_teardown(test_invalid_commands, teardown),
+        cmocka_unit_test_teardown(test_previews, teardown),
+        cmocka_unit_test_teardown(test_missing_or_unread_resources, teardown),
+        cmocka_unit_test_teardown(test_kafka_cli_equivalents, teardown),
+        cmocka_unit_test_teardown(test_changed_plan_needs_confirmation, teardown),
+        cmocka_unit_test_teardown(test_topic_requests, teardown),
+        cmocka_unit_test_teardown(test_config_group_and_broker_requests, teardown),
+        cmocka_unit_test_teardown(test_throttle_previews, teardown),
+        cmocka_unit_test_teardown(test_down_broker_keeps_throttle, teardown),
+        cmocka_unit_test_teardown(test_throttle_requests, teardown),
+        cmocka_unit_test_teardown(test_config_undo, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

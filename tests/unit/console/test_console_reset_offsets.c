@@ -8,14 +8,14 @@
 #include "common/wire/kafka_error.h"
 #include "console/actions/requests/admin_request.h"
 #include "console/term/key_table.h"
-#include "tests/unit/console/readers.h"
+#include "tests/unit/console/group_fixture.h"
 
-static void test_words(void **state)
+static void test_parsing(void **state)
 {
     (void)state;
     static const struct {
         const char *words;
-        enum action_to to;
+        enum action_reset_target to;
         int64_t offset;
         const char *topic;
         int32_t partition;
@@ -41,10 +41,10 @@ static void test_words(void **state)
                                       "latest a b",
                                       "5 a:9999999999",
                                       "9999999999999999999999"};
-    struct action_wish w;
+    struct action_spec w;
     struct err_text why;
     for (size_t i = 0; i < sizeof good / sizeof *good; i++) {
-        assert_int_equal(action_wish_reset(&w, "readers", good[i].words, NOW_MS, &why), ERR_NONE);
+        assert_int_equal(action_spec_reset(&w, "readers", good[i].words, NOW_MS, &why), ERR_NONE);
         assert_int_equal(w.to, good[i].to);
         assert_int_equal(w.offset, good[i].offset);
         assert_string_equal(w.topic, good[i].topic);
@@ -52,16 +52,16 @@ static void test_words(void **state)
         assert_string_equal(w.group, "readers");
     }
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-        assert_int_equal(action_wish_reset(&w, "readers", bad[i], NOW_MS, &why), ERR_INVALID);
+        assert_int_equal(action_spec_reset(&w, "readers", bad[i], NOW_MS, &why), ERR_INVALID);
         assert_non_null(strstr(why.text, "earliest, latest, an offset, +N, -N, "));
     }
     char name[ACTION_GROUP_BYTES + 1];
     memset(name, 'g', sizeof name);
     name[sizeof name - 1] = '\0';
-    assert_int_equal(action_wish_reset(&w, name, "earliest", NOW_MS, &why), ERR_INVALID);
+    assert_int_equal(action_spec_reset(&w, name, "earliest", NOW_MS, &why), ERR_INVALID);
 }
 
-static void test_before_and_after(void **state)
+static void test_preview_rows(void **state)
 {
     (void)state;
     static const struct {
@@ -80,22 +80,22 @@ static void test_before_and_after(void **state)
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct action a = {0};
-        open_with(&a, usual, cases[i].words);
-        assert_true(says(&a, "Reset the offsets of group readers"));
-        assert_true(says(&a, "5L6g3nShT-eMCtK--X86sw at 127.0.0.1:9092"));
-        assert_true(says(&a, "readers, state Empty, coordinator 1"));
-        assert_true(says(&a, cases[i].row));
+        open_with(&a, defaults, cases[i].words);
+        assert_true(panel_contains(&a, "Reset the offsets of group readers"));
+        assert_true(panel_contains(&a, "5L6g3nShT-eMCtK--X86sw at 127.0.0.1:9092"));
+        assert_true(panel_contains(&a, "readers, state Empty, coordinator 1"));
+        assert_true(panel_contains(&a, cases[i].row));
         assert_int_equal(action_row_count(&a), cases[i].rows);
         action_drawn(&a, true, cases[i].rows);
-        assert_true(says(&a, "y: reset   Any other key: cancel"));
+        assert_true(panel_contains(&a, "y: reset   Any other key: cancel"));
         action_free(&a);
     }
 }
 
-static void test_what_cannot_be_done_is_said_before(void **state)
+static void test_impossible_plan_shows_reason(void **state)
 {
     (void)state;
-    struct stand cases[] = {usual, usual, usual, usual, usual};
+    struct cluster_state cases[] = {defaults, defaults, defaults, defaults, defaults};
     static const char *const typed[] = {"earliest", "earliest", "earliest", "50 a:0", "5 x"};
     static const char *const words[] = {
         "the group has 3 active members. Stop its consumers first",
@@ -108,62 +108,63 @@ static void test_what_cannot_be_done_is_said_before(void **state)
     for (int i = 0; i < 5; i++) {
         struct action a = {0};
         open_with(&a, cases[i], typed[i]);
-        assert_true(says(&a, words[i]));
+        assert_true(panel_contains(&a, words[i]));
         assert_int_equal(a.plan.pending, i == 1);
-        assert_true(says(&a, "Press any key to close. Nothing will be changed."));
+        assert_true(panel_contains(&a, "Press any key to close. Nothing will be changed."));
         action_drawn(&a, true, a.plan.row_count);
-        assert_false(action_key(&a, 'y', AGREED_MS));
+        assert_false(action_handle_key(&a, 'y', CONFIRMED_MS));
         action_free(&a);
     }
     struct action a = {0};
-    struct action_wish wish;
+    struct action_spec spec;
     struct err_text why;
-    struct stand gone = usual;
+    struct cluster_state gone = defaults;
     gone.gone = true;
     const struct model *m = model_of(gone);
-    assert_int_equal(action_wish_reset(&wish, "readers", "earliest", NOW_MS, &why), ERR_NONE);
-    assert_int_equal(action_open(&a, m, "x", &wish, &why), ERR_NOT_FOUND);
+    assert_int_equal(action_spec_reset(&spec, "readers", "earliest", NOW_MS, &why), ERR_NONE);
+    assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NOT_FOUND);
     assert_false(action_is_open(&a));
     model_unref(m);
 }
 
-static void test_the_last_row_must_have_been_on_the_screen(void **state)
+static void test_confirmation_requires_last_row(void **state)
 {
     (void)state;
     struct action a = {0};
-    open_with(&a, usual, "earliest");
+    open_with(&a, defaults, "earliest");
     action_drawn(&a, true, 2);
-    assert_true(says(&a, "Scroll to the end"));
-    assert_true(action_key(&a, 'y', AGREED_MS));
+    assert_true(panel_contains(&a, "Scroll to the end"));
+    assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     assert_int_equal(a.state, ACTION_PREVIEW);
-    assert_true(says(&a, "Only 2 of 4 rows were shown. Press End -> y to confirm."));
-    assert_true(action_key(&a, KEY_CODE_END, AGREED_MS));
+    assert_true(panel_contains(&a, "Only 2 of 4 rows were shown. Press End -> y to confirm."));
+    assert_true(action_handle_key(&a, KEY_CODE_END, CONFIRMED_MS));
     assert_int_equal(a.row_top, 2);
-    assert_true(action_key(&a, 'y', AGREED_MS)); /* The last row has not been drawn yet. */
+    assert_true(
+        action_handle_key(&a, 'y', CONFIRMED_MS)); /* The last row has not been drawn yet. */
     assert_int_equal(a.state, ACTION_PREVIEW);
     action_drawn(&a, false, 0); /* The window is now too small. */
     assert_int_equal(a.rows_seen, 2);
     action_drawn(&a, true, 2);
-    assert_true(says(&a, "y: reset"));
-    assert_true(action_key(&a, KEY_CODE_HOME, AGREED_MS));
+    assert_true(panel_contains(&a, "y: reset"));
+    assert_true(action_handle_key(&a, KEY_CODE_HOME, CONFIRMED_MS));
     assert_int_equal(a.row_top, 0);
-    assert_true(action_key(&a, KEY_CODE_PAGE_UP, AGREED_MS));
+    assert_true(action_handle_key(&a, KEY_CODE_PAGE_UP, CONFIRMED_MS));
     assert_int_equal(a.row_top, 0);
     action_drawn(&a, true, 2);
-    assert_true(action_key(&a, 'y', AGREED_MS));
+    assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     assert_int_equal(a.state, ACTION_CHECKING);
     action_free(&a);
 }
 
 /* Several keys can arrive between two redraws, and each must scroll. */
-static void test_pages_are_counted_and_never_empty(void **state)
+static void test_scrolling(void **state)
 {
     (void)state;
     struct action a = {0};
-    open_with(&a, usual, "earliest");
+    open_with(&a, defaults, "earliest");
     action_drawn(&a, true, 1);
     for (int i = 1; i < 10; i++) {
-        assert_true(action_key(&a, i % 2 == 0 ? 'j' : KEY_CODE_PAGE_DOWN, AGREED_MS));
+        assert_true(action_handle_key(&a, i % 2 == 0 ? 'j' : KEY_CODE_PAGE_DOWN, CONFIRMED_MS));
         assert_int_equal(a.row_top, i < 3 ? i : 3);
     }
     action_drawn(&a, true, 1);
@@ -171,85 +172,87 @@ static void test_pages_are_counted_and_never_empty(void **state)
     action_drawn(&a, true, 2); /* The window grows. */
     assert_int_equal(a.row_top, 2);
     assert_int_equal(a.rows_seen, 4);
-    assert_false(action_key(&a, 'n', AGREED_MS));
+    assert_false(action_handle_key(&a, 'n', CONFIRMED_MS));
     action_free(&a);
 }
 
-static void test_moving_ends_do_not_move_what_was_said(void **state)
+static void test_latest_keeps_previewed_offset(void **state)
 {
     (void)state;
     struct action a = {0};
-    struct stand s = usual;
-    open_with(&a, usual, "latest");
-    agree(&a);
+    struct cluster_state s = defaults;
+    open_with(&a, defaults, "latest");
+    confirm(&a);
     s.read_ms = AFTER_MS;
     s.written = 1000;
-    show(&a, s);
+    deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_READY);
     assert_int_equal(a.plan.rows[0].after, 100);
     action_free(&a);
 }
 
 /* New commits by an active group do not make the rejection outdated. */
-static void test_what_cannot_be_done_stands_still(void **state)
+static void test_commits_do_not_outdate_rejection(void **state)
 {
     (void)state;
     struct action a = {0};
-    struct stand s = usual;
+    struct cluster_state s = defaults;
     s.members = 2;
     open_with(&a, s, "earliest");
-    assert_true(says(&a, "the group has 2 active members"));
+    assert_true(panel_contains(&a, "the group has 2 active members"));
     s.moved = 3;
-    show(&a, s);
-    assert_false(says(&a, "has changed since"));
+    deliver_snapshot(&a, s);
+    assert_false(panel_contains(&a, "has changed since"));
     s.members = 0;
-    show(&a, s);
-    assert_true(says(&a, "The cluster has changed since this preview. Close it and try again."));
+    deliver_snapshot(&a, s);
+    assert_true(
+        panel_contains(&a, "The cluster has changed since this preview. Close it and try again."));
     action_free(&a);
 }
 
-static void test_what_changed_is_asked_anew(void **state)
+static void test_changed_plan_needs_confirmation(void **state)
 {
     (void)state;
-    struct stand cases[] = {usual, usual, usual, usual};
+    struct cluster_state cases[] = {defaults, defaults, defaults, defaults};
     cases[0].members = 1;
     cases[1].moved = 3;
     cases[2].start = 90; /* The previewed offset is no longer in the log. */
     cases[3].partitions = 3;
     for (int i = 0; i < 4; i++) {
         struct action a = {0};
-        open_with(&a, usual, "earliest");
-        show(&a, cases[i]);
-        assert_true(says(&a, "The cluster has changed since this preview."));
-        agree(&a);
+        open_with(&a, defaults, "earliest");
+        deliver_snapshot(&a, cases[i]);
+        assert_true(panel_contains(&a, "The cluster has changed since this preview."));
+        confirm(&a);
         cases[i].read_ms = AFTER_MS;
-        show(&a, cases[i]);
+        deliver_snapshot(&a, cases[i]);
         assert_int_equal(a.state, ACTION_PREVIEW);
-        assert_true(says(&a, "nothing was sent. Review the updated plan."));
-        assert_false(action_key(&a, 'y', AFTER_MS)); /* The new preview has not been drawn. */
+        assert_true(panel_contains(&a, "nothing was sent. Review the updated plan."));
+        assert_false(
+            action_handle_key(&a, 'y', AFTER_MS)); /* The new preview has not been drawn. */
         action_free(&a);
     }
 }
 
-static void test_only_what_was_read_after_it_counts(void **state)
+static void test_revalidation_needs_newer_snapshot(void **state)
 {
     (void)state;
     struct action a = {0};
-    struct stand s = usual;
-    open_with(&a, usual, "earliest");
-    agree(&a);
-    assert_true(action_wants_snapshot(&a, AGREED_MS));
-    show(&a, s);
+    struct cluster_state s = defaults;
+    open_with(&a, defaults, "earliest");
+    confirm(&a);
+    assert_true(action_wants_snapshot(&a, CONFIRMED_MS));
+    deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_CHECKING);
-    s.read_ms = AGREED_MS;
-    show(&a, s);
+    s.read_ms = CONFIRMED_MS;
+    deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_READY);
     action_free(&a);
 
     for (int i = 0; i < 2; i++) { /* Both members and offsets must be fresh. */
-        open_with(&a, usual, "earliest");
-        agree(&a);
-        s = usual;
+        open_with(&a, defaults, "earliest");
+        confirm(&a);
+        s = defaults;
         s.read_ms = AFTER_MS;
         const struct model *m = model_of(s);
         *(i == 0 ? &m->groups[0].members_read_ms : &m->groups[0].offsets_read_ms) = BEFORE_MS;
@@ -259,24 +262,24 @@ static void test_only_what_was_read_after_it_counts(void **state)
         action_free(&a);
     }
 
-    open_with(&a, usual, "earliest");
-    agree(&a);
+    open_with(&a, defaults, "earliest");
+    confirm(&a);
     s.read_ms = AFTER_MS;
     s.gone = true;
-    show(&a, s);
-    assert_true(says(&a, "Nothing was sent: group readers does not exist"));
+    deliver_snapshot(&a, s);
+    assert_true(panel_contains(&a, "Nothing was sent: group readers does not exist"));
     action_free(&a);
 
-    open_with(&a, usual, "earliest");
-    agree(&a);
-    s = usual;
+    open_with(&a, defaults, "earliest");
+    confirm(&a);
+    s = defaults;
     s.read_ms = AFTER_MS;
     s.error = "group readers: COORDINATOR_NOT_AVAILABLE";
     const struct model *m = model_of(s);
     m->groups[0].members_read_ms = BEFORE_MS;
     action_show(&a, m);
     model_unref(m);
-    assert_true(says(&a, "Nothing was sent: group readers: COORDINATOR_NOT_AVAILABLE"));
+    assert_true(panel_contains(&a, "Nothing was sent: group readers: COORDINATOR_NOT_AVAILABLE"));
     action_free(&a);
 }
 
@@ -284,18 +287,18 @@ static void test_outcomes(void **state)
 {
     (void)state;
     static const struct {
-        struct action_answer answer;
+        struct action_answer response;
         enum action_result result;
         const char *words;
         const char *advice;
     } cases[] = {
         {{.why = ""}, ACTION_DONE, "Reset: 4 offsets of group readers.", "verifying..."},
         {{.why = "", .code = KAFKA_UNKNOWN_MEMBER_ID, .message = "a-0"},
-         ACTION_REFUSED,
+         ACTION_REJECTED,
          "Offset reset failed: UNKNOWN_MEMBER_ID: a-0",
          "A consumer has joined the group"},
         {{.why = "", .code = KAFKA_TOPIC_AUTHORIZATION_FAILED, .message = "a-0", .done = 2},
-         ACTION_PARTLY,
+         ACTION_PARTIAL,
          "Only 2 of 4 changes succeeded: TOPIC_AUTHORIZATION_FAILED: a-0",
          "Fix the error and retry them"},
         {{.error = ERR_CLOSED, .why = "closed"},
@@ -309,41 +312,41 @@ static void test_outcomes(void **state)
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct action a = {0};
-        under_way(&a, "earliest");
-        assert_true(action_answered(&a, &cases[i].answer, ANSWERED_MS));
+        in_flight(&a, "earliest");
+        assert_true(action_answered(&a, &cases[i].response, RESPONSE_MS));
         assert_int_equal(a.result, cases[i].result);
-        assert_true(says(&a, cases[i].words));
-        assert_true(says(&a, cases[i].advice));
+        assert_true(panel_contains(&a, cases[i].words));
+        assert_true(panel_contains(&a, cases[i].advice));
         action_free(&a);
     }
 }
 
-static void test_how_it_stands_is_read_again(void **state)
+static void test_result_is_verified(void **state)
 {
     (void)state;
     struct action a = {0};
-    struct stand s = usual;
-    under_way(&a, "53 a");
-    assert_true(action_answered(&a, &(struct action_answer){.why = ""}, ANSWERED_MS));
+    struct cluster_state s = defaults;
+    in_flight(&a, "53 a");
+    assert_true(action_answered(&a, &(struct action_answer){.why = ""}, RESPONSE_MS));
     s.moved = 2;
     s.read_ms = AFTER_MS; /* This snapshot predates the response. */
-    show(&a, s);
-    assert_true(says(&a, "verifying..."));
+    deliver_snapshot(&a, s);
+    assert_true(panel_contains(&a, "verifying..."));
     s.read_ms = LATER_MS;
-    show(&a, s);
-    assert_true(says(&a, "1 of 2 partitions at the target offset"));
+    deliver_snapshot(&a, s);
+    assert_true(panel_contains(&a, "1 of 2 partitions at the target offset"));
     assert_true(action_wants_snapshot(&a, LATER_MS));
     const struct model *m = model_of(s);
     m->groups[0].offsets[0].committed = 53;
     action_show(&a, m);
     model_unref(m);
-    assert_true(says(&a, "2 of 2 partitions"));
+    assert_true(panel_contains(&a, "2 of 2 partitions"));
     assert_false(action_wants_snapshot(&a, LATER_MS));
     action_free(&a);
 }
 
 /* Responds for a-0, a-1 and b-0; b-0 is omitted if `missing` is 1. */
-static void answer_with(int16_t first, int16_t last, int missing)
+static void respond_with(int16_t first, int16_t last, int missing)
 {
     struct offset_commit_response_partition a[2] = {{.partition_index = 0, .error_code = first},
                                                     {.partition_index = 1}};
@@ -361,17 +364,17 @@ static void answer_with(int16_t first, int16_t last, int missing)
 static void send(struct admin_request *r)
 {
     struct action a = {0};
-    struct stand s = usual;
+    struct cluster_state s = defaults;
     s.moved = 10; /* Both topics have offsets 60 and 61, so b-1 does not change. */
     open_with(&a, s, "61");
     assert_int_equal(a.plan.change_count, 2);
     a.plan.rows[1].after = 0; /* Make both partitions of topic a change. */
     a.plan.change_count++;
-    reset_send(r, NULL, "readers", &a.plan, done, &got);
+    admin_send_offsets(r, NULL, "readers", &a.plan, save_response, &last_response);
     action_free(&a);
 }
 
-static void test_the_request_and_its_answers(void **state)
+static void test_request_and_responses(void **state)
 {
     (void)state;
     struct admin_request r = {0};
@@ -394,48 +397,48 @@ static void test_the_request_and_its_answers(void **state)
     assert_true(wire_str_is(q->topics.items[1].name, "b"));
     assert_int_equal(q->topics.items[1].partitions.count, 1);
     assert_int_equal(q->topics.items[1].partitions.items[0].partition_index, 0);
-    answer_with(KAFKA_NONE, KAFKA_NONE, 0);
-    assert_int_equal(got.error, ERR_NONE);
-    assert_int_equal(got.code, KAFKA_NONE);
-    assert_int_equal(got.done, 3);
+    respond_with(KAFKA_NONE, KAFKA_NONE, 0);
+    assert_int_equal(last_response.error, ERR_NONE);
+    assert_int_equal(last_response.code, KAFKA_NONE);
+    assert_int_equal(last_response.done, 3);
     send(&r);
-    answer_with(KAFKA_NONE, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, 0);
-    assert_int_equal(got.code, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
-    assert_int_equal(got.done, 2);
-    assert_string_equal(got_message, "b-0");
+    respond_with(KAFKA_NONE, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, 0);
+    assert_int_equal(last_response.code, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    assert_int_equal(last_response.done, 2);
+    assert_string_equal(last_message, "b-0");
     send(&r);
-    answer_with(KAFKA_NONE, KAFKA_COORDINATOR_NOT_AVAILABLE, 0);
-    assert_true(action_code_tells_nothing(got.code));
+    respond_with(KAFKA_NONE, KAFKA_COORDINATOR_NOT_AVAILABLE, 0);
+    assert_true(action_error_is_ambiguous(last_response.code));
     send(&r);
-    answer_with(KAFKA_NONE, KAFKA_NONE, 1); /* A missing result is not a success. */
-    assert_int_equal(got.code, KAFKA_UNKNOWN_SERVER_ERROR);
+    respond_with(KAFKA_NONE, KAFKA_NONE, 1); /* A missing result is not a success. */
+    assert_int_equal(last_response.code, KAFKA_UNKNOWN_SERVER_ERROR);
     send(&r);
     sent.done(sent.ctx, &(struct client_answer){.error = ERR_BUSY,
                                                 .kafka_error = KAFKA_COORDINATOR_NOT_AVAILABLE});
     /* A failed coordinator lookup is a definite rejection. */
-    assert_int_equal(got.error, ERR_NONE);
-    assert_int_equal(got.code, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    assert_int_equal(last_response.error, ERR_NONE);
+    assert_int_equal(last_response.code, KAFKA_COORDINATOR_NOT_AVAILABLE);
     send(&r);
     sent.done(sent.ctx, &(struct client_answer){.error = ERR_CLOSED, .why = "gone"});
-    assert_int_equal(got.error, ERR_CLOSED);
-    assert_string_equal(got.why, "gone");
+    assert_int_equal(last_response.error, ERR_CLOSED);
+    assert_string_equal(last_response.why, "gone");
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_words),
-        cmocka_unit_test(test_before_and_after),
-        cmocka_unit_test(test_what_cannot_be_done_is_said_before),
-        cmocka_unit_test(test_the_last_row_must_have_been_on_the_screen),
-        cmocka_unit_test(test_pages_are_counted_and_never_empty),
-        cmocka_unit_test(test_moving_ends_do_not_move_what_was_said),
-        cmocka_unit_test(test_what_cannot_be_done_stands_still),
-        cmocka_unit_test(test_what_changed_is_asked_anew),
-        cmocka_unit_test(test_only_what_was_read_after_it_counts),
+        cmocka_unit_test(test_parsing),
+        cmocka_unit_test(test_preview_rows),
+        cmocka_unit_test(test_impossible_plan_shows_reason),
+        cmocka_unit_test(test_confirmation_requires_last_row),
+        cmocka_unit_test(test_scrolling),
+        cmocka_unit_test(test_latest_keeps_previewed_offset),
+        cmocka_unit_test(test_commits_do_not_outdate_rejection),
+        cmocka_unit_test(test_changed_plan_needs_confirmation),
+        cmocka_unit_test(test_revalidation_needs_newer_snapshot),
         cmocka_unit_test(test_outcomes),
-        cmocka_unit_test(test_how_it_stands_is_read_again),
-        cmocka_unit_test(test_the_request_and_its_answers),
+        cmocka_unit_test(test_result_is_verified),
+        cmocka_unit_test(test_request_and_responses),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

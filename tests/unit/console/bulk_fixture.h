@@ -1,0 +1,42 @@
+/* A fake cluster for tests of batched actions: brokers 1 to 4 and one topic with replication factor
+ * 3. It applies each batch immediately. */
+#ifndef TESTS_UNIT_CONSOLE_BULK_FIXTURE_H
+#define TESTS_UNIT_CONSOLE_BULK_FIXTURE_H
+
+#include "console/actions/action.h"
+
+enum { BULK_MAX_PARTITIONS = 200, BULK_BROKERS = 4 };
+
+struct bulk_partition {
+    int32_t leader;
+    int32_t replicas[3]; /* A broker id of 0 ends the list. */
+    int32_t out_of_sync; /* A broker id, or 0 for none. */
+    int32_t leaving;     /* The broker that an ongoing reassignment removes. */
+    bool moving;
+};
+
+struct cluster_state {
+    int64_t read_ms;
+    int count;
+    int32_t down;
+    int32_t unresponsive; /* A broker that is listed as live but does not respond. */
+    int32_t size_unknown; /* A broker whose replica sizes are unknown. */
+    int32_t full;         /* A broker with free space for only two more replicas. */
+    bool no_controller;
+    int recreated; /* Changing this number simulates recreating the topic. */
+    struct bulk_partition p[BULK_MAX_PARTITIONS];
+};
+
+/* Creates `count` partitions with replicas 1,2,3, then 2,3,1 and so on, each led by the first. */
+void bulk_init(struct cluster_state *s, int count);
+const struct model *bulk_snapshot(const struct cluster_state *s);
+/* Calls action_show() with a snapshot taken at `read_ms`. */
+bool bulk_deliver_snapshot(struct cluster_state *s, struct action *a, int64_t read_ms);
+/* Opens, confirms and revalidates an action, leaving it in ACTION_READY. */
+void bulk_confirm(struct cluster_state *s, struct action *a, const struct action_spec *spec);
+/* Applies the current batch to the fake cluster and marks it as sent. */
+void bulk_apply_batch(struct cluster_state *s, struct action *a);
+/* Applies batches until the action finishes. */
+void bulk_run(struct cluster_state *s, struct action *a);
+
+#endif

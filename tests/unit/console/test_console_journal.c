@@ -1,0 +1,559 @@
+/* Tests the action journal and audit log, and resuming and undoing journaled actions. */
+#include <fcntl.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <cmocka.h>
+#include <jansson.h>
+
+#include "common/wire/kafka_error.h"
+#include "console/actions/journal_files.h"
+#include "console/actions/journal.h"
+#include "console/model/clock.h"
+#include "console/app/journal_lookup.h"
+#include "tests/unit/console/action_fixture.h"
+#include "tests/unit/console/bulk_fixture.h"
+#include "common/base/utf8.h"
+
+static struct cluster_state cluster;
+static struct action action;
+static struct ledger *journal;
+static char root[128];
+static struct err_text why;
+
+static int setup(void **state)
+{
+    (void)state;
+    state_dir_create();
+    snprintf(root, sizeof root, "%s/a/barnabas", state_dir);
+    char state_home[128];
+    snprintf(state_home, sizeof state_home, "%s/a", state_dir);
+    setenv("XDG_STATE_HOME", state_home, 1);
+    setenv("SSH_CONNECTION", "192.0.2.1 50000 192.0.2.2 22", 1);
+    bulk_init(&cluster, 9);
+    memset(&action, 0, sizeof action);
+    journal = ledger_new();
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    action_free(&action);
+    ledger_free(journal);
+    return state_dir_remove();
+}
+
+/* Parses the first or last line of a journal file. The caller releases the result. */
+static json_t *line_of(const char *name, bool last)
+{
+    char path[256];
+    char line[8192];
+    json_t *found = NULL;
+    snprintf(path, sizeof path, "%s/%s", root, name);
+    FILE *in = fopen(path, "re");
+    assert_non_null(in);
+    while ((last || found == NULL) && fgets(line, sizeof line, in) != NULL) {
+        json_decref(found);
+        found = json_loads(line, 0, NULL);
+        assert_non_null(found);
+    }
+    fclose(in);
+    return found;
+}
+
+static void assert_word(const json_t *o, const char *name, const char *word)
+{
+    const char *s = json_string_value(json_object_get(o, name));
+    assert_non_null(s);
+    assert_string_equal(s, word);
+}
+
+static void evacuate(void)
+{
+    struct action_spec spec;
+    action_spec_evacuate(&spec, 1);
+    bulk_confirm(&cluster, &action, &spec);
+}
+
+static const struct action_answer success = {.why = ""};
+
+/* Journals and applies one request, then delivers its response and a new snapshot. */
+static void step(int64_t now_ms)
+{
+    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    bulk_apply_batch(&cluster, &action);
+    journal_write_response(journal, &action, &success);
+    action_answered(&action, &success, now_ms);
+    bulk_deliver_snapshot(&cluster, &action, now_ms);
+    ledger_follow(journal, &action);
+}
+
+static void run(void)
+{
+    while (action.state == ACTION_READY) {
+        step(RESPONSE_MS);
+    }
+}
+
+static int mode_of(const char *name)
+{
+    char path[256];
+    struct stat st;
+    snprintf(path, sizeof path, "%s/%s", root, name);
+    assert_int_equal(stat(path, &st), 0);
+    return (int)(st.st_mode & 0777);
+}
+
+static void test_plan_is_written_before_sending(void **state)
+{
+    (void)state;
+    char name[80];
+    struct action_record *r = NULL;
+    evacuate();
+    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    assert_true(action.record_id[0] != '\0');
+    json_t *line = line_of("audit.jsonl", true);
+    assert_word(line, "event", "sending");
+    assert_word(line, "id", action.record_id);
+    assert_word(line, "ssh_connection", "192.0.2.1 50000 192.0.2.2 22");
+    assert_word(line, "cluster_id", "5L6g3nShT-eMCtK--X86sw");
+    assert_non_null(json_string_value(json_object_get(line, "user")));
+    assert_non_null(strstr(json_string_value(json_object_get(line, "inverse")), action.record_id));
+    const json_t *change = json_array_get(json_object_get(line, "changes"), 0);
+    assert_word(change, "topic", "orders");
+    assert_int_equal(json_integer_value(json_array_get(json_object_get(change, "old"), 0)), 1);
+    assert_int_equal(json_integer_value(json_array_get(json_object_get(change, "new"), 0)), 2);
+    json_decref(line);
+    assert_int_equal(journal_read(root, action.record_id, &r, &why), ERR_NONE);
+    assert_int_equal(r->row_count, 3);
+    assert_int_equal(r->rows[1].partition, 3);
+    assert_int_equal(r->rows[1].before, 1);
+    assert_int_equal(r->rows[1].after, 3);
+    assert_int_equal(r->rows[1].replicas.ids[0], 1);
+    assert_int_equal(r->rows[1].to_replicas.ids[2], 1);
+    assert_true(uuid_equal(&r->rows[1].topic_id, &action.plan.rows[1].topic_id));
+    assert_string_equal(r->ending, "");
+    assert_string_equal(r->kind, "evacuate");
+    assert_int_equal(r->broker, 1);
+    journal_entry_free(r);
+    assert_int_equal(mode_of(""), 0700);
+    assert_int_equal(mode_of("plans"), 0700);
+    assert_int_equal(mode_of("audit.jsonl"), 0600);
+    snprintf(name, sizeof name, "plans/%s.jsonl", action.record_id);
+    assert_int_equal(mode_of(name), 0600);
+}
+
+static void test_response_is_journaled(void **state)
+{
+    (void)state;
+    char name[80];
+    bool failed[3] = {false, true, false};
+    struct action_answer partly = {.why = "",
+                                   .code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                                   .message = "words",
+                                   .done = 2,
+                                   .failed = failed};
+    evacuate();
+    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    action_sent(&action);
+    journal_write_response(journal, &action, &partly);
+    json_t *line = line_of("audit.jsonl", true);
+    assert_word(line, "event", "answered");
+    assert_word(line, "result", "partly");
+    assert_word(line, "error", "UNKNOWN_TOPIC_OR_PARTITION");
+    assert_word(line, "message", "words");
+    const json_t *changes = json_object_get(line, "changes");
+    assert_true(json_is_false(json_object_get(json_array_get(changes, 0), "failed")));
+    assert_true(json_is_true(json_object_get(json_array_get(changes, 1), "failed")));
+    json_decref(line);
+    action_answered(&action, &partly, RESPONSE_MS);
+    ledger_follow(journal, &action);
+    snprintf(name, sizeof name, "plans/%s.jsonl", action.record_id);
+    line = line_of(name, true); /* A resumable action has no final status. */
+    assert_null(json_object_get(line, "end"));
+    json_decref(line);
+}
+
+/* The controller may still apply a request after it has timed out. */
+static void test_timeout_is_journaled_as_unknown(void **state)
+{
+    (void)state;
+    struct action_answer late = {.why = "", .code = KAFKA_REQUEST_TIMED_OUT};
+    evacuate();
+    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    action_sent(&action);
+    journal_write_response(journal, &action, &late);
+    json_t *line = line_of("audit.jsonl", true);
+    assert_word(line, "result", "unknown");
+    json_decref(line);
+    for (int not_sent = 0; not_sent <= 1; not_sent++) {
+        struct action_answer lost = {.error = ERR_UNREACHABLE, .why = "lost", .not_sent = not_sent};
+        journal_write_response(journal, &action, &lost);
+        line = line_of("audit.jsonl", true);
+        assert_word(line, "result", not_sent ? "not sent" : "unknown");
+        json_decref(line);
+    }
+}
+
+static void test_write_failure_blocks_request(void **state)
+{
+    (void)state;
+    char path[128];
+    evacuate();
+    snprintf(path, sizeof path, "%s/a", state_dir);
+    /* A regular file blocks the creation of the directory. */
+    int fd = open(path, O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
+    close(fd);
+    assert_int_not_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    assert_non_null(strstr(why.text, "cannot write the action journal: mkdir"));
+    assert_non_null(strstr(why.text, "Set XDG_STATE_HOME to a writable directory"));
+    action_abort(&action, why.text);
+    assert_int_equal(action.result, ACTION_NOT_SENT);
+    assert_true(panel_contains(&action, "Nothing was sent: cannot write the action journal"));
+    unsetenv("XDG_STATE_HOME");
+    unsetenv("HOME");
+    action_free(&action);
+    evacuate();
+    assert_int_not_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    assert_non_null(strstr(why.text, "set XDG_STATE_HOME or HOME"));
+}
+
+/* Completes the first batch of a 60-row evacuation, then simulates a console crash. */
+static void interrupt_evacuation(void)
+{
+    bulk_init(&cluster, 180);
+    evacuate();
+    step(RESPONSE_MS);
+    step(RESPONSE_MS);
+    assert_int_equal(action_tally(&action).done, ACTION_BATCH_ROWS);
+    ledger_free(journal);
+    journal = ledger_new();
+    action_free(&action);
+}
+
+static void test_interrupted_action_is_found(void **state)
+{
+    (void)state;
+    bulk_init(&cluster, 9);
+    evacuate();
+    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    /* The action is still running. */
+    assert_null(journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
+    ledger_free(journal);
+    journal = ledger_new();
+    struct action_record *r = journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
+    assert_non_null(r);
+    assert_string_equal(r->title, "Evacuate the leaders of broker 1");
+    assert_null(journal_find_unfinished(journal, "another"));
+    assert_int_equal(journal_forget(journal, r->id, &why), ERR_NONE);
+    journal_entry_free(r);
+    assert_null(journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
+    assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
+    assert_string_equal(r->ending, "given up");
+    journal_entry_free(r);
+}
+
+/* Letters typed at the command prompt must not be taken as a reply to the resume prompt. */
+static void test_resume_prompt_waits_for_typing(void **state)
+{
+    struct ui ui;
+    (void)state;
+    interrupt_evacuation();
+    const struct model *m = bulk_snapshot(&cluster);
+    ui_init(&ui, "", 2000);
+    ui_key(&ui, ':', 24);
+    ui_show(&ui, m);
+    model_unref(m);
+    assert_false(recall_offer(&ui, journal));
+    ui_key(&ui, 'c', 24);
+    assert_string_equal(ui.prompt.text, "c");
+    ui_key(&ui, KEY_CODE_ESCAPE, 24);
+    assert_true(recall_offer(&ui, journal));
+    assert_int_equal(ui.action.state, ACTION_RESUME_PROMPT);
+    ui_free(&ui);
+}
+
+static void test_resume(void **state)
+{
+    (void)state;
+    struct action_spec spec;
+    interrupt_evacuation();
+    struct action_record *r = journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
+    assert_non_null(r);
+    char id[ACTION_RECORD_ID_BYTES];
+    snprintf(id, sizeof id, "%s", r->id);
+    assert_int_equal(action_spec_replay(&spec, r, false, &why), ERR_NONE);
+    bulk_confirm(&cluster, &action, &spec);
+    assert_int_equal(action.plan.change_count, 10);
+    run();
+    assert_int_equal(action.result, ACTION_DONE);
+    assert_string_equal(action.record_id, id); /* The original entry is reused. */
+    assert_null(journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
+    for (int i = 0; i < 180; i++) {
+        assert_int_not_equal(cluster.p[i].leader, 1);
+    }
+    assert_int_equal(journal_load(journal, id, &r, &why), ERR_NONE);
+    assert_string_equal(r->ending, "done");
+    journal_entry_free(r);
+}
+
+static void assert_initial_state(void)
+{
+    struct cluster_state first;
+    bulk_init(&first, cluster.count);
+    for (int i = 0; i < cluster.count; i++) {
+        assert_int_equal(cluster.p[i].leader, first.p[i].leader);
+        assert_memory_equal(cluster.p[i].replicas, first.p[i].replicas, sizeof first.p[i].replicas);
+    }
+}
+
+static void test_undo(void **state)
+{
+    (void)state;
+    struct action_spec spec;
+    interrupt_evacuation();
+    struct action_record *r = journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
+    assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
+    bulk_confirm(&cluster, &action, &spec);
+    assert_int_equal(action.plan.change_count, ACTION_BATCH_ROWS);
+    run();
+    assert_int_equal(action.result, ACTION_DONE);
+    assert_true(panel_contains(&action, "Undone: 50 partitions."));
+    assert_initial_state();
+    assert_null(journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
+    assert_null(journal_find_evacuation(journal, "5L6g3nShT-eMCtK--X86sw", 1));
+}
+
+static void test_restore(void **state)
+{
+    (void)state;
+    struct action_spec spec;
+    evacuate();
+    run();
+    assert_int_equal(action.result, ACTION_DONE);
+    action_free(&action);
+    assert_null(journal_find_evacuation(journal, "5L6g3nShT-eMCtK--X86sw", 2));
+    assert_null(journal_find_evacuation(journal, "another", 1));
+    struct action_record *r = journal_find_evacuation(journal, "5L6g3nShT-eMCtK--X86sw", 1);
+    assert_non_null(r);
+    char id[ACTION_RECORD_ID_BYTES];
+    snprintf(id, sizeof id, "%s", r->id);
+    assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
+    bulk_confirm(&cluster, &action, &spec);
+    run();
+    assert_initial_state();
+    assert_null(journal_find_evacuation(journal, "5L6g3nShT-eMCtK--X86sw", 1));
+    assert_int_equal(journal_load(journal, id, &r, &why), ERR_NONE);
+    assert_string_equal(r->undone_by, action.record_id);
+    assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_UNSUPPORTED);
+    assert_non_null(strstr(why.text, "was already undone by"));
+    journal_entry_free(r);
+    /* An undo can itself be undone. */
+    assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
+    action_free(&action);
+    assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
+    bulk_confirm(&cluster, &action, &spec);
+    run();
+    assert_int_equal(cluster.p[0].leader, 2);
+}
+
+static void undo_last(void)
+{
+    struct action_spec spec;
+    struct action_record *r = NULL;
+    action_free(&action);
+    assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
+    assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
+    const struct model *m = bulk_snapshot(&cluster);
+    assert_int_equal(action_open(&action, m, "x", &spec, &why), ERR_NONE);
+    model_unref(m);
+}
+
+/* An undo cancels the ongoing reassignment instead of waiting for the copy to finish. */
+static void test_undo_cancels_ongoing_reassignment(void **state)
+{
+    (void)state;
+    struct action_spec spec;
+    const struct bulk_partition before = {.leader = 2, .replicas = {1, 2}};
+    cluster.p[0] = before;
+    assert_int_equal(action_spec_reassign(&spec, "orders", 0, "4,2", &why), ERR_NONE);
+    bulk_confirm(&cluster, &action, &spec);
+    step(RESPONSE_MS);
+    /* An offline partition has no leader to copy from. */
+    cluster.p[0] = (struct bulk_partition){.leader = MODEL_NO_BROKER, .replicas = {4, 2}};
+    undo_last();
+    assert_true(panel_contains(&action, "the partition is offline"));
+    /* A reassignment started by another client is left alone. */
+    cluster.p[0] = (struct bulk_partition){.leader = 2, .replicas = {3, 2, 1}, .leaving = 1};
+    undo_last();
+    assert_true(panel_contains(&action, "a reassignment is in progress"));
+    assert_false(action.plan.possible);
+    cluster.p[0] = (struct bulk_partition){.leader = 2, .replicas = {4, 2, 1}, .leaving = 1};
+    undo_last();
+    assert_true(panel_contains(&action, "orders-0  leader 2; replicas 4,2 -> 1,2"));
+    action_drawn(&action, true, 1);
+    assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
+    bulk_deliver_snapshot(&cluster, &action, AFTER_MS);
+    run();
+    assert_int_equal(action.result, ACTION_DONE);
+    assert_memory_equal(&cluster.p[0], &before, sizeof before);
+    undo_last(); /* The undo can itself be undone. */
+    assert_true(panel_contains(&action, "orders-0  leader 2; replicas 1,2 -> 4,2"));
+}
+
+/* Cancelling a reassignment discards its target. */
+static void test_cancellation_cannot_be_undone(void **state)
+{
+    (void)state;
+    struct action_spec spec;
+    struct action_record *r = NULL;
+    cluster.p[0].replicas[0] = 4;
+    cluster.p[0].leaving = 3;
+    assert_int_equal(action_spec_reassign(&spec, "orders", 0, "cancel", &why), ERR_NONE);
+    bulk_confirm(&cluster, &action, &spec);
+    step(RESPONSE_MS);
+    assert_int_equal(action.result, ACTION_DONE);
+    assert_false(panel_contains(&action, "barnabas undo"));
+    assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
+    assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_UNSUPPORTED);
+    journal_entry_free(r);
+}
+
+/* An undo is planned from the cluster's current state. */
+static void test_undo_skips_modified_partitions(void **state)
+{
+    (void)state;
+    struct action_spec spec;
+    evacuate();
+    run();
+    action_free(&action);
+    cluster.p[0].replicas[1] = 4; /* The replicas are now 2,4,1. */
+    cluster.p[3].out_of_sync = 1; /* The original leader is out of the ISR. */
+    struct action_record *r = NULL;
+    assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
+    assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
+    const struct model *m = bulk_snapshot(&cluster);
+    assert_int_equal(action_open(&action, m, "x", &spec, &why), ERR_NONE);
+    model_unref(m);
+    assert_true(
+        panel_contains(&action, "orders-0  leader 2, skipped: the replicas have changed since"));
+    assert_true(panel_contains(&action,
+                               "orders-3  leader 3, skipped: the target leader is not in the ISR"));
+    assert_true(panel_contains(&action, "orders-6  leader 2 -> 1; replicas 2,3,1 -> 1,2,3"));
+    assert_true(panel_contains(&action, "3: 1 to change, 0 already done, 2 skipped"));
+    action_free(&action);
+    cluster.recreated = 8;
+    assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
+    assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
+    m = bulk_snapshot(&cluster);
+    assert_int_equal(action_open(&action, m, "x", &spec, &why), ERR_NONE);
+    model_unref(m);
+    assert_true(panel_contains(&action, "the topic was deleted and recreated"));
+    assert_false(action.plan.possible);
+}
+
+/* An incomplete or malformed plan file is reported as corrupt and never offered for resuming. */
+static void test_incomplete_files(void **state)
+{
+    (void)state;
+    static const char *const lines[] = {
+        "",
+        "{\"plan\":\"x\",\"rows\":2}\n{\"row\":0}\n{\"planned\":2}\n",
+        "{\"plan\":\"x\",\"rows\":1}\n{\"row\":0}\n",
+        "{\"plan\":\"x\",\"rows\":-5}\n{\"row\":0}\n{\"planned\":1}\nnonsense\n",
+        "{\"row\":0}\n{\"planned\":1}\n",
+    };
+    struct action_record *r = NULL;
+    assert_int_equal(journal_create_dirs(root, &why), ERR_NONE);
+    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
+        char id[ACTION_RECORD_ID_BYTES];
+        int fd = -1;
+        assert_int_equal(journal_create(root, id, &fd, &why), ERR_NONE);
+        assert_int_equal(write(fd, lines[i], strlen(lines[i])), (int)strlen(lines[i]));
+        close(fd);
+        assert_int_equal(journal_load(journal, id, &r, &why), ERR_CORRUPT);
+        assert_non_null(strstr(why.text, "nothing was sent"));
+    }
+    assert_null(journal_find_unfinished(journal, ""));
+    assert_int_equal(journal_load(journal, "../audit", &r, &why), ERR_NOT_FOUND);
+    assert_int_equal(journal_load(journal, "missing", &r, &why), ERR_NOT_FOUND);
+    assert_non_null(strstr(why.text, "action missing is not in the journal"));
+}
+
+/* A temporarily full disk can leave a partial line. */
+static void test_append_after_torn_line(void **state)
+{
+    (void)state;
+    static const char torn[] = "{\"plan\":\"x\",\"rows\":0}\n{\"planned\":0}\n{\"answered\":\"";
+    char id[ACTION_RECORD_ID_BYTES];
+    int fd = -1;
+    struct action_record *r = NULL;
+    assert_int_equal(journal_create_dirs(root, &why), ERR_NONE);
+    assert_int_equal(journal_create(root, id, &fd, &why), ERR_NONE);
+    assert_int_equal(write(fd, torn, sizeof torn - 1), (int)sizeof torn - 1);
+    assert_int_equal(journal_append(fd, json_pack("{s:s}", "end", "done"), id, &why), ERR_NONE);
+    close(fd);
+    assert_int_equal(journal_load(journal, id, &r, &why), ERR_NONE);
+    assert_string_equal(r->ending, "done");
+    journal_entry_free(r);
+}
+
+/* `barnabas undo last` must find the newest entry even if the clock was set back. */
+static void test_ids_increase_when_clock_goes_back(void **state)
+{
+    (void)state;
+    static const int64_t clocks[] = {1900000000000, 1800000000000, 1800000001000, 1900000000500};
+    char last[ACTION_RECORD_ID_BYTES] = "";
+    assert_int_equal(journal_create_dirs(root, &why), ERR_NONE);
+    for (size_t i = 0; i < sizeof clocks / sizeof *clocks; i++) {
+        char id[ACTION_RECORD_ID_BYTES];
+        int fd = -1;
+        clock_hold(clocks[i]);
+        assert_int_equal(journal_create(root, id, &fd, &why), ERR_NONE);
+        close(fd);
+        assert_true(strcmp(id, last) > 0);
+        snprintf(last, sizeof last, "%s", id);
+    }
+}
+
+/* Undo must find the same group again. */
+static void test_group_id_with_nul_round_trips(void **state)
+{
+    (void)state;
+    struct action_record *r = NULL;
+    evacuate();
+    snprintf(action.wish.group, sizeof action.wish.group, "a" UTF8_INTERNAL_NUL "b");
+    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    assert_int_equal(journal_read(root, action.record_id, &r, &why), ERR_NONE);
+    assert_string_equal(r->group, action.wish.group);
+    journal_entry_free(r);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_plan_is_written_before_sending, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_response_is_journaled, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_timeout_is_journaled_as_unknown, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_write_failure_blocks_request, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_interrupted_action_is_found, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_resume_prompt_waits_for_typing, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_resume, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_undo, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_restore, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_undo_cancels_ongoing_reassignment, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_cancellation_cannot_be_undone, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_undo_skips_modified_partitions, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_incomplete_files, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_group_id_with_nul_round_trips, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_append_after_torn_line, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_ids_increase_when_clock_goes_back, setup, teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,420 @@
+/* Tests replica placement and execution for drain, spread, balance and replication factor
+ * changes. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+#include <cmocka.h>
+
+#include "tests/unit/console/action_fixture.h"
+#include "tests/unit/console/bulk_fixture.h"
+
+static struct cluster_state cluster;
+static struct action action;
+static const struct action_answer success = {.why = ""};
+
+static int setup(void **state)
+{
+    (void)state;
+    bulk_init(&cluster, 12); /* Brokers 1 to 3 have 12 replicas each, and broker 4 has none. */
+    memset(&action, 0, sizeof action);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    action_free(&action);
+    return 0;
+}
+
+static struct action_spec parse_spec(const char *word, const char *of)
+{
+    const char *const words[] = {word, of};
+    struct action_spec spec;
+    struct err_text why;
+    assert_int_equal(action_spec_rebalance(&spec, words, 2, &why), ERR_NONE);
+    return spec;
+}
+
+static void preview(const char *word, const char *of)
+{
+    struct action_spec spec = parse_spec(word, of);
+    struct err_text why;
+    const struct model *m = bulk_snapshot(&cluster);
+    action_free(&action);
+    assert_int_equal(action_open(&action, m, "127.0.0.1:9092", &spec, &why), ERR_NONE);
+    model_unref(m);
+}
+
+static int count_replicas(int32_t broker)
+{
+    int count = 0;
+    for (int i = 0; i < cluster.count; i++) {
+        for (int k = 0; k < 3; k++) {
+            count += cluster.p[i].replicas[k] == broker;
+        }
+    }
+    return count;
+}
+
+static void test_parsing(void **state)
+{
+    (void)state;
+    static const char *const bad[][2] = {
+        {"drain", "x"}, {"drain", ""}, {"balance", "1"}, {"balance", "sizes"}, {"spread", "-1"}};
+    struct action_spec spec;
+    struct err_text why;
+    for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
+        assert_int_equal(action_spec_rebalance(&spec, bad[i], 2, &why), ERR_INVALID);
+        assert_int_equal(strncmp(why.text, "say: ", 5), 0);
+        assert_int_equal(strncmp(why.text + 5, bad[i][0], strlen(bad[i][0])), 0);
+    }
+}
+
+static void test_drain(void **state)
+{
+    (void)state;
+    preview("drain", "1");
+    assert_true(panel_contains(&action, "Drain broker 1 of all replicas"));
+    assert_true(panel_contains(&action, "12 replicas, 12.0 MiB in total, 10 partitions per batch"));
+    assert_true(panel_contains(&action, "orders-0  1,2,3 -> 4,2,3; 1.0 MiB"));
+    assert_true(panel_contains(&action, "broker 1: 0 replicas (0 B), broker 2: 12 replicas"));
+    struct action_spec spec = parse_spec("drain", "1");
+    action_free(&action);
+    bulk_confirm(&cluster, &action, &spec);
+    assert_int_equal(action.batch.to, 10);
+    bulk_run(&cluster, &action);
+    assert_int_equal(action.result, ACTION_DONE);
+    assert_int_equal(count_replicas(1), 0);
+    assert_int_equal(count_replicas(4), 12);
+    preview("drain", "1");
+    assert_true(panel_contains(&action, "Nothing to do"));
+}
+
+static void test_no_destination_broker(void **state)
+{
+    (void)state;
+    cluster.down = 4;
+    preview("drain", "1");
+    assert_true(panel_contains(&action, "1,2,3, skipped: every live broker already has a replica"));
+    assert_true(panel_contains(&action, "Cannot reassign any partition"));
+    assert_false(action.plan.possible);
+    preview("spread", "4");
+    assert_true(panel_contains(&action, "broker 4 is down"));
+    assert_false(action.plan.possible);
+}
+
+/* Reassigning a leaderless partition would never finish and would block later batches. */
+static void test_offline_partitions_are_skipped(void **state)
+{
+    (void)state;
+    cluster.down = 1;
+    cluster.p[0].leader = MODEL_NO_BROKER;
+    preview("drain", "1");
+    assert_true(panel_contains(&action, "orders-0  1,2,3, skipped: the partition is offline"));
+    assert_true(panel_contains(&action, "11 replicas, 11.0 MiB in total"));
+    assert_true(panel_contains(&action, "1 partition will be skipped; see the reasons above."));
+    preview("spread", "4");
+    assert_false(panel_contains(&action, "orders-0"));
+    bulk_init(&cluster, 12);
+    preview("drain", "1");
+    action_drawn(&action, true, 12);
+    assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
+    cluster.p[0].leader = MODEL_NO_BROKER; /* The partition goes offline after confirmation. */
+    bulk_deliver_snapshot(&cluster, &action, AFTER_MS);
+    assert_int_equal(action.state, ACTION_PREVIEW);
+}
+
+static void test_spread(void **state)
+{
+    (void)state;
+    struct action_spec spec = parse_spec("spread", "4");
+    bulk_confirm(&cluster, &action, &spec);
+    bulk_run(&cluster, &action);
+    for (int32_t broker = 1; broker <= 4; broker++) {
+        assert_int_equal(count_replicas(broker), 9);
+    }
+    int first = 0; /* Broker 4 must not become the preferred leader of all its new partitions. */
+    for (int i = 0; i < cluster.count; i++) {
+        first += cluster.p[i].replicas[0] == 4;
+    }
+    assert_in_range(first, 1, 5);
+}
+
+/* Adding a replica can raise the effective min ISR before the replica is in sync. The preview warns
+ * about this, and it does not stop the action. */
+static void test_expected_under_min_isr_does_not_stop(void **state)
+{
+    (void)state;
+    struct action_spec spec = parse_spec("drain", "1");
+    for (int i = 0; i < 12; i++) {
+        cluster.p[i] = (struct bulk_partition){.leader = 1, .replicas = {1}};
+    }
+    preview("drain", "1");
+    assert_true(panel_contains(&action, "12 partitions will reject acks=all writes until copied"));
+    action_free(&action);
+    bulk_confirm(&cluster, &action, &spec);
+    bulk_apply_batch(&cluster, &action);
+    action_answered(&action, &success, RESPONSE_MS);
+    cluster.p[0] = (struct bulk_partition){
+        .leader = 1, .replicas = {1, 4}, .leaving = 1, .out_of_sync = 4, .moving = true};
+    bulk_deliver_snapshot(&cluster, &action, LATER_MS);
+    assert_int_equal(action.state, ACTION_VERIFYING);
+    cluster.p[1] = (struct bulk_partition){.leader = 3, .replicas = {3, 2}, .out_of_sync = 2};
+    bulk_deliver_snapshot(&cluster, &action,
+                          LATER_MS); /* This ISR shrink is not caused by the reassignment. */
+    assert_int_equal(action.result, ACTION_PARTIAL);
+    assert_true(panel_contains(&action, "Stopped: 1 more partition fell under min ISR"));
+}
+
+/* Degraded health does not stop the last batch, because no request remains to be withheld. */
+static void test_last_batch_is_awaited(void **state)
+{
+    (void)state;
+    struct action_spec spec = parse_spec("drain", "1");
+    bulk_init(&cluster, 3);
+    bulk_confirm(&cluster, &action, &spec);
+    bulk_apply_batch(&cluster, &action);
+    action_answered(&action, &success, RESPONSE_MS);
+    struct bulk_partition copied = cluster.p[0];
+    cluster.p[0].moving = true;
+    cluster.p[0].out_of_sync =
+        copied.replicas[1]; /* A throttle can make other followers lag too. */
+    bulk_deliver_snapshot(&cluster, &action, LATER_MS);
+    assert_int_equal(action.state, ACTION_VERIFYING);
+    cluster.p[0] = copied;
+    bulk_deliver_snapshot(&cluster, &action, LATER_MS + 1);
+    assert_int_equal(action.result, ACTION_DONE);
+}
+
+/* A full disk would also stop writes to the broker's existing partitions. */
+static void test_insufficient_disk_space(void **state)
+{
+    (void)state;
+    cluster.full = 4;
+    preview("drain", "1");
+    assert_false(action.plan.possible);
+    assert_true(panel_contains(&action,
+                               "Cannot reassign: 12.0 MiB would be copied to broker 4, which does "
+                               "not have enough free disk space."));
+    bulk_init(&cluster, 2);
+    cluster.full = 4;
+    preview("drain", "1");
+    assert_true(action.plan.possible);
+}
+
+static void test_balance_needs_all_sizes(void **state)
+{
+    (void)state;
+    cluster.size_unknown = 3; /* Broker 3 leads a third of the partitions. */
+    preview("balance", "bytes");
+    assert_true(panel_contains(&action, "Waiting for broker 3 to report its replica sizes."));
+    assert_true(action.plan.pending);
+    assert_false(action.plan.possible);
+    cluster.down = 3; /* The plan does not wait for a broker that is down. */
+    preview("balance", "bytes");
+    assert_false(action.plan.pending);
+}
+
+static void test_balance(void **state)
+{
+    (void)state;
+    struct action_spec spec = parse_spec("balance", "bytes");
+    bulk_confirm(&cluster, &action, &spec);
+    bulk_run(&cluster, &action);
+    for (int32_t broker = 1; broker <= 4; broker++) {
+        assert_in_range(count_replicas(broker), 8, 10);
+    }
+    bulk_init(&cluster, 12);
+    for (int i = 0; i < 12; i++) {
+        cluster.p[i].leader = 1;
+    }
+    preview("balance", "leaders");
+    assert_true(panel_contains(&action, "none; no data is copied"));
+    assert_true(
+        panel_contains(&action, "8 partitions not on the preferred leader: run elect first"));
+    spec = parse_spec("balance", "leaders");
+    action_free(&action);
+    bulk_confirm(&cluster, &action, &spec);
+    bulk_run(&cluster, &action);
+    int leads[5] = {0};
+    for (int i = 0; i < 12; i++) {
+        leads[cluster.p[i].leader]++;
+    }
+    assert_int_equal(leads[1], 4);
+    assert_int_equal(leads[2], 4);
+    assert_int_equal(leads[3], 4);
+}
+
+static struct action_spec replication_factor_spec(const char *count)
+{
+    const char *const words[] = {"topic", "replicas", "orders", count};
+    struct action_spec spec;
+    struct err_text why;
+    assert_int_equal(action_spec_resource(&spec, words, 4, &why), ERR_NONE);
+    return spec;
+}
+
+static void open_replicas(const char *count)
+{
+    struct action_spec spec = replication_factor_spec(count);
+    struct err_text why;
+    const struct model *m = bulk_snapshot(&cluster);
+    action_free(&action);
+    assert_int_equal(action_open(&action, m, "127.0.0.1:9092", &spec, &why), ERR_NONE);
+    model_unref(m);
+}
+
+static void test_replication_factor_change(void **state)
+{
+    (void)state;
+    open_replicas("3");
+    assert_true(panel_contains(&action, "Nothing to do"));
+    open_replicas("5");
+    assert_true(panel_contains(&action, "not enough live brokers"));
+    assert_false(action.plan.possible);
+    open_replicas("4");
+    assert_true(panel_contains(&action, "Set the replication factor of topic orders to 4"));
+    assert_true(panel_contains(&action, "12 replicas, 12.0 MiB in total, 10 partitions per batch"));
+    assert_true(panel_contains(&action, "orders-0  1,2,3 -> 1,2,3,4; 1.0 MiB"));
+    struct action_spec spec = replication_factor_spec("2");
+    action_free(&action);
+    bulk_confirm(&cluster, &action, &spec);
+    assert_true(
+        panel_contains(&action, "12 replicas, 12.0 MiB in total, once the others are in sync"));
+    for (int i = 0; i < action.plan.row_count; i++) {
+        const struct action_row *row = &action.plan.rows[i];
+        assert_int_equal(row->to_replicas.count, 2);
+        assert_int_equal(row->to_replicas.ids[0], row->replicas.ids[0]);
+        assert_true(row->before == row->after);
+    }
+    assert_true(panel_contains(&action,
+                               "broker 1: 8 replicas (8.0 MiB), broker 2: 8 replicas (8.0 MiB), "
+                               "broker 3: 8 replicas (8.0 MiB)"));
+    action_free(&action);
+    open_replicas("1");
+    assert_true(panel_contains(&action, "With replication factor 1"));
+}
+
+/* Copying may outlast the batch timeout, and leaders may change in the meantime. */
+static void test_slow_copy_does_not_time_out(void **state)
+{
+    (void)state;
+    struct action_spec spec = parse_spec("drain", "1");
+    bulk_confirm(&cluster, &action, &spec);
+    bulk_apply_batch(&cluster, &action);
+    action_answered(&action, &success, RESPONSE_MS);
+    cluster.p[0].moving = true;
+    bulk_deliver_snapshot(&cluster, &action, RESPONSE_MS + 10 * ACTION_VERIFY_TIMEOUT_MS);
+    assert_int_equal(action.state, ACTION_VERIFYING);
+    cluster.p[0].moving = false;
+    cluster.p[11].leader = 2;
+    cluster.p[0].leader = 4;
+    bulk_deliver_snapshot(&cluster, &action, RESPONSE_MS + 11 * ACTION_VERIFY_TIMEOUT_MS);
+    assert_int_equal(action.state, ACTION_READY);
+    assert_int_equal(action.batch.from, 10);
+}
+
+/* Revalidation keeps the previewed placement unless it can no longer be applied. */
+static void test_previewed_placement_is_kept(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 2; i++) {
+        bulk_init(&cluster, 12);
+        preview("drain", "1");
+        action_drawn(&action, true, 12);
+        assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
+        cluster.p[7].leader = 2; /* A leader change does not invalidate the plan. */
+        cluster.p[3].replicas[2] = i == 0 ? cluster.p[3].replicas[2] : 4;
+        bulk_deliver_snapshot(&cluster, &action, AFTER_MS);
+        assert_int_equal(action.state, i == 0 ? ACTION_READY : ACTION_PREVIEW);
+    }
+    bulk_init(&cluster, 12);
+    preview("drain", "1");
+    action_drawn(&action, true, 12);
+    assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
+    cluster.down = 4; /* The destination broker fails. */
+    bulk_deliver_snapshot(&cluster, &action, AFTER_MS);
+    assert_int_equal(action.state, ACTION_PREVIEW);
+}
+
+/* A replica chosen for removal may since have become the leader or the only in-sync follower. */
+static void test_needed_replica_is_not_removed(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 3; i++) {
+        bulk_init(&cluster, 12);
+        cluster.p[0].out_of_sync = 3;
+        open_replicas("2");
+        assert_true(panel_contains(&action, "orders-0  1,2,3 -> 1,2; 1.0 MiB"));
+        action_drawn(&action, true, 12);
+        assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
+        cluster.p[0].out_of_sync = i == 1 ? 2 : i == 2 ? 0 : 3;
+        cluster.p[0].leader = i == 2 ? 3 : 1;
+        bulk_deliver_snapshot(&cluster, &action, AFTER_MS);
+        assert_int_equal(action.state, i == 0 ? ACTION_READY : ACTION_PREVIEW);
+    }
+    /* The same check applies before each later batch. */
+    struct action_spec spec = replication_factor_spec("2");
+    action_free(&action);
+    bulk_init(&cluster, 12); /* Partition 11 has replicas 3,1,2. */
+    cluster.p[11].out_of_sync = 2;
+    bulk_confirm(&cluster, &action, &spec);
+    cluster.p[11].out_of_sync = 1;
+    bulk_apply_batch(&cluster, &action);
+    action_answered(&action, &success, RESPONSE_MS);
+    bulk_deliver_snapshot(&cluster, &action, LATER_MS);
+    assert_int_equal(action.result, ACTION_PARTIAL);
+    assert_true(panel_contains(&action, "orders-11 changed after it was previewed"));
+}
+
+/* The action times out if another client cancels the reassignment or deletes the topic. */
+static void test_external_cancellation_times_out(void **state)
+{
+    (void)state;
+    struct action_spec spec = parse_spec("drain", "1");
+    for (int i = 0; i < 2; i++) {
+        const int64_t ended_ms = RESPONSE_MS + 10 * ACTION_VERIFY_TIMEOUT_MS;
+        action_free(&action);
+        bulk_init(&cluster, 12);
+        struct cluster_state before = cluster;
+        bulk_confirm(&cluster, &action, &spec);
+        bulk_apply_batch(&cluster, &action);
+        action_answered(&action, &success, RESPONSE_MS);
+        cluster.p[0].moving = true;
+        bulk_deliver_snapshot(&cluster, &action, ended_ms);
+        assert_int_equal(action.state, ACTION_VERIFYING);
+        cluster.p[0] = before.p[0];
+        cluster.recreated = i == 0 ? cluster.recreated : 8;
+        /* Metadata may briefly lag behind the list of reassignments. */
+        bulk_deliver_snapshot(&cluster, &action, ended_ms + 1000);
+        assert_int_equal(action.state, ACTION_VERIFYING);
+        bulk_deliver_snapshot(&cluster, &action, ended_ms + ACTION_VERIFY_TIMEOUT_MS + 1000);
+        assert_int_equal(action.state, ACTION_OUTCOME);
+        assert_int_equal(action.result, ACTION_PARTIAL);
+        assert_int_equal(action_tally(&action).done, i == 0 ? 9 : 0);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_external_cancellation_times_out, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_needed_replica_is_not_removed, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_parsing, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_drain, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_no_destination_broker, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_offline_partitions_are_skipped, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_expected_under_min_isr_does_not_stop, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_last_batch_is_awaited, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_spread, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_balance, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_insufficient_disk_space, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_balance_needs_all_sizes, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_replication_factor_change, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_slow_copy_does_not_time_out, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_previewed_placement_is_kept, setup, teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,354 @@
+/* Tests resuming and undoing journaled actions, repeatedly and from several processes. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <cmocka.h>
+
+#include "console/actions/journal.h"
+#include "console/app/journal_lookup.h"
+#include "tests/unit/console/action_fixture.h"
+#include "tests/unit/console/bulk_fixture.h"
+
+static const char cluster_id[] = "5L6g3nShT-eMCtK--X86sw"; /* The fake cluster's id. */
+static const struct action_answer success = {.why = ""};
+static struct cluster_state cluster;
+static struct action action;
+static struct ledger *journal;
+static struct err_text why;
+
+static int setup(void **state)
+{
+    (void)state;
+    state_dir_create();
+    bulk_init(&cluster, 9);
+    memset(&action, 0, sizeof action);
+    journal = ledger_new();
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    action_free(&action);
+    ledger_free(journal);
+    return state_dir_remove();
+}
+
+static void evacuate(void)
+{
+    struct action_spec spec;
+    action_spec_evacuate(&spec, 1);
+    bulk_confirm(&cluster, &action, &spec);
+}
+
+static void reply(const struct action_answer *with)
+{
+    journal_write_response(journal, &action, with);
+    action_answered(&action, with, RESPONSE_MS);
+    ledger_follow(journal, &action);
+}
+
+static void step(void)
+{
+    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    bulk_apply_batch(&cluster, &action);
+    reply(&success);
+    bulk_deliver_snapshot(&cluster, &action, RESPONSE_MS);
+    ledger_follow(journal, &action);
+}
+
+static void run(void)
+{
+    while (action.state == ACTION_READY) {
+        step();
+    }
+    assert_int_equal(action.result, ACTION_DONE);
+}
+
+static struct action_spec parse_spec(struct action_record *entry, bool back)
+{
+    struct action_spec spec;
+    assert_non_null(entry);
+    assert_int_equal(action_spec_replay(&spec, entry, back, &why), ERR_NONE);
+    return spec;
+}
+
+static void replay(const char *id, bool back)
+{
+    struct action_record *entry = NULL;
+    assert_int_equal(journal_load(journal, id, &entry, &why), ERR_NONE);
+    struct action_spec spec = parse_spec(entry, back);
+    action_free(&action);
+    bulk_confirm(&cluster, &action, &spec);
+}
+
+/* A failed resume leaves the action half applied, so it must stay resumable. */
+static void test_failed_resume_stays_resumable(void **state)
+{
+    static const struct action_answer refused = {
+        .error = ERR_REFUSED, .why = "refused", .not_sent = true};
+    (void)state;
+    bulk_init(&cluster, 180);
+    evacuate();
+    step();
+    step();
+    ledger_free(journal); /* Simulate a console crash. */
+    journal = ledger_new();
+    replay("last", false);
+    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    action_sent(&action);
+    reply(&refused);
+    assert_int_equal(action.result, ACTION_NOT_SENT);
+    struct action_record *r = journal_find_unfinished(journal, cluster_id);
+    assert_non_null(r);
+    journal_entry_free(r);
+    r = journal_find_evacuation(journal, cluster_id, 1);
+    assert_non_null(r);
+    journal_entry_free(r);
+}
+
+/* Evacuates, undoes, resumes the original entry, and undoes again. */
+static void test_undo_after_redo(void **state)
+{
+    char id[ACTION_RECORD_ID_BYTES];
+    (void)state;
+    evacuate();
+    run();
+    snprintf(id, sizeof id, "%s", action.record_id);
+    replay(id, true);
+    run();
+    assert_null(journal_find_evacuation(journal, cluster_id, 1));
+    replay(id, false);
+    run();
+    struct action_record *r = journal_find_evacuation(journal, cluster_id, 1);
+    assert_non_null(r);
+    journal_entry_free(r);
+    replay(id, true);
+    run();
+    assert_int_equal(cluster.p[0].leader, 1);
+}
+
+/* The action and its undo would otherwise run concurrently. */
+static void test_running_action_cannot_be_undone(void **state)
+{
+    char id[ACTION_RECORD_ID_BYTES];
+    struct ledger *other = journal;
+    struct action running;
+    (void)state;
+    bulk_init(&cluster, 180);
+    evacuate();
+    step();
+    step();
+    running = action;
+    memset(&action, 0, sizeof action);
+    snprintf(id, sizeof id, "%s", running.record_id);
+    journal = ledger_new();
+    replay(id, true);
+    assert_int_equal(journal_write_request(journal, &action, &why), ERR_BUSY);
+    assert_non_null(strstr(why.text, "is running in another barnabas process"));
+    ledger_free(other);
+    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    action_free(&running);
+}
+
+static void press_evacuate(struct ui *ui)
+{
+    const struct model *m = bulk_snapshot(&cluster);
+    ui_show(ui, m);
+    model_unref(m);
+    ui->ask = UI_ASK_EVACUATE;
+    ui->ask_broker = 1;
+    recall_follow(ui, journal);
+}
+
+/* The evacuate key undoes an earlier evacuation, or starts a new one if that undo is obsolete. */
+static void test_obsolete_evacuation_is_ignored(void **state)
+{
+    struct ui ui;
+    (void)state;
+    evacuate();
+    run();
+    ui_init(&ui, "", 2000);
+    press_evacuate(&ui);
+    assert_int_equal(ui.action.wish.id, ACTION_REPLAY);
+    ui_free(&ui);
+    bulk_init(&cluster, 9);
+    cluster.recreated = 8; /* The topic has been recreated. */
+    ui_init(&ui, "", 2000);
+    press_evacuate(&ui);
+    assert_int_equal(ui.action.state, ACTION_PREVIEW);
+    assert_int_equal(ui.action.wish.id, ACTION_EVACUATE);
+    assert_true(ui.action.plan.possible);
+    ui_free(&ui);
+}
+
+/* Undoing a completed reassignment copies data, unlike the cancellation that was previewed. */
+static void test_completed_reassignment_changes_undo_plan(void **state)
+{
+    struct action_record *entry = NULL;
+    struct action_spec spec;
+    (void)state;
+    cluster.p[0] = (struct bulk_partition){.leader = 2, .replicas = {1, 2}};
+    assert_int_equal(action_spec_reassign(&spec, "orders", 0, "4,2", &why), ERR_NONE);
+    bulk_confirm(&cluster, &action, &spec);
+    step();
+    action_free(&action);
+    assert_int_equal(journal_load(journal, "last", &entry, &why), ERR_NONE);
+    spec = parse_spec(entry, true);
+    cluster.p[0] = (struct bulk_partition){.leader = 2, .replicas = {4, 2, 1}, .leaving = 1};
+    const struct model *m = bulk_snapshot(&cluster);
+    assert_int_equal(action_open(&action, m, "x", &spec, &why), ERR_NONE);
+    model_unref(m);
+    action_drawn(&action, true, 1);
+    assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
+    cluster.p[0] = (struct bulk_partition){.leader = 2, .replicas = {4, 2}};
+    bulk_deliver_snapshot(&cluster, &action, AFTER_MS);
+    assert_int_equal(action.state, ACTION_PREVIEW);
+    assert_true(action.anew);
+}
+
+/* A new action must not append to the plan file of the previous one. */
+static void test_each_action_gets_own_entry(void **state)
+{
+    char id[ACTION_RECORD_ID_BYTES];
+    struct action_record *r = NULL;
+    (void)state;
+    evacuate();
+    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    snprintf(id, sizeof id, "%s", action.record_id);
+    action.state = ACTION_CLOSED; /* The action closes before its final status is journaled. */
+    action_offer(&action, record_new());
+    ledger_follow(journal, &action);
+    assert_int_equal(action_choose(&action, 'q', &r), ACTION_CHOICE_LATER);
+    journal_entry_free(r);
+    ledger_follow(journal, &action);
+    evacuate();
+    run();
+    assert_string_not_equal(action.record_id, "");
+    assert_string_not_equal(action.record_id, id);
+    assert_int_equal(journal_load(journal, id, &r, &why), ERR_NONE);
+    assert_string_equal(r->ending, "");
+    journal_entry_free(r);
+}
+
+/* Another client may since have changed a config that the action skipped. */
+static void test_undo_skips_unchanged_configs(void **state)
+{
+    struct action_record *entry = record_new();
+    struct action_row rows[] = {
+        {.topic = "retention.ms", .from_text = "1", .to_text = "2"},
+        {.topic = "segment.ms", .from_text = "3", .to_text = "3", .note = "unchanged"},
+        {.topic = "flush.ms", .to_text = "4"},
+    };
+    (void)state;
+    entry->kind = "config";
+    entry->topic = "orders";
+    entry->reversible = true;
+    entry->rows = rows;
+    entry->row_count = 3;
+    assert_string_equal(parse_spec(entry, true).words, "retention.ms=1\nflush.ms");
+    journal_entry_free(entry);
+}
+
+/* A static or cluster-wide value must not be journaled as the broker's own override. */
+static void test_inherited_config_is_not_an_override(void **state)
+{
+    struct model *m = model_new();
+    struct model_setting setting = {
+        .name = "log.retention.ms", .value = "5000", .source = "file", .set = true};
+    struct model_settings of = {.broker = 1, .read_ms = 1, .settings = &setting, .count = 1};
+    struct action_spec spec;
+    static const char *const words[] = {"config", "broker", "1", "log.retention.ms=6000"};
+    (void)state;
+    model_set_brokers(m, 1)->id = 1;
+    m->settings = &of;
+    m->settings_count = 1;
+    model_freeze(m);
+    assert_int_equal(action_spec_resource(&spec, words, 4, &why), ERR_NONE);
+    assert_int_equal(action_open(&action, m, "x", &spec, &why), ERR_NONE);
+    assert_null(action.plan.rows[0].from_text);
+    assert_true(panel_contains(&action, "log.retention.ms  5000 (file) = 5s -> 6000 = 6s"));
+    model_unref(m);
+}
+
+/* A resumed drain uses the same small batches as the original. */
+static void test_resume_keeps_batch_size(void **state)
+{
+    struct action_spec spec;
+    static const char *const words[] = {"drain", "1"};
+    (void)state;
+    bulk_init(&cluster, 180);
+    assert_int_equal(action_spec_rebalance(&spec, words, 2, &why), ERR_NONE);
+    bulk_confirm(&cluster, &action, &spec);
+    int batch_size = action.batch.to;
+    assert_true(batch_size < ACTION_BATCH_ROWS);
+    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    ledger_free(journal);
+    journal = ledger_new();
+    replay("last", false);
+    assert_int_equal(action.batch.to, batch_size);
+}
+
+/* Repeating a failed `undo last` must target the same action. */
+static void test_last_skips_unsent_actions(void **state)
+{
+    static const struct action_answer refused = {
+        .error = ERR_REFUSED, .why = "refused", .not_sent = true};
+    char id[ACTION_RECORD_ID_BYTES];
+    struct action_record *r = NULL;
+    (void)state;
+    evacuate();
+    run();
+    snprintf(id, sizeof id, "%s", action.record_id);
+    replay("last", true);
+    assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
+    action_sent(&action);
+    reply(&refused);
+    assert_string_not_equal(action.record_id, id);
+    assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
+    assert_string_equal(r->id, id);
+    journal_entry_free(r);
+}
+
+/* The group may have progressed since, so undoing a rejected reset would rewind it. */
+static void test_rejected_reset_cannot_be_undone(void **state)
+{
+    struct action_record *entry = record_new();
+    struct action_row row = {.topic = "orders", .before = 100, .after = 0};
+    struct action_spec spec;
+    (void)state;
+    entry->kind = "reset";
+    entry->group = "readers";
+    entry->phases = 1u << ACTION_PHASE_OFFSETS;
+    entry->reversible = true;
+    entry->rows = &row;
+    entry->row_count = 1;
+    entry->ending = "done";
+    assert_int_equal(action_spec_replay(&spec, entry, true, &why), ERR_NONE);
+    entry->ending = "nothing was changed";
+    assert_int_equal(action_spec_replay(&spec, entry, true, &why), ERR_UNSUPPORTED);
+    assert_non_null(strstr(why.text, "changed nothing"));
+    journal_entry_free(entry);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_failed_resume_stays_resumable, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_undo_after_redo, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_running_action_cannot_be_undone, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_obsolete_evacuation_is_ignored, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_completed_reassignment_changes_undo_plan, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_each_action_gets_own_entry, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_resume_keeps_batch_size, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_inherited_config_is_not_an_override, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_last_skips_unsent_actions, setup, teardown),
+        cmocka_unit_test(test_rejected_reset_cannot_be_undone),
+        cmocka_unit_test(test_undo_skips_unchanged_configs),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
