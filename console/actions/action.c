@@ -164,7 +164,7 @@ enum err action_open(struct action *a, const struct model *m, const char *where,
     struct action next = {.where = where, .wish = *spec};
     struct action_plan plan;
     if (a->state != ACTION_CLOSED) {
-        err_set(text, "another action is still running: %s", a->plan.title);
+        err_set(text, "still running: %s", a->plan.title);
         return ERR_BUSY;
     }
     if (!build_plan(&next, &plan, m, NULL, text)) {

@@ -26,7 +26,7 @@
 
 enum { MAX_SCANNED_ENTRIES = 100, NAME_BYTES = 64 };
 
-struct ledger {
+struct journal {
     int plan_fd; /* The locked plan file of the running action, or -1. */
     char id[ACTION_RECORD_ID_BYTES];
     char undoes[ACTION_RECORD_ID_BYTES]; /* The id of the entry being undone, or empty. */
@@ -35,15 +35,15 @@ struct ledger {
     char root[LEDGER_PATH_BYTES];
 };
 
-struct ledger *ledger_new(void)
+struct journal *journal_new(void)
 {
-    struct ledger *l = mem_zalloc(sizeof *l);
+    struct journal *l = mem_zalloc(sizeof *l);
     l->plan_fd = -1;
     openlog("barnabas", LOG_PID, LOG_USER);
     return l;
 }
 
-static void close_plan_file(struct ledger *l)
+static void close_plan_file(struct journal *l)
 {
     if (l->plan_fd >= 0) {
         close(l->plan_fd);
@@ -51,7 +51,7 @@ static void close_plan_file(struct ledger *l)
     l->plan_fd = -1;
 }
 
-void ledger_free(struct ledger *l)
+void journal_free(struct journal *l)
 {
     if (l != NULL) {
         close_plan_file(l);
@@ -101,7 +101,7 @@ static bool is_resume(const struct action *a)
     return a->wish.record != NULL && !a->wish.back;
 }
 
-static json_t *head_of(const struct ledger *l, const struct action *a)
+static json_t *head_of(const struct journal *l, const struct action *a)
 {
     json_t *o = new_event_line("plan", l->id);
     json_t *changes = json_array();
@@ -151,7 +151,7 @@ static json_t *row_of(const struct action *a, int i)
     return o;
 }
 
-static enum err write_plan(struct ledger *l, const struct action *a, struct err_text *text)
+static enum err write_plan(struct journal *l, const struct action *a, struct err_text *text)
 {
     enum err e = journal_create(l->root, l->id, &l->plan_fd, text);
     if (e == ERR_NONE) {
@@ -168,7 +168,7 @@ static enum err write_plan(struct ledger *l, const struct action *a, struct err_
     return e;
 }
 
-static enum err reopen_plan(struct ledger *l, const char *id, struct err_text *text)
+static enum err reopen_plan(struct journal *l, const char *id, struct err_text *text)
 {
     enum err e = journal_reopen(l->root, id, &l->plan_fd, text);
     if (e == ERR_NONE) {
@@ -180,7 +180,7 @@ static enum err reopen_plan(struct ledger *l, const char *id, struct err_text *t
     return e;
 }
 
-static enum err open_plan_file(struct ledger *l, struct action *a, struct err_text *text)
+static enum err open_plan_file(struct journal *l, struct action *a, struct err_text *text)
 {
     enum err e = ledger_root(l->root, text);
     if (e == ERR_NONE) {
@@ -209,7 +209,7 @@ static enum err open_plan_file(struct ledger *l, struct action *a, struct err_te
 }
 
 /* Returns true if the open plan file belongs to this action. */
-static bool is_written(const struct ledger *l, const struct action *a)
+static bool is_written(const struct journal *l, const struct action *a)
 {
     return l->plan_fd >= 0 && strcmp(a->record_id, l->id) == 0;
 }
@@ -247,7 +247,7 @@ static json_t *changes_of(const struct action *a, const bool *failed)
     return list;
 }
 
-static json_t *audit_line(const struct ledger *l, const struct action *a, const char *event,
+static json_t *audit_line(const struct journal *l, const struct action *a, const char *event,
                           const bool *failed)
 {
     char inverse[NAME_BYTES];
@@ -266,7 +266,7 @@ static json_t *audit_line(const struct ledger *l, const struct action *a, const 
     return o;
 }
 
-static enum err append_audit(const struct ledger *l, json_t *line, struct err_text *text)
+static enum err append_audit(const struct journal *l, json_t *line, struct err_text *text)
 {
     char path[LEDGER_PATH_BYTES];
     snprintf(path, sizeof path, "%.4000s/audit.jsonl", l->root);
@@ -282,7 +282,7 @@ static enum err append_audit(const struct ledger *l, json_t *line, struct err_te
     return e;
 }
 
-static void write_syslog(const struct ledger *l, const struct action *a, int level,
+static void write_syslog(const struct journal *l, const struct action *a, int level,
                          const char *event)
 {
     char name[NAME_BYTES];
@@ -294,7 +294,7 @@ static void write_syslog(const struct ledger *l, const struct action *a, int lev
            ssh == NULL ? "" : " from ", ssh == NULL ? "" : ssh, event);
 }
 
-enum err journal_write_request(struct ledger *l, struct action *a, struct err_text *text)
+enum err journal_write_request(struct journal *l, struct action *a, struct err_text *text)
 {
     ASSERT(a->state == ACTION_READY);
     if (!is_written(l, a)) {
@@ -322,7 +322,7 @@ static const char *result_of(const struct action_answer *response)
     return response->not_sent ? "not sent" : "unknown";
 }
 
-void journal_write_response(struct ledger *l, const struct action *a,
+void journal_write_response(struct journal *l, const struct action *a,
                             const struct action_answer *response)
 {
     struct err_text text;
@@ -350,7 +350,7 @@ void journal_write_response(struct ledger *l, const struct action *a,
     }
 }
 
-static void write_end(const struct ledger *l, const struct action *a, const char *status)
+static void write_end(const struct journal *l, const struct action *a, const char *status)
 {
     struct err_text text;
     struct action_tally t = action_tally(a);
@@ -365,7 +365,7 @@ static void write_end(const struct ledger *l, const struct action *a, const char
 }
 
 /* Appends a final status to an earlier entry. `undone_by` may be NULL. */
-static void end_earlier(struct ledger *l, const struct action *a, const char *id,
+static void end_earlier(struct journal *l, const struct action *a, const char *id,
                         const char *status, const char *undone_by)
 {
     struct err_text text;
@@ -389,7 +389,7 @@ static void end_earlier(struct ledger *l, const struct action *a, const char *id
     }
 }
 
-void ledger_follow(struct ledger *l, const struct action *a)
+void ledger_follow(struct journal *l, const struct action *a)
 {
     bool ended = a->state == ACTION_OUTCOME || a->state == ACTION_CLOSED;
     const struct action_record *from = a->wish.record;
@@ -429,8 +429,8 @@ void ledger_follow(struct ledger *l, const struct action *a)
 /* Returns the cluster's newest matching entry. Incomplete plan files are skipped, because no
  * request was sent for them. */
 static struct action_record *
-find_newest(struct ledger *l, const char *cluster_id,
-            bool (*matches)(const struct ledger *l, const struct action_record *r, int32_t broker),
+find_newest(struct journal *l, const char *cluster_id,
+            bool (*matches)(const struct journal *l, const struct action_record *r, int32_t broker),
             int32_t broker)
 {
     struct action_record *found = NULL;
@@ -453,24 +453,24 @@ find_newest(struct ledger *l, const char *cluster_id,
     return found;
 }
 
-static bool is_interrupted(const struct ledger *l, const struct action_record *r, int32_t broker)
+static bool is_interrupted(const struct journal *l, const struct action_record *r, int32_t broker)
 {
     (void)broker;
     return r->ending[0] == '\0' && !journal_is_locked(l->root, r->id);
 }
 
-static bool is_evacuation(const struct ledger *l, const struct action_record *r, int32_t broker)
+static bool is_evacuation(const struct journal *l, const struct action_record *r, int32_t broker)
 {
     return strcmp(r->kind, "evacuate") == 0 && r->broker == broker && r->undone_by[0] == '\0' &&
            strcmp(r->ending, JOURNAL_CHANGED_NOTHING) != 0 && !journal_is_locked(l->root, r->id);
 }
 
-struct action_record *journal_find_unfinished(struct ledger *l, const char *cluster_id)
+struct action_record *journal_find_unfinished(struct journal *l, const char *cluster_id)
 {
     return find_newest(l, cluster_id, is_interrupted, MODEL_NO_BROKER);
 }
 
-struct action_record *journal_find_evacuation(struct ledger *l, const char *cluster_id,
+struct action_record *journal_find_evacuation(struct journal *l, const char *cluster_id,
                                               int32_t broker)
 {
     return find_newest(l, cluster_id, is_evacuation, broker);
@@ -478,7 +478,7 @@ struct action_record *journal_find_evacuation(struct ledger *l, const char *clus
 
 /* Finds the id of the newest entry that may have changed something. Leaves "last" if there is
  * none. */
-static void find_last(const struct ledger *l, char id[ACTION_RECORD_ID_BYTES])
+static void find_last(const struct journal *l, char id[ACTION_RECORD_ID_BYTES])
 {
     char **ids = NULL;
     bool found = false;
@@ -495,7 +495,7 @@ static void find_last(const struct ledger *l, char id[ACTION_RECORD_ID_BYTES])
     mem_free(ids);
 }
 
-enum err journal_load(struct ledger *l, const char *id, struct action_record **out,
+enum err journal_load(struct journal *l, const char *id, struct action_record **out,
                       struct err_text *text)
 {
     char name[ACTION_RECORD_ID_BYTES];
@@ -510,7 +510,7 @@ enum err journal_load(struct ledger *l, const char *id, struct action_record **o
     return journal_read(l->root, name, out, text);
 }
 
-enum err journal_forget(struct ledger *l, const char *id, struct err_text *text)
+enum err journal_forget(struct journal *l, const char *id, struct err_text *text)
 {
     struct action_record *r = NULL;
     int fd = -1;
@@ -531,7 +531,7 @@ enum err journal_forget(struct ledger *l, const char *id, struct err_text *text)
     return e;
 }
 
-static void print_one(const struct ledger *l, const struct action_record *r, FILE *to)
+static void print_one(const struct journal *l, const struct action_record *r, FILE *to)
 {
     char title[TEXT_MAX];
     char user[TEXT_MAX];
@@ -545,7 +545,7 @@ static void print_one(const struct ledger *l, const struct action_record *r, FIL
             journal_status_text(status));
 }
 
-void journal_print(struct ledger *l, FILE *to)
+void journal_print(struct journal *l, FILE *to)
 {
     char **ids = NULL;
     struct err_text text;

@@ -17,35 +17,35 @@
 
 #include "console/actions/journal_entry.h"
 
-struct ledger;
+struct journal;
 
 /* Creates the journal handle without accessing any file. */
-struct ledger *ledger_new(void);
+struct journal *journal_new(void);
 /* Frees the handle, which may be NULL. A running action is left as interrupted. */
-void ledger_free(struct ledger *l);
+void journal_free(struct journal *l);
 
 /* Journals the batch of an action in ACTION_READY. The first call also writes the plan and assigns
  * the entry's id. On error, sets `text`; the batch must not be sent. */
-enum err journal_write_request(struct ledger *l, struct action *a, struct err_text *text);
+enum err journal_write_request(struct journal *l, struct action *a, struct err_text *text);
 /* Journals a response. Call this before action_answered(). */
-void journal_write_response(struct ledger *l, const struct action *a,
+void journal_write_response(struct journal *l, const struct action *a,
                             const struct action_answer *response);
 /* Writes the final status if the action has finished or has nothing left to do. */
-void ledger_follow(struct ledger *l, const struct action *a);
+void ledger_follow(struct journal *l, const struct action *a);
 
 /* Loads an entry by id. The id "last" means the newest entry that may have changed something.
  * Returns ERR_NOT_FOUND, ERR_IO or ERR_CORRUPT and sets `text` on failure. */
-enum err journal_load(struct ledger *l, const char *id, struct action_record **out,
+enum err journal_load(struct journal *l, const char *id, struct action_record **out,
                       struct err_text *text);
 /* Returns the cluster's newest interrupted action, or NULL. */
-struct action_record *journal_find_unfinished(struct ledger *l, const char *cluster_id);
+struct action_record *journal_find_unfinished(struct journal *l, const char *cluster_id);
 /* Returns the broker's newest evacuation that has not been undone, or NULL. */
-struct action_record *journal_find_evacuation(struct ledger *l, const char *cluster_id,
+struct action_record *journal_find_evacuation(struct journal *l, const char *cluster_id,
                                               int32_t broker);
 /* Marks an interrupted action as abandoned, so that the console stops offering to resume it.
  * Returns ERR_BUSY if the action is still running. */
-enum err journal_forget(struct ledger *l, const char *id, struct err_text *text);
+enum err journal_forget(struct journal *l, const char *id, struct err_text *text);
 /* Prints the newest entries, one per line. */
-void journal_print(struct ledger *l, FILE *to);
+void journal_print(struct journal *l, FILE *to);
 
 #endif

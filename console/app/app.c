@@ -51,9 +51,9 @@ struct app {
     struct screen *screen;
     struct poll *poll;
     struct ui ui;
-    struct asker *ask;  /* of the action. A broker answers a connection's requests in order: what
-                           takes long must not make the samples old */
-    struct order order; /* what is under way */
+    struct asker *ask;     /* of the action. A broker answers a connection's requests in order: what
+                              takes long must not make the samples old */
+    struct executor order; /* what is under way */
     struct reader reader;
     struct contexts *contexts; /* NULL until somebody wants to see them */
     struct recorder *recorder; /* NULL: nothing is recorded */
@@ -64,7 +64,7 @@ struct app {
     struct err_text blame; /* why it failed */
     char mock_bootstrap[MOCK_BOOTSTRAP_BYTES];
     const char *where; /* who is asked first */
-    struct ledger *ledger;
+    struct journal *ledger;
     bool offered; /* what was cut off earlier, once the cluster was known */
     bool told;    /* the terminal's title is ours, and says told_verdict */
     enum model_verdict told_verdict;
@@ -444,7 +444,7 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
         if (o->target.read_only) {
             asker_set_read_only(app->ask);
         }
-        app->ledger = ledger_new();
+        app->ledger = journal_new();
         order_init(&app->order, app->ledger, app->ask, &app->ui.action, on_answer, app);
         reader_init(&app->reader, &app->ui, app->ask, on_read, app);
         if (app->rewind.folder != NULL && !o->no_history && o->mock == NULL) {
@@ -463,7 +463,7 @@ static void close_cluster(struct app *app)
         asker_free(app->ask);
         order_free(&app->order);
         reader_free(&app->reader);
-        ledger_free(app->ledger);
+        journal_free(app->ledger);
     }
 }
 

@@ -11,7 +11,7 @@ static bool is_obsolete(const struct action *a)
     return a->state == ACTION_PREVIEW && a->wish.id == ACTION_REPLAY && a->plan.futile;
 }
 
-static void look_up_evacuation(struct ui *ui, struct ledger *journal, bool restores)
+static void look_up_evacuation(struct ui *ui, struct journal *journal, bool restores)
 {
     struct action_record *entry =
         journal_find_evacuation(journal, cluster_id_of(ui), ui->ask_broker);
@@ -29,7 +29,7 @@ static void look_up_evacuation(struct ui *ui, struct ledger *journal, bool resto
     }
 }
 
-void recall_follow(struct ui *ui, struct ledger *journal)
+void recall_follow(struct ui *ui, struct journal *journal)
 {
     struct action_record *entry = NULL;
     struct err_text why;
@@ -62,7 +62,7 @@ void recall_follow(struct ui *ui, struct ledger *journal)
     }
 }
 
-bool recall_offer(struct ui *ui, struct ledger *journal)
+bool recall_offer(struct ui *ui, struct journal *journal)
 {
     /* A key meant for another prompt could accidentally abandon the interrupted action. */
     bool typing = ui->prompt.open || ui->asks_interval || ui->action.state != ACTION_CLOSED;

@@ -29,8 +29,8 @@ struct action_run {
     bool finished;    /* The result is final, and nothing more is sent. */
     struct poll *poll;
     struct asker *client;
-    struct ledger *journal;
-    struct order executor;
+    struct journal *journal;
+    struct executor executor;
     struct action action;
     struct action_spec spec;
     int reported_count;        /* The number of completed rows last printed. */
@@ -426,7 +426,7 @@ static int report(const struct action_run *p)
 }
 
 /* Runs the plans and forget commands, which need no cluster. */
-static int run_journal_command(const struct options *o, struct ledger *journal)
+static int run_journal_command(const struct options *o, struct journal *journal)
 {
     struct err_text text;
     if (o->command == COMMAND_PLANS) {
@@ -511,9 +511,9 @@ int perform_run(const struct options *o)
     struct action_run p;
     memset(&p, 0, sizeof p);
     p.options = o;
-    p.journal = ledger_new();
+    p.journal = journal_new();
     bool offline = o->command == COMMAND_PLANS || o->command == COMMAND_FORGET;
     int status = offline ? run_journal_command(o, p.journal) : run(&p);
-    ledger_free(p.journal);
+    journal_free(p.journal);
     return status;
 }

@@ -123,7 +123,7 @@ static void elect(struct ui *ui)
     }
     if (v->ops->elects == VIEW_ELECTS_ALL && marked_count(ui) > 0) {
         ui_say(ui, STYLE_WARNING,
-               "in this view, e elects all preferred leaders; clear the marks with U first");
+               "here e elects all preferred leaders, but rows are marked (U: unmark all)");
         return;
     }
     if (many) {

@@ -159,8 +159,7 @@ int action_lines(const struct action *a, struct action_line lines[ACTION_MAX_LIN
         add_details(&l, &a->plan);
         text_add(add_line(&l, "", STYLE_WARNING),
                  "This action did not finish and may be partly applied.");
-        text_add(add_line(&l, "", STYLE_KEY),
-                 "r: resume   %sc: forget   Any other key: decide later",
+        text_add(add_line(&l, "", STYLE_KEY), "r: resume   %sc: forget   Any other key: later",
                  a->wish.record->reversible ? "b: undo   " : "");
         break;
     case ACTION_PREVIEW:

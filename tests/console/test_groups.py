@@ -65,7 +65,7 @@ class Groups(unittest.TestCase):
         had = [part['partition'] for member in group['members'] for part in member['partitions']]
         self.assertEqual(sorted(had), list(range(PARTITIONS)))
         self.assertEqual({len(member['partitions']) for member in group['members']}, {2})
-        self.assertIn('the group has 2 members', self.barnabas('reset-offsets', GROUP, 'earliest'))
+        self.assertIn('the group has 2 active members', self.barnabas('reset-offsets', GROUP, 'earliest'))
         for consumer in self.consumers:
             consumer.terminate()
         self.until(lambda g: g['members'] == [] and g['state'] == 'Empty')

@@ -154,7 +154,7 @@ class ConsoleOnAMock(unittest.TestCase):
             done = command(mock, folder, 'reset-offsets', 'idle', 'earliest')
             self.assertEqual((done.returncode, done.stderr), (0, ''), done.stdout)
             self.assertEqual({row['committed'] for row in json.loads(once(mock, 'group', 'idle', '--format', 'json')[1])[0]['offsets']}, {0})
-            self.assertIn('the group has 2 members', command(mock, folder, 'reset-offsets', 'modern', 'earliest').stdout)
+            self.assertIn('the group has 2 active members', command(mock, folder, 'reset-offsets', 'modern', 'earliest').stdout)
 
     def test_what_a_broker_does_not_serve_is_named(self):
         with Mock(faults=[{'api': 'ConsumerGroupDescribe', 'absent': True}]) as mock:
@@ -455,7 +455,7 @@ class ConsoleOnAMock(unittest.TestCase):
         """It would be of another topic, or of all."""
         topic = 'n' * 249
         with Mock(topics=[{'name': topic, 'partitions': 1}], groups=[]) as mock, tempfile.TemporaryDirectory() as folder:
-            for times, shown in (1, '"replicas":[2,1,3]}]}\')\n'), (9, 'in Kafka   a command too long to be shown\n'):
+            for times, shown in (1, '"replicas":[2,1,3]}]}\')\n'), (9, 'Kafka CLI  (the command is too long to display)\n'):
                 done = command(mock, folder, 'reassign', topic + ':0', '2,1,3', '--dry-run', '-b', ','.join([mock.bootstrap] * times))
                 self.assertIn(shown, done.stdout)
 

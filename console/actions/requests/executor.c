@@ -13,7 +13,7 @@
 
 enum { METADATA_TIMEOUT_MS = 10000, WITH_CLUSTER_ID = 2 };
 
-void order_init(struct order *executor, struct ledger *journal, struct asker *client,
+void order_init(struct executor *executor, struct journal *journal, struct asker *client,
                 struct action *action,
                 void (*callback)(void *ctx, const struct action_answer *response), void *ctx)
 {
@@ -27,12 +27,12 @@ void order_init(struct order *executor, struct ledger *journal, struct asker *cl
 
 static void on_response(void *ctx, const struct action_answer *response)
 {
-    struct order *executor = ctx;
+    struct executor *executor = ctx;
     journal_write_response(executor->ledger, executor->action, response);
     executor->callback(executor->ctx, response);
 }
 
-static void send(struct order *executor)
+static void send(struct executor *executor)
 {
     struct action *a = executor->action;
     switch (a->batch.phase) {
@@ -59,7 +59,7 @@ static void send(struct order *executor)
 
 static void on_cluster_id(void *ctx, const struct client_answer *from)
 {
-    struct order *executor = ctx;
+    struct executor *executor = ctx;
     char safe[TEXT_MAX];
     char why[TEXT_MAX] = "";
     const struct metadata_response *r = from->response;
@@ -85,7 +85,7 @@ static void on_cluster_id(void *ctx, const struct client_answer *from)
                 &(struct action_answer){.error = ERR_REFUSED, .why = why, .not_sent = true});
 }
 
-static void check_cluster_id(struct order *executor)
+static void check_cluster_id(struct executor *executor)
 {
     wire_defaults(&wire_metadata_request, &executor->metadata); /* The topic list is empty. */
     struct client_request r = client_request_of(WIRE_METADATA, &executor->metadata,
@@ -96,7 +96,7 @@ static void check_cluster_id(struct order *executor)
     action_sent(executor->action);
 }
 
-void order_follow(struct order *executor)
+void order_follow(struct executor *executor)
 {
     struct err_text text;
     if (executor->action->state == ACTION_READY) {
@@ -109,12 +109,12 @@ void order_follow(struct order *executor)
     ledger_follow(executor->ledger, executor->action);
 }
 
-void order_end(struct order *executor)
+void order_end(struct executor *executor)
 {
     executor->ended = true;
 }
 
-void order_free(struct order *executor)
+void order_free(struct executor *executor)
 {
     admin_request_free(&executor->request);
 }

@@ -5,8 +5,8 @@
 #include "console/actions/journal.h"
 #include "console/actions/requests/admin_request.h"
 
-struct order {
-    struct ledger *ledger;
+struct executor {
+    struct journal *ledger;
     struct asker *asker;
     struct action *action;
     void (*callback)(void *ctx, const struct action_answer *response);
@@ -18,15 +18,15 @@ struct order {
 
 /* The callback receives each response and must call action_answered(), then order_follow(). All
  * arguments are borrowed and must stay at the same address. */
-void order_init(struct order *executor, struct ledger *journal, struct asker *client,
+void order_init(struct executor *executor, struct journal *journal, struct asker *client,
                 struct action *action,
                 void (*callback)(void *ctx, const struct action_answer *response), void *ctx);
 /* Journals and sends a batch that is ready, or journals the final status. Call this after every
  * event that may have changed the action's state. */
-void order_follow(struct order *executor);
+void order_follow(struct executor *executor);
 /* Stops sending, even if a batch is only waiting for the cluster id check. */
-void order_end(struct order *executor);
+void order_end(struct executor *executor);
 /* Call this after freeing the admin client. */
-void order_free(struct order *executor);
+void order_free(struct executor *executor);
 
 #endif

@@ -352,7 +352,7 @@ static void test_protected_cluster_requires_name(void **state)
     action_drawn(&a, true, 0);
     assert_true(action_handle_key(&a, 'y', BEFORE_MS));
     assert_int_equal(a.state, ACTION_TYPING);
-    assert_true(panel_contains(&a, "Type prod, and Enter, to agree."));
+    assert_true(panel_contains(&a, "Type prod and press Enter to confirm."));
     s.read_ms = LATER_MS;
     deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_TYPING);
@@ -372,7 +372,7 @@ static void test_protected_cluster_requires_name(void **state)
     action_drawn(&a, true, 0);
     assert_true(action_handle_key(&a, 'y', BEFORE_MS));
     type(&a, "prod\n");
-    assert_true(panel_contains(&a, "Type orders, and Enter, to agree."));
+    assert_true(panel_contains(&a, "Type orders and press Enter to confirm."));
     assert_true(panel_contains(&a, "This cannot be undone."));
     type(&a, "prod\n");
     assert_int_equal(a.state, ACTION_TYPING);

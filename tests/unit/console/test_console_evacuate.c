@@ -411,7 +411,7 @@ static void test_set_leader(void **state)
     }
 }
 
-static struct order executor;
+static struct executor executor;
 
 static void on_response(void *ctx, const struct action_answer *reply)
 {
@@ -430,7 +430,7 @@ static void respond_with_cluster_id(const char *cluster_id)
 static void test_request_is_journaled_before_sending(void **state)
 {
     (void)state;
-    struct ledger *journal = ledger_new();
+    struct journal *journal = journal_new();
     state_dir_create();
     setenv("XDG_STATE_HOME", "/dev/null/nowhere", 1);
     sent_count = 0;
@@ -473,7 +473,7 @@ static void test_request_is_journaled_before_sending(void **state)
     respond_with_cluster_id("5L6g3nShT-eMCtK--X86sw");
     assert_int_equal(sent_count, 4);
     order_free(&executor);
-    ledger_free(journal);
+    journal_free(journal);
     assert_int_equal(state_dir_remove(), 0);
 }
 

@@ -22,7 +22,7 @@
 
 static struct cluster_state cluster;
 static struct action action;
-static struct ledger *journal;
+static struct journal *journal;
 static char root[128];
 static struct err_text why;
 
@@ -37,7 +37,7 @@ static int setup(void **state)
     setenv("SSH_CONNECTION", "192.0.2.1 50000 192.0.2.2 22", 1);
     bulk_init(&cluster, 9);
     memset(&action, 0, sizeof action);
-    journal = ledger_new();
+    journal = journal_new();
     return 0;
 }
 
@@ -45,7 +45,7 @@ static int teardown(void **state)
 {
     (void)state;
     action_free(&action);
-    ledger_free(journal);
+    journal_free(journal);
     return state_dir_remove();
 }
 
@@ -232,8 +232,8 @@ static void interrupt_evacuation(void)
     step(RESPONSE_MS);
     step(RESPONSE_MS);
     assert_int_equal(action_tally(&action).done, ACTION_BATCH_ROWS);
-    ledger_free(journal);
-    journal = ledger_new();
+    journal_free(journal);
+    journal = journal_new();
     action_free(&action);
 }
 
@@ -245,8 +245,8 @@ static void test_interrupted_action_is_found(void **state)
     assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
     /* The action is still running. */
     assert_null(journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
-    ledger_free(journal);
-    journal = ledger_new();
+    journal_free(journal);
+    journal = journal_new();
     struct action_record *r = journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw");
     assert_non_null(r);
     assert_string_equal(r->title, "Evacuate the leaders of broker 1");

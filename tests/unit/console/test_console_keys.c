@@ -92,7 +92,7 @@ static void test_what_is_of_one_row_is_refused_while_several_are_marked(void **s
         assert_false(ui.prompt.open);
         assert_int_equal(ui.action.state, ACTION_CLOSED);
         assert_int_equal(ui.ask, UI_ASK_NOTHING);
-        assert_non_null(strstr(ui.message, "clear the marks with U"));
+        assert_non_null(strstr(ui.message, "U: unmark all"));
     }
 }
 

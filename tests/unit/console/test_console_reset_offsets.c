@@ -136,7 +136,7 @@ static void test_confirmation_requires_last_row(void **state)
     assert_true(panel_contains(&a, "Scroll to the end"));
     assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     assert_int_equal(a.state, ACTION_PREVIEW);
-    assert_true(panel_contains(&a, "Only 2 of 4 rows were shown. Press End -> y to confirm."));
+    assert_true(panel_contains(&a, "Only 2 of 4 rows were shown. Press End, then y to confirm."));
     assert_true(action_handle_key(&a, KEY_CODE_END, CONFIRMED_MS));
     assert_int_equal(a.row_top, 2);
     assert_true(

@@ -171,7 +171,7 @@ static void test_previews(void **state)
         const char *words[2];
         const char *name; /* The confirmation name; NULL if the plan is impossible. */
     } cases[] = {
-        {"topic create shop 3 2", {"Create topic shop", "2 of each"}, ""},
+        {"topic create shop 3 2", {"Create topic shop", "2 per partition"}, ""},
         {"topic create shop 3", {"the cluster's default.replication.factor", "y: create"}, ""},
         {"topic create orders 3", {"it already exists", ""}, NULL},
         {"topic create sh/op 3", {"letters, digits, '.', '_' and '-'", ""}, NULL},
@@ -320,13 +320,18 @@ static void test_kafka_cli_equivalents(void **state)
         panel_contains(&action, "kafka-topics.sh")); /* An impossible plan shows no command. */
 }
 
-static struct admin_request object;
+static struct admin_request request;
+
+static void send_plan(void)
+{
+    admin_send_resource_change(&request, NULL, &action.wish, &action.plan, save_response,
+                               &last_response);
+}
 
 static void send_command(const char *words, const char *name)
 {
     ready(defaults, words, name);
-    admin_send_resource_change(&object, NULL, &action.wish, &action.plan, save_response,
-                               &last_response);
+    send_plan();
 }
 
 static void reply(const void *response)
@@ -464,8 +469,7 @@ static void test_down_broker_keeps_throttle(void **state)
 static void check_unsent_part(int16_t code, int16_t expected)
 {
     struct incremental_alter_configs_response_response failed = {.error_code = code};
-    admin_send_resource_change(&object, NULL, &action.wish, &action.plan, save_response,
-                               &last_response);
+    send_plan();
     sent.done(sent.ctx,
               &(struct client_answer){.error = ERR_REFUSED, .why = "down", .not_sent = true});
     for (int i = 0; i < 2; i++) {
@@ -473,6 +477,14 @@ static void check_unsent_part(int16_t code, int16_t expected)
     }
     assert_int_equal(last_response.error, ERR_NONE);
     assert_int_equal(last_response.code, expected);
+}
+
+static void reply_success(int count)
+{
+    struct incremental_alter_configs_response_response good = {0};
+    for (int i = 0; i < count; i++) {
+        reply(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
+    }
 }
 
 /* The batch completes when all parallel requests have, and reports the first error. */
@@ -484,8 +496,7 @@ static void test_throttle_requests(void **state)
     s.throttled = true;
     open_throttle(s, "off");
     sent_count = 0;
-    admin_send_resource_change(&object, NULL, &action.wish, &action.plan, save_response,
-                               &last_response);
+    send_plan();
     assert_int_equal(sent_count, 3); /* One request per broker, then one for all topics. */
     const struct incremental_alter_configs_request *r = sent.body;
     assert_int_equal(sent_to.kind, CLUSTER_ANY);
@@ -506,26 +517,19 @@ static void test_throttle_requests(void **state)
     assert_int_equal(last_response.code, KAFKA_INVALID_REQUEST);
     assert_int_equal(last_response.done, 2);
     assert_string_equal(last_message, "no");
-    admin_send_resource_change(&object, NULL, &action.wish, &action.plan, save_response,
-                               &last_response);
-    for (int i = 0; i < 2; i++) {
-        reply(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
-    }
+    send_plan();
+    reply_success(2);
     sent.done(sent.ctx,
               &(struct client_answer){.error = ERR_UNREACHABLE, .why = "far", .not_sent = true});
     assert_int_equal(last_response.error, ERR_NONE); /* The change was partly applied. */
     assert_int_equal(last_response.code, KAFKA_BROKER_NOT_AVAILABLE);
     assert_int_equal(last_response.done, 2);
-    admin_send_resource_change(&object, NULL, &action.wish, &action.plan, save_response,
-                               &last_response);
-    for (int i = 0; i < 2; i++) {
-        reply(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
-    }
+    send_plan();
+    reply_success(2);
     sent.done(sent.ctx, &(struct client_answer){.error = ERR_TIMEOUT, .why = "late"});
     /* The broker may have applied the change. */
     assert_int_equal(last_response.code, KAFKA_REQUEST_TIMED_OUT);
-    admin_send_resource_change(&object, NULL, &action.wish, &action.plan, save_response,
-                               &last_response);
+    send_plan();
     sent.done(sent.ctx,
               &(struct client_answer){.error = ERR_REFUSED, .why = "down", .not_sent = true});
     reply(&(struct incremental_alter_configs_response){.responses = {&wrong, 1}});
@@ -534,26 +538,21 @@ static void test_throttle_requests(void **state)
                      ERR_TIMEOUT); /* An unknown outcome overrides definite errors. */
     check_unsent_part(KAFKA_INVALID_CONFIG, KAFKA_BROKER_NOT_AVAILABLE);
     check_unsent_part(KAFKA_REQUEST_TIMED_OUT, KAFKA_REQUEST_TIMED_OUT);
-    admin_send_resource_change(&object, NULL, &action.wish, &action.plan, save_response,
-                               &last_response);
+    send_plan();
     for (int i = 0; i < 3; i++) {
         reply(&(struct incremental_alter_configs_response){.responses = {&good, i == 1 ? 0 : 1}});
     }
     assert_int_equal(last_response.code, KAFKA_UNKNOWN_SERVER_ERROR);
-    admin_send_resource_change(&object, NULL, &action.wish, &action.plan, save_response,
-                               &last_response);
-    for (int i = 0; i < 3; i++) {
-        reply(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
-    }
+    send_plan();
+    reply_success(3);
     assert_int_equal(last_response.code, KAFKA_NONE);
     assert_int_equal(last_response.error, ERR_NONE);
     s.throttled = false; /* Only the per-broker requests remain. */
     open_throttle(s, "off");
-    admin_send_resource_change(&object, NULL, &action.wish, &action.plan, save_response,
-                               &last_response);
+    send_plan();
     assert_int_equal(sent_to.kind, CLUSTER_BROKER);
     assert_int_equal(sent_to.broker_id, 2);
-    admin_request_free(&object);
+    admin_request_free(&request);
 }
 
 /* An undo restores old values and deletes configs that were not set before. */

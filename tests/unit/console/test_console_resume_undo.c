@@ -12,11 +12,11 @@
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_fixture.h"
 
-static const char cluster_id[] = "5L6g3nShT-eMCtK--X86sw"; /* The fake cluster's id. */
+static const char fake_cluster_id[] = "5L6g3nShT-eMCtK--X86sw"; /* The fake cluster's id. */
 static const struct action_answer success = {.why = ""};
 static struct cluster_state cluster;
 static struct action action;
-static struct ledger *journal;
+static struct journal *journal;
 static struct err_text why;
 
 static int setup(void **state)
@@ -25,7 +25,7 @@ static int setup(void **state)
     state_dir_create();
     bulk_init(&cluster, 9);
     memset(&action, 0, sizeof action);
-    journal = ledger_new();
+    journal = journal_new();
     return 0;
 }
 
@@ -33,7 +33,7 @@ static int teardown(void **state)
 {
     (void)state;
     action_free(&action);
-    ledger_free(journal);
+    journal_free(journal);
     return state_dir_remove();
 }
 
@@ -95,17 +95,17 @@ static void test_failed_resume_stays_resumable(void **state)
     evacuate();
     step();
     step();
-    ledger_free(journal); /* Simulate a console crash. */
-    journal = ledger_new();
+    journal_free(journal); /* Simulate a console crash. */
+    journal = journal_new();
     replay("last", false);
     assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
     action_sent(&action);
     reply(&refused);
     assert_int_equal(action.result, ACTION_NOT_SENT);
-    struct action_record *r = journal_find_unfinished(journal, cluster_id);
+    struct action_record *r = journal_find_unfinished(journal, fake_cluster_id);
     assert_non_null(r);
     journal_entry_free(r);
-    r = journal_find_evacuation(journal, cluster_id, 1);
+    r = journal_find_evacuation(journal, fake_cluster_id, 1);
     assert_non_null(r);
     journal_entry_free(r);
 }
@@ -120,10 +120,10 @@ static void test_undo_after_redo(void **state)
     snprintf(id, sizeof id, "%s", action.record_id);
     replay(id, true);
     run();
-    assert_null(journal_find_evacuation(journal, cluster_id, 1));
+    assert_null(journal_find_evacuation(journal, fake_cluster_id, 1));
     replay(id, false);
     run();
-    struct action_record *r = journal_find_evacuation(journal, cluster_id, 1);
+    struct action_record *r = journal_find_evacuation(journal, fake_cluster_id, 1);
     assert_non_null(r);
     journal_entry_free(r);
     replay(id, true);
@@ -135,7 +135,7 @@ static void test_undo_after_redo(void **state)
 static void test_running_action_cannot_be_undone(void **state)
 {
     char id[ACTION_RECORD_ID_BYTES];
-    struct ledger *other = journal;
+    struct journal *other = journal;
     struct action running;
     (void)state;
     bulk_init(&cluster, 180);
@@ -145,11 +145,11 @@ static void test_running_action_cannot_be_undone(void **state)
     running = action;
     memset(&action, 0, sizeof action);
     snprintf(id, sizeof id, "%s", running.record_id);
-    journal = ledger_new();
+    journal = journal_new();
     replay(id, true);
     assert_int_equal(journal_write_request(journal, &action, &why), ERR_BUSY);
     assert_non_null(strstr(why.text, "is running in another barnabas process"));
-    ledger_free(other);
+    journal_free(other);
     assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
     action_free(&running);
 }
@@ -286,8 +286,8 @@ static void test_resume_keeps_batch_size(void **state)
     int batch_size = action.batch.to;
     assert_true(batch_size < ACTION_BATCH_ROWS);
     assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
-    ledger_free(journal);
-    journal = ledger_new();
+    journal_free(journal);
+    journal = journal_new();
     replay("last", false);
     assert_int_equal(action.batch.to, batch_size);
 }

@@ -259,7 +259,7 @@ static void test_the_past(void **state)
     assert_ptr_equal(ui_view(&ui)->model, old);
     keys("4gje");
     assert_false(action_is_open(&ui.action));
-    assert_true(shows("how it was"));
+    assert_true(shows("disabled during playback"));
     keys("]");
     assert_int_equal(ui.step, 1);
     ui_key(&ui, KEY_CODE_ESCAPE, 24);
@@ -537,7 +537,7 @@ static void test_an_answer_after_one_went_on_is_said_in_the_message_line(void **
     ui_key(&ui, KEY_CODE_ESCAPE, 24);
     assert_false(shows("nothing was changed"));
     keys("e");
-    assert_true(shows("another action is still running: Elect the preferred leader of orders-1"));
+    assert_true(shows("still running: Elect the preferred leader of orders-1"));
     ui_answered(&ui, &(struct action_answer){.why = ""});
     keys("j"); /* pressed before it could be read */
     assert_true(shows("Elected: broker 2 leads orders-1."));
