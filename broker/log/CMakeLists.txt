@@ -1,1 +1,4 @@
-module(log FOLDERS . cleaner dir format USES env wire base)
+pkg_check_modules(SODIUM REQUIRED IMPORTED_TARGET libsodium)
+
+module(log_format FOLDERS format USES env wire base)
+module(log FOLDERS . cleaner dir USES log_format env wire base LINKS PkgConfig::SODIUM)

@@ -1,14 +1,9 @@
 /* Taking batches in: a leader judges them and gives them offsets, a follower takes them as they
  * are. */
-#include <endian.h>
-#include <string.h>
 
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
-
-/* Limit on decompression on the event loop, for one batch. */
-enum { WALK_LIMIT_BYTES = 256 << 10 };
 
 struct refusal {
     int16_t error;
@@ -19,47 +14,6 @@ const char *const log_full_message =
     "the broker's disk is full: free some space there, records are taken again within seconds";
 
 static const struct refusal accepted = {KAFKA_NONE, NULL};
-
-/* EndTransactionMarker: the key says which, the value is int16 version, int32 coordinator epoch. */
-static void read_marker(const struct batch *batch, const uint8_t *data, struct producer_append *out)
-{
-    struct record_walk walk;
-    struct record record;
-    if (record_walk_init(&walk, data, batch->size, WALK_LIMIT_BYTES, NULL) != ERR_NONE) {
-        return;
-    }
-    if (record_walk_next(&walk, &record)) {
-        out->aborts = record_control_type(record.key) == CONTROL_ABORT;
-        if (record.value.size >= 6) {
-            uint32_t be = 0;
-            memcpy(&be, record.value.data + 2, sizeof be);
-            out->coordinator_epoch = (int32_t)be32toh(be);
-        }
-    }
-    record_walk_free(&walk);
-}
-
-struct producer_append producer_append_of(const struct batch *batch, const uint8_t *data)
-{
-    struct producer_append append = {.id = batch->producer_id,
-                                     .epoch = batch->producer_epoch,
-                                     .first_sequence = batch->base_sequence,
-                                     .record_count = batch->last_offset_delta + 1,
-                                     .first_offset = batch->base_offset,
-                                     .last_offset = batch_last_offset(batch),
-                                     .timestamp = batch->max_timestamp,
-                                     .transactional =
-                                         (batch->attributes & BATCH_TRANSACTIONAL) != 0,
-                                     .control = (batch->attributes & BATCH_CONTROL) != 0,
-                                     .coordinator_epoch = -1};
-    if (append.control && data != NULL) {
-        read_marker(batch, data, &append);
-    }
-    return append;
-}
-
-/* ---- leader -------------------------------------------------------------------------------------
- */
 
 static void refuse(struct log_append_result *result, int16_t error, const char *message)
 {
@@ -143,8 +97,8 @@ static void take_one(struct log *log, struct buf *buf, size_t at, int32_t leader
     batch_set_leader_epoch(buf->data + at, leader_epoch);
     batch.base_offset = log->assigned;
     batch.partition_leader_epoch = leader_epoch;
-    log->epochs_dirty =
-        epochs_assign(&log->epochs, leader_epoch, batch.base_offset) || log->epochs_dirty;
+    log->epoch_file.dirty =
+        epochs_assign(&log->epochs, leader_epoch, batch.base_offset) || log->epoch_file.dirty;
     queue_add(log, buf, at, &batch);
     if (batch.producer_id >= 0) {
         struct producer_append append = producer_append_of(&batch, buf->data + at);
@@ -161,7 +115,7 @@ void log_append_as_leader(struct log *log, struct buf *buf, size_t offset, size_
         refuse(result, KAFKA_KAFKA_STORAGE_ERROR, "the log directory is offline");
         return;
     }
-    if (log->dir->full && log->events.full != NULL) {
+    if (log->dir->space.full && log->owner.events.full != NULL) {
         refuse(result, KAFKA_KAFKA_STORAGE_ERROR, log_full_message);
         return;
     }
@@ -198,9 +152,6 @@ void log_append_as_leader(struct log *log, struct buf *buf, size_t offset, size_
     ASSERT(result->last_offset >= result->base_offset);
 }
 
-/* ---- follower -----------------------------------------------------------------------------------
- */
-
 /* Compaction leaves gaps, also in a log whose policy is another by now. */
 static enum err check_copied(const struct log *log, const uint8_t *data, const struct batch *batch,
                              int64_t expected, struct err_text *text)
@@ -220,9 +171,9 @@ static enum err check_copied(const struct log *log, const uint8_t *data, const s
 
 static void take_copied(struct log *log, struct buf *buf, size_t at, const struct batch *batch)
 {
-    log->epochs_dirty =
+    log->epoch_file.dirty =
         epochs_assign(&log->epochs, batch->partition_leader_epoch, batch->base_offset) ||
-        log->epochs_dirty;
+        log->epoch_file.dirty;
     queue_add(log, buf, at, batch);
     if (batch->producer_id >= 0) {
         struct producer_append append = producer_append_of(batch, buf->data + at);
@@ -239,7 +190,7 @@ enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset,
         err_set(text, "log %s is offline: %s", log->name, log_why(log)->text);
         return log->failed ? log->error : ERR_CLOSED;
     }
-    if (log->dir->full && log->events.full != NULL) {
+    if (log->dir->space.full && log->owner.events.full != NULL) {
         err_set(text, "%s: log directory %s is full", log->name, log->dir->path);
         return ERR_NO_SPACE;
     }

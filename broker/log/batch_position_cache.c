@@ -1,7 +1,8 @@
 /* Where the latest batches lie: a ring, so that reads near the end are answered without a job. */
 #include <string.h>
 
-#include "broker/log/log_internal.h"
+#include "broker/log/batch_position_cache.h"
+#include "common/base/mem.h"
 #include "common/base/assert.h"
 
 const struct recent *recents_at(const struct recents *r, size_t slot)

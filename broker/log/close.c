@@ -3,9 +3,6 @@
 #include "broker/log/dir/segment_manifest.h"
 #include "common/base/assert.h"
 
-/* ---- closing ------------------------------------------------------------------------------------
- */
-
 struct shut_file {
     int64_t base_offset;
     struct env_file *file;
@@ -84,7 +81,7 @@ static void shut_finished(struct task *task)
     }
     log->durable = log->written;
     log->entry->clean = true;
-    log->shut = true;
+    log->closing.state = CLOSING_FLUSHED;
     for (size_t i = 0; i < log->segment_count; i++) {
         log->segments[i]->settled = true; /* for the recovery point */
     }
@@ -92,8 +89,8 @@ static void shut_finished(struct task *task)
 
 static void shut(struct log *log)
 {
-    ASSERT(log->written == log->assigned && !log->shutting);
-    log->shutting = true;
+    ASSERT(log->written == log->assigned && log->closing.state == CLOSING_IDLE);
+    log->closing.state = CLOSING_FLUSHING;
     commit_forget(log);
     struct shut_task *task = task_new(sizeof *task, log->dir, log);
     task->path = mem_strdup(log->path);
@@ -120,26 +117,28 @@ static void shut(struct log *log)
         epochs_format(&log->epochs, &task->epochs);
     }
     task->sync = !dir_prefers_sync_all(log->dir, HASH_COUNT(log->dir->entries));
-    log->dir->unsynced = log->dir->unsynced || !task->sync;
+    log->dir->close.needs_sync = log->dir->close.needs_sync || !task->sync;
     task->task.run = shut_run;
     task->task.finished = shut_finished;
     task->task.release = shut_release;
-    task_submit(&task->task, log->lane);
+    task_submit(&task->task, log->writer.queue);
 }
 
 static bool is_idle(const struct log *log)
 {
-    return list_empty(&log->tasks) && !log->committing && !log->making && !log->epochs_saving;
+    return list_empty(&log->tasks) && log->commit.sync.state != SYNC_RUNNING &&
+           log->creation.sync.state != SYNC_RUNNING && log->epoch_file.sync.state != SYNC_RUNNING;
 }
 
 static void closed(struct log *log)
 {
     struct dir_entry *entry = log->entry;
     dir_refresh(entry);
-    if (log->shut) {
+    if (log->closing.state == CLOSING_FLUSHED) {
         entry->recovery_point = log_shown_end(log);
         known_keep(entry, log);
-    } else if (log->cut_wanted && log->dir->checkpoint_done < log->cut_checkpoint) {
+    } else if (log_is_truncating(log) &&
+               log->dir->checkpoints.completed < log->truncation.checkpoint) {
         /* The cut has not begun: the files are what the checkpoints on disk say of them. */
         entry->recovery_point = entry->kept_recovery_point;
         entry->high_watermark = entry->kept_high_watermark;
@@ -150,25 +149,35 @@ static void closed(struct log *log)
         log_drop_file(log->segments[i]);
     }
     log_leave(log);
-    log->closed(log->closed_ctx, log->failed ? log->error : ERR_NONE, log_why(log));
+    log->closing.closed(log->closing.ctx, log->failed ? log->error : ERR_NONE, log_why(log));
 }
 
 static void delete_submit(struct log *log);
 
+static void check_closing(const struct log *log)
+{
+    enum closing_state state = log->closing.state;
+    bool closes = log->state == LOG_CLOSING || log->state == LOG_CLOSED;
+    ASSERT(closes || (state != CLOSING_FLUSHING && state != CLOSING_FLUSHED));
+    ASSERT(state != CLOSING_AWAITS_SPACE || log->state == LOG_DELETING);
+}
+
 void log_settle(struct log *log)
 {
-    if (!is_idle(log) || log->delete_waits) {
+    check_closing(log);
+    if (!is_idle(log) || log->closing.state == CLOSING_AWAITS_SPACE) {
         return;
     }
     if (log->state == LOG_DELETING) {
         delete_submit(log);
     } else if (log->state == LOG_CLOSING) {
-        if (log->failed || log->shut) {
+        if (log->failed || log->closing.state == CLOSING_FLUSHED) {
             closed(log);
-        } else if (!list_empty(&log->queue) || log->cut_wanted) {
+        } else if (!list_empty(&log->writer.batches) || log_is_truncating(log)) {
             queue_flush_soon(log);
-        } else if (!log->made || log->entry->clean) {
-            log->shut = true; /* nothing was ever written, or nothing since the last clean stop */
+        } else if (!log->creation.done || log->entry->clean) {
+            log->closing.state = CLOSING_FLUSHED; /* nothing was ever written, or nothing since the
+                                                     last clean stop */
             closed(log);
         } else {
             shut(log);
@@ -183,18 +192,14 @@ void log_close(struct log *log,
     ASSERT(done != NULL);
     log->state = LOG_CLOSING;
     clean_cancel(log);
-    log->closed = done;
-    log->closed_ctx = ctx;
+    log->closing.closed = done;
+    log->closing.ctx = ctx;
     commit_forget(log);
-    env_post(log->env, &log->settle_post);
+    env_post(log->env, &log->closing.post);
 }
-
-/* ---- deleting -----------------------------------------------------------------------------------
- */
 
 struct delete_task {
     struct task task;
-    char *dir_path;
     char *from;
     char *to;
     bool moved; /* nothing has the old name: only the directory may not be synced yet */
@@ -204,7 +209,6 @@ struct delete_task {
 static void delete_release(struct task *task)
 {
     struct delete_task *t = CONTAINER_OF(task, struct delete_task, task);
-    mem_free(t->dir_path);
     mem_free(t->from);
     mem_free(t->to);
 }
@@ -226,7 +230,7 @@ static void delete_run(struct task *task, struct env_fs *fs)
         t->moved = task->error == ERR_NONE;
     }
     if (task->error == ERR_NONE) {
-        task->error = env_fs_sync_dir(fs, t->dir_path, &task->text);
+        task->error = env_fs_sync_dir(fs, task->dir->path, &task->text);
     }
 }
 
@@ -235,16 +239,16 @@ static void delete_finished(struct task *task)
     struct delete_task *t = CONTAINER_OF(task, struct delete_task, task);
     struct log *log = task->log;
     struct log_dir *dir = log->dir;
-    void (*deleted)(void *ctx, enum err error) = log->deleted;
-    void *ctx = log->deleted_ctx;
+    void (*deleted)(void *ctx, enum err error) = log->closing.deleted;
+    void *ctx = log->closing.ctx;
     struct dir_entry *entry = log->entry;
     if (t->moved && !t->gone && (task->error == ERR_NONE || task->error == ERR_NO_SPACE)) {
-        dir_remove_later(dir, t->to, dir->full ? 0 : log->config.file_delete_delay_ms);
+        dir_remove_later(dir, t->to, dir->space.full ? 0 : log->config.file_delete_delay_ms);
     }
-    if (task->error == ERR_NO_SPACE && !dir->failed && !dir->hurries) {
+    if (task->error == ERR_NO_SPACE && !dir->failed && !dir->shutting_down) {
         log->state = LOG_DELETING;
-        log->delete_waits = true;
-        log->moved = t->moved;
+        log->closing.state = CLOSING_AWAITS_SPACE;
+        log->closing.renamed = t->moved;
         dir_full(dir, &task->text);
         return;
     }
@@ -267,17 +271,16 @@ static void delete_finished(struct task *task)
 static void delete_submit(struct log *log)
 {
     struct delete_task *task = task_new(sizeof *task, log->dir, log);
-    task->dir_path = mem_strdup(log->dir->path);
     task->from = mem_strdup(log->path);
-    task->to = dir_way_out(log->dir, log->topic, log->partition, "-delete");
-    task->moved = log->moved;
-    task->gone = log->moved;
+    task->to = dir_way_out(log->dir, log->entry->topic, log->entry->partition, "-delete");
+    task->moved = log->closing.renamed;
+    task->gone = log->closing.renamed;
     task->task.run = delete_run;
     task->task.finished = delete_finished;
     task->task.release = delete_release;
     log->state = LOG_BROKEN; /* nothing more to settle */
     clean_drop(log);
-    task_submit(&task->task, log->bulk_lane);
+    task_submit(&task->task, log->jobs.bulk_queue);
 }
 
 void log_delete(struct log *log, void (*done)(void *ctx, enum err error), void *ctx)
@@ -286,10 +289,10 @@ void log_delete(struct log *log, void (*done)(void *ctx, enum err error), void *
     ASSERT(done != NULL);
     log->state = LOG_DELETING;
     clean_cancel(log);
-    log->deleted = done;
-    log->deleted_ctx = ctx;
+    log->closing.deleted = done;
+    log->closing.ctx = ctx;
     queue_drop(log, -1);
-    make_forget(log);
+    sync_group_leave(&log->creation.sync);
     commit_forget(log);
-    env_post(log->env, &log->settle_post);
+    env_post(log->env, &log->closing.post);
 }

@@ -1,6 +1,6 @@
 #include "broker/log/inspect.h"
 
-#include "broker/log/log_internal.h"
+#include "broker/log/format/segment_file.h"
 
 enum err log_inspect_file(struct env_fs *fs, const char *path, int64_t from_offset,
                           log_inspect_fn *visit, void *ctx, struct err_text *text)

@@ -37,10 +37,10 @@ static void task_done(void *self)
     struct log *log = task->log;
     struct log_dir *dir = task->dir;
     if (log != NULL && log->state != LOG_OPEN) {
-        env_post(dir->env, &log->settle_post);
+        env_post(dir->env, &log->closing.post);
     }
-    if (log == NULL && dir->closing) {
-        env_post(dir->env, &dir->closed_post);
+    if (log == NULL && dir->close.state != DIR_CLOSE_NONE) {
+        env_post(dir->env, &dir->close.post);
     }
     task->finished(task);
 }
@@ -69,4 +69,16 @@ void task_skip(struct task *task)
 {
     task->error = ERR_CANCELLED;
     task->base.job.done(&task->base.job);
+}
+
+static void skip(struct task *task, struct env_fs *fs)
+{
+    (void)fs;
+    task->error = ERR_CANCELLED;
+}
+
+void log_wait_for_cut(struct log *log, struct task *task)
+{
+    task->run = skip;
+    task_submit(task, log->writer.queue);
 }

@@ -33,9 +33,6 @@ void load_release(struct task *task)
     free_names(load->swaps, load->swap_count);
 }
 
-/* ---- the directory ------------------------------------------------------------------------------
- */
-
 static bool ends_with(const char *name, const char *suffix)
 {
     size_t length = strlen(name);
@@ -95,8 +92,8 @@ static enum err list_names(struct load *load, struct env_fs *fs)
     return e;
 }
 
-/* Either partition_create.c made the directory and its partition.metadata and ended before they were synced, or
- * found_directory did. */
+/* Either partition_create.c made the directory and its partition.metadata and ended before they
+ * were synced, or found_directory did. */
 static enum err write_metadata(struct load *load, struct env_fs *fs)
 {
     struct bytes content = {0};
@@ -156,9 +153,6 @@ static enum err check_metadata(struct load *load, struct env_fs *fs)
     return e;
 }
 
-/* ---- leftovers ----------------------------------------------------------------------------------
- */
-
 static enum err remove_leftovers(struct load *load, struct env_fs *fs)
 {
     enum err e = ERR_NONE;
@@ -169,22 +163,6 @@ static enum err remove_leftovers(struct load *load, struct env_fs *fs)
     }
     if (e == ERR_NONE && load->leftover_count > 0) {
         e = env_fs_sync_dir(fs, load->path, &load->task.text);
-    }
-    return e;
-}
-
-enum err load_remove_segment(struct load *load, struct env_fs *fs, int64_t base_offset,
-                             bool keep_txns)
-{
-    enum err e = ERR_NONE;
-    for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
-        if (strcmp(segment_suffixes[i], ".snapshot") == 0 ||
-            (keep_txns && strcmp(segment_suffixes[i], ".txnindex") == 0)) {
-            continue; /* judged by offset, not by segment */
-        }
-        char *path = segment_path(load->path, base_offset, segment_suffixes[i]);
-        e = file_remove(fs, path, &load->task.text);
-        mem_free(path);
     }
     return e;
 }

@@ -1,6 +1,6 @@
 /* Shared by the room's files only: the opening of a log, which is one job. load.c tidies the
- * directory and learns which segments there are, recover.c what they hold, segment_manifest.c what a clean
- * stop left to be believed. */
+ * directory and learns which segments there are, recover.c what they hold, segment_manifest.c what
+ * a clean stop left to be believed. */
 #ifndef BROKER_LOG_LOAD_H
 #define BROKER_LOG_LOAD_H
 
@@ -62,10 +62,5 @@ enum err load_remove_segment(struct load *load, struct env_fs *fs, int64_t base_
                              bool keep_txns);
 /* recover.c: segments, producers and epochs, once the directory is tidy. */
 enum err load_segments(struct load *load, struct env_fs *fs);
-/* The index files of a segment of `size` bytes. ERR_CORRUPT or ERR_NOT_FOUND: to be made anew. */
-enum err load_index(struct load *load, struct env_fs *fs, int64_t base, int64_t size,
-                    struct segment_index *index);
-/* segment_manifest.c: fills load->segments, as reading them would. False: they must be read. */
-bool known_fits(struct load *load, struct env_fs *fs);
 
 #endif

@@ -1,9 +1,5 @@
 /* A log's life: opening, failing, and what may be asked of it at any time. Its end is close.c's. */
-#include <inttypes.h>
-#include <string.h>
-
-#include "broker/log/dir/segment_manifest.h"
-#include "broker/log/load.h"
+#include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
 struct log_config log_config_default(void)
@@ -28,233 +24,9 @@ struct log_config log_config_default(void)
                                .delete_retention_ms = 86400000};
 }
 
-/* ---- opening ------------------------------------------------------------------------------------
- */
-
-static void take_load(struct log *log, struct load *load)
-{
-    for (size_t i = 0; i < load->segment_count; i++) {
-        struct segment *segment = segment_of_facts(&load->segments[i], env_wall_ms(log->env));
-        segment->exists = true;
-        segment->age_unconfirmed = segment->size > 0;
-        segment->sealed = i + 1 < load->segment_count;
-        if (segment->sealed && segment->size == 0) {
-            segment->end_offset = load->segments[i + 1].base_offset; /* it is found by its end */
-        }
-        log_add_segment(log, segment);
-        log->bytes += segment->size;
-    }
-    log->start = load->opened.start_offset;
-    log->assigned = load->opened.end_offset;
-    log->written = log->assigned;
-    log->durable = log->assigned;
-    log->epochs = load->epochs;
-    load->epochs = (struct epochs){0};
-    log->epochs_dirty = true;
-    log->epochs_kept_end = load->epochs_kept ? log->assigned : 0;
-    producers_swap(&log->producers, &load->producers);
-    log->producers_known = true;
-    int64_t high_watermark = load->high_watermark;
-    if (high_watermark < log->start) {
-        high_watermark = log->start;
-    }
-    log->recovered_high_watermark = high_watermark < log->assigned ? high_watermark : log->assigned;
-    log->noted_high_watermark = log->recovered_high_watermark;
-    producers_pass(&log->producers, log->noted_high_watermark);
-    log->made = !load->fresh;
-    log->entry->on_disk = log->made;
-    log->entry->topic_id = log->topic_id;
-    if (log_first_unsettled(log) + 1 < log->segment_count) {
-        queue_flush_soon(log); /* there was no room for an index */
-    }
-}
-
-/* What is wrong with this log alone, or passes; anything else is the disk's. */
-static bool is_own_error(enum err error)
-{
-    return error == ERR_NONE || error == ERR_CORRUPT || error == ERR_STALE ||
-           error == ERR_NO_SPACE || error == ERR_CANCELLED;
-}
-
-static void load_finished(struct task *task)
-{
-    struct load *load = CONTAINER_OF(task, struct load, task);
-    struct log *log = task->log;
-    ASSERT(log->state == LOG_OPENING);
-    load->opened.error = task->error;
-    if (task->error != ERR_NONE) {
-        load->opened.text = task->text;
-    }
-    if (task->error == ERR_NONE && log->dir->failed) {
-        load->opened.error = log->dir->error;
-        load->opened.text = log->dir->text;
-    }
-    if (load->opened.error != ERR_NONE) {
-        err_wrap(&load->opened.text, "open log %s", log->name);
-        log->dir->unclean = log->dir->unclean || !load->fresh; /* whatever is wrong stays so */
-        log->state = LOG_BROKEN;
-        if (!is_own_error(task->error)) {
-            dir_fail(log->dir, task->error, &load->opened.text);
-        }
-        log->opened(log->ctx, log, &load->opened);
-        return;
-    }
-    take_load(log, load);
-    log->state = LOG_OPEN;
-    if (epochs_wait(log, log->written)) {
-        epochs_save(log); /* what was learned from batches is in no file yet */
-    }
-    log->entry->clean =
-        load->clean && load->opened.cut_bytes == 0 && load->opened.recovered_bytes == 0;
-    if (load->opened.cut_bytes > 0) {
-        trace_warn(env_trace(log->env),
-                   "recovered %s: cut %" PRId64 " bytes of a torn tail, the log ends at offset "
-                   "%" PRId64 " (%" PRId64 " bytes were checked)",
-                   log->name, load->opened.cut_bytes, log->assigned, load->opened.recovered_bytes);
-    }
-    log->opened(log->ctx, log, &load->opened);
-}
-
-static void news(struct env_post *post)
-{
-    struct log *log = CONTAINER_OF(post, struct log, news_post);
-    bool written = log->news_written;
-    bool durable = log->news_durable;
-    bool failed = log->news_failed;
-    bool full = log->news_full;
-    log->news_written = false;
-    log->news_durable = false;
-    log->news_failed = false;
-    log->news_full = false;
-    if (log->state != LOG_OPEN) {
-        return;
-    }
-    if (failed) {
-        if (log->events.failed != NULL) {
-            log->events.failed(log->ctx, log, log->error, log_why(log));
-        }
-        return;
-    }
-    if (written && log->events.written != NULL) {
-        log->events.written(log->ctx, log);
-    }
-    /* The call before may have closed or deleted it; its memory stays until a later turn. */
-    if (durable && log->state == LOG_OPEN && log->events.durable != NULL) {
-        log->events.durable(log->ctx, log);
-    }
-    if (full && log->state == LOG_OPEN && log->events.full != NULL) {
-        log->events.full(log->ctx, log);
-    }
-}
-
 void log_announce(struct log *log)
 {
-    env_post(log->env, &log->news_post);
-}
-
-static void settle(struct env_post *post)
-{
-    log_settle(CONTAINER_OF(post, struct log, settle_post));
-}
-
-/* What the directory knows of the log when the opening begins. */
-static void take_entry(struct load *load, const struct log *log)
-{
-    struct dir_entry *entry = log->entry;
-    load->fresh = !entry->on_disk && log->append_worker != ENV_WORKER_META;
-    load->clean = entry->clean;
-    load->old_time_indexes = log->dir->old_time_indexes;
-    load->doubt = log->dir->doubt;
-    load->known = entry->known;
-    load->known_count = entry->known_count;
-    entry->known = NULL;
-    known_drop(entry);
-    load->compacted = log->config.compacted || entry->cleaned >= 0; /* gaps are no damage then */
-    load->recovery_point = entry->recovery_point;
-    load->high_watermark = entry->high_watermark < 0 ? 0 : entry->high_watermark;
-    load->start_offset = entry->start < 0 ? 0 : entry->start;
-}
-
-static struct load *load_of(struct log *log)
-{
-    struct load *load = task_new(sizeof *load, log->dir, log);
-    load->path = mem_strdup(log->path);
-    load->dir_path = mem_strdup(log->dir->path);
-    load->name = mem_strdup(log->name);
-    load->topic_id = log->topic_id;
-    load->verify = log->config.verify;
-    load->index_interval_bytes = log->config.index_interval_bytes;
-    load->task.run = load_run;
-    load->task.finished = load_finished;
-    load->task.release = load_release;
-    return load;
-}
-
-struct log *log_open(struct log_dir *dir, const char *topic, int32_t partition,
-                     const struct uuid *topic_id, const struct log_config *config,
-                     enum env_worker append, enum env_worker commit,
-                     const struct log_events *events,
-                     void (*opened)(void *ctx, struct log *log, const struct log_opened *opened),
-                     void *ctx)
-{
-    ASSERT(dir->ready && !dir->closing);
-    ASSERT(opened != NULL && partition >= 0);
-    struct log *log = mem_zalloc(sizeof *log);
-    log->dir = dir;
-    log->env = dir->env;
-    log->entry = dir_entry_of(dir, topic, partition);
-    ASSERT(log->entry->log == NULL);
-    log->entry->log = log;
-    log->topic = mem_strdup(topic);
-    log->partition = partition;
-    log->topic_id = *topic_id;
-    log->name = mem_strdup(log->entry->name);
-    log->path = path_join(dir->path, log->name);
-    log->config = *config;
-    log->append_worker = append;
-    log->commit_worker = commit;
-    log->unsynced_since_ms = -1;
-    log->cut_offset = -1;
-    log->events = *events;
-    log->opened = opened;
-    log->ctx = ctx;
-    list_init(&log->tasks);
-    list_init(&log->reads);
-    list_init(&log->queue);
-    list_init(&log->deferred);
-    list_init(&log->commit_node);
-    list_init(&log->make_node);
-    list_init(&log->epochs_node);
-    list_init(&log->files_node);
-    env_post_init(&log->news_post, news);
-    env_post_init(&log->settle_post, settle);
-    log->lane = env_lane_open(dir->env, append);
-    log->bulk_lane = env_lane_open(dir->env, ENV_WORKER_BULK);
-    log->load_waiting = load_of(log);
-    log_open_step(log);
-    return log;
-}
-
-void log_open_step(struct log *log)
-{
-    struct load *load = log->load_waiting;
-    const struct log_dir *dir = log->dir;
-    const struct dir_entry *entry = log->entry;
-    bool untidy = !entry->on_disk && dir->checkpoint_done < dir->checkpoint_tidy;
-    bool in_vain = untidy && dir->full && dir->hurries;
-    if (load == NULL || (!dir->failed && (entry->going || (untidy && !in_vain)))) {
-        return;
-    }
-    log->load_waiting = NULL;
-    if (dir->failed) { /* what is in its files may be of a partition that is gone */
-        load->task.error = dir->error;
-        load->task.text = dir->text;
-    } else if (in_vain) {
-        load->task.error = ERR_CANCELLED;
-        err_set(&load->task.text, "the broker stops, and log directory %s is full", dir->path);
-    }
-    take_entry(load, log);
-    task_submit(&load->task, log->bulk_lane);
+    env_post(log->env, &log->owner.post);
 }
 
 void log_leave(struct log *log)
@@ -267,104 +39,6 @@ void log_leave(struct log *log)
     entry->log = NULL;
     log->entry = NULL;
 }
-
-/* ---- memory -------------------------------------------------------------------------------------
- */
-
-void log_drop_memory(struct log *log)
-{
-    env_post_cancel(log->env, &log->news_post);
-    env_post_cancel(log->env, &log->settle_post);
-    if (log->flush_post.run != NULL) {
-        env_post_cancel(log->env, &log->flush_post);
-    }
-    commit_forget(log);
-    make_forget(log);
-    list_remove(&log->epochs_node);
-    list_remove(&log->files_node);
-    files_release(log);
-    clean_drop(log);
-    env_tasks_free(&log->tasks);
-    queue_drop(log, -1);
-    for (size_t i = 0; i < log->segment_count; i++) {
-        segment_free(log->segments[i]);
-    }
-    mem_free(log->segments);
-    recents_free(&log->recents);
-    epochs_free(&log->epochs);
-    producers_free(&log->producers);
-    env_lane_close(log->env, log->lane);
-    env_lane_close(log->env, log->bulk_lane);
-    if (log->read_lane != NULL) {
-        env_lane_close(log->env, log->read_lane);
-    }
-    mem_free(log->why);
-    mem_free(log->topic);
-    mem_free(log->name);
-    mem_free(log->path);
-    mem_free(log);
-}
-
-void log_free(struct log *log)
-{
-    log_leave(log);
-    log_drop_memory(log);
-}
-
-void log_configure(struct log *log, const struct log_config *config)
-{
-    log->config = *config;
-    if (!config->compacted) {
-        clean_cancel(log); /* nothing more is to go */
-    }
-    if (log->state == LOG_OPEN) {
-        commit_consider(log);
-    }
-}
-
-void log_give_up(struct log *log, enum err error, const struct err_text *text)
-{
-    ASSERT(error != ERR_NONE);
-    if (log->failed) {
-        return;
-    }
-    log->dir->unclean = true;
-    clean_cancel(log);
-    log->failed = true;
-    log->error = error;
-    log->why = mem_alloc(sizeof *log->why);
-    *log->why = *text;
-    queue_drop(log, -1);
-    list_remove(&log->files_node);
-    log->assigned = log->written;
-    recents_truncate(&log->recents, log->written);
-    (void)epochs_truncate_end(&log->epochs, log->written + 1);
-    if (!producers_truncate(&log->producers, log->written)) {
-        log->producers_known = false;
-    }
-    commit_forget(log);
-    log->news_failed = true;
-    log_announce(log);
-}
-
-void log_fail(struct log *log, enum err error, const struct err_text *text)
-{
-    if (log->failed) {
-        return;
-    }
-    log_give_up(log, error, text);
-    if (error != ERR_CORRUPT) {
-        dir_fail(log->dir, error, text);
-        return;
-    }
-    trace_error(env_trace(log->env),
-                "%s is damaged and answers KAFKA_STORAGE_ERROR, nothing of it is changed: put the "
-                "file back and restart, or let another replica lead and delete this copy: %s",
-                log->name, text->text);
-}
-
-/* ---- segments -----------------------------------------------------------------------------------
- */
 
 struct segment *log_active(const struct log *log)
 {
@@ -397,25 +71,13 @@ size_t log_segment_index(const struct log *log, int64_t offset)
 
 bool log_is_cut(const struct log *log, enum err error)
 {
-    return error != ERR_NONE && log->cut_wanted && log->writing;
+    return error != ERR_NONE && log_is_truncating(log) && log->writer.busy;
 }
 
 bool log_changed(const struct log *log, uint32_t generation, uint32_t layout, enum err error)
 {
     return generation != log->generation || layout != log->layout || error == ERR_CANCELLED ||
            log_is_cut(log, error);
-}
-
-static void skip(struct task *task, struct env_fs *fs)
-{
-    (void)fs;
-    task->error = ERR_CANCELLED;
-}
-
-void log_wait_for_cut(struct log *log, struct task *task)
-{
-    task->run = skip;
-    task_submit(task, log->lane);
 }
 
 void log_add_segment(struct log *log, struct segment *segment)
@@ -429,9 +91,6 @@ void log_add_segment(struct log *log, struct segment *segment)
     ASSERT(log->segment_count == 0 || log_active(log)->end_offset <= segment->base_offset);
     *MEM_PUSH(log->segments, log->segment_count, log->segment_capacity) = segment;
 }
-
-/* ---- looking ------------------------------------------------------------------------------------
- */
 
 const struct log_config *log_configuration(const struct log *log)
 {
@@ -466,7 +125,7 @@ int64_t log_bytes(const struct log *log)
 const struct err_text *log_why(const struct log *log)
 {
     static const struct err_text none = {""};
-    return log->why != NULL ? log->why : &none;
+    return log->error_text != NULL ? log->error_text : &none;
 }
 
 bool log_failed(const struct log *log)
@@ -476,20 +135,20 @@ bool log_failed(const struct log *log)
 
 int64_t log_recovered_high_watermark(const struct log *log)
 {
-    return log->recovered_high_watermark;
+    return log->opening.high_watermark;
 }
 
 void log_note_high_watermark(struct log *log, int64_t high_watermark)
 {
-    log->noted_high_watermark = high_watermark;
+    log->high_watermark = high_watermark;
     producers_pass(&log->producers, high_watermark);
 }
 
 void log_begin_epoch(struct log *log, int32_t leader_epoch)
 {
     ASSERT(leader_epoch >= 0);
-    log->epochs_dirty =
-        epochs_assign(&log->epochs, leader_epoch, log->assigned) || log->epochs_dirty;
+    log->epoch_file.dirty =
+        epochs_assign(&log->epochs, leader_epoch, log->assigned) || log->epoch_file.dirty;
 }
 
 int32_t log_last_epoch(const struct log *log)
@@ -506,4 +165,99 @@ void log_end_of_epoch(const struct log *log, int32_t leader_epoch, int32_t *foun
                       int64_t *end_offset)
 {
     epochs_end_of(&log->epochs, leader_epoch, log->written, found_epoch, end_offset);
+}
+
+size_t log_producers(const struct log *log, struct log_producer *out)
+{
+    const struct producer *producer = NULL;
+    const struct producer *next = NULL;
+    size_t count = 0;
+    HASH_ITER(hh, log->producers.by_id, producer, next)
+    {
+        if (out != NULL) {
+            out[count] = (struct log_producer){
+                .id = producer->id,
+                .epoch = producer->epoch,
+                .last_sequence =
+                    producer->count > 0 ? producer->batches[producer->count - 1].last_sequence : -1,
+                .last_timestamp = producer->last_timestamp,
+                .coordinator_epoch = producer->coordinator_epoch,
+                .txn_first_offset = producer->txn_first_offset,
+            };
+        }
+        count++;
+    }
+    return count;
+}
+
+int64_t log_last_stable_offset(const struct log *log, int64_t high_watermark)
+{
+    int64_t stable =
+        log->producers_known ? producers_stable_offset(&log->producers, high_watermark) : 0;
+    return stable > log->start ? stable : log->start;
+}
+
+bool log_last_stable_known(const struct log *log)
+{
+    return log->producers_known;
+}
+
+size_t log_aborted(const struct log *log, int64_t from, int64_t to,
+                   void (*each)(void *ctx, int64_t producer_id, int64_t first_offset), void *ctx)
+{
+    const struct txns *aborted = &log->producers.aborted;
+    size_t count = 0;
+    for (size_t i = aborted->count; i > 0 && aborted->items[i - 1].last_offset >= from; i--) {
+        const struct txn *txn = &aborted->items[i - 1];
+        if (txn->first_offset < to) {
+            count++;
+            if (each != NULL) {
+                each(ctx, txn->producer_id, txn->first_offset);
+            }
+        }
+    }
+    return count;
+}
+
+void queue_flush_soon(struct log *log)
+{
+
+    env_post(log->env, &log->writer.post);
+}
+
+bool epochs_wait(const struct log *log, int64_t offset)
+{
+    size_t i = log->epochs.count;
+    while (i > 0 && log->epochs.entries[i - 1].start_offset >= offset) {
+        i--;
+    }
+    return i > 0 && log->epochs.entries[i - 1].start_offset >= log->epoch_file.end_offset;
+}
+
+struct log_view log_view_of(const struct log *log)
+{
+    return (struct log_view){.config = &log->config,
+                             .segments = log->segments,
+                             .segment_count = log->segment_count,
+                             .start_offset = log->start,
+                             .size_bytes = log->bytes,
+                             .now_ms = env_wall_ms(log->env)};
+}
+
+bool log_is_truncating(const struct log *log)
+{
+    return log->truncation.state != TRUNCATION_NONE;
+}
+
+bool log_is_swapping(const struct log *log)
+{
+    return log->cleaning.state == CLEANING_SWAP_PAUSED ||
+           log->cleaning.state == CLEANING_SWAP_RUNNING;
+}
+
+void log_unblock_delete(struct log *log)
+{
+    if (log->closing.state == CLOSING_AWAITS_SPACE) {
+        log->closing.state = CLOSING_IDLE;
+    }
 }

@@ -26,23 +26,14 @@
 #include <stdint.h>
 
 #include "broker/env/env.h"
+#include "broker/log/format/meta_properties.h"
 #include "common/base/buf.h"
 #include "common/base/err.h"
 #include "common/base/uuid.h"
 #include "common/wire/compress.h"
 
-/* ---- a log directory --------------------------------------------------------------------------
- */
-
 struct log_dir;
 struct log;
-
-/* What meta.properties says (version=1, cluster.id, node.id, directory.id: KIP-631, KIP-858). */
-struct log_dir_meta {
-    char cluster_id[64];
-    int32_t node_id;
-    struct uuid directory_id;
-};
 
 struct log_dir_found {
     enum err error; /* ERR_IN_USE: another process holds .lock; ERR_CORRUPT: meta.properties
@@ -133,9 +124,6 @@ void log_dir_close(struct log_dir *dir, int64_t broker_epoch,
  * file). */
 void log_dir_free(struct log_dir *dir);
 
-/* ---- opening and closing a log ----------------------------------------------------------------
- */
-
 struct log_config {
     int32_t segment_bytes;        /* segment.bytes */
     int64_t segment_ms;           /* segment.ms */
@@ -218,9 +206,6 @@ void log_configure(struct log *log, const struct log_config *config);
 void log_sync_apart(struct log *log, bool apart);
 const struct log_config *log_configuration(const struct log *log);
 
-/* ---- what it holds ----------------------------------------------------------------------------
- */
-
 int64_t log_start(const struct log *log);
 int64_t log_assigned_end(const struct log *log);
 int64_t log_end(const struct log *log); /* written */
@@ -231,9 +216,6 @@ bool log_failed(const struct log *log);
 int64_t log_recovered_high_watermark(const struct log *log);
 /* What the next replication-offset-checkpoint (every 5 s and at close) shall hold. */
 void log_note_high_watermark(struct log *log, int64_t high_watermark);
-
-/* ---- appending --------------------------------------------------------------------------------
- */
 
 struct log_append_result {
     int16_t error;       /* Kafka's code; 0 = queued, or a duplicate */
@@ -264,9 +246,6 @@ enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset,
 /* Whether anything is remembered of that producer; true while its state is being read anew. */
 bool log_knows_producer(const struct log *log, int64_t producer_id);
 
-/* ---- reading ----------------------------------------------------------------------------------
- */
-
 /* In the caller's struct; in place until `done` was called or log_read_cancel. */
 struct log_read {
     /* asked */
@@ -295,7 +274,6 @@ struct log_read {
     void *log_task;
     bool log_copies; /* no file could be lent */
     bool log_waits;  /* a cut was in its way */
-    struct list node;
 };
 
 /* True: answered in the fields now (`done` is not called). False: `done` comes in a later turn. */
@@ -323,9 +301,6 @@ struct log_lookup {
 /* `done` always comes, in a later turn (ERR_CANCELLED when the log went away). */
 void log_lookup(struct log *log, struct log_lookup *lookup);
 
-/* ---- transactions (KIP-98) that Apache Kafka has left in the log -------------------------------
- */
-
 struct log_producer {
     int64_t id;
     int16_t epoch;
@@ -348,9 +323,6 @@ bool log_last_stable_known(const struct log *log);
 size_t log_aborted(const struct log *log, int64_t from, int64_t to,
                    void (*each)(void *ctx, int64_t producer_id, int64_t first_offset), void *ctx);
 
-/* ---- leader epochs (KIP-101, KIP-279) ---------------------------------------------------------
- */
-
 /* Becoming leader: (epoch, assigned end) enters the epoch cache before anything is served. */
 void log_begin_epoch(struct log *log, int32_t leader_epoch);
 /* -1 when none. */
@@ -359,9 +331,6 @@ int32_t log_epoch_at(const struct log *log, int64_t offset); /* -1 when unknown 
 /* kafka-protocol: endOffsetFor. *found_epoch and *end_offset are -1 when undefined. */
 void log_end_of_epoch(const struct log *log, int32_t leader_epoch, int32_t *found_epoch,
                       int64_t *end_offset);
-
-/* ---- cutting ----------------------------------------------------------------------------------
- */
 
 /* Drops everything at and above `offset` (at or above the end: only epochs that began there without
  * a record), from files, indexes, epoch cache and producer state. Queued appends are dropped. Ends

@@ -11,169 +11,11 @@
 #ifndef BROKER_LOG_LOG_INTERNAL_H
 #define BROKER_LOG_LOG_INTERNAL_H
 
-#include "broker/env/task.h"
+#include "broker/log/batch_position_cache.h"
 #include "broker/log/dir/dir.h"
-#include "broker/log/format/format.h"
-
-/* ---- batch_scanner.c: batches of a file, one after the other
- * ---------------------------------------------- */
-
-/* On a worker. Reads ahead in chunks, so that walking small batches costs few reads and walking
- * large ones skips their bodies. */
-struct scan {
-    struct env_fs *fs;
-    struct env_file *file;
-    int64_t at;            /* of the next batch */
-    int64_t size;          /* of the file */
-    bool exact_timestamps; /* derive an unset maximum timestamp from the records */
-    uint8_t *chunk;
-    size_t chunk_capacity;
-    int64_t chunk_at;
-    size_t chunk_size;
-};
-
-struct scanned {
-    struct batch batch; /* header fields */
-    int64_t position;
-    const uint8_t
-        *bytes; /* the whole batch when asked for, else the header only; until the next call */
-};
-
-void scan_init(struct scan *s, struct env_fs *fs, struct env_file *file, int64_t at, int64_t size);
-void scan_free(struct scan *s);
-/* ERR_NOT_FOUND at the end; ERR_CORRUPT when no whole sane batch begins at s->at (text says why).
- * With `whole` the CRC is checked too. After success s->at is behind the batch. */
-enum err scan_next(struct scan *s, bool whole, struct scanned *out, struct err_text *text);
-
-/* ---- io_job.c: jobs with an owner
- * ------------------------------------------------------------------ */
-
-struct task {
-    struct env_task base;
-    struct list parked;                                /* clean_parks */
-    struct log_dir *dir;                               /* always */
-    struct log *log;                                   /* NULL: the directory's own */
-    void (*run)(struct task *task, struct env_fs *fs); /* on a worker; sets error and text */
-    void (*finished)(struct task *task);               /* on the core; the log is alive */
-    void (*release)(struct task *task);                /* frees what the task holds; may be NULL */
-    enum err error;
-    struct err_text text;
-};
-
-/* A zeroed struct of `size` bytes that begins with a struct task, linked in its owner. */
-void *task_new(size_t size, struct log_dir *dir, struct log *log);
-void task_submit(struct task *task, struct env_lane *lane);
-/* Ends one that was not submitted: ERR_CANCELLED. */
-void task_skip(struct task *task);
-
-/* ---- segments
- * ------------------------------------------------------------------------------------ */
-
-struct segment {
-    int64_t base_offset;
-    int64_t end_offset;    /* one past the last record placed; base_offset when empty */
-    int64_t size;          /* bytes placed in it, written or queued */
-    int64_t written;       /* of which the first so many are in the file */
-    int64_t max_timestamp; /* -1 when empty */
-    int64_t max_timestamp_offset;
-    int64_t first_timestamp; /* of its first batch: segment.ms counts from there; -1 when empty */
-    int64_t created_ms;      /* wall clock */
-    int64_t modified_ms;     /* wall clock; stands for timestamps where there are none */
-    int64_t confirmed_timestamp; /* found by timestamp_check.c; 0 if not checked */
-    int64_t jitter_ms;           /* taken off segment.ms */
-    int32_t unindexed_bytes;     /* since the last index entry */
-    bool age_unconfirmed;        /* max_timestamp was loaded from disk and may be too low */
-    bool exists;                 /* the .log file is there */
-    bool dirty;                  /* written since the last sync began */
-    bool name_dirty;             /* its directory was not synced since the file was made */
-    bool sealed;                 /* no longer the active one */
-    bool settled;                /* sealed, synced, indexes on disk: `index` is empty then */
-    bool working;                /* a roll job is under way */
-    bool idle;                   /* its file was at rest at the last look, and still is */
-    struct segment_index index;
-    struct bytes snapshot;    /* producers at end_offset, for the roll job; empty: none */
-    struct env_file *file;    /* NULL until someone needs it */
-    struct list lru;          /* of the directory's open files at rest */
-    struct log_dir *files_of; /* while `file` is there */
-    struct list lent;         /* in the directory's lent files: someone may be sending from it */
-    struct log *lender;       /* while it is lent */
-};
-
-/* What a job found out about a segment's file. */
-struct segment_facts {
-    int64_t base_offset;
-    int64_t end_offset;
-    int64_t size;
-    int64_t max_timestamp;
-    int64_t max_timestamp_offset;
-    int64_t first_timestamp;
-    int64_t modified_ms; /* of the file, where that matters; 0 elsewhere */
-    int32_t unindexed_bytes;
-    bool settled; /* `index` is empty, its files are there */
-    struct segment_index index;
-};
-
-struct segment *segment_new(int64_t base_offset, int64_t created_ms);
-struct segment *segment_of_facts(struct segment_facts *facts, int64_t now_ms); /* takes the index */
-void segment_free(struct segment *segment);
-/* The largest timestamp or, without any, when it was last written (Kafka: LogSegment). */
-int64_t segment_age_from(const struct segment *segment);
-/* Accounts for a batch at the segment's end, in index and times. */
-void segment_facts_place(struct segment_facts *facts, const struct batch *batch,
-                         int32_t index_interval_bytes);
-void segment_place(struct segment *segment, const struct batch *batch,
-                   int32_t index_interval_bytes);
-/* Adds the last time entry, as a roll or close does. */
-void segment_seal_times(struct segment *segment);
-/* Walks a file of `size` bytes from the start by headers (or whole with CRC) up to `end_offset`,
- * filling facts anew. Stops before the first batch that reaches end_offset or beyond; facts->size
- * says where. `each` may be NULL. Returns ERR_CORRUPT with facts up to the bad place. */
-enum err segment_walk(struct env_fs *fs, struct env_file *file, int64_t size, int64_t end_offset,
-                      bool check_crc, int32_t index_interval_bytes, struct segment_facts *facts,
-                      void (*each)(void *ctx, const struct batch *batch), void *ctx,
-                      struct err_text *text);
-/* Writes, and syncs if asked to, .index and .timeindex; the caller syncs the directory. */
-enum err segment_write_indexes(struct env_fs *fs, const char *dir_path, int64_t base_offset,
-                               const struct segment_index *index, bool sync, struct err_text *text);
-/* Those of a segment that is about to hold other batches, or of which nothing is known: they are
- * made anew when it is closed. The caller syncs the directory. */
-enum err segment_remove_indexes(struct env_fs *fs, const char *dir_path, int64_t base_offset,
-                                struct err_text *text);
-/* Creates or overwrites PATH and syncs its content; the caller syncs the directory. */
-enum err file_write(struct env_fs *fs, const char *path, const void *data, size_t size,
-                    struct err_text *text);
-/* The same, synced or not. */
-enum err file_put(struct env_fs *fs, const char *path, const void *data, size_t size, bool sync,
-                  struct err_text *text);
-/* Syncs a .log file. A sync that finds no room has lost what was written: ERR_IO, never
- * ERR_NO_SPACE, which stands for "not done, to be tried again". */
-enum err segment_sync(struct env_fs *fs, struct env_file *file, struct err_text *text);
-/* The whole file system, by the same rule. `file` is the directory's lock: it was opened before
- * anything was written. */
-enum err sync_all(struct env_fs *fs, struct env_file *file, struct err_text *text);
-/* As env_fs_unlink, but a file that is not there is no error. */
-enum err file_remove(struct env_fs *fs, const char *path, struct err_text *text);
-
-/* ---- the log
- * ------------------------------------------------------------------------------------- */
+#include "broker/log/policy.h"
 
 enum log_state { LOG_OPENING, LOG_OPEN, LOG_CLOSING, LOG_CLOSED, LOG_DELETING, LOG_BROKEN };
-
-/* A batch placed in the active segment or the one before: where it lies. */
-struct recent {
-    int64_t base_offset;
-    int64_t last_offset;
-    int64_t segment_base;
-    int32_t position;
-    int32_t size;
-};
-
-struct recents {
-    struct recent *ring;
-    size_t capacity; /* grows by doubling up to RECENT_MAX */
-    size_t first;
-    size_t count;
-};
 
 /* One batch on its way to the disk. */
 struct pending {
@@ -187,98 +29,158 @@ struct pending {
 
 struct load;
 
+/* The owner's callbacks, and the events that have not been delivered yet. */
+struct log_owner {
+    struct log_events events;
+    void *ctx;
+    struct env_post post;
+    bool written_pending;
+    bool durable_pending;
+    bool failed_pending;
+    bool full_pending;
+};
+
+struct log_opening {
+    void (*done)(void *ctx, struct log *log, const struct log_opened *opened);
+    struct load *load;      /* the load job, until it can be submitted */
+    int64_t high_watermark; /* recovered from the checkpoint file */
+};
+
+/* The write queue, which runs one write or truncation job at a time. */
+struct log_writer {
+    enum env_worker worker;
+    struct env_lane *queue;
+    struct list batches; /* pending batches that have a file position */
+    bool busy;           /* a write or truncation job is in flight */
+    struct env_post post;
+    struct list file_wait_node; /* in file_cache.waiting_logs */
+    bool file_reserved;         /* the write in flight holds a file cache slot */
+    bool file_granted;          /* the log has reached the front of waiting_logs */
+};
+
+/* Jobs that run concurrently with the write queue. */
+struct log_jobs {
+    struct env_lane *bulk_queue; /* for rolls, deletions and recovery */
+    struct env_lane *read_queue; /* opened by the first read from disk */
+    int segment_changes;         /* rolls, deletions and swaps in flight */
+};
+
+enum truncation_state {
+    TRUNCATION_NONE,
+    TRUNCATION_TO_OFFSET, /* records at and above `offset` are being removed */
+    TRUNCATION_FULL       /* all records are being removed; the log restarts at `offset` */
+};
+
+/* A truncation lasts from the request until the files match the in-memory offsets. */
+struct log_truncation {
+    enum truncation_state state;
+    int64_t offset;          /* target of the latest truncation, or -1 */
+    int64_t file_end_offset; /* a lower bound on the end offset that it leaves */
+    uint64_t checkpoint;     /* the checkpoint request that must complete first */
+    struct list deferred;    /* batches appended during the truncation */
+};
+
+/* The log's group commit state. */
+struct log_commit {
+    struct sync_member sync;
+    enum env_worker worker;       /* selects one of log_dir.committers */
+    int64_t end_offset;           /* the log end offset when the running round began */
+    int64_t unsynced_since_ms;    /* time of the oldest unsynced write, or -1 */
+    struct env_timer flush_timer; /* enforces flush.ms */
+};
+
+/* The partition directory is created before the first write. */
+struct log_creation {
+    struct sync_member sync;
+    bool done;
+};
+
+/* The state of the leader-epoch-checkpoint file. */
+struct log_epoch_file {
+    struct sync_member sync;
+    bool dirty;         /* the cache has changed since the last write began */
+    int64_t end_offset; /* the file has all epochs that start below this */
+};
+
+struct log_retention {
+    /* The checkpoint request that must complete before segments are deleted; 0 if none are due. */
+    uint64_t checkpoint;
+    bool checking_timestamps; /* a job of timestamp_check.c is in flight */
+};
+
+enum cleaning_state {
+    CLEANING_IDLE,
+    CLEANING_PAUSED,      /* between steps; the compaction can be cancelled immediately */
+    CLEANING_RUNNING,     /* a worker is running a step */
+    CLEANING_SWAP_PAUSED, /* segments are reserved for a swap, which cannot be cancelled */
+    CLEANING_SWAP_RUNNING /* a worker is swapping the segment files */
+};
+
+struct log_cleaning {
+    enum cleaning_state state;
+    struct clean *compaction; /* NULL in CLEANING_IDLE */
+    bool cancelled;           /* stop after the current step or swap */
+};
+
+enum closing_state {
+    CLOSING_IDLE,
+    CLOSING_FLUSHING,    /* the final flush was submitted; no other job may follow it */
+    CLOSING_FLUSHED,     /* everything is on disk */
+    CLOSING_AWAITS_SPACE /* the deletion ran out of disk space and will be retried */
+};
+
+/* The progress of log_close or log_delete. */
+struct log_closing {
+    enum closing_state state;
+    void (*closed)(void *ctx, enum err error, const struct err_text *text);
+    void (*deleted)(void *ctx, enum err error);
+    void *ctx;
+    bool renamed; /* the deletion only has to sync the log directory */
+    struct env_post post;
+};
+
 struct log {
     struct log_dir *dir;
     struct dir_entry *entry;
     struct env *env;
-    char *topic;
-    int32_t partition;
     struct uuid topic_id;
-    char *name;
+    char *name; /* TOPIC-PARTITION */
     char *path;
     struct log_config config;
-    enum env_worker append_worker;
-    enum env_worker commit_worker;
-    struct log_events events;
-    void (*opened)(void *ctx, struct log *log, const struct log_opened *opened);
-    void (*closed)(void *ctx, enum err error, const struct err_text *text);
-    void *closed_ctx;
-    void (*deleted)(void *ctx, enum err error);
-    void *deleted_ctx;
-    void *ctx;
     enum log_state state;
-    struct load *load_waiting; /* for dir->checkpoint_tidy */
     bool failed;
-    bool delete_waits; /* for room, to be renamed ... */
-    bool moved;        /* ... or has been, and waits for its directory to be synced */
-    bool shutting;     /* the closing task has been submitted: no other may follow it */
-    bool shut;         /* closing: everything is on disk */
     enum err error;
-    struct err_text *why; /* NULL until it has failed: half a kilobyte for each of many */
+    struct err_text *error_text; /* allocated on failure, to keep this struct small */
     struct list tasks;
-    struct list reads; /* log_read.node of those that wait for an answer */
 
-    int64_t start;
-    int64_t assigned;
-    int64_t written;
-    int64_t durable;
-    int64_t bytes;
-    uint32_t generation; /* bumped by every cut */
-    uint32_t layout;     /* bumped when batches move within the log's files */
-    int64_t noted_high_watermark;
-    int64_t recovered_high_watermark;
+    int64_t start;    /* log start offset */
+    int64_t assigned; /* end offset including queued batches */
+    int64_t written;  /* log end offset */
+    int64_t durable;  /* end offset of the synced batches */
+    int64_t high_watermark;
+    int64_t bytes;       /* total size of the segments */
+    uint32_t generation; /* incremented by every truncation request */
+    uint32_t layout;     /* incremented when segment files are rewritten */
 
-    struct segment **segments; /* by base offset; the last is the active one */
+    struct segment **segments; /* sorted by base offset; the last one is active */
     size_t segment_count;
     size_t segment_capacity;
-    struct recents recents;
+    struct recents positions;
     struct epochs epochs;
-    bool epochs_dirty;       /* not yet on its way to the file */
-    bool epochs_saving;      /* on its way */
-    int64_t epochs_kept_end; /* the file has all entries that start below this */
     struct producers producers;
-    bool producers_known; /* false while a cut's job rebuilds them */
+    bool producers_known; /* false while a truncation rebuilds producer state */
 
-    struct env_lane *lane;      /* the disk queue */
-    struct env_lane *bulk_lane; /* rolls, deletions, recovery */
-    struct env_lane *read_lane; /* opened by the first cold read */
-    struct list queue;          /* placed, to be written */
-    struct list deferred;       /* behind a cut: not placed yet */
-    bool writing;               /* a job of the disk queue is in flight */
-    int working;                /* roll and deletion jobs in flight */
-    bool checking_timestamps;   /* a job of timestamp_check.c is in flight */
-    bool cut_wanted;
-    bool cut_fully; /* start anew at cut_offset */
-    int64_t cut_offset;
-    int64_t cut_end;            /* where the files end by the latest cut */
-    uint64_t cut_checkpoint;    /* the checkpoint that must be on disk before the cut */
-    uint64_t delete_checkpoint; /* same, before segments below start go; 0 none */
-    struct env_post flush_post;
-    struct env_post news_post;
-    struct env_post settle_post;
-    bool news_written;
-    bool news_durable;
-    bool news_failed;
-    bool news_full;
-
-    struct clean *clean; /* the compaction under way */
-    bool clean_stepping; /* on its worker now */
-    bool clean_swapping; /* past the point where it can be given up */
-    bool clean_cancelled;
-
-    bool made;   /* its directory is there */
-    bool making; /* a job is making it */
-    struct list make_node;
-    struct list epochs_node;
-    struct list files_node; /* in dir->files_waiting */
-    bool file_reserved;
-    bool file_granted; /* its turn has come */
-
-    struct list commit_node; /* in the committer's waiting logs */
-    bool committing;
-    int64_t committing_end;       /* written when the sync under way began */
-    int64_t unsynced_since_ms;    /* when the oldest write was done that no sync covers; -1 none */
-    struct env_timer flush_timer; /* flush.ms */
+    struct log_owner owner;
+    struct log_opening opening;
+    struct log_creation creation;
+    struct log_writer writer;
+    struct log_jobs jobs;
+    struct log_commit commit;
+    struct log_epoch_file epoch_file;
+    struct log_truncation truncation;
+    struct log_retention retention;
+    struct log_cleaning cleaning;
+    struct log_closing closing;
 };
 
 /* log.c, close.c */
@@ -293,7 +195,14 @@ void log_fail(struct log *log, enum err error, const struct err_text *text);
 void log_give_up(struct log *log, enum err error, const struct err_text *text);
 /* After a task ended: goes on with closing or deleting. */
 void log_settle(struct log *log);
+/* Lets a deletion that ran out of disk space be retried. */
+void log_unblock_delete(struct log *log);
+/* Schedules delivery of the events that are pending in log->owner. */
 void log_announce(struct log *log);
+struct log_view log_view_of(const struct log *log);
+bool log_is_truncating(const struct log *log);
+/* Returns true while the cleaner is replacing segment files. */
+bool log_is_swapping(const struct log *log);
 /* The words of its failure; empty when there was none. */
 const struct err_text *log_why(const struct log *log);
 struct segment *log_active(const struct log *log); /* NULL when there is none */
@@ -313,11 +222,11 @@ void log_drop_memory(struct log *log);
 
 /* write_queue.c: the disk queue */
 void queue_add(struct log *log, struct buf *buf, size_t at, const struct batch *batch);
+/* Schedules queue_flush, which starts the writes, truncation, rolls and deletions that are due. */
 void queue_flush_soon(struct log *log);
+void queue_flush(struct env_post *post);
 /* Drops what is queued from `offset` on. */
 void queue_drop(struct log *log, int64_t offset);
-/* After how long a segment is rolled (Kafka: LogConfig.maxSegmentMs less the jitter). */
-int64_t queue_roll_after_ms(const struct log *log, const struct segment *segment);
 /* A new active segment; the present one, if not empty, is sealed. It begins where that one ends,
  * since recovery takes a gap between segments for a loss, unless no segment spans what is between.
  */
@@ -336,8 +245,6 @@ bool epochs_wait(const struct log *log, int64_t offset);
 /* Drops the epochs that began at or past `offset`. What the file has of them is believed no more:
  * the log may grow past them with batches of an older one. */
 void epochs_cut(struct log *log, int64_t offset);
-void save_epochs_init(struct log_dir *dir);
-void save_epochs_fini(struct log_dir *dir);
 
 /* truncate.c */
 /* Submits the wanted cut when nothing stands in its way. True while one is wanted or under way. */
@@ -345,20 +252,7 @@ bool cut_step(struct log *log);
 /* The durable end, or less: as far as the next opening will find the log to go. */
 int64_t log_shown_end(const struct log *log);
 
-/* batch_position_cache.c */
-void recents_push(struct recents *r, const struct recent *recent);
-/* The first batch whose last offset is at or past `offset`, NULL when that may be an older one. */
-const struct recent *recents_find(const struct recents *r, int64_t offset, size_t *slot);
-const struct recent *recents_at(const struct recents *r, size_t slot);
-void recents_truncate(struct recents *r, int64_t end_offset);
-/* Those below `offset`. */
-void recents_forget(struct recents *r, int64_t offset);
-void recents_free(struct recents *r);
-
 /* read.c */
-/* On a worker: index_floor from the .index file. */
-int64_t index_file_floor(struct env_fs *fs, const char *log_path, int64_t base_offset,
-                         int64_t offset, int64_t file_size);
 
 /* timestamp_check.c: confirms the segment's age in the background, then applies retention again. */
 void timestamp_check_start(struct log *log, const struct segment *segment, int64_t high_watermark);

@@ -214,9 +214,8 @@ static void lookup_run(struct task *task, struct env_fs *fs)
         return; /* nothing to look at */
     }
     if (t->file == NULL) {
-        char *path = segment_path(t->path, t->base_offset, ".log");
-        e = env_fs_open(fs, path, ENV_OPEN_READ, &t->file, &task->text);
-        mem_free(path);
+        e = segment_open_file(fs, t->path, t->base_offset, ".log", ENV_OPEN_READ, &t->file,
+                              &task->text);
     }
     if (e == ERR_NONE && t->from < 0) {
         t->from = t->largest
@@ -377,13 +376,13 @@ static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_ba
     task->task.run = lookup_run;
     task->task.finished = lookup_finished;
     task->task.release = lookup_release;
-    if (log->read_lane == NULL) {
-        log->read_lane = env_lane_open(log->env, ENV_WORKER_READ);
+    if (log->jobs.read_queue == NULL) {
+        log->jobs.read_queue = env_lane_open(log->env, ENV_WORKER_READ);
     }
     if (lookup->log_waits) {
         log_wait_for_cut(log, &task->task);
     } else if (segment == NULL || !clean_parks(&task->task, segment)) {
-        task_submit(&task->task, log->read_lane);
+        task_submit(&task->task, log->jobs.read_queue);
     }
 }
 

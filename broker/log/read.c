@@ -15,12 +15,12 @@ enum { OPENING_MAX = 16 };
 
 struct read_task {
     struct task task;
-    struct list waiting;   /* in dir->reads_waiting */
+    struct list waiting;   /* in dir->files.waiting_reads */
     struct log_read *read; /* NULL once cancelled */
     char *path;            /* of the log */
     int64_t base_offset;
     struct env_file *file; /* opened when NULL */
-    bool opening;          /* counted in dir->reads_opening */
+    bool opening;          /* counted in dir->files.reads_opening */
     bool opened;
     bool located; /* at, size, next_offset are known: only bytes are wanted */
     bool index_on_disk;
@@ -50,44 +50,6 @@ static void read_release(struct task *task)
     env_file_unref(t->file);
     buf_unref(t->bytes);
     mem_free(t->path);
-}
-
-/* Searches the .index file; any doubt gives position 0, which is right, only slower. */
-int64_t index_file_floor(struct env_fs *fs, const char *log_path, int64_t base_offset,
-                         int64_t offset, int64_t file_size)
-{
-    enum { ENTRY_BYTES = 8 };
-    char *path = segment_path(log_path, base_offset, ".index");
-    struct env_file *file = NULL;
-    int64_t size = 0;
-    int64_t floor = 0;
-    enum err e = env_fs_open(fs, path, ENV_OPEN_READ, &file, NULL);
-    mem_free(path);
-    if (e != ERR_NONE || env_fs_size(fs, file, &size, NULL) != ERR_NONE) {
-        env_file_unref(file);
-        return 0;
-    }
-    int64_t low = 0;
-    int64_t high = size / ENTRY_BYTES;
-    while (low < high) {
-        int64_t mid = low + (high - low) / 2;
-        uint8_t entry[ENTRY_BYTES];
-        size_t got = 0;
-        if (env_fs_read(fs, file, entry, sizeof entry, mid * ENTRY_BYTES, &got, NULL) != ERR_NONE ||
-            got != sizeof entry) {
-            break;
-        }
-        int64_t relative = (int64_t)entry[0] << 24 | entry[1] << 16 | entry[2] << 8 | entry[3];
-        int64_t position = (int64_t)entry[4] << 24 | entry[5] << 16 | entry[6] << 8 | entry[7];
-        if (base_offset + relative <= offset && (mid == 0 || relative > 0)) {
-            floor = position < file_size ? position : 0;
-            low = mid + 1;
-        } else {
-            high = mid;
-        }
-    }
-    env_file_unref(file);
-    return floor;
 }
 
 /* The next batch, checked against its CRC, and that it lies between its neighbours: offsets are not
@@ -171,9 +133,8 @@ static void read_run(struct task *task, struct env_fs *fs)
     struct read_task *t = CONTAINER_OF(task, struct read_task, task);
     enum err e = ERR_NONE;
     if (t->file == NULL) {
-        char *path = segment_path(t->path, t->base_offset, ".log");
-        e = env_fs_open(fs, path, ENV_OPEN_WRITE, &t->file, &task->text);
-        mem_free(path);
+        e = segment_open_file(fs, t->path, t->base_offset, ".log", ENV_OPEN_WRITE, &t->file,
+                              &task->text);
         t->opened = e == ERR_NONE;
     }
     if (e == ERR_NONE && !t->located) {
@@ -200,7 +161,6 @@ static void read_run(struct task *task, struct env_fs *fs)
 
 static void answer(struct log_read *read, enum err error)
 {
-    list_remove(&read->node);
     read->error = error;
     read->done(read);
 }
@@ -218,13 +178,13 @@ static struct segment *segment_read(const struct read_task *t, struct log *log)
 
 static void next_opening(struct log_dir *dir)
 {
-    ASSERT(dir->reads_opening > 0);
-    dir->reads_opening--;
-    struct list *node = list_pop(&dir->reads_waiting);
+    ASSERT(dir->files.reads_opening > 0);
+    dir->files.reads_opening--;
+    struct list *node = list_pop(&dir->files.waiting_reads);
     if (node != NULL) {
         struct read_task *t = CONTAINER_OF(node, struct read_task, waiting);
-        dir->reads_opening++;
-        task_submit(&t->task, t->task.log->read_lane);
+        dir->files.reads_opening++;
+        task_submit(&t->task, t->task.log->jobs.read_queue);
     }
 }
 
@@ -262,7 +222,7 @@ static void read_finished(struct task *task)
         return;
     }
     read->log_task = NULL;
-    if (log->state != LOG_OPEN && (log->state != LOG_CLOSING || log->clean_swapping)) {
+    if (log->state != LOG_OPEN && (log->state != LOG_CLOSING || log_is_swapping(log))) {
         answer(read, ERR_CANCELLED);
         return;
     }
@@ -321,8 +281,8 @@ static struct read_task *submit(struct log *log, struct log_read *read, struct s
     task->task.run = read_run;
     task->task.finished = read_finished;
     task->task.release = read_release;
-    if (log->read_lane == NULL) {
-        log->read_lane = env_lane_open(log->env, ENV_WORKER_READ);
+    if (log->jobs.read_queue == NULL) {
+        log->jobs.read_queue = env_lane_open(log->env, ENV_WORKER_READ);
     }
     return task;
 }
@@ -339,12 +299,12 @@ static void start(struct log *log, struct read_task *task, const struct segment 
         return;
     }
     task->opening = task->file == NULL;
-    if (task->opening && dir->reads_opening >= OPENING_MAX) {
-        list_push(&dir->reads_waiting, &task->waiting);
+    if (task->opening && dir->files.reads_opening >= OPENING_MAX) {
+        list_push(&dir->files.waiting_reads, &task->waiting);
         return;
     }
-    dir->reads_opening += task->opening ? 1 : 0;
-    task_submit(&task->task, log->read_lane);
+    dir->files.reads_opening += task->opening ? 1 : 0;
+    task_submit(&task->task, log->jobs.read_queue);
 }
 
 /* The range from recents. False when they do not reach back so far. */
@@ -352,14 +312,14 @@ static bool from_recents(const struct log *log, struct log_read *read, int64_t l
                          int64_t *segment_base)
 {
     size_t slot = 0;
-    const struct recent *first = recents_find(&log->recents, read->offset, &slot);
+    const struct recent *first = recents_find(&log->positions, read->offset, &slot);
     if (first == NULL) {
         return false;
     }
     uint64_t size = 0;
     int64_t next = read->offset;
-    for (; slot < log->recents.count; slot++) {
-        const struct recent *batch = recents_at(&log->recents, slot);
+    for (; slot < log->positions.count; slot++) {
+        const struct recent *batch = recents_at(&log->positions, slot);
         bool fits = size + (uint64_t)batch->size <= read->max_bytes ||
                     (batch->base_offset == first->base_offset && read->whole_first);
         if (batch->segment_base != first->segment_base || batch->last_offset >= limit || !fits) {
@@ -467,7 +427,6 @@ bool log_read(struct log *log, struct log_read *read)
     read->log_task = NULL;
     read->log_copies = false;
     read->log_waits = false;
-    list_init(&read->node);
     if (log->state != LOG_OPEN) {
         read->error = ERR_CLOSED;
         err_set(&read->text, "log %s is closed", log->name);
@@ -476,11 +435,7 @@ bool log_read(struct log *log, struct log_read *read)
         read->bytes = NULL;
         return true;
     }
-    if (dispatch(log, read, -1)) {
-        return true;
-    }
-    list_push(&log->reads, &read->node);
-    return false;
+    return dispatch(log, read, -1);
 }
 
 bool log_read_cancel(struct log_read *read)
@@ -491,6 +446,5 @@ bool log_read_cancel(struct log_read *read)
         task->read = NULL;
         read->log_task = NULL;
     }
-    list_remove(&read->node);
     return true;
 }

@@ -1,22 +1,20 @@
 /* What the segments hold: indexes trusted after a clean stop, batches checked one by one after a
  * crash.
  *
- * Happy path, clean: the segments are as the stop says it left them (segment_manifest.h); else indexes are
- * loaded and the tail behind the last entry of each is walked. No segment is written. After a
- * crash: segments wholly below the recovery point are taken as after a clean stop; every other is
- * read whole, each CRC checked, its index made anew. The first batch that is not whole and right
- * ends the log there, when that is above everything ever promised (the recovery point and the
+ * Happy path, clean: the segments are as the stop says it left them (segment_manifest.h); else
+ * indexes are loaded and the tail behind the last entry of each is walked. No segment is written.
+ * After a crash: segments wholly below the recovery point are taken as after a clean stop; every
+ * other is read whole, each CRC checked, its index made anew. The first batch that is not whole and
+ * right ends the log there, when that is above everything ever promised (the recovery point and the
  * checkpointed high watermark): a torn tail, cut off. Below the promise it is corruption: nothing
  * is changed and the log does not open. What was read is synced before the log opens: it may so far
  * have been in the page cache only. After a life in which a write failed it is written anew too. */
 #include <string.h>
 
 #include "broker/log/load.h"
+#include "common/base/assert.h"
 
 enum { ANEW_BYTES = 1 << 20 };
-
-/* ---- producers ----------------------------------------------------------------------------------
- */
 
 static bool begins_segment(const struct load *load, int64_t offset)
 {
@@ -49,9 +47,7 @@ static enum err load_producers(struct load *load, struct env_fs *fs, int64_t end
                 producers_free(&load->producers);
             }
         } else if (offset > end_offset || !begins_segment(load, offset)) {
-            char *path = segment_path(load->path, offset, ".snapshot");
-            e = file_remove(fs, path, &load->task.text);
-            mem_free(path);
+            e = segment_remove_file(fs, load->path, offset, ".snapshot", &load->task.text);
         }
     }
     load->best_snapshot = best;
@@ -67,9 +63,6 @@ static enum err load_producers(struct load *load, struct env_fs *fs, int64_t end
     }
     return e;
 }
-
-/* ---- one segment --------------------------------------------------------------------------------
- */
 
 static int64_t promised(const struct load *load)
 {
@@ -87,8 +80,10 @@ static enum err slurp_index(struct load *load, struct env_fs *fs, int64_t base, 
     return e;
 }
 
-enum err load_index(struct load *load, struct env_fs *fs, int64_t base, int64_t size,
-                    struct segment_index *index)
+/* Reads the indexes of a segment of `size` bytes. ERR_CORRUPT and ERR_NOT_FOUND mean that they must
+ * be rebuilt. */
+static enum err load_index(struct load *load, struct env_fs *fs, int64_t base, int64_t size,
+                           struct segment_index *index)
 {
     struct bytes offsets = {0};
     struct bytes times = {0};
@@ -232,9 +227,6 @@ static enum err write_anew(struct env_fs *fs, struct env_file *file, int64_t siz
     return e;
 }
 
-/* ---- all of them --------------------------------------------------------------------------------
- */
-
 static enum err remove_after(struct load *load, struct env_fs *fs, size_t keep)
 {
     enum err e = ERR_NONE;
@@ -263,8 +255,8 @@ static enum err remove_after(struct load *load, struct env_fs *fs, size_t keep)
 /* A segment that begins past the end of the one before it: with nothing promised in between, the
  * tail of that one was lost and what follows cannot stand. Compaction leaves such gaps by right,
  * but only below the recovery point on disk (manager.c), and a copy of a compacted log names its
- * segments so that none is between two, but where it is wider than a segment (write_queue.c). Below the
- * start any may be gone. */
+ * segments so that none is between two, but where it is wider than a segment (write_queue.c). Below
+ * the start any may be gone. */
 static bool torn_between(const struct load *load, size_t i)
 {
     if (i == 0 || load->segment_count == 0 || load->bases[i] <= load->start_offset ||
@@ -411,7 +403,7 @@ static enum err load_each(struct load *load, struct env_fs *fs, size_t check_fro
             e = gap_is_corrupt(load, i);
             return e == ERR_NONE ? remove_after(load, fs, i) : e;
         }
-        if (e == ERR_NONE && i >= check_from && load->task.dir->hurries) {
+        if (e == ERR_NONE && i >= check_from && load->task.dir->shutting_down) {
             err_set(&load->task.text, "the broker stops");
             e = ERR_CANCELLED; /* the next start begins anew */
         }
@@ -451,20 +443,15 @@ static enum err start_anew(struct load *load, struct env_fs *fs)
     load->segment_count = 0;
     if (e == ERR_NONE) {
         struct env_file *file = NULL;
-        char *path = segment_path(load->path, load->start_offset, ".log");
-        e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &load->task.text);
+        e = segment_open_file(fs, load->path, load->start_offset, ".log",
+                              ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &load->task.text);
         env_file_unref(file);
-        mem_free(path);
     }
     if (e == ERR_NONE) {
         e = env_fs_sync_dir(fs, load->path, &load->task.text);
     }
     *MEM_PUSH(load->segments, load->segment_count, load->segment_capacity) =
-        (struct segment_facts){.base_offset = load->start_offset,
-                               .end_offset = load->start_offset,
-                               .max_timestamp = -1,
-                               .max_timestamp_offset = load->start_offset,
-                               .first_timestamp = -1};
+        segment_facts_empty(load->start_offset);
     return e;
 }
 
@@ -549,6 +536,73 @@ static enum err drop_below_start(struct load *load, struct env_fs *fs)
     return e;
 }
 
+/* The segments there are, with their indexes, are those that are known, and of their sizes. */
+static bool same_files(const struct load *load, struct env_fs *fs)
+{
+    bool same = load->known_count == load->base_count && load->index_count == load->base_count &&
+                load->time_index_count == load->base_count;
+    for (size_t i = 0; same && i < load->known_count; i++) {
+        const struct known_segment *k = &load->known[i];
+        struct env_file *file = NULL;
+        int64_t size = -1;
+        char *path = segment_path(load->path, load->bases[i], ".log");
+        same = k->base_offset == load->bases[i] &&
+               env_fs_open(fs, path, ENV_OPEN_READ, &file, NULL) == ERR_NONE &&
+               env_fs_size(fs, file, &size, NULL) == ERR_NONE && size == k->size &&
+               (i == 0 || load->known[i - 1].end_offset <= k->base_offset);
+        env_file_unref(file);
+        mem_free(path);
+    }
+    return same;
+}
+
+/* An index says nothing else. */
+static bool agrees(const struct segment_index *index, const struct known_segment *k)
+{
+    if (index->time_count > 0 &&
+        index->times[index->time_count - 1].timestamp != k->max_timestamp) {
+        return false;
+    }
+    return index->offset_count == 0 ||
+           k->base_offset + index->offsets[index->offset_count - 1].relative_offset < k->end_offset;
+}
+
+/* Fills load->segments from the manifest. Returns false if the segments must be read instead. */
+static bool known_fits(struct load *load, struct env_fs *fs)
+{
+    size_t count = load->known_count;
+    if (!load->clean || load->verify || count == 0 ||
+        load->known[count - 1].end_offset != load->recovery_point || !same_files(load, fs)) {
+        return false;
+    }
+    struct segment_index index = {0};
+    const struct known_segment *last = &load->known[count - 1];
+    if (last->unindexed_bytes == last->size && (last->size == 0 || last->max_timestamp >= 0)) {
+        /* As most are where partitions are many: nothing in one index, the end in the other. */
+        index_add_time(&index, last->base_offset, last->max_timestamp, last->max_timestamp_offset);
+    } else if (load_index(load, fs, last->base_offset, last->size, &index) != ERR_NONE ||
+               !agrees(&index, last)) {
+        index_free(&index);
+        return false;
+    }
+    ASSERT(load->segment_count == 0);
+    for (size_t i = 0; i < count; i++) {
+        const struct known_segment *k = &load->known[i];
+        *MEM_PUSH(load->segments, load->segment_count, load->segment_capacity) =
+            (struct segment_facts){.base_offset = k->base_offset,
+                                   .end_offset = k->end_offset,
+                                   .size = k->size,
+                                   .max_timestamp = k->max_timestamp,
+                                   .max_timestamp_offset = k->max_timestamp_offset,
+                                   .first_timestamp = k->first_timestamp,
+                                   .unindexed_bytes = (int32_t)k->unindexed_bytes,
+                                   .settled = i + 1 < count};
+    }
+    load->segments[count - 1].index = index;
+    load->no_producers = last->producers == 0;
+    return true;
+}
+
 enum err load_segments(struct load *load, struct env_fs *fs)
 {
     enum err e = load_epochs(load, fs);
@@ -594,6 +648,20 @@ enum err load_segments(struct load *load, struct env_fs *fs)
     }
     if (e == ERR_NONE && !load->clean && !load->opened.created) {
         e = env_fs_sync_dir(fs, load->path, &load->task.text);
+    }
+    return e;
+}
+
+enum err load_remove_segment(struct load *load, struct env_fs *fs, int64_t base_offset,
+                             bool keep_txns)
+{
+    enum err e = ERR_NONE;
+    for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
+        if (strcmp(segment_suffixes[i], ".snapshot") == 0 ||
+            (keep_txns && strcmp(segment_suffixes[i], ".txnindex") == 0)) {
+            continue; /* judged by offset, not by segment */
+        }
+        e = segment_remove_file(fs, load->path, base_offset, segment_suffixes[i], &load->task.text);
     }
     return e;
 }

@@ -55,10 +55,9 @@ static void drop_run(struct task *task, struct env_fs *fs)
     if (t->active_base >= 0) {
         /* The end offset of an otherwise empty directory is in this name. */
         struct env_file *file = NULL;
-        char *path = segment_path(t->path, t->active_base, ".log");
-        e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &task->text);
+        e = segment_open_file(fs, t->path, t->active_base, ".log", ENV_OPEN_WRITE | ENV_OPEN_CREATE,
+                              &file, &task->text);
         env_file_unref(file);
-        mem_free(path);
         if (e == ERR_NONE) {
             e = env_fs_sync_dir(fs, t->path, &task->text);
         }
@@ -77,12 +76,12 @@ static void drop_finished(struct task *task)
 {
     struct drop_task *t = CONTAINER_OF(task, struct drop_task, task);
     struct log *log = task->log;
-    log->working--;
+    log->jobs.segment_changes--;
     if (task->error == ERR_NO_SPACE) {
         for (size_t i = 0; i < t->base_count; i++) {
             log->segments[i]->working = false;
         }
-        log->delete_checkpoint = dir_checkpoint(log->dir, CHECKPOINT_START);
+        log->retention.checkpoint = dir_checkpoint(log->dir, CHECKPOINT_START);
         dir_full(log->dir, &task->text);
         return;
     }
@@ -96,7 +95,7 @@ static void drop_finished(struct task *task)
         ASSERT(first->base_offset == t->bases[i] && first->working);
         char *path = segment_path(t->path, first->base_offset, "");
         dir_remove_segment_later(log->dir, path,
-                                 log->dir->full ? 0 : log->config.file_delete_delay_ms);
+                                 log->dir->space.full ? 0 : log->config.file_delete_delay_ms);
         mem_free(path);
         log->bytes -= first->size;
         segment_free(first);
@@ -104,7 +103,8 @@ static void drop_finished(struct task *task)
         memmove(log->segments, log->segments + 1, log->segment_count * sizeof *log->segments);
     }
     txns_keep(&log->producers.aborted, log->segments[0]->base_offset, INT64_MAX);
-    if (log->segments[0]->base_offset == t->active_base) { /* else nothing came into it (write_queue.c) */
+    if (log->segments[0]->base_offset ==
+        t->active_base) { /* else nothing came into it (write_queue.c) */
         log->segments[0]->exists = true;
     }
     queue_flush_soon(log);
@@ -120,18 +120,19 @@ static bool below_start(const struct log *log, size_t i)
 static bool may_go(const struct log *log, const struct segment *segment)
 {
     return !segment->working &&
-           (segment->settled || (log->dir->full && segment->end_offset <= log->written));
+           (segment->settled || (log->dir->space.full && segment->end_offset <= log->written));
 }
 
 void retention_step(struct log *log)
 {
-    if (log->delete_checkpoint == 0 || log->cut_wanted || log->failed || log->state != LOG_OPEN) {
+    if (log->retention.checkpoint == 0 || log_is_truncating(log) || log->failed ||
+        log->state != LOG_OPEN) {
         return;
     }
     /* On a full disk what makes room cannot wait for what needs some: then a crash may find the
      * start at the first record that is left, below where it was moved to. */
-    bool told = log->dir->checkpoint_done >= log->delete_checkpoint;
-    if (!told && !log->dir->full) {
+    bool told = log->dir->checkpoints.completed >= log->retention.checkpoint;
+    if (!told && !log->dir->space.full) {
         return;
     }
     size_t count = 0;
@@ -140,7 +141,7 @@ void retention_step(struct log *log)
     }
     bool more = below_start(log, count);
     if (count == 0) {
-        log->delete_checkpoint = more ? log->delete_checkpoint : 0;
+        log->retention.checkpoint = more ? log->retention.checkpoint : 0;
         return;
     }
     struct drop_task *task = task_new(sizeof *task, log->dir, log);
@@ -155,19 +156,19 @@ void retention_step(struct log *log)
     if (!log->segments[count]->exists) {
         task->active_base = log->segments[count]->base_offset;
     }
-    log->delete_checkpoint = more ? log->delete_checkpoint : 0;
-    log->working++;
+    log->retention.checkpoint = more ? log->retention.checkpoint : 0;
+    log->jobs.segment_changes++;
     task->task.run = drop_run;
     task->task.finished = drop_finished;
     task->task.release = drop_release;
-    task_submit(&task->task, log->bulk_lane);
+    task_submit(&task->task, log->jobs.bulk_queue);
 }
 
 /* Begins to delete what lies below the start, if there is anything. */
 static void delete_below_start(struct log *log)
 {
     if (below_start(log, 0)) {
-        log->delete_checkpoint = dir_checkpoint(log->dir, CHECKPOINT_START);
+        log->retention.checkpoint = dir_checkpoint(log->dir, CHECKPOINT_START);
         queue_flush_soon(log); /* on a full disk that checkpoint may never come */
     }
 }
@@ -180,64 +181,12 @@ void log_advance_start(struct log *log, int64_t offset)
     }
     ASSERT(offset <= log->assigned);
     log->start = offset;
-    log->epochs_dirty = epochs_truncate_start(&log->epochs, offset) || log->epochs_dirty;
+    log->epoch_file.dirty = epochs_truncate_start(&log->epochs, offset) || log->epoch_file.dirty;
     epochs_save(log);
-    if (log->noted_high_watermark < offset) {
-        log->noted_high_watermark = offset;
+    if (log->high_watermark < offset) {
+        log->high_watermark = offset;
     }
     delete_below_start(log);
-}
-
-/* ---- retention ----------------------------------------------------------------------------------
- */
-
-/* Where the next one begins: a compacted segment may end in a gap, and hold nothing. */
-static int64_t end_of(const struct log *log, size_t i)
-{
-    return i + 1 < log->segment_count ? log->segments[i + 1]->base_offset
-                                      : log->segments[i]->end_offset;
-}
-
-/* How far the start may move by retention.ms: past segments all of whose records are too old. */
-static int64_t start_by_time(struct log *log, int64_t high_watermark)
-{
-    int64_t start = log->start;
-    if (log->config.retention_ms < 0) {
-        return start;
-    }
-    int64_t now = env_wall_ms(log->env);
-    for (size_t i = 0; i < log->segment_count; i++) {
-        const struct segment *segment = log->segments[i];
-        if (end_of(log, i) > high_watermark ||
-            now - segment_age_from(segment) <= log->config.retention_ms) {
-            break;
-        }
-        if (segment->age_unconfirmed && end_of(log, i) > log->start) {
-            timestamp_check_start(log, segment, high_watermark);
-            break;
-        }
-        start = end_of(log, i);
-    }
-    return start;
-}
-
-/* By retention.bytes: past segments without which the log is still as large. */
-static int64_t start_by_size(const struct log *log, int64_t high_watermark)
-{
-    int64_t start = log->start;
-    int64_t excess = log->bytes - log->config.retention_bytes;
-    if (log->config.retention_bytes < 0) {
-        return start;
-    }
-    for (size_t i = 0; i < log->segment_count; i++) {
-        const struct segment *segment = log->segments[i];
-        if (end_of(log, i) > high_watermark || excess < segment->size) {
-            break;
-        }
-        excess -= segment->size;
-        start = end_of(log, i);
-    }
-    return start;
 }
 
 /* Kafka rolls when a record comes; here an idle log is rolled too, so that what it holds can be
@@ -254,7 +203,7 @@ static void roll_by_age(struct log *log)
     if (since < active->created_ms || since > now) {
         since = active->created_ms;
     }
-    if (now - since > queue_roll_after_ms(log, active)) {
+    if (now - since > policy_roll_after_ms(&log->config, active)) {
         queue_roll(log, active->end_offset);
         queue_flush_soon(log);
     }
@@ -263,19 +212,24 @@ static void roll_by_age(struct log *log)
 void log_tend(struct log *log, int64_t high_watermark)
 {
     ASSERT(log->state == LOG_OPEN);
-    if (log->failed || log->cut_wanted) {
+    if (log->failed || log_is_truncating(log)) {
         return;
     }
     producers_expire(&log->producers, env_now_ms(log->env), log->config.producer_id_expiration_ms);
     roll_by_age(log);
-    if (log->delete_checkpoint == 0) {
+    if (log->retention.checkpoint == 0) {
         delete_below_start(log); /* the start may have been moved before the last one was rolled */
     }
     if (!log->config.cleanup_delete) {
         return;
     }
-    int64_t by_time = start_by_time(log, high_watermark);
-    int64_t by_size = start_by_size(log, high_watermark);
+    struct log_view view = log_view_of(log);
+    const struct segment *unconfirmed = NULL;
+    int64_t by_time = policy_start_by_time(&view, high_watermark, &unconfirmed);
+    if (unconfirmed != NULL) {
+        timestamp_check_start(log, unconfirmed, high_watermark);
+    }
+    int64_t by_size = policy_start_by_size(&view, high_watermark);
     int64_t start = by_time > by_size ? by_time : by_size;
     if (start <= log->start) {
         return;

@@ -58,7 +58,7 @@ static void roll_finished(struct task *task)
 {
     struct roll_task *t = CONTAINER_OF(task, struct roll_task, task);
     struct log *log = task->log;
-    log->working--;
+    log->jobs.segment_changes--;
     size_t at = log_segment_index(log, t->base_offset);
     ASSERT(at < log->segment_count);
     struct segment *segment = log->segments[at];
@@ -89,7 +89,7 @@ static void roll_finished(struct task *task)
     if (!log->failed && at < log_first_unsettled(log) && segment->end_offset > log->durable &&
         segment->end_offset <= log->written) {
         log->durable = segment->end_offset;
-        log->news_durable = true;
+        log->owner.durable_pending = true;
         log_announce(log);
         commit_consider(log);
     }
@@ -111,10 +111,10 @@ void roll_submit(struct log *log, struct segment *segment)
     txns_encode(&log->producers.aborted, segment->base_offset, segment->end_offset, &task->txns);
     segment->snapshot = (struct bytes){0};
     segment->working = true;
-    log->working++;
+    log->jobs.segment_changes++;
     log->entry->clean = false;
     task->task.run = roll_run;
     task->task.finished = roll_finished;
     task->task.release = roll_release;
-    task_submit(&task->task, log->bulk_lane);
+    task_submit(&task->task, log->jobs.bulk_queue);
 }

@@ -47,7 +47,7 @@ static void check_finished(struct task *task)
 {
     struct check_task *t = CONTAINER_OF(task, struct check_task, task);
     struct log *log = task->log;
-    log->checking_timestamps = false;
+    log->retention.checking_timestamps = false;
     if (log->state != LOG_OPEN || log_changed(log, t->generation, t->layout, task->error)) {
         return;
     }
@@ -77,10 +77,10 @@ static void check_release(struct task *task)
 
 void timestamp_check_start(struct log *log, const struct segment *segment, int64_t high_watermark)
 {
-    if (log->checking_timestamps) {
+    if (log->retention.checking_timestamps) {
         return;
     }
-    log->checking_timestamps = true;
+    log->retention.checking_timestamps = true;
     struct check_task *t = task_new(sizeof *t, log->dir, log);
     t->path = segment_path(log->path, segment->base_offset, ".log");
     t->base_offset = segment->base_offset;
@@ -92,5 +92,5 @@ void timestamp_check_start(struct log *log, const struct segment *segment, int64
     t->task.run = check_run;
     t->task.finished = check_finished;
     t->task.release = check_release;
-    task_submit(&t->task, log->bulk_lane);
+    task_submit(&t->task, log->jobs.bulk_queue);
 }

@@ -72,9 +72,7 @@ static enum err remove_segment(struct cut_task *t, struct env_fs *fs, int64_t ba
             continue; /* cut_segment empties it: its name may be all that tells where the log ends
                        */
         }
-        char *path = segment_path(t->path, base_offset, segment_suffixes[i]);
-        e = file_remove(fs, path, &t->task.text);
-        mem_free(path);
+        e = segment_remove_file(fs, t->path, base_offset, segment_suffixes[i], &t->task.text);
     }
     return e == ERR_NONE ? env_fs_sync_dir(fs, t->path, &t->task.text) : e;
 }
@@ -86,11 +84,7 @@ static enum err cut_segment(struct cut_task *t, struct env_fs *fs)
     enum err e = env_fs_open(fs, path, flags, &t->file, &t->task.text);
     mem_free(path);
     if (e == ERR_NOT_FOUND && t->keep) {
-        t->facts = (struct segment_facts){.base_offset = t->facts.base_offset,
-                                          .end_offset = t->facts.base_offset,
-                                          .max_timestamp = -1,
-                                          .max_timestamp_offset = t->facts.base_offset,
-                                          .first_timestamp = -1};
+        t->facts = segment_facts_empty(t->facts.base_offset);
         return ERR_NONE; /* nothing of it was written yet */
     }
     int64_t size = 0;
@@ -131,9 +125,7 @@ static enum err remove_snapshots(struct cut_task *t, struct env_fs *fs)
     t->best_snapshot = -1;
     enum err e = env_fs_list(fs, t->path, on_snapshot, t, &t->task.text);
     for (size_t i = 0; e == ERR_NONE && i < t->snapshot_count; i++) {
-        char *path = segment_path(t->path, t->snapshots[i], ".snapshot");
-        e = file_remove(fs, path, &t->task.text);
-        mem_free(path);
+        e = segment_remove_file(fs, t->path, t->snapshots[i], ".snapshot", &t->task.text);
     }
     return e == ERR_NONE && t->snapshot_count > 0 ? env_fs_sync_dir(fs, t->path, &t->task.text) : e;
 }
@@ -149,9 +141,7 @@ static enum err cut_txns(struct cut_task *t, struct env_fs *fs)
     if (e == ERR_NONE && content.size > 0) {
         e = txns_write(fs, t->path, t->facts.base_offset, &content, &t->task.text);
     } else if (e == ERR_NONE) {
-        char *path = segment_path(t->path, t->facts.base_offset, ".txnindex");
-        e = file_remove(fs, path, &t->task.text);
-        mem_free(path);
+        e = segment_remove_file(fs, t->path, t->facts.base_offset, ".txnindex", &t->task.text);
     }
     txns_free(&kept);
     bytes_free(&content);
@@ -204,7 +194,7 @@ static void cut_run(struct task *task, struct env_fs *fs)
 
 static void replay_deferred(struct log *log)
 {
-    LIST_FOREACH(node, &log->deferred) {
+    LIST_FOREACH(node, &log->truncation.deferred) {
         struct pending *pending = CONTAINER_OF(node, struct pending, node);
         if (pending->batch.producer_id >= 0) {
             struct producer_append append =
@@ -229,7 +219,7 @@ static void cut_finished(struct task *task)
 {
     struct cut_task *t = CONTAINER_OF(task, struct cut_task, task);
     struct log *log = task->log;
-    log->writing = false;
+    log->writer.busy = false;
     log->layout++;
     if (task->error != ERR_NONE) {
         err_wrap(&task->text, "truncate %s to %lld", log->name, (long long)t->offset);
@@ -260,26 +250,26 @@ static void cut_finished(struct task *task)
         queue_flush_soon(log); /* cut again meanwhile, lower */
         return;
     }
-    log->cut_wanted = false;
-    log->cut_fully = false;
+    log->truncation.state = TRUNCATION_NONE;
     if (t->fully && log->entry->cleaned == 0) {
         log->entry->cleaned = -1; /* what had gaps is gone */
         dir_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
-    log->cut_end = segment->end_offset;
+    log->truncation.file_end_offset = segment->end_offset;
     int64_t end = segment->end_offset > log->start ? segment->end_offset : log->start;
-    bool more = !list_empty(&log->deferred);
+    bool more = !list_empty(&log->truncation.deferred);
     if (more) {
-        end = batch_next_offset(&CONTAINER_OF(log->deferred.prev, struct pending, node)->batch);
+        end = batch_next_offset(
+            &CONTAINER_OF(log->truncation.deferred.prev, struct pending, node)->batch);
     }
     if (end < log->assigned) {
         /* The offset lay within a batch, or in a gap. */
-        log->cut_offset = more ? log->cut_offset : end;
+        log->truncation.offset = more ? log->truncation.offset : end;
         log->assigned = end;
         log->written = lower(log->written, end);
         log->durable = lower(log->durable, end);
         epochs_cut(log, end);
-        log->news_written = true;
+        log->owner.written_pending = true;
         log_announce(log);
     }
     if (t->rebuild_producers) {
@@ -297,8 +287,8 @@ static void cut_submit(struct log *log)
 {
     struct cut_task *task = task_new(sizeof *task, log->dir, log);
     task->path = mem_strdup(log->path);
-    task->offset = log->cut_offset;
-    task->fully = log->cut_fully;
+    task->offset = log->truncation.offset;
+    task->fully = log->truncation.state == TRUNCATION_FULL;
     task->generation = log->generation;
     task->index_interval_bytes = log->config.index_interval_bytes;
     task->start_offset = log->start;
@@ -306,7 +296,7 @@ static void cut_submit(struct log *log)
     int64_t keep = -1;
     for (size_t i = 0; i < log->segment_count; i++) {
         int64_t base = log->segments[i]->base_offset;
-        if (log->cut_fully || base >= log->cut_offset) {
+        if (log->truncation.state == TRUNCATION_FULL || base >= log->truncation.offset) {
             *MEM_PUSH(task->bases, task->base_count, task->base_capacity) = base;
         } else {
             *MEM_PUSH(task->kept_bases, task->kept_count, task->kept_capacity) = base;
@@ -316,40 +306,45 @@ static void cut_submit(struct log *log)
     }
     task->keep = keep >= 0;
     /* With nothing left below a cut in the first gap the log ends where it begins. */
-    task->facts.base_offset = task->keep ? keep : lower(log->cut_offset, log->start);
-    log->writing = true;
+    task->facts.base_offset = task->keep ? keep : lower(log->truncation.offset, log->start);
+    log->writer.busy = true;
     log->entry->clean = false;
     task->task.run = cut_run;
     task->task.finished = cut_finished;
     task->task.release = cut_release;
-    task_submit(&task->task, log->lane);
+    task_submit(&task->task, log->writer.queue);
+}
+
+static void check_truncation(const struct log *log)
+{
+    ASSERT(log_is_truncating(log) || list_empty(&log->truncation.deferred));
+    ASSERT(!log_is_truncating(log) || log->truncation.offset >= 0);
+    ASSERT(log->truncation.checkpoint <= log->dir->checkpoints.requested);
 }
 
 bool cut_step(struct log *log)
 {
-    if (!log->cut_wanted) {
+    check_truncation(log);
+    if (!log_is_truncating(log)) {
         return false;
     }
-    ASSERT(!log->writing && list_empty(&log->queue));
-    if (log->working == 0 && !log->epochs_saving &&
-        log->dir->checkpoint_done >= log->cut_checkpoint) {
+    ASSERT(!log->writer.busy && list_empty(&log->writer.batches));
+    if (log->jobs.segment_changes == 0 && log->epoch_file.sync.state != SYNC_RUNNING &&
+        log->dir->checkpoints.completed >= log->truncation.checkpoint) {
         cut_submit(log);
     }
     return true;
 }
 
-/* ---- asking -------------------------------------------------------------------------------------
- */
-
 /* The start of the queued or recent batch that `offset` lies within. */
 static int64_t batch_start(const struct log *log, int64_t offset)
 {
     size_t slot = 0;
-    const struct recent *recent = recents_find(&log->recents, offset, &slot);
+    const struct recent *recent = recents_find(&log->positions, offset, &slot);
     if (recent != NULL && recent->base_offset < offset) {
         return recent->base_offset;
     }
-    const struct list *lists[2] = {&log->queue, &log->deferred};
+    const struct list *lists[2] = {&log->writer.batches, &log->truncation.deferred};
     for (int i = 0; i < 2; i++) {
         LIST_FOREACH(node, lists[i]) {
             const struct pending *pending = CONTAINER_OF(node, struct pending, node);
@@ -367,7 +362,7 @@ static int64_t batch_start(const struct log *log, int64_t offset)
 static int64_t sure_end(const struct log *log, int64_t offset)
 {
     size_t slot = 0;
-    const struct recent *recent = recents_find(&log->recents, offset - 1, &slot);
+    const struct recent *recent = recents_find(&log->positions, offset - 1, &slot);
     size_t i = log->segment_count;
     if (recent != NULL && recent->last_offset == offset - 1) {
         return offset;
@@ -382,7 +377,7 @@ static int64_t sure_end(const struct log *log, int64_t offset)
 /* Nothing behind the latest cut is durable yet. */
 static bool at_cut(const struct log *log)
 {
-    return log->cut_wanted || log->durable <= log->cut_offset;
+    return log_is_truncating(log) || log->durable <= log->truncation.offset;
 }
 
 int64_t log_shown_end(const struct log *log)
@@ -391,38 +386,42 @@ int64_t log_shown_end(const struct log *log)
         return log->durable;
     }
     /* A cut syncs the segment it ends in; those before, begun since an earlier one, come later. */
-    int64_t end = lower(log->durable, log->cut_end);
+    int64_t end = lower(log->durable, log->truncation.file_end_offset);
     size_t i = log_first_unsettled(log);
-    return log->shut || i + 1 >= log->segment_count ? end
-                                                    : lower(end, log->segments[i]->base_offset);
+    return log->closing.state == CLOSING_FLUSHED || i + 1 >= log->segment_count
+               ? end
+               : lower(end, log->segments[i]->base_offset);
 }
 
 static void want_cut(struct log *log, int64_t offset, bool fully)
 {
-    log->cut_end = lower(at_cut(log) ? log->cut_end : offset, sure_end(log, offset));
+    log->truncation.file_end_offset =
+        lower(at_cut(log) ? log->truncation.file_end_offset : offset, sure_end(log, offset));
     log->generation++;
-    log->epochs_kept_end = lower(log->epochs_kept_end, fully ? 0 : offset);
+    log->epoch_file.end_offset = lower(log->epoch_file.end_offset, fully ? 0 : offset);
     clean_cancel(log);
     if (log->entry->cleaned > offset || (fully && log->entry->cleaned >= 0)) {
         log->entry->cleaned = fully ? 0 : offset; /* until it is cut it has gaps still */
         dir_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
     queue_drop(log, fully ? -1 : offset);
-    if (log->cut_wanted && log->cut_fully) {
+    if (log->truncation.state == TRUNCATION_FULL) {
         /* Everything goes anyway; what is left of `deferred` lies below `offset`. */
-        log->cut_offset = fully || offset < log->cut_offset ? offset : log->cut_offset;
+        log->truncation.offset =
+            fully || offset < log->truncation.offset ? offset : log->truncation.offset;
     } else {
-        log->cut_offset =
-            log->cut_wanted && !fully && log->cut_offset < offset ? log->cut_offset : offset;
-        log->cut_fully = fully;
+        log->truncation.offset = log_is_truncating(log) && !fully && log->truncation.offset < offset
+                                     ? log->truncation.offset
+                                     : offset;
+        log->truncation.state = fully ? TRUNCATION_FULL : TRUNCATION_TO_OFFSET;
     }
-    log->cut_wanted = true;
     const struct dir_entry *entry = log->entry;
     /* What was handed over last may not have come into the files: they promise what they did. */
-    if (fully || entry->saved_recovery_point > log->cut_end ||
-        entry->saved_high_watermark > log->cut_end || entry->kept_recovery_point > log->cut_end ||
-        entry->kept_high_watermark > log->cut_end) {
-        log->cut_checkpoint =
+    if (fully || entry->saved_recovery_point > log->truncation.file_end_offset ||
+        entry->saved_high_watermark > log->truncation.file_end_offset ||
+        entry->kept_recovery_point > log->truncation.file_end_offset ||
+        entry->kept_high_watermark > log->truncation.file_end_offset) {
+        log->truncation.checkpoint =
             dir_checkpoint(log->dir, CHECKPOINT_HIGH_WATERMARK | CHECKPOINT_RECOVERY_POINT |
                                          (fully ? CHECKPOINT_START : 0));
     }
@@ -452,8 +451,8 @@ void log_truncate(struct log *log, int64_t offset)
     log->assigned = offset;
     log->written = lower(log->written, offset);
     log->durable = lower(log->durable, offset);
-    log->noted_high_watermark = lower(log->noted_high_watermark, offset);
-    recents_truncate(&log->recents, offset);
+    log->high_watermark = lower(log->high_watermark, offset);
+    recents_truncate(&log->positions, offset);
     epochs_cut(log, offset);
     if (!producers_truncate(&log->producers, offset)) {
         log->producers_known = false;
@@ -474,9 +473,9 @@ void log_truncate_fully(struct log *log, int64_t offset)
     log->assigned = offset;
     log->written = offset;
     log->durable = offset;
-    log->noted_high_watermark = offset;
-    recents_free(&log->recents);
-    log->epochs_dirty = log->epochs.count > 0 || log->epochs_dirty;
+    log->high_watermark = offset;
+    recents_free(&log->positions);
+    log->epoch_file.dirty = log->epochs.count > 0 || log->epoch_file.dirty;
     epochs_free(&log->epochs);
     producers_free(&log->producers);
     log->producers_known = true;

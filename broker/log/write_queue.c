@@ -5,8 +5,8 @@
  * writes each segment's share with one call; the job's news moves `written`. What is appended
  * meanwhile is the next job.
  *
- * A cut (truncate.c) is a barrier: what was queued before and lies below it is written first; what is
- * appended after it waits unplaced in `deferred`, because the position it will get is not known
+ * A cut (truncate.c) is a barrier: what was queued before and lies below it is written first; what
+ * is appended after it waits unplaced in `deferred`, because the position it will get is not known
  * yet.
  *
  * A full disk, or one that has no more left than is kept for metadata: what could not be written
@@ -65,12 +65,9 @@ static void drop_list(struct list *list, int64_t offset)
 
 void queue_drop(struct log *log, int64_t offset)
 {
-    drop_list(&log->queue, offset);
-    drop_list(&log->deferred, offset);
+    drop_list(&log->writer.batches, offset);
+    drop_list(&log->truncation.deferred, offset);
 }
-
-/* ---- placing ------------------------------------------------------------------------------------
- */
 
 void queue_roll(struct log *log, int64_t base_offset)
 {
@@ -84,41 +81,11 @@ void queue_roll(struct log *log, int64_t base_offset)
         active->sealed = true;
         /* Only a state that ends exactly here may be kept: one that knows of later batches would
          * call them duplicates after a crash that lost them. */
-        if (log->producers_known && list_empty(&log->deferred)) {
+        if (log->producers_known && list_empty(&log->truncation.deferred)) {
             producers_snapshot(&log->producers, &active->snapshot);
         }
     }
     log_add_segment(log, segment_new(base_offset, env_wall_ms(log->env)));
-}
-
-int64_t queue_roll_after_ms(const struct log *log, const struct segment *segment)
-{
-    const struct log_config *config = &log->config;
-    int64_t after_ms = config->segment_ms;
-    /* Only rolled segments are compacted: what is overdue must not wait for a longer segment.ms. */
-    if (config->compacted && config->max_compaction_lag_ms > 0 &&
-        config->max_compaction_lag_ms < after_ms) {
-        after_ms = config->max_compaction_lag_ms;
-    }
-    /* The jitter was drawn for the segment.ms of then: some time must be left of any other. */
-    return after_ms > 0 ? after_ms - segment->jitter_ms % after_ms : after_ms;
-}
-
-static bool roll_due(const struct log *log, const struct segment *active, const struct batch *batch)
-{
-    if (active->size == 0) {
-        return false;
-    }
-    if (active->size + (int64_t)batch->size > log->config.segment_bytes ||
-        batch_last_offset(batch) - active->base_offset > INT32_MAX ||
-        index_full(&active->index, log->config.segment_index_bytes)) {
-        return true;
-    }
-    /* Kafka: by record time when there is one, else by the age of the segment. */
-    int64_t waited = active->first_timestamp >= 0 && batch->max_timestamp >= 0
-                         ? batch->max_timestamp - active->first_timestamp
-                         : env_wall_ms(log->env) - active->created_ms;
-    return waited > queue_roll_after_ms(log, active);
 }
 
 /* Where the next segment begins: not with a batch that a compacted leader sent after a gap, since
@@ -156,7 +123,7 @@ static void place(struct log *log, struct pending *pending)
     const struct batch *batch = &pending->batch;
     leap(log, batch);
     struct segment *active = log_active(log);
-    if (active == NULL || roll_due(log, active, batch)) {
+    if (active == NULL || policy_should_roll(&log->config, active, batch, env_wall_ms(log->env))) {
         queue_roll(log, next_base(log));
         active = log_active(log);
     }
@@ -172,9 +139,9 @@ static void place(struct log *log, struct pending *pending)
     if (batch->max_timestamp < 0) {
         active->modified_ms = env_wall_ms(log->env);
     }
-    recents_push(&log->recents, &recent);
+    recents_push(&log->positions, &recent);
     log->bytes += (int64_t)batch->size;
-    list_push(&log->queue, &pending->node);
+    list_push(&log->writer.batches, &pending->node);
 }
 
 void queue_add(struct log *log, struct buf *buf, size_t at, const struct batch *batch)
@@ -185,8 +152,8 @@ void queue_add(struct log *log, struct buf *buf, size_t at, const struct batch *
     pending->at = at;
     pending->batch = *batch;
     list_init(&pending->node);
-    if (log->cut_wanted) {
-        list_push(&log->deferred, &pending->node);
+    if (log_is_truncating(log)) {
+        list_push(&log->truncation.deferred, &pending->node);
     } else {
         place(log, pending);
     }
@@ -196,20 +163,17 @@ void queue_add(struct log *log, struct buf *buf, size_t at, const struct batch *
 
 void queue_undefer(struct log *log)
 {
-    ASSERT(!log->cut_wanted);
-    while (!list_empty(&log->deferred)) {
+    ASSERT(!log_is_truncating(log));
+    while (!list_empty(&log->truncation.deferred)) {
         /* Unlinked only once placed: a roll in between sees that others wait (queue_roll). */
-        struct pending *pending = CONTAINER_OF(log->deferred.next, struct pending, node);
+        struct pending *pending = CONTAINER_OF(log->truncation.deferred.next, struct pending, node);
         struct list marker;
-        list_push(&log->deferred, &marker);
+        list_push(&log->truncation.deferred, &marker);
         list_remove(&pending->node);
         place(log, pending);
         list_remove(&marker);
     }
 }
-
-/* ---- writing ------------------------------------------------------------------------------------
- */
 
 static void write_release(struct task *task)
 {
@@ -271,10 +235,11 @@ static void write_run_job(struct task *task, struct env_fs *fs)
 
 static void wait_for_room(struct log *log, struct write_task *t)
 {
-    list_splice(&t->batches, &log->queue);
-    list_splice(&log->queue, &t->batches);
-    if (log->cut_wanted) {
-        drop_list(&log->queue, log->cut_fully ? -1 : log->cut_offset);
+    list_splice(&t->batches, &log->writer.batches);
+    list_splice(&log->writer.batches, &t->batches);
+    if (log_is_truncating(log)) {
+        drop_list(&log->writer.batches,
+                  log->truncation.state == TRUNCATION_FULL ? -1 : log->truncation.offset);
     }
     dir_full(log->dir, &t->task.text);
     room_wanted(log);
@@ -284,7 +249,7 @@ static void write_finished(struct task *task)
 {
     struct write_task *t = CONTAINER_OF(task, struct write_task, task);
     struct log *log = task->log;
-    log->writing = false;
+    log->writer.busy = false;
     files_release(log);
     if (t->looks && task->error == ERR_NONE) {
         dir_saw_space(log->dir, t->free_bytes, t->total_bytes);
@@ -318,12 +283,13 @@ static void write_finished(struct task *task)
         }
     }
     int64_t end = t->end_offset;
-    if (log->cut_wanted && (log->cut_fully || end > log->cut_offset)) {
-        end = log->cut_offset;
+    if (log_is_truncating(log) &&
+        (log->truncation.state == TRUNCATION_FULL || end > log->truncation.offset)) {
+        end = log->truncation.offset;
     }
     if (!log->failed && end > log->written) {
         log->written = end;
-        log->news_written = true;
+        log->owner.written_pending = true;
         log_announce(log);
         epochs_save(log);
         commit_consider(log);
@@ -358,69 +324,61 @@ static void submit_write(struct log *log)
 {
     struct write_task *task = task_new(sizeof *task, log->dir, log);
     list_init(&task->batches);
-    LIST_FOREACH(node, &log->queue) {
+    LIST_FOREACH(node, &log->writer.batches) {
         add_to_run(task, log, CONTAINER_OF(node, struct pending, node));
     }
-    list_splice(&task->batches, &log->queue);
+    list_splice(&task->batches, &log->writer.batches);
     task->looks = room_doubtful(log, task->bytes);
-    log->writing = true;
+    log->writer.busy = true;
     log->entry->clean = false;
     task->task.run = write_run_job;
     task->task.finished = write_finished;
     task->task.release = write_release;
-    task_submit(&task->task, log->lane);
+    task_submit(&task->task, log->writer.queue);
 }
 
 static void submit_rolls(struct log *log)
 {
-    if (log->dir->full) {
+    if (log->dir->space.full) {
         return;
     }
     for (size_t i = log_first_unsettled(log); i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
-        if (segment->sealed && !segment->working && segment->exists && !log->cut_wanted &&
+        if (segment->sealed && !segment->working && segment->exists && !log_is_truncating(log) &&
             segment->end_offset <= log->written) {
             roll_submit(log, segment);
         }
     }
 }
 
-static void flush(struct env_post *post)
+void queue_flush(struct env_post *post)
 {
-    struct log *log = CONTAINER_OF(post, struct log, flush_post);
-    if (log->failed || log->writing || log->shutting ||
+    struct log *log = CONTAINER_OF(post, struct log, writer.post);
+    if (log->failed || log->writer.busy || log->closing.state != CLOSING_IDLE ||
         (log->state != LOG_OPEN && log->state != LOG_CLOSING)) {
         return;
     }
-    bool waits = !list_empty(&log->queue) || log->cut_wanted;
-    if (waits && log->dir->full && log->state == LOG_CLOSING) {
+    bool waits = !list_empty(&log->writer.batches) || log_is_truncating(log);
+    if (waits && log->dir->space.full && log->state == LOG_CLOSING) {
         struct err_text text;
         err_set(&text, "close log %s: log directory %s is full", log->name, log->dir->path);
         log_give_up(log, ERR_NO_SPACE, &text);
-        env_post(log->env, &log->settle_post);
+        env_post(log->env, &log->closing.post);
         return;
     }
-    if (log->dir->full) {
+    if (log->dir->space.full) {
         room_wanted(log);
     }
     if (waits && !make_ready(log)) {
         return;
     }
-    if (list_empty(&log->queue) && cut_step(log)) {
+    if (list_empty(&log->writer.batches) && cut_step(log)) {
         return;
     }
-    bool tries = !log->dir->full || log->events.full == NULL; /* see give_back */
-    if (!list_empty(&log->queue) && tries && files_admit(log)) {
+    bool tries = !log->dir->space.full || log->owner.events.full == NULL; /* see give_back */
+    if (!list_empty(&log->writer.batches) && tries && files_admit(log)) {
         submit_write(log);
     }
     submit_rolls(log);
     retention_step(log);
-}
-
-void queue_flush_soon(struct log *log)
-{
-    if (log->flush_post.run == NULL) {
-        env_post_init(&log->flush_post, flush);
-    }
-    env_post(log->env, &log->flush_post);
 }

@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "broker/log/format/format.h"
+#include "broker/log/log.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "tests/sim/env/sim.h"

@@ -42,9 +42,8 @@ void clean_free(struct clean *c)
 
 static enum err open_source(struct clean *c, struct env_fs *fs, struct err_text *text)
 {
-    char *path = segment_path(c->path, c->sources[c->at].base_offset, ".log");
-    enum err e = env_fs_open(fs, path, ENV_OPEN_READ, &c->from, text);
-    mem_free(path);
+    enum err e = segment_open_file(fs, c->path, c->sources[c->at].base_offset, ".log",
+                                   ENV_OPEN_READ, &c->from, text);
     return e;
 }
 
@@ -116,9 +115,6 @@ static enum err read_batches(struct clean *c, struct env_fs *fs, int64_t budget_
     }
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
-
-/* ---- the map ------------------------------------------------------------------------------------
- */
 
 /* ERR_BUSY: it is full. */
 static enum err map_batch(struct clean *c, struct env_fs *fs, const struct scanned *found,
@@ -192,9 +188,6 @@ static enum err map_step(struct clean *c, struct env_fs *fs, int64_t budget_byte
     }
     return ERR_NONE;
 }
-
-/* ---- copying ------------------------------------------------------------------------------------
- */
 
 struct judged {
     const struct clean *clean;
@@ -372,11 +365,7 @@ static enum err copy_step(struct clean *c, struct env_fs *fs, int64_t budget_byt
         mem_free(path);
         int64_t base = c->sources[c->group].base_offset;
         index_free(&c->facts.index);
-        c->facts = (struct segment_facts){.base_offset = base,
-                                          .end_offset = base,
-                                          .max_timestamp = -1,
-                                          .max_timestamp_offset = base,
-                                          .first_timestamp = -1};
+        c->facts = segment_facts_empty(base);
         c->to_size = 0;
     }
     while (e == ERR_NONE && c->at < c->group_end && c->step_bytes < budget_bytes) {
@@ -394,9 +383,6 @@ static enum err copy_step(struct clean *c, struct env_fs *fs, int64_t budget_byt
     }
     return e;
 }
-
-/* ---- replacing ----------------------------------------------------------------------------------
- */
 
 static enum err write_index(struct clean *c, struct env_fs *fs, const struct bytes *content,
                             const char *suffix, struct err_text *text)
@@ -489,10 +475,9 @@ static enum err rename_all(struct clean *c, struct env_fs *fs, int64_t base_offs
 static bool has_snapshot(const struct clean *c, struct env_fs *fs, int64_t offset)
 {
     struct env_file *file = NULL;
-    char *path = segment_path(c->path, offset, ".snapshot");
-    bool has = env_fs_open(fs, path, ENV_OPEN_READ, &file, NULL) == ERR_NONE;
+    bool has =
+        segment_open_file(fs, c->path, offset, ".snapshot", ENV_OPEN_READ, &file, NULL) == ERR_NONE;
     env_file_unref(file);
-    mem_free(path);
     return has;
 }
 
@@ -505,9 +490,7 @@ static enum err drop_source(struct clean *c, struct env_fs *fs, int64_t base_off
     enum err e = ERR_NONE;
     for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
         if (with_snapshot || strcmp(segment_suffixes[i], ".snapshot") != 0) {
-            char *path = segment_path(c->path, base_offset, segment_suffixes[i]);
-            e = file_remove(fs, path, text);
-            mem_free(path);
+            e = segment_remove_file(fs, c->path, base_offset, segment_suffixes[i], text);
         }
     }
     return e;

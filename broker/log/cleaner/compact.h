@@ -3,7 +3,7 @@
 #define BROKER_LOG_CLEANER_COMPACT_H
 
 #include "broker/log/cleaner/offset_map.h"
-#include "broker/log/log_internal.h"
+#include "broker/log/format/segment_file.h"
 
 struct clean_source {
     int64_t base_offset;

@@ -1,9 +1,9 @@
 /* Chooses the log to compact (Kafka's LogCleanerManager) and drives the work from the event loop.
  *
  * Each log directory compacts one log at a time, the dirtiest eligible one first, and pauses for
- * log.cleaner.backoff.ms when there is none. The work (compact.c) runs in steps of a megabyte, so it
- * can be throttled, or cancelled when the log is truncated, closed, deleted or fails. The swap of a
- * group cannot be cancelled; it counts as `working`, which truncation and deletion wait for.
+ * log.cleaner.backoff.ms when there is none. The work (compact.c) runs in steps of a megabyte, so
+ * it can be throttled, or cancelled when the log is truncated, closed, deleted or fails. The swap
+ * of a group cannot be cancelled; it counts as `working`, which truncation and deletion wait for.
  *
  * Never compacted: the active segment, records at or above the high watermark or last stable
  * offset, and records younger than min.compaction.lag.ms.
@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "broker/log/cleaner/compact.h"
+#include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
 enum { STEP_BYTES = 1 << 20, AGAIN_MS = 1000, LEAST_PAUSE_MS = 10 };
@@ -28,64 +29,21 @@ struct log_cleaner log_cleaner_default(void)
 
 void log_dir_configure_cleaner(struct log_dir *dir, const struct log_cleaner *cleaner)
 {
-    dir->cleaner = *cleaner;
-    if (dir->ready && !dir->failed && !dir->closing) {
+    dir->cleaner.config = *cleaner;
+    if (dir->ready && !dir->failed && dir->close.state == DIR_CLOSE_NONE) {
         cleaner_start(dir);
     }
-}
-
-/* ---- how dirty ----------------------------------------------------------------------------------
- */
-
-struct dirt {
-    int64_t dirty_offset; /* where the dirty part begins */
-    size_t segments;      /* that may be touched, from the first on */
-    int64_t clean_bytes;
-    int64_t dirty_bytes;
-};
-
-/* Whether a dirty, rolled segment starts with a batch older than max.compaction.lag.ms (KIP-354).
- * As in Kafka, that segment need not be cleanable itself. */
-static bool is_overdue(const struct log *log, int64_t dirty_offset)
-{
-    for (size_t i = 0; i + 1 < log->segment_count; i++) {
-        const struct segment *segment = log->segments[i];
-        int64_t oldest =
-            segment->first_timestamp >= 0 ? segment->first_timestamp : segment->created_ms;
-        if (segment->end_offset > dirty_offset &&
-            env_wall_ms(log->env) - oldest > log->config.max_compaction_lag_ms) {
-            return true;
-        }
-    }
-    return false;
 }
 
 /* Measures the cleanable segments that end at or below `recovery_point`. */
 static struct dirt dirt_of(const struct log *log, int64_t recovery_point)
 {
-    struct dirt d = {.dirty_offset = log->entry->cleaned};
-    int64_t limit = log_last_stable_offset(log, log->noted_high_watermark);
-    int64_t now = env_wall_ms(log->env);
-    int64_t min_lag_ms = log->config.min_compaction_lag_ms;
-    if (d.dirty_offset < log->start || d.dirty_offset > log->assigned) {
-        d.dirty_offset = log->start; /* the cleaner checkpoint is stale */
-    }
-    for (size_t i = 0; i + 1 < log->segment_count; i++) {
-        const struct segment *segment = log->segments[i];
-        bool dirty = segment->end_offset > d.dirty_offset;
-        if (!segment->settled || segment->working || segment->end_offset > limit ||
-            segment->end_offset > recovery_point ||
-            (dirty && min_lag_ms > 0 && now - segment_age_from(segment) < min_lag_ms)) {
-            break;
-        }
-        d.segments++;
-        if (dirty) {
-            d.dirty_bytes += segment->size;
-        } else {
-            d.clean_bytes += segment->size;
-        }
-    }
-    return d;
+    struct log_view view = log_view_of(log);
+    int64_t cleaned = log->entry->cleaned;
+    int64_t stable = log_last_stable_offset(log, log->high_watermark);
+    bool checkpoint_is_stale = cleaned < log->start || cleaned > log->assigned;
+    return policy_cleanable(&view, checkpoint_is_stale ? log->start : cleaned,
+                            stable < recovery_point ? stable : recovery_point);
 }
 
 static double ratio_of(const struct dirt *d)
@@ -96,42 +54,35 @@ static double ratio_of(const struct dirt *d)
 
 static bool may_be_cleaned(const struct log *log)
 {
-    return log->state == LOG_OPEN && !log->failed && !log->cut_wanted && log->config.compacted &&
-           log->producers_known && log->delete_checkpoint == 0 && log->clean == NULL;
+    return log->state == LOG_OPEN && !log->failed && !log_is_truncating(log) &&
+           log->config.compacted && log->producers_known && log->retention.checkpoint == 0 &&
+           log->cleaning.compaction == NULL;
 }
-
-/* ---- readers ------------------------------------------------------------------------------------
- *
- * While a group is swapped its files are partly the old and partly the new ones.
- */
 
 static bool is_swapped(const struct log *log)
 {
-    return log->clean_swapping && log->state == LOG_OPEN && !log->failed;
+    return log_is_swapping(log) && log->state == LOG_OPEN && !log->failed;
 }
 
 bool clean_parks(struct task *task, const struct segment *segment)
 {
     bool parks = is_swapped(task->log) && segment->working && segment->settled;
     if (parks) {
-        list_push(&task->dir->parked, &task->parked);
+        list_push(&task->dir->cleaner.delayed_reads, &task->parked);
     }
     return parks;
 }
 
 static void unpark(struct env_post *post)
 {
-    struct log_dir *dir = CONTAINER_OF(post, struct log_dir, parked_post);
-    bool waits = dir->cleaning != NULL && is_swapped(dir->cleaning);
-    struct list *node = waits ? NULL : list_pop(&dir->parked);
+    struct log_dir *dir = CONTAINER_OF(post, struct log_dir, cleaner.resume_post);
+    bool waits = dir->cleaner.log != NULL && is_swapped(dir->cleaner.log);
+    struct list *node = waits ? NULL : list_pop(&dir->cleaner.delayed_reads);
     if (node != NULL) {
         env_post(dir->env, post);
         task_skip(CONTAINER_OF(node, struct task, parked));
     }
 }
-
-/* ---- one compaction -----------------------------------------------------------------------------
- */
 
 struct clean_task {
     struct task task;
@@ -144,11 +95,12 @@ static void clean_submit(struct log *log);
 static struct clean *clean_detach(struct log *log)
 {
     struct log_dir *dir = log->dir;
-    struct clean *c = log->clean;
-    ASSERT(dir->cleaning == log && !log->clean_stepping);
-    env_timer_cancel(dir->env, &dir->clean_step_timer);
-    dir->cleaning = NULL;
-    log->clean = NULL;
+    struct clean *c = log->cleaning.compaction;
+    ASSERT(dir->cleaner.log == log && log->cleaning.state == CLEANING_PAUSED);
+    env_timer_cancel(dir->env, &dir->cleaner.step_timer);
+    dir->cleaner.log = NULL;
+    log->cleaning.compaction = NULL;
+    log->cleaning.state = CLEANING_IDLE;
     return c;
 }
 
@@ -182,17 +134,26 @@ static void clean_end(struct log *log)
     task->task.run = remove_run;
     task->task.finished = remove_finished;
     task->task.release = remove_release;
-    task_submit(&task->task, dir->clean_lane);
+    task_submit(&task->task, dir->cleaner.queue);
+}
+
+static void check_cleaning(const struct log *log)
+{
+    bool active = log->cleaning.state != CLEANING_IDLE;
+    ASSERT(active == (log->cleaning.compaction != NULL) &&
+           active == (log->dir->cleaner.log == log));
+    ASSERT(!log_is_swapping(log) || log->jobs.segment_changes > 0);
 }
 
 void clean_cancel(struct log *log)
 {
-    if (log->clean == NULL) {
+    check_cleaning(log);
+    if (log->cleaning.compaction == NULL) {
         return;
     }
-    env_post(log->env, &log->dir->parked_post);
-    if (log->clean_stepping || log->clean_swapping) {
-        log->clean_cancelled = true;
+    env_post(log->env, &log->dir->cleaner.resume_post);
+    if (log->cleaning.state != CLEANING_PAUSED) {
+        log->cleaning.cancelled = true;
     } else {
         clean_end(log);
     }
@@ -200,8 +161,8 @@ void clean_cancel(struct log *log)
 
 void clean_drop(struct log *log)
 {
-    if (log->clean != NULL) {
-        log->clean_stepping = false;
+    if (log->cleaning.compaction != NULL) {
+        log->cleaning.state = CLEANING_PAUSED;
         clean_free(clean_detach(log));
     }
 }
@@ -251,12 +212,12 @@ static void clean_begin(struct log *log, const struct dirt *d)
     }
     take_producers(c, log);
     txns_encode(&log->producers.aborted, 0, INT64_MAX, &c->txns);
-    keymap_init(&c->map, (size_t)dir->cleaner.dedupe_buffer_bytes, secret);
+    keymap_init(&c->map, (size_t)dir->cleaner.config.dedupe_buffer_bytes, secret);
     c->phase = CLEAN_MAP;
-    log->clean = c;
-    log->clean_cancelled = false;
-    log->clean_swapping = false;
-    dir->cleaning = log;
+    log->cleaning.compaction = c;
+    log->cleaning.cancelled = false;
+    log->cleaning.state = CLEANING_PAUSED;
+    dir->cleaner.log = log;
     clean_submit(log);
 }
 
@@ -265,7 +226,7 @@ static bool group_stands(const struct log *log, const struct clean *c, size_t *f
 {
     *first = log_segment_index(log, c->sources[c->group].base_offset);
     size_t count = c->group_end - c->group;
-    if (*first + count >= log->segment_count || log->cut_wanted) {
+    if (*first + count >= log->segment_count || log_is_truncating(log)) {
         return false;
     }
     for (size_t i = 0; i < count; i++) {
@@ -281,7 +242,7 @@ static bool group_stands(const struct log *log, const struct clean *c, size_t *f
 /* From here on readers look at what the files hold by then (read.c, offset_for_time.c). */
 static void begin_swap(struct log *log, size_t first)
 {
-    const struct clean *c = log->clean;
+    const struct clean *c = log->cleaning.compaction;
     if (log->entry->cleaned < 0) { /* gaps are no damage from now on, should this be given up */
         log->entry->cleaned = c->dirty_offset;
         dir_checkpoint(log->dir, CHECKPOINT_CLEANER);
@@ -290,28 +251,28 @@ static void begin_swap(struct log *log, size_t first)
         log->segments[first + i - c->group]->working = true;
     }
     log->layout++;
-    recents_forget(&log->recents, c->sources[c->group_end - 1].end_offset);
-    log->working++;
-    log->clean_swapping = true;
+    recents_forget(&log->positions, c->sources[c->group_end - 1].end_offset);
+    log->jobs.segment_changes++;
+    log->cleaning.state = CLEANING_SWAP_PAUSED;
 }
 
 /* Nothing was replaced yet: all is as it was. */
 static void call_off_swap(struct log *log)
 {
-    const struct clean *c = log->clean;
+    const struct clean *c = log->cleaning.compaction;
     size_t first = log_segment_index(log, c->sources[c->group].base_offset);
     for (size_t i = c->group; i < c->group_end; i++) {
         log->segments[first + i - c->group]->working = false;
     }
-    log->working--;
-    log->clean_swapping = false;
-    env_post(log->env, &log->dir->parked_post);
+    log->jobs.segment_changes--;
+    log->cleaning.state = CLEANING_PAUSED;
+    env_post(log->env, &log->dir->cleaner.resume_post);
     queue_flush_soon(log); /* a cut or a deletion may have waited */
 }
 
 static void end_swap(struct log *log)
 {
-    struct clean *c = log->clean;
+    struct clean *c = log->cleaning.compaction;
     size_t first = log_segment_index(log, c->sources[c->group].base_offset);
     size_t count = c->group_end - c->group;
     int64_t end_offset = c->sources[c->group_end - 1].end_offset;
@@ -332,15 +293,15 @@ static void end_swap(struct log *log)
     log->segment_count -= count - 1;
     log->bytes += segment->size;
     log->layout++;
-    log->working--;
-    log->clean_swapping = false;
-    env_post(log->env, &log->dir->parked_post);
+    log->jobs.segment_changes--;
+    log->cleaning.state = CLEANING_PAUSED;
+    env_post(log->env, &log->dir->cleaner.resume_post);
     queue_flush_soon(log); /* a cut or a deletion may have waited */
 }
 
 static void clean_finish(struct log *log)
 {
-    const struct clean *c = log->clean;
+    const struct clean *c = log->cleaning.compaction;
     trace_info(env_trace(log->env),
                "compacted %s up to offset %lld: %lld bytes read, %lld written, %lld records kept, "
                "%lld dropped",
@@ -358,8 +319,8 @@ static void clean_finish(struct log *log)
     log->entry->cleaned = c->map_end;
     dir_checkpoint(log->dir, CHECKPOINT_CLEANER);
     /* Other logs may be due, so skip the backoff, unless this pass would only be repeated. */
-    if (c->map_end > c->dirty_offset && env_timer_armed(&log->dir->cleaner_timer)) {
-        env_timer_after(log->env, &log->dir->cleaner_timer, LEAST_PAUSE_MS);
+    if (c->map_end > c->dirty_offset && env_timer_armed(&log->dir->cleaner.timer)) {
+        env_timer_after(log->env, &log->dir->cleaner.timer, LEAST_PAUSE_MS);
     }
     clean_end(log);
 }
@@ -368,11 +329,12 @@ static void clean_finish(struct log *log)
 static void clean_go_on(struct log *log)
 {
     struct log_dir *dir = log->dir;
-    double wait_ms = (double)log->clean->step_bytes * 1000.0 / dir->cleaner.io_max_bytes_per_second;
+    double wait_ms = (double)log->cleaning.compaction->step_bytes * 1000.0 /
+                     dir->cleaner.config.io_max_bytes_per_second;
     if (wait_ms < 1) {
         clean_submit(log);
     } else {
-        env_timer_after(dir->env, &dir->clean_step_timer,
+        env_timer_after(dir->env, &dir->cleaner.step_timer,
                         (int64_t)(wait_ms > 60000 ? 60000 : wait_ms));
     }
 }
@@ -381,15 +343,15 @@ static void step_failed(struct log *log, struct task *task)
 {
     struct log_dir *dir = log->dir;
     err_wrap(&task->text, "compact %s", log->name);
-    if (task->error == ERR_NO_SPACE && log->clean_swapping && log->clean->bound) {
-        env_timer_after(dir->env, &dir->clean_step_timer, AGAIN_MS);
+    if (task->error == ERR_NO_SPACE && log_is_swapping(log) && log->cleaning.compaction->bound) {
+        env_timer_after(dir->env, &dir->cleaner.step_timer, AGAIN_MS);
         return;
     }
-    if (log->clean_swapping) {
+    if (log_is_swapping(log)) {
         call_off_swap(log);
     }
     clean_end(log);
-    bool was_cut = task->error == ERR_CORRUPT && log->clean_cancelled; /* while it was read */
+    bool was_cut = task->error == ERR_CORRUPT && log->cleaning.cancelled; /* while it was read */
     if (task->error == ERR_NO_SPACE || task->error == ERR_NOT_FOUND || was_cut) {
         trace_warn(env_trace(log->env), "given up, to be tried again: %s", task->text.text);
         return;
@@ -400,17 +362,18 @@ static void step_failed(struct log *log, struct task *task)
 static void step_finished(struct task *task)
 {
     struct log *log = task->log;
-    struct clean *c = log->clean;
+    struct clean *c = log->cleaning.compaction;
     size_t first = 0;
-    log->clean_stepping = false;
+    check_cleaning(log);
+    log->cleaning.state = log_is_swapping(log) ? CLEANING_SWAP_PAUSED : CLEANING_PAUSED;
     if (task->error != ERR_NONE) {
         step_failed(log, task);
         return;
     }
-    if (log->clean_swapping) {
+    if (log_is_swapping(log)) {
         end_swap(log);
     }
-    if (log->clean_cancelled || log->state != LOG_OPEN || log->failed) {
+    if (log->cleaning.cancelled || log->state != LOG_OPEN || log->failed) {
         clean_end(log);
     } else if (c->phase == CLEAN_DONE) {
         clean_finish(log);
@@ -434,30 +397,29 @@ static void clean_submit(struct log *log)
 {
     struct log_dir *dir = log->dir;
     struct clean_task *task = task_new(sizeof *task, dir, log);
-    task->clean = log->clean;
+    task->clean = log->cleaning.compaction;
     task->task.run = step_run;
     task->task.finished = step_finished;
-    log->clean_stepping = true;
-    if (dir->clean_lane == NULL) {
-        dir->clean_lane = env_lane_open(dir->env, ENV_WORKER_BULK);
+    ASSERT(log->cleaning.state == CLEANING_PAUSED || log->cleaning.state == CLEANING_SWAP_PAUSED);
+    log->cleaning.state = log_is_swapping(log) ? CLEANING_SWAP_RUNNING : CLEANING_RUNNING;
+    if (dir->cleaner.queue == NULL) {
+        dir->cleaner.queue = env_lane_open(dir->env, ENV_WORKER_BULK);
     }
-    task_submit(&task->task, dir->clean_lane);
+    task_submit(&task->task, dir->cleaner.queue);
 }
-
-/* ---- the directory's timer ----------------------------------------------------------------------
- */
 
 static void step_due(struct env_timer *timer)
 {
-    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, clean_step_timer);
-    ASSERT(dir->cleaning != NULL && !dir->cleaning->clean_stepping);
-    clean_submit(dir->cleaning);
+    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, cleaner.step_timer);
+    ASSERT(dir->cleaner.log != NULL);
+    clean_submit(dir->cleaner.log);
 }
 
 /* Never none: it looks at every log. */
 static int64_t pause_ms(const struct log_dir *dir)
 {
-    return dir->cleaner.backoff_ms > LEAST_PAUSE_MS ? dir->cleaner.backoff_ms : LEAST_PAUSE_MS;
+    return dir->cleaner.config.backoff_ms > LEAST_PAUSE_MS ? dir->cleaner.config.backoff_ms
+                                                           : LEAST_PAUSE_MS;
 }
 
 /* Returns the dirtiest log that is due, or NULL. Segments count up to the recovery point on disk if
@@ -465,7 +427,7 @@ static int64_t pause_ms(const struct log_dir *dir)
 static struct log *select_log(struct log_dir *dir, bool checkpointed, struct dirt *best_dirt)
 {
     struct log *best = NULL;
-    if (dir->cleaning != NULL || dir->full) {
+    if (dir->cleaner.log != NULL || dir->space.full) {
         return NULL;
     }
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
@@ -476,8 +438,9 @@ static struct log *select_log(struct log_dir *dir, bool checkpointed, struct dir
         dir_refresh(entry);
         struct dirt d =
             dirt_of(log, checkpointed ? entry->kept_recovery_point : entry->recovery_point);
-        bool due =
-            ratio_of(&d) > log->config.min_cleanable_dirty_ratio || is_overdue(log, d.dirty_offset);
+        struct log_view view = log_view_of(log);
+        bool due = ratio_of(&d) > log->config.min_cleanable_dirty_ratio ||
+                   policy_compaction_overdue(&view, d.dirty_offset);
         if (d.dirty_bytes > 0 && due && (best == NULL || ratio_of(&d) > ratio_of(best_dirt))) {
             best = log;
             *best_dirt = d;
@@ -488,7 +451,7 @@ static struct log *select_log(struct log_dir *dir, bool checkpointed, struct dir
 
 static void cleaner_due(struct env_timer *timer)
 {
-    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, cleaner_timer);
+    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, cleaner.timer);
     struct dirt d = {0};
     env_timer_after(dir->env, timer, pause_ms(dir));
     struct log *log = select_log(dir, false, &d);
@@ -497,20 +460,20 @@ static void cleaner_due(struct env_timer *timer)
     }
     if (log->segments[d.segments - 1]->end_offset <= log->entry->kept_recovery_point) {
         clean_begin(log, &d);
-    } else if (dir->cleaner_checkpoint == 0) {
-        dir->cleaner_checkpoint = dir_checkpoint(dir, CHECKPOINT_RECOVERY_POINT | CHECKPOINT_START);
+    } else if (dir->cleaner.checkpoint == 0) {
+        dir->cleaner.checkpoint = dir_checkpoint(dir, CHECKPOINT_RECOVERY_POINT | CHECKPOINT_START);
     }
 }
 
 void cleaner_on_checkpoint(struct log_dir *dir)
 {
-    if (dir->cleaner_checkpoint == 0 || dir->checkpoint_done < dir->cleaner_checkpoint) {
+    if (dir->cleaner.checkpoint == 0 || dir->checkpoints.completed < dir->cleaner.checkpoint) {
         return;
     }
-    dir->cleaner_checkpoint = 0;
+    dir->cleaner.checkpoint = 0;
     /* Segments rolled meanwhile are left for the next pass, or a busy log would never start. */
     struct dirt d = {0};
-    struct log *log = env_timer_armed(&dir->cleaner_timer) ? select_log(dir, true, &d) : NULL;
+    struct log *log = env_timer_armed(&dir->cleaner.timer) ? select_log(dir, true, &d) : NULL;
     if (log != NULL) {
         clean_begin(log, &d);
     }
@@ -518,27 +481,27 @@ void cleaner_on_checkpoint(struct log_dir *dir)
 
 void cleaner_init(struct log_dir *dir)
 {
-    dir->cleaner = log_cleaner_default();
-    list_init(&dir->parked);
-    env_post_init(&dir->parked_post, unpark);
+    dir->cleaner.config = log_cleaner_default();
+    list_init(&dir->cleaner.delayed_reads);
+    env_post_init(&dir->cleaner.resume_post, unpark);
 }
 
 void cleaner_start(struct log_dir *dir)
 {
-    dir->cleaner_timer.fire = cleaner_due;
-    dir->clean_step_timer.fire = step_due;
-    if (dir->cleaner.enabled) {
-        env_timer_after(dir->env, &dir->cleaner_timer, pause_ms(dir));
+    dir->cleaner.timer.fire = cleaner_due;
+    dir->cleaner.step_timer.fire = step_due;
+    if (dir->cleaner.config.enabled) {
+        env_timer_after(dir->env, &dir->cleaner.timer, pause_ms(dir));
     } else {
-        env_timer_cancel(dir->env, &dir->cleaner_timer);
+        env_timer_cancel(dir->env, &dir->cleaner.timer);
     }
 }
 
 void cleaner_stop(struct log_dir *dir)
 {
-    env_timer_cancel(dir->env, &dir->cleaner_timer);
-    env_timer_cancel(dir->env, &dir->clean_step_timer);
-    if (dir->cleaning != NULL) {
-        clean_cancel(dir->cleaning);
+    env_timer_cancel(dir->env, &dir->cleaner.timer);
+    env_timer_cancel(dir->env, &dir->cleaner.step_timer);
+    if (dir->cleaner.log != NULL) {
+        clean_cancel(dir->cleaner.log);
     }
 }

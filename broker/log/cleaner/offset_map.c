@@ -1,72 +1,18 @@
 /* Open addressing, three quarters full at most; grown by doubling up to the bound. */
 #include "broker/log/cleaner/offset_map.h"
 
-#include <endian.h>
-#include <string.h>
+#include <sodium.h>
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
 enum { FIRST_SLOTS = 1024 };
 
-/* ---- SipHash-2-4 with 128 bits of output (Aumasson, Bernstein) ---------------------------------
- */
-
-static uint64_t rotate(uint64_t x, int bits)
-{
-    return x << bits | x >> (64 - bits);
-}
-
-static void rounds(uint64_t v[4], int count)
-{
-    for (int i = 0; i < count; i++) {
-        v[0] += v[1];
-        v[1] = rotate(v[1], 13) ^ v[0];
-        v[0] = rotate(v[0], 32);
-        v[2] += v[3];
-        v[3] = rotate(v[3], 16) ^ v[2];
-        v[0] += v[3];
-        v[3] = rotate(v[3], 21) ^ v[0];
-        v[2] += v[1];
-        v[1] = rotate(v[1], 17) ^ v[2];
-        v[2] = rotate(v[2], 32);
-    }
-}
-
-static uint64_t word_at(const uint8_t *at, size_t size)
-{
-    uint64_t word = 0;
-    memcpy(&word, at, size);
-    return le64toh(word);
-}
-
 void siphash128(const uint64_t secret[2], const void *data, size_t size, uint64_t out[2])
 {
-    const uint8_t *at = data;
-    uint64_t v[4] = {
-        secret[0] ^ UINT64_C(0x736f6d6570736575), secret[1] ^ UINT64_C(0x646f72616e646f6d) ^ 0xee,
-        secret[0] ^ UINT64_C(0x6c7967656e657261), secret[1] ^ UINT64_C(0x7465646279746573)};
-    size_t left = size;
-    for (; left >= 8; left -= 8, at += 8) {
-        uint64_t word = word_at(at, 8);
-        v[3] ^= word;
-        rounds(v, 2);
-        v[0] ^= word;
-    }
-    uint64_t last = (uint64_t)size << 56 | (left > 0 ? word_at(at, left) : 0);
-    v[3] ^= last;
-    rounds(v, 2);
-    v[0] ^= last;
-    v[2] ^= 0xee;
-    rounds(v, 4);
-    out[0] = v[0] ^ v[1] ^ v[2] ^ v[3];
-    v[1] ^= 0xdd;
-    rounds(v, 4);
-    out[1] = v[0] ^ v[1] ^ v[2] ^ v[3];
+    /* This primitive has no global state, so it does not need sodium_init. */
+    crypto_shorthash_siphashx24((uint8_t *)out, data, size, (const uint8_t *)secret);
 }
-
-/* ---- the table ----------------------------------------------------------------------------------
- */
 
 static size_t most_of(size_t slot_count)
 {

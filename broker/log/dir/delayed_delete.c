@@ -124,14 +124,14 @@ static void removal_due(struct env_timer *timer)
     task->task.run = remove_run;
     task->task.finished = remove_finished;
     task->task.release = remove_release;
-    task_submit(&task->task, removal->dir->bulk_lane);
+    task_submit(&task->task, removal->dir->bulk_queue);
     removal_free(removal);
 }
 
 static void later(struct log_dir *dir, const char *path, bool segment, int64_t delay_ms)
 {
     ASSERT(delay_ms >= 0);
-    if (dir->closing) {
+    if (dir->close.state != DIR_CLOSE_NONE) {
         return;
     }
     struct removal *removal = mem_zalloc(sizeof *removal);

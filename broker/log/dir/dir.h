@@ -2,11 +2,17 @@
 #ifndef BROKER_LOG_DIR_DIR_H
 #define BROKER_LOG_DIR_DIR_H
 
-#include "broker/log/format/format.h"
+#include "broker/log/dir/sync_group.h"
+#include "broker/log/log.h"
+#include "broker/log/segment.h"
 
-struct log;
-struct segment;
-struct task;
+enum {
+    LOG_PATH_MAX = 4096,
+    OPEN_FILES_DEFAULT = 256, /* default size of the file cache */
+    OPEN_FILES_MIN = 4,
+    HIGH_WATERMARK_CHECKPOINT_MS = 5000, /* replica.high.watermark.checkpoint.interval.ms */
+    RECOVERY_CHECKPOINT_MS = 60000       /* log.flush.offset.checkpoint.interval.ms */
+};
 
 struct dir_entry {
     char *name; /* TOPIC-PARTITION */
@@ -49,109 +55,123 @@ enum {
     CHECKPOINTS = 4
 };
 
-struct committer {
-    struct log_dir *dir;
-    enum env_worker worker;
-    struct env_lane *lane;
-    struct list waiting; /* log.commit_node */
+/* The open segment files of a directory (file_cache.c and file_pins.c). */
+struct file_cache {
+    int limit;
+    int open_count;
+    int reserved_count; /* files that writes in flight will open */
+    struct list idle;   /* segments whose file may be closed, oldest first */
+    int idle_count;
+    struct list pinned; /* segments that a fetch response may be sending */
+    int pinned_count;
+    struct env_file **lingering; /* evicted files that are still referenced */
+    size_t lingering_count;
+    size_t lingering_capacity;
+    int64_t pins_swept_ms;
+    int reads_opening;         /* reads in flight that open their own file */
+    struct list waiting_reads; /* reads that wait for reads_opening to drop */
+    struct list waiting_logs;  /* logs whose next write waits for a cache slot */
+    struct env_timer idle_timer;
+    struct env_timer retry_timer; /* armed while logs wait for a slot */
+};
+
+struct disk_space {
+    int64_t free_bytes; /* the last sample minus the appends since */
+    int64_t total_bytes;
+    int64_t sampled_ms;
+    bool full;
+    bool full_logged; /* the latest log message reported a full disk */
+    int64_t full_logged_ms;
+    struct env_timer poll_timer;
+};
+
+/* Checkpoint requests are numbered, so that callers can wait for theirs to reach the disk. */
+struct dir_checkpoints {
+    int pending_mask; /* the CHECKPOINT_* files to write next */
     bool running;
+    bool urgent;        /* try the next write even if the disk is full */
+    uint64_t requested; /* number of the latest request */
+    uint64_t completed; /* number of the latest request that is on disk */
+    uint64_t purge;     /* the request that drops deleted partitions */
+    struct env_post post;
+    struct env_timer high_watermark_timer;
+    struct env_timer recovery_timer;
+    int64_t high_watermark_interval_ms;
+    int64_t recovery_interval_ms;
+};
+
+struct dir_cleaner {
+    struct log_cleaner config;
+    struct log *log;        /* the log being compacted, or NULL */
+    struct env_timer timer; /* armed while the cleaner is enabled and running */
+    struct env_timer step_timer;
+    uint64_t checkpoint;       /* the checkpoint request it waits for, or 0 */
+    struct env_lane *queue;    /* opened by the first compaction */
+    struct list delayed_reads; /* reads of segments that are being swapped */
+    struct env_post resume_post;
+};
+
+enum dir_close_state {
+    DIR_CLOSE_NONE,
+    DIR_CLOSE_STARTED, /* jobs are draining, or the final checkpoints are being written */
+    DIR_CLOSE_WRITTEN  /* the final write has succeeded or failed */
+};
+
+struct dir_close {
+    enum dir_close_state state;
+    void (*done)(void *ctx, enum err error, const struct err_text *text);
+    void *ctx;
+    int64_t broker_epoch;
+    bool needs_sync; /* closed logs rely on one final syncfs */
+    bool unclean;    /* a log failed; write no clean shutdown marker */
     struct env_post post;
 };
 
 struct log_dir {
     struct env *env;
-    char *path;
+    char *path; /* constant, so worker threads may read it */
     void (*opened)(void *ctx, struct log_dir *dir, const struct log_dir_found *found);
     void *ctx;
     struct log_dir_meta meta;
     struct env_file *lock;
-    bool ready;
+    bool ready; /* the directory was opened successfully */
     bool failed;
     enum err error;
     struct err_text text;
-    bool clean;                /* .kafka_cleanshutdown was found */
-    bool old_time_indexes;     /* they may omit batches with an unset maximum timestamp */
-    bool doubt;                /* DIR_DOUBT_FILE was */
-    struct dir_entry *entries; /* uthash by name */
+    /* The time indexes may omit batches whose maximum timestamp is unset. */
+    bool old_time_indexes;
+    bool had_write_failure;     /* .barnabas-write-failed was found at startup */
+    _Atomic bool shutting_down; /* recovery reads this on a worker thread */
+    struct dir_entry *entries;  /* hash table of partitions, by name */
     struct list tasks;
-    struct env_lane *lane;      /* checkpoints, on the commit worker */
-    struct env_lane *bulk_lane; /* open, close, deletions */
-    struct committer committers[ENV_WORKERS];
-    struct list open_files; /* segment.lru: those at rest, oldest first */
-    int resting_files;
-    int open_file_count;    /* of segments, at rest or not */
-    int files_reserved;     /* to be opened by writes under way */
-    struct list lent_files; /* segment.lent */
-    int lent_count;
-    struct env_file **lingering; /* no segment's any more, but somebody holds them still */
-    size_t lingering_count;
-    size_t lingering_capacity;
-    int64_t lent_swept_ms;
-    int reads_opening;         /* cold reads under way that open a file */
-    struct list reads_waiting; /* read.c: those that will, when others have ended */
-    int open_files_max;
-    struct list files_waiting; /* log.files_node: writes that may open no file */
-    struct env_timer files_timer;
-    struct env_timer line_timer; /* while some wait */
-    int64_t free_bytes;          /* of the volume, see dir_saw_space */
-    int64_t total_bytes;
-    int64_t space_seen_ms;
-    /* checkpoints */
-    int checkpoint_wanted; /* mask */
-    bool checkpointing;
-    bool checkpoint_pressing;  /* to be tried though the disk is full */
-    uint64_t checkpoint_asked; /* number of the latest request ... */
-    uint64_t checkpoint_done;  /* ... of the latest on disk */
-    uint64_t checkpoint_tidy;  /* the one that drops the lines of partitions that are gone */
-    struct env_post checkpoint_post;
-    struct env_timer high_watermark_timer;
-    struct env_timer recovery_timer;
-    int64_t high_watermark_every_ms;
-    int64_t recovery_every_ms;
-    struct list make_waiting; /* log.make_node */
-    struct env_lane *make_lane;
-    struct env_post make_post;
-    bool making;
-    struct list epochs_waiting; /* log.epochs_node */
-    struct env_lane *epochs_lane;
-    struct env_post epochs_post;
-    bool saving_epochs;
-    struct list deletions; /* directories waiting for file.delete.delay.ms */
-    struct log_cleaner cleaner;
-    struct env_timer cleaner_timer; /* armed while the cleaner is enabled and not stopped */
-    uint64_t cleaner_checkpoint;    /* the checkpoint that the cleaner requested; 0 if none */
-    struct env_timer clean_step_timer;
-    struct env_lane *clean_lane; /* opened by the first compaction */
-    struct log *cleaning;
-    struct list parked; /* task.parked: readers of what is being replaced */
-    struct env_post parked_post;
-    bool full;            /* disk_space.c */
-    _Atomic bool hurries; /* log_dir_hurry; recovery looks at it, on a worker */
-    bool unsynced;        /* logs were closed whose files are not synced yet */
-    bool unclean;         /* a log could not be closed for want of room */
-    bool full_said;       /* the last word on it is that it is full */
-    int64_t full_said_ms;
-    struct env_timer room_timer;
-    void (*closed)(void *ctx, enum err error, const struct err_text *text);
-    void *closed_ctx;
-    int64_t close_broker_epoch;
-    bool closing;
-    bool marked; /* the clean shutdown marker is written, or failed to be */
-    struct env_post closed_post;
+    struct list deletions; /* files waiting for file.delete.delay.ms */
+    struct env_lane *checkpoint_queue;
+    struct env_lane *bulk_queue; /* for opening, renaming and deleting */
+
+    struct sync_group committers[ENV_WORKERS];
+    struct sync_group partition_creator;
+    struct sync_group epoch_writer;
+    struct file_cache files;
+    struct disk_space space;
+    struct dir_checkpoints checkpoints;
+    struct dir_cleaner cleaner;
+    struct dir_close close;
 };
 
-/* dir_open.c: reads all there is to know, then calls dir->opened. */
-void dir_submit_open(struct log_dir *dir);
 /* The lines of a partition that is gone must not be taken for those of one that is made under its
  * name: until they are off the disk no partition is made. */
 void dir_tidy_checkpoints(struct log_dir *dir);
 struct dir_entry *dir_entry_of(struct log_dir *dir, const char *topic, int32_t partition);
 /* Nothing is known any more of what had its name. */
 void dir_entry_forget(struct dir_entry *entry);
+void known_drop(struct dir_entry *entry);
 void dir_entry_drop(struct log_dir *dir, struct dir_entry *entry);
-/* partition_rename.c: DIR/TOPIC-PARTITION.UNIQUE and the suffix, to rename a partition's directory to. */
+/* partition_rename.c: DIR/TOPIC-PARTITION.UNIQUE and the suffix, to rename a partition's directory
+ * to. */
 char *dir_way_out(const struct log_dir *dir, const char *topic, int32_t partition,
                   const char *suffix);
+void dir_close_step(struct env_post *post);
+/* Takes the directory and all its logs offline until the broker restarts. */
 void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text);
 /* Asks for the checkpoints of `mask` with the present values; the number says when
  * (checkpoint_done). */
@@ -176,8 +196,7 @@ void dir_remove_later(struct log_dir *dir, const char *path, int64_t delay_ms);
 enum err dir_remove_tree(struct env_fs *fs, const char *path, bool in_use, struct err_text *text);
 /* The same for a segment's files, renamed to .deleted: `path` ends with its number. */
 void dir_remove_segment_later(struct log_dir *dir, const char *path, int64_t delay_ms);
-/* Every file kind of a segment, .log last: what is listed has all or was being deleted. */
-extern const char *const segment_suffixes[];
+
 void dir_drop_deletions(struct log_dir *dir);
 /* Does now what waits for its delay. */
 void dir_hasten_deletions(struct log_dir *dir);
@@ -199,6 +218,8 @@ bool clean_parks(struct task *task, const struct segment *segment);
 /* file_cache.c */
 /* Keeps `file` (a reference taken over) as the segment's open file. */
 void log_keep_file(struct log *log, struct segment *segment, struct env_file *file);
+/* Frees a segment and removes its file from the cache. */
+void segment_free(struct segment *segment);
 void log_drop_file(struct segment *segment); /* harmless when there is none */
 /* Whether what is queued may be written now; if not, the queue goes on when it may. */
 bool files_admit(struct log *log);
@@ -227,9 +248,6 @@ void lend_fini(struct log_dir *dir);
 /* partition_create.c */
 /* Whether the log's directory is there; if not, it is made and the log's queue goes on then. */
 bool make_ready(struct log *log);
-void make_forget(struct log *log);
-void make_init(struct log_dir *dir);
-void make_fini(struct log_dir *dir);
 
 /* disk_space.c */
 /* So much is free on the volume now. Others fill it as well, or make room. */
@@ -243,13 +261,12 @@ void dir_full(struct log_dir *dir, const struct err_text *text);
 void room_wanted(struct log *log);
 void dir_stop_waiting(struct log_dir *dir);
 
-/* group_commit.c */
-/* Whether one file system sync should replace `sync_count` syncs of single files. */
-bool dir_prefers_sync_all(const struct log_dir *dir, size_t sync_count);
-void committer_init(struct committer *c, struct log_dir *dir, enum env_worker worker);
-void committer_fini(struct committer *c);
 /* Written has moved: a sync is due at once, later or never, by flush.messages and flush.ms. */
 void commit_consider(struct log *log);
 void commit_forget(struct log *log);
+
+extern const struct sync_group_ops group_commit_ops;
+extern const struct sync_group_ops partition_create_ops;
+extern const struct sync_group_ops epoch_checkpoint_ops;
 
 #endif

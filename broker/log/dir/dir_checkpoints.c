@@ -12,7 +12,6 @@
 
 struct checkpoint_task {
     struct task task;
-    char *path;
     struct bytes texts[CHECKPOINTS];
     int mask;
     uint64_t number;
@@ -29,7 +28,7 @@ static int64_t recovery_point_of(const struct log *log)
         point = log->segments[unsettled]->base_offset;
     }
     /* What recovery does not look at must be in the epoch cache's file. */
-    if ((epochs_wait(log, point) || log->epochs_saving) &&
+    if ((epochs_wait(log, point) || log->epoch_file.sync.state == SYNC_RUNNING) &&
         point > log->entry->saved_recovery_point) {
         point = log->entry->saved_recovery_point;
     }
@@ -42,7 +41,7 @@ void dir_refresh(struct dir_entry *entry)
     if (log == NULL || log->state == LOG_OPENING || log->state == LOG_BROKEN) {
         return;
     }
-    if (log->cut_wanted && log->cut_fully) {
+    if (log->truncation.state == TRUNCATION_FULL) {
         /* The ends are the new beginning's, perhaps above all that is on disk still: until the old
          * files are gone nothing is promised. A start above the new beginning would have the next
          * opening take all that is written there for deleted. */
@@ -51,7 +50,7 @@ void dir_refresh(struct dir_entry *entry)
         entry->start = log->start < entry->start ? log->start : entry->start;
         return;
     }
-    int64_t high_watermark = log->noted_high_watermark;
+    int64_t high_watermark = log->high_watermark;
     int64_t shown_end = log_shown_end(log);
     if (high_watermark > shown_end) {
         high_watermark = shown_end;
@@ -112,9 +111,10 @@ enum err dir_checkpoint_write(struct env_fs *fs, const char *dir_path,
 static void checkpoint_run(struct task *task, struct env_fs *fs)
 {
     struct checkpoint_task *t = CONTAINER_OF(task, struct checkpoint_task, task);
-    task->error = dir_checkpoint_write(fs, t->path, t->texts, t->mask, &task->text);
+    task->error = dir_checkpoint_write(fs, task->dir->path, t->texts, t->mask, &task->text);
     if (task->error == ERR_NONE) {
-        task->error = env_fs_space(fs, t->path, &t->free_bytes, &t->total_bytes, &task->text);
+        task->error =
+            env_fs_space(fs, task->dir->path, &t->free_bytes, &t->total_bytes, &task->text);
     }
 }
 
@@ -122,18 +122,18 @@ static void checkpoint_finished(struct task *task)
 {
     struct checkpoint_task *t = CONTAINER_OF(task, struct checkpoint_task, task);
     struct log_dir *dir = task->dir;
-    dir->checkpointing = false;
+    dir->checkpoints.running = false;
     if (task->error != ERR_NONE) {
         err_wrap(&task->text, "write checkpoints");
         if (task->error == ERR_NO_SPACE) {
-            dir->checkpoint_wanted |= t->mask;
+            dir->checkpoints.pending_mask |= t->mask;
             dir_full(dir, &task->text);
             return;
         }
         dir_fail(dir, task->error, &task->text);
         return;
     }
-    dir->checkpoint_done = t->number;
+    dir->checkpoints.completed = t->number;
     dir_saw_space(dir, t->free_bytes, t->total_bytes);
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         struct log *log = entry->log;
@@ -146,13 +146,13 @@ static void checkpoint_finished(struct task *task)
         if (log != NULL) {
             log_open_step(log);
         }
-        if (log != NULL && (log->cut_wanted || log->delete_checkpoint != 0)) {
+        if (log != NULL && (log_is_truncating(log) || log->retention.checkpoint != 0)) {
             queue_flush_soon(log);
         }
     }
     cleaner_on_checkpoint(dir);
-    if (dir->checkpoint_wanted != 0) {
-        env_post(dir->env, &dir->checkpoint_post);
+    if (dir->checkpoints.pending_mask != 0) {
+        env_post(dir->env, &dir->checkpoints.post);
     }
 }
 
@@ -162,46 +162,27 @@ static void checkpoint_release(struct task *task)
     for (int i = 0; i < CHECKPOINTS; i++) {
         bytes_free(&t->texts[i]);
     }
-    mem_free(t->path);
 }
 
 static void checkpoint_start(struct env_post *post)
 {
-    struct log_dir *dir = CONTAINER_OF(post, struct log_dir, checkpoint_post);
-    if (dir->checkpointing || dir->failed || (dir->full && !dir->checkpoint_pressing) ||
-        dir->checkpoint_wanted == 0) {
+    struct log_dir *dir = CONTAINER_OF(post, struct log_dir, checkpoints.post);
+    if (dir->checkpoints.running || dir->failed || (dir->space.full && !dir->checkpoints.urgent) ||
+        dir->checkpoints.pending_mask == 0) {
         return;
     }
-    dir->checkpoint_pressing = false;
+    dir->checkpoints.urgent = false;
     struct checkpoint_task *task = task_new(sizeof *task, dir, NULL);
-    task->path = mem_strdup(dir->path);
-    task->mask = dir->checkpoint_wanted;
-    task->number = dir->checkpoint_asked;
+    task->mask = dir->checkpoints.pending_mask;
+    task->number = dir->checkpoints.requested;
     dir_checkpoint_texts(dir, task->mask, task->texts);
-    dir->checkpoint_wanted = 0;
-    dir->checkpointing = true;
+    dir->checkpoints.pending_mask = 0;
+    dir->checkpoints.running = true;
     task->task.run = checkpoint_run;
     task->task.finished = checkpoint_finished;
     task->task.release = checkpoint_release;
-    task_submit(&task->task, dir->lane);
+    task_submit(&task->task, dir->checkpoint_queue);
 }
-
-uint64_t dir_checkpoint(struct log_dir *dir, int mask)
-{
-    ASSERT(mask != 0);
-    dir->checkpoint_wanted |= mask;
-    dir->checkpoint_asked++;
-    env_post(dir->env, &dir->checkpoint_post);
-    return dir->checkpoint_asked;
-}
-
-void dir_tidy_checkpoints(struct log_dir *dir)
-{
-    dir->checkpoint_tidy = dir_checkpoint(dir, CHECKPOINT_ALL);
-}
-
-/* ---- timers -------------------------------------------------------------------------------------
- */
 
 static bool moved(struct log_dir *dir, bool high_watermark)
 {
@@ -218,49 +199,51 @@ static bool moved(struct log_dir *dir, bool high_watermark)
 
 static void high_watermark_due(struct env_timer *timer)
 {
-    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, high_watermark_timer);
+    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, checkpoints.high_watermark_timer);
     if (moved(dir, true)) {
         dir_checkpoint(dir, CHECKPOINT_HIGH_WATERMARK);
     }
-    env_timer_after(dir->env, timer, dir->high_watermark_every_ms);
+    env_timer_after(dir->env, timer, dir->checkpoints.high_watermark_interval_ms);
 }
 
 static void recovery_due(struct env_timer *timer)
 {
-    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, recovery_timer);
+    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, checkpoints.recovery_timer);
     if (moved(dir, false)) {
         dir_checkpoint(dir, CHECKPOINT_RECOVERY_POINT | CHECKPOINT_START);
     }
-    env_timer_after(dir->env, timer, dir->recovery_every_ms);
+    env_timer_after(dir->env, timer, dir->checkpoints.recovery_interval_ms);
 }
 
 void dir_start_checkpoints(struct log_dir *dir)
 {
-    dir->high_watermark_timer.fire = high_watermark_due;
-    dir->recovery_timer.fire = recovery_due;
-    env_timer_after(dir->env, &dir->high_watermark_timer, dir->high_watermark_every_ms);
-    env_timer_after(dir->env, &dir->recovery_timer, dir->recovery_every_ms);
+    dir->checkpoints.high_watermark_timer.fire = high_watermark_due;
+    dir->checkpoints.recovery_timer.fire = recovery_due;
+    env_timer_after(dir->env, &dir->checkpoints.high_watermark_timer,
+                    dir->checkpoints.high_watermark_interval_ms);
+    env_timer_after(dir->env, &dir->checkpoints.recovery_timer,
+                    dir->checkpoints.recovery_interval_ms);
 }
 
 void log_dir_configure_checkpoints(struct log_dir *dir, int64_t high_watermark_ms,
                                    int64_t recovery_point_ms)
 {
     ASSERT(high_watermark_ms > 0 && recovery_point_ms > 0);
-    dir->high_watermark_every_ms = high_watermark_ms;
-    dir->recovery_every_ms = recovery_point_ms;
-    if (dir->ready && !dir->failed && !dir->closing) {
+    dir->checkpoints.high_watermark_interval_ms = high_watermark_ms;
+    dir->checkpoints.recovery_interval_ms = recovery_point_ms;
+    if (dir->ready && !dir->failed && dir->close.state == DIR_CLOSE_NONE) {
         dir_start_checkpoints(dir);
     }
 }
 
 void dir_stop_checkpoints(struct log_dir *dir)
 {
-    env_timer_cancel(dir->env, &dir->high_watermark_timer);
-    env_timer_cancel(dir->env, &dir->recovery_timer);
-    env_post_cancel(dir->env, &dir->checkpoint_post);
+    env_timer_cancel(dir->env, &dir->checkpoints.high_watermark_timer);
+    env_timer_cancel(dir->env, &dir->checkpoints.recovery_timer);
+    env_post_cancel(dir->env, &dir->checkpoints.post);
 }
 
 void dir_init_checkpoints(struct log_dir *dir)
 {
-    env_post_init(&dir->checkpoint_post, checkpoint_start);
+    env_post_init(&dir->checkpoints.post, checkpoint_start);
 }

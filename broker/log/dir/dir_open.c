@@ -415,9 +415,8 @@ static void open_finished(struct task *task)
     if (task->error == ERR_NONE) {
         dir->lock = t->lock;
         t->lock = NULL;
-        dir->clean = t->found.clean_shutdown;
         dir->old_time_indexes = t->old_time_indexes;
-        dir->doubt = t->doubt;
+        dir->had_write_failure = t->doubt;
         if (t->doubt) {
             trace_warn(env_trace(dir->env),
                        "log directory %s: its disk has failed in an earlier run; what may never "
@@ -438,12 +437,54 @@ static void open_finished(struct task *task)
     dir->opened(dir->ctx, dir, &t->found);
 }
 
-void dir_submit_open(struct log_dir *dir)
+static void dir_submit_open(struct log_dir *dir)
 {
     struct open_task *task = task_new(sizeof *task, dir, NULL);
     task->path = mem_strdup(dir->path);
     task->task.run = open_run;
     task->task.finished = open_finished;
     task->task.release = open_release;
-    task_submit(&task->task, dir->bulk_lane);
+    task_submit(&task->task, dir->bulk_queue);
+}
+
+struct log_dir *log_dir_open(struct env *env, const char *path,
+                             void (*opened)(void *ctx, struct log_dir *dir,
+                                            const struct log_dir_found *found),
+                             void *ctx)
+{
+    ASSERT(opened != NULL);
+    ASSERT(path[0] != '\0' && strlen(path) < LOG_PATH_MAX - LOG_NAME_MAX);
+    struct log_dir *dir = mem_zalloc(sizeof *dir);
+    dir->env = env;
+    dir->path = mem_strdup(path);
+    size_t length = strlen(path);
+    while (length > 1 && dir->path[length - 1] == '/') {
+        dir->path[--length] = '\0';
+    }
+    dir->opened = opened;
+    dir->ctx = ctx;
+    dir->space.free_bytes = -1;
+    dir->space.total_bytes = -1;
+    list_init(&dir->tasks);
+    list_init(&dir->files.idle);
+    list_init(&dir->files.pinned);
+    list_init(&dir->files.waiting_reads);
+    dir->files.pins_swept_ms = -1;
+    list_init(&dir->files.waiting_logs);
+    dir->files.limit = OPEN_FILES_DEFAULT;
+    list_init(&dir->deletions);
+    env_post_init(&dir->close.post, dir_close_step);
+    dir_init_checkpoints(dir);
+    sync_group_init(&dir->partition_creator, dir, &partition_create_ops, ENV_WORKER_APPEND);
+    sync_group_init(&dir->epoch_writer, dir, &epoch_checkpoint_ops, ENV_WORKER_BULK);
+    cleaner_init(dir);
+    dir->checkpoints.high_watermark_interval_ms = HIGH_WATERMARK_CHECKPOINT_MS;
+    dir->checkpoints.recovery_interval_ms = RECOVERY_CHECKPOINT_MS;
+    dir->checkpoint_queue = env_lane_open(env, ENV_WORKER_COMMIT);
+    dir->bulk_queue = env_lane_open(env, ENV_WORKER_BULK);
+    for (int i = 0; i < ENV_WORKERS; i++) {
+        sync_group_init(&dir->committers[i], dir, &group_commit_ops, (enum env_worker)i);
+    }
+    dir_submit_open(dir);
+    return dir;
 }

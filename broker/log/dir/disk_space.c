@@ -24,32 +24,24 @@ int64_t log_room_kept(int64_t total_bytes)
     return total_bytes / 16 < KEPT_BYTES ? total_bytes / 16 : KEPT_BYTES;
 }
 
-void dir_saw_space(struct log_dir *dir, int64_t free_bytes, int64_t total_bytes)
-{
-    dir->free_bytes = free_bytes;
-    dir->total_bytes = total_bytes;
-    dir->space_seen_ms = env_now_ms(dir->env);
-}
-
 /* The metadata log may have all there is, and so may who is closed: else it is not closed cleanly.
  */
 bool room_doubtful(struct log *log, int64_t bytes)
 {
     struct log_dir *dir = log->dir;
     int64_t now = env_now_ms(dir->env);
-    bool old = now - dir->space_seen_ms >= LOOK_EVERY_MS;
-    dir->free_bytes = dir->free_bytes > bytes ? dir->free_bytes - bytes : 0;
-    if (log->events.full == NULL || log->state != LOG_OPEN ||
-        (!old && dir->free_bytes >= NEAR * log_room_kept(dir->total_bytes))) {
+    bool old = now - dir->space.sampled_ms >= LOOK_EVERY_MS;
+    dir->space.free_bytes = dir->space.free_bytes > bytes ? dir->space.free_bytes - bytes : 0;
+    if (log->owner.events.full == NULL || log->state != LOG_OPEN ||
+        (!old && dir->space.free_bytes >= NEAR * log_room_kept(dir->space.total_bytes))) {
         return false;
     }
-    dir->space_seen_ms = now; /* one is enough */
+    dir->space.sampled_ms = now; /* one is enough */
     return true;
 }
 
 struct room_task {
     struct task task;
-    char *path;
     int64_t free_bytes;
     int64_t total_bytes;
 };
@@ -57,12 +49,7 @@ struct room_task {
 static void room_run(struct task *task, struct env_fs *fs)
 {
     struct room_task *t = CONTAINER_OF(task, struct room_task, task);
-    task->error = env_fs_space(fs, t->path, &t->free_bytes, &t->total_bytes, &task->text);
-}
-
-static void room_release(struct task *task)
-{
-    mem_free(CONTAINER_OF(task, struct room_task, task)->path);
+    task->error = env_fs_space(fs, task->dir->path, &t->free_bytes, &t->total_bytes, &task->text);
 }
 
 /* Where there are bytes but no inode, or a quota is used up, it seems to have room and is full
@@ -70,7 +57,8 @@ static void room_release(struct task *task)
 static void say_full(struct log_dir *dir, const char *why)
 {
     int64_t now = env_now_ms(dir->env);
-    if (dir->full_said || (dir->full_said_ms != 0 && now - dir->full_said_ms < SAY_EVERY_MS)) {
+    if (dir->space.full_logged ||
+        (dir->space.full_logged_ms != 0 && now - dir->space.full_logged_ms < SAY_EVERY_MS)) {
         return;
     }
     trace_error(env_trace(dir->env),
@@ -78,43 +66,43 @@ static void say_full(struct log_dir *dir, const char *why)
                 "there is served; free space on its disk, or delete topics or shorten their "
                 "retention; it is tried again every second: %s",
                 dir->path, why);
-    dir->full_said = true;
-    dir->full_said_ms = now > 0 ? now : 1;
+    dir->space.full_logged = true;
+    dir->space.full_logged_ms = now > 0 ? now : 1;
 }
 
 static void say_room(struct log_dir *dir)
 {
-    if (dir->full_said) {
+    if (dir->space.full_logged) {
         trace_info(env_trace(dir->env),
                    "log directory %s has %lld bytes free, appends are taken again", dir->path,
-                   (long long)dir->free_bytes);
-        dir->full_said = false;
+                   (long long)dir->space.free_bytes);
+        dir->space.full_logged = false;
     }
 }
 
 static void look_again(struct log_dir *dir)
 {
-    env_timer_after(dir->env, &dir->room_timer, LOOK_EVERY_MS);
+    env_timer_after(dir->env, &dir->space.poll_timer, LOOK_EVERY_MS);
 }
 
 static void begin_anew(struct log_dir *dir)
 {
-    dir->full = false;
+    dir->space.full = false;
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         struct log *log = entry->log;
         if (log == NULL) {
             continue;
         }
-        log->delete_waits = false;
+        log_unblock_delete(log);
         if (log->state == LOG_OPEN) {
             epochs_save(log);
             queue_flush_soon(log);
         } else {
-            env_post(dir->env, &log->settle_post);
+            env_post(dir->env, &log->closing.post);
         }
     }
-    if (dir->checkpoint_wanted != 0) {
-        env_post(dir->env, &dir->checkpoint_post);
+    if (dir->checkpoints.pending_mask != 0) {
+        env_post(dir->env, &dir->checkpoints.post);
     }
 }
 
@@ -124,7 +112,7 @@ static int64_t waiting_bytes(const struct log_dir *dir)
     int64_t bytes = 0;
     for (const struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         if (entry->log != NULL) {
-            LIST_FOREACH(node, &entry->log->queue) {
+            LIST_FOREACH(node, &entry->log->writer.batches) {
                 bytes += (int64_t)CONTAINER_OF(node, struct pending, node)->batch.size;
             }
         }
@@ -138,13 +126,14 @@ static void try_those_who_wait(struct log_dir *dir)
 {
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         struct log *log = entry->log;
-        if (log == NULL || (log->events.full != NULL && log->delete_checkpoint == 0)) {
+        if (log == NULL || (log->owner.events.full != NULL && log->retention.checkpoint == 0)) {
             continue;
         }
         queue_flush_soon(log);
-        if (log->events.full == NULL && log->cut_wanted) { /* it may wait for a checkpoint */
-            dir->checkpoint_pressing = true;
-            env_post(dir->env, &dir->checkpoint_post);
+        if (log->owner.events.full == NULL &&
+            log_is_truncating(log)) { /* it may wait for a checkpoint */
+            dir->checkpoints.urgent = true;
+            env_post(dir->env, &dir->checkpoints.post);
         }
     }
 }
@@ -153,7 +142,7 @@ static void room_finished(struct task *task)
 {
     struct room_task *t = CONTAINER_OF(task, struct room_task, task);
     struct log_dir *dir = task->dir;
-    if (!dir->full || dir->failed || dir->closing) {
+    if (!dir->space.full || dir->failed || dir->close.state != DIR_CLOSE_NONE) {
         return;
     }
     if (task->error != ERR_NONE) { /* nobody else would notice: nothing is written meanwhile */
@@ -173,20 +162,19 @@ static void room_finished(struct task *task)
 
 static void look(struct env_timer *timer)
 {
-    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, room_timer);
-    ASSERT(dir->full);
+    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, space.poll_timer);
+    ASSERT(dir->space.full);
     struct room_task *task = task_new(sizeof *task, dir, NULL);
-    task->path = mem_strdup(dir->path);
-    task->task.release = room_release;
     task->task.run = room_run;
     task->task.finished = room_finished;
-    task_submit(&task->task, dir->lane);
+    task_submit(&task->task, dir->checkpoint_queue);
 }
 
 void room_wanted(struct log *log)
 {
-    if (log->state == LOG_OPEN && !log->failed && !log->writing && log->written < log->assigned) {
-        log->news_full = true;
+    if (log->state == LOG_OPEN && !log->failed && !log->writer.busy &&
+        log->written < log->assigned) {
+        log->owner.full_pending = true;
         log_announce(log);
     }
 }
@@ -195,10 +183,10 @@ void room_wanted(struct log *log)
 static void find_no_room(struct log *log)
 {
     if (log->state == LOG_CLOSING) {
-        env_post(log->env, &log->settle_post);
-    } else if (log->delete_checkpoint != 0) {
+        env_post(log->env, &log->closing.post);
+    } else if (log->retention.checkpoint != 0) {
         queue_flush_soon(log);
-    } else if (log->dir->hurries) {
+    } else if (log->dir->shutting_down) {
         log_open_step(log);
     }
     room_wanted(log);
@@ -206,11 +194,11 @@ static void find_no_room(struct log *log)
 
 void dir_full(struct log_dir *dir, const struct err_text *text)
 {
-    if (dir->full || dir->failed || dir->closing) {
+    if (dir->space.full || dir->failed || dir->close.state != DIR_CLOSE_NONE) {
         return;
     }
-    dir->full = true;
-    dir->room_timer.fire = look;
+    dir->space.full = true;
+    dir->space.poll_timer.fire = look;
     say_full(dir, text->text);
     dir_hasten_deletions(dir);
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
@@ -223,12 +211,12 @@ void dir_full(struct log_dir *dir, const struct err_text *text)
 
 void log_dir_hurry(struct log_dir *dir)
 {
-    dir->hurries = true;
+    dir->shutting_down = true;
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         struct log *log = entry->log;
         if (log != NULL) {
-            log->delete_waits = false;
-            env_post(dir->env, &log->settle_post);
+            log_unblock_delete(log);
+            env_post(dir->env, &log->closing.post);
             log_open_step(log);
         }
     }
@@ -236,6 +224,6 @@ void log_dir_hurry(struct log_dir *dir)
 
 void dir_stop_waiting(struct log_dir *dir)
 {
-    env_timer_cancel(dir->env, &dir->room_timer);
-    dir->full = false;
+    env_timer_cancel(dir->env, &dir->space.poll_timer);
+    dir->space.full = false;
 }

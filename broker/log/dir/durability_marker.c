@@ -8,7 +8,6 @@ struct synced_task {
     struct task task;
     char *path;
     int64_t broker_epoch; /* -1: take the mark away */
-    char *dir_path;
     void (*done)(void *ctx, enum err error);
     void *ctx;
 };
@@ -19,7 +18,7 @@ static void synced_run(struct task *task, struct env_fs *fs)
     if (t->broker_epoch < 0) {
         task->error = file_remove(fs, t->path, &task->text);
         if (task->error == ERR_NONE) {
-            task->error = env_fs_sync_dir(fs, t->dir_path, &task->text);
+            task->error = env_fs_sync_dir(fs, task->dir->path, &task->text);
         }
         return;
     }
@@ -46,23 +45,21 @@ static void synced_release(struct task *task)
 {
     struct synced_task *t = CONTAINER_OF(task, struct synced_task, task);
     mem_free(t->path);
-    mem_free(t->dir_path);
 }
 
 static void submit(struct log_dir *dir, int64_t broker_epoch,
                    void (*done)(void *ctx, enum err error), void *ctx)
 {
-    ASSERT(dir->ready && !dir->closing);
+    ASSERT(dir->ready && dir->close.state == DIR_CLOSE_NONE);
     struct synced_task *task = task_new(sizeof *task, dir, NULL);
     task->path = path_join(dir->path, DIR_SYNCED_FILE);
-    task->dir_path = mem_strdup(dir->path);
     task->broker_epoch = broker_epoch;
     task->done = done;
     task->ctx = ctx;
     task->task.run = synced_run;
     task->task.finished = synced_finished;
     task->task.release = synced_release;
-    task_submit(&task->task, dir->lane);
+    task_submit(&task->task, dir->checkpoint_queue);
 }
 
 void log_dir_mark_synced(struct log_dir *dir, int64_t broker_epoch)

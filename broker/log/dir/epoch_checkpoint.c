@@ -11,104 +11,73 @@
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
-struct save_item {
-    struct log *log;
-    uint32_t generation;
-    int64_t end_offset;
-    char *path;
-    struct bytes content;
-};
-
-struct save_task {
-    struct task task;
-    struct env_file *lock; /* for sync_all; NULL to sync each file */
-    struct save_item *items;
-    size_t item_count;
-    size_t item_capacity;
-};
-
-static void save_release(struct task *task)
-{
-    struct save_task *t = CONTAINER_OF(task, struct save_task, task);
-    for (size_t i = 0; i < t->item_count; i++) {
-        mem_free(t->items[i].path);
-        bytes_free(&t->items[i].content);
-    }
-    mem_free(t->items);
-    env_file_unref(t->lock);
-}
-
-static enum err save_each(struct save_task *t, struct env_fs *fs)
+static enum err save_each(struct sync_round *round, struct env_fs *fs, struct err_text *text)
 {
     enum err e = ERR_NONE;
-    for (size_t i = 0; e == ERR_NONE && i < t->item_count; i++) {
-        const struct save_item *item = &t->items[i];
-        e = env_fs_replace(fs, item->path, item->content.data, item->content.size, &t->task.text);
+    for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
+        const struct sync_item *item = &round->items[i];
+        e = env_fs_replace(fs, item->path, item->content.data, item->content.size, text);
     }
     return e;
 }
 
 /* `rename`: the files written before by this same function take their names. */
-static enum err put_each(struct save_task *t, struct env_fs *fs, bool rename)
+static enum err put_each(struct sync_round *round, struct env_fs *fs, bool rename,
+                         struct err_text *text)
 {
     enum err e = ERR_NONE;
-    for (size_t i = 0; e == ERR_NONE && i < t->item_count; i++) {
-        const struct save_item *item = &t->items[i];
+    for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
+        const struct sync_item *item = &round->items[i];
         struct bytes beside = {0};
         bytes_printf(&beside, "%s.tmp", item->path);
         const char *path = (const char *)beside.data;
-        e = rename
-                ? env_fs_rename(fs, path, item->path, &t->task.text)
-                : file_put(fs, path, item->content.data, item->content.size, false, &t->task.text);
+        e = rename ? env_fs_rename(fs, path, item->path, text)
+                   : file_put(fs, path, item->content.data, item->content.size, false, text);
         bytes_free(&beside);
     }
-    return e == ERR_NONE ? sync_all(fs, t->lock, &t->task.text) : e;
+    return e == ERR_NONE ? sync_all(fs, round->lock, text) : e;
 }
 
 /* A block each, which on a full disk the metadata log may need (see write_queue.c). */
-static void give_back(const struct save_task *t, struct env_fs *fs)
+static void give_back(const struct sync_round *round, struct env_fs *fs)
 {
-    for (size_t i = 0; i < t->item_count; i++) {
+    for (size_t i = 0; i < round->item_count; i++) {
         struct bytes beside = {0};
-        bytes_printf(&beside, "%s.tmp", t->items[i].path);
+        bytes_printf(&beside, "%s.tmp", round->items[i].path);
         (void)file_remove(fs, (const char *)beside.data, NULL);
         bytes_free(&beside);
     }
 }
 
-static void save_run(struct task *task, struct env_fs *fs)
+static enum err run_round(struct sync_round *round, struct env_fs *fs, struct err_text *text)
 {
-    struct save_task *t = CONTAINER_OF(task, struct save_task, task);
-    if (t->lock == NULL) {
-        task->error = save_each(t, fs);
-        return;
+    if (round->lock == NULL) {
+        return save_each(round, fs, text);
     }
-    task->error = put_each(t, fs, false);
-    if (task->error == ERR_NONE) {
-        task->error = put_each(t, fs, true);
+    enum err e = put_each(round, fs, false, text);
+    if (e == ERR_NONE) {
+        e = put_each(round, fs, true, text);
     }
-    if (task->error == ERR_NO_SPACE) {
-        give_back(t, fs);
+    if (e == ERR_NO_SPACE) {
+        give_back(round, fs);
     }
+    return e;
 }
 
-static void saved(const struct save_item *item, enum err error)
+static void finish_item(struct log *log, const struct sync_item *item, enum err error)
 {
-    struct log *log = item->log;
-    ASSERT(log->epochs_saving);
-    log->epochs_saving = false;
     /* Cut meanwhile, the file may be right and yet not known to be: without another save the
      * recovery point would wait for it until the next epoch. */
     bool kept = error == ERR_NONE && item->generation == log->generation;
-    if (kept && !log->epochs_dirty) {
-        log->epochs_kept_end = item->end_offset;
+    if (kept && !log->epoch_file.dirty) {
+        log->epoch_file.end_offset = item->end_offset;
         /* One that began there is not below it: it is saved again with its first record. */
         kept = log->epochs.count == 0 ||
                log->epochs.entries[log->epochs.count - 1].start_offset < item->end_offset;
     }
-    log->epochs_dirty = log->epochs_dirty || !kept;
+    log->epoch_file.dirty = log->epoch_file.dirty || !kept;
     if (log->state != LOG_OPEN) {
-        env_post(log->env, &log->settle_post);
+        env_post(log->env, &log->closing.post);
     }
     if (!log->failed) {
         epochs_save(log);
@@ -116,43 +85,11 @@ static void saved(const struct save_item *item, enum err error)
     }
 }
 
-static void save_finished(struct task *task)
-{
-    struct save_task *t = CONTAINER_OF(task, struct save_task, task);
-    struct log_dir *dir = task->dir;
-    dir->saving_epochs = false;
-    if (task->error != ERR_NONE) {
-        err_wrap(&task->text, "save leader epochs");
-        if (task->error == ERR_NO_SPACE) {
-            dir_full(dir, &task->text);
-        } else {
-            dir_fail(dir, task->error, &task->text);
-        }
-    }
-    for (size_t i = 0; i < t->item_count; i++) {
-        saved(&t->items[i], task->error);
-    }
-    if (!list_empty(&dir->epochs_waiting)) {
-        env_post(dir->env, &dir->epochs_post);
-    }
-}
-
-static void add(struct save_task *task, struct log *log)
-{
-    struct save_item item = {.log = log,
-                             .generation = log->generation,
-                             .end_offset = log->assigned,
-                             .path = path_join(log->path, "leader-epoch-checkpoint")};
-    epochs_format(&log->epochs, &item.content);
-    *MEM_PUSH(task->items, task->item_count, task->item_capacity) = item;
-    log->epochs_dirty = false;
-    log->epochs_saving = true;
-}
-
 static bool worth_it(const struct log *log)
 {
-    if (!log->made || !log->epochs_dirty || log->epochs_saving || log->failed || log->cut_wanted ||
-        log->dir->full || log->state != LOG_OPEN) {
+    if (!log->creation.done || !log->epoch_file.dirty ||
+        log->epoch_file.sync.state == SYNC_RUNNING || log->failed || log_is_truncating(log) ||
+        log->dir->space.full || log->state != LOG_OPEN) {
         return false;
     }
     /* An epoch without records is not worth a write: nothing on disk would be read by it. */
@@ -160,71 +97,41 @@ static bool worth_it(const struct log *log)
            log->epochs.entries[log->epochs.count - 1].start_offset < log->written;
 }
 
-static void save_round(struct env_post *post)
-{
-    struct log_dir *dir = CONTAINER_OF(post, struct log_dir, epochs_post);
-    if (dir->saving_epochs || dir->failed || list_empty(&dir->epochs_waiting)) {
-        return;
-    }
-    if (dir->epochs_lane == NULL) {
-        dir->epochs_lane = env_lane_open(dir->env, ENV_WORKER_BULK);
-    }
-    struct save_task *task = task_new(sizeof *task, dir, NULL);
-    while (!list_empty(&dir->epochs_waiting) && task->item_count < TOGETHER_MAX) {
-        struct log *log = CONTAINER_OF(dir->epochs_waiting.next, struct log, epochs_node);
-        list_remove(&log->epochs_node);
-        if (worth_it(log)) {
-            add(task, log);
-        }
-    }
-    task->lock = dir_prefers_sync_all(dir, task->item_count) ? env_file_ref(dir->lock) : NULL;
-    dir->saving_epochs = true;
-    task->task.run = save_run;
-    task->task.finished = save_finished;
-    task->task.release = save_release;
-    task_submit(&task->task, dir->epochs_lane);
-}
-
-bool epochs_wait(const struct log *log, int64_t offset)
-{
-    size_t i = log->epochs.count;
-    while (i > 0 && log->epochs.entries[i - 1].start_offset >= offset) {
-        i--;
-    }
-    return i > 0 && log->epochs.entries[i - 1].start_offset >= log->epochs_kept_end;
-}
-
 void epochs_cut(struct log *log, int64_t offset)
 {
-    bool in_file = !log->epochs_dirty || offset < log->epochs_kept_end;
+    bool in_file = !log->epoch_file.dirty || offset < log->epoch_file.end_offset;
     if (epochs_truncate_end(&log->epochs, offset)) {
-        log->epochs_dirty = true;
-        log->epochs_kept_end = in_file ? 0 : log->epochs_kept_end;
+        log->epoch_file.dirty = true;
+        log->epoch_file.end_offset = in_file ? 0 : log->epoch_file.end_offset;
     }
-    if (log->epochs_kept_end > offset) { /* what begins there from now on is in no file */
-        log->epochs_kept_end = offset;
+    if (log->epoch_file.end_offset > offset) { /* what begins there from now on is in no file */
+        log->epoch_file.end_offset = offset;
     }
 }
 
 void epochs_save(struct log *log)
 {
-    if (worth_it(log) && list_empty(&log->epochs_node)) {
-        list_push(&log->dir->epochs_waiting, &log->epochs_node);
-        env_post(log->env, &log->dir->epochs_post);
+    if (worth_it(log) && log->epoch_file.sync.state == SYNC_IDLE) {
+        sync_group_join(&log->dir->epoch_writer, &log->epoch_file.sync);
     }
 }
 
-void save_epochs_init(struct log_dir *dir)
+static bool prepare_item(struct log *log, struct sync_item *item)
 {
-    list_init(&dir->epochs_waiting);
-    env_post_init(&dir->epochs_post, save_round);
+    if (!worth_it(log)) {
+        return false;
+    }
+    item->end_offset = log->assigned;
+    item->path = path_join(log->path, "leader-epoch-checkpoint");
+    epochs_format(&log->epochs, &item->content);
+    log->epoch_file.dirty = false;
+    return true;
 }
 
-void save_epochs_fini(struct log_dir *dir)
-{
-    ASSERT(list_empty(&dir->epochs_waiting));
-    env_post_cancel(dir->env, &dir->epochs_post);
-    if (dir->epochs_lane != NULL) {
-        env_lane_close(dir->env, dir->epochs_lane);
-    }
-}
+const struct sync_group_ops epoch_checkpoint_ops = {.error_prefix = "save leader epochs",
+                                                    .max_items = TOGETHER_MAX,
+                                                    .retries_when_full = true,
+                                                    .is_blocked = log_dir_failed,
+                                                    .prepare = prepare_item,
+                                                    .run = run_round,
+                                                    .finish = finish_item};

@@ -10,8 +10,8 @@
  * deleted while a receiver held its file keeps its room on the disk until that is closed here.
  *
  * A file with unsynced writes is never closed: a failed write-back would be told to nobody. Ranges
- * on their way to a socket hold files open too, within the same bound (file_pins.c). Reads, rolls and
- * cuts have references of their own while they run and may go a little above it. */
+ * on their way to a socket hold files open too, within the same bound (file_pins.c). Reads, rolls
+ * and cuts have references of their own while they run and may go a little above it. */
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
@@ -19,32 +19,34 @@ enum { LOOK_EVERY_MS = 60 * 1000, LINE_EVERY_MS = 20 };
 
 static bool may_rest(const struct log *log, const struct segment *segment)
 {
-    return segment->settled || (!segment->dirty && !log->writing && log->durable >= log->written);
+    return segment->settled ||
+           (!segment->dirty && !log->writer.busy && log->durable >= log->written);
 }
 
 static void take_out(struct segment *segment)
 {
     if (!list_empty(&segment->lru)) {
         list_remove(&segment->lru);
-        segment->files_of->resting_files--;
+        segment->files_of->files.idle_count--;
     }
 }
 
 /* Open, about to be, or closed by us and still held by a receiver. */
 static int held(const struct log_dir *dir)
 {
-    return dir->open_file_count + dir->files_reserved + (int)dir->lingering_count;
+    return dir->files.open_count + dir->files.reserved_count + (int)dir->files.lingering_count;
 }
 
 /* As many go on as can be let in. */
 static void wake(struct log_dir *dir)
 {
-    int room = dir->open_files_max - held(dir);
-    room = (room > 0 ? room : 0) + dir->resting_files;
-    for (; room > 0 && !list_empty(&dir->files_waiting); room--) {
-        struct log *log = CONTAINER_OF(dir->files_waiting.next, struct log, files_node);
-        list_remove(&log->files_node);
-        log->file_granted = true;
+    int room = dir->files.limit - held(dir);
+    room = (room > 0 ? room : 0) + dir->files.idle_count;
+    for (; room > 0 && !list_empty(&dir->files.waiting_logs); room--) {
+        struct log *log =
+            CONTAINER_OF(dir->files.waiting_logs.next, struct log, writer.file_wait_node);
+        list_remove(&log->writer.file_wait_node);
+        log->writer.file_granted = true;
         queue_flush_soon(log);
     }
 }
@@ -56,8 +58,8 @@ void log_drop_file(struct segment *segment)
         return;
     }
     take_out(segment);
-    ASSERT(dir->open_file_count > 0);
-    dir->open_file_count--;
+    ASSERT(dir->files.open_count > 0);
+    dir->files.open_count--;
     lend_forget(dir, segment);
     segment->files_of = NULL;
     env_file_unref(segment->file);
@@ -68,7 +70,7 @@ void log_drop_file(struct segment *segment)
 /* False when none can be: a file that a job or a receiver holds too would stay open. */
 static bool close_oldest(struct log_dir *dir)
 {
-    LIST_FOREACH(node, &dir->open_files) {
+    LIST_FOREACH(node, &dir->files.idle) {
         struct segment *segment = CONTAINER_OF(node, struct segment, lru);
         if (!env_file_shared(segment->file)) {
             log_drop_file(segment);
@@ -84,9 +86,9 @@ static void rest(struct log_dir *dir, struct segment *segment)
         return; /* closing it would close nothing */
     }
     take_out(segment);
-    list_push(&dir->open_files, &segment->lru);
+    list_push(&dir->files.idle, &segment->lru);
     segment->idle = false;
-    dir->resting_files++;
+    dir->files.idle_count++;
 }
 
 void log_keep_file(struct log *log, struct segment *segment, struct env_file *file)
@@ -98,10 +100,10 @@ void log_keep_file(struct log *log, struct segment *segment, struct env_file *fi
         log_drop_file(segment);
         segment->file = file;
         segment->files_of = dir;
-        dir->open_file_count++;
+        dir->files.open_count++;
     }
     files_may_rest(log, segment);
-    while (held(dir) > dir->open_files_max && close_oldest(dir)) {
+    while (held(dir) > dir->files.limit && close_oldest(dir)) {
     }
 }
 
@@ -114,7 +116,7 @@ void files_may_rest(struct log *log, struct segment *segment)
 
 bool files_room(struct log_dir *dir)
 {
-    return held(dir) < dir->open_files_max || close_oldest(dir);
+    return held(dir) < dir->files.limit || close_oldest(dir);
 }
 
 void files_rest(struct log *log)
@@ -136,7 +138,7 @@ void files_busy(struct segment *segment)
 /* Whether a file must be opened for what is queued. */
 static bool opens_one(const struct log *log)
 {
-    LIST_FOREACH(node, &log->queue) {
+    LIST_FOREACH(node, &log->writer.batches) {
         const struct pending *pending = CONTAINER_OF(node, struct pending, node);
         if (pending->segment->file == NULL) {
             return true;
@@ -158,12 +160,12 @@ static void sync_all_logs(struct log_dir *dir)
 static bool wait_in_line(struct log *log)
 {
     struct log_dir *dir = log->dir;
-    bool first = list_empty(&dir->files_waiting);
-    list_remove(&log->files_node);
-    list_push(&dir->files_waiting, &log->files_node);
+    bool first = list_empty(&dir->files.waiting_logs);
+    list_remove(&log->writer.file_wait_node);
+    list_push(&dir->files.waiting_logs, &log->writer.file_wait_node);
     if (first) {
         sync_all_logs(dir);
-        env_timer_after(dir->env, &dir->line_timer, LINE_EVERY_MS);
+        env_timer_after(dir->env, &dir->files.retry_timer, LINE_EVERY_MS);
     }
     commit_consider(log);
     wake(dir);
@@ -173,57 +175,54 @@ static bool wait_in_line(struct log *log)
 bool files_admit(struct log *log)
 {
     struct log_dir *dir = log->dir;
-    ASSERT(!log->file_reserved);
-    bool granted = log->file_granted;
-    log->file_granted = false;
+    ASSERT(!log->writer.file_reserved);
+    bool granted = log->writer.file_granted;
+    log->writer.file_granted = false;
     bool opens = opens_one(log);
     /* While others wait, who has a file open lets it rest between two writes. (A log that is being
      * closed is not synced before its last write.) */
-    if (!granted && log->state == LOG_OPEN && !list_empty(&dir->files_waiting)) {
+    if (!granted && log->state == LOG_OPEN && !list_empty(&dir->files.waiting_logs)) {
         return wait_in_line(log);
     }
     if (!opens) {
         return true;
     }
-    if (held(dir) >= dir->open_files_max) {
+    if (held(dir) >= dir->files.limit) {
         lend_sweep(dir);
-        if (dir->resting_files == 0) {
+        if (dir->files.idle_count == 0) {
             return wait_in_line(log);
         }
         if (!files_room(dir)) {
-            log_drop_file(CONTAINER_OF(dir->open_files.next, struct segment, lru));
+            log_drop_file(CONTAINER_OF(dir->files.idle.next, struct segment, lru));
         }
     }
-    log->file_reserved = true;
-    dir->files_reserved++;
+    log->writer.file_reserved = true;
+    dir->files.reserved_count++;
     return true;
 }
 
 void files_release(struct log *log)
 {
-    if (log->file_reserved) {
-        log->file_reserved = false;
-        ASSERT(log->dir->files_reserved > 0);
-        log->dir->files_reserved--;
+    if (log->writer.file_reserved) {
+        log->writer.file_reserved = false;
+        ASSERT(log->dir->files.reserved_count > 0);
+        log->dir->files.reserved_count--;
     }
 }
 
 void log_dir_limit_open_files(struct log_dir *dir, int files)
 {
-    dir->open_files_max = files > OPEN_FILES_MIN ? files : OPEN_FILES_MIN;
-    while (held(dir) > dir->open_files_max && close_oldest(dir)) {
+    dir->files.limit = files > OPEN_FILES_MIN ? files : OPEN_FILES_MIN;
+    while (held(dir) > dir->files.limit && close_oldest(dir)) {
     }
 }
-
-/* ---- those that nobody wants --------------------------------------------------------------------
- */
 
 /* What was at rest at the last look and was not touched since. */
 static void look_due(struct env_timer *timer)
 {
-    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, files_timer);
+    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, files.idle_timer);
     lend_sweep(dir);
-    LIST_FOREACH(node, &dir->open_files) {
+    LIST_FOREACH(node, &dir->files.idle) {
         struct segment *segment = CONTAINER_OF(node, struct segment, lru);
         if (segment->idle) {
             log_drop_file(segment);
@@ -236,23 +235,31 @@ static void look_due(struct env_timer *timer)
 
 static void line_due(struct env_timer *timer)
 {
-    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, line_timer);
+    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, files.retry_timer);
     lend_sweep(dir);
     wake(dir);
-    if (!list_empty(&dir->files_waiting)) {
+    if (!list_empty(&dir->files.waiting_logs)) {
         env_timer_after(dir->env, timer, LINE_EVERY_MS);
     }
 }
 
 void files_start(struct log_dir *dir)
 {
-    dir->line_timer.fire = line_due;
-    dir->files_timer.fire = look_due;
-    env_timer_after(dir->env, &dir->files_timer, LOOK_EVERY_MS);
+    dir->files.retry_timer.fire = line_due;
+    dir->files.idle_timer.fire = look_due;
+    env_timer_after(dir->env, &dir->files.idle_timer, LOOK_EVERY_MS);
 }
 
 void files_stop(struct log_dir *dir)
 {
-    env_timer_cancel(dir->env, &dir->files_timer);
-    env_timer_cancel(dir->env, &dir->line_timer);
+    env_timer_cancel(dir->env, &dir->files.idle_timer);
+    env_timer_cancel(dir->env, &dir->files.retry_timer);
+}
+
+void segment_free(struct segment *segment)
+{
+    log_drop_file(segment);
+    index_free(&segment->index);
+    bytes_free(&segment->snapshot);
+    mem_free(segment);
 }

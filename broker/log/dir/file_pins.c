@@ -12,7 +12,7 @@
 
 static int lent(const struct log_dir *dir)
 {
-    return dir->lent_count + (int)dir->lingering_count;
+    return dir->files.pinned_count + (int)dir->files.lingering_count;
 }
 
 /* Back among those that may be closed. */
@@ -20,40 +20,40 @@ static void give_back(struct segment *segment)
 {
     struct log_dir *dir = segment->files_of;
     struct log *log = segment->lender;
-    ASSERT(dir->lent_count > 0 && segment->file != NULL);
+    ASSERT(dir->files.pinned_count > 0 && segment->file != NULL);
     list_remove(&segment->lent);
-    dir->lent_count--;
+    dir->files.pinned_count--;
     segment->lender = NULL;
     files_may_rest(log, segment);
 }
 
 void lend_sweep(struct log_dir *dir)
 {
-    LIST_FOREACH(node, &dir->lent_files) {
+    LIST_FOREACH(node, &dir->files.pinned) {
         struct segment *segment = CONTAINER_OF(node, struct segment, lent);
         if (!env_file_shared(segment->file)) {
             give_back(segment);
         }
     }
-    for (size_t i = dir->lingering_count; i > 0; i--) {
-        if (!env_file_shared(dir->lingering[i - 1])) {
-            env_file_unref(dir->lingering[i - 1]);
-            dir->lingering[i - 1] = dir->lingering[--dir->lingering_count];
+    for (size_t i = dir->files.lingering_count; i > 0; i--) {
+        if (!env_file_shared(dir->files.lingering[i - 1])) {
+            env_file_unref(dir->files.lingering[i - 1]);
+            dir->files.lingering[i - 1] = dir->files.lingering[--dir->files.lingering_count];
         }
     }
-    dir->lent_swept_ms = env_now_ms(dir->env);
+    dir->files.pins_swept_ms = env_now_ms(dir->env);
 }
 
 bool lend_room(struct log_dir *dir)
 {
-    if (lent(dir) < dir->open_files_max / 2) {
+    if (lent(dir) < dir->files.limit / 2) {
         return true;
     }
-    if (dir->lent_swept_ms == env_now_ms(dir->env)) {
+    if (dir->files.pins_swept_ms == env_now_ms(dir->env)) {
         return false; /* what was still held within this millisecond */
     }
     lend_sweep(dir);
-    return lent(dir) < dir->open_files_max / 2;
+    return lent(dir) < dir->files.limit / 2;
 }
 
 bool lend_file(struct log *log, struct segment *segment)
@@ -67,9 +67,9 @@ bool lend_file(struct log *log, struct segment *segment)
         return false;
     }
     files_busy(segment);
-    list_push(&dir->lent_files, &segment->lent);
+    list_push(&dir->files.pinned, &segment->lent);
     segment->lender = log;
-    dir->lent_count++;
+    dir->files.pinned_count++;
     return true;
 }
 
@@ -78,20 +78,20 @@ void lend_forget(struct log_dir *dir, struct segment *segment)
     ASSERT(segment->files_of == dir);
     if (!list_empty(&segment->lent)) {
         list_remove(&segment->lent);
-        dir->lent_count--;
+        dir->files.pinned_count--;
         segment->lender = NULL;
     }
     if (env_file_shared(segment->file)) {
-        *MEM_PUSH(dir->lingering, dir->lingering_count, dir->lingering_capacity) =
+        *MEM_PUSH(dir->files.lingering, dir->files.lingering_count, dir->files.lingering_capacity) =
             env_file_ref(segment->file);
     }
 }
 
 void lend_fini(struct log_dir *dir)
 {
-    ASSERT(list_empty(&dir->lent_files));
-    for (size_t i = 0; i < dir->lingering_count; i++) {
-        env_file_unref(dir->lingering[i]);
+    ASSERT(list_empty(&dir->files.pinned));
+    for (size_t i = 0; i < dir->files.lingering_count; i++) {
+        env_file_unref(dir->files.lingering[i]);
     }
-    mem_free(dir->lingering);
+    mem_free(dir->files.lingering);
 }

@@ -8,38 +8,11 @@
  * or torn: the next start tells by the missing segments that nothing was ever written there
  * (load.c). No segment is made before the sync: where there is one, the metadata is whole.
  *
- * Failure modes: no room: the directory is full and they ask again (disk_space.c). A directory of that
- * name that has segments already came from outside while the broker ran: that log alone fails.
+ * Failure modes: no room: the directory is full and they ask again (disk_space.c). A directory of
+ * that name that has segments already came from outside while the broker ran: that log alone fails.
  * Anything else takes the log directory offline. */
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
-
-struct make_item {
-    struct log *log;
-    char *path;
-    struct uuid topic_id;
-    bool foreign; /* somebody else's files are there */
-};
-
-struct make_task {
-    struct task task;
-    char *dir_path;
-    struct env_file *lock; /* for sync_all; NULL to sync each file */
-    struct make_item *items;
-    size_t item_count;
-    size_t item_capacity;
-};
-
-static void make_release(struct task *task)
-{
-    struct make_task *t = CONTAINER_OF(task, struct make_task, task);
-    for (size_t i = 0; i < t->item_count; i++) {
-        mem_free(t->items[i].path);
-    }
-    mem_free(t->items);
-    mem_free(t->dir_path);
-    env_file_unref(t->lock);
-}
 
 static void on_name(void *ctx, const char *name, bool is_dir)
 {
@@ -49,33 +22,31 @@ static void on_name(void *ctx, const char *name, bool is_dir)
 }
 
 /* What a job before this one left when it found no room is no stranger's. */
-static enum err make_one(struct make_item *item, struct env_fs *fs, bool sync,
+static enum err make_one(struct sync_item *item, struct env_fs *fs, bool sync,
                          struct err_text *text)
 {
     enum err e = env_fs_mkdir(fs, item->path, text);
     if (e == ERR_EXISTS) {
-        e = env_fs_list(fs, item->path, on_name, &item->foreign, text);
+        e = env_fs_list(fs, item->path, on_name, &item->has_segments, text);
     }
-    if (e != ERR_NONE || item->foreign) {
+    if (e != ERR_NONE || item->has_segments) {
         return e;
     }
-    struct bytes content = {0};
     char *path = path_join(item->path, "partition.metadata");
-    partition_metadata_format(&item->topic_id, &content);
-    e = file_put(fs, path, content.data, content.size, sync, text);
+    e = file_put(fs, path, item->content.data, item->content.size, sync, text);
     if (e == ERR_NONE && sync) {
         e = env_fs_sync_dir(fs, item->path, text);
     }
     mem_free(path);
-    bytes_free(&content);
     return e;
 }
 
-/* Each directory takes a block, which on a full disk the metadata log may need (see write_queue.c). */
-static void give_back(const struct make_item *items, size_t count, struct env_fs *fs)
+/* Each directory takes a block, which on a full disk the metadata log may need (see write_queue.c).
+ */
+static void give_back(const struct sync_item *items, size_t count, struct env_fs *fs)
 {
     for (size_t i = 0; i < count; i++) {
-        if (!items[i].foreign) {
+        if (!items[i].has_segments) {
             char *path = path_join(items[i].path, "partition.metadata");
             (void)file_remove(fs, path, NULL);
             (void)env_fs_rmdir(fs, items[i].path, NULL);
@@ -84,23 +55,22 @@ static void give_back(const struct make_item *items, size_t count, struct env_fs
     }
 }
 
-static void make_run(struct task *task, struct env_fs *fs)
+static enum err run_round(struct sync_round *round, struct env_fs *fs, struct err_text *text)
 {
-    struct make_task *t = CONTAINER_OF(task, struct make_task, task);
-    bool together = t->lock != NULL;
+    bool together = round->lock != NULL;
     size_t looked_at = 0;
     enum err e = ERR_NONE;
-    for (; e == ERR_NONE && looked_at < t->item_count; looked_at++) {
-        e = make_one(&t->items[looked_at], fs, !together, &task->text);
+    for (; e == ERR_NONE && looked_at < round->item_count; looked_at++) {
+        e = make_one(&round->items[looked_at], fs, !together, text);
     }
     if (e == ERR_NO_SPACE) {
-        give_back(t->items, looked_at, fs);
+        give_back(round->items, looked_at, fs);
     }
     if (e == ERR_NONE) {
-        e = together ? sync_all(fs, t->lock, &task->text)
-                     : env_fs_sync_dir(fs, t->dir_path, &task->text);
+        e = together ? sync_all(fs, round->lock, text)
+                     : env_fs_sync_dir(fs, round->task.dir->path, text);
     }
-    task->error = e;
+    return e;
 }
 
 static void refuse_foreign(struct log *log)
@@ -115,100 +85,47 @@ static void refuse_foreign(struct log *log)
     log_give_up(log, ERR_EXISTS, &text);
 }
 
-static void made(struct log *log, const struct make_item *item, enum err error)
+static void finish_item(struct log *log, const struct sync_item *item, enum err error)
 {
-    ASSERT(log->making && !log->made);
-    log->making = false;
-    if (error == ERR_NONE && item->foreign) {
+    ASSERT(!log->creation.done);
+    if (error == ERR_NONE && item->has_segments) {
         refuse_foreign(log);
     } else if (error == ERR_NONE) {
-        log->made = true;
+        log->creation.done = true;
         log->entry->on_disk = true;
         queue_flush_soon(log);
     } else if (error == ERR_NO_SPACE) {
         room_wanted(log);
     }
     if (log->state != LOG_OPEN) {
-        env_post(log->env, &log->settle_post);
+        env_post(log->env, &log->closing.post);
     }
 }
 
-static void make_finished(struct task *task)
+static bool prepare_item(struct log *log, struct sync_item *item)
 {
-    struct make_task *t = CONTAINER_OF(task, struct make_task, task);
-    struct log_dir *dir = task->dir;
-    dir->making = false;
-    if (task->error != ERR_NONE) {
-        err_wrap(&task->text, "make partition directories");
-        if (task->error == ERR_NO_SPACE) {
-            dir_full(dir, &task->text);
-        } else {
-            dir_fail(dir, task->error, &task->text);
-        }
-    }
-    for (size_t i = 0; i < t->item_count; i++) {
-        made(t->items[i].log, &t->items[i], task->error);
-    }
-    if (!list_empty(&dir->make_waiting)) {
-        env_post(dir->env, &dir->make_post);
-    }
+    item->path = mem_strdup(log->path);
+    partition_metadata_format(&log->topic_id, &item->content);
+    return true;
 }
 
-static void make_round(struct env_post *post)
+static bool is_blocked(const struct log_dir *dir)
 {
-    struct log_dir *dir = CONTAINER_OF(post, struct log_dir, make_post);
-    if (dir->making || dir->failed || dir->full || list_empty(&dir->make_waiting)) {
-        return;
-    }
-    if (dir->make_lane == NULL) {
-        dir->make_lane = env_lane_open(dir->env, ENV_WORKER_APPEND);
-    }
-    struct make_task *task = task_new(sizeof *task, dir, NULL);
-    task->dir_path = mem_strdup(dir->path);
-    while (!list_empty(&dir->make_waiting) && task->item_count < TOGETHER_MAX) {
-        struct log *log = CONTAINER_OF(dir->make_waiting.next, struct log, make_node);
-        list_remove(&log->make_node);
-        log->making = true;
-        *MEM_PUSH(task->items, task->item_count, task->item_capacity) = (struct make_item){
-            .log = log, .path = mem_strdup(log->path), .topic_id = log->topic_id};
-    }
-    task->lock = dir_prefers_sync_all(dir, task->item_count) ? env_file_ref(dir->lock) : NULL;
-    dir->making = true;
-    task->task.run = make_run;
-    task->task.finished = make_finished;
-    task->task.release = make_release;
-    task_submit(&task->task, dir->make_lane);
+    return dir->failed || dir->space.full;
 }
 
 bool make_ready(struct log *log)
 {
-    struct log_dir *dir = log->dir;
-    if (log->made || log->making) {
-        return log->made;
+    if (!log->creation.done && log->creation.sync.state != SYNC_RUNNING) {
+        sync_group_join(&log->dir->partition_creator, &log->creation.sync);
     }
-    if (list_empty(&log->make_node)) {
-        list_push(&dir->make_waiting, &log->make_node);
-    }
-    env_post(dir->env, &dir->make_post);
-    return false;
+    return log->creation.done;
 }
 
-void make_forget(struct log *log)
-{
-    list_remove(&log->make_node);
-}
-
-void make_init(struct log_dir *dir)
-{
-    list_init(&dir->make_waiting);
-    env_post_init(&dir->make_post, make_round);
-}
-
-void make_fini(struct log_dir *dir)
-{
-    ASSERT(list_empty(&dir->make_waiting));
-    env_post_cancel(dir->env, &dir->make_post);
-    if (dir->make_lane != NULL) {
-        env_lane_close(dir->env, dir->make_lane);
-    }
-}
+const struct sync_group_ops partition_create_ops = {.error_prefix = "make partition directories",
+                                                    .max_items = TOGETHER_MAX,
+                                                    .retries_when_full = true,
+                                                    .is_blocked = is_blocked,
+                                                    .prepare = prepare_item,
+                                                    .run = run_round,
+                                                    .finish = finish_item};

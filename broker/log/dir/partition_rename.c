@@ -26,7 +26,6 @@ char *dir_way_out(const struct log_dir *dir, const char *topic, int32_t partitio
 struct aside_task {
     struct task task;
     struct dir_entry *entry;
-    char *dir_path;
     char *from;
     char *to;
     char *why;
@@ -39,7 +38,7 @@ static void aside_run(struct task *task, struct env_fs *fs)
     struct aside_task *t = CONTAINER_OF(task, struct aside_task, task);
     task->error = env_fs_rename(fs, t->from, t->to, &task->text);
     if (task->error == ERR_NONE || task->error == ERR_NOT_FOUND) { /* somebody was quicker */
-        task->error = env_fs_sync_dir(fs, t->dir_path, &task->text);
+        task->error = env_fs_sync_dir(fs, task->dir->path, &task->text);
         if (task->error == ERR_NO_SPACE) {
             /* It has gone all the same. The next of its name waits for checkpoints without it
              * (dir_tidy_checkpoints), whose names are synced in the same directory. */
@@ -90,7 +89,6 @@ static void aside_finished(struct task *task)
 static void aside_release(struct task *task)
 {
     struct aside_task *t = CONTAINER_OF(task, struct aside_task, task);
-    mem_free(t->dir_path);
     mem_free(t->from);
     mem_free(t->to);
     mem_free(t->why);
@@ -100,13 +98,12 @@ void log_dir_set_aside(struct log_dir *dir, const char *topic, int32_t partition
                        void (*done)(void *ctx, enum err error, const struct err_text *text),
                        void *ctx)
 {
-    ASSERT(dir->ready && !dir->closing);
+    ASSERT(dir->ready && dir->close.state == DIR_CLOSE_NONE);
     struct dir_entry *entry = dir_entry_of(dir, topic, partition);
     ASSERT(entry->on_disk && entry->log == NULL && !entry->going);
     entry->going = true;
     struct aside_task *task = task_new(sizeof *task, dir, NULL);
     task->entry = entry;
-    task->dir_path = mem_strdup(dir->path);
     task->from = path_join(dir->path, entry->name);
     task->to = dir_way_out(dir, topic, partition, "-stray");
     task->why = mem_strdup(why);
@@ -115,5 +112,5 @@ void log_dir_set_aside(struct log_dir *dir, const char *topic, int32_t partition
     task->task.run = aside_run;
     task->task.finished = aside_finished;
     task->task.release = aside_release;
-    task_submit(&task->task, dir->bulk_lane);
+    task_submit(&task->task, dir->bulk_queue);
 }

@@ -23,7 +23,6 @@
 
 /* On the core: of a log that has been closed cleanly. */
 void known_keep(struct dir_entry *entry, const struct log *log);
-void known_drop(struct dir_entry *entry);
 /* The file's text. */
 void known_format(const struct log_dir *dir, int64_t broker_epoch, struct bytes *out);
 /* True if the file was written by a version of Barnabas that did not validate produced records. */

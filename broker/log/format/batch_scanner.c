@@ -1,7 +1,7 @@
 /* Walking the batches of a file. */
 #include <string.h>
 
-#include "broker/log/log_internal.h"
+#include "broker/log/format/segment_file.h"
 #include "common/base/assert.h"
 
 enum { CHUNK_BYTES = 64 << 10 };

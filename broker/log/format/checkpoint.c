@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/log/log_internal.h"
+#include "broker/log/format/format.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -35,9 +35,6 @@ void checkpoint_format(const struct checkpoint *c, struct bytes *out)
                      line->offset);
     }
 }
-
-/* ---- reading: a cursor over lines of words ------------------------------------------------------
- */
 
 struct words {
     const char *at;

@@ -5,7 +5,8 @@
 
 #include "common/base/hash.h"
 
-#include "broker/log/log.h"
+#include "broker/env/env.h"
+#include "broker/log/format/meta_properties.h"
 #include "common/base/buf.h"
 #include "common/base/list.h"
 #include "common/base/mem.h"
@@ -13,21 +14,11 @@
 
 enum {
     LOG_NAME_MAX = 320, /* of a partition directory, with suffixes */
-    LOG_PATH_MAX = 4096,
-    RECENT_MAX = 1024,        /* batches of a log whose position is kept for hot reads */
-    OPEN_FILES_DEFAULT = 256, /* files of segments kept open in one log directory ... */
-    OPEN_FILES_MIN = 4,       /* ... and no fewer, whatever the limit */
-    TOGETHER_MIN = 4,         /* so many files are synced by one call, not each for itself */
-    TOGETHER_MAX = 1024,      /* and no more are taken into one job */
-    PRODUCER_BATCHES = 5,     /* Kafka's ProducerStateEntry.NUM_BATCHES_TO_RETAIN */
-    CHECKPOINT_LIMIT_BYTES = 64 << 20,
-    SNAPSHOT_LIMIT_BYTES = 256 << 20,
-    HIGH_WATERMARK_CHECKPOINT_MS = 5000, /* replica.high.watermark.checkpoint.interval.ms */
-    RECOVERY_CHECKPOINT_MS = 60000       /* log.flush.offset.checkpoint.interval.ms */
-};
 
-/* ---- metadata_files.c, checkpoint.c: small text files ----------------------------------------------------
- */
+    PRODUCER_BATCHES = 5, /* Kafka's ProducerStateEntry.NUM_BATCHES_TO_RETAIN */
+    CHECKPOINT_LIMIT_BYTES = 64 << 20,
+    SNAPSHOT_LIMIT_BYTES = 256 << 20
+};
 
 struct checkpoint_line {
     char *topic; /* the file's */
@@ -78,9 +69,6 @@ struct known_segment {
     int64_t producers; /* of the whole log, with aborted transactions */
 };
 
-/* ---- index.c: offset and time index of one segment ----------------------------------------------
- */
-
 struct index_offset {
     int32_t relative_offset; /* last offset of the batch - base offset */
     int32_t position;        /* of that batch */
@@ -119,9 +107,6 @@ enum err index_decode(struct segment_index *index, const struct bytes *offsets,
                       const struct bytes *times, int64_t base_offset, int64_t log_size,
                       struct err_text *text);
 
-/* ---- leader_epoch_cache.c: the leader epoch cache
- * ------------------------------------------------------------ */
-
 struct epoch_entry {
     int32_t epoch;
     int64_t start_offset;
@@ -145,9 +130,6 @@ void epochs_end_of(const struct epochs *e, int32_t epoch, int64_t log_end, int32
                    int64_t *end_offset);
 void epochs_format(const struct epochs *e, struct bytes *out);
 enum err epochs_parse(const void *data, size_t size, struct epochs *out, struct err_text *text);
-
-/* ---- txn_index.c: transactions that have ended
- * ---------------------------------------------------------- */
 
 struct txn {
     int64_t producer_id;
@@ -178,9 +160,6 @@ enum err txns_read(struct env_fs *fs, const char *log_path, int64_t base_offset,
 /* On a worker: replaces it durably. Without content nothing is done. */
 enum err txns_write(struct env_fs *fs, const char *log_path, int64_t base_offset,
                     const struct bytes *content, struct err_text *text);
-
-/* ---- producer_state.c, producer_snapshot.c: what idempotent producers wrote
- * ------------------------------------ */
 
 struct producer_batch {
     int16_t epoch;
@@ -254,7 +233,8 @@ enum err producers_restore(struct producers *p, const void *data, size_t size,
                            struct err_text *text);
 /* `data`: the whole batch, for what a marker says; NULL where none can come. */
 struct producer_append producer_append_of(const struct batch *batch, const uint8_t *data);
-/* producer_recovery.c, on a worker: what one snapshot says; ERR_CORRUPT, ERR_UNSUPPORTED, ERR_NOT_FOUND. */
+/* producer_recovery.c, on a worker: what one snapshot says; ERR_CORRUPT, ERR_UNSUPPORTED,
+ * ERR_NOT_FOUND. */
 enum err producers_read_snapshot(struct producers *p, struct env_fs *fs, const char *path,
                                  int64_t offset, struct err_text *text);
 /* On a worker: what the batches up to end_offset add to what `p` knows, which is what the snapshot
@@ -263,5 +243,8 @@ enum err producers_read_snapshot(struct producers *p, struct env_fs *fs, const c
 enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *path,
                            int64_t snapshot, const int64_t *bases, size_t base_count, bool txns,
                            int64_t start_offset, int64_t end_offset, struct err_text *text);
+
+/* Limit on decompression on the event loop, for one batch. */
+enum { WALK_LIMIT_BYTES = 256 << 10 };
 
 #endif

@@ -2,7 +2,7 @@
 #include <endian.h>
 #include <string.h>
 
-#include "broker/log/log_internal.h"
+#include "broker/log/format/format.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 

@@ -1,7 +1,7 @@
 /* The leader epoch cache: which epoch began at which offset (KIP-101, KIP-279). */
 #include <string.h>
 
-#include "broker/log/log_internal.h"
+#include "broker/log/format/format.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 

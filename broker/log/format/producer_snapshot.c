@@ -7,7 +7,7 @@
 #include <endian.h>
 #include <string.h>
 
-#include "broker/log/log_internal.h"
+#include "broker/log/format/format.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/base/mem.h"
@@ -30,30 +30,6 @@ static void put_i64(struct bytes *out, int64_t v)
 {
     uint64_t be = htobe64((uint64_t)v);
     bytes_append(out, &be, sizeof be);
-}
-
-static int16_t get_i16(const uint8_t **at)
-{
-    uint16_t be = 0;
-    memcpy(&be, *at, sizeof be);
-    *at += sizeof be;
-    return (int16_t)be16toh(be);
-}
-
-static int32_t get_i32(const uint8_t **at)
-{
-    uint32_t be = 0;
-    memcpy(&be, *at, sizeof be);
-    *at += sizeof be;
-    return (int32_t)be32toh(be);
-}
-
-static int64_t get_i64(const uint8_t **at)
-{
-    uint64_t be = 0;
-    memcpy(&be, *at, sizeof be);
-    *at += sizeof be;
-    return (int64_t)be64toh(be);
 }
 
 static int by_id(struct producer *a, struct producer *b)
@@ -104,27 +80,27 @@ void producers_snapshot(struct producers *p, struct bytes *out)
     memcpy(head + CRC_AT, &crc, sizeof crc);
 }
 
-static void restore_entry(struct producers *p, const uint8_t **at)
+static void restore_entry(struct producers *p, struct wire_in *in)
 {
-    int64_t id = get_i64(at);
+    int64_t id = wire_get_i64(in);
     struct producer *known = NULL;
     HASH_FIND(hh, p->by_id, &id, sizeof id, known);
     struct producer *producer = known != NULL ? known : mem_zalloc(sizeof *producer);
     p->open_txns -= known != NULL && known->txn_first_offset >= 0;
-    int16_t epoch = get_i16(at);
+    int16_t epoch = wire_get_i16(in);
     if (known == NULL || epoch != producer->epoch) {
         producer->count = 0;
     }
     producer->id = id;
     producer->epoch = epoch;
-    int32_t last_sequence = get_i32(at);
-    int64_t last_offset = get_i64(at);
-    int32_t delta = get_i32(at);
-    producer->last_timestamp = get_i64(at);
+    int32_t last_sequence = wire_get_i32(in);
+    int64_t last_offset = wire_get_i64(in);
+    int32_t delta = wire_get_i32(in);
+    producer->last_timestamp = wire_get_i64(in);
     producer->heard = true;
-    producer->coordinator_epoch = get_i32(at);
+    producer->coordinator_epoch = wire_get_i32(in);
     producer->marker_offset = producer->coordinator_epoch >= 0 ? INT64_MAX : -1;
-    producer->txn_first_offset = get_i64(at);
+    producer->txn_first_offset = wire_get_i64(in);
     p->open_txns += producer->txn_first_offset >= 0;
     producer->forgot = true;
     if (producer->count == PRODUCER_BATCHES) {
@@ -151,13 +127,13 @@ enum err producers_restore(struct producers *p, const void *data, size_t size,
                            struct err_text *text)
 {
     ASSERT(p->by_id == NULL);
-    const uint8_t *at = data;
+    struct wire_in in = wire_in_of(data, size);
     if (size < ENTRIES_AT) {
         err_set(text, "producer snapshot of %zu bytes is shorter than its header", size);
         return ERR_CORRUPT;
     }
-    int16_t version = get_i16(&at);
-    uint32_t crc = (uint32_t)get_i32(&at);
+    int16_t version = wire_get_i16(&in);
+    uint32_t crc = (uint32_t)wire_get_i32(&in);
     if (version != VERSION) {
         err_set(text, "producer snapshot version %d, expected %d", version, VERSION);
         return ERR_UNSUPPORTED;
@@ -166,20 +142,20 @@ enum err producers_restore(struct producers *p, const void *data, size_t size,
         err_set(text, "producer snapshot: its checksum does not match");
         return ERR_CORRUPT;
     }
-    int32_t count = get_i32(&at);
+    int32_t count = wire_get_i32(&in);
     if (count < 0 || (size - ENTRIES_AT) / ENTRY_BYTES != (size_t)count ||
         (size - ENTRIES_AT) % ENTRY_BYTES != 0) {
         err_set(text, "producer snapshot: %zu bytes do not hold %d producers", size, (int)count);
         return ERR_CORRUPT;
     }
     for (int32_t i = 0; i < count; i++) {
-        const uint8_t *entry = at;
-        if (get_i64(&entry) < 0) {
+        struct wire_in entry = in;
+        if (wire_get_i64(&entry) < 0) {
             producers_free(p);
             err_set(text, "producer snapshot: entry %d is of no producer", (int)i);
             return ERR_CORRUPT;
         }
-        restore_entry(p, &at);
+        restore_entry(p, &in);
     }
     return ERR_NONE;
 }

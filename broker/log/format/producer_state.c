@@ -6,9 +6,10 @@
  * dropped. A producer left with nothing although it once held more ("forgot") is known by the log
  * only: then the caller rebuilds. */
 #include <limits.h>
+#include <endian.h>
 #include <string.h>
 
-#include "broker/log/log_internal.h"
+#include "broker/log/format/format.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
@@ -49,29 +50,6 @@ void producers_free(struct producers *p)
 bool producers_know(const struct producers *p, int64_t id)
 {
     return find(p, id) != NULL;
-}
-
-size_t log_producers(const struct log *log, struct log_producer *out)
-{
-    const struct producer *producer = NULL;
-    const struct producer *next = NULL;
-    size_t count = 0;
-    HASH_ITER(hh, log->producers.by_id, producer, next)
-    {
-        if (out != NULL) {
-            out[count] = (struct log_producer){
-                .id = producer->id,
-                .epoch = producer->epoch,
-                .last_sequence =
-                    producer->count > 0 ? producer->batches[producer->count - 1].last_sequence : -1,
-                .last_timestamp = producer->last_timestamp,
-                .coordinator_epoch = producer->coordinator_epoch,
-                .txn_first_offset = producer->txn_first_offset,
-            };
-        }
-        count++;
-    }
-    return count;
 }
 
 size_t producers_count(const struct producers *p)
@@ -288,4 +266,42 @@ void producers_expire(struct producers *p, int64_t now_ms, int64_t keep_ms)
             drop(p, producer);
         }
     }
+}
+
+/* EndTransactionMarker: the key says which, the value is int16 version, int32 coordinator epoch. */
+static void read_marker(const struct batch *batch, const uint8_t *data, struct producer_append *out)
+{
+    struct record_walk walk;
+    struct record record;
+    if (record_walk_init(&walk, data, batch->size, WALK_LIMIT_BYTES, NULL) != ERR_NONE) {
+        return;
+    }
+    if (record_walk_next(&walk, &record)) {
+        out->aborts = record_control_type(record.key) == CONTROL_ABORT;
+        if (record.value.size >= 6) {
+            uint32_t be = 0;
+            memcpy(&be, record.value.data + 2, sizeof be);
+            out->coordinator_epoch = (int32_t)be32toh(be);
+        }
+    }
+    record_walk_free(&walk);
+}
+
+struct producer_append producer_append_of(const struct batch *batch, const uint8_t *data)
+{
+    struct producer_append append = {.id = batch->producer_id,
+                                     .epoch = batch->producer_epoch,
+                                     .first_sequence = batch->base_sequence,
+                                     .record_count = batch->last_offset_delta + 1,
+                                     .first_offset = batch->base_offset,
+                                     .last_offset = batch_last_offset(batch),
+                                     .timestamp = batch->max_timestamp,
+                                     .transactional =
+                                         (batch->attributes & BATCH_TRANSACTIONAL) != 0,
+                                     .control = (batch->attributes & BATCH_CONTROL) != 0,
+                                     .coordinator_epoch = -1};
+    if (append.control && data != NULL) {
+        read_marker(batch, data, &append);
+    }
+    return append;
 }

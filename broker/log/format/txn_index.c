@@ -7,7 +7,7 @@
 #include <endian.h>
 #include <string.h>
 
-#include "broker/log/log_internal.h"
+#include "broker/log/format/format.h"
 #include "common/base/assert.h"
 
 enum { VERSION = 0, ENTRY_BYTES = 34, LIMIT_BYTES = 256 << 20 };
@@ -119,36 +119,4 @@ enum err txns_write(struct env_fs *fs, const char *log_path, int64_t base_offset
     enum err e = env_fs_replace(fs, path, content->data, content->size, text);
     mem_free(path);
     return e;
-}
-
-/* ---- what a reader of committed records may see ------------------------------------------------
- */
-
-int64_t log_last_stable_offset(const struct log *log, int64_t high_watermark)
-{
-    int64_t stable =
-        log->producers_known ? producers_stable_offset(&log->producers, high_watermark) : 0;
-    return stable > log->start ? stable : log->start;
-}
-
-bool log_last_stable_known(const struct log *log)
-{
-    return log->producers_known;
-}
-
-size_t log_aborted(const struct log *log, int64_t from, int64_t to,
-                   void (*each)(void *ctx, int64_t producer_id, int64_t first_offset), void *ctx)
-{
-    const struct txns *aborted = &log->producers.aborted;
-    size_t count = 0;
-    for (size_t i = aborted->count; i > 0 && aborted->items[i - 1].last_offset >= from; i--) {
-        const struct txn *txn = &aborted->items[i - 1];
-        if (txn->first_offset < to) {
-            count++;
-            if (each != NULL) {
-                each(ctx, txn->producer_id, txn->first_offset);
-            }
-        }
-    }
-    return count;
 }

@@ -66,7 +66,7 @@ static void test_no_backoff_between_logs(void **state)
     add_segment(r, "aa", 0);
     r->answered = false;
     r->log = log_open(r->dir, "second", 0, &r->topic_id, &r->config, ENV_WORKER_APPEND,
-                      ENV_WORKER_COMMIT, &first->events, first->opened, r);
+                      ENV_WORKER_COMMIT, &first->owner.events, first->opening.done, r);
     assert_true(rig_wait_answer(r));
     add_segment(r, "bb", 0);
     assert_true(rig_run(r, ONE_BACKOFF_MS));

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "broker/log/cleaner/compact.h"
+#include "broker/log/log_internal.h"
 #include "common/wire/kafka_error.h"
 #include "tests/unit/log/rig.h"
 
@@ -291,7 +292,7 @@ static void test_no_more_after_the_policy(void **state)
     log_dir_configure_cleaner(r->dir, &cleaner);
     fill(r, 300);
     int64_t before = log_bytes(r->log);
-    while (r->dir->cleaning == NULL) {
+    while (r->dir->cleaner.log == NULL) {
         assert_true(rig_run(r, 1));
     }
     r->config.compacted = false;
@@ -341,7 +342,7 @@ static void test_cut_while_read(void **state)
         struct rig *r = compacted_rig(6);
         fill(r, 200);
         sim_disk_latency(r->node, SIM_READ, (struct sim_latency){.min_us = 4000, .max_us = 9000});
-        while (r->dir->cleaning == NULL) {
+        while (r->dir->cleaner.log == NULL) {
             assert_true(rig_run(r, 1));
         }
         assert_true(rig_run(r, ms));
@@ -382,14 +383,14 @@ static void test_gaps_of_one_given_up(void **state)
     cleaner.io_max_bytes_per_second = 20000;
     log_dir_configure_cleaner(r->dir, &cleaner);
     fill(r, 300);
-    while (r->log->clean == NULL || r->log->clean->group == 0) {
+    while (r->log->cleaning.compaction == NULL || r->log->cleaning.compaction->group == 0) {
         assert_true(rig_run(r, 1));
     }
     r->config.compacted = false;
     r->config.cleanup_delete = true;
     log_configure(r->log, &r->config);
     assert_true(rig_run(r, 3000));
-    assert_null(r->log->clean);
+    assert_null(r->log->cleaning.compaction);
     assert_true(rig_close(r));
     r->config.verify = true;
     if (!rig_open(r)) {
@@ -454,7 +455,7 @@ static void test_cut_while_swap_waits(void **state)
         fill(r, 200);
         r->config.segment_bytes *= segments == 0 ? 1 : 100;
         log_configure(r->log, &r->config);
-        while (!r->log->clean_swapping) {
+        while (!log_is_swapping(r->log)) {
             assert_true(rig_run(r, 100));
         }
         assert_true(rig_run(r, 500));

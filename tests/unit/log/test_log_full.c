@@ -451,11 +451,11 @@ static void test_no_room_after_the_end(void **state)
     sim_disk_latency(r->node, SIM_WRITE, (struct sim_latency){10000, 10000, 0, 0});
     sim_disk_limit(r->node, sim_disk_used(r->node));
     assert_int_equal(rig_append(r, 2, 300, 0), 0);
-    assert_true(rig_run(r, 1) && r->log->writing);
+    assert_true(rig_run(r, 1) && r->log->writer.busy);
     struct err_text text = {"somebody else's sync failed"};
     dir_fail(r->dir, ERR_IO, &text);
     assert_true(rig_run(r, 1000));
-    assert_true(list_empty(&r->log->queue));
+    assert_true(list_empty(&r->log->writer.batches));
     assert_int_equal(r->failed_news, 1);
     assert_int_equal(r->full_news, 0);
     rig_free(r);
@@ -540,7 +540,7 @@ static void test_crash_in_a_cut_to_the_start(void **state)
         log_truncate(r->log, start);
         crashed = !rig_run(r, 500);
         if (!crashed) {
-            assert_false(r->log->cut_wanted);
+            assert_false(log_is_truncating(r->log));
             assert_true(k > 5);
             rig_crash(r, SIM_POWER);
         }

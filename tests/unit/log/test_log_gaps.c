@@ -98,10 +98,10 @@ static void test_reader_waits_for_the_cut(void **state)
         assert_true(rig_close(r) && rig_open(r));
         sim_disk_latency(r->node, SIM_SYNC, (struct sim_latency){500000, 500000, 0, 0});
         log_truncate(r->log, 10);
-        while (!r->log->writing) {
+        while (!r->log->writer.busy) {
             assert_true(rig_run(r, 1));
         }
-        assert_true(rig_run(r, 100) && r->log->writing);
+        assert_true(rig_run(r, 100) && r->log->writer.busy);
         uint64_t before = sim_disk_ops_of(r->node, SIM_READ);
         if (by_time) {
             struct log_lookup lookup = {.timestamp_ms = LOG_MAX_TIMESTAMP,
@@ -166,7 +166,7 @@ static void test_cut_ends_earlier_twice(void **state)
     log_truncate(r->log, 3);
     copy_at(r, 3);
     copy_at(r, 5);
-    while (r->log->cut_wanted) {
+    while (log_is_truncating(r->log)) {
         assert_true(rig_run(r, 1));
     }
     assert_int_equal(log_shown_end(r->log), 2);
@@ -207,7 +207,7 @@ static void test_power_lost_after_two_cuts(void **state)
         assert_true(rig_wait_written(r));
         sim_disk_latency(r->node, SIM_SYNC, (struct sim_latency){1000, 200000, 0, 0});
         log_truncate(r->log, 19);
-        while (r->log->cut_wanted) {
+        while (log_is_truncating(r->log)) {
             assert_true(rig_run(r, 1));
         }
         log_note_high_watermark(r->log, log_durable_end(r->log));
@@ -459,7 +459,7 @@ static void test_cut_while_epochs_are_saved(void **state)
     for (int i = 0; i < 5; i++) {
         assert_int_equal(put(r, "ab"), 0);
     }
-    while (!r->log->epochs_saving) {
+    while (r->log->epoch_file.sync.state != SYNC_RUNNING) {
         assert_true(sim_step(r->sim));
     }
     log_truncate(r->log, 6);

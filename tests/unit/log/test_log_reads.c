@@ -124,9 +124,9 @@ static void shelf_read(struct shelf *s, uint32_t copy_max_bytes, bool whole_firs
                                         .ctx = s};
         s->waiting += !log_read(s->logs[i], &s->reads[i]);
     }
-    assert_in_range(s->r->dir->reads_opening, 0, OPENING_MOST);
+    assert_in_range(s->r->dir->files.reads_opening, 0, OPENING_MOST);
     wait_for(s, nothing_waits);
-    assert_int_equal(s->r->dir->reads_opening, 0);
+    assert_int_equal(s->r->dir->files.reads_opening, 0);
 }
 
 /* How many came as ranges of files, as copies, or not at all. */

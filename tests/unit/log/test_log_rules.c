@@ -9,6 +9,7 @@
 #include "common/wire/kafka_error.h"
 #include "broker/log/format/batch_rewrite.h"
 #include "broker/log/cleaner/compact.h"
+#include "broker/log/log_internal.h"
 #include "tests/unit/log/rules.h"
 
 /* ---- compaction ---- */

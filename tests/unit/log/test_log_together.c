@@ -86,7 +86,7 @@ static void note_start(struct one *o)
 static void note_end(struct one *o, bool surely)
 {
     int64_t durable = log_shown_end(o->log);
-    if (o->log->cut_wanted && o->log->cut_fully) {
+    if (o->log->truncation.state == TRUNCATION_FULL) {
         durable = 0; /* what was there may come back */
         o->strangers = true;
     }

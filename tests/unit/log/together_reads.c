@@ -68,7 +68,8 @@ void check_size(const struct one *o)
 {
     char path[64];
     int64_t size = 0;
-    if (!list_empty(&o->log->tasks) || !list_empty(&o->log->queue) || o->log->cut_wanted) {
+    if (!list_empty(&o->log->tasks) || !list_empty(&o->log->writer.batches) ||
+        log_is_truncating(o->log)) {
         return;
     }
     snprintf(path, sizeof path, "/data/logs/topic-%d", o->number);
@@ -189,7 +190,7 @@ void start_reading(struct one *o)
     g->start = log_start(o->log);
     g->end = log_end(o->log);
     g->generation = o->log->generation;
-    g->cut_waits = o->log->cut_wanted;
+    g->cut_waits = log_is_truncating(o->log);
     g->until_ms = env_now_ms(w->r->env) + (int64_t)chance(w, 300);
     list_init(&g->node);
     list_push(&w->readings, &g->node);

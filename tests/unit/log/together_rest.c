@@ -13,7 +13,7 @@ bool at_rest(void *ctx)
     end_readings(w, false);
     for (int i = 0; i < LOGS; i++) {
         const struct one *o = &w->logs[i];
-        if (o->going || (o->log != NULL && (!o->open || o->log->cut_wanted ||
+        if (o->going || (o->log != NULL && (!o->open || log_is_truncating(o->log) ||
                                             log_end(o->log) != log_assigned_end(o->log)))) {
             return false;
         }
@@ -27,7 +27,8 @@ void check_rest(struct world *w)
     assert_true(rig_run(w->r, 10000));
     for (int i = 0; i < LOGS; i++) {
         struct one *o = &w->logs[i];
-        if (o->log != NULL && o->log->state == LOG_OPEN && !o->log->failed && !o->log->cut_wanted) {
+        if (o->log != NULL && o->log->state == LOG_OPEN && !o->log->failed &&
+            !log_is_truncating(o->log)) {
             int64_t durable = log_durable_end(o->log);
             log_note_high_watermark(o->log, durable);
             o->mark = o->mark > durable ? o->mark : durable;
@@ -44,7 +45,7 @@ void check_rest(struct world *w)
             assert_true(log->segments[k]->settled && !log->segments[k]->working);
         }
         bool due = log->segment_count > 1 && log->segments[1]->base_offset <= log->start;
-        assert_false(due && log->clean == NULL); /* it was to be deleted */
-        assert_true(!log->made || log->entry->kept_recovery_point == log_shown_end(log));
+        assert_false(due && log->cleaning.compaction == NULL); /* it was to be deleted */
+        assert_true(!log->creation.done || log->entry->kept_recovery_point == log_shown_end(log));
     }
 }

@@ -1,6 +1,6 @@
 /* What idempotent producers wrote, read back: a snapshot and the headers of the batches that follow
  * it. On a worker. */
-#include "broker/log/log_internal.h"
+#include "broker/log/format/segment_file.h"
 #include "common/base/assert.h"
 
 struct feed {

@@ -1,0 +1,153 @@
+/* Closes a log directory: writes the checkpoints and the clean shutdown marker, then unlocks it. */
+#include "broker/log/dir/segment_manifest.h"
+#include "common/base/assert.h"
+
+struct close_task {
+    struct task task;
+    struct bytes texts[CHECKPOINTS];
+    struct bytes known;
+    struct env_file *lock; /* NULL: nothing is left to be synced */
+    int64_t broker_epoch;
+    bool clean;
+};
+
+static void close_release(struct task *task)
+{
+    struct close_task *t = CONTAINER_OF(task, struct close_task, task);
+    for (int i = 0; i < CHECKPOINTS; i++) {
+        bytes_free(&t->texts[i]);
+    }
+    bytes_free(&t->known);
+    env_file_unref(t->lock);
+}
+
+static void close_run(struct task *task, struct env_fs *fs)
+{
+    struct close_task *t = CONTAINER_OF(task, struct close_task, task);
+    task->error = t->lock != NULL ? sync_all(fs, t->lock, &task->text) : ERR_NONE;
+    if (task->error == ERR_NONE) {
+        task->error =
+            dir_checkpoint_write(fs, task->dir->path, t->texts, CHECKPOINT_ALL, &task->text);
+    }
+    if (task->error == ERR_NONE && t->clean) {
+        char *path = path_join(task->dir->path, DIR_KNOWN_FILE);
+        task->error = env_fs_replace(fs, path, t->known.data, t->known.size, &task->text);
+        mem_free(path);
+    }
+    if (task->error == ERR_NONE && t->clean) {
+        char *path = path_join(task->dir->path, DIR_DOUBT_FILE);
+        task->error = file_remove(fs, path, &task->text);
+        mem_free(path);
+    }
+    if (task->error == ERR_NONE && t->clean) {
+        struct bytes marker = {0};
+        char *path = path_join(task->dir->path, DIR_CLEAN_FILE);
+        clean_shutdown_format(t->broker_epoch, &marker);
+        task->error = env_fs_replace(fs, path, marker.data, marker.size, &task->text);
+        mem_free(path);
+        bytes_free(&marker);
+    }
+}
+
+static void close_finished(struct task *task)
+{
+    struct log_dir *dir = task->dir;
+    dir->close.state = DIR_CLOSE_WRITTEN;
+    dir->error = task->error;
+    dir->text = task->text;
+}
+
+/* After a crash a log is dirty until it has been opened, which a stop may come before (Kafka:
+ * LogManager.shutdown marks only directories whose logs were all loaded). */
+static bool all_clean(const struct log_dir *dir)
+{
+    for (const struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
+        if (entry->on_disk && !entry->clean) {
+            return false;
+        }
+    }
+    return !dir->close.unclean;
+}
+
+static void close_start(struct log_dir *dir)
+{
+    struct close_task *task = task_new(sizeof *task, dir, NULL);
+    task->broker_epoch = dir->close.broker_epoch;
+    task->clean = all_clean(dir);
+    task->lock = dir->close.needs_sync ? env_file_ref(dir->lock) : NULL;
+    dir_checkpoint_texts(dir, CHECKPOINT_ALL, task->texts);
+    known_format(dir, dir->close.broker_epoch, &task->known);
+    task->task.run = close_run;
+    task->task.finished = close_finished;
+    task->task.release = close_release;
+    task_submit(&task->task, dir->checkpoint_queue);
+}
+
+/* Once nothing of the directory is under way: the marker, unless it failed (then the next start has
+ * to look at everything), and the news. Posted again by every task that ends. */
+void dir_close_step(struct env_post *post)
+{
+    struct log_dir *dir = CONTAINER_OF(post, struct log_dir, close.post);
+    if (!list_empty(&dir->tasks)) {
+        return;
+    }
+    if (dir->ready && !dir->failed && dir->close.state != DIR_CLOSE_WRITTEN) {
+        close_start(dir);
+        return;
+    }
+    env_file_unref(dir->lock);
+    dir->lock = NULL;
+    dir->close.done(dir->close.ctx, dir->error, &dir->text);
+}
+
+void log_dir_close(struct log_dir *dir, int64_t broker_epoch,
+                   void (*done)(void *ctx, enum err error, const struct err_text *text), void *ctx)
+{
+    ASSERT(done != NULL && dir->close.state == DIR_CLOSE_NONE);
+    dir->close.state = DIR_CLOSE_STARTED;
+    dir->close.done = done;
+    dir->close.ctx = ctx;
+    dir->close.broker_epoch = broker_epoch;
+    files_stop(dir);
+    dir_stop_checkpoints(dir);
+    dir_stop_waiting(dir);
+    cleaner_stop(dir);
+    dir_drop_deletions(dir); /* what is left of them goes at the next start */
+    for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
+        ASSERT(entry->log == NULL);
+    }
+    env_post(dir->env, &dir->close.post);
+}
+
+void log_dir_free(struct log_dir *dir)
+{
+    files_stop(dir);
+    dir_stop_checkpoints(dir);
+    dir_stop_waiting(dir);
+    cleaner_stop(dir);
+    env_post_cancel(dir->env, &dir->close.post);
+    env_post_cancel(dir->env, &dir->cleaner.resume_post);
+    dir_drop_deletions(dir);
+    env_tasks_free(&dir->tasks);
+    sync_group_fini(&dir->partition_creator);
+    sync_group_fini(&dir->epoch_writer);
+    for (int i = 0; i < ENV_WORKERS; i++) {
+        sync_group_fini(&dir->committers[i]);
+    }
+    struct dir_entry *entry = NULL;
+    struct dir_entry *next = NULL;
+    HASH_ITER(hh, dir->entries, entry, next)
+    {
+        ASSERT(entry->log == NULL);
+        dir_entry_drop(dir, entry);
+    }
+    env_lane_close(dir->env, dir->checkpoint_queue);
+    env_lane_close(dir->env, dir->bulk_queue);
+    if (dir->cleaner.queue != NULL) {
+        env_lane_close(dir->env, dir->cleaner.queue);
+    }
+    lend_fini(dir);
+    env_file_unref(dir->lock);
+    mem_free(dir->path);
+    mem_free(dir);
+}

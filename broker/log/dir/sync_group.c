@@ -1,0 +1,135 @@
+/* Runs the rounds of a sync group. A failed round marks the directory as full or offline. */
+#include "broker/log/log_internal.h"
+#include "common/base/assert.h"
+
+bool dir_prefers_sync_all(const struct log_dir *dir, size_t sync_count)
+{
+    return sync_count >= TOGETHER_MIN && env_can_sync_all(dir->env);
+}
+
+static void check_member(const struct sync_member *member)
+{
+    ASSERT((member->state == SYNC_QUEUED) == !list_empty(&member->node));
+}
+
+static void round_release(struct task *task)
+{
+    struct sync_round *round = CONTAINER_OF(task, struct sync_round, task);
+    for (size_t i = 0; i < round->item_count; i++) {
+        struct sync_item *item = &round->items[i];
+        for (size_t k = 0; k < item->file_count; k++) {
+            env_file_unref(item->files[k]);
+        }
+        mem_free(item->files);
+        mem_free(item->path);
+        bytes_free(&item->content);
+    }
+    mem_free(round->items);
+    env_file_unref(round->lock);
+}
+
+static void round_run(struct task *task, struct env_fs *fs)
+{
+    struct sync_round *round = CONTAINER_OF(task, struct sync_round, task);
+    task->error = round->group->ops->run(round, fs, &task->text);
+}
+
+static void round_finished(struct task *task)
+{
+    struct sync_round *round = CONTAINER_OF(task, struct sync_round, task);
+    struct sync_group *group = round->group;
+    group->running = false;
+    if (task->error != ERR_NONE) {
+        err_wrap(&task->text, "%s", group->ops->error_prefix);
+        if (task->error == ERR_NO_SPACE && group->ops->retries_when_full) {
+            dir_full(task->dir, &task->text);
+        } else {
+            dir_fail(task->dir, task->error, &task->text);
+        }
+    }
+    for (size_t i = 0; i < round->item_count; i++) {
+        struct sync_member *member = round->items[i].member;
+        ASSERT(member->state == SYNC_RUNNING);
+        member->state = SYNC_IDLE;
+        group->ops->finish(member->log, &round->items[i], task->error);
+    }
+    if (!list_empty(&group->waiting)) {
+        env_post(task->dir->env, &group->post);
+    }
+}
+
+static void start_round(struct env_post *post)
+{
+    struct sync_group *group = CONTAINER_OF(post, struct sync_group, post);
+    const struct sync_group_ops *ops = group->ops;
+    struct log_dir *dir = group->dir;
+    if (group->running || list_empty(&group->waiting) ||
+        (ops->is_blocked != NULL && ops->is_blocked(dir))) {
+        return;
+    }
+    if (group->lane == NULL) {
+        group->lane = env_lane_open(dir->env, group->worker);
+    }
+    struct sync_round *round = task_new(sizeof *round, dir, NULL);
+    size_t sync_count = 0;
+    while (!list_empty(&group->waiting) && round->item_count < ops->max_items) {
+        struct sync_member *member = CONTAINER_OF(group->waiting.next, struct sync_member, node);
+        struct sync_item item = {.member = member, .generation = member->log->generation};
+        sync_group_leave(member);
+        if (ops->prepare(member->log, &item)) {
+            member->state = SYNC_RUNNING;
+            sync_count += item.file_count + (item.path != NULL);
+            *MEM_PUSH(round->items, round->item_count, round->item_capacity) = item;
+        }
+    }
+    round->group = group;
+    round->lock = dir_prefers_sync_all(dir, sync_count) ? env_file_ref(dir->lock) : NULL;
+    group->running = true;
+    round->task.run = round_run;
+    round->task.finished = round_finished;
+    round->task.release = round_release;
+    task_submit(&round->task, group->lane);
+}
+
+void sync_group_init(struct sync_group *group, struct log_dir *dir,
+                     const struct sync_group_ops *ops, enum env_worker worker)
+{
+    *group = (struct sync_group){.dir = dir, .ops = ops, .worker = worker};
+    list_init(&group->waiting);
+    env_post_init(&group->post, start_round);
+}
+
+void sync_group_fini(struct sync_group *group)
+{
+    ASSERT(list_empty(&group->waiting));
+    env_post_cancel(group->dir->env, &group->post);
+    if (group->lane != NULL) {
+        env_lane_close(group->dir->env, group->lane);
+    }
+}
+
+void sync_member_init(struct sync_member *member, struct log *log)
+{
+    *member = (struct sync_member){.state = SYNC_IDLE, .log = log};
+    list_init(&member->node);
+}
+
+void sync_group_join(struct sync_group *group, struct sync_member *member)
+{
+    check_member(member);
+    ASSERT(member->state != SYNC_RUNNING);
+    if (member->state == SYNC_IDLE) {
+        member->state = SYNC_QUEUED;
+        list_push(&group->waiting, &member->node);
+    }
+    env_post(group->dir->env, &group->post);
+}
+
+void sync_group_leave(struct sync_member *member)
+{
+    check_member(member);
+    if (member->state == SYNC_QUEUED) {
+        member->state = SYNC_IDLE;
+        list_remove(&member->node);
+    }
+}

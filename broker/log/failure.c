@@ -1,0 +1,73 @@
+/* Takes a log, or a log directory with all its logs, offline. */
+#include "broker/log/log_internal.h"
+#include "common/base/assert.h"
+
+void log_give_up(struct log *log, enum err error, const struct err_text *text)
+{
+    ASSERT(error != ERR_NONE);
+    if (log->failed) {
+        return;
+    }
+    log->dir->close.unclean = true;
+    clean_cancel(log);
+    log->failed = true;
+    log->error = error;
+    log->error_text = mem_alloc(sizeof *log->error_text);
+    *log->error_text = *text;
+    queue_drop(log, -1);
+    list_remove(&log->writer.file_wait_node);
+    log->assigned = log->written;
+    recents_truncate(&log->positions, log->written);
+    (void)epochs_truncate_end(&log->epochs, log->written + 1);
+    if (!producers_truncate(&log->producers, log->written)) {
+        log->producers_known = false;
+    }
+    commit_forget(log);
+    log->owner.failed_pending = true;
+    log_announce(log);
+}
+
+void log_fail(struct log *log, enum err error, const struct err_text *text)
+{
+    if (log->failed) {
+        return;
+    }
+    log_give_up(log, error, text);
+    if (error != ERR_CORRUPT) {
+        dir_fail(log->dir, error, text);
+        return;
+    }
+    trace_error(env_trace(log->env),
+                "%s is damaged and answers KAFKA_STORAGE_ERROR, nothing of it is changed: put the "
+                "file back and restart, or let another replica lead and delete this copy: %s",
+                log->name, text->text);
+}
+
+void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text)
+{
+    ASSERT(error != ERR_NONE);
+    if (dir->failed) {
+        return;
+    }
+    dir->failed = true;
+    dir->error = error;
+    dir->text = *text;
+    trace_error(
+        env_trace(dir->env),
+        "log directory %s goes offline, its partitions answer KAFKA_STORAGE_ERROR until the "
+        "broker is restarted: %s",
+        dir->path, text->text);
+    dir_stop_checkpoints(dir);
+    dir_stop_waiting(dir);
+    cleaner_stop(dir);
+    for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
+        struct log *log = entry->log;
+        if (log != NULL) {
+            log_open_step(log);
+            log_fail(log, error, text);
+            log_unblock_delete(log);
+            env_post(dir->env,
+                     &log->closing.post); /* who waited to be closed or deleted: for what? */
+        }
+    }
+}

@@ -1,0 +1,16 @@
+/* The identity of a log directory. */
+#ifndef BROKER_LOG_FORMAT_META_PROPERTIES_H
+#define BROKER_LOG_FORMAT_META_PROPERTIES_H
+
+#include <stdint.h>
+
+#include "common/base/uuid.h"
+
+/* What meta.properties says (version=1, cluster.id, node.id, directory.id: KIP-631, KIP-858). */
+struct log_dir_meta {
+    char cluster_id[64];
+    int32_t node_id;
+    struct uuid directory_id;
+};
+
+#endif

@@ -1,0 +1,274 @@
+/* Opens and frees a log, and delivers its events to the owner. */
+#include <inttypes.h>
+
+#include "broker/log/dir/segment_manifest.h"
+#include "broker/log/load.h"
+#include "common/base/assert.h"
+
+static void take_load(struct log *log, struct load *load)
+{
+    for (size_t i = 0; i < load->segment_count; i++) {
+        struct segment *segment = segment_of_facts(&load->segments[i], env_wall_ms(log->env));
+        segment->exists = true;
+        segment->age_unconfirmed = segment->size > 0;
+        segment->sealed = i + 1 < load->segment_count;
+        if (segment->sealed && segment->size == 0) {
+            segment->end_offset = load->segments[i + 1].base_offset; /* it is found by its end */
+        }
+        log_add_segment(log, segment);
+        log->bytes += segment->size;
+    }
+    log->start = load->opened.start_offset;
+    log->assigned = load->opened.end_offset;
+    log->written = log->assigned;
+    log->durable = log->assigned;
+    log->epochs = load->epochs;
+    load->epochs = (struct epochs){0};
+    log->epoch_file.dirty = true;
+    log->epoch_file.end_offset = load->epochs_kept ? log->assigned : 0;
+    producers_swap(&log->producers, &load->producers);
+    log->producers_known = true;
+    int64_t high_watermark = load->high_watermark;
+    if (high_watermark < log->start) {
+        high_watermark = log->start;
+    }
+    log->opening.high_watermark = high_watermark < log->assigned ? high_watermark : log->assigned;
+    log->high_watermark = log->opening.high_watermark;
+    producers_pass(&log->producers, log->high_watermark);
+    log->creation.done = !load->fresh;
+    log->entry->on_disk = log->creation.done;
+    log->entry->topic_id = log->topic_id;
+    if (log_first_unsettled(log) + 1 < log->segment_count) {
+        queue_flush_soon(log); /* there was no room for an index */
+    }
+}
+
+/* What is wrong with this log alone, or passes; anything else is the disk's. */
+static bool is_own_error(enum err error)
+{
+    return error == ERR_NONE || error == ERR_CORRUPT || error == ERR_STALE ||
+           error == ERR_NO_SPACE || error == ERR_CANCELLED;
+}
+
+static void load_finished(struct task *task)
+{
+    struct load *load = CONTAINER_OF(task, struct load, task);
+    struct log *log = task->log;
+    ASSERT(log->state == LOG_OPENING);
+    load->opened.error = task->error;
+    if (task->error != ERR_NONE) {
+        load->opened.text = task->text;
+    }
+    if (task->error == ERR_NONE && log->dir->failed) {
+        load->opened.error = log->dir->error;
+        load->opened.text = log->dir->text;
+    }
+    if (load->opened.error != ERR_NONE) {
+        err_wrap(&load->opened.text, "open log %s", log->name);
+        log->dir->close.unclean =
+            log->dir->close.unclean || !load->fresh; /* whatever is wrong stays so */
+        log->state = LOG_BROKEN;
+        if (!is_own_error(task->error)) {
+            dir_fail(log->dir, task->error, &load->opened.text);
+        }
+        log->opening.done(log->owner.ctx, log, &load->opened);
+        return;
+    }
+    take_load(log, load);
+    log->state = LOG_OPEN;
+    if (epochs_wait(log, log->written)) {
+        epochs_save(log); /* what was learned from batches is in no file yet */
+    }
+    log->entry->clean =
+        load->clean && load->opened.cut_bytes == 0 && load->opened.recovered_bytes == 0;
+    if (load->opened.cut_bytes > 0) {
+        trace_warn(env_trace(log->env),
+                   "recovered %s: cut %" PRId64 " bytes of a torn tail, the log ends at offset "
+                   "%" PRId64 " (%" PRId64 " bytes were checked)",
+                   log->name, load->opened.cut_bytes, log->assigned, load->opened.recovered_bytes);
+    }
+    log->opening.done(log->owner.ctx, log, &load->opened);
+}
+
+static void news(struct env_post *post)
+{
+    struct log *log = CONTAINER_OF(post, struct log, owner.post);
+    bool written = log->owner.written_pending;
+    bool durable = log->owner.durable_pending;
+    bool failed = log->owner.failed_pending;
+    bool full = log->owner.full_pending;
+    log->owner.written_pending = false;
+    log->owner.durable_pending = false;
+    log->owner.failed_pending = false;
+    log->owner.full_pending = false;
+    if (log->state != LOG_OPEN) {
+        return;
+    }
+    if (failed) {
+        if (log->owner.events.failed != NULL) {
+            log->owner.events.failed(log->owner.ctx, log, log->error, log_why(log));
+        }
+        return;
+    }
+    if (written && log->owner.events.written != NULL) {
+        log->owner.events.written(log->owner.ctx, log);
+    }
+    /* The call before may have closed or deleted it; its memory stays until a later turn. */
+    if (durable && log->state == LOG_OPEN && log->owner.events.durable != NULL) {
+        log->owner.events.durable(log->owner.ctx, log);
+    }
+    if (full && log->state == LOG_OPEN && log->owner.events.full != NULL) {
+        log->owner.events.full(log->owner.ctx, log);
+    }
+}
+
+static void settle(struct env_post *post)
+{
+    log_settle(CONTAINER_OF(post, struct log, closing.post));
+}
+
+/* What the directory knows of the log when the opening begins. */
+static void take_entry(struct load *load, const struct log *log)
+{
+    struct dir_entry *entry = log->entry;
+    load->fresh = !entry->on_disk && log->writer.worker != ENV_WORKER_META;
+    load->clean = entry->clean;
+    load->old_time_indexes = log->dir->old_time_indexes;
+    load->doubt = log->dir->had_write_failure;
+    load->known = entry->known;
+    load->known_count = entry->known_count;
+    entry->known = NULL;
+    known_drop(entry);
+    load->compacted = log->config.compacted || entry->cleaned >= 0; /* gaps are no damage then */
+    load->recovery_point = entry->recovery_point;
+    load->high_watermark = entry->high_watermark < 0 ? 0 : entry->high_watermark;
+    load->start_offset = entry->start < 0 ? 0 : entry->start;
+}
+
+static struct load *load_of(struct log *log)
+{
+    struct load *load = task_new(sizeof *load, log->dir, log);
+    load->path = mem_strdup(log->path);
+    load->dir_path = mem_strdup(log->dir->path);
+    load->name = mem_strdup(log->name);
+    load->topic_id = log->topic_id;
+    load->verify = log->config.verify;
+    load->index_interval_bytes = log->config.index_interval_bytes;
+    load->task.run = load_run;
+    load->task.finished = load_finished;
+    load->task.release = load_release;
+    return load;
+}
+
+struct log *log_open(struct log_dir *dir, const char *topic, int32_t partition,
+                     const struct uuid *topic_id, const struct log_config *config,
+                     enum env_worker append, enum env_worker commit,
+                     const struct log_events *events,
+                     void (*opened)(void *ctx, struct log *log, const struct log_opened *opened),
+                     void *ctx)
+{
+    ASSERT(dir->ready && dir->close.state == DIR_CLOSE_NONE);
+    ASSERT(opened != NULL && partition >= 0);
+    struct log *log = mem_zalloc(sizeof *log);
+    log->dir = dir;
+    log->env = dir->env;
+    log->entry = dir_entry_of(dir, topic, partition);
+    ASSERT(log->entry->log == NULL);
+    log->entry->log = log;
+    log->topic_id = *topic_id;
+    log->name = mem_strdup(log->entry->name);
+    log->path = path_join(dir->path, log->name);
+    log->config = *config;
+    log->writer.worker = append;
+    log->commit.worker = commit;
+    log->commit.unsynced_since_ms = -1;
+    log->truncation.offset = -1;
+    log->owner.events = *events;
+    log->opening.done = opened;
+    log->owner.ctx = ctx;
+    list_init(&log->tasks);
+    list_init(&log->writer.batches);
+    list_init(&log->truncation.deferred);
+    sync_member_init(&log->commit.sync, log);
+    sync_member_init(&log->creation.sync, log);
+    sync_member_init(&log->epoch_file.sync, log);
+    env_post_init(&log->writer.post, queue_flush);
+    list_init(&log->writer.file_wait_node);
+    env_post_init(&log->owner.post, news);
+    env_post_init(&log->closing.post, settle);
+    log->writer.queue = env_lane_open(dir->env, append);
+    log->jobs.bulk_queue = env_lane_open(dir->env, ENV_WORKER_BULK);
+    log->opening.load = load_of(log);
+    log_open_step(log);
+    return log;
+}
+
+void log_open_step(struct log *log)
+{
+    struct load *load = log->opening.load;
+    const struct log_dir *dir = log->dir;
+    const struct dir_entry *entry = log->entry;
+    bool untidy = !entry->on_disk && dir->checkpoints.completed < dir->checkpoints.purge;
+    bool in_vain = untidy && dir->space.full && dir->shutting_down;
+    if (load == NULL || (!dir->failed && (entry->going || (untidy && !in_vain)))) {
+        return;
+    }
+    log->opening.load = NULL;
+    if (dir->failed) { /* what is in its files may be of a partition that is gone */
+        load->task.error = dir->error;
+        load->task.text = dir->text;
+    } else if (in_vain) {
+        load->task.error = ERR_CANCELLED;
+        err_set(&load->task.text, "the broker stops, and log directory %s is full", dir->path);
+    }
+    take_entry(load, log);
+    task_submit(&load->task, log->jobs.bulk_queue);
+}
+
+void log_drop_memory(struct log *log)
+{
+    env_post_cancel(log->env, &log->owner.post);
+    env_post_cancel(log->env, &log->closing.post);
+    env_post_cancel(log->env, &log->writer.post);
+    commit_forget(log);
+    sync_group_leave(&log->creation.sync);
+    sync_group_leave(&log->epoch_file.sync);
+    list_remove(&log->writer.file_wait_node);
+    files_release(log);
+    clean_drop(log);
+    env_tasks_free(&log->tasks);
+    queue_drop(log, -1);
+    for (size_t i = 0; i < log->segment_count; i++) {
+        segment_free(log->segments[i]);
+    }
+    mem_free(log->segments);
+    recents_free(&log->positions);
+    epochs_free(&log->epochs);
+    producers_free(&log->producers);
+    env_lane_close(log->env, log->writer.queue);
+    env_lane_close(log->env, log->jobs.bulk_queue);
+    if (log->jobs.read_queue != NULL) {
+        env_lane_close(log->env, log->jobs.read_queue);
+    }
+    mem_free(log->error_text);
+    mem_free(log->name);
+    mem_free(log->path);
+    mem_free(log);
+}
+
+void log_free(struct log *log)
+{
+    log_leave(log);
+    log_drop_memory(log);
+}
+
+void log_configure(struct log *log, const struct log_config *config)
+{
+    log->config = *config;
+    if (!config->compacted) {
+        clean_cancel(log); /* nothing more is to go */
+    }
+    if (log->state == LOG_OPEN) {
+        commit_consider(log);
+    }
+}

@@ -1,0 +1,41 @@
+/* Decides when segments are rolled, deleted and compacted. These are pure functions of a topic
+ * config and a list of segments. */
+#ifndef BROKER_LOG_POLICY_H
+#define BROKER_LOG_POLICY_H
+
+#include "broker/log/log.h"
+#include "broker/log/segment.h"
+
+/* The part of a log that the policies read. It is valid until the log next changes. */
+struct log_view {
+    const struct log_config *config;
+    struct segment *const *segments;
+    size_t segment_count;
+    int64_t start_offset;
+    int64_t size_bytes;
+    int64_t now_ms; /* Unix time */
+};
+
+struct dirt {
+    int64_t dirty_offset; /* where the dirty part begins */
+    size_t segments;      /* that may be touched, from the first on */
+    int64_t clean_bytes;
+    int64_t dirty_bytes;
+};
+
+/* Returns the age at which a segment is rolled: Kafka's LogConfig.maxSegmentMs minus jitter. */
+int64_t policy_roll_after_ms(const struct log_config *config, const struct segment *segment);
+/* Returns true if `batch` must go into a new segment (Kafka's LogSegment.shouldRoll). */
+bool policy_should_roll(const struct log_config *config, const struct segment *active,
+                        const struct batch *batch, int64_t now_ms);
+/* Returns the log start offset that retention.ms allows. Sets *unconfirmed if it stopped at an
+ * expired segment whose age must be confirmed first. */
+int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark,
+                             const struct segment **unconfirmed);
+/* Returns the log start offset that retention.bytes allows. */
+int64_t policy_start_by_size(const struct log_view *log, int64_t high_watermark);
+bool policy_compaction_overdue(const struct log_view *log, int64_t dirty_offset);
+/* Measures the cleanable segments that end at or below the offset `limit`. */
+struct dirt policy_cleanable(const struct log_view *log, int64_t dirty_offset, int64_t limit);
+
+#endif
