@@ -1,5 +1,5 @@
-/* Taking batches in: a leader judges them and gives them offsets, a follower takes them as they
- * are. */
+/* Appends batches to a log. A leader checks producer sequences and assigns offsets; a follower
+ * keeps the leader's offsets. */
 
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
@@ -11,7 +11,7 @@ struct refusal {
 };
 
 const char *const log_full_message =
-    "the broker's disk is full: free some space there, records are taken again within seconds";
+    "the broker's disk is full; writes resume within seconds after space is freed";
 
 static const struct refusal accepted = {KAFKA_NONE, NULL};
 
@@ -28,8 +28,9 @@ static struct refusal check_producer(const struct log *log, const struct batch *
                                      const struct producer_batch **duplicate)
 {
     if (!log->producers_known) {
-        return (struct refusal){KAFKA_KAFKA_STORAGE_ERROR,
-                                "the state of idempotent producers is being read, try again"};
+        return (struct refusal){
+            KAFKA_KAFKA_STORAGE_ERROR,
+            "the partition's producer state is being rebuilt; retry the request"};
     }
     struct producer_append append = producer_append_of(batch, NULL);
     int16_t error = producers_check(&log->producers, &append, duplicate);
@@ -41,9 +42,8 @@ bool log_knows_producer(const struct log *log, int64_t producer_id)
     return !log->producers_known || producers_know(&log->producers, producer_id);
 }
 
-/* All that can be refused is judged before anything changes. The batches of one request from one
- * producer follow each other, so that the state is tried on a scratch sequence only when there is
- * more than one. */
+/* Checks all batches before any is appended. Consecutive batches of one producer are checked
+ * against each other, because the producer state does not include them yet. */
 static struct refusal check_all(const struct log *log, const uint8_t *data, size_t size,
                                 const struct producer_batch **duplicate, int *count)
 {
@@ -54,9 +54,9 @@ static struct refusal check_all(const struct log *log, const uint8_t *data, size
         struct refusal r = accepted;
         enum err parsed = batch_parse(data + at, size - at, &batch, NULL);
         if (parsed != ERR_NONE) {
-            return (struct refusal){parsed == ERR_UNSUPPORTED ? KAFKA_INVALID_RECORD
-                                                              : KAFKA_CORRUPT_MESSAGE,
-                                    "the records are not whole batches of magic 2"};
+            return (struct refusal){
+                parsed == ERR_UNSUPPORTED ? KAFKA_INVALID_RECORD : KAFKA_CORRUPT_MESSAGE,
+                "the records are not complete record batches in message format v2"};
         }
         if (batch.size > (uint32_t)log->config.max_message_bytes) {
             return (struct refusal){KAFKA_MESSAGE_TOO_LARGE,
@@ -124,7 +124,7 @@ void log_append_as_leader(struct log *log, struct buf *buf, size_t offset, size_
     struct refusal r = check_all(log, buf->data + offset, size, &duplicate, &count);
     if (r.error != KAFKA_NONE || (count == 0 && duplicate == NULL)) {
         refuse(result, r.error == KAFKA_NONE ? KAFKA_INVALID_RECORD : r.error,
-               r.error == KAFKA_NONE ? "no records" : r.message);
+               r.error == KAFKA_NONE ? "the request contains no records" : r.message);
         return;
     }
     if (size > (size_t)log->config.segment_bytes) {
@@ -152,17 +152,18 @@ void log_append_as_leader(struct log *log, struct buf *buf, size_t offset, size_
     ASSERT(result->last_offset >= result->base_offset);
 }
 
-/* Compaction leaves gaps, also in a log whose policy is another by now. */
+/* Offset gaps are accepted under any cleanup.policy, because the topic may once have been
+ * compacted. */
 static enum err check_copied(const struct log *log, const uint8_t *data, const struct batch *batch,
                              int64_t expected, struct err_text *text)
 {
     if (batch->base_offset < expected) {
-        err_set(text, "%s: a batch at offset %lld was sent where %lld was expected", log->name,
-                (long long)batch->base_offset, (long long)expected);
+        err_set(text, "%s: received a batch at offset %lld, below the log end offset %lld",
+                log->name, (long long)batch->base_offset, (long long)expected);
         return ERR_OUT_OF_ORDER;
     }
     if (!batch_crc_ok(data, batch)) {
-        err_set(text, "%s: the batch sent for offset %lld does not match its CRC", log->name,
+        err_set(text, "%s: the batch received for offset %lld does not match its CRC", log->name,
                 (long long)batch->base_offset);
         return ERR_CORRUPT;
     }

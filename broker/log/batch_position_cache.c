@@ -1,4 +1,4 @@
-/* Where the latest batches lie: a ring, so that reads near the end are answered without a job. */
+/* A ring buffer of batch positions, sorted by offset. */
 #include <string.h>
 
 #include "broker/log/batch_position_cache.h"
@@ -20,7 +20,8 @@ void recents_push(struct recents *r, const struct recent *recent)
             r->first = (r->first + 1) % r->capacity;
             r->count--;
         } else {
-            ASSERT(r->first == 0); /* it moves only once the ring is at its largest */
+            /* The ring does not wrap until it has reached its maximum size. */
+            ASSERT(r->first == 0);
             r->capacity = r->capacity == 0 ? 8 : r->capacity * 2;
             r->ring = mem_realloc(r->ring, r->capacity * sizeof *r->ring);
         }
@@ -68,7 +69,8 @@ void recents_forget(struct recents *r, int64_t offset)
         if (r->capacity == RECENT_MAX) {
             r->first = (r->first + 1) % r->capacity;
         } else {
-            memmove(r->ring, r->ring + 1, (r->count - 1) * sizeof *r->ring); /* it grows at 0 */
+            /* A ring that can still grow must keep its first entry at index 0. */
+            memmove(r->ring, r->ring + 1, (r->count - 1) * sizeof *r->ring);
         }
         r->count--;
     }

@@ -8,7 +8,7 @@
 
 enum { RECENT_MAX = 1024 };
 
-/* A batch placed in the active segment or the one before: where it lies. */
+/* The location of a recently appended batch. */
 struct recent {
     int64_t base_offset;
     int64_t last_offset;
@@ -19,18 +19,18 @@ struct recent {
 
 struct recents {
     struct recent *ring;
-    size_t capacity; /* grows by doubling up to RECENT_MAX */
+    size_t capacity; /* doubles up to RECENT_MAX */
     size_t first;
     size_t count;
 };
 
-/* batch_position_cache.c */
 void recents_push(struct recents *r, const struct recent *recent);
-/* The first batch whose last offset is at or past `offset`, NULL when that may be an older one. */
+/* Returns the first cached batch that ends at or above `offset`, and its index in *slot. Returns
+ * NULL if `offset` is outside the cached range. */
 const struct recent *recents_find(const struct recents *r, int64_t offset, size_t *slot);
 const struct recent *recents_at(const struct recents *r, size_t slot);
 void recents_truncate(struct recents *r, int64_t end_offset);
-/* Those below `offset`. */
+/* Removes the batches that end below `offset`. */
 void recents_forget(struct recents *r, int64_t offset);
 void recents_free(struct recents *r);
 

@@ -1,12 +1,12 @@
-/* The end of an open log: closing it, so that the next opening need look at nothing, or deleting
- * it. Both wait until nothing of it is under way. */
+/* Closes or deletes a log after its jobs have finished. Closing writes everything that the next
+ * open needs in order to skip recovery. */
 #include "broker/log/dir/segment_manifest.h"
 #include "common/base/assert.h"
 
 struct shut_file {
     int64_t base_offset;
     struct env_file *file;
-    struct segment_index index; /* a copy of the pointers: see roll.c */
+    struct segment_index index; /* borrowed from the segment, which outlives the job */
     struct bytes txns;
 };
 
@@ -14,13 +14,13 @@ struct shut_task {
     struct task task;
     char *path;
     int64_t end_offset;
-    struct shut_file *files; /* not settled */
+    struct shut_file *files; /* the segments that are not flushed yet */
     size_t file_count;
     size_t file_capacity;
     struct bytes snapshot;
-    struct bytes epochs; /* empty: the file is good */
-    bool sync;  /* each file for itself; else dir.c syncs all before it marks them clean ... */
-    bool names; /* ... but a checkpoint may promise the segments before that */
+    struct bytes epochs; /* empty if leader-epoch-checkpoint is up to date */
+    bool sync;           /* sync each file; otherwise dir_close.c calls syncfs once for all logs */
+    bool names; /* sync new directory entries now, because a checkpoint may precede that syncfs */
 };
 
 static void shut_release(struct task *task)
@@ -83,7 +83,7 @@ static void shut_finished(struct task *task)
     log->entry->clean = true;
     log->closing.state = CLOSING_FLUSHED;
     for (size_t i = 0; i < log->segment_count; i++) {
-        log->segments[i]->settled = true; /* for the recovery point */
+        log->segments[i]->settled = true; /* This lets the recovery point advance. */
     }
 }
 
@@ -112,7 +112,7 @@ static void shut(struct log *log)
                     &file->txns);
     }
     producers_snapshot(&log->producers, &task->snapshot);
-    /* What the file has too much at either end is known by the log's ends. */
+    /* Only missing epochs require a write. Opening drops entries outside the log's offset range. */
     if (epochs_wait(log, log->assigned)) {
         epochs_format(&log->epochs, &task->epochs);
     }
@@ -139,12 +139,12 @@ static void closed(struct log *log)
         known_keep(entry, log);
     } else if (log_is_truncating(log) &&
                log->dir->checkpoints.completed < log->truncation.checkpoint) {
-        /* The cut has not begun: the files are what the checkpoints on disk say of them. */
+        /* The truncation never started, so the checkpoints on disk still describe the files. */
         entry->recovery_point = entry->kept_recovery_point;
         entry->high_watermark = entry->kept_high_watermark;
     }
     log->state = LOG_CLOSED;
-    clean_drop(log); /* a swap that waits for room: the next opening ends it */
+    clean_drop(log); /* The next open completes a swap that ran out of disk space. */
     for (size_t i = 0; i < log->segment_count; i++) {
         log_drop_file(log->segments[i]);
     }
@@ -176,8 +176,8 @@ void log_settle(struct log *log)
         } else if (!list_empty(&log->writer.batches) || log_is_truncating(log)) {
             queue_flush_soon(log);
         } else if (!log->creation.done || log->entry->clean) {
-            log->closing.state = CLOSING_FLUSHED; /* nothing was ever written, or nothing since the
-                                                     last clean stop */
+            /* Nothing has been written since the last clean shutdown. */
+            log->closing.state = CLOSING_FLUSHED;
             closed(log);
         } else {
             shut(log);
@@ -202,8 +202,8 @@ struct delete_task {
     struct task task;
     char *from;
     char *to;
-    bool moved; /* nothing has the old name: only the directory may not be synced yet */
-    bool gone;  /* nothing has the other name */
+    bool moved; /* the old name is gone, but the parent directory may need a sync */
+    bool gone;  /* there is no renamed directory to schedule for removal */
 };
 
 static void delete_release(struct task *task)
@@ -219,10 +219,11 @@ static void delete_run(struct task *task, struct env_fs *fs)
     if (!t->moved) {
         task->error = env_fs_rename(fs, t->from, t->to, &task->text);
         if (task->error == ERR_NO_SPACE) {
-            task->error = dir_remove_tree(fs, t->from, true, &task->text); /* to make some */
+            /* There is no space even for a rename, so delete immediately. */
+            task->error = dir_remove_tree(fs, t->from, true, &task->text);
             t->gone = true;
         }
-        if (task->error == ERR_NOT_FOUND) { /* it was not made yet */
+        if (task->error == ERR_NOT_FOUND) { /* The directory was never created. */
             t->gone = true;
             task->error = ERR_NONE;
             return;
@@ -263,7 +264,7 @@ static void delete_finished(struct task *task)
         dir_entry_drop(dir, entry);
         dir_tidy_checkpoints(dir);
     }
-    /* The task hangs on the log no more (io_job.c), so that the log may go before it. */
+    /* The task is already unlinked from the log, so the log can be freed first. */
     log_drop_memory(log);
     deleted(ctx, task->error);
 }
@@ -278,7 +279,7 @@ static void delete_submit(struct log *log)
     task->task.run = delete_run;
     task->task.finished = delete_finished;
     task->task.release = delete_release;
-    log->state = LOG_BROKEN; /* nothing more to settle */
+    log->state = LOG_BROKEN; /* This prevents a second deletion job. */
     clean_drop(log);
     task_submit(&task->task, log->jobs.bulk_queue);
 }

@@ -38,8 +38,8 @@ void log_fail(struct log *log, enum err error, const struct err_text *text)
         return;
     }
     trace_error(env_trace(log->env),
-                "%s is damaged and answers KAFKA_STORAGE_ERROR, nothing of it is changed: put the "
-                "file back and restart, or let another replica lead and delete this copy: %s",
+                "%s is corrupt and now returns KAFKA_STORAGE_ERROR; its files are unchanged. "
+                "Restore the file and restart, or move leadership and delete this replica: %s",
                 log->name, text->text);
 }
 
@@ -52,11 +52,10 @@ void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text)
     dir->failed = true;
     dir->error = error;
     dir->text = *text;
-    trace_error(
-        env_trace(dir->env),
-        "log directory %s goes offline, its partitions answer KAFKA_STORAGE_ERROR until the "
-        "broker is restarted: %s",
-        dir->path, text->text);
+    trace_error(env_trace(dir->env),
+                "log directory %s is offline; its partitions return KAFKA_STORAGE_ERROR. Check the "
+                "disk and restart the broker: %s",
+                dir->path, text->text);
     dir_stop_checkpoints(dir);
     dir_stop_waiting(dir);
     cleaner_stop(dir);
@@ -67,7 +66,7 @@ void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text)
             log_fail(log, error, text);
             log_unblock_delete(log);
             env_post(dir->env,
-                     &log->closing.post); /* who waited to be closed or deleted: for what? */
+                     &log->closing.post); /* A pending close or deletion can now complete. */
         }
     }
 }

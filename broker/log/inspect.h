@@ -1,4 +1,5 @@
-/* Reads the batches of a log that is not open, without locking or changing anything. For jobs. */
+/* Reads the batches of a log that is not open, without locking or changing anything. These
+ * functions block, so they may only be called on a worker thread. */
 #ifndef BROKER_LOG_INSPECT_H
 #define BROKER_LOG_INSPECT_H
 

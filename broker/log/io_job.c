@@ -1,4 +1,4 @@
-/* Jobs with an owner: linked until their news is in, so that a crash can free what they hold. */
+/* Runs the disk jobs of logs and log directories, and resumes a pending close when one finishes. */
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
@@ -11,8 +11,8 @@ static void task_release(void *self)
     }
 }
 
-/* For the next life, should the system outlive this one. Where not even a name can be made nobody
- * writes before the file system is mounted anew, which reads the disk. */
+/* Records the I/O error for the next broker process, which may see the same page cache. Failure is
+ * ignored: a file system that cannot create a file needs a remount, which drops the cache. */
 static void leave_doubt(struct env_fs *fs, const char *dir_path)
 {
     struct env_file *file = NULL;

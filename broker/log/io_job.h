@@ -6,20 +6,21 @@
 
 struct task {
     struct env_task base;
-    struct list parked;                                /* clean_parks */
-    struct log_dir *dir;                               /* always */
-    struct log *log;                                   /* NULL: the directory's own */
+    struct list parked; /* in dir_cleaner.delayed_reads */
+    struct log_dir *dir;
+    struct log *log;                                   /* NULL if the directory owns the task */
     void (*run)(struct task *task, struct env_fs *fs); /* on a worker; sets error and text */
-    void (*finished)(struct task *task);               /* on the core; the log is alive */
-    void (*release)(struct task *task);                /* frees what the task holds; may be NULL */
+    void (*finished)(struct task *task);               /* on the event loop */
+    void (*release)(struct task *task);                /* frees the task's data; may be NULL */
     enum err error;
     struct err_text text;
 };
 
-/* A zeroed struct of `size` bytes that begins with a struct task, linked in its owner. */
+/* Allocates `size` zeroed bytes that begin with a struct task. The task belongs to `log`, or to
+ * `dir` if `log` is NULL. It is freed after `finished`, or with its owner. */
 void *task_new(size_t size, struct log_dir *dir, struct log *log);
 void task_submit(struct task *task, struct env_lane *lane);
-/* Ends one that was not submitted: ERR_CANCELLED. */
+/* Completes a task that was never submitted, with ERR_CANCELLED. */
 void task_skip(struct task *task);
 
 #endif

@@ -1,5 +1,5 @@
-/* Opening a partition directory: makes it when absent, removes what earlier lives left over, learns
- * which segments there are. What they hold is recover.c's. All of it on a worker. */
+/* The first part of opening a log, on a worker thread: checks partition.metadata, removes temporary
+ * files, completes interrupted compactions and lists the segments. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -63,7 +63,7 @@ static void on_name(void *ctx, const char *name, bool is_dir)
         *MEM_PUSH(load->swaps, load->swap_count, load->swap_capacity) = mem_strdup(name);
     } else if (ends_with(name, ".deleted") || ends_with(name, ".cleaned") ||
                ends_with(name, ".tmp") || ends_with(name, ".swap")) {
-        /* An index or snapshot that was about to be swapped in is made anew when it is missed. */
+        /* A .swap index or snapshot can be discarded, because missing ones are rebuilt. */
         *MEM_PUSH(load->leftovers, load->leftover_count, load->leftover_capacity) =
             mem_strdup(name);
     }
@@ -92,8 +92,7 @@ static enum err list_names(struct load *load, struct env_fs *fs)
     return e;
 }
 
-/* Either partition_create.c made the directory and its partition.metadata and ended before they
- * were synced, or found_directory did. */
+/* Replaces partition.metadata durably. */
 static enum err write_metadata(struct load *load, struct env_fs *fs)
 {
     struct bytes content = {0};
@@ -105,9 +104,8 @@ static enum err write_metadata(struct load *load, struct env_fs *fs)
     return e;
 }
 
-/* The directory's own name first, then partition.metadata in it: where that file is, the name is
- * durable. A life that ended between the two leaves a directory without the file, and the next
- * makes up for it. */
+/* Syncs the parent directory before writing partition.metadata, so that the file's presence implies
+ * a durable directory entry. After a crash in between, the next open repeats both steps. */
 static enum err found_directory(struct load *load, struct env_fs *fs)
 {
     enum err e = env_fs_sync_dir(fs, load->dir_path, &load->task.text);
@@ -133,12 +131,12 @@ static enum err check_metadata(struct load *load, struct env_fs *fs)
     if (e == ERR_NONE) {
         e = partition_metadata_parse(content.data, content.size, &found, &load->task.text);
         if (!used && (e != ERR_NONE || uuid_equal(&found, &load->topic_id))) {
-            /* Torn before anything was written beside it; or whole, for all we know in the system's
-             * memory only, since the life that made it may have ended before it was synced. */
+            /* The directory has no data, so its creation may have been interrupted. The file may be
+             * incomplete or unsynced, and is written again. */
             e = found_directory(load, fs);
             found = load->topic_id;
         } else if (e != ERR_NONE) {
-            err_wrap(&load->task.text, "%s is damaged", path);
+            err_wrap(&load->task.text, "%s is corrupt", path);
         }
     }
     if (e == ERR_NONE && !uuid_equal(&found, &load->topic_id) && !uuid_is_zero(&load->topic_id)) {
@@ -167,7 +165,7 @@ static enum err remove_leftovers(struct load *load, struct env_fs *fs)
     return e;
 }
 
-/* A compaction that had begun to replace: its result stands for every segment it covers. */
+/* Completes an interrupted compaction: the .swap file replaces every segment that it covers. */
 static enum err finish_swap(struct load *load, struct env_fs *fs, const char *name)
 {
     int64_t base = 0;
@@ -187,15 +185,16 @@ static enum err finish_swap(struct load *load, struct env_fs *fs, const char *na
                          NULL, &load->task.text);
     }
     for (size_t i = 0; e == ERR_NONE && i < load->base_count; i++) {
-        /* Its own predecessor too when nothing is left: the old indexes must not be taken for its.
-         */
+        /* The segment with the same base offset is removed even if the .swap file is empty, so that
+         * its stale indexes are not reused. */
         if (load->bases[i] == base ||
             (load->bases[i] > base && load->bases[i] < facts.end_offset)) {
             e = load_remove_segment(load, fs, load->bases[i], load->bases[i] == base);
         }
     }
     if (e == ERR_NONE) {
-        e = env_fs_sync_dir(fs, load->path, &load->task.text); /* as in compact.c */
+        /* The removals must be durable before the rename, or segments could overlap. */
+        e = env_fs_sync_dir(fs, load->path, &load->task.text);
     }
     if (e == ERR_NONE) {
         e = env_fs_rename(fs, from, to, &load->task.text);
@@ -226,7 +225,7 @@ void load_run(struct task *task, struct env_fs *fs)
 {
     struct load *load = CONTAINER_OF(task, struct load, task);
     if (task->error != ERR_NONE) {
-        return; /* refused before it began */
+        return; /* The open failed before the job was submitted. */
     }
     if (load->fresh) {
         load->opened.created = true;

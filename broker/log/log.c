@@ -1,4 +1,4 @@
-/* A log's life: opening, failing, and what may be asked of it at any time. Its end is close.c's. */
+/* Queries and simple updates of a log's in-memory state. Nothing here starts a disk job. */
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 

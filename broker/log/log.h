@@ -1,24 +1,22 @@
-/* log: one partition's records on this broker's disk, in Apache Kafka's own files.
+/* The partition log: one replica's records on disk, in Apache Kafka's file formats.
  *
- * Everything runs on the core; the core never touches a file. Appends, syncs, rolls, deletions,
- * recovery and cold reads are jobs on lanes (broker/env/env.h); their news arrives by the callbacks
- * below, in later turns.
+ * All functions run on the event loop and never block. File operations run as jobs on worker
+ * threads (broker/env/env.h). Callbacks run later on the event loop, never inside the call that
+ * caused them.
  *
- * A LOG HAS THREE ENDS. assigned >= written >= durable, as offsets one past the last record:
- *   assigned  offsets given out to batches queued for the disk
- *   written   in the file: the log end offset of Kafka's protocol, the only readable end
- *   durable   synced: survives power loss
- * One ordered disk queue per log. A failed write fails everything queued behind it, rolls the
- * assigned end and the producer state back, and the log is failed for good (log_failed):
- * KAFKA_STORAGE_ERROR to all. Operations carry the log's generation, bumped by truncate and delete;
- * stale completions are dropped.
+ * A log has three end offsets, with assigned >= written >= durable:
+ *   assigned  includes batches that are still queued for writing
+ *   written   is Kafka's log end offset; only records below it can be read
+ *   durable   covers the records that have been synced and survive a power loss
  *
- * A FULL DISK is no failed one: what is queued stays queued and is tried again every second, new
- * appends are refused (log_dir_full), reads go on. An append that was answered with an error for
- * it may be written after all: an idempotent producer's repeat is then a duplicate.
+ * A failed write drops all queued batches, rolls back the assigned end offset and the producer
+ * state, and takes the log offline until the broker restarts (log_failed).
  *
- * Errors towards clients are Kafka's codes (common/wire/kafka_error.h) since these are Kafka's
- * rules. */
+ * A full disk is not a failure. Queued batches are retried every second, new appends are rejected
+ * (log_dir_full), and reads continue. A queued batch may therefore be written after its producer
+ * has received an error; an idempotent producer's retry is then detected as a duplicate.
+ *
+ * Errors of type int16_t are Kafka error codes (common/wire/kafka_error.h). */
 #ifndef BROKER_LOG_LOG_H
 #define BROKER_LOG_LOG_H
 
@@ -36,197 +34,204 @@ struct log_dir;
 struct log;
 
 struct log_dir_found {
-    enum err error; /* ERR_IN_USE: another process holds .lock; ERR_CORRUPT: meta.properties
-                       unreadable */
+    /* ERR_IN_USE if another process holds .lock; ERR_CORRUPT if meta.properties or a checkpoint
+     * file cannot be parsed. */
+    enum err error;
     struct err_text text;
-    bool formatted; /* meta is filled */
+    bool formatted; /* meta.properties exists, and `meta` is valid */
     struct log_dir_meta meta;
-    bool clean_shutdown; /* .kafka_cleanshutdown was there (it is removed on open) */
-    int64_t clean_shutdown_broker_epoch; /* -1 when absent */
-    /* The life before, if all it acknowledged is here: it closed its logs, or had synced whatever
-     * it acknowledged (log_dir_mark_synced). -1: something may be missing. */
+    bool clean_shutdown;                 /* .kafka_cleanshutdown existed; opening removes it */
+    int64_t clean_shutdown_broker_epoch; /* -1 if there was no clean shutdown */
+    /* The previous broker epoch, if that run lost no acknowledged records: it shut down cleanly or
+     * synced before every acknowledgement (log_dir_mark_synced). -1 if records may be missing. */
     int64_t whole_broker_epoch;
 };
 
-/* Makes the directory when absent (parents too), locks it, reads meta.properties and the
- * checkpoints and lists the partition directories. `opened` is called once, in a later turn; on
- * error the dir has failed, and is only good for looking at and for log_dir_free. */
+/* Creates the directory and its parents if necessary, locks it, reads meta.properties and the
+ * checkpoints, and lists the partitions. Calls `opened` once. After an error the directory is
+ * offline and can only be queried, closed or freed. The caller frees it with log_dir_free. */
 struct log_dir *log_dir_open(struct env *env, const char *path,
                              void (*opened)(void *ctx, struct log_dir *dir,
                                             const struct log_dir_found *found),
                              void *ctx);
-/* How a directory's compacted logs are compacted: one at a time, the dirtiest first, never above
- * the high watermark that was noted (log_note_high_watermark). */
+/* The log cleaner's config. Each directory compacts one log at a time, the dirtiest first, and only
+ * below the high watermark (log_note_high_watermark). */
 struct log_cleaner {
     bool enabled;                   /* log.cleaner.enable */
-    int64_t dedupe_buffer_bytes;    /* log.cleaner.dedupe.buffer.size: for the keys of one log */
-    double io_max_bytes_per_second; /* log.cleaner.io.max.bytes.per.second: read and written */
+    int64_t dedupe_buffer_bytes;    /* log.cleaner.dedupe.buffer.size */
+    double io_max_bytes_per_second; /* log.cleaner.io.max.bytes.per.second */
     int64_t backoff_ms;             /* log.cleaner.backoff.ms */
 };
 
-struct log_cleaner log_cleaner_default(void); /* Kafka 4.3.1's */
+struct log_cleaner log_cleaner_default(void); /* Returns Kafka's defaults. */
 void log_dir_configure_cleaner(struct log_dir *dir, const struct log_cleaner *cleaner);
-/* How often high watermarks and recovery points (with log starts) are written where they moved. */
+/* Sets the checkpoint intervals, which must be positive. Log start offsets are written together
+ * with the recovery points. */
 void log_dir_configure_checkpoints(struct log_dir *dir, int64_t high_watermark_ms,
                                    int64_t recovery_point_ms);
-/* Writes meta.properties of an unformatted directory durably. `done` in a later turn. */
+/* Writes and syncs meta.properties in an unformatted directory, then calls `done`. */
 void log_dir_format(struct log_dir *dir, const struct log_dir_meta *meta,
                     void (*done)(void *ctx, enum err error, const struct err_text *text),
                     void *ctx);
-/* How many files of segments it may keep open; more partitions than that share them. */
+/* Limits the number of segment files that the directory's logs keep open. */
 void log_dir_limit_open_files(struct log_dir *dir, int files);
 const char *log_dir_path(const struct log_dir *dir);
 const struct uuid *log_dir_id(const struct log_dir *dir);
-/* Free and total bytes of the volume as last sampled (-1 before the first sample; sampled with
- * checkpoints and, once a second, with writes). Nothing is free while it is full: a quota or inodes
- * may be what is lacking. */
+/* Returns the free and total bytes of the volume at the last sample, or -1 before the first. A full
+ * directory reports 0 free bytes, even if the cause is a quota or a lack of inodes. */
 void log_dir_space(const struct log_dir *dir, int64_t *free_bytes, int64_t *total_bytes);
-/* What records leave free on a volume of that size, for the metadata log and checkpoints. */
+/* Returns the bytes that are reserved for the metadata log and checkpoints on a volume of this
+ * size. Appends to other logs cannot use them. */
 int64_t log_room_kept(int64_t total_bytes);
-/* Broken by a failed write, sync or directory operation, or from the start. */
+/* Returns true if the directory is offline because it could not be opened or had an I/O error. */
 bool log_dir_failed(const struct log_dir *dir);
-/* Something could not be written for want of room and waits for it. */
+/* Returns true from a write that ran out of disk space until space is available again. */
 bool log_dir_full(const struct log_dir *dir);
-/* Whether that partition of that topic is on disk here, opened or not. */
+/* Returns true if the partition exists in this directory with this topic ID, open or not. */
 bool log_dir_holds(const struct log_dir *dir, const char *topic, int32_t partition,
                    const struct uuid *topic_id);
-/* Whether a log under that partition's name, of whatever topic id, is open here, opening or going:
- * no other can be opened before it is gone. */
+/* Returns true if a log with this name is opening, open, closing or being deleted, whatever its
+ * topic ID. No other log with the name can be opened meanwhile. */
 bool log_dir_busy(const struct log_dir *dir, const char *topic, int32_t partition);
-/* Names found on disk that were not opened: lets the node set aside what metadata does not list.
- * Calls `each` with topic, partition and topic id (zero when partition.metadata was missing). */
+/* Calls `each` for every partition on disk that is not open, so that the broker can find stray
+ * replicas. The topic ID is zero if partition.metadata is missing. */
 void log_dir_unopened(const struct log_dir *dir,
                       void (*each)(void *ctx, const char *topic, int32_t partition,
                                    const struct uuid *topic_id),
                       void *ctx);
-/* How many partitions it holds or is to hold. */
+/* Returns the number of partitions, including those whose directory is not created yet. */
 int log_dir_partitions(const struct log_dir *dir);
-/* Renames the directory of a partition that is on disk here and not open to
- * TOPIC-PARTITION.UNIQUE-stray, which nothing reads or removes, and says so in one line with `why`.
- * `done` (may be NULL) in a later turn. With ERR_NO_SPACE nothing has changed; any other error
- * fails the directory. */
+/* Renames the directory of a partition that is not open to TOPIC-PARTITION.UNIQUE-stray, which the
+ * broker never reads or removes, and logs `reason`. `done` may be NULL. ERR_NO_SPACE leaves
+ * everything unchanged; any other error takes the log directory offline. */
 void log_dir_set_aside(struct log_dir *dir, const char *topic, int32_t partition, const char *why,
                        void (*done)(void *ctx, enum err error, const struct err_text *text),
                        void *ctx);
-/* Notes on disk that since this broker epoch nothing is acknowledged here before it is synced. It
- * holds until it is taken back, which must be done (`done`: ERR_NONE, in a later turn) before
- * anything is acknowledged sooner. */
+/* Writes a marker stating that, from this broker epoch on, records are synced before they are
+ * acknowledged. The caller must wait for log_dir_unmark_synced to succeed before it acknowledges an
+ * unsynced record. */
 void log_dir_mark_synced(struct log_dir *dir, int64_t broker_epoch);
 void log_dir_unmark_synced(struct log_dir *dir, void (*done)(void *ctx, enum err error), void *ctx);
-/* The broker stops: nobody waits for room on the disk any more, nor for a long recovery. Who does
- * is answered ERR_CANCELLED when it was to be opened, ERR_NO_SPACE when it was to be deleted. */
+/* Tells the directory that the broker is shutting down, so that nothing waits for disk space or a
+ * long recovery. An interrupted log_open reports ERR_CANCELLED, and log_delete ERR_NO_SPACE. */
 void log_dir_hurry(struct log_dir *dir);
-/* Syncs every log, writes checkpoints and .kafka_cleanshutdown with `broker_epoch`, unlocks. Every
- * log must have been closed. `done` in a later turn, after which only log_dir_free is allowed. */
+/* Syncs the logs, writes the checkpoints and unlocks the directory. All logs must be closed; if
+ * they all closed cleanly, .kafka_cleanshutdown is written with `broker_epoch`. After `done`, only
+ * log_dir_free is allowed. */
 void log_dir_close(struct log_dir *dir, int64_t broker_epoch,
                    void (*done)(void *ctx, enum err error, const struct err_text *text), void *ctx);
-/* Frees the memory at once, closed or not (a crash in the simulator comes this way: touches no
- * file). */
+/* Frees the directory without touching its files. The simulator calls this on an open directory to
+ * model a crash. */
 void log_dir_free(struct log_dir *dir);
 
 struct log_config {
-    int32_t segment_bytes;        /* segment.bytes */
-    int64_t segment_ms;           /* segment.ms */
-    int64_t segment_jitter_ms;    /* segment.jitter.ms: taken off it by chance, up to this */
-    int32_t index_interval_bytes; /* index.interval.bytes */
-    int32_t segment_index_bytes;  /* segment.index.bytes */
-    int32_t max_message_bytes;    /* max.message.bytes: a batch may not be larger */
-    int64_t flush_messages;       /* flush.messages: 1 = every write is synced (group commit) */
-    int64_t flush_ms;             /* flush.ms */
-    int64_t retention_ms;         /* retention.ms, -1 none */
-    int64_t retention_bytes;      /* retention.bytes, -1 none */
-    int64_t file_delete_delay_ms; /* file.delete.delay.ms */
-    bool cleanup_delete;          /* cleanup.policy holds "delete" */
-    bool compacted;               /* cleanup.policy holds "compact": null keys are INVALID_RECORD */
-    bool log_append_time;         /* message.timestamp.type=LogAppendTime */
+    int32_t segment_bytes;                  /* segment.bytes */
+    int64_t segment_ms;                     /* segment.ms */
+    int64_t segment_jitter_ms;              /* segment.jitter.ms */
+    int32_t index_interval_bytes;           /* index.interval.bytes */
+    int32_t segment_index_bytes;            /* segment.index.bytes */
+    int32_t max_message_bytes;              /* max.message.bytes */
+    int64_t flush_messages;                 /* flush.messages; 1 syncs every write */
+    int64_t flush_ms;                       /* flush.ms */
+    int64_t retention_ms;                   /* retention.ms; -1 for no limit */
+    int64_t retention_bytes;                /* retention.bytes; -1 for no limit */
+    int64_t file_delete_delay_ms;           /* file.delete.delay.ms */
+    bool cleanup_delete;                    /* cleanup.policy includes "delete" */
+    bool compacted;                         /* cleanup.policy includes "compact" */
+    bool log_append_time;                   /* message.timestamp.type=LogAppendTime */
     int64_t timestamp_before_max_ms;        /* message.timestamp.before.max.ms */
     int64_t timestamp_after_max_ms;         /* message.timestamp.after.max.ms */
     int32_t max_decompressed_message_bytes; /* limit on one record of a compressed batch */
     bool recompress;                        /* compression.type is not "producer" */
     enum batch_codec codec;                 /* compression.type, if recompress is set */
-    int compression_level;                  /* of that codec, or COMPRESSION_DEFAULT_LEVEL */
+    int compression_level;                  /* the codec's level, or COMPRESSION_DEFAULT_LEVEL */
     int64_t producer_id_expiration_ms;
     double min_cleanable_dirty_ratio; /* min.cleanable.dirty.ratio */
     int64_t min_compaction_lag_ms;    /* min.compaction.lag.ms */
     int64_t max_compaction_lag_ms;    /* max.compaction.lag.ms */
     int64_t delete_retention_ms;      /* delete.retention.ms */
-    bool verify; /* opening checks every batch, whatever was known to be good */
+    bool verify;                      /* check every batch on open, even after a clean shutdown */
 };
 
-struct log_config log_config_default(void); /* Kafka 4.3.1's defaults, flush_messages = 1 */
+/* Returns Kafka's defaults, except that flush_messages is 1. */
+struct log_config log_config_default(void);
 
-/* A log fails with its directory (a write, a sync that failed) or alone: ERR_CORRUPT, when reading
- * finds damage below its end; the text names file and offset.
+/* Notifications to the owner of an open log. Repeated events may be merged into one call. A
+ * callback may append, read, truncate or close; `log` stays valid until it returns.
  *
- * News, each in a turn of its own or with others of the same log merged into one call. A call may
- * append, read, truncate or close, but `log` is alive for its whole length. */
+ * An I/O error fails all logs of the directory. Corruption (ERR_CORRUPT) fails only the affected
+ * log, and the text names the file and offset. */
 struct log_events {
-    void (*written)(void *ctx, struct log *log); /* log_end moved */
-    void (*durable)(void *ctx, struct log *log); /* log_durable_end moved */
+    void (*written)(void *ctx, struct log *log); /* log_end has changed */
+    void (*durable)(void *ctx, struct log *log); /* log_durable_end has advanced */
     void (*failed)(void *ctx, struct log *log, enum err error, const struct err_text *text);
-    /* What lies from log_end on waits for room on the disk. NULL: appends of this log are never
-     * refused for want of room; they wait, and are tried all the while. */
+    /* Queued batches are waiting for disk space. If this is NULL, as for the metadata log, a full
+     * disk never rejects appends: they are queued and retried. */
     void (*full)(void *ctx, struct log *log);
 };
 
-/* What recovery did, for one line of trace and for tests. */
+/* The result of log_open. */
 struct log_opened {
     enum err error;
     struct err_text text;
     bool created;
-    int64_t recovered_bytes; /* scanned batch by batch */
-    int64_t cut_bytes;       /* torn tail removed */
+    int64_t recovered_bytes; /* bytes whose CRC was checked during recovery */
+    int64_t cut_bytes;       /* bytes of incomplete writes that recovery removed */
     int64_t start_offset;
-    int64_t end_offset; /* all of it durable */
+    int64_t end_offset; /* all records below it are durable */
 };
 
-/* Opens the directory TOPIC-PARTITION. When there is none it is made, with partition.metadata,
- * before the first bytes go into it; the metadata log's (ENV_WORKER_META) at once, for its owner
- * keeps other files in it. ERR_STALE when the directory belongs to another topic id. Only one open
- * log per name. `opened` comes once in a later turn; on error the log is only good for log_free.
- * `append` and `commit` say which workers its writes and syncs run on (the metadata log has its
- * own). */
+/* Opens the log in the directory TOPIC-PARTITION and recovers it if necessary. A missing directory
+ * is created before the first write, or immediately for the metadata log (ENV_WORKER_META). The
+ * name must not be in use (log_dir_busy).
+ *
+ * `append` and `commit` select the worker threads for writes and syncs. `config` and `events` are
+ * copied. `opened` is called once; after an error the caller must call log_free.
+ *
+ * Errors: ERR_STALE if the directory has another topic ID, ERR_CORRUPT, ERR_NO_SPACE, ERR_CANCELLED
+ * during shutdown, or an I/O error that takes the log directory offline. */
 struct log *log_open(struct log_dir *dir, const char *topic, int32_t partition,
                      const struct uuid *topic_id, const struct log_config *config,
                      enum env_worker append, enum env_worker commit,
                      const struct log_events *events,
                      void (*opened)(void *ctx, struct log *log, const struct log_opened *opened),
                      void *ctx);
-/* Waits for what is queued, syncs, trims, writes indexes, epoch cache and a producer snapshot. */
+/* Writes and syncs the queued batches, then writes the indexes, the leader epochs and a producer
+ * snapshot. The caller frees the log after `done`. */
 void log_close(struct log *log,
                void (*done)(void *ctx, enum err error, const struct err_text *text), void *ctx);
-/* Renames the directory to NAME.UNIQUE-delete at once and removes its files after
- * file_delete_delay_ms, or at once where that name finds no room. Frees the log; `done` when the
- * name is free again (durably). */
+/* Renames the directory to NAME.UNIQUE-delete and removes it after file.delete.delay.ms, or
+ * immediately if the disk is full. Frees the log, and calls `done` once the rename is durable. */
 void log_delete(struct log *log, void (*done)(void *ctx, enum err error), void *ctx);
-/* Frees the memory; touches no file. Legal after close, after a failed open, or in a crash. */
+/* Frees the log without touching its files: after log_close, a failed open or a simulated crash. */
 void log_free(struct log *log);
 void log_configure(struct log *log, const struct log_config *config);
-/* Whether its syncs have rounds of their own, which no other log waits for. False to begin with. */
+/* Moves the log's syncs to a separate group commit, so that they do not delay other logs. The
+ * default is false. */
 void log_sync_apart(struct log *log, bool apart);
 const struct log_config *log_configuration(const struct log *log);
 
 int64_t log_start(const struct log *log);
 int64_t log_assigned_end(const struct log *log);
-int64_t log_end(const struct log *log); /* written */
+int64_t log_end(const struct log *log); /* the log end offset */
 int64_t log_durable_end(const struct log *log);
-int64_t log_bytes(const struct log *log); /* of .log files */
+int64_t log_bytes(const struct log *log); /* the total size of the .log files */
 bool log_failed(const struct log *log);
-/* Checkpointed high watermark found at open, clamped into [start, end]. */
+/* Returns the checkpointed high watermark found on open, clamped to the log's offset range. */
 int64_t log_recovered_high_watermark(const struct log *log);
-/* What the next replication-offset-checkpoint (every 5 s and at close) shall hold. */
+/* Sets the high watermark, which is checkpointed periodically and limits compaction. */
 void log_note_high_watermark(struct log *log, int64_t high_watermark);
 
 struct log_append_result {
-    int16_t error;       /* Kafka's code; 0 = queued, or a duplicate */
-    const char *message; /* static words for the client, or NULL */
-    int64_t base_offset; /* of the first batch (of the original for a duplicate) */
+    int16_t error;       /* Kafka error code; NONE also for a duplicate */
+    const char *message; /* static error message for the client, or NULL */
+    int64_t base_offset; /* for a duplicate, the offset of the original batch */
     int64_t last_offset;
-    int64_t append_time_ms; /* -1 unless LogAppendTime */
-    bool duplicate;         /* nothing was queued; the original may still be on its way to disk */
+    int64_t append_time_ms; /* Unix time; -1 unless the topic uses LogAppendTime */
+    bool duplicate;         /* nothing was appended; the original may not be durable yet */
 };
 
-/* What a client is told whose records find no room. */
+/* The error message that producers receive when the disk is full. */
 extern const char *const log_full_message;
 
 /* Queues the batches in bytes [offset, offset + size) of `buf` for writing, all or none. The caller
@@ -236,58 +241,61 @@ extern const char *const log_full_message;
 void log_append_as_leader(struct log *log, struct buf *buf, size_t offset, size_t size,
                           int32_t leader_epoch, struct log_append_result *result);
 
-/* Follower (and recovery of a state machine's own log): offsets and epochs are in the batches
- * already; the first must start at the assigned end (else ERR_OUT_OF_ORDER). Whole batches only are
- * taken; an incomplete last one is ignored. CRC is checked. *next_offset = the assigned end after.
- */
+/* Queues batches that already have offsets and leader epochs, and takes a reference to `buf`.
+ * Offset gaps are allowed, and a partial last batch is ignored. Sets *next_offset to the new
+ * assigned end offset; batches before an invalid one stay appended.
+ *
+ * Errors: ERR_OUT_OF_ORDER if a batch starts below the assigned end offset, ERR_CORRUPT,
+ * ERR_NO_SPACE, ERR_CLOSED, or the error that took the log offline. */
 enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset, size_t size,
                                 int64_t *next_offset, struct err_text *text);
 
-/* Whether anything is remembered of that producer; true while its state is being read anew. */
+/* Returns true if the log has state for the producer, or is rebuilding its producer state. */
 bool log_knows_producer(const struct log *log, int64_t producer_id);
 
-/* In the caller's struct; in place until `done` was called or log_read_cancel. */
+/* A read request. The caller owns it and must not move it until it completes or is cancelled. */
 struct log_read {
-    /* asked */
+    /* Inputs. */
     int64_t offset;
-    int64_t limit_offset; /* exclusive: nothing at or past it is returned; lowered to log_end */
+    int64_t limit_offset; /* exclusive; the log lowers it to the log end offset */
     uint32_t max_bytes;
-    bool whole_first; /* the first batch comes whole even when larger than max_bytes */
-    bool want_bytes;  /* read into `bytes` instead of naming a range (always answers later) */
-    /* Above 0: a range may come as `bytes`, and does when it must be looked for on the disk and is
-     * no larger than this. Where so many files wait to be sent from that none may be added, that is
-     * all there is (or, with whole_first, the first batch). 0: no bytes, whatever is open. */
+    bool whole_first; /* return the first batch even if it exceeds max_bytes */
+    bool want_bytes;  /* return a copy in `bytes` instead of a file range */
+    /* If positive, the log may return a copy instead of a file range. It does so for uncached
+     * ranges up to this size. If too many files are pinned, it also shortens the result to this
+     * size and copies it. 0 always returns a file range, unless want_bytes is set. */
     uint32_t copy_max_bytes;
     void (*done)(struct log_read *read);
     void *ctx;
-    /* answered */
-    enum err error;        /* ERR_OUT_OF_RANGE: below start or past limit/end; ERR_IO with text */
-    struct env_file *file; /* the caller's reference; NULL when nothing is there to read */
+    /* Results. */
+    /* ERR_OUT_OF_RANGE if `offset` is below the log start offset or above the limit; ERR_CORRUPT,
+     * ERR_IO, ERR_CLOSED or ERR_CANCELLED. */
+    enum err error;
+    struct env_file *file; /* the caller owns this reference; NULL if empty or copied */
     int64_t at;
-    uint32_t size;       /* whole batches of one segment, the first of which holds `offset` */
-    struct buf *bytes;   /* the caller's: instead of `file` */
-    int64_t next_offset; /* one past the last record in the range; = offset when size is 0 */
-    bool more_segments;  /* below limit_offset, behind the one that was looked at */
+    uint32_t size;       /* bytes of whole batches, all from one segment */
+    struct buf *bytes;   /* the copy, if `file` is NULL; the caller owns it */
+    int64_t next_offset; /* the offset to read next; equals `offset` if size is 0 */
+    bool more_segments;  /* another segment starts below limit_offset */
     struct err_text text;
-    /* log's own */
+    /* The remaining fields are private to the log. */
     struct log *log;
     void *log_task;
-    bool log_copies; /* no file could be lent */
-    bool log_waits;  /* a cut was in its way */
+    bool log_copies; /* the file could not be pinned, so the range is copied */
+    bool log_waits;  /* the read must wait for a running truncation */
 };
 
-/* True: answered in the fields now (`done` is not called). False: `done` comes in a later turn. */
+/* Reads whole batches, starting with the one that contains read->offset. Returns true if the result
+ * is available immediately; `done` is then not called. Otherwise `done` is called later. */
 bool log_read(struct log *log, struct log_read *read);
-/* `done` will not be called; a job under way is abandoned safely: the struct may be freed when this
- * returns true; when false the job still uses it and `done` will come with ERR_CANCELLED. */
+/* Cancels a read. Always returns true: `done` will not be called, and `read` may be freed. */
 bool log_read_cancel(struct log_read *read);
 
-/* ListOffsets by time: the first offset at or after start whose record's timestamp >= timestamp_ms;
- * offset -1 when none. Kafka's -3 (max timestamp) is timestamp_ms = LOG_MAX_TIMESTAMP. */
+/* Pass this as timestamp_ms to find the record with the largest timestamp (KIP-734). */
 #define LOG_MAX_TIMESTAMP INT64_C(-3)
 struct log_lookup {
     int64_t timestamp_ms;
-    int64_t limit_offset; /* exclusive; lowered to log_end */
+    int64_t limit_offset; /* exclusive; the log lowers it to the log end offset */
     void (*done)(struct log_lookup *lookup);
     void *ctx;
     enum err error;
@@ -296,53 +304,58 @@ struct log_lookup {
     int32_t leader_epoch;
     struct err_text text;
     struct log *log;
-    bool log_waits; /* as above */
+    bool log_waits; /* private: the lookup must wait for a running truncation */
 };
-/* `done` always comes, in a later turn (ERR_CANCELLED when the log went away). */
+/* Finds the first record whose timestamp is at least timestamp_ms, for ListOffsets. The resulting
+ * offset is -1 if there is none. `done` is always called later, with ERR_CANCELLED if the log was
+ * closed or deleted. The caller keeps `lookup` alive until then. */
 void log_lookup(struct log *log, struct log_lookup *lookup);
 
 struct log_producer {
     int64_t id;
     int16_t epoch;
-    int32_t last_sequence; /* -1: of its records none is remembered */
+    int32_t last_sequence; /* -1 if none of the producer's batches is retained */
     int64_t last_timestamp;
-    int32_t coordinator_epoch; /* of its last transaction's marker; -1 none */
-    int64_t txn_first_offset;  /* of the open one; -1 none */
+    int32_t coordinator_epoch; /* from the last transaction marker, or -1 */
+    int64_t txn_first_offset;  /* first offset of the open transaction, or -1 */
 };
 
-/* Those whose sequences are remembered; returns how many. `out` may be NULL. */
+/* Copies the state of all active producers to `out`, unless it is NULL. Returns their number. */
 size_t log_producers(const struct log *log, struct log_producer *out);
 
-/* Where a reader of committed records has to stop: below it every transaction is decided, and the
- * decision is below the high watermark. */
+/* Returns the last stable offset, the limit for read_committed consumers (KIP-98). Every
+ * transaction below it has a marker below the high watermark. */
 int64_t log_last_stable_offset(const struct log *log, int64_t high_watermark);
-/* False while a cut has the transactions read anew: the offset above is the log's start then. */
+/* Returns false while a truncation rebuilds the producer state. log_last_stable_offset returns the
+ * log start offset during that time. */
 bool log_last_stable_known(const struct log *log);
-/* How many aborted transactions may have records in [from, to). `each` (may be NULL) is called with
- * every one. */
+/* Returns the number of aborted transactions that overlap the offsets [from, to), and calls `each`
+ * for every one unless it is NULL. */
 size_t log_aborted(const struct log *log, int64_t from, int64_t to,
                    void (*each)(void *ctx, int64_t producer_id, int64_t first_offset), void *ctx);
 
-/* Becoming leader: (epoch, assigned end) enters the epoch cache before anything is served. */
+/* Starts a leader epoch at the assigned end offset. A new leader calls this before it serves
+ * requests (KIP-101). */
 void log_begin_epoch(struct log *log, int32_t leader_epoch);
-/* -1 when none. */
+/* Returns the latest leader epoch, or -1 if there is none. */
 int32_t log_last_epoch(const struct log *log);
-int32_t log_epoch_at(const struct log *log, int64_t offset); /* -1 when unknown */
-/* kafka-protocol: endOffsetFor. *found_epoch and *end_offset are -1 when undefined. */
+int32_t log_epoch_at(const struct log *log, int64_t offset); /* -1 if the epoch is unknown */
+/* Finds the largest epoch up to `leader_epoch` and its end offset, as Kafka's
+ * LeaderEpochFileCache.endOffsetFor does (KIP-279). Both results are -1 if undefined. */
 void log_end_of_epoch(const struct log *log, int32_t leader_epoch, int32_t *found_epoch,
                       int64_t *end_offset);
 
-/* Drops everything at and above `offset` (at or above the end: only epochs that began there without
- * a record), from files, indexes, epoch cache and producer state. Queued appends are dropped. Ends
- * move at once; the file work is queued before later appends. */
+/* Removes the records at and above `offset`, queued ones included, with their index entries, leader
+ * epochs and producer state. The end offsets change immediately, and later appends wait for the
+ * files to be truncated. An offset at or past the end removes only empty leader epochs. */
 void log_truncate(struct log *log, int64_t offset);
-/* Drops all and starts anew at `offset`. */
+/* Removes all records and restarts the log at `offset`. */
 void log_truncate_fully(struct log *log, int64_t offset);
-/* DeleteRecords, retention, follower: start moves forward to `offset` (<= end); whole segments
- * below go. */
+/* Advances the log start offset to `offset`, which must not exceed the end offset, and deletes the
+ * segments that lie entirely below it. */
 void log_advance_start(struct log *log, int64_t offset);
-/* Applies retention.ms and retention.bytes below `high_watermark` and rolls a segment past
- * segment.ms. The owner calls it from a slow timer. */
+/* Applies retention.ms and retention.bytes below `high_watermark`, rolls the active segment after
+ * segment.ms and expires idle producers. The owner calls this periodically. */
 void log_tend(struct log *log, int64_t high_watermark);
 
 #endif

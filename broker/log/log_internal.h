@@ -1,13 +1,11 @@
-/* Shared by the room's files only.
+/* Definitions private to the log module.
  *
- * WHO TOUCHES WHAT. struct log_dir, struct log and struct segment belong to the core. A job gets a
- * struct task of its own with copies, references to files and buffers, and hands its results back
- * in `finished`, on the core. Tasks are linked in their owner, so that log_free and log_dir_free
- * can drop them when the simulator crashes the node and `finished` never comes.
+ * Threading: only the event loop modifies struct log_dir, struct log and struct segment. A disk job
+ * gets its own struct task with copies and counted references, and its results are applied on the
+ * event loop.
  *
- * ORDER ON DISK. One log has at most one job of the disk queue in flight (write or cut); a cut
- * further waits until no roll or deletion of the same log is under way. Syncs and reads run beside
- * them. */
+ * Ordering: a log runs at most one write or truncation job at a time. A truncation also waits for
+ * the log's rolls, deletions and compaction swaps. Syncs and reads run concurrently with them. */
 #ifndef BROKER_LOG_LOG_INTERNAL_H
 #define BROKER_LOG_LOG_INTERNAL_H
 
@@ -17,13 +15,13 @@
 
 enum log_state { LOG_OPENING, LOG_OPEN, LOG_CLOSING, LOG_CLOSED, LOG_DELETING, LOG_BROKEN };
 
-/* One batch on its way to the disk. */
+/* A batch that has offsets but is not written yet. */
 struct pending {
     struct list node;
-    struct buf *buf; /* a reference */
+    struct buf *buf; /* a counted reference */
     size_t at;
     struct batch batch;
-    struct segment *segment; /* NULL until placed */
+    struct segment *segment; /* NULL until the batch has a file position */
     int64_t position;
 };
 
@@ -183,17 +181,15 @@ struct log {
     struct log_closing closing;
 };
 
-/* log.c, close.c */
-/* Goes on with an opening that waited for the checkpoints to be tidy. */
+/* Submits the load job, unless it must still wait for a rename or a checkpoint. */
 void log_open_step(struct log *log);
-/* Gives its name in the directory free. */
+/* Detaches the log from its directory entry, so that the partition can be opened again. */
 void log_leave(struct log *log);
-/* Fails the log for good and, with it, its directory; alone when its files are damaged
- * (ERR_CORRUPT): that says nothing of the others. */
+/* Takes the log offline. Any error other than ERR_CORRUPT also takes its directory offline. */
 void log_fail(struct log *log, enum err error, const struct err_text *text);
-/* Fails the log alone: its closing found no room. The directory will not be marked clean. */
+/* Takes only this log offline. The directory will not get a clean shutdown marker. */
 void log_give_up(struct log *log, enum err error, const struct err_text *text);
-/* After a task ended: goes on with closing or deleting. */
+/* Continues a pending close or deletion if the log has no jobs in flight. */
 void log_settle(struct log *log);
 /* Lets a deletion that ran out of disk space be retried. */
 void log_unblock_delete(struct log *log);
@@ -203,61 +199,55 @@ struct log_view log_view_of(const struct log *log);
 bool log_is_truncating(const struct log *log);
 /* Returns true while the cleaner is replacing segment files. */
 bool log_is_swapping(const struct log *log);
-/* The words of its failure; empty when there was none. */
+/* Returns the message of the error that failed the log, or an empty text. */
 const struct err_text *log_why(const struct log *log);
-struct segment *log_active(const struct log *log); /* NULL when there is none */
-/* Which segment holds `offset` or, in a gap, is the next; segment_count past the end. */
+struct segment *log_active(const struct log *log); /* NULL if the log has no segments */
+/* Returns the index of the first segment that ends above `offset`, or segment_count if none
+ * does. */
 size_t log_segment_index(const struct log *log, int64_t offset);
-/* Segments settle in order: from here on they are not. */
+/* Returns the index of the first segment that is not flushed. Segments are flushed in order. */
 size_t log_first_unsettled(const struct log *log);
 void log_add_segment(struct log *log, struct segment *segment);
-/* Whether what a reader found that was sent off at `generation` and `layout` says nothing: it was
- * skipped, the files were changed since, or it failed while they are just being cut. */
+/* Returns true if a read job that began at `generation` and `layout` must be repeated: it was
+ * cancelled, the files have changed, or it failed during a truncation. */
 bool log_changed(const struct log *log, uint32_t generation, uint32_t layout, enum err error);
-/* The last of these: who tried again at once would find the same. */
+/* Returns true if a read failed while a truncation is running, so an immediate retry is useless. */
 bool log_is_cut(const struct log *log, enum err error);
-/* Skips a reader's task, to look anew, when the disk queue has done what it is doing. */
+/* Completes a read task with ERR_CANCELLED after the running write or truncation, for a retry. */
 void log_wait_for_cut(struct log *log, struct task *task);
 void log_drop_memory(struct log *log);
 
-/* write_queue.c: the disk queue */
 void queue_add(struct log *log, struct buf *buf, size_t at, const struct batch *batch);
 /* Schedules queue_flush, which starts the writes, truncation, rolls and deletions that are due. */
 void queue_flush_soon(struct log *log);
 void queue_flush(struct env_post *post);
-/* Drops what is queued from `offset` on. */
+/* Drops the queued batches that contain `offset` or later offsets. */
 void queue_drop(struct log *log, int64_t offset);
-/* A new active segment; the present one, if not empty, is sealed. It begins where that one ends,
- * since recovery takes a gap between segments for a loss, unless no segment spans what is between.
- */
+/* Seals the active segment and starts a new one at `base_offset`. Does nothing if the active
+ * segment is empty. */
 void queue_roll(struct log *log, int64_t base_offset);
-/* Places what waited behind a cut. */
+/* Assigns file positions to the batches that were appended during a truncation. */
 void queue_undefer(struct log *log);
 
-/* roll.c */
 void roll_submit(struct log *log, struct segment *segment);
 
-/* epoch_checkpoint.c */
-/* Writes the epoch cache when it changed and holds something the log shows already. */
+/* Schedules a write of leader-epoch-checkpoint if a change affects written records. */
 void epochs_save(struct log *log);
-/* Whether an epoch that began below `offset` is not in the file yet. */
+/* Returns true if an epoch that starts below `offset` is missing from leader-epoch-checkpoint. */
 bool epochs_wait(const struct log *log, int64_t offset);
-/* Drops the epochs that began at or past `offset`. What the file has of them is believed no more:
- * the log may grow past them with batches of an older one. */
+/* Removes the epochs that start at or above `offset`. The checkpoint file is then stale, because
+ * batches of an older epoch may be appended at those offsets. */
 void epochs_cut(struct log *log, int64_t offset);
 
-/* truncate.c */
-/* Submits the wanted cut when nothing stands in its way. True while one is wanted or under way. */
+/* Submits the pending truncation if nothing blocks it. Returns true while there is a truncation. */
 bool cut_step(struct log *log);
-/* The durable end, or less: as far as the next opening will find the log to go. */
+/* Returns an end offset that recovery is certain to reach. This is the durable end offset, or less
+ * during and shortly after a truncation. */
 int64_t log_shown_end(const struct log *log);
 
-/* read.c */
-
-/* timestamp_check.c: confirms the segment's age in the background, then applies retention again. */
+/* Confirms the segment's age in the background, then applies retention again. */
 void timestamp_check_start(struct log *log, const struct segment *segment, int64_t high_watermark);
 
-/* retention.c */
 void retention_step(struct log *log);
 
 #endif

@@ -1,11 +1,11 @@
-/* ListOffsets by time.
+/* Finds offsets by timestamp, for ListOffsets.
  *
- * The first segment whose largest timestamp reaches the one asked for is walked, from the place its
- * time index tells, to the first batch that reaches it; within that batch the records are walked.
- * For the largest timestamp of all (-3) it is the segment that holds that, from where the core
- * knows it to be; then those, if any, that may have a larger one than was found there (a compaction
- * may have taken the latest, or it lies past the limit). Everything at and past limit_offset does
- * not count, and is not looked at: it may be on its way to the file still. */
+ * The search picks the first segment whose largest timestamp reaches the target, seeks with the
+ * time index, and scans batch headers and then records.
+ *
+ * A MAX_TIMESTAMP search starts in the segment with the largest timestamp. That record may have
+ * been compacted away or lie past the limit, so other segments that could beat the result are
+ * searched afterwards. Data at or above limit_offset is never read, as it may be partly written. */
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
@@ -16,17 +16,17 @@ struct lookup_task {
     int64_t base_offset;
     int64_t file_size;
     struct env_file *file;
-    int64_t from;        /* position; -1: by the index files ... */
-    int64_t from_offset; /* ... and this; of the largest only */
+    int64_t from;        /* file position to start at; -1 to search the index files */
+    int64_t from_offset; /* the offset to start at in a MAX_TIMESTAMP search */
     uint32_t generation;
     uint32_t layout;
     int64_t timestamp_ms;
     bool largest;
-    bool guess; /* the segment that should have it: the others come after it */
+    bool guess; /* this is the first segment of a MAX_TIMESTAMP search */
     int64_t start_offset;
     int64_t limit_offset;
-    /* out */
-    int64_t offset; /* -1 not in this segment */
+    /* Results. */
+    int64_t offset; /* -1 if the segment has no matching record */
     int64_t found_timestamp_ms;
     int32_t leader_epoch;
 };
@@ -47,7 +47,8 @@ static void take_batch(struct lookup_task *t, const struct batch *batch)
     t->leader_epoch = batch->partition_leader_epoch;
 }
 
-/* The first record of the batch, at or after the start, that reaches `timestamp_ms`. */
+/* Finds the batch's first record in the offset range with a timestamp of at least
+ * `timestamp_ms`. */
 static void look_in_batch(struct lookup_task *t, const struct scanned *found, int64_t timestamp_ms)
 {
     struct record_walk walk;
@@ -68,8 +69,8 @@ static void look_in_batch(struct lookup_task *t, const struct scanned *found, in
     record_walk_free(&walk);
 }
 
-/* The next batch that has something between start and limit, by its header; ERR_NOT_FOUND: there is
- * none. *next: one past the batch before. */
+/* Reads the header of the next batch that overlaps the offset range, or returns ERR_NOT_FOUND.
+ * *next tracks the end offset of the previous batch. */
 static enum err next_batch(struct lookup_task *t, struct scan *scan, int64_t *next,
                            struct scanned *found)
 {
@@ -81,7 +82,7 @@ static enum err next_batch(struct lookup_task *t, struct scan *scan, int64_t *ne
     return e == ERR_NONE && found->batch.base_offset >= t->limit_offset ? ERR_NOT_FOUND : e;
 }
 
-/* All of the batch, checked. The scan is behind it then. */
+/* Reads the current batch again with its records, and checks its CRC. */
 static enum err read_whole(struct lookup_task *t, struct scan *scan, struct scanned *found)
 {
     scan->at = found->position;
@@ -110,7 +111,7 @@ static enum err look_first(struct lookup_task *t, struct env_fs *fs)
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
-/* Of a batch that was read as a whole: what its records between start and limit have. */
+/* Returns the largest timestamp among the batch's records that lie in the offset range. */
 static int64_t largest_left(const struct lookup_task *t, const struct scanned *found)
 {
     struct record_walk walk;
@@ -128,8 +129,8 @@ static int64_t largest_left(const struct lookup_task *t, const struct scanned *f
     return largest;
 }
 
-/* From t->from on: the batch that has the largest, -1 none. *hollow: what batches without records
- * claim (a compaction has emptied them). */
+/* Finds the batch with the largest timestamp; *largest is -1 if there is none. *largest_empty is
+ * the largest header timestamp among batches that compaction has emptied. */
 static enum err scan_largest(struct lookup_task *t, struct scan *scan, struct scanned *best,
                              int64_t *largest, int64_t *hollow)
 {
@@ -170,7 +171,7 @@ static enum err look_largest(struct lookup_task *t, struct env_fs *fs)
     scan.exact_timestamps = true;
     enum err e = scan_largest(t, &scan, &best, &largest, &hollow);
     if (e == ERR_NONE && hollow > largest && t->from > 0) {
-        scan.at = 0; /* the index led to a batch that has none: it may be in one before */
+        scan.at = 0; /* The index pointed to an emptied batch, so scan the whole segment. */
         e = scan_largest(t, &scan, &best, &largest, &hollow);
     }
     if (e == ERR_NONE && largest >= 0) {
@@ -183,7 +184,7 @@ static enum err look_largest(struct lookup_task *t, struct env_fs *fs)
     return e;
 }
 
-/* Where to begin in a segment whose index is on disk; without an index at its start. */
+/* Returns the file position to start at according to the index files, or 0 if they are unusable. */
 static int64_t time_floor_on_disk(const struct lookup_task *t, struct env_fs *fs)
 {
     int64_t position = 0;
@@ -211,7 +212,7 @@ static void lookup_run(struct task *task, struct env_fs *fs)
     enum err e = ERR_NONE;
     t->offset = -1;
     if (t->base_offset < 0) {
-        return; /* nothing to look at */
+        return; /* No segment is left to search. */
     }
     if (t->file == NULL) {
         e = segment_open_file(fs, t->path, t->base_offset, ".log", ENV_OPEN_READ, &t->file,
@@ -226,7 +227,7 @@ static void lookup_run(struct task *task, struct env_fs *fs)
         e = t->largest ? look_largest(t, fs) : look_first(t, fs);
     }
     if (e == ERR_CORRUPT) {
-        err_wrap(&task->text, "%s/%020lld.log is damaged", t->path, (long long)t->base_offset);
+        err_wrap(&task->text, "%s/%020lld.log is corrupt", t->path, (long long)t->base_offset);
     }
     task->error = e;
 }
@@ -259,7 +260,8 @@ static void lookup_finished(struct task *task)
         answer(lookup, ERR_CANCELLED);
         return;
     }
-    /* The segment may have been deleted, if the start has moved since. */
+    /* If the log start offset has advanced, the error may only mean that the segment was
+     * deleted. */
     if (log_changed(log, t->generation, t->layout, task->error) ||
         (task->error != ERR_NONE && t->start_offset != log->start)) {
         lookup->offset = -1;
@@ -272,7 +274,7 @@ static void lookup_finished(struct task *task)
         if (task->error == ERR_CORRUPT) {
             log_fail(log, task->error, &task->text);
         }
-        err_wrap(&lookup->text, "look up a time in %s", log->name);
+        err_wrap(&lookup->text, "find an offset by timestamp in %s", log->name);
         answer(lookup, task->error);
         return;
     }
@@ -284,7 +286,7 @@ static void lookup_finished(struct task *task)
     dispatch(log, lookup, t->guess ? 0 : t->base_offset + 1);
 }
 
-/* May `segment` hold a better answer than the one there is? */
+/* Returns true if `segment` may contain a better match than the current result. */
 static bool worth_it(const struct log_lookup *lookup, const struct segment *segment)
 {
     if (segment->written == 0) {
@@ -298,11 +300,11 @@ static bool worth_it(const struct log_lookup *lookup, const struct segment *segm
     return segment->max_timestamp >= lookup->timestamp_ms;
 }
 
-/* No batch of the segment that ends at or below this, and counts, has a larger timestamp than what
- * follows. */
+/* Returns the offset at which to start searching the segment for its largest timestamp in the range
+ * [start, limit). */
 static int64_t largest_floor(const struct segment *segment, int64_t start, int64_t limit)
 {
-    const struct segment_index *index = &segment->index; /* empty while it rests */
+    const struct segment_index *index = &segment->index; /* empty if the segment is flushed */
     if (segment->base_offset < start) {
         return start;
     }
@@ -318,7 +320,8 @@ static int64_t largest_floor(const struct segment *segment, int64_t start, int64
     return segment->base_offset;
 }
 
-/* Of the segments from `i` on that begin below the limit, the first with the largest timestamp. */
+/* Returns the index of the segment with the largest timestamp, among those from index `i` on that
+ * start below `limit`. */
 static size_t latest_segment(const struct log *log, size_t i, int64_t limit)
 {
     size_t best = log->segment_count;
@@ -336,7 +339,7 @@ static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_ba
 {
     struct lookup_task *task = task_new(sizeof *task, log->dir, log);
     if (lookup->limit_offset > log->written) {
-        lookup->limit_offset = log->written; /* for good, as in read.c */
+        lookup->limit_offset = log->written; /* Records appended during the search are ignored. */
     }
     int64_t limit = lookup->limit_offset;
     size_t i = log_segment_index(log, log->start);

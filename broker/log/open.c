@@ -13,7 +13,8 @@ static void take_load(struct log *log, struct load *load)
         segment->age_unconfirmed = segment->size > 0;
         segment->sealed = i + 1 < load->segment_count;
         if (segment->sealed && segment->size == 0) {
-            segment->end_offset = load->segments[i + 1].base_offset; /* it is found by its end */
+            /* Segments are searched by end offset, so an empty one must span its gap. */
+            segment->end_offset = load->segments[i + 1].base_offset;
         }
         log_add_segment(log, segment);
         log->bytes += segment->size;
@@ -39,11 +40,11 @@ static void take_load(struct log *log, struct load *load)
     log->entry->on_disk = log->creation.done;
     log->entry->topic_id = log->topic_id;
     if (log_first_unsettled(log) + 1 < log->segment_count) {
-        queue_flush_soon(log); /* there was no room for an index */
+        queue_flush_soon(log); /* Recovery had no disk space to write an index. */
     }
 }
 
-/* What is wrong with this log alone, or passes; anything else is the disk's. */
+/* Returns true unless the error indicates a failure of the whole disk. */
 static bool is_own_error(enum err error)
 {
     return error == ERR_NONE || error == ERR_CORRUPT || error == ERR_STALE ||
@@ -65,8 +66,8 @@ static void load_finished(struct task *task)
     }
     if (load->opened.error != ERR_NONE) {
         err_wrap(&load->opened.text, "open log %s", log->name);
-        log->dir->close.unclean =
-            log->dir->close.unclean || !load->fresh; /* whatever is wrong stays so */
+        /* A log that failed to open must be recovered again at the next start. */
+        log->dir->close.unclean = log->dir->close.unclean || !load->fresh;
         log->state = LOG_BROKEN;
         if (!is_own_error(task->error)) {
             dir_fail(log->dir, task->error, &load->opened.text);
@@ -77,14 +78,15 @@ static void load_finished(struct task *task)
     take_load(log, load);
     log->state = LOG_OPEN;
     if (epochs_wait(log, log->written)) {
-        epochs_save(log); /* what was learned from batches is in no file yet */
+        epochs_save(log); /* Persist the epochs that recovery found in the batches. */
     }
     log->entry->clean =
         load->clean && load->opened.cut_bytes == 0 && load->opened.recovered_bytes == 0;
     if (load->opened.cut_bytes > 0) {
         trace_warn(env_trace(log->env),
-                   "recovered %s: cut %" PRId64 " bytes of a torn tail, the log ends at offset "
-                   "%" PRId64 " (%" PRId64 " bytes were checked)",
+                   "recovered %s: truncated %" PRId64
+                   " bytes of incomplete writes; the log ends at offset %" PRId64 " (%" PRId64
+                   " bytes were checked)",
                    log->name, load->opened.cut_bytes, log->assigned, load->opened.recovered_bytes);
     }
     log->opening.done(log->owner.ctx, log, &load->opened);
@@ -113,7 +115,7 @@ static void news(struct env_post *post)
     if (written && log->owner.events.written != NULL) {
         log->owner.events.written(log->owner.ctx, log);
     }
-    /* The call before may have closed or deleted it; its memory stays until a later turn. */
+    /* A callback may close or delete the log, but the log is not freed until later. */
     if (durable && log->state == LOG_OPEN && log->owner.events.durable != NULL) {
         log->owner.events.durable(log->owner.ctx, log);
     }
@@ -127,7 +129,7 @@ static void settle(struct env_post *post)
     log_settle(CONTAINER_OF(post, struct log, closing.post));
 }
 
-/* What the directory knows of the log when the opening begins. */
+/* Copies the partition's checkpointed offsets and manifest entries into the load job. */
 static void take_entry(struct load *load, const struct log *log)
 {
     struct dir_entry *entry = log->entry;
@@ -139,7 +141,8 @@ static void take_entry(struct load *load, const struct log *log)
     load->known_count = entry->known_count;
     entry->known = NULL;
     known_drop(entry);
-    load->compacted = log->config.compacted || entry->cleaned >= 0; /* gaps are no damage then */
+    /* A log that was ever compacted may have offset gaps. */
+    load->compacted = log->config.compacted || entry->cleaned >= 0;
     load->recovery_point = entry->recovery_point;
     load->high_watermark = entry->high_watermark < 0 ? 0 : entry->high_watermark;
     load->start_offset = entry->start < 0 ? 0 : entry->start;
@@ -214,12 +217,13 @@ void log_open_step(struct log *log)
         return;
     }
     log->opening.load = NULL;
-    if (dir->failed) { /* what is in its files may be of a partition that is gone */
+    if (dir->failed) { /* Its checkpoints may still describe a deleted partition. */
         load->task.error = dir->error;
         load->task.text = dir->text;
     } else if (in_vain) {
         load->task.error = ERR_CANCELLED;
-        err_set(&load->task.text, "the broker stops, and log directory %s is full", dir->path);
+        err_set(&load->task.text, "the broker is shutting down, and log directory %s is full",
+                dir->path);
     }
     take_entry(load, log);
     task_submit(&load->task, log->jobs.bulk_queue);
@@ -266,7 +270,7 @@ void log_configure(struct log *log, const struct log_config *config)
 {
     log->config = *config;
     if (!config->compacted) {
-        clean_cancel(log); /* nothing more is to go */
+        clean_cancel(log); /* No more records may be removed. */
     }
     if (log->state == LOG_OPEN) {
         commit_consider(log);

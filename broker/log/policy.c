@@ -5,12 +5,13 @@ int64_t policy_roll_after_ms(const struct log_config *config, const struct segme
 {
 
     int64_t after_ms = config->segment_ms;
-    /* Only rolled segments are compacted: what is overdue must not wait for a longer segment.ms. */
+    /* Only rolled segments are compacted, so max.compaction.lag.ms also limits the segment's
+     * age. */
     if (config->compacted && config->max_compaction_lag_ms > 0 &&
         config->max_compaction_lag_ms < after_ms) {
         after_ms = config->max_compaction_lag_ms;
     }
-    /* The jitter was drawn for the segment.ms of then: some time must be left of any other. */
+    /* segment.ms may have been lowered since the jitter was chosen; keep the result positive. */
     return after_ms > 0 ? after_ms - segment->jitter_ms % after_ms : after_ms;
 }
 
@@ -25,21 +26,20 @@ bool policy_should_roll(const struct log_config *config, const struct segment *a
         index_full(&active->index, config->segment_index_bytes)) {
         return true;
     }
-    /* Kafka: by record time when there is one, else by the age of the segment. */
+    /* As in Kafka, use the record timestamps if there are any, and otherwise the segment's age. */
     int64_t waited = active->first_timestamp >= 0 && batch->max_timestamp >= 0
                          ? batch->max_timestamp - active->first_timestamp
                          : now_ms - active->created_ms;
     return waited > policy_roll_after_ms(config, active);
 }
 
-/* Where the next one begins: a compacted segment may end in a gap, and hold nothing. */
+/* Returns the next segment's base offset, because a compacted segment may end with a gap. */
 static int64_t end_of(const struct log_view *log, size_t i)
 {
     return i + 1 < log->segment_count ? log->segments[i + 1]->base_offset
                                       : log->segments[i]->end_offset;
 }
 
-/* How far the start may move by retention.ms: past segments all of whose records are too old. */
 int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark,
                              const struct segment **unconfirmed)
 {
@@ -62,7 +62,6 @@ int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark,
     return start;
 }
 
-/* By retention.bytes: past segments without which the log is still as large. */
 int64_t policy_start_by_size(const struct log_view *log, int64_t high_watermark)
 {
     int64_t start = log->start_offset;
@@ -81,8 +80,8 @@ int64_t policy_start_by_size(const struct log_view *log, int64_t high_watermark)
     return start;
 }
 
-/* Whether a dirty, rolled segment starts with a batch older than max.compaction.lag.ms (KIP-354).
- * As in Kafka, that segment need not be cleanable itself. */
+/* Returns true if a dirty, rolled segment starts with a batch older than max.compaction.lag.ms
+ * (KIP-354). As in Kafka, that segment need not be cleanable itself. */
 bool policy_compaction_overdue(const struct log_view *log, int64_t dirty_offset)
 {
     for (size_t i = 0; i + 1 < log->segment_count; i++) {

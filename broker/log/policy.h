@@ -17,8 +17,8 @@ struct log_view {
 };
 
 struct dirt {
-    int64_t dirty_offset; /* where the dirty part begins */
-    size_t segments;      /* that may be touched, from the first on */
+    int64_t dirty_offset; /* the first offset that has not been compacted */
+    size_t segments;      /* number of cleanable segments at the start of the log */
     int64_t clean_bytes;
     int64_t dirty_bytes;
 };

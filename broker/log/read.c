@@ -1,45 +1,44 @@
-/* Reading: a range of whole batches of one segment.
+/* Reads a range of whole batches from one segment.
  *
- * Hot: the batches' places are in `recents` and the file is open: answered at once. Cold: a job
- * goes to the index floor (of the index in memory, or by a search in the .index file), walks batch
- * headers and, in passing, warms the range.
+ * Happy path: the batch position cache covers the offset and the file is open, so the read
+ * completes immediately. Otherwise a job seeks with the offset index and checks each batch, which
+ * also loads the range into the page cache.
  *
- * While a job is under way the log may be cut, or the segment deleted: the answer is then looked
- * for anew, from the start. */
+ * Failure modes: a read that races with truncation, compaction or deletion starts again. A corrupt
+ * batch takes the log offline. */
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
-/* Reads of one directory that open files of their own at the same time. The worker has fewer
- * threads. */
+/* Limit on the concurrent reads per directory that open their own file. */
 enum { OPENING_MAX = 16 };
 
 struct read_task {
     struct task task;
     struct list waiting;   /* in dir->files.waiting_reads */
-    struct log_read *read; /* NULL once cancelled */
-    char *path;            /* of the log */
+    struct log_read *read; /* NULL once the read is cancelled */
+    char *path;
     int64_t base_offset;
-    struct env_file *file; /* opened when NULL */
+    struct env_file *file; /* if NULL, the job opens the file */
     bool opening;          /* counted in dir->files.reads_opening */
     bool opened;
-    bool located; /* at, size, next_offset are known: only bytes are wanted */
+    bool located; /* the range is already known from the batch position cache */
     bool index_on_disk;
-    int64_t from; /* position of the floor */
+    int64_t from; /* file position at which the scan starts */
     int64_t file_size;
     uint32_t generation;
     uint32_t layout;
     int64_t offset;
     int64_t limit_offset;
-    int64_t end_offset; /* of what is written to the segment, or on its way */
+    int64_t end_offset; /* the segment's end offset, including queued batches */
     uint32_t max_bytes;
     bool whole_first;
     bool want_bytes;
     uint32_t copy_max_bytes;
-    /* out */
+    /* Results. */
     int64_t at;
     int64_t size;
     int64_t next_offset;
-    bool beyond; /* no batch of this segment reaches the offset */
+    bool beyond; /* the requested offset is past this segment's last batch */
     struct buf *bytes;
 };
 
@@ -52,10 +51,9 @@ static void read_release(struct task *task)
     mem_free(t->path);
 }
 
-/* The next batch, checked against its CRC, and that it lies between its neighbours: offsets are not
- * under the CRC, and damage to one makes records vanish, or others appear in their place. *next:
- * one past the batch before, -1 when that is not known. What begins at or past the limit may be on
- * its way to the file still: it is told by its header alone. */
+/* Reads the next batch and checks its CRC. The CRC does not cover the base offset, so the offsets
+ * are also compared with the neighbouring batches. *next is the end offset of the previous batch,
+ * or -1 if unknown. A batch at or past the limit may be partly written; only its header is read. */
 static enum err check_next(const struct read_task *t, struct scan *scan, int64_t *next,
                            struct scanned *found, struct err_text *text)
 {
@@ -79,7 +77,9 @@ static enum err check_next(const struct read_task *t, struct scan *scan, int64_t
     scan->at = behind;
     *next = batch_next_offset(&found->batch);
     if (found->batch.base_offset < least || *next > most) {
-        err_set(text, "offsets %lld to %lld at position %lld are not in [%lld, %lld)",
+        err_set(text,
+                "the batch with offsets %lld to %lld at position %lld is outside the expected "
+                "range [%lld, %lld)",
                 (long long)found->batch.base_offset, (long long)*next - 1,
                 (long long)found->position, (long long)least, (long long)most);
         return ERR_CORRUPT;
@@ -87,9 +87,8 @@ static enum err check_next(const struct read_task *t, struct scan *scan, int64_t
     return ERR_NONE;
 }
 
-/* Finds the range. What goes into it, and what is passed over on the way, is checked: the bytes
- * must be read from the disk anyway, off the loop, before they are sent, and damage is not to be
- * served. */
+/* Finds the byte range to return. Every batch on the way is checked, which costs little because the
+ * data must be read from disk anyway. */
 static enum err locate(struct read_task *t, struct env_fs *fs)
 {
     struct scan scan;
@@ -103,8 +102,7 @@ static enum err locate(struct read_task *t, struct env_fs *fs)
     t->at = -1;
     t->size = 0;
     t->next_offset = t->offset;
-    while (t->next_offset <
-               t->limit_offset && /* what follows may be on its way to the file still */
+    while (t->next_offset < t->limit_offset && /* Later batches may be partly written. */
            (e = check_next(t, &scan, &next, &found, &t->task.text)) == ERR_NONE) {
         if (next <= t->offset) {
             continue;
@@ -122,7 +120,7 @@ static enum err locate(struct read_task *t, struct env_fs *fs)
     }
     scan_free(&scan);
     if (e == ERR_CORRUPT && t->size > 0) {
-        return ERR_NONE; /* what comes before it is good; the next read says so */
+        return ERR_NONE; /* Return the valid batches; the next read reports the corruption. */
     }
     t->beyond = t->at < 0;
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
@@ -147,13 +145,13 @@ static void read_run(struct task *task, struct env_fs *fs)
         e = env_fs_read(fs, t->file, t->bytes->data, (size_t)t->size, t->at, &t->bytes->size,
                         &task->text);
         if (e == ERR_NONE && t->bytes->size != (size_t)t->size) {
-            err_set(&task->text, "segment %lld ends within the range that was asked for",
+            err_set(&task->text, "segment %lld ends inside the requested range",
                     (long long)t->base_offset);
             e = ERR_CORRUPT;
         }
     }
     if (e == ERR_CORRUPT) {
-        err_wrap(&task->text, "%s/%020lld.log is damaged at offset %lld or soon after", t->path,
+        err_wrap(&task->text, "%s/%020lld.log is corrupt at or shortly after offset %lld", t->path,
                  (long long)t->base_offset, (long long)t->next_offset);
     }
     task->error = e;
@@ -167,7 +165,7 @@ static void answer(struct log_read *read, enum err error)
 
 static bool dispatch(struct log *log, struct log_read *read, int64_t from_base);
 
-/* The segment that was read, if it is there unchanged. */
+/* Returns the segment that the job read, or NULL if it has changed or been deleted. */
 static struct segment *segment_read(const struct read_task *t, struct log *log)
 {
     size_t at = log_segment_index(log, t->base_offset);
@@ -188,7 +186,7 @@ static void next_opening(struct log_dir *dir)
     }
 }
 
-/* The answer's range, as bytes or with a file. False when it has to be copied first. */
+/* Gives the caller the copy or a file reference. Returns false if the file cannot be pinned. */
 static bool hand_over(struct read_task *t, struct segment *segment)
 {
     struct log_read *read = t->read;
@@ -230,7 +228,8 @@ static void read_finished(struct task *task)
                  (task->error != ERR_NONE && read->offset < log->start);
     read->log_waits = log_is_cut(log, task->error);
     if (stale || (task->error == ERR_NONE && t->beyond)) {
-        /* Beyond: the offset lies in a gap at this segment's end. */
+        /* Retry a stale read. If the offset is in a gap at the segment's end, try the next
+         * segment. */
         if (dispatch(log, read, stale ? -1 : t->base_offset + 1)) {
             answer(read, read->error);
         }
@@ -287,7 +286,7 @@ static struct read_task *submit(struct log *log, struct log_read *read, struct s
     return task;
 }
 
-/* At once, or when fewer files are being opened. */
+/* Submits the job, or delays it for a truncation, a swap or the limit on opening files. */
 static void start(struct log *log, struct read_task *task, const struct segment *segment)
 {
     struct log_dir *dir = log->dir;
@@ -307,7 +306,7 @@ static void start(struct log *log, struct read_task *task, const struct segment 
     task_submit(&task->task, log->jobs.read_queue);
 }
 
-/* The range from recents. False when they do not reach back so far. */
+/* Finds the range in the batch position cache. Returns false if the offset is not cached. */
 static bool from_recents(const struct log *log, struct log_read *read, int64_t limit,
                          int64_t *segment_base)
 {
@@ -335,7 +334,7 @@ static bool from_recents(const struct log *log, struct log_read *read, int64_t l
     return true;
 }
 
-/* Whether what `read` asks for is to be copied. */
+/* Returns true if the result must be a copy instead of a file range. */
 static bool must_copy(struct log *log, const struct log_read *read, const struct segment *segment)
 {
     if (read->want_bytes || read->log_copies) {
@@ -375,15 +374,16 @@ static bool from_segment(struct log *log, struct log_read *read, struct segment 
     return answered;
 }
 
-/* Whether anything is written from the segment on. It may begin with a gap, in which the limit
- * lies: being below that says nothing then. */
+/* Returns false if the segment's first write is still to come. Comparing its base offset with the
+ * limit is not enough, because the segment may start with an offset gap. */
 static bool begun(const struct log *log, size_t i)
 {
     const struct segment *segment = log->segments[i];
     return segment->written > 0 || (segment->size == 0 && i + 1 < log->segment_count);
 }
 
-/* True: answered in `read`. Segments whose base is below `from_base` are left out. */
+/* Starts or restarts a read, skipping segments whose base offset is below `from_base`. Returns true
+ * if the read is complete. */
 static bool dispatch(struct log *log, struct log_read *read, int64_t from_base)
 {
     read->error = ERR_NONE;
@@ -393,15 +393,15 @@ static bool dispatch(struct log *log, struct log_read *read, int64_t from_base)
     read->at = 0;
     read->next_offset = read->offset;
     read->more_segments = false;
-    /* For good: what is written while a segment is searched may go into that very one, and would be
-     * passed over if the next were searched for it. */
+    /* The lowered limit also applies to retries. Otherwise, moving on to the next segment could
+     * skip records that were appended to this one during the search. */
     if (read->limit_offset > log->written) {
         read->limit_offset = log->written;
     }
     int64_t limit = read->limit_offset;
     if (read->offset < log->start || read->offset > limit) {
-        err_set(&read->text, "offset %lld of %s is not in [%lld, %lld]", (long long)read->offset,
-                log->name, (long long)log->start, (long long)limit);
+        err_set(&read->text, "offset %lld of %s is outside the readable range [%lld, %lld]",
+                (long long)read->offset, log->name, (long long)log->start, (long long)limit);
         read->error = ERR_OUT_OF_RANGE;
         return true;
     }

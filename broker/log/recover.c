@@ -1,14 +1,15 @@
-/* What the segments hold: indexes trusted after a clean stop, batches checked one by one after a
- * crash.
+/* Loads a log's segments, and recovers them after a crash. Runs on a worker thread.
  *
- * Happy path, clean: the segments are as the stop says it left them (segment_manifest.h); else
- * indexes are loaded and the tail behind the last entry of each is walked. No segment is written.
- * After a crash: segments wholly below the recovery point are taken as after a clean stop; every
- * other is read whole, each CRC checked, its index made anew. The first batch that is not whole and
- * right ends the log there, when that is above everything ever promised (the recovery point and the
- * checkpointed high watermark): a torn tail, cut off. Below the promise it is corruption: nothing
- * is changed and the log does not open. What was read is synced before the log opens: it may so far
- * have been in the page cache only. After a life in which a write failed it is written anew too. */
+ * Happy path: after a clean shutdown the segment manifest describes the segments. Without it, the
+ * indexes are loaded and only the batch headers after their last entries are read.
+ *
+ * After a crash, segments that are not entirely below the recovery point have every CRC checked and
+ * their indexes rebuilt. They are then synced, as they may exist only in the page cache. After a
+ * write failure they are also rewritten.
+ *
+ * Failure modes: an invalid batch at or above both the recovery point and the checkpointed high
+ * watermark is an incomplete write, and the log is truncated there. Below either offset it is
+ * corruption: the segment is left unchanged and the log does not open. */
 #include <string.h>
 
 #include "broker/log/load.h"
@@ -26,11 +27,9 @@ static bool begins_segment(const struct load *load, int64_t offset)
     return false;
 }
 
-/* The newest snapshot that is whole, not above the end and not below the first segment: what
- * follows such a one is gone, and by it a producer would be told for good that its sequence is out
- * of order. Those above are removed, and so are older ones that belong to no segment (each clean
- * stop makes one). A snapshot is written only once all below it is synced, and removed before what
- * it knows of is cut. */
+/* Loads the newest valid producer snapshot within the log's offset range and replays the batches
+ * after it. An older snapshot would miss deleted batches and cause permanent sequence errors.
+ * Removes snapshots above the log end, and older ones that are not at a segment boundary. */
 static enum err load_producers(struct load *load, struct env_fs *fs, int64_t end_offset)
 {
     enum err e = ERR_NONE;
@@ -95,17 +94,16 @@ static enum err load_index(struct load *load, struct env_fs *fs, int64_t base, i
         e = index_decode(index, &offsets, &times, base, size, &load->task.text);
     }
     if (e == ERR_NONE && size > 0 && index->time_count == 0) {
-        e = ERR_NOT_FOUND; /* a closed segment's has a last entry, unless its records have no times
-                            */
+        e = ERR_NOT_FOUND; /* Closing a segment with timestamps always adds a time index entry. */
     }
     bytes_free(&offsets);
     bytes_free(&times);
     return e == ERR_TOO_LARGE ? ERR_CORRUPT : e;
 }
 
-/* Facts of a segment whose index can be trusted: the tail behind the last entry of either index is
- * walked by headers. A closed segment's time index ends with its largest time: where a batch has a
- * larger one, the end of the file was lost. */
+/* Builds a segment's summary from its indexes and the batch headers after their last entries.
+ * Returns ERR_CORRUPT if they disagree. For example, a timestamp above the last time index entry
+ * shows that the index is incomplete. */
 static enum err trust_segment(struct load *load, struct env_fs *fs, struct env_file *file,
                               int64_t size, struct segment_facts *facts)
 {
@@ -147,14 +145,14 @@ static enum err trust_segment(struct load *load, struct env_fs *fs, struct env_f
         facts->unindexed_bytes = (int32_t)(scan.at - last.position);
         if (facts->index.offset_count > 0 && found.position == last.position &&
             facts->end_offset - 1 != base + last.relative_offset) {
-            e = ERR_CORRUPT; /* the index is of another file */
+            e = ERR_CORRUPT; /* The index does not match this segment. */
         }
     }
     scan_free(&scan);
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
-/* Only what a closed segment needs while it rests: its index goes back to the disk. */
+/* Frees the in-memory indexes of a rolled segment whose index files are valid. */
 static void rest(struct segment_facts *facts)
 {
     index_free(&facts->index);
@@ -176,30 +174,30 @@ static void on_batch(void *ctx, const struct batch *batch)
     epochs_assign(&load->epochs, batch->partition_leader_epoch, batch->base_offset);
 }
 
-/* Reads all of it. *whole tells whether it was good to its end. The epochs of a segment that only
- * lacks its index (not `learn`) are known, with those that follow it. */
+/* Checks every batch of a segment, and sets *intact if all are valid. `rebuild_epochs` is false if
+ * only the indexes are missing, because the leader epochs are then already known. */
 static enum err check_segment(struct load *load, struct env_fs *fs, struct env_file *file,
                               int64_t size, struct segment_facts *facts, bool learn, bool *whole)
 {
     struct err_text why = {{0}};
-    size_t after = load->segment_count; /* the next one: `facts` are the last */
+    size_t after = load->segment_count; /* index of the following segment */
     int64_t below = after < load->base_count ? load->bases[after] : INT64_MAX;
     enum err e = segment_walk(fs, file, size, below, true, load->index_interval_bytes, facts,
                               learn ? on_batch : NULL, load, &why);
     if (e == ERR_NONE && facts->size < size) {
-        err_set(&why, "it reaches offset %lld, where the next segment begins", (long long)below);
+        err_set(&why, "a batch reaches offset %lld, where the next segment begins",
+                (long long)below);
         e = ERR_CORRUPT;
     }
     load->opened.recovered_bytes += facts->size;
     *whole = e == ERR_NONE;
     if (e == ERR_CORRUPT) {
         if (facts->end_offset < promised(load)) {
-            err_set(
-                &load->task.text,
-                "%s/%020lld.log is damaged at offset %lld, below offset %lld up to which it was "
-                "known to be on disk; nothing was changed: %s",
-                load->path, (long long)facts->base_offset, (long long)facts->end_offset,
-                (long long)promised(load), why.text);
+            err_set(&load->task.text,
+                    "%s/%020lld.log is corrupt at offset %lld, although the log was synced up to "
+                    "offset %lld; nothing was changed: %s",
+                    load->path, (long long)facts->base_offset, (long long)facts->end_offset,
+                    (long long)promised(load), why.text);
             return ERR_CORRUPT;
         }
         return ERR_NONE;
@@ -208,7 +206,8 @@ static enum err check_segment(struct load *load, struct env_fs *fs, struct env_f
     return e;
 }
 
-/* A system that could not write a page takes it for written from then on, and a sync for done. */
+/* Rewrites the file in place. After a failed writeback the kernel marks the pages clean, so a sync
+ * alone would not write them. */
 static enum err write_anew(struct env_fs *fs, struct env_file *file, int64_t size,
                            struct err_text *text)
 {
@@ -252,11 +251,9 @@ static enum err remove_after(struct load *load, struct env_fs *fs, size_t keep)
     return e;
 }
 
-/* A segment that begins past the end of the one before it: with nothing promised in between, the
- * tail of that one was lost and what follows cannot stand. Compaction leaves such gaps by right,
- * but only below the recovery point on disk (manager.c), and a copy of a compacted log names its
- * segments so that none is between two, but where it is wider than a segment (write_queue.c). Below
- * the start any may be gone. */
+/* Returns true if an offset gap before segment `i` means that the previous segment lost its tail. A
+ * gap is legitimate below the log start offset. It is also legitimate below the checkpointed
+ * offsets if the log was compacted, or if the gap is too wide for one segment to span. */
 static bool torn_between(const struct load *load, size_t i)
 {
     if (i == 0 || load->segment_count == 0 || load->bases[i] <= load->start_offset ||
@@ -273,22 +270,23 @@ static enum err gap_is_corrupt(struct load *load, size_t i)
     if (end >= promised(load)) {
         return ERR_NONE;
     }
-    err_set(
-        &load->task.text,
-        "%s/%020lld.log ends at offset %lld, below offset %lld up to which the log was known to "
-        "be on disk; nothing was changed",
-        load->path, (long long)load->bases[i - 1], (long long)end, (long long)promised(load));
+    err_set(&load->task.text,
+            "%s/%020lld.log ends at offset %lld, although the log was synced up to offset %lld; "
+            "nothing was changed",
+            load->path, (long long)load->bases[i - 1], (long long)end, (long long)promised(load));
     return ERR_CORRUPT;
 }
 
-/* No crash makes two segments hold the same offsets; above the promise the upper is cut off. */
+/* A crash cannot make segments overlap, so an overlap is corruption. Above the checkpointed offsets
+ * it is tolerated, and the later segment is removed. */
 static enum err check_overlap(struct load *load, size_t i, bool trusted)
 {
     int64_t end = i > 0 ? load->segments[i - 1].end_offset : load->bases[i];
     if (end <= load->bases[i] || (!trusted && end >= promised(load))) {
         return ERR_NONE;
     }
-    err_set(&load->task.text, "%s/%020lld.log ends at offset %lld, past where %020lld.log begins",
+    err_set(&load->task.text,
+            "%s/%020lld.log ends at offset %lld and overlaps the next segment, %020lld.log",
             load->path, (long long)load->bases[i - 1], (long long)end, (long long)load->bases[i]);
     return ERR_CORRUPT;
 }
@@ -320,10 +318,10 @@ static enum err load_one(struct load *load, struct env_fs *fs, size_t i, bool ch
     if (e == ERR_NONE && index_made) {
         e = check_segment(load, fs, file, size, facts, check, whole);
         if (e == ERR_NONE && !check && !*whole) {
-            err_set(&load->task.text,
-                    "%s is damaged at offset %lld although it was closed cleanly; "
-                    "nothing was changed",
-                    path, (long long)facts->end_offset);
+            err_set(
+                &load->task.text,
+                "%s is corrupt at offset %lld although it was closed cleanly; nothing was changed",
+                path, (long long)facts->end_offset);
             e = ERR_CORRUPT;
         }
     }
@@ -343,8 +341,8 @@ static enum err load_one(struct load *load, struct env_fs *fs, size_t i, bool ch
     if (e == ERR_NONE && check && (last || !*whole)) {
         e = segment_remove_indexes(fs, load->path, base, &load->task.text);
     }
-    /* Without room the index stays in memory until there is some, and so do those that follow:
-     * segments settle in order. */
+    /* On a full disk the index stays in memory until it can be written. So do the indexes of all
+     * later segments, because segments are flushed in order. */
     bool roomless = load->segment_count > 1 && !load->segments[load->segment_count - 2].settled;
     if (e == ERR_NONE && index_made && !last && *whole && !roomless) {
         e = write_index(load, fs, facts);
@@ -367,7 +365,7 @@ static enum err load_epochs(struct load *load, struct env_fs *fs)
     if (e == ERR_NONE) {
         e = epochs_parse(content.data, content.size, &load->epochs, &load->task.text);
         if (e != ERR_NONE) {
-            err_wrap(&load->task.text, "%s is damaged", path);
+            err_wrap(&load->task.text, "%s is corrupt", path);
         }
     }
     bytes_free(&content);
@@ -375,9 +373,9 @@ static enum err load_epochs(struct load *load, struct env_fs *fs)
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
-/* After a crash: the first segment that the recovery point does not cover whole. One that ends at
- * the very point is not covered: it may have been the active one when the point was written. All of
- * them where nothing tells their epochs: a leader without epochs cannot say where logs part. */
+/* Returns the index of the first segment to recover. A segment that ends exactly at the recovery
+ * point is included, because it may have been active then. If the leader epochs are missing, all
+ * segments are read to rebuild them, since followers need them to find where their logs diverge. */
 static size_t first_to_check(const struct load *load)
 {
     size_t i = load->base_count;
@@ -404,8 +402,8 @@ static enum err load_each(struct load *load, struct env_fs *fs, size_t check_fro
             return e == ERR_NONE ? remove_after(load, fs, i) : e;
         }
         if (e == ERR_NONE && i >= check_from && load->task.dir->shutting_down) {
-            err_set(&load->task.text, "the broker stops");
-            e = ERR_CANCELLED; /* the next start begins anew */
+            err_set(&load->task.text, "the broker is shutting down");
+            e = ERR_CANCELLED; /* The next start repeats the recovery. */
         }
         e = e == ERR_NONE ? load_one(load, fs, i, i >= check_from, &whole) : e;
         if (e == ERR_NONE && !whole && i + 1 < load->base_count) {
@@ -415,7 +413,7 @@ static enum err load_each(struct load *load, struct env_fs *fs, size_t check_fro
     return e;
 }
 
-/* The last segment is the active one: its index stays in memory. */
+/* Loads the indexes of the last segment, which becomes the active segment. */
 static enum err wake_last(struct load *load, struct env_fs *fs)
 {
     if (load->segment_count == 0) {
@@ -427,14 +425,13 @@ static enum err wake_last(struct load *load, struct env_fs *fs)
     }
     last->settled = false;
     enum err e = load_index(load, fs, last->base_offset, last->size, &last->index);
-    /* Records without times leave the time index empty, which load_index takes for a missing one.
-     */
+    /* load_index reports an empty time index as missing, but it is valid without timestamps. */
     return e == ERR_NOT_FOUND && last->max_timestamp < 0 ? ERR_NONE : e;
 }
 
 static enum err start_anew(struct load *load, struct env_fs *fs)
 {
-    /* Everything there is lies below the start (Kafka's rule): the log begins again at it. */
+    /* All segments lie below the log start offset. As in Kafka, the log restarts there. */
     enum err e = remove_after(load, fs, 0);
     load->opened.cut_bytes = 0;
     for (size_t i = 0; i < load->segment_count; i++) {
@@ -455,7 +452,7 @@ static enum err start_anew(struct load *load, struct env_fs *fs)
     return e;
 }
 
-/* What lies below the start may be gone by right. */
+/* Checks that the log reaches its checkpointed offsets, unless they are below the log start. */
 static enum err check_end(struct load *load)
 {
     bool has_all = load->opened.end_offset >= promised(load);
@@ -463,13 +460,14 @@ static enum err check_end(struct load *load)
         return ERR_NONE;
     }
     err_set(&load->task.text,
-            "%s ends at offset %lld, below offset %lld up to which it was known to be on disk; "
-            "nothing was acknowledged away: put its files back, or delete the partition",
+            "%s ends at offset %lld, although it was synced up to offset %lld; restore the missing "
+            "segment files, or delete the partition",
             load->path, (long long)load->opened.end_offset, (long long)promised(load));
     return ERR_CORRUPT;
 }
 
-/* Aborted transactions that only their markers told of: before there is a snapshot above them. */
+/* Writes the aborted transactions found by replay to .txnindex files. This must precede a newer
+ * producer snapshot, after which their markers are no longer replayed. */
 static enum err save_txns(struct load *load, struct env_fs *fs)
 {
     enum err e = ERR_NONE;
@@ -487,9 +485,8 @@ static enum err save_txns(struct load *load, struct env_fs *fs)
     return e;
 }
 
-/* A snapshot is only as good as the batches that follow it: when the newest is older than the last
- * segment, what retention may remove before the next one is made would be missed. *lacking: there
- * was no room for it. */
+/* Writes a producer snapshot if the newest one is older than the last segment, because retention
+ * could delete the batches needed to replay from it. Sets *disk_full if there is no space. */
 static enum err renew_snapshot(struct load *load, struct env_fs *fs, bool *lacking)
 {
     const struct segment_facts *last = &load->segments[load->segment_count - 1];
@@ -513,8 +510,7 @@ static enum err renew_snapshot(struct load *load, struct env_fs *fs, bool *lacki
     return *lacking ? ERR_NONE : e;
 }
 
-/* Segments wholly below the start: a deletion that a crash cut short. Their producers are known by
- * now. */
+/* Completes an interrupted deletion of segments below the log start offset. */
 static enum err drop_below_start(struct load *load, struct env_fs *fs)
 {
     bool lacking = false;
@@ -536,7 +532,7 @@ static enum err drop_below_start(struct load *load, struct env_fs *fs)
     return e;
 }
 
-/* The segments there are, with their indexes, are those that are known, and of their sizes. */
+/* Returns true if the segment files match the manifest in names and sizes, and all have indexes. */
 static bool same_files(const struct load *load, struct env_fs *fs)
 {
     bool same = load->known_count == load->base_count && load->index_count == load->base_count &&
@@ -556,7 +552,7 @@ static bool same_files(const struct load *load, struct env_fs *fs)
     return same;
 }
 
-/* An index says nothing else. */
+/* Returns true if the indexes are consistent with the manifest entry. */
 static bool agrees(const struct segment_index *index, const struct known_segment *k)
 {
     if (index->time_count > 0 &&
@@ -578,7 +574,8 @@ static bool known_fits(struct load *load, struct env_fs *fs)
     struct segment_index index = {0};
     const struct known_segment *last = &load->known[count - 1];
     if (last->unindexed_bytes == last->size && (last->size == 0 || last->max_timestamp >= 0)) {
-        /* As most are where partitions are many: nothing in one index, the end in the other. */
+        /* The segment is too small to have index entries other than the final timestamp, so its
+         * index files need not be read. */
         index_add_time(&index, last->base_offset, last->max_timestamp, last->max_timestamp_offset);
     } else if (load_index(load, fs, last->base_offset, last->size, &index) != ERR_NONE ||
                !agrees(&index, last)) {
@@ -659,7 +656,7 @@ enum err load_remove_segment(struct load *load, struct env_fs *fs, int64_t base_
     for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
         if (strcmp(segment_suffixes[i], ".snapshot") == 0 ||
             (keep_txns && strcmp(segment_suffixes[i], ".txnindex") == 0)) {
-            continue; /* judged by offset, not by segment */
+            continue; /* These files stay valid without the segment. */
         }
         e = segment_remove_file(fs, load->path, base_offset, segment_suffixes[i], &load->task.text);
     }

@@ -1,9 +1,8 @@
-/* Moving the start: DeleteRecords, followers, and retention by time and size.
+/* Advances the log start offset for DeleteRecords, followers and retention, and deletes segments.
  *
- * The start moves at once. Segments below it go in three steps: the log-start checkpoint is
- * written, so that no restart finds the start in what is gone; the files are renamed to .deleted,
- * oldest first; after file.delete.delay.ms they are removed. A crash at any point leaves files that
- * the next start removes. */
+ * The offset changes immediately. The segments below it are deleted in three steps: the log start
+ * offset is checkpointed, the files are renamed to .deleted (oldest first), and they are removed
+ * after file.delete.delay.ms. After a crash, the next start removes the remaining files. */
 #include <string.h>
 
 #include "broker/log/log_internal.h"
@@ -15,8 +14,8 @@ struct drop_task {
     int64_t *bases;
     size_t base_count;
     size_t base_capacity;
-    int64_t active_base; /* to be made when nothing else would be left; -1 no */
-    bool told;           /* a checkpoint on disk says that they go */
+    int64_t active_base; /* base offset of an empty segment to create first, or -1 */
+    bool told;           /* the new log start offset is already checkpointed */
 };
 
 static void drop_release(struct task *task)
@@ -26,7 +25,7 @@ static void drop_release(struct task *task)
     mem_free(t->bases);
 }
 
-/* PATH/NUMBER.log -> PATH/NUMBER.log.deleted and so on; what is not there is no error. */
+/* Adds the suffix .deleted to a segment's files. Missing files are ignored. */
 static enum err set_aside(struct drop_task *t, struct env_fs *fs, int64_t base_offset)
 {
     enum err e = ERR_NONE;
@@ -39,7 +38,8 @@ static enum err set_aside(struct drop_task *t, struct env_fs *fs, int64_t base_o
         char *to = segment_path(t->path, base_offset, suffix);
         e = env_fs_rename(fs, from, to, &t->task.text);
         if (e == ERR_NO_SPACE) {
-            e = env_fs_unlink(fs, from, &t->task.text); /* to make some */
+            /* There is no space even for a rename, so delete immediately. */
+            e = env_fs_unlink(fs, from, &t->task.text);
         }
         e = e == ERR_NOT_FOUND ? ERR_NONE : e;
         mem_free(from);
@@ -53,7 +53,7 @@ static void drop_run(struct task *task, struct env_fs *fs)
     struct drop_task *t = CONTAINER_OF(task, struct drop_task, task);
     enum err e = ERR_NONE;
     if (t->active_base >= 0) {
-        /* The end offset of an otherwise empty directory is in this name. */
+        /* If no other segment remains, this file's name preserves the log end offset. */
         struct env_file *file = NULL;
         e = segment_open_file(fs, t->path, t->active_base, ".log", ENV_OPEN_WRITE | ENV_OPEN_CREATE,
                               &file, &task->text);
@@ -65,7 +65,8 @@ static void drop_run(struct task *task, struct env_fs *fs)
     for (size_t i = 0; e == ERR_NONE && i < t->base_count; i++) {
         e = set_aside(t, fs, t->bases[i]);
         if (e == ERR_NONE && !t->told) {
-            /* One that came back below a gap would have recovery take what follows for lost. */
+            /* Keep the deletions in order. If an older segment reappeared after a crash, recovery
+             * would treat the gap after it as data loss. */
             e = env_fs_sync_dir(fs, t->path, &t->task.text);
         }
     }
@@ -103,8 +104,8 @@ static void drop_finished(struct task *task)
         memmove(log->segments, log->segments + 1, log->segment_count * sizeof *log->segments);
     }
     txns_keep(&log->producers.aborted, log->segments[0]->base_offset, INT64_MAX);
-    if (log->segments[0]->base_offset ==
-        t->active_base) { /* else nothing came into it (write_queue.c) */
+    /* The write queue may have replaced the empty segment while the job ran. */
+    if (log->segments[0]->base_offset == t->active_base) {
         log->segments[0]->exists = true;
     }
     queue_flush_soon(log);
@@ -115,8 +116,8 @@ static bool below_start(const struct log *log, size_t i)
     return i + 1 < log->segment_count && log->segments[i + 1]->base_offset <= log->start;
 }
 
-/* What is settled, so that the producers it tells of are in a snapshot. On a full disk nothing can
- * be settled any more, and there may be nothing else to delete. */
+/* A segment must be flushed before it is deleted, so that a snapshot covers its producers. A full
+ * disk is the exception, because flushing needs the space that the deletion would free. */
 static bool may_go(const struct log *log, const struct segment *segment)
 {
     return !segment->working &&
@@ -129,8 +130,8 @@ void retention_step(struct log *log)
         log->state != LOG_OPEN) {
         return;
     }
-    /* On a full disk what makes room cannot wait for what needs some: then a crash may find the
-     * start at the first record that is left, below where it was moved to. */
+    /* On a full disk the deletion cannot wait for the checkpoint, which needs space. A crash may
+     * then move the log start offset back to the first remaining record. */
     bool told = log->dir->checkpoints.completed >= log->retention.checkpoint;
     if (!told && !log->dir->space.full) {
         return;
@@ -164,12 +165,12 @@ void retention_step(struct log *log)
     task_submit(&task->task, log->jobs.bulk_queue);
 }
 
-/* Begins to delete what lies below the start, if there is anything. */
+/* Starts deleting the segments below the log start offset, if there are any. */
 static void delete_below_start(struct log *log)
 {
     if (below_start(log, 0)) {
         log->retention.checkpoint = dir_checkpoint(log->dir, CHECKPOINT_START);
-        queue_flush_soon(log); /* on a full disk that checkpoint may never come */
+        queue_flush_soon(log); /* On a full disk the checkpoint may never complete. */
     }
 }
 
@@ -189,9 +190,9 @@ void log_advance_start(struct log *log, int64_t offset)
     delete_below_start(log);
 }
 
-/* Kafka rolls when a record comes; here an idle log is rolled too, so that what it holds can be
- * compacted. Records older or younger than the segment say nothing of its age: it counts from its
- * own making then. */
+/* Rolls an idle log so that its records can be compacted; Kafka rolls only on append. The age
+ * counts from the first timestamp, or from creation if that timestamp is earlier or in the
+ * future. */
 static void roll_by_age(struct log *log)
 {
     const struct segment *active = log_active(log);
@@ -218,7 +219,8 @@ void log_tend(struct log *log, int64_t high_watermark)
     producers_expire(&log->producers, env_now_ms(log->env), log->config.producer_id_expiration_ms);
     roll_by_age(log);
     if (log->retention.checkpoint == 0) {
-        delete_below_start(log); /* the start may have been moved before the last one was rolled */
+        /* A roll may have left a segment entirely below the start offset. */
+        delete_below_start(log);
     }
     if (!log->config.cleanup_delete) {
         return;
@@ -238,7 +240,8 @@ void log_tend(struct log *log, int64_t high_watermark)
     if (active->size > 0 && start == active->end_offset) {
         queue_roll(log, active->end_offset);
     }
-    trace_info(env_trace(log->env), "retention moves the start of %s from %lld to %lld", log->name,
+    trace_info(env_trace(log->env),
+               "retention advances the log start offset of %s from %lld to %lld", log->name,
                (long long)log->start, (long long)start);
     log_advance_start(log, start);
     queue_flush_soon(log);

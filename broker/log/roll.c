@@ -1,18 +1,16 @@
-/* What a closed segment still needs, off the request path: its last bytes synced, its indexes and
- * the producers' snapshot on disk, the directory synced. Then it is settled: its index leaves the
- * memory, and the recovery point may pass it. */
+/* Flushes a rolled segment in the background: syncs its data, and writes its indexes and a producer
+ * snapshot. The in-memory indexes are then freed, and the recovery point may pass it. */
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
 struct roll_task {
     struct task task;
-    char *path; /* of the log */
+    char *path;
     char *file_path;
     struct env_file *file;
     int64_t base_offset;
     int64_t end_offset;
-    /* The arrays are the segment's; they do not change any more, and it stays until this is
-     * finished. */
+    /* Borrowed from the segment, which is sealed and outlives the job. */
     struct segment_index index;
     struct bytes snapshot;
     struct bytes txns;
@@ -76,7 +74,9 @@ static void roll_finished(struct task *task)
         return;
     }
     if (at > 0 && !log->segments[at - 1]->settled) {
-        return; /* that one found no room; segments settle in order, so this one is done again */
+        /* The previous segment ran out of disk space. Segments are flushed in order, so this one
+         * will be flushed again. */
+        return;
     }
     segment->settled = true;
     segment->dirty = false;
@@ -84,7 +84,7 @@ static void roll_finished(struct task *task)
     index_free(&segment->index);
     struct env_file *file = segment->file != NULL ? env_file_ref(segment->file) : NULL;
     if (file != NULL) {
-        log_keep_file(log, segment, file); /* from now on one of those that may be closed */
+        log_keep_file(log, segment, file); /* The cache may now close the file. */
     }
     if (!log->failed && at < log_first_unsettled(log) && segment->end_offset > log->durable &&
         segment->end_offset <= log->written) {

@@ -1,4 +1,4 @@
-/* One segment: what the core knows of it, and walking its file. */
+/* Creates segments and keeps their in-memory size, timestamps and indexes up to date. */
 #include <string.h>
 
 #include "broker/log/segment.h"

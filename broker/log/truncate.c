@@ -1,14 +1,13 @@
-/* Truncation.
+/* Log truncation.
  *
- * Happy path: the ends, epoch cache, producers and recents move at once; what is queued at or above
- * the cut is dropped, what is queued below it is written; then one job removes the segments above,
- * the highest first, cuts the one that holds the offset and walks it anew for its index and times.
- * Appends made meanwhile wait in `deferred` and are placed when the job's news is in.
+ * Happy path: the end offsets, leader epochs and producer state change immediately. Queued batches
+ * below the truncation offset are written, and the others are dropped. One job then removes the
+ * later segments, truncates the segment that contains the offset and rebuilds its indexes. Batches
+ * appended meanwhile are deferred until the job finishes.
  *
- * A crash in between leaves a log that ends somewhere between the cut and the old end, without a
- * hole: names are removed one at a time from the top, each synced, the cut itself is synced before
- * anything can be written over what it removed. A checkpoint that promises more than the cut leaves
- * is lowered first. */
+ * Crash safety: checkpoints above the new end are lowered first. Segments are removed newest first,
+ * with a sync after each, and the truncation is synced before any new write. A crash therefore
+ * leaves a log without holes that ends between the truncation offset and the old end. */
 #include <string.h>
 
 #include "broker/log/log_internal.h"
@@ -21,24 +20,24 @@ struct cut_task {
     bool fully;
     uint32_t generation;
     int32_t index_interval_bytes;
-    int64_t *bases; /* ascending: segments that go */
+    int64_t *bases; /* base offsets of the segments to remove, ascending */
     size_t base_count;
     size_t base_capacity;
-    bool keep;       /* a segment that begins below the cut stays */
-    int64_t written; /* so much of it: behind that may be a part of what found no room */
+    bool keep;       /* a segment starts below the truncation offset and remains */
+    int64_t written; /* that segment's valid bytes; a partial write may follow them */
     bool rebuild_producers;
     int64_t start_offset;
-    int64_t *kept_bases; /* for the rebuilding: of all that stay */
+    int64_t *kept_bases; /* base offsets of the remaining segments */
     size_t kept_count;
     size_t kept_capacity;
-    /* out */
+    /* Results. */
     struct segment_facts facts;
     bool exists;
     struct env_file *file;
     struct producers producers;
-    int64_t best_snapshot; /* -1 none */
-    bool txns;             /* there are .txnindex files */
-    int64_t *snapshots;    /* that go */
+    int64_t best_snapshot; /* offset of the newest usable producer snapshot, or -1 */
+    bool txns;             /* the directory contains .txnindex files */
+    int64_t *snapshots;    /* offsets of the producer snapshots to remove */
     size_t snapshot_count;
     size_t snapshot_capacity;
 };
@@ -65,12 +64,10 @@ static enum err remove_segment(struct cut_task *t, struct env_fs *fs, int64_t ba
     enum err e = ERR_NONE;
     for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
         if (strcmp(segment_suffixes[i], ".snapshot") == 0) {
-            continue; /* remove_snapshots has judged them: one at the very offset of the cut stays
-                       */
+            continue; /* remove_snapshots handles these, and keeps one at the truncation offset. */
         }
         if (strcmp(segment_suffixes[i], ".log") == 0 && base_offset == t->facts.base_offset) {
-            continue; /* cut_segment empties it: its name may be all that tells where the log ends
-                       */
+            continue; /* This file is emptied instead, since its name records the log end offset. */
         }
         e = segment_remove_file(fs, t->path, base_offset, segment_suffixes[i], &t->task.text);
     }
@@ -85,7 +82,7 @@ static enum err cut_segment(struct cut_task *t, struct env_fs *fs)
     mem_free(path);
     if (e == ERR_NOT_FOUND && t->keep) {
         t->facts = segment_facts_empty(t->facts.base_offset);
-        return ERR_NONE; /* nothing of it was written yet */
+        return ERR_NONE; /* The segment's file has not been created yet. */
     }
     int64_t size = 0;
     if (e == ERR_NONE) {
@@ -130,8 +127,8 @@ static enum err remove_snapshots(struct cut_task *t, struct env_fs *fs)
     return e == ERR_NONE && t->snapshot_count > 0 ? env_fs_sync_dir(fs, t->path, &t->task.text) : e;
 }
 
-/* What aborted transactions it still holds. One that cannot be read is made anew by who needs it.
- */
+/* Truncates the transaction index. A corrupt index is ignored here and rebuilt when it is
+ * loaded. */
 static enum err cut_txns(struct cut_task *t, struct env_fs *fs)
 {
     struct txns kept = {0};
@@ -150,7 +147,7 @@ static enum err cut_txns(struct cut_task *t, struct env_fs *fs)
 
 static enum err rebuild_producers(struct cut_task *t, struct env_fs *fs)
 {
-    /* One below the first segment does not know what was written in those that are gone. */
+    /* A snapshot below the first segment is unusable, as the batches after it have been deleted. */
     int64_t first = t->kept_count > 0 ? t->kept_bases[0] : t->offset;
     int64_t best = t->best_snapshot >= first ? t->best_snapshot : -1;
     enum err e = best < 0
@@ -158,7 +155,7 @@ static enum err rebuild_producers(struct cut_task *t, struct env_fs *fs)
                      : producers_read_snapshot(&t->producers, fs, t->path, best, &t->task.text);
     if (e == ERR_CORRUPT || e == ERR_UNSUPPORTED || e == ERR_NOT_FOUND) {
         producers_free(&t->producers);
-        best = -1; /* it saves reading, no more */
+        best = -1; /* Without a snapshot, the whole log is replayed. */
         e = ERR_NONE;
     }
     return e != ERR_NONE
@@ -171,8 +168,8 @@ static void cut_run(struct task *task, struct env_fs *fs)
 {
     struct cut_task *t = CONTAINER_OF(task, struct cut_task, task);
     enum err e = ERR_NONE;
-    /* Snapshots first: one that outlives the batches it knows of would take new ones for repeats.
-     */
+    /* Remove snapshots first: one that outlived its batches would make retries look like
+     * duplicates. */
     e = remove_snapshots(t, fs);
     for (size_t i = t->base_count; e == ERR_NONE && i > 0; i--) {
         e = remove_segment(t, fs, t->bases[i - 1]);
@@ -228,7 +225,7 @@ static void cut_finished(struct task *task)
             return;
         }
         if (task->error == ERR_NO_SPACE) {
-            dir_full(log->dir, &task->text); /* it is still wanted */
+            dir_full(log->dir, &task->text); /* The truncation stays pending and is retried. */
             room_wanted(log);
             return;
         }
@@ -247,12 +244,12 @@ static void cut_finished(struct task *task)
     }
     log->bytes += segment->size;
     if (log->failed || t->generation != log->generation) {
-        queue_flush_soon(log); /* cut again meanwhile, lower */
+        queue_flush_soon(log); /* Another truncation may have been requested meanwhile. */
         return;
     }
     log->truncation.state = TRUNCATION_NONE;
     if (t->fully && log->entry->cleaned == 0) {
-        log->entry->cleaned = -1; /* what had gaps is gone */
+        log->entry->cleaned = -1; /* No compacted segments remain. */
         dir_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
     log->truncation.file_end_offset = segment->end_offset;
@@ -263,7 +260,7 @@ static void cut_finished(struct task *task)
             &CONTAINER_OF(log->truncation.deferred.prev, struct pending, node)->batch);
     }
     if (end < log->assigned) {
-        /* The offset lay within a batch, or in a gap. */
+        /* The truncation offset was inside a batch or an offset gap, so the log ends earlier. */
         log->truncation.offset = more ? log->truncation.offset : end;
         log->assigned = end;
         log->written = lower(log->written, end);
@@ -305,7 +302,7 @@ static void cut_submit(struct log *log)
         }
     }
     task->keep = keep >= 0;
-    /* With nothing left below a cut in the first gap the log ends where it begins. */
+    /* If no segment remains, the log ends at its start offset. */
     task->facts.base_offset = task->keep ? keep : lower(log->truncation.offset, log->start);
     log->writer.busy = true;
     log->entry->clean = false;
@@ -336,7 +333,7 @@ bool cut_step(struct log *log)
     return true;
 }
 
-/* The start of the queued or recent batch that `offset` lies within. */
+/* Rounds `offset` down to the start of the queued or cached batch that contains it, if any. */
 static int64_t batch_start(const struct log *log, int64_t offset)
 {
     size_t slot = 0;
@@ -357,8 +354,8 @@ static int64_t batch_start(const struct log *log, int64_t offset)
     return offset;
 }
 
-/* Where the files end for sure once they are cut. The last batch that stays may end before the cut:
- * at a gap, or because the next reaches over it. */
+/* Returns a lower bound on the end offset after truncating to `offset`. The log ends earlier than
+ * `offset` if that lies inside a batch or an offset gap. */
 static int64_t sure_end(const struct log *log, int64_t offset)
 {
     size_t slot = 0;
@@ -370,11 +367,11 @@ static int64_t sure_end(const struct log *log, int64_t offset)
     while (i > 0 && log->segments[i - 1]->base_offset >= offset) {
         i--;
     }
-    /* With nothing below the cut there is no file until one is begun there. */
+    /* If no segment remains, there is no file until the truncation creates one. */
     return i > 0 ? log->segments[i - 1]->base_offset : 0;
 }
 
-/* Nothing behind the latest cut is durable yet. */
+/* Returns true if no record appended after the latest truncation is durable yet. */
 static bool at_cut(const struct log *log)
 {
     return log_is_truncating(log) || log->durable <= log->truncation.offset;
@@ -385,7 +382,7 @@ int64_t log_shown_end(const struct log *log)
     if (!at_cut(log)) {
         return log->durable;
     }
-    /* A cut syncs the segment it ends in; those before, begun since an earlier one, come later. */
+    /* A truncation syncs only the last segment. Earlier ones may still be waiting to be flushed. */
     int64_t end = lower(log->durable, log->truncation.file_end_offset);
     size_t i = log_first_unsettled(log);
     return log->closing.state == CLOSING_FLUSHED || i + 1 >= log->segment_count
@@ -401,12 +398,13 @@ static void want_cut(struct log *log, int64_t offset, bool fully)
     log->epoch_file.end_offset = lower(log->epoch_file.end_offset, fully ? 0 : offset);
     clean_cancel(log);
     if (log->entry->cleaned > offset || (fully && log->entry->cleaned >= 0)) {
-        log->entry->cleaned = fully ? 0 : offset; /* until it is cut it has gaps still */
+        /* 0 rather than -1, because compaction gaps remain until the files are removed. */
+        log->entry->cleaned = fully ? 0 : offset;
         dir_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
     queue_drop(log, fully ? -1 : offset);
     if (log->truncation.state == TRUNCATION_FULL) {
-        /* Everything goes anyway; what is left of `deferred` lies below `offset`. */
+        /* A full truncation is already pending, so only its restart offset can change. */
         log->truncation.offset =
             fully || offset < log->truncation.offset ? offset : log->truncation.offset;
     } else {
@@ -416,7 +414,7 @@ static void want_cut(struct log *log, int64_t offset, bool fully)
         log->truncation.state = fully ? TRUNCATION_FULL : TRUNCATION_TO_OFFSET;
     }
     const struct dir_entry *entry = log->entry;
-    /* What was handed over last may not have come into the files: they promise what they did. */
+    /* The latest checkpoint may still be in flight, so check both its values and those on disk. */
     if (fully || entry->saved_recovery_point > log->truncation.file_end_offset ||
         entry->saved_high_watermark > log->truncation.file_end_offset ||
         entry->kept_recovery_point > log->truncation.file_end_offset ||
@@ -437,7 +435,8 @@ void log_truncate(struct log *log, int64_t offset)
         return;
     }
     if (offset >= log->assigned) {
-        /* An epoch that began here without a record is not the new leader's (KIP-101). */
+        /* Drop any empty epoch that starts here, since the new leader does not have it
+         * (KIP-101). */
         epochs_cut(log, offset);
         return;
     }
@@ -446,7 +445,7 @@ void log_truncate(struct log *log, int64_t offset)
         log_truncate_fully(log, offset);
         return;
     }
-    trace_info(env_trace(log->env), "truncating %s from %lld to %lld", log->name,
+    trace_info(env_trace(log->env), "truncating %s from offset %lld to %lld", log->name,
                (long long)log->assigned, (long long)offset);
     log->assigned = offset;
     log->written = lower(log->written, offset);
@@ -467,8 +466,8 @@ void log_truncate_fully(struct log *log, int64_t offset)
     if (log->failed) {
         return;
     }
-    trace_info(env_trace(log->env), "truncating %s fully, to start anew at %lld", log->name,
-               (long long)offset);
+    trace_info(env_trace(log->env), "truncating %s fully; the log restarts at offset %lld",
+               log->name, (long long)offset);
     log->start = offset;
     log->assigned = offset;
     log->written = offset;

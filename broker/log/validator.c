@@ -31,7 +31,7 @@ static void reject(struct validation_result *result, int16_t error, const char *
 static void reject_record(struct validation_result *result, int32_t index, int16_t error,
                           const char *message)
 {
-    if (result->error != KAFKA_INVALID_TIMESTAMP) { /* which takes precedence, as in Kafka */
+    if (result->error != KAFKA_INVALID_TIMESTAMP) { /* That error takes precedence, as in Kafka. */
         reject(result, error, message);
     }
     if (result->record_error_count < VALIDATION_RECORD_ERRORS_MAX) {

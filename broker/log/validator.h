@@ -11,8 +11,8 @@
 enum { VALIDATION_RECORD_ERRORS_MAX = 100 };
 
 struct record_error {
-    int32_t index;       /* of the record in its batch */
-    const char *message; /* static */
+    int32_t index;       /* the record's position in its batch */
+    const char *message; /* a static string */
 };
 
 struct validation_result {

@@ -1,28 +1,21 @@
-/* The disk queue of a log.
+/* The write queue of a log.
  *
- * Happy path: an append places its batches in the active segment at once (position, index, recents)
- * and queues them; a post at the end of the turn takes all that is queued into one job, which
- * writes each segment's share with one call; the job's news moves `written`. What is appended
- * meanwhile is the next job.
+ * Happy path: an append assigns each batch a position in the active segment and queues it. A
+ * deferred callback puts all queued batches into one job, which makes one write call per segment.
+ * Its completion advances the log end offset. Batches appended meanwhile form the next job.
  *
- * A cut (truncate.c) is a barrier: what was queued before and lies below it is written first; what
- * is appended after it waits unplaced in `deferred`, because the position it will get is not known
- * yet.
+ * A truncation is a barrier: later batches get no position until it has finished.
  *
- * A full disk, or one that has no more left than is kept for metadata: what could not be written
- * goes back to the head of the queue, and what of it was is cut off; the same bytes are written to
- * the same places once there is room (disk_space.c).
- *
- * Failure modes: a failed write may have left any part of its bytes in the file. Nothing queued is
- * written any more, the assigned end and the producers go back to what is written, and the log has
- * failed for good; recovery looks at that tail at the next start. */
+ * Failure modes: on a full disk the partial write is undone, and the batches return to the head of
+ * the queue to be written at the same positions (disk_space.c). Any other error takes the directory
+ * offline, and recovery removes the partial write at the next start. */
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
 /* The part of a write job that goes to one segment. */
 struct write_run {
-    struct segment *segment; /* not touched on the worker */
-    char *path;              /* to open it by when file is NULL */
+    struct segment *segment; /* event loop only */
+    char *path;              /* set if the job must open the file */
     struct env_file *file;
     bool create;
     bool created;
@@ -38,10 +31,10 @@ struct write_task {
     struct write_run *runs;
     size_t run_count;
     size_t run_capacity;
-    struct list batches; /* pending.node */
+    struct list batches; /* the pending batches that this job writes */
     int64_t end_offset;
     int64_t bytes;
-    bool looks; /* room_doubtful */
+    bool looks; /* measure the free space before writing */
     int64_t free_bytes;
     int64_t total_bytes;
 };
@@ -79,8 +72,8 @@ void queue_roll(struct log *log, int64_t base_offset)
         ASSERT(base_offset >= active->end_offset);
         segment_seal_times(active);
         active->sealed = true;
-        /* Only a state that ends exactly here may be kept: one that knows of later batches would
-         * call them duplicates after a crash that lost them. */
+        /* Take a snapshot only if the producer state ends exactly here. If it included later
+         * batches and a crash lost them, their retries would be dropped as duplicates. */
         if (log->producers_known && list_empty(&log->truncation.deferred)) {
             producers_snapshot(&log->producers, &active->snapshot);
         }
@@ -88,16 +81,16 @@ void queue_roll(struct log *log, int64_t base_offset)
     log_add_segment(log, segment_new(base_offset, env_wall_ms(log->env)));
 }
 
-/* Where the next segment begins: not with a batch that a compacted leader sent after a gap, since
- * recovery takes a gap between segments for a loss, and what lies before the first for deleted. */
+/* Returns the base offset for the next segment. It continues the previous segment even if the next
+ * batch follows a compaction gap, because recovery treats a gap between segments as data loss. */
 static int64_t next_base(const struct log *log)
 {
     const struct segment *active = log_active(log);
     return active != NULL ? active->end_offset : log->start;
 }
 
-/* The log that is copied may have a gap that no segment spans: 2^31 offsets of which compaction
- * left nothing. The next segment begins behind it then. */
+/* Starts a new segment at the batch if it follows a gap of more than 2^31 offsets, which one
+ * segment cannot span. This can happen when a follower replicates a compacted log. */
 static void leap(struct log *log, const struct batch *batch)
 {
     struct segment *active = log_active(log);
@@ -110,7 +103,8 @@ static void leap(struct log *log, const struct batch *batch)
     }
     if (active->exists) {
         active->sealed = true;
-        active->end_offset = batch->base_offset; /* it is found by its end */
+        /* Segments are searched by end offset, so an empty one must span its gap. */
+        active->end_offset = batch->base_offset;
     } else {
         segment_free(active);
         log->segment_count--;
@@ -165,7 +159,7 @@ void queue_undefer(struct log *log)
 {
     ASSERT(!log_is_truncating(log));
     while (!list_empty(&log->truncation.deferred)) {
-        /* Unlinked only once placed: a roll in between sees that others wait (queue_roll). */
+        /* The marker keeps the list non-empty, so that a roll takes no producer snapshot. */
         struct pending *pending = CONTAINER_OF(log->truncation.deferred.next, struct pending, node);
         struct list marker;
         list_push(&log->truncation.deferred, &marker);
@@ -189,8 +183,8 @@ static void write_release(struct task *task)
     mem_free(t->runs);
 }
 
-/* The last bytes of a full disk are for the metadata log: without them no topic could be deleted to
- * make room. Where that fails the bytes stay: the next try writes the same place. */
+/* Undoes a partial write, because the metadata log needs the last free bytes to record topic
+ * deletions. A failure is harmless: the retry writes to the same position. */
 static void give_back(struct write_task *t, struct env_fs *fs)
 {
     for (size_t i = 0; i < t->run_count && t->runs[i].file != NULL; i++) {
@@ -205,8 +199,10 @@ static enum err look_for_room(struct write_task *t, struct env_fs *fs)
     int64_t kept = log_room_kept(t->total_bytes);
     t->free_bytes -= t->bytes;
     if (e == ERR_NONE && kept > 0 && t->free_bytes < kept) {
-        err_set(&t->task.text, "less than %lld bytes would be left on its disk for metadata",
-                (long long)kept);
+        err_set(
+            &t->task.text,
+            "the write would use the last %lld bytes of the disk, which are reserved for metadata",
+            (long long)kept);
         e = ERR_NO_SPACE;
     }
     return e;
@@ -255,7 +251,7 @@ static void write_finished(struct task *task)
         dir_saw_space(log->dir, t->free_bytes, t->total_bytes);
     }
     if (task->error != ERR_NONE && log->failed) {
-        return; /* nothing waits to be written any more */
+        return; /* The log is already offline and its queue is empty. */
     }
     if (task->error != ERR_NONE) {
         err_wrap(&task->text, "append to %s", log->name);
@@ -375,7 +371,8 @@ void queue_flush(struct env_post *post)
     if (list_empty(&log->writer.batches) && cut_step(log)) {
         return;
     }
-    bool tries = !log->dir->space.full || log->owner.events.full == NULL; /* see give_back */
+    /* The metadata log keeps trying on a full disk, because it may use the reserved space. */
+    bool tries = !log->dir->space.full || log->owner.events.full == NULL;
     if (!list_empty(&log->writer.batches) && tries && files_admit(log)) {
         submit_write(log);
     }

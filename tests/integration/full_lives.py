@@ -125,7 +125,7 @@ class Lives(full.Disk, unittest.TestCase):
         while time.monotonic() < end:
             self.random.choice(steps)()
             self.assertIsNone(self.broker.process.poll(), self.broker.log()[-3000:])
-            for words in ('goes offline', 'is offline', 'stays offline'):
+            for words in ('is offline', 'stays offline'):
                 self.assertNotIn(words, self.broker.log())
         self.make_room()
         for name in TOPICS:

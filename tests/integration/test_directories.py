@@ -168,7 +168,7 @@ class OneOfThree(unittest.TestCase):
         victim.start()
         self.cluster.wait_in_sync('n', 1)
         self.assertEqual(len(victim.aside('n-0')), 1, victim.log()[-3000:])
-        self.assertIn('is set aside', victim.log())
+        self.assertIn('directory was renamed to', victim.log())
         self.assertIsNotNone(victim.holds('n-0'))
 
 

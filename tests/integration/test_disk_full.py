@@ -147,7 +147,7 @@ class DiskFull(Disk, unittest.TestCase):
         self.assertEqual(producer.returncode, 0, said.decode())
         self.assertEqual(len(self.acked()), COUNT)
         self.assertEqual(self.stored(), self.every(COUNT), 'every number once and in order')
-        self.assertNotIn('goes offline', self.broker.log())
+        self.assertNotIn('is offline', self.broker.log())
         self.assertEqual(self.broker.stop(), 0)
         self.broker.start()
         self.assertEqual(self.stored(), self.every(COUNT))

@@ -1,19 +1,18 @@
-/* Compaction of one log (Kafka's LogCleaner), the part that reads and writes.
+/* The disk work of compacting one log (Kafka's Cleaner).
  *
- * Happy path: MAP reads the dirty part and notes the latest offset of every key; COPY reads the
- * segments from the first on, in groups that fit one segment, and writes what is still needed into
- * N.log.cleaned; SEAL syncs it with its indexes; SWAP puts it in the place of the group; then the
- * next group, until the map's end.
+ * Happy path: MAP records the latest offset of every key in the dirty section. COPY writes the
+ * retained records of a group of segments to N.log.cleaned. SEAL syncs that file and its indexes,
+ * and SWAP replaces the group with it. The last three phases repeat up to the end of the map.
  *
- * What stays: records at or past the map's end; of each key the latest; a tombstone until its
- * batch's delete horizon, which the first compaction that keeps it sets (KIP-534), or for good when
- * a transaction lies before it, which may hold what it deletes; the header of the batch a producer
- * wrote last and of the last that may be touched, with or without records; control and
- * transactional batches, and those whose records cannot be read, as they are. Offsets never change.
+ * Offsets never change. Compaction retains:
+ * - the latest record of each key, and all records past the end of the map;
+ * - a tombstone until its delete horizon (KIP-534), or indefinitely if it follows a transactional
+ *   or unreadable batch, which may contain its key;
+ * - the header of each producer's last batch, and of the last cleanable batch;
+ * - control, transactional and unreadable batches, unchanged.
  *
- * Crash safety: the point of no return is the synced rename to N.log.swap. Before it the files are
- * removed at the next opening, after it that opening finishes the swap (load.c). A full map only
- * ends the dirty part early. When it is given up, what was begun is removed. */
+ * Crash safety: the commit point is the synced rename to N.log.swap. The next open removes .cleaned
+ * files and completes .swap files (load.c). */
 #include "broker/log/cleaner/compact.h"
 
 #include <string.h>
@@ -81,8 +80,8 @@ static bool is_readable(const struct scanned *found)
     return walk.in.error == ERR_NONE;
 }
 
-/* Each batch of the present source from c->position on, until the budget is used or `each` says
- * that it is enough; *ended tells that the source is through. */
+/* Calls `each` for the batches of the current source segment until the budget is spent or `each`
+ * returns an error. Sets *ended at the end of the segment. */
 static enum err read_batches(struct clean *c, struct env_fs *fs, int64_t budget_bytes,
                              enum err (*each)(struct clean *c, struct env_fs *fs,
                                               const struct scanned *found, struct err_text *text),
@@ -111,12 +110,12 @@ static enum err read_batches(struct clean *c, struct env_fs *fs, int64_t budget_
     }
     scan_free(&scan);
     if (e == ERR_CORRUPT) {
-        err_wrap(text, "%s/%020lld.log is damaged", c->path, (long long)source->base_offset);
+        err_wrap(text, "%s/%020lld.log is corrupt", c->path, (long long)source->base_offset);
     }
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
-/* ERR_BUSY: it is full. */
+/* Adds the batch's keys to the offset map. Returns ERR_BUSY if the map is full. */
 static enum err map_batch(struct clean *c, struct env_fs *fs, const struct scanned *found,
                           struct err_text *text)
 {
@@ -135,7 +134,7 @@ static enum err map_batch(struct clean *c, struct env_fs *fs, const struct scann
     bool first = found->batch.base_offset <= c->dirty_offset;
     while (e == ERR_NONE && record_walk_next(&walk, &record)) {
         if (first && c->map.used == c->map.most) {
-            c->map.most *= 2; /* a round that takes no batch at all would be begun for ever */
+            c->map.most *= 2; /* The first batch must fit, or compaction would never progress. */
         }
         if (record.key.size >= 0 &&
             !keymap_put(&c->map, record.key.data, (size_t)record.key.size, record.offset)) {
@@ -236,8 +235,8 @@ static bool judge(struct judged *j, const struct scanned *found)
     return true;
 }
 
-/* Without records, if need be: the last batch a producer wrote, for its sequence, and the last of
- * all, for where the log ends. With nothing behind it a copy of the log could not reach the end. */
+/* Returns true if the batch must be kept even when it is empty. A producer's last batch preserves
+ * its sequence number, and the last cleanable batch lets followers reach the end offset. */
 static bool must_stay(const struct clean *c, const struct batch *batch)
 {
     size_t low = 0;
@@ -274,7 +273,7 @@ static enum err write_pending(struct clean *c, struct env_fs *fs, struct err_tex
     return e;
 }
 
-/* Accounts for the batch that was put at the end of what is pending. */
+/* Adds the batch at the end of the output buffer to the new segment's indexes. */
 static void place_written(struct clean *c, size_t start)
 {
     struct batch batch;
@@ -323,7 +322,8 @@ static enum err copy_batch(struct clean *c, struct env_fs *fs, const struct scan
     return c->pending.size >= WRITE_BYTES ? write_pending(c, fs, text) : ERR_NONE;
 }
 
-/* As many segments as fit one: at least one, all that begin below the map's end. */
+/* Selects the next run of segments that fits into one. Returns false if none starts below
+ * map_end. */
 static bool begin_group(struct clean *c)
 {
     int64_t most = c->segment_bytes < GROUP_BYTES_MAX ? c->segment_bytes : GROUP_BYTES_MAX;
@@ -393,8 +393,8 @@ static enum err write_index(struct clean *c, struct env_fs *fs, const struct byt
     return e;
 }
 
-/* Of the whole group, at once in its place: until the swap some are listed twice, which says
- * nothing else. */
+/* Writes the transaction index of the whole group under its final name. Until the swap, some
+ * transactions are listed in two files, which is harmless. */
 static enum err write_txns(struct clean *c, struct env_fs *fs, struct err_text *text)
 {
     struct txns all = {0};
@@ -458,7 +458,7 @@ static enum err rename_one(struct clean *c, struct env_fs *fs, int64_t base_offs
     return e;
 }
 
-/* N.index FROM -> N.index TO and so on, the .log last. */
+/* Changes the extra suffix of the index files, and lastly of the .log file. */
 static enum err rename_all(struct clean *c, struct env_fs *fs, int64_t base_offset,
                            const char *from_end, const char *to_end, struct err_text *text)
 {
@@ -466,7 +466,7 @@ static enum err rename_all(struct clean *c, struct env_fs *fs, int64_t base_offs
     for (size_t i = 0; e == ERR_NONE && i < sizeof swapped / sizeof swapped[0]; i++) {
         e = rename_one(c, fs, base_offset, swapped[i], from_end, to_end, text);
         if (e == ERR_NOT_FOUND && (i < 2 || c->again)) {
-            e = ERR_NONE; /* indexes are made anew where they are missed */
+            e = ERR_NONE; /* Missing indexes are rebuilt, and a retry finds some files renamed. */
         }
     }
     return e;
@@ -481,9 +481,9 @@ static bool has_snapshot(const struct clean *c, struct env_fs *fs, int64_t offse
     return has;
 }
 
-/* The segment is part of the one before it by now. Its snapshot goes too when there is a later one:
- * a state from before a compaction may miss markers that are gone. Another name for later would
- * want room, for which readers would have to wait. */
+/* Removes a segment that was merged into an earlier one. Its producer snapshot is removed only if a
+ * later one exists. The files are not renamed to .deleted first, because a rename can fail on a
+ * full disk and would keep readers waiting. */
 static enum err drop_source(struct clean *c, struct env_fs *fs, int64_t base_offset,
                             bool with_snapshot, struct err_text *text)
 {
@@ -509,8 +509,8 @@ static enum err swap_step(struct clean *c, struct env_fs *fs, struct err_text *t
         e = drop_source(c, fs, c->sources[i].base_offset, followed, text);
     }
     if (e == ERR_NONE && c->group_end - c->group > 1) {
-        /* Without a journal the new name may reach the disk first: then both would hold the same.
-         */
+        /* Sync the removals first. Without a journal, the rename could reach the disk before them
+         * and leave overlapping segments. */
         e = env_fs_sync_dir(fs, c->path, text);
     }
     if (e == ERR_NONE) {

@@ -1,4 +1,4 @@
-/* Shared by the room's files only: the work of a compaction, on a worker, a step at a time. */
+/* Compacts segment files in steps on a worker thread, without access to the log's state. */
 #ifndef BROKER_LOG_CLEANER_COMPACT_H
 #define BROKER_LOG_CLEANER_COMPACT_H
 
@@ -11,8 +11,8 @@ struct clean_source {
     int64_t size;
 };
 
-/* The last offset a producer wrote: the batch that holds it stays, if need be without records, so
- * that its sequence is known. */
+/* A producer's last offset. Compaction keeps that batch's header to preserve the sequence
+ * number. */
 struct clean_producer {
     int64_t id;
     int64_t last_offset;
@@ -20,40 +20,40 @@ struct clean_producer {
 
 enum clean_phase { CLEAN_MAP, CLEAN_COPY, CLEAN_SEAL, CLEAN_SWAP, CLEAN_DONE };
 
-/* One compaction of one log. Between steps it is the core's, in a step the worker's. */
+/* One compaction pass over a log. A worker owns it during a step, and the event loop in between. */
 struct clean {
-    /* asked */
-    char *path; /* of the log */
+    /* Inputs. */
+    char *path;
     int64_t dirty_offset;
-    int64_t now_ms; /* wall clock */
+    int64_t now_ms; /* Unix time */
     int64_t delete_retention_ms;
     int64_t segment_bytes;
     int32_t segment_index_bytes;
     int32_t index_interval_bytes;
-    struct clean_source *sources; /* all settled segments below the limit */
+    struct clean_source *sources; /* the cleanable segments */
     size_t source_count;
     size_t source_capacity;
-    struct clean_producer *producers; /* by id */
+    struct clean_producer *producers; /* sorted by producer ID */
     size_t producer_count;
-    struct bytes txns; /* the log's aborted transactions, as in a .txnindex */
-    /* where it stands */
+    struct bytes txns; /* the log's aborted transactions, in .txnindex format */
+    /* Progress. */
     enum clean_phase phase;
     struct keymap map;
-    int64_t map_end; /* keys of the dirty part below this are in the map */
-    size_t at;       /* the source being read */
-    size_t group;    /* the first source of the group being written ... */
+    int64_t map_end; /* the map covers the dirty offsets below this one */
+    size_t at;       /* index of the source segment being read */
+    size_t group;    /* sources [group, group_end) are being merged */
     size_t group_end;
-    int64_t position;        /* in the source */
-    bool passed_transaction; /* whose records stay, whatever came after them */
+    int64_t position;        /* file position in the current source segment */
+    bool passed_transaction; /* a transactional batch was seen, so tombstones are kept */
     struct env_file *from;
     struct env_file *to;
-    struct bytes pending; /* to be written at to_size */
+    struct bytes pending; /* output that is not written yet */
     int64_t to_size;
-    struct segment_facts facts; /* of what is written */
-    bool bound;                 /* the swap has begun and must be ended ... */
-    bool again;                 /* ... but found no room half-way */
-    /* told */
-    int64_t step_bytes; /* read and written by the last step */
+    struct segment_facts facts; /* describes the output segment */
+    bool bound;                 /* the .swap file exists, so the swap must be completed */
+    bool again;                 /* the swap ran out of disk space and is being retried */
+    /* Statistics. */
+    int64_t step_bytes; /* bytes read and written by the last step */
     int64_t read_bytes;
     int64_t written_bytes;
     int64_t kept_records;
@@ -62,11 +62,11 @@ struct clean {
 };
 
 void clean_free(struct clean *c);
-/* Goes on for about `budget_bytes` of reading, or to the end of the phase. After CLEAN_SEAL the
- * caller makes sure that the group may be replaced before it steps into CLEAN_SWAP. */
+/* Runs until about `budget_bytes` are read and written, or the phase ends. Before the CLEAN_SWAP
+ * step, the caller must check that the group's segments can still be replaced. */
 enum err clean_step(struct clean *c, struct env_fs *fs, int64_t budget_bytes,
                     struct err_text *text);
-/* On a worker, when no step will follow: gives back the room of what was begun. */
+/* Removes the .cleaned files of a cancelled compaction. Worker threads only. */
 void clean_remove(const struct clean *c, struct env_fs *fs);
 
 #endif

@@ -86,12 +86,12 @@ static void unpark(struct env_post *post)
 
 struct clean_task {
     struct task task;
-    struct clean *clean; /* the log's */
+    struct clean *clean; /* owned by the log during a step, and by the task during cleanup */
 };
 
 static void clean_submit(struct log *log);
 
-/* The directory is free for another. */
+/* Detaches the compaction from the log, so that the directory can start another. */
 static struct clean *clean_detach(struct log *log)
 {
     struct log_dir *dir = log->dir;
@@ -111,7 +111,7 @@ static void remove_run(struct task *task, struct env_fs *fs)
 
 static void remove_finished(struct task *task)
 {
-    (void)task; /* what is left goes at the next opening */
+    (void)task; /* The next open removes any files that remain. */
 }
 
 static void remove_release(struct task *task)
@@ -119,7 +119,8 @@ static void remove_release(struct task *task)
     clean_free(CONTAINER_OF(task, struct clean_task, task)->clean);
 }
 
-/* On the lane of all compactions, so that the next one finds nothing of this. */
+/* Ends the compaction. Its temporary files are removed on the cleaner's queue, so they are gone
+ * before the next compaction starts. */
 static void clean_end(struct log *log)
 {
     struct log_dir *dir = log->dir;
@@ -129,7 +130,7 @@ static void clean_end(struct log *log)
         return;
     }
     struct clean_task *task = task_new(sizeof *task, dir, NULL);
-    keymap_free(&c->map); /* the next one's is as large */
+    keymap_free(&c->map); /* Free the map now, so that two never exist at once. */
     task->clean = c;
     task->task.run = remove_run;
     task->task.finished = remove_finished;
@@ -221,7 +222,7 @@ static void clean_begin(struct log *log, const struct dirt *d)
     clean_submit(log);
 }
 
-/* Are the segments of the group as they were when the work began? */
+/* Returns true if the group's segments are unchanged and not in use by another job. */
 static bool group_stands(const struct log *log, const struct clean *c, size_t *first)
 {
     *first = log_segment_index(log, c->sources[c->group].base_offset);
@@ -239,11 +240,13 @@ static bool group_stands(const struct log *log, const struct clean *c, size_t *f
     return true;
 }
 
-/* From here on readers look at what the files hold by then (read.c, offset_for_time.c). */
+/* Reserves the group's segments for the swap, and invalidates cached positions and running
+ * reads. */
 static void begin_swap(struct log *log, size_t first)
 {
     const struct clean *c = log->cleaning.compaction;
-    if (log->entry->cleaned < 0) { /* gaps are no damage from now on, should this be given up */
+    /* Record that the log may have offset gaps, in case this pass does not finish. */
+    if (log->entry->cleaned < 0) {
         log->entry->cleaned = c->dirty_offset;
         dir_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
@@ -256,7 +259,7 @@ static void begin_swap(struct log *log, size_t first)
     log->cleaning.state = CLEANING_SWAP_PAUSED;
 }
 
-/* Nothing was replaced yet: all is as it was. */
+/* Releases the group's segments after a failed swap. */
 static void call_off_swap(struct log *log)
 {
     const struct clean *c = log->cleaning.compaction;
@@ -267,7 +270,7 @@ static void call_off_swap(struct log *log)
     log->jobs.segment_changes--;
     log->cleaning.state = CLEANING_PAUSED;
     env_post(log->env, &log->dir->cleaner.resume_post);
-    queue_flush_soon(log); /* a cut or a deletion may have waited */
+    queue_flush_soon(log); /* A truncation or deletion may be waiting for the swap. */
 }
 
 static void end_swap(struct log *log)
@@ -296,7 +299,7 @@ static void end_swap(struct log *log)
     log->jobs.segment_changes--;
     log->cleaning.state = CLEANING_PAUSED;
     env_post(log->env, &log->dir->cleaner.resume_post);
-    queue_flush_soon(log); /* a cut or a deletion may have waited */
+    queue_flush_soon(log); /* A truncation or deletion may be waiting for the swap. */
 }
 
 static void clean_finish(struct log *log)
@@ -325,7 +328,7 @@ static void clean_finish(struct log *log)
     clean_end(log);
 }
 
-/* By log.cleaner.io.max.bytes.per.second: what the last step read and wrote is paid for first. */
+/* Schedules the next step, delayed as log.cleaner.io.max.bytes.per.second requires. */
 static void clean_go_on(struct log *log)
 {
     struct log_dir *dir = log->dir;
@@ -351,9 +354,11 @@ static void step_failed(struct log *log, struct task *task)
         call_off_swap(log);
     }
     clean_end(log);
-    bool was_cut = task->error == ERR_CORRUPT && log->cleaning.cancelled; /* while it was read */
+    /* A concurrent truncation can make a valid segment look corrupt. */
+    bool was_cut = task->error == ERR_CORRUPT && log->cleaning.cancelled;
     if (task->error == ERR_NO_SPACE || task->error == ERR_NOT_FOUND || was_cut) {
-        trace_warn(env_trace(log->env), "given up, to be tried again: %s", task->text.text);
+        trace_warn(env_trace(log->env), "compaction was aborted and will be retried: %s",
+                   task->text.text);
         return;
     }
     log_fail(log, task->error, &task->text);
@@ -415,7 +420,7 @@ static void step_due(struct env_timer *timer)
     clean_submit(dir->cleaner.log);
 }
 
-/* Never none: it looks at every log. */
+/* The backoff has a lower limit, because each check iterates over all logs. */
 static int64_t pause_ms(const struct log_dir *dir)
 {
     return dir->cleaner.config.backoff_ms > LEAST_PAUSE_MS ? dir->cleaner.config.backoff_ms

@@ -1,4 +1,4 @@
-/* Open addressing, three quarters full at most; grown by doubling up to the bound. */
+/* A hash table with linear probing. It doubles in size when it is three quarters full. */
 #include "broker/log/cleaner/offset_map.h"
 
 #include <sodium.h>
@@ -46,7 +46,7 @@ void keymap_free(struct keymap *map)
     *map = (struct keymap){0};
 }
 
-/* The key's slot, or the empty one where it would be. */
+/* Returns the key's slot, or the empty slot where it belongs. */
 static struct keymap_slot *slot_of(const struct keymap *map, const uint64_t hash[2])
 {
     size_t mask = map->slot_count - 1;

@@ -1,7 +1,7 @@
-/* Shared by the room's files only: which offset is the latest of each key, in bounded memory.
+/* Maps each key to its latest offset in bounded memory, like Kafka's SkimpyOffsetMap.
  *
- * A key is known by 128 bits of SipHash-2-4 under a secret of each cleaning: nobody can choose keys
- * that meet, and that two meet by chance is less likely than a disk that reads wrong. */
+ * Only a 128-bit SipHash-2-4 of the key is stored. Each compaction uses a new random secret, so
+ * producers cannot construct collisions, and accidental ones are negligible. */
 #ifndef BROKER_LOG_CLEANER_OFFSET_MAP_H
 #define BROKER_LOG_CLEANER_OFFSET_MAP_H
 
@@ -11,23 +11,23 @@
 
 struct keymap_slot {
     uint64_t hash[2];
-    int64_t offset; /* -1 empty */
+    int64_t offset; /* -1 if the slot is empty */
 };
 
 struct keymap {
     struct keymap_slot *slots;
     size_t slot_count; /* a power of two */
     size_t used;
-    size_t most; /* entries it may hold */
+    size_t most; /* the limit on `used` */
     uint64_t secret[2];
 };
 
-/* At most `bytes` of memory (while it grows, half as much again). */
+/* Creates a map of at most `bytes` bytes. Resizing briefly needs 50% more. */
 void keymap_init(struct keymap *map, size_t bytes, const uint64_t secret[2]);
 void keymap_free(struct keymap *map);
-/* False when it is full: the key is not in it then. */
+/* Stores the key's offset. Returns false if the key is new and the map is full. */
 bool keymap_put(struct keymap *map, const void *key, size_t size, int64_t offset);
-/* -1 when it is not there. */
+/* Returns the key's offset, or -1 if the key is not in the map. */
 int64_t keymap_get(const struct keymap *map, const void *key, size_t size);
 void siphash128(const uint64_t secret[2], const void *data, size_t size, uint64_t out[2]);
 

@@ -1,6 +1,5 @@
-/* Removing files that nobody needs any more, after a delay, off every other path. Best effort: what
- * is left over (a crash, a close in between) is recognised by its name and removed at the next
- * start. */
+/* Removes deleted segments and partitions in the background after a delay. Files that are left by a
+ * crash or shutdown are recognized by their suffix and removed at the next start. */
 #include <string.h>
 
 #include "broker/log/log_internal.h"
@@ -76,7 +75,7 @@ static enum err remove_segment(struct env_fs *fs, const char *path, struct err_t
     if (e != ERR_NONE) {
         return e;
     }
-    /* A file whose name may come back holds its room. */
+    /* The space is not released until the removal is durable. */
     char *dir = mem_strdup(path);
     *strrchr(dir, '/') = '\0';
     e = env_fs_sync_dir(fs, dir, text);
@@ -95,7 +94,7 @@ static void remove_finished(struct task *task)
 {
     struct remove_task *t = CONTAINER_OF(task, struct remove_task, task);
     if (task->error != ERR_NONE && task->error != ERR_NOT_FOUND) {
-        trace_warn(env_trace(task->dir->env), "could not remove %s, left for the next start: %s",
+        trace_warn(env_trace(task->dir->env), "cannot remove %s; will retry at the next start: %s",
                    t->path, task->text.text);
     }
 }

@@ -1,4 +1,4 @@
-/* A log directory: its entries, formatting and closing it. Opening is dir_open.c's. */
+/* A log directory's table of partitions, its accessors, and formatting. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* Shared by the room's files only: a log directory, and what its logs share. */
+/* A log directory and the resources that its logs share. Private to the log module. */
 #ifndef BROKER_LOG_DIR_DIR_H
 #define BROKER_LOG_DIR_DIR_H
 
@@ -18,20 +18,22 @@ struct dir_entry {
     char *name; /* TOPIC-PARTITION */
     char *topic;
     int32_t partition;
-    struct uuid topic_id; /* of partition.metadata; zero when missing */
+    struct uuid topic_id; /* from partition.metadata; zero if that is missing */
     bool on_disk;
-    bool going;             /* its directory is being renamed: nobody opens it */
-    bool clean;             /* closed cleanly since it was last written */
-    int64_t recovery_point; /* for the checkpoints while no log is open; -1 unknown */
+    bool going; /* the directory is being renamed and cannot be opened */
+    bool clean; /* closed cleanly since it was last written */
+    /* The next three offsets are the values to checkpoint; -1 if unknown. */
+    int64_t recovery_point;
     int64_t high_watermark;
     int64_t start;
-    int64_t cleaned;             /* compacted up to here; -1 never */
-    int64_t kept_recovery_point; /* surely in the file */
+    int64_t cleaned;             /* the first dirty offset; -1 if never compacted */
+    int64_t kept_recovery_point; /* The values that the last completed checkpoint wrote. */
     int64_t kept_high_watermark;
-    int64_t saved_recovery_point; /* as last handed to the checkpoint files */
+    /* The values that were passed to the latest checkpoint job, which may still be running. */
+    int64_t saved_recovery_point;
     int64_t saved_high_watermark;
     int64_t saved_start;
-    struct known_segment *known; /* segment_manifest.h; in order */
+    struct known_segment *known; /* sorted by base offset; see segment_manifest.h */
     size_t known_count;
     size_t known_capacity;
     struct log *log;
@@ -42,8 +44,8 @@ struct dir_entry {
 #define DIR_LOCK_FILE   ".lock"
 #define DIR_CLEAN_FILE  ".kafka_cleanshutdown"
 #define DIR_SYNCED_FILE ".barnabas-synced"
-/* A write of this life or the one before failed. What is read above the recovery points may be in
- * the system's memory only, which takes it for written: syncing it does nothing. */
+/* Marks a directory in which a write or sync has failed. Data above the recovery points may exist
+ * only in page cache pages that the kernel considers clean, so recovery must rewrite it. */
 #define DIR_DOUBT_FILE ".barnabas-write-failed"
 
 enum {
@@ -158,110 +160,107 @@ struct log_dir {
     struct dir_close close;
 };
 
-/* The lines of a partition that is gone must not be taken for those of one that is made under its
- * name: until they are off the disk no partition is made. */
+/* Rewrites the checkpoints without deleted partitions. New partitions wait for this, so that they
+ * cannot inherit the offsets of a deleted partition with the same name. */
 void dir_tidy_checkpoints(struct log_dir *dir);
 struct dir_entry *dir_entry_of(struct log_dir *dir, const char *topic, int32_t partition);
-/* Nothing is known any more of what had its name. */
+/* Resets the entry to describe a partition that does not exist on disk. */
 void dir_entry_forget(struct dir_entry *entry);
 void known_drop(struct dir_entry *entry);
 void dir_entry_drop(struct log_dir *dir, struct dir_entry *entry);
-/* partition_rename.c: DIR/TOPIC-PARTITION.UNIQUE and the suffix, to rename a partition's directory
- * to. */
+/* Returns DIR/TOPIC-PARTITION.UNIQUE followed by `suffix`. The caller frees the string. */
 char *dir_way_out(const struct log_dir *dir, const char *topic, int32_t partition,
                   const char *suffix);
 void dir_close_step(struct env_post *post);
 /* Takes the directory and all its logs offline until the broker restarts. */
 void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text);
-/* Asks for the checkpoints of `mask` with the present values; the number says when
- * (checkpoint_done). */
+/* Requests a write of the checkpoint files in `mask`. The write is durable once
+ * checkpoints.completed reaches the returned number. */
 uint64_t dir_checkpoint(struct log_dir *dir, int mask);
-/* Takes over what its log, if one is open, may promise now. */
+/* Copies the offsets that are safe to checkpoint from the entry's log, if it is open. */
 void dir_refresh(struct dir_entry *entry);
 void dir_init_checkpoints(struct log_dir *dir);
 void dir_start_checkpoints(struct log_dir *dir);
 void dir_stop_checkpoints(struct log_dir *dir);
-/* Makes the checkpoints' text of the present values; those of `mask` are about to be written. */
+/* Formats all checkpoint files, and records the values of those in `mask` as submitted. */
 void dir_checkpoint_texts(struct log_dir *dir, int mask, struct bytes texts[CHECKPOINTS]);
-/* Writes them; `mask` says which. */
+/* Replaces the checkpoint files in `mask`. Worker threads only. */
 enum err dir_checkpoint_write(struct env_fs *fs, const char *dir_path,
                               const struct bytes texts[CHECKPOINTS], int mask,
                               struct err_text *text);
 extern const char *const dir_checkpoint_names[CHECKPOINTS];
-/* Removes PATH and the files in it after a delay, without news. */
+/* Removes a directory and its files after a delay. A failure is only logged. */
 void dir_remove_later(struct log_dir *dir, const char *path, int64_t delay_ms);
-/* On a worker, now: from the end on, and last of all what tells whose it is. Who finds the rest of
- * it after a crash finds a log that has lost its end. `in_use`: it has the partition's name still,
- * and is not to be taken for another's: what tells whose it is goes once the rest has for sure. */
+/* Removes a partition directory, newest segment first and partition.metadata last, so that a crash
+ * leaves a valid prefix of the log. `in_use` means that the directory was not renamed; the removals
+ * are then synced before partition.metadata is removed. Worker threads only. */
 enum err dir_remove_tree(struct env_fs *fs, const char *path, bool in_use, struct err_text *text);
-/* The same for a segment's files, renamed to .deleted: `path` ends with its number. */
+/* Removes a segment's .deleted files after a delay. `path` is their name without any suffix. */
 void dir_remove_segment_later(struct log_dir *dir, const char *path, int64_t delay_ms);
 
 void dir_drop_deletions(struct log_dir *dir);
-/* Does now what waits for its delay. */
+/* Starts all delayed deletions immediately. */
 void dir_hasten_deletions(struct log_dir *dir);
 
-/* manager.c */
 void cleaner_init(struct log_dir *dir);
 void cleaner_start(struct log_dir *dir);
 void cleaner_stop(struct log_dir *dir);
 /* Called after each checkpoint. Starts the compaction that requested it, if any. */
 void cleaner_on_checkpoint(struct log_dir *dir);
-/* Gives up a compaction that is under way: now or after its step. */
+/* Cancels the log's compaction, if any. A running step or swap completes first. */
 void clean_cancel(struct log *log);
-/* At once: the log's memory goes. */
+/* Frees the log's compaction immediately, without removing its temporary files. */
 void clean_drop(struct log *log);
-/* A reader of `segment` that is about to be submitted. True: what it would read is just being
- * replaced; it is skipped, to look anew, when that is over. */
+/* Returns true, and takes over the read task, if `segment` is being swapped. The task completes
+ * with ERR_CANCELLED after the swap, so that the reader retries. */
 bool clean_parks(struct task *task, const struct segment *segment);
 
-/* file_cache.c */
-/* Keeps `file` (a reference taken over) as the segment's open file. */
+/* Caches `file` as the segment's open file and takes over the reference. */
 void log_keep_file(struct log *log, struct segment *segment, struct env_file *file);
 /* Frees a segment and removes its file from the cache. */
 void segment_free(struct segment *segment);
-void log_drop_file(struct segment *segment); /* harmless when there is none */
-/* Whether what is queued may be written now; if not, the queue goes on when it may. */
+/* Evicts the segment's file from the cache, if it is open. */
+void log_drop_file(struct segment *segment);
+/* Returns true if the queued batches may be written now, and reserves a slot if they need one.
+ * Otherwise the write queue is resumed when a slot is free. */
 bool files_admit(struct log *log);
-void files_release(struct log *log); /* the write is over */
+void files_release(struct log *log); /* Releases the slot that files_admit reserved. */
 void files_busy(struct segment *segment);
-/* Whether another may be open; closes one for it. */
+/* Returns true if another file fits in the cache, closing an idle file if necessary. */
 bool files_room(struct log_dir *dir);
 void files_may_rest(struct log *log, struct segment *segment);
-/* Something was synced. */
+/* Marks the log's fully synced files as idle and resumes writes that wait for a slot. */
 void files_rest(struct log *log);
-/* Closes, from now on, what has rested for a while. */
+/* Starts the timer that closes idle files. */
 void files_start(struct log_dir *dir);
 void files_stop(struct log_dir *dir);
 
-/* file_pins.c */
-/* Whether a reference to the segment's open file may be given to an answer. */
+/* Pins the segment's open file for a fetch response. Returns false if too many are pinned. */
 bool lend_file(struct log *log, struct segment *segment);
-/* Whether one more file could be lent. */
+/* Returns true if another file may be pinned. */
 bool lend_room(struct log_dir *dir);
-/* Takes back what nobody else holds any more. */
+/* Unpins the files that no response references any more. */
 void lend_sweep(struct log_dir *dir);
-/* The segment is about to drop its file. */
+/* Called before a file is evicted. A file that is still referenced keeps counting as open. */
 void lend_forget(struct log_dir *dir, struct segment *segment);
 void lend_fini(struct log_dir *dir);
 
-/* partition_create.c */
-/* Whether the log's directory is there; if not, it is made and the log's queue goes on then. */
+/* Returns true if the partition directory exists. Otherwise schedules its creation, after which the
+ * write queue resumes. */
 bool make_ready(struct log *log);
 
-/* disk_space.c */
-/* So much is free on the volume now. Others fill it as well, or make room. */
+/* Records a new sample of the volume's free space. */
 void dir_saw_space(struct log_dir *dir, int64_t free_bytes, int64_t total_bytes);
-/* Counts what a job is to write. Whether it looks before: there may be no more room than is kept.
- */
+/* Subtracts `bytes` from the free space estimate. Returns true if the write must measure the free
+ * space first. */
 bool room_doubtful(struct log *log, int64_t bytes);
-/* Something could not be written for want of room: it is tried again when there is some. */
+/* Marks the directory as full, and polls until there is space to retry the failed writes. */
 void dir_full(struct log_dir *dir, const struct err_text *text);
-/* Tells the log's owner, if something is still to be written that waits for room now. */
+/* Notifies the log's owner if queued batches are waiting for disk space. */
 void room_wanted(struct log *log);
 void dir_stop_waiting(struct log_dir *dir);
 
-/* Written has moved: a sync is due at once, later or never, by flush.messages and flush.ms. */
+/* Schedules a sync of the log's unsynced records according to flush.messages and flush.ms. */
 void commit_consider(struct log *log);
 void commit_forget(struct log *log);
 

@@ -1,10 +1,9 @@
-/* The checkpoint files of a log directory, written every 5 s (high watermarks) and 60 s (recovery
- * points, log starts), when something changed, and on demand before a truncation, deletion or
- * compaction that depends on them.
+/* Writes a directory's checkpoint files: periodically if an offset has changed, and on demand
+ * before a truncation, deletion or compaction that depends on them.
  *
- * A recovery point or high watermark on disk is a promise that everything below it was synced:
- * recovery refuses to cut below. So both are written as at most the durable end, and lowered on
- * disk before a cut goes below them. */
+ * Recovery relies on all records below a checkpointed recovery point or high watermark being
+ * synced. Both are therefore capped at the durable end offset, and are lowered on disk before a log
+ * is truncated below them. */
 #include <string.h>
 
 #include "broker/log/log_internal.h"
@@ -19,7 +18,7 @@ struct checkpoint_task {
     int64_t total_bytes;
 };
 
-/* Everything below is synced, and the indexes of every segment wholly below are on disk. */
+/* Returns the offset below which all records, and the indexes of rolled segments, are synced. */
 static int64_t recovery_point_of(const struct log *log)
 {
     int64_t point = log_shown_end(log);
@@ -27,7 +26,7 @@ static int64_t recovery_point_of(const struct log *log)
     if (unsettled + 1 < log->segment_count && log->segments[unsettled]->base_offset < point) {
         point = log->segments[unsettled]->base_offset;
     }
-    /* What recovery does not look at must be in the epoch cache's file. */
+    /* Recovery does not rebuild leader epochs below this point, so they must be on disk. */
     if ((epochs_wait(log, point) || log->epoch_file.sync.state == SYNC_RUNNING) &&
         point > log->entry->saved_recovery_point) {
         point = log->entry->saved_recovery_point;
@@ -42,9 +41,9 @@ void dir_refresh(struct dir_entry *entry)
         return;
     }
     if (log->truncation.state == TRUNCATION_FULL) {
-        /* The ends are the new beginning's, perhaps above all that is on disk still: until the old
-         * files are gone nothing is promised. A start above the new beginning would have the next
-         * opening take all that is written there for deleted. */
+        /* During a full truncation the new offsets may be above everything on disk, so checkpoint 0
+         * until the old files are gone. The log start offset must not exceed the restart offset, or
+         * the next open would treat new records as deleted. */
         entry->recovery_point = 0;
         entry->high_watermark = 0;
         entry->start = log->start < entry->start ? log->start : entry->start;
@@ -72,7 +71,7 @@ void dir_checkpoint_texts(struct log_dir *dir, int mask, struct bytes texts[CHEC
         const int64_t values[CHECKPOINTS] = {entry->high_watermark, entry->recovery_point,
                                              entry->start, entry->cleaned};
         for (int i = 0; i < CHECKPOINTS; i++) {
-            /* As Kafka does: a log that starts at 0 needs no line. */
+            /* As in Kafka, a log start offset of 0 is omitted. */
             if (values[i] >= 0 && (i != 2 || values[i] > 0)) {
                 checkpoint_add(&lists[i], entry->topic, entry->partition, values[i]);
             }

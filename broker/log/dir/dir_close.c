@@ -6,7 +6,7 @@ struct close_task {
     struct task task;
     struct bytes texts[CHECKPOINTS];
     struct bytes known;
-    struct env_file *lock; /* NULL: nothing is left to be synced */
+    struct env_file *lock; /* the descriptor for syncfs; NULL if everything is synced */
     int64_t broker_epoch;
     bool clean;
 };
@@ -57,8 +57,8 @@ static void close_finished(struct task *task)
     dir->text = task->text;
 }
 
-/* After a crash a log is dirty until it has been opened, which a stop may come before (Kafka:
- * LogManager.shutdown marks only directories whose logs were all loaded). */
+/* Returns true if every log was closed cleanly. A log that was not recovered since a crash prevents
+ * the clean shutdown marker, as in Kafka's LogManager.shutdown. */
 static bool all_clean(const struct log_dir *dir)
 {
     for (const struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
@@ -83,8 +83,8 @@ static void close_start(struct log_dir *dir)
     task_submit(&task->task, dir->checkpoint_queue);
 }
 
-/* Once nothing of the directory is under way: the marker, unless it failed (then the next start has
- * to look at everything), and the news. Posted again by every task that ends. */
+/* Runs whenever a job of a closing directory finishes. Once none is left, it writes the final
+ * checkpoints and the marker (unless the directory is offline), and then notifies the caller. */
 void dir_close_step(struct env_post *post)
 {
     struct log_dir *dir = CONTAINER_OF(post, struct log_dir, close.post);
@@ -112,7 +112,7 @@ void log_dir_close(struct log_dir *dir, int64_t broker_epoch,
     dir_stop_checkpoints(dir);
     dir_stop_waiting(dir);
     cleaner_stop(dir);
-    dir_drop_deletions(dir); /* what is left of them goes at the next start */
+    dir_drop_deletions(dir); /* The next start removes these files. */
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         ASSERT(entry->log == NULL);
     }

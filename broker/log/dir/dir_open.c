@@ -1,9 +1,8 @@
-/* Opening a log directory.
+/* Opens a log directory: locks it, reads its metadata and checkpoints, and lists the partitions.
  *
- * It locks it, reads its small files and learns which partitions are there. The clean shutdown
- * marker is removed, durably, before anyone can write: a crash from then on is seen as one. Nothing
- * is guessed where a file is there but cannot be read: a recovery point taken for zero would let
- * recovery cut what was acknowledged. */
+ * The clean shutdown marker is removed durably before any write, so that a later crash is detected.
+ * An unreadable checkpoint is an error, because assuming a recovery point of zero would allow
+ * recovery to truncate acknowledged records. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,7 +11,7 @@
 
 struct open_entry {
     char *name;
-    bool gone; /* nothing was in it any more */
+    bool gone; /* the directory was empty and has been removed */
     struct uuid topic_id;
     struct known_segment *known;
     size_t known_count;
@@ -27,7 +26,7 @@ struct open_task {
     struct checkpoint checkpoints[CHECKPOINTS];
     bool doubt;
     bool old_time_indexes;
-    struct bytes content; /* of the file being read */
+    struct bytes content; /* buffer for the file being read */
     struct open_entry *entries;
     size_t entry_count;
     size_t entry_capacity;
@@ -70,8 +69,8 @@ static enum err sync_parent(struct env_fs *fs, char *path, struct err_text *text
     return e;
 }
 
-/* Formatted directories have durable names. One that is there but not formatted may have been made
- * by a start that was killed before it could sync the parent: that is done now, where we may. */
+/* The path of a formatted directory is known to be durable. An unformatted one may have been
+ * created by a process that was killed before it synced the parent directories. */
 static bool is_formatted(struct env_fs *fs, const char *path)
 {
     struct env_file *file = NULL;
@@ -127,7 +126,7 @@ static void on_name(void *ctx, const char *name, bool is_dir)
     }
 }
 
-/* Reads PATH/NAME into t->content. ERR_NOT_FOUND is for the caller to judge. */
+/* Reads a file into t->content. Returns ERR_NOT_FOUND if it does not exist. */
 static enum err read_small(struct open_task *t, struct env_fs *fs, const char *dir_path,
                            const char *name)
 {
@@ -149,7 +148,7 @@ static enum err read_checkpoints(struct open_task *t, struct env_fs *fs)
             e = checkpoint_parse(t->content.data, t->content.size, &t->checkpoints[i],
                                  &t->task.text);
             if (e != ERR_NONE) {
-                err_wrap(&t->task.text, "%s/%s is damaged", t->path, dir_checkpoint_names[i]);
+                err_wrap(&t->task.text, "%s/%s is corrupt", t->path, dir_checkpoint_names[i]);
             }
         }
         if (e != ERR_NONE) {
@@ -159,7 +158,7 @@ static enum err read_checkpoints(struct open_task *t, struct env_fs *fs)
     return ERR_NONE;
 }
 
-/* Left where it is until a clean stop, when all is surely written. */
+/* The write failure marker stays until a clean shutdown, when all data is known to be on disk. */
 static enum err read_doubt(struct open_task *t, struct env_fs *fs)
 {
     enum err e = read_small(t, fs, t->path, DIR_DOUBT_FILE);
@@ -167,7 +166,7 @@ static enum err read_doubt(struct open_task *t, struct env_fs *fs)
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
-/* Left where it is: it is true of the life it names for as long as no other has registered. */
+/* The durability marker is not removed, as it applies only to the broker epoch that it names. */
 static enum err read_synced_mark(struct open_task *t, struct env_fs *fs)
 {
     enum err e = read_small(t, fs, t->path, DIR_SYNCED_FILE);
@@ -192,7 +191,7 @@ static enum err read_clean_marker(struct open_task *t, struct env_fs *fs)
     return ERR_NONE;
 }
 
-/* The marker first: what was known is nothing without it. */
+/* Removes the clean shutdown marker first, which invalidates the segment manifest. */
 static enum err remove_clean_marker(struct open_task *t, struct env_fs *fs)
 {
     static const char *const names[] = {DIR_CLEAN_FILE, DIR_KNOWN_FILE};
@@ -205,7 +204,7 @@ static enum err remove_clean_marker(struct open_task *t, struct env_fs *fs)
     return e == ERR_NONE ? env_fs_sync_dir(fs, t->path, &t->task.text) : e;
 }
 
-/* As env_fs_list has them. */
+/* Compares in the order that env_fs_list uses. */
 static int by_name(const void *a, const void *b)
 {
     return strcmp(((const struct open_entry *)a)->name, ((const struct open_entry *)b)->name);
@@ -251,12 +250,12 @@ static enum err read_partitions(struct open_task *t, struct env_fs *fs)
         struct err_text ignored = {{0}};
         e = read_small(t, fs, path, "partition.metadata");
         if (e == ERR_NONE) {
-            /* An unreadable one is the opening of that partition's error, not the directory's. */
+            /* A corrupt partition.metadata is reported later, when that partition is opened. */
             (void)partition_metadata_parse(t->content.data, t->content.size,
                                            &t->entries[i].topic_id, &ignored);
         } else if (e == ERR_NOT_FOUND) {
-            /* A deletion has taken all that was in it, or it was only just made. What is known of
-             * it is not of who comes to have its name. */
+            /* An interrupted creation or deletion leaves an empty directory. Remove it, so that a
+             * new partition with this name does not inherit its checkpoints. */
             t->entries[i].gone = env_fs_rmdir(fs, path, NULL) == ERR_NONE;
             e = ERR_NONE;
         }
@@ -274,12 +273,12 @@ static enum err lock_directory(struct open_task *t, struct env_fs *fs)
     }
     if (e == ERR_IN_USE) {
         err_set(&t->task.text,
-                "another process uses log directory %s (it holds %s): stop it, or give this one "
-                "a directory of its own",
+                "another process uses log directory %s (it has locked %s): stop that process, or "
+                "change log.dirs",
                 t->path, path);
     }
     if (e == ERR_ACCESS) {
-        err_wrap(&t->task.text, "log directory %s must be writable to this process", t->path);
+        err_wrap(&t->task.text, "log directory %s must be writable by this process", t->path);
     }
     mem_free(path);
     return e;
@@ -391,7 +390,8 @@ static void take_entries(struct log_dir *dir, struct open_task *t)
     HASH_ITER(hh, dir->entries, entry, next)
     {
         if (!entry->on_disk) {
-            /* It was deleted a moment before a crash, or somebody took it away. */
+            /* The partition is checkpointed but has no directory. It was deleted just before a
+             * crash or removed by hand, so acknowledged records may be missing. */
             t->found.whole_broker_epoch =
                 entry->high_watermark > 0 ? -1 : t->found.whole_broker_epoch;
             dir_entry_drop(dir, entry);
@@ -419,8 +419,8 @@ static void open_finished(struct task *task)
         dir->had_write_failure = t->doubt;
         if (t->doubt) {
             trace_warn(env_trace(dir->env),
-                       "log directory %s: its disk has failed in an earlier run; what may never "
-                       "have reached the disk is written again",
+                       "log directory %s had an I/O error in an earlier run; rewriting data that "
+                       "may not have reached the disk",
                        dir->path);
         }
         dir->meta = t->found.meta;

@@ -1,13 +1,10 @@
-/* A full disk.
+/* Handles a full disk.
  *
- * Nothing breaks for want of room: whatever could not be written (a batch, an index, a snapshot, a
- * checkpoint) is still wanted by its owner, the directory is marked full, and once a second it is
- * looked at. Meanwhile appends are refused, what is on disk is served, retention goes on without
- * waiting for its checkpoint, and what waits to be deleted is deleted at once. With room again
- * everything that waits is begun anew; if it fails again the directory is full again.
+ * A write that fails with ENOSPC stays pending. The directory is marked as full, and its free space
+ * is polled once a second. Meanwhile appends are rejected, reads continue, and deletions skip their
+ * checkpoint and delay. When space is available, all pending writes are retried.
  *
- * A sync that fails is not of this kind, whatever its reason: what it had taken may be lost
- * (segment_sync). */
+ * ENOSPC from a sync is different: data may have been lost, so the directory goes offline. */
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
@@ -15,17 +12,16 @@ enum {
     LOOK_EVERY_MS = 1000,
     SAY_EVERY_MS = 60000,
     KEPT_BYTES = 16 << 20,
-    NEAR = 4 /* times that: others may fill the volume faster than it is looked at */
+    NEAR = 4 /* below this multiple of the reserve, every write measures the free space */
 };
 
-/* Without metadata nobody hears that a topic was deleted to make room, nor who leads. */
+/* The reserve lets a broker with a full disk still learn of topic deletions and leader changes. */
 int64_t log_room_kept(int64_t total_bytes)
 {
     return total_bytes / 16 < KEPT_BYTES ? total_bytes / 16 : KEPT_BYTES;
 }
 
-/* The metadata log may have all there is, and so may who is closed: else it is not closed cleanly.
- */
+/* The metadata log may use the reserve. So may a closing log, to allow a clean shutdown. */
 bool room_doubtful(struct log *log, int64_t bytes)
 {
     struct log_dir *dir = log->dir;
@@ -36,7 +32,7 @@ bool room_doubtful(struct log *log, int64_t bytes)
         (!old && dir->space.free_bytes >= NEAR * log_room_kept(dir->space.total_bytes))) {
         return false;
     }
-    dir->space.sampled_ms = now; /* one is enough */
+    dir->space.sampled_ms = now; /* Other writes need not repeat this measurement. */
     return true;
 }
 
@@ -52,8 +48,8 @@ static void room_run(struct task *task, struct env_fs *fs)
     task->error = env_fs_space(fs, task->dir->path, &t->free_bytes, &t->total_bytes, &task->text);
 }
 
-/* Where there are bytes but no inode, or a quota is used up, it seems to have room and is full
- * again every second. */
+/* The message is rate-limited, because a disk that is out of inodes or quota shows free space and
+ * becomes full again every second. */
 static void say_full(struct log_dir *dir, const char *why)
 {
     int64_t now = env_now_ms(dir->env);
@@ -61,11 +57,11 @@ static void say_full(struct log_dir *dir, const char *why)
         (dir->space.full_logged_ms != 0 && now - dir->space.full_logged_ms < SAY_EVERY_MS)) {
         return;
     }
-    trace_error(env_trace(dir->env),
-                "log directory %s is full: producers are answered KAFKA_STORAGE_ERROR, what is "
-                "there is served; free space on its disk, or delete topics or shorten their "
-                "retention; it is tried again every second: %s",
-                dir->path, why);
+    trace_error(
+        env_trace(dir->env),
+        "log directory %s is full: producers get KAFKA_STORAGE_ERROR, while reads continue. Free "
+        "disk space, delete topics or shorten their retention; writes are retried every second: %s",
+        dir->path, why);
     dir->space.full_logged = true;
     dir->space.full_logged_ms = now > 0 ? now : 1;
 }
@@ -74,7 +70,7 @@ static void say_room(struct log_dir *dir)
 {
     if (dir->space.full_logged) {
         trace_info(env_trace(dir->env),
-                   "log directory %s has %lld bytes free, appends are taken again", dir->path,
+                   "log directory %s has %lld bytes free and accepts writes again", dir->path,
                    (long long)dir->space.free_bytes);
         dir->space.full_logged = false;
     }
@@ -106,7 +102,7 @@ static void begin_anew(struct log_dir *dir)
     }
 }
 
-/* What was to be written and will be tried first. */
+/* Returns the total size of the batches that are queued in this directory. */
 static int64_t waiting_bytes(const struct log_dir *dir)
 {
     int64_t bytes = 0;
@@ -120,8 +116,7 @@ static int64_t waiting_bytes(const struct log_dir *dir)
     return bytes;
 }
 
-/* The metadata log, which is let try while the disk is full, and who would make room but found none
- * for a name. */
+/* Retries the work that may proceed on a full disk: metadata log writes and segment deletions. */
 static void try_those_who_wait(struct log_dir *dir)
 {
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
@@ -130,8 +125,8 @@ static void try_those_who_wait(struct log_dir *dir)
             continue;
         }
         queue_flush_soon(log);
-        if (log->owner.events.full == NULL &&
-            log_is_truncating(log)) { /* it may wait for a checkpoint */
+        /* A truncation of the metadata log may be waiting for a checkpoint. */
+        if (log->owner.events.full == NULL && log_is_truncating(log)) {
             dir->checkpoints.urgent = true;
             env_post(dir->env, &dir->checkpoints.post);
         }
@@ -145,13 +140,13 @@ static void room_finished(struct task *task)
     if (!dir->space.full || dir->failed || dir->close.state != DIR_CLOSE_NONE) {
         return;
     }
-    if (task->error != ERR_NONE) { /* nobody else would notice: nothing is written meanwhile */
+    if (task->error != ERR_NONE) { /* No writes are running that would detect the failure. */
         dir_fail(dir, task->error, &task->text);
         return;
     }
     dir_saw_space(dir, t->free_bytes, t->total_bytes);
     if (t->free_bytes < log_room_kept(t->total_bytes) + waiting_bytes(dir)) {
-        say_full(dir, "there is too little room for what waits");
+        say_full(dir, "there is not enough free space for the queued writes");
         try_those_who_wait(dir);
         look_again(dir);
         return;
@@ -179,7 +174,7 @@ void room_wanted(struct log *log)
     }
 }
 
-/* Nobody waits without a word, nor for what can be done without room. */
+/* Resumes the log's operations that must not wait for disk space, and notifies its owner. */
 static void find_no_room(struct log *log)
 {
     if (log->state == LOG_CLOSING) {

@@ -1,13 +1,12 @@
-/* The mark of a log directory in which nothing is acknowledged before it is synced: the broker
- * epoch since when that holds. Who finds it after a crash knows that the life it names lost
- * nothing. */
+/* Writes and removes .barnabas-synced. The marker names a broker epoch in which records were synced
+ * before they were acknowledged, so a crash in that epoch lost no acknowledged records. */
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
 struct synced_task {
     struct task task;
     char *path;
-    int64_t broker_epoch; /* -1: take the mark away */
+    int64_t broker_epoch; /* -1 removes the marker */
     void (*done)(void *ctx, enum err error);
     void *ctx;
 };

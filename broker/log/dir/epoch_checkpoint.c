@@ -1,13 +1,11 @@
-/* The epoch cache's file of each log, of many at once: when a broker comes to lead thousands of
- * partitions each gets a new epoch and, with its first record, a new file.
+/* Writes leader-epoch-checkpoint files in batches, because a broker can become the leader of
+ * thousands of partitions at once.
  *
- * Happy path: a log whose file lacks an epoch that has records asks here; a job takes all that ask,
- * writes each new file beside the old, syncs them (one by one when they are few, by one call when
- * they are many), renames each over the old and syncs the names in the same way.
+ * Happy path: a log joins the sync group when its file lacks an epoch that has records. A round
+ * writes temporary files, syncs them, renames them and syncs again. Until then, the log's recovery
+ * point does not advance. A truncation waits for a running round.
  *
- * Failure modes: no room: they ask again when there is some; anything else takes the directory
- * offline. Until its file is kept, an epoch holds the recovery point back (dir_checkpoints.c) and a
- * cut waits (truncate.c). */
+ * Failure modes: a full disk delays the write; any other error takes the directory offline. */
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
@@ -21,7 +19,7 @@ static enum err save_each(struct sync_round *round, struct env_fs *fs, struct er
     return e;
 }
 
-/* `rename`: the files written before by this same function take their names. */
+/* Writes all temporary files, or renames them if `rename` is set, and then calls syncfs. */
 static enum err put_each(struct sync_round *round, struct env_fs *fs, bool rename,
                          struct err_text *text)
 {
@@ -38,7 +36,7 @@ static enum err put_each(struct sync_round *round, struct env_fs *fs, bool renam
     return e == ERR_NONE ? sync_all(fs, round->lock, text) : e;
 }
 
-/* A block each, which on a full disk the metadata log may need (see write_queue.c). */
+/* Removes the temporary files, because the metadata log may need their blocks on a full disk. */
 static void give_back(const struct sync_round *round, struct env_fs *fs)
 {
     for (size_t i = 0; i < round->item_count; i++) {
@@ -66,12 +64,12 @@ static enum err run_round(struct sync_round *round, struct env_fs *fs, struct er
 
 static void finish_item(struct log *log, const struct sync_item *item, enum err error)
 {
-    /* Cut meanwhile, the file may be right and yet not known to be: without another save the
-     * recovery point would wait for it until the next epoch. */
+    /* After a concurrent truncation the file may be stale. Write it again, or the recovery point
+     * would not advance until the next epoch. */
     bool kept = error == ERR_NONE && item->generation == log->generation;
     if (kept && !log->epoch_file.dirty) {
         log->epoch_file.end_offset = item->end_offset;
-        /* One that began there is not below it: it is saved again with its first record. */
+        /* An epoch that is still empty is written again with its first record. */
         kept = log->epochs.count == 0 ||
                log->epochs.entries[log->epochs.count - 1].start_offset < item->end_offset;
     }
@@ -81,7 +79,7 @@ static void finish_item(struct log *log, const struct sync_item *item, enum err 
     }
     if (!log->failed) {
         epochs_save(log);
-        queue_flush_soon(log); /* a cut waits for it */
+        queue_flush_soon(log); /* A truncation may be waiting for this write. */
     }
 }
 
@@ -92,7 +90,7 @@ static bool worth_it(const struct log *log)
         log->dir->space.full || log->state != LOG_OPEN) {
         return false;
     }
-    /* An epoch without records is not worth a write: nothing on disk would be read by it. */
+    /* An epoch without records does not need to be written yet. */
     return log->epochs.count == 0 || epochs_wait(log, log->written) ||
            log->epochs.entries[log->epochs.count - 1].start_offset < log->written;
 }
@@ -128,7 +126,8 @@ static bool prepare_item(struct log *log, struct sync_item *item)
     return true;
 }
 
-const struct sync_group_ops epoch_checkpoint_ops = {.error_prefix = "save leader epochs",
+const struct sync_group_ops epoch_checkpoint_ops = {.error_prefix =
+                                                        "write leader epoch checkpoints",
                                                     .max_items = TOGETHER_MAX,
                                                     .retries_when_full = true,
                                                     .is_blocked = log_dir_failed,

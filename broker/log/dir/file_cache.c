@@ -1,17 +1,13 @@
-/* The open files of segments, within a bound for the whole directory: there may be more partitions
- * than the process may have files open.
+/* An LRU cache of open segment files, since a broker can have more partitions than descriptors.
  *
- * Happy path: a write opens its segment's file and keeps it open. Once all that was written to it
- * is synced the file rests: it may be closed, the one that rested longest first, when another is to
- * be opened. A write that finds the bound reached and nothing at rest waits until a sync lets
- * something rest; while one waits, every write is synced at once, whatever flush.messages says, and
- * it is looked every few milliseconds whether readers have let go of something, which nobody tells.
- * What has rested for a minute is closed without need: nobody wants it, and a segment that was
- * deleted while a receiver held its file keeps its room on the disk until that is closed here.
+ * Happy path: a write opens its segment's file and leaves it open. Once its data is synced, the
+ * file is idle and may be evicted. A file that stays idle for a minute or two is closed anyway.
  *
- * A file with unsynced writes is never closed: a failed write-back would be told to nobody. Ranges
- * on their way to a socket hold files open too, within the same bound (file_pins.c). Reads, rolls
- * and cuts have references of their own while they run and may go a little above it. */
+ * If the cache is full and no file is idle, a write waits for a slot. All logs are then synced
+ * regardless of flush.messages, and pinned files (file_pins.c) are polled for release.
+ *
+ * A file with unsynced writes is never closed, because a writeback error could go unreported.
+ * Reads, rolls and truncations hold their own references and may briefly exceed the limit. */
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
@@ -31,13 +27,13 @@ static void take_out(struct segment *segment)
     }
 }
 
-/* Open, about to be, or closed by us and still held by a receiver. */
+/* Counts the files that are open, reserved, or evicted but still referenced. */
 static int held(const struct log_dir *dir)
 {
     return dir->files.open_count + dir->files.reserved_count + (int)dir->files.lingering_count;
 }
 
-/* As many go on as can be let in. */
+/* Resumes as many waiting logs as there are free or idle slots. */
 static void wake(struct log_dir *dir)
 {
     int room = dir->files.limit - held(dir);
@@ -67,7 +63,8 @@ void log_drop_file(struct segment *segment)
     wake(dir);
 }
 
-/* False when none can be: a file that a job or a receiver holds too would stay open. */
+/* Closes the oldest idle file that no job or response references. Returns false if there is
+ * none. */
 static bool close_oldest(struct log_dir *dir)
 {
     LIST_FOREACH(node, &dir->files.idle) {
@@ -83,7 +80,7 @@ static bool close_oldest(struct log_dir *dir)
 static void rest(struct log_dir *dir, struct segment *segment)
 {
     if (!list_empty(&segment->lent)) {
-        return; /* closing it would close nothing */
+        return; /* Evicting a pinned file would not release its descriptor. */
     }
     take_out(segment);
     list_push(&dir->files.idle, &segment->lru);
@@ -135,7 +132,7 @@ void files_busy(struct segment *segment)
     take_out(segment);
 }
 
-/* Whether a file must be opened for what is queued. */
+/* Returns true if writing the queued batches requires opening a file. */
 static bool opens_one(const struct log *log)
 {
     LIST_FOREACH(node, &log->writer.batches) {
@@ -147,7 +144,7 @@ static bool opens_one(const struct log *log)
     return false;
 }
 
-/* Those who are not synced with every write hold files open that could rest. */
+/* Syncs logs with flush.messages above 1 as well, so that their files become idle. */
 static void sync_all_logs(struct log_dir *dir)
 {
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
@@ -179,8 +176,8 @@ bool files_admit(struct log *log)
     bool granted = log->writer.file_granted;
     log->writer.file_granted = false;
     bool opens = opens_one(log);
-    /* While others wait, who has a file open lets it rest between two writes. (A log that is being
-     * closed is not synced before its last write.) */
+    /* For fairness, a log queues behind waiting logs even if its file is open. A closing log is
+     * exempt, because it is not synced before its last write. */
     if (!granted && log->state == LOG_OPEN && !list_empty(&dir->files.waiting_logs)) {
         return wait_in_line(log);
     }
@@ -217,7 +214,7 @@ void log_dir_limit_open_files(struct log_dir *dir, int files)
     }
 }
 
-/* What was at rest at the last look and was not touched since. */
+/* Closes the files that have been idle since the previous check. */
 static void look_due(struct env_timer *timer)
 {
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, files.idle_timer);

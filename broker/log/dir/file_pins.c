@@ -1,12 +1,11 @@
-/* Files of segments that answers on their way to a socket send from.
+/* Tracks segment files that fetch responses are sending with sendfile.
  *
- * Such a file stays open for as long as the slowest of its receivers takes, whatever the directory
- * does with it, so it counts within the directory's bound until nobody else holds it. Half of the
- * bound is all that may be lent: the rest is for writes, which therefore never wait for a receiver.
- * Who may not be lent a file is given a copy (read.c), of little.
+ * A pinned file stays open until its slowest client has received the data, and counts against the
+ * file cache's limit. At most half of the cache may be pinned, so writes never wait for a client.
+ * Beyond that, reads return small copies (read.c).
  *
- * Nobody tells when a receiver lets go of a file. What was lent is looked through when another is
- * wanted and the half is reached, or when a write finds no file to close. */
+ * There is no notification when a response releases a file, so reference counts are polled when a
+ * pin or a cache slot is needed. */
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
@@ -15,7 +14,7 @@ static int lent(const struct log_dir *dir)
     return dir->files.pinned_count + (int)dir->files.lingering_count;
 }
 
-/* Back among those that may be closed. */
+/* Unpins the segment's file, so that it can be evicted again. */
 static void give_back(struct segment *segment)
 {
     struct log_dir *dir = segment->files_of;
@@ -50,7 +49,7 @@ bool lend_room(struct log_dir *dir)
         return true;
     }
     if (dir->files.pins_swept_ms == env_now_ms(dir->env)) {
-        return false; /* what was still held within this millisecond */
+        return false; /* Sweep at most once per millisecond. */
     }
     lend_sweep(dir);
     return lent(dir) < dir->files.limit / 2;

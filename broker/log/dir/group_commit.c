@@ -1,17 +1,12 @@
-/* Group commit: one round syncs every log that has something to sync, then the next round begins
- * with what arrived meanwhile. One committer a directory and worker, so that the metadata log waits
- * for nobody.
+/* Group commit: one round syncs all logs that have unsynced writes. There is one group per
+ * directory and worker, so the metadata log never waits for data partitions.
  *
- * Happy path: a write ends, the log joins the waiting list, the committer's round takes the whole
- * list in one job: for each log its written end is noted *before* the job begins, each file written
- * since its last sync is synced, the directory too when a file in it is new; then durable = the
- * noted end. Where that would be TOGETHER_MIN syncs or more, one call syncs the file system: many
- * partitions written together wait once, not once each (README.md has the figures).
+ * Happy path: a round records each log's end offset before its job starts. The job syncs the dirty
+ * files and any directories with new files, or calls syncfs once if that replaces at least
+ * TOGETHER_MIN syncs. The recorded offsets then become the durable end offsets.
  *
- * Failure modes. A sync that fails says nothing about what is on disk and cannot be tried again:
- * the directory goes offline. A cut while the round runs makes the noted end meaningless
- * (generation): the result is dropped and the log, whose files were marked clean, is marked dirty
- * and waits again. */
+ * Failure modes: a failed sync cannot be retried safely, so the directory goes offline. If a log is
+ * truncated during a round, its result is discarded and its files are marked dirty again. */
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
@@ -39,7 +34,7 @@ static enum err run_round(struct sync_round *round, struct env_fs *fs, struct er
     return e;
 }
 
-/* Notes what there is to sync. Segments before the first dirty one are synced already. */
+/* Collects the log's dirty files, and its directory if one of them is new. */
 static bool prepare_item(struct log *log, struct sync_item *item)
 {
     item->end_offset = log->written;
@@ -121,8 +116,7 @@ static void flush_due(struct env_timer *timer)
     }
 }
 
-/* flush.ms counts from the oldest write that no sync under way covers, whatever flush.ms was then.
- */
+/* flush.ms counts from the oldest unsynced write, even if the config has changed since. */
 static void arm(struct log *log)
 {
     int64_t since = log->commit.unsynced_since_ms;
@@ -134,8 +128,8 @@ static void arm(struct log *log)
     env_timer_set(log->env, &log->commit.flush_timer, env_later_ms(since, log->config.flush_ms));
 }
 
-/* Before a cut or the closing task, which sync it themselves, only what must be written first: it
- * may wait for files that nothing else would let rest. */
+/* Truncation and closing sync the log themselves. Such a log joins a group commit only while it has
+ * queued batches, which may be waiting for a sync to free a file cache slot. */
 static bool may_be_synced(const struct log *log)
 {
     bool settled = log->state == LOG_OPEN && !log_is_truncating(log);

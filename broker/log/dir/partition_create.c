@@ -1,16 +1,13 @@
-/* Partition directories are made when the first bytes are to be written into them, many at once.
+/* Creates partition directories on their first write, in batches.
  *
- * Happy path: the disk queue of a log that has no directory asks here and waits; a job takes all
- * that ask, makes each directory and its partition.metadata, and syncs the lot: file by file when
- * they are few, the whole file system by one call when they are many. Then the queues go on.
+ * Happy path: a round creates each directory with its partition.metadata and syncs them. The logs'
+ * write queues then resume.
  *
- * A crash meanwhile leaves directories without segments, whose partition.metadata is missing, empty
- * or torn: the next start tells by the missing segments that nothing was ever written there
- * (load.c). No segment is made before the sync: where there is one, the metadata is whole.
+ * Crash safety: no segment is created before that sync. A directory with an incomplete
+ * partition.metadata therefore has no data, and load.c repairs it.
  *
- * Failure modes: no room: the directory is full and they ask again (disk_space.c). A directory of
- * that name that has segments already came from outside while the broker ran: that log alone fails.
- * Anything else takes the log directory offline. */
+ * Failure modes: a full disk delays the creation. If a directory with segments has appeared while
+ * the broker was running, only that log fails. Any other error takes the log directory offline. */
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
@@ -21,7 +18,7 @@ static void on_name(void *ctx, const char *name, bool is_dir)
     *segments = *segments || (!is_dir && segment_name_parse(name, ".log", &offset));
 }
 
-/* What a job before this one left when it found no room is no stranger's. */
+/* An existing directory without segments is reused; an earlier attempt may have left it. */
 static enum err make_one(struct sync_item *item, struct env_fs *fs, bool sync,
                          struct err_text *text)
 {
@@ -41,8 +38,7 @@ static enum err make_one(struct sync_item *item, struct env_fs *fs, bool sync,
     return e;
 }
 
-/* Each directory takes a block, which on a full disk the metadata log may need (see write_queue.c).
- */
+/* Removes the new directories, because the metadata log may need their blocks on a full disk. */
 static void give_back(const struct sync_item *items, size_t count, struct env_fs *fs)
 {
     for (size_t i = 0; i < count; i++) {
@@ -77,10 +73,10 @@ static void refuse_foreign(struct log *log)
 {
     struct err_text text;
     err_set(&text,
-            "directory %s appeared with segments in it while the broker ran, it is not touched: "
-            "move it away, or restart to have it opened",
+            "directory %s appeared with segments in it while the broker was running and was left "
+            "unchanged: move it away, or restart the broker to load it",
             log->path);
-    log->entry->on_disk = true; /* to be set aside, should others go on without it */
+    log->entry->on_disk = true; /* This allows the directory to be renamed to -stray later. */
     log->entry->topic_id = uuid_zero();
     log_give_up(log, ERR_EXISTS, &text);
 }
@@ -122,7 +118,7 @@ bool make_ready(struct log *log)
     return log->creation.done;
 }
 
-const struct sync_group_ops partition_create_ops = {.error_prefix = "make partition directories",
+const struct sync_group_ops partition_create_ops = {.error_prefix = "create partition directories",
                                                     .max_items = TOGETHER_MAX,
                                                     .retries_when_full = true,
                                                     .is_blocked = is_blocked,

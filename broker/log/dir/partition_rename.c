@@ -1,6 +1,5 @@
-/* A partition's directory that goes out of the way under another name: to be deleted, or set aside
- * for a person to look at. Nobody opens the partition while its directory is going; who wants to
- * waits, and finds none. */
+/* Builds the -delete and -stray names of partition directories, and renames stray replicas. A log
+ * that is opened during the rename waits for it and then starts empty. */
 #include <stdio.h>
 
 #include "broker/log/log_internal.h"
@@ -18,7 +17,7 @@ char *dir_way_out(const struct log_dir *dir, const char *topic, int32_t partitio
     }
     length += snprintf(tail + length, sizeof tail - (size_t)length, "%s", suffix);
     ASSERT(length > 0 && (size_t)length < sizeof tail);
-    /* Kafka keeps the name within 255 bytes by cutting the topic's. */
+    /* As in Kafka, the topic name is shortened to keep the file name within 255 bytes. */
     snprintf(name, sizeof name, "%.*s%s", 255 - length, topic, tail);
     return path_join(dir->path, name);
 }
@@ -37,17 +36,18 @@ static void aside_run(struct task *task, struct env_fs *fs)
 {
     struct aside_task *t = CONTAINER_OF(task, struct aside_task, task);
     task->error = env_fs_rename(fs, t->from, t->to, &task->text);
-    if (task->error == ERR_NONE || task->error == ERR_NOT_FOUND) { /* somebody was quicker */
+    /* A directory that is already gone counts as renamed. */
+    if (task->error == ERR_NONE || task->error == ERR_NOT_FOUND) {
         task->error = env_fs_sync_dir(fs, task->dir->path, &task->text);
         if (task->error == ERR_NO_SPACE) {
-            /* It has gone all the same. The next of its name waits for checkpoints without it
-             * (dir_tidy_checkpoints), whose names are synced in the same directory. */
+            /* The rename has happened. A new partition with this name first waits for
+             * dir_tidy_checkpoints, which syncs the same directory. */
             task->error = ERR_NONE;
         }
     }
 }
 
-/* Nothing is known any more of what had the name. */
+/* Discards the renamed partition's offsets, in memory and in the checkpoint files. */
 static void forget(struct log_dir *dir, struct dir_entry *entry)
 {
     if (entry->log == NULL) {
@@ -66,14 +66,13 @@ static void aside_finished(struct task *task)
     ASSERT(t->entry->going);
     t->entry->going = false;
     if (task->error == ERR_NONE) {
-        trace_warn(
-            env_trace(dir->env),
-            "%s: %s. Its directory is set aside as %s; nothing reads or removes that: delete "
-            "it when you need nothing of it",
-            t->entry->name, t->why, t->to);
+        trace_warn(env_trace(dir->env),
+                   "%s: %s. Its directory was renamed to %s; the broker will not read or remove "
+                   "it, so delete it when you no longer need the data",
+                   t->entry->name, t->why, t->to);
         forget(dir, t->entry);
     } else {
-        err_wrap(&task->text, "set %s aside", t->from);
+        err_wrap(&task->text, "rename stray replica %s", t->from);
         if (task->error != ERR_NO_SPACE) {
             dir_fail(dir, task->error, &task->text);
         }

@@ -1,4 +1,4 @@
-/* Segments as a clean stop left them: see segment_manifest.h. */
+/* Formats and parses the segment manifest, which segment_manifest.h describes. */
 #include "broker/log/dir/segment_manifest.h"
 
 #include <inttypes.h>
@@ -9,7 +9,8 @@
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 
-enum { HEAD_BYTES = 64, TAIL_BYTES = 13, NUMBERS = 8 }; /* "crc " and 8 digits */
+/* The tail is the checksum line: "crc ", 8 hex digits and a newline. */
+enum { HEAD_BYTES = 64, TAIL_BYTES = 13, NUMBERS = 8 };
 
 void known_keep(struct dir_entry *entry, const struct log *log)
 {
@@ -50,7 +51,8 @@ void known_format(const struct log_dir *dir, int64_t broker_epoch, struct bytes 
     bytes_printf(out, "crc %08x\n", crc32c(out->data, out->size));
 }
 
-/* The word at *at, of less than `size` bytes; *at is behind it then. */
+/* Copies the token at *at into `word` and advances *at. Returns false if it is empty or too
+ * long. */
 static bool parse_word(const char **at, char *word, size_t size)
 {
     size_t length = strcspn(*at, " \n");
@@ -63,7 +65,7 @@ static bool parse_word(const char **at, char *word, size_t size)
     return true;
 }
 
-/* A line's name, topic id and numbers; false when it is none. `line` ends with its newline. */
+/* Parses one newline-terminated segment line. Returns false if it is malformed. */
 static bool parse_line(const char *line, char *name, struct uuid *topic_id, struct known_segment *k)
 {
     char id[UUID_TEXT_BYTES];
@@ -87,7 +89,7 @@ static bool parse_line(const char *line, char *name, struct uuid *topic_id, stru
            k->unindexed_bytes >= 0 && k->unindexed_bytes <= INT32_MAX;
 }
 
-/* Whether all of the text is there, of that epoch. It ends with a zero byte. */
+/* Returns true if the manifest has the expected broker epoch and a valid checksum. */
 static bool is_whole(const char *text, size_t size, int64_t broker_epoch)
 {
     char head[HEAD_BYTES];

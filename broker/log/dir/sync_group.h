@@ -77,7 +77,7 @@ void sync_member_init(struct sync_member *member, struct log *log);
 void sync_group_join(struct sync_group *group, struct sync_member *member);
 /* Dequeues the member. A round that is already running still finishes it. */
 void sync_group_leave(struct sync_member *member);
-/* Whether one file system sync should replace `sync_count` syncs of single files. */
+/* Returns true if one syncfs call should replace `sync_count` syncs of single files. */
 bool dir_prefers_sync_all(const struct log_dir *dir, size_t sync_count);
 
 #endif

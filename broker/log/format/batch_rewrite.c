@@ -7,7 +7,7 @@
 struct rewriter {
     const struct batch_rewrite *how;
     struct record_walk walk;
-    struct batch header; /* of the new batch */
+    struct batch header; /* header of the new batch */
     struct compressor *compressor;
     struct wire_out scratch;
     const struct bytes *out;

@@ -6,8 +6,8 @@
 
 struct batch_rewrite {
     enum batch_codec codec;
-    int level;                 /* as for compressor_new */
-    size_t size_hint;          /* likewise */
+    int level;                 /* compression level */
+    size_t size_hint;          /* expected uncompressed size in bytes */
     int64_t delete_horizon_ms; /* Unix time to store in the header (KIP-534), or -1 */
     bool renumber;             /* give the records consecutive offsets */
     int32_t max_bytes;         /* limit on the size of the new batch */

@@ -1,4 +1,4 @@
-/* Walking the batches of a file. */
+/* Iterates over the record batches of a file. */
 #include <string.h>
 
 #include "broker/log/format/segment_file.h"
@@ -18,7 +18,7 @@ void scan_free(struct scan *s)
     s->chunk = NULL;
 }
 
-/* Makes [s->at, s->at + want) lie in the chunk; `want` lies within the file. */
+/* Ensures that the buffer holds the next `want` bytes, which must lie within the file. */
 static enum err fill(struct scan *s, size_t want, struct err_text *text)
 {
     ASSERT(s->at + (int64_t)want <= s->size);
@@ -38,7 +38,7 @@ static enum err fill(struct scan *s, size_t want, struct err_text *text)
     s->chunk_size = 0;
     enum err e = env_fs_read(s->fs, s->file, s->chunk, size, s->at, &s->chunk_size, text);
     if (e == ERR_NONE && s->chunk_size < want) {
-        err_set(text, "the file ends at %lld, expected %lld",
+        err_set(text, "the file has only %lld bytes, expected %lld",
                 (long long)(s->chunk_at + (int64_t)s->chunk_size), (long long)s->size);
         return ERR_CORRUPT;
     }
@@ -52,8 +52,8 @@ enum err scan_next(struct scan *s, bool whole, struct scanned *out, struct err_t
         return ERR_NOT_FOUND;
     }
     if (left < BATCH_HEADER_BYTES) {
-        err_set(text, "%lld bytes at position %lld are less than a batch's header", (long long)left,
-                (long long)s->at);
+        err_set(text, "the %lld bytes at position %lld are too few for a batch header",
+                (long long)left, (long long)s->at);
         return ERR_CORRUPT;
     }
     enum err e = fill(s, BATCH_HEADER_BYTES, text);
@@ -64,11 +64,12 @@ enum err scan_next(struct scan *s, bool whole, struct scanned *out, struct err_t
     const uint8_t *head = s->chunk + (s->at - s->chunk_at);
     e = batch_parse_header(head, BATCH_HEADER_BYTES, &out->batch, &why);
     if (e == ERR_NONE && (int64_t)out->batch.size > left) {
-        err_set(&why, "a batch of %u bytes where %lld are left", out->batch.size, (long long)left);
+        err_set(&why, "the batch claims %u bytes, but only %lld remain in the file",
+                out->batch.size, (long long)left);
         e = ERR_CORRUPT;
     }
     if (e != ERR_NONE) {
-        err_set(text, "no sane batch at position %lld: %s", (long long)s->at, why.text);
+        err_set(text, "invalid batch at position %lld: %s", (long long)s->at, why.text);
         return ERR_CORRUPT;
     }
     bool derive = s->exact_timestamps && batch_max_timestamp_is_unset(&out->batch);

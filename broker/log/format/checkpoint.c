@@ -1,5 +1,5 @@
-/* The checkpoint files: line 1 "0", line 2 the count, then "topic partition offset" lines. The
- * leader epoch checkpoint has the same shape with "epoch start_offset" lines. */
+/* Formats and parses checkpoint files: the version "0", the entry count, and one "topic partition
+ * offset" line per entry. Leader epoch checkpoints have "epoch start_offset" lines instead. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -39,11 +39,11 @@ void checkpoint_format(const struct checkpoint *c, struct bytes *out)
 struct words {
     const char *at;
     const char *end;
-    int line; /* of what was read last, from 1 */
+    int line; /* number of the last line read, starting at 1 */
 };
 
-/* One line into `line`, NUL-terminated. False at the end, when over-long and when its end is
- * missing: a number that was cut is a number still. */
+/* Copies the next line into `line`. Returns false at the end, or if the line is too long or has no
+ * newline, since a truncated number would otherwise parse as valid. */
 static bool line_get(struct words *in, char *line, size_t line_size)
 {
     if (in->at >= in->end) {
@@ -73,7 +73,7 @@ static bool word_number(const char *word, int64_t max, int64_t *out)
     return errno == 0 && *end == '\0' && value <= max;
 }
 
-/* Version and count lines. */
+/* Parses the version and count lines. */
 static bool head_get(struct words *in, int64_t *count)
 {
     char line[64];
@@ -97,10 +97,10 @@ enum err checkpoint_parse(const void *data, size_t size, struct checkpoint *out,
     int64_t count = 0;
     ASSERT(out->count == 0);
     if (size == 0) {
-        return ERR_NONE; /* as Apache Kafka makes the file before it has anything to say */
+        return ERR_NONE; /* Kafka creates empty checkpoint files. */
     }
     if (!head_get(&in, &count)) {
-        return bad_line(&in, "version 0, then a count of lines", text);
+        return bad_line(&in, "version 0, followed by the number of entries", text);
     }
     char line[512];
     while ((int64_t)out->count < count) {
@@ -122,7 +122,7 @@ enum err checkpoint_parse(const void *data, size_t size, struct checkpoint *out,
     }
     if (in.at < in.end) {
         checkpoint_free(out);
-        return bad_line(&in, "the end, by the count of line 2", text);
+        return bad_line(&in, "the end of the file, according to the entry count in line 2", text);
     }
     return ERR_NONE;
 }
@@ -142,10 +142,10 @@ enum err epochs_parse(const void *data, size_t size, struct epochs *out, struct 
     int64_t count = 0;
     ASSERT(out->count == 0);
     if (size == 0) {
-        return ERR_NONE; /* as Apache Kafka makes the file before it has anything to say */
+        return ERR_NONE; /* Kafka creates empty checkpoint files. */
     }
     if (!head_get(&in, &count)) {
-        return bad_line(&in, "version 0, then a count of lines", text);
+        return bad_line(&in, "version 0, followed by the number of entries", text);
     }
     char line[128];
     for (int64_t i = 0; i < count; i++) {
@@ -166,7 +166,7 @@ enum err epochs_parse(const void *data, size_t size, struct epochs *out, struct 
     }
     if (in.at < in.end) {
         epochs_free(out);
-        return bad_line(&in, "the end, by the count of line 2", text);
+        return bad_line(&in, "the end of the file, according to the entry count in line 2", text);
     }
     return ERR_NONE;
 }

@@ -1,5 +1,8 @@
-/* Shared by the room's files only: the parts that touch neither the disk nor the core. Text files
- * and checkpoints, the index of a segment, leader epochs, what idempotent producers wrote. */
+/* Kafka's on-disk formats and the data structures that they store: checkpoints, metadata files,
+ * indexes, leader epochs, aborted transactions and producer state. See FORMAT.md.
+ *
+ * Nothing here depends on an open log. A zeroed struct is empty and valid. Functions that take a
+ * struct env_fs block, and may only be called on a worker thread. */
 #ifndef BROKER_LOG_FORMAT_FORMAT_H
 #define BROKER_LOG_FORMAT_FORMAT_H
 
@@ -13,7 +16,7 @@
 #include "common/wire/batch.h"
 
 enum {
-    LOG_NAME_MAX = 320, /* of a partition directory, with suffixes */
+    LOG_NAME_MAX = 320, /* buffer size for a partition directory's name */
 
     PRODUCER_BATCHES = 5, /* Kafka's ProducerStateEntry.NUM_BATCHES_TO_RETAIN */
     CHECKPOINT_LIMIT_BYTES = 64 << 20,
@@ -21,7 +24,7 @@ enum {
 };
 
 struct checkpoint_line {
-    char *topic; /* the file's */
+    char *topic; /* owned by the checkpoint */
     int32_t partition;
     int64_t offset;
 };
@@ -34,9 +37,9 @@ struct checkpoint {
 
 void checkpoint_free(struct checkpoint *c);
 void checkpoint_add(struct checkpoint *c, const char *topic, int32_t partition, int64_t offset);
-/* Appends the file's text. */
+/* Appends the content of the checkpoint file to `out`. */
 void checkpoint_format(const struct checkpoint *c, struct bytes *out);
-/* ERR_CORRUPT with the line's number. */
+/* Parses a checkpoint file into the empty `out`. On ERR_CORRUPT, `text` names the line. */
 enum err checkpoint_parse(const void *data, size_t size, struct checkpoint *out,
                           struct err_text *text);
 
@@ -47,17 +50,18 @@ void partition_metadata_format(const struct uuid *topic_id, struct bytes *out);
 enum err partition_metadata_parse(const void *data, size_t size, struct uuid *topic_id,
                                   struct err_text *text);
 void clean_shutdown_format(int64_t broker_epoch, struct bytes *out);
-/* Gives -1 when the text does not hold one: the file's being there is what counts. */
+/* Returns the broker epoch in a clean shutdown marker, or -1 if it has none. */
 int64_t clean_shutdown_parse(const void *data, size_t size);
-/* "topic-3" -> topic, 3. False when `name` is no partition directory's name. */
+/* Splits a directory name such as "topic-3". Returns false if it is not a partition's name. */
 bool partition_name_parse(const char *name, char *topic, size_t topic_size, int32_t *partition);
-/* "00000000000000012000.log" with suffix ".log" -> 12000. */
+/* Extracts the base offset from a name such as "00000000000000012000.log". Returns false unless the
+ * name is 20 digits followed by `suffix`. */
 bool segment_name_parse(const char *name, const char *suffix, int64_t *base_offset);
-/* PATH/00000000000000012000SUFFIX, allocated. */
+/* Returns the path of a segment's file. The caller frees it. */
 char *segment_path(const char *dir_path, int64_t base_offset, const char *suffix);
 char *path_join(const char *dir_path, const char *name);
 
-/* A segment as a clean stop left it: segment_manifest.h. */
+/* One segment's entry in the segment manifest. */
 struct known_segment {
     int64_t base_offset;
     int64_t end_offset;
@@ -66,16 +70,16 @@ struct known_segment {
     int64_t max_timestamp_offset;
     int64_t first_timestamp;
     int64_t unindexed_bytes;
-    int64_t producers; /* of the whole log, with aborted transactions */
+    int64_t producers; /* number of producers and aborted transactions in the whole log */
 };
 
 struct index_offset {
-    int32_t relative_offset; /* last offset of the batch - base offset */
-    int32_t position;        /* of that batch */
+    int32_t relative_offset; /* the batch's last offset minus the segment's base offset */
+    int32_t position;        /* the batch's position in the .log file */
 };
 
 struct index_time {
-    int64_t timestamp; /* largest so far */
+    int64_t timestamp; /* the largest timestamp up to this offset */
     int32_t relative_offset;
 };
 
@@ -91,18 +95,18 @@ struct segment_index {
 void index_free(struct segment_index *index);
 void index_add_offset(struct segment_index *index, int64_t base_offset, int64_t last_offset,
                       int32_t position);
-/* Nothing unless `timestamp` is above the last entry's. */
+/* Adds an entry only if `timestamp` is larger than the last entry's. */
 void index_add_time(struct segment_index *index, int64_t base_offset, int64_t timestamp,
                     int64_t offset);
-/* Where to begin looking for `offset`: the position of a batch at or before the one that holds it.
- */
+/* Returns the file position of a batch at or before the one that contains `offset`. */
 int32_t index_floor(const struct segment_index *index, int64_t base_offset, int64_t offset);
-/* Every record before the offset returned has a timestamp below `timestamp_ms`. */
+/* Returns an offset below which all records have a timestamp less than `timestamp_ms`. */
 int64_t index_time_floor(const struct segment_index *index, int64_t base_offset,
                          int64_t timestamp_ms);
 bool index_full(const struct segment_index *index, int32_t segment_index_bytes);
 void index_encode(const struct segment_index *index, struct bytes *offsets, struct bytes *times);
-/* ERR_CORRUPT when sizes or order are not sane for a segment of `log_size` bytes. */
+/* Parses both index files. Returns ERR_CORRUPT if entries are incomplete, out of order, or point
+ * past the segment's `log_size` bytes. */
 enum err index_decode(struct segment_index *index, const struct bytes *offsets,
                       const struct bytes *times, int64_t base_offset, int64_t log_size,
                       struct err_text *text);
@@ -113,16 +117,17 @@ struct epoch_entry {
 };
 
 struct epochs {
-    struct epoch_entry *entries; /* both fields ascending */
+    struct epoch_entry *entries; /* ascending by both epoch and start offset */
     size_t count;
     size_t capacity;
 };
 
 void epochs_free(struct epochs *e);
-/* True when it changed the cache. */
+/* Records the start of an epoch, replacing conflicting entries. Returns true if the cache
+ * changed. */
 bool epochs_assign(struct epochs *e, int32_t epoch, int64_t start_offset);
 bool epochs_truncate_end(struct epochs *e, int64_t end_offset);
-/* The entry that covers start_offset is moved up to it. */
+/* Removes the epochs that end at or below `start_offset`, and clamps the first remaining one. */
 bool epochs_truncate_start(struct epochs *e, int64_t start_offset);
 int32_t epochs_last(const struct epochs *e);
 int32_t epochs_at(const struct epochs *e, int64_t offset);
@@ -134,30 +139,30 @@ enum err epochs_parse(const void *data, size_t size, struct epochs *out, struct 
 struct txn {
     int64_t producer_id;
     int64_t first_offset;
-    int64_t last_offset;   /* its marker's */
-    int64_t stable_offset; /* up to where all was decided when the marker was written */
+    int64_t last_offset;   /* offset of the commit or abort marker */
+    int64_t stable_offset; /* the last stable offset when the marker was written */
 };
 
 struct txns {
-    struct txn *items; /* by last offset */
+    struct txn *items; /* sorted by last_offset */
     size_t count;
     size_t capacity;
 };
 
 void txns_free(struct txns *t);
-/* One with that marker may be there already. */
+/* Inserts a transaction, unless one with the same marker offset is present. */
 void txns_add(struct txns *t, const struct txn *txn);
-/* Drops those whose marker is not in [from, to). */
+/* Keeps only the transactions whose marker offset is in [from, to). */
 void txns_keep(struct txns *t, int64_t from, int64_t to);
-/* Kafka's bytes of those whose marker is in [from, to). */
+/* Appends the transactions whose marker offset is in [from, to) to `out`, in .txnindex format. */
 void txns_encode(const struct txns *t, int64_t from, int64_t to, struct bytes *out);
-/* Adds those whose marker is below `below`. */
+/* Parses a .txnindex and adds the transactions whose marker offset is less than `below`. */
 enum err txns_decode(const uint8_t *data, size_t size, int64_t below, struct txns *out,
                      struct err_text *text);
-/* On a worker: the same from a segment's .txnindex. None is an empty one. */
+/* Reads a segment's .txnindex with txns_decode. A missing file counts as empty. */
 enum err txns_read(struct env_fs *fs, const char *log_path, int64_t base_offset, int64_t below,
                    struct txns *out, struct err_text *text);
-/* On a worker: replaces it durably. Without content nothing is done. */
+/* Replaces a segment's .txnindex durably. Does nothing if `content` is empty. */
 enum err txns_write(struct env_fs *fs, const char *log_path, int64_t base_offset,
                     const struct bytes *content, struct err_text *text);
 
@@ -174,26 +179,25 @@ struct producer {
     int64_t id;
     int16_t epoch;
     int16_t count;
-    bool
-        forgot; /* once held more than `batches` shows: emptying it loses what only the log knows */
-    int32_t coordinator_epoch; /* of its last marker; -1 none */
-    int64_t marker_offset;     /* its last marker's; -1 none, INT64_MAX somewhere */
-    int64_t txn_first_offset;  /* -1 none open */
+    bool forgot; /* the log may hold older batches of this producer than `batches` does */
+    int32_t coordinator_epoch; /* from the last transaction marker, or -1 */
+    int64_t marker_offset;     /* of the last marker; -1 if none, INT64_MAX if unknown */
+    int64_t txn_first_offset;  /* -1 if no transaction is open */
     int64_t last_timestamp;
     int64_t heard_ms;
-    bool heard;                                      /* since producers_expire looked last */
+    bool heard;                                      /* appended since the last expiry check */
     struct producer_batch batches[PRODUCER_BATCHES]; /* oldest first */
     UT_hash_handle hh;
 };
 
 struct producers {
-    struct producer *by_id; /* uthash */
+    struct producer *by_id; /* hash table (uthash) */
     int64_t open_txns;
-    struct txns aborted; /* of the whole log */
-    struct txns ended;   /* of either kind, until the high watermark has passed their markers */
+    struct txns aborted; /* all aborted transactions in the log */
+    struct txns ended; /* completed transactions whose marker is not yet below the high watermark */
 };
 
-/* The part of a batch's header that matters here. */
+/* The fields of a batch that affect producer state. */
 struct producer_append {
     int64_t id;
     int16_t epoch;
@@ -204,26 +208,27 @@ struct producer_append {
     int64_t timestamp;
     bool transactional;
     bool control;
-    bool aborts;               /* a marker that does */
-    int32_t coordinator_epoch; /* a marker's; -1 unknown */
+    bool aborts;               /* the batch is an abort marker */
+    int32_t coordinator_epoch; /* from a transaction marker, otherwise -1 */
 };
 
 void producers_free(struct producers *p);
-/* Kafka's code: 0, or INVALID_PRODUCER_EPOCH, OUT_OF_ORDER_SEQUENCE_NUMBER. *duplicate is set when
- * these very sequences are among the last batches. */
+/* Checks a batch's producer epoch and sequence. Returns NONE, INVALID_PRODUCER_EPOCH or
+ * OUT_OF_ORDER_SEQUENCE_NUMBER. Sets *duplicate if it repeats one of the retained batches. */
 int16_t producers_check(const struct producers *p, const struct producer_append *append,
                         const struct producer_batch **duplicate);
-/* Takes the batch in unseen; one that is already in (a replay over a snapshot) changes nothing. */
+/* Applies a batch without checking it. Replaying a batch that is already applied has no effect. */
 void producers_update(struct producers *p, const struct producer_append *append);
-/* Drops batches at and above end_offset. False when a producer lost more than is remembered: the
- * state must be rebuilt from the log. */
+/* Removes the batches at and above `end_offset`. Returns false if the retained history is too short
+ * to undo them; the caller must then rebuild the state from the log. */
 bool producers_truncate(struct producers *p, int64_t end_offset);
-/* Forgets producers that were not heard of for `keep_ms`, as far as this life of the log knows.
- * Apache Kafka goes by their records' time, and so forgets who copies old records in mid-flight. */
+/* Removes producers that have not appended for `keep_ms`, counted at the earliest from when the log
+ * was opened. Kafka uses record timestamps, which can expire a producer that copies old records. */
 void producers_expire(struct producers *p, int64_t now_ms, int64_t keep_ms);
-/* Transactions whose markers lie below are decided for good. */
+/* Forgets the completed transactions whose markers are below the high watermark. */
 void producers_pass(struct producers *p, int64_t high_watermark);
-/* The first offset of a transaction that is not, or the high watermark. */
+/* Returns the first offset of the oldest transaction that is open or whose marker is not yet
+ * replicated, or the high watermark if that is lower. */
 int64_t producers_stable_offset(const struct producers *p, int64_t high_watermark);
 bool producers_know(const struct producers *p, int64_t id);
 size_t producers_count(const struct producers *p);
@@ -231,15 +236,15 @@ void producers_swap(struct producers *a, struct producers *b);
 void producers_snapshot(struct producers *p, struct bytes *out);
 enum err producers_restore(struct producers *p, const void *data, size_t size,
                            struct err_text *text);
-/* `data`: the whole batch, for what a marker says; NULL where none can come. */
+/* Extracts the producer fields. `data` is the whole batch, and is only needed for control
+ * batches. */
 struct producer_append producer_append_of(const struct batch *batch, const uint8_t *data);
-/* producer_recovery.c, on a worker: what one snapshot says; ERR_CORRUPT, ERR_UNSUPPORTED,
- * ERR_NOT_FOUND. */
+/* Loads the snapshot at `offset`. Errors include ERR_NOT_FOUND, ERR_CORRUPT and ERR_UNSUPPORTED. */
 enum err producers_read_snapshot(struct producers *p, struct env_fs *fs, const char *path,
                                  int64_t offset, struct err_text *text);
-/* On a worker: what the batches up to end_offset add to what `p` knows, which is what the snapshot
- * at `snapshot` says (-1: nothing yet). `bases`: the segments there are. `txns`: some may have a
- * .txnindex. */
+/* Replays the log up to `end_offset` into `p`, which holds the snapshot taken at the offset
+ * `snapshot`, or is empty if that is -1. `bases` lists the segments' base offsets, and `txns` is
+ * true if any segment may have a .txnindex. */
 enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *path,
                            int64_t snapshot, const int64_t *bases, size_t base_count, bool txns,
                            int64_t start_offset, int64_t end_offset, struct err_text *text);

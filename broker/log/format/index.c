@@ -1,4 +1,4 @@
-/* Offset index and time index of one segment: sparse, ascending, in memory and as Kafka's bytes. */
+/* A segment's sparse offset and time indexes (Kafka's OffsetIndex and TimeIndex). */
 #include <endian.h>
 #include <string.h>
 
@@ -77,7 +77,7 @@ int64_t index_time_floor(const struct segment_index *index, int64_t base_offset,
 bool index_full(const struct segment_index *index, int32_t segment_index_bytes)
 {
     size_t limit = segment_index_bytes < 0 ? 0 : (size_t)segment_index_bytes;
-    /* The time index keeps one place for the entry written at the roll. */
+    /* The time index reserves one entry, which is added when the segment is rolled. */
     return index->offset_count >= limit / OFFSET_ENTRY_BYTES ||
            index->time_count + 1 >= limit / TIME_ENTRY_BYTES;
 }
@@ -114,7 +114,7 @@ static enum err decode_offsets(struct segment_index *index, const struct bytes *
                                int64_t log_size, struct err_text *text)
 {
     if (in->size % OFFSET_ENTRY_BYTES != 0) {
-        err_set(text, "offset index of %zu bytes is not a multiple of %d", in->size,
+        err_set(text, "the offset index size, %zu bytes, is not a multiple of %d", in->size,
                 OFFSET_ENTRY_BYTES);
         return ERR_CORRUPT;
     }
@@ -125,14 +125,14 @@ static enum err decode_offsets(struct segment_index *index, const struct bytes *
         const uint8_t *at = in->data + i * OFFSET_ENTRY_BYTES;
         struct index_offset entry = {get_i32(at), get_i32(at + 4)};
         if (i > 0 && entry.relative_offset == 0 && entry.position == 0) {
-            break; /* Kafka preallocates: what follows was never written */
+            break; /* Kafka preallocates index files, so the rest is unused. */
         }
         if (entry.relative_offset <= last_relative || entry.position <= last_position ||
             entry.position >= log_size) {
-            err_set(text,
-                    "offset index entry %zu is not above the one before it or lies past the "
-                    "segment's %lld bytes",
-                    i, (long long)log_size);
+            err_set(
+                text,
+                "offset index entry %zu is out of order or points past the segment's %lld bytes", i,
+                (long long)log_size);
             return ERR_CORRUPT;
         }
         last_relative = entry.relative_offset;
@@ -146,7 +146,7 @@ static enum err decode_times(struct segment_index *index, const struct bytes *in
                              struct err_text *text)
 {
     if (in->size % TIME_ENTRY_BYTES != 0) {
-        err_set(text, "time index of %zu bytes is not a multiple of %d", in->size,
+        err_set(text, "the time index size, %zu bytes, is not a multiple of %d", in->size,
                 TIME_ENTRY_BYTES);
         return ERR_CORRUPT;
     }
@@ -163,7 +163,7 @@ static enum err decode_times(struct segment_index *index, const struct bytes *in
         }
         if (entry.timestamp <= last || entry.relative_offset < last_relative ||
             entry.relative_offset < 0) {
-            err_set(text, "time index entry %zu is not above the one before it", i);
+            err_set(text, "time index entry %zu is out of order", i);
             return ERR_CORRUPT;
         }
         last = entry.timestamp;

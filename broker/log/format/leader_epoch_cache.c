@@ -1,4 +1,4 @@
-/* The leader epoch cache: which epoch began at which offset (KIP-101, KIP-279). */
+/* The leader epoch cache maps each leader epoch to its start offset (KIP-101, KIP-279). */
 #include <string.h>
 
 #include "broker/log/format/format.h"
@@ -50,7 +50,7 @@ bool epochs_truncate_start(struct epochs *e, int64_t start_offset)
     if (drop == 0 || (drop == 1 && e->entries[0].start_offset == start_offset)) {
         return false;
     }
-    drop--; /* the last of them covers start_offset */
+    drop--; /* Keep the epoch that contains start_offset. */
     memmove(e->entries, e->entries + drop, (e->count - drop) * sizeof *e->entries);
     e->count -= drop;
     e->entries[0].start_offset = start_offset;
@@ -62,7 +62,7 @@ int32_t epochs_last(const struct epochs *e)
     return e->count == 0 ? -1 : e->entries[e->count - 1].epoch;
 }
 
-/* Entries whose epoch is at most `epoch`. */
+/* Counts the entries whose epoch is at most `epoch`. */
 static size_t count_up_to_epoch(const struct epochs *e, int32_t epoch)
 {
     size_t low = 0;
@@ -108,7 +108,7 @@ void epochs_end_of(const struct epochs *e, int32_t epoch, int64_t log_end, int32
     }
     size_t at_or_below = count_up_to_epoch(e, epoch);
     if (at_or_below == e->count) {
-        return; /* an epoch this log has not seen yet */
+        return; /* The epoch is newer than any in this log. */
     }
     ASSERT(at_or_below < e->count);
     *end_offset = e->entries[at_or_below].start_offset;

@@ -6,7 +6,7 @@
 
 #include "common/base/uuid.h"
 
-/* What meta.properties says (version=1, cluster.id, node.id, directory.id: KIP-631, KIP-858). */
+/* The content of meta.properties, version 1 (KIP-631, KIP-858). */
 struct log_dir_meta {
     char cluster_id[64];
     int32_t node_id;

@@ -1,4 +1,5 @@
-/* The small text files of a log directory and of a partition directory, and the names of both. */
+/* Formats and parses meta.properties, partition.metadata, the clean shutdown marker, and the names
+ * of partition directories and segment files. */
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -18,7 +19,7 @@ void meta_format(const struct log_dir_meta *meta, struct bytes *out)
                  meta->cluster_id, meta->node_id, uuid_format(&meta->directory_id, id));
 }
 
-/* The next line of [*at, end), copied without its end and without blanks around it. False at the
+/* Copies the next line, without surrounding whitespace, and advances *at. Returns false at the
  * end. */
 static bool next_line(const char **at, const char *end, char *line, size_t line_size)
 {
@@ -45,7 +46,7 @@ static bool next_line(const char **at, const char *end, char *line, size_t line_
     return true;
 }
 
-/* The value when `line` is "KEY<separator>VALUE", else NULL. */
+/* Returns the value if `line` is "KEY<separator>VALUE", and otherwise NULL. */
 static char *value_of(char *line, const char *key, char separator)
 {
     size_t length = strlen(key);
@@ -91,7 +92,8 @@ enum err meta_parse(const void *data, size_t size, struct log_dir_meta *meta, st
     bool directory = false;
     *meta = (struct log_dir_meta){.node_id = -1};
     if (size > 0 && memchr(data, '\0', size) != NULL) {
-        err_set(text, "it holds a zero byte, as what was written while power failed may");
+        err_set(text,
+                "the file contains a zero byte, possibly from a power failure during a write");
         return ERR_CORRUPT;
     }
     while (next_line(&at, end, line, sizeof line)) {
@@ -112,21 +114,21 @@ enum err meta_parse(const void *data, size_t size, struct log_dir_meta *meta, st
             good = directory = uuid_parse(value, &meta->directory_id);
         }
         if (!good) {
-            err_set(text, "line \"%.100s\" does not hold a valid value", line);
+            err_set(text, "line \"%.100s\" has an invalid value", line);
             return ERR_CORRUPT;
         }
     }
     meta->node_id = (int32_t)node_id;
     if (version == 0) {
-        err_set(text, "version=0 is Apache Kafka's with ZooKeeper: its release 3.9 migrates such a "
-                      "directory to KRaft");
+        err_set(text, "version=0 belongs to a ZooKeeper-based cluster; migrate it to KRaft with "
+                      "Apache Kafka 3.9 first");
         return ERR_CORRUPT;
     }
     const char *missing = version != 1                  ? "version=1"
                           : meta->cluster_id[0] == '\0' ? "cluster.id"
                           : node_id < 0                 ? "node.id"
                           : !directory
-                              ? "directory.id (Apache Kafka 3.7 and later add it at a start)"
+                              ? "directory.id (Apache Kafka 3.7 and later add it at startup)"
                               : NULL;
     if (missing != NULL) {
         err_set(text, "%s is missing", missing);

@@ -1,5 +1,4 @@
-/* What idempotent producers wrote, read back: a snapshot and the headers of the batches that follow
- * it. On a worker. */
+/* Rebuilds producer state from a snapshot and the batch headers after it. Worker threads only. */
 #include "broker/log/format/segment_file.h"
 #include "common/base/assert.h"
 
@@ -8,7 +7,7 @@ struct feed {
     int64_t from;
 };
 
-/* By its header; a marker is read whole. */
+/* Applies one batch to the producer state. Only transaction markers need more than the header. */
 static enum err feed_batch(struct feed *feed, struct scan *scan, struct scanned *found,
                            struct err_text *text)
 {
@@ -30,7 +29,7 @@ static enum err feed_batch(struct feed *feed, struct scan *scan, struct scanned 
     return e;
 }
 
-/* Headers of one segment from `from` up to end_offset. */
+/* Replays the batches of one segment up to `end_offset`. */
 static enum err feed_segment(struct feed *feed, struct env_fs *fs, const char *path, int64_t base,
                              int64_t end_offset, struct err_text *text)
 {
@@ -83,7 +82,7 @@ enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *p
     for (size_t i = 0; txns && e == ERR_NONE && i < base_count && feed.from > start_offset; i++) {
         e = txns_read(fs, path, bases[i], feed.from, &p->aborted, text);
         if (e == ERR_CORRUPT || e == ERR_TOO_LARGE) {
-            producers_free(p); /* the markers know as well */
+            producers_free(p); /* Rebuild from the transaction markers in the log instead. */
             feed.from = start_offset;
             e = ERR_NONE;
         }

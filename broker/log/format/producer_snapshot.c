@@ -1,9 +1,8 @@
-/* Producer snapshots: Kafka's .snapshot files (ProducerStateManager), version 1.
+/* Producer snapshots: version 1 of Kafka's .snapshot files (ProducerStateManager).
  *
- * int16 version, uint32 CRC-32C of what follows it, int32 count, then 46 bytes an entry. Kafka
- * writes one entry a producer, its last batch; then a producer with several unanswered batches
- * cannot repeat them after a restart. We write one entry for every batch remembered, oldest first:
- * to a reader that keeps one per producer the newest wins. */
+ * Kafka stores only each producer's last batch, so it cannot detect retries of earlier in-flight
+ * batches after a restart. Barnabas stores every retained batch, oldest first. Kafka can read such
+ * a file, because a producer's later entries replace the earlier ones. */
 #include <endian.h>
 #include <string.h>
 
@@ -59,7 +58,7 @@ void producers_snapshot(struct producers *p, struct bytes *out)
     put_i16(out, VERSION);
     put_i32(out, 0);
     put_i32(out, 0);
-    /* In id order, so that the same state gives the same bytes. */
+    /* Sort by producer ID, so that the output is deterministic. */
     HASH_SORT(p->by_id, by_id);
     for (const struct producer *producer = p->by_id; producer != NULL;
          producer = producer->hh.next) {
@@ -139,20 +138,21 @@ enum err producers_restore(struct producers *p, const void *data, size_t size,
         return ERR_UNSUPPORTED;
     }
     if (crc32c((const uint8_t *)data + COUNT_AT, size - COUNT_AT) != crc) {
-        err_set(text, "producer snapshot: its checksum does not match");
+        err_set(text, "the producer snapshot does not match its checksum");
         return ERR_CORRUPT;
     }
     int32_t count = wire_get_i32(&in);
     if (count < 0 || (size - ENTRIES_AT) / ENTRY_BYTES != (size_t)count ||
         (size - ENTRIES_AT) % ENTRY_BYTES != 0) {
-        err_set(text, "producer snapshot: %zu bytes do not hold %d producers", size, (int)count);
+        err_set(text, "the producer snapshot's size, %zu bytes, does not match its entry count %d",
+                size, (int)count);
         return ERR_CORRUPT;
     }
     for (int32_t i = 0; i < count; i++) {
         struct wire_in entry = in;
         if (wire_get_i64(&entry) < 0) {
             producers_free(p);
-            err_set(text, "producer snapshot: entry %d is of no producer", (int)i);
+            err_set(text, "producer snapshot entry %d has a negative producer ID", (int)i);
             return ERR_CORRUPT;
         }
         restore_entry(p, &in);

@@ -1,10 +1,9 @@
-/* What idempotent producers wrote last: the last five batches of each producer id, enough to tell a
- * repeat from a gap (KIP-98; Kafka's ProducerStateEntry and ProducerAppendInfo).
+/* Tracks the last five batches of each idempotent producer, to detect duplicates and sequence gaps
+ * (KIP-98; Kafka's ProducerStateEntry and ProducerAppendInfo).
  *
- * The state runs with the assigned end, so that a repeat of a batch still on its way to disk is
- * seen. When batches are taken back (failed write, truncation) the entries above the cut are
- * dropped. A producer left with nothing although it once held more ("forgot") is known by the log
- * only: then the caller rebuilds. */
+ * The state includes queued batches, so a retry is detected before the original is written. A
+ * truncation or failed write removes entries. If that empties a producer that has older batches in
+ * the log, the caller must rebuild the state. */
 #include <limits.h>
 #include <endian.h>
 #include <string.h>
@@ -75,7 +74,7 @@ static int32_t last_sequence_of(const struct producer_append *append)
 {
     ASSERT(append->record_count > 0);
     if (append->first_sequence < 0) {
-        return -1; /* control batches carry none */
+        return -1; /* Control batches have no sequence number. */
     }
     return sequence_add(append->first_sequence, append->record_count - 1);
 }
@@ -91,7 +90,7 @@ int16_t producers_check(const struct producers *p, const struct producer_append 
                                                              : KAFKA_NONE;
     }
     if (known == NULL) {
-        return KAFKA_NONE; /* expired or new: any sequence will do */
+        return KAFKA_NONE; /* A new or expired producer may start at any sequence. */
     }
     if (append->epoch < known->epoch) {
         return KAFKA_INVALID_PRODUCER_EPOCH;
@@ -108,7 +107,7 @@ int16_t producers_check(const struct producers *p, const struct producer_append 
             return KAFKA_NONE;
         }
     }
-    /* Without a batch of this epoch, after a marker that raised it, the first is awaited. */
+    /* After a marker has bumped the producer epoch, the sequence restarts at 0. */
     int32_t expected =
         known->count == 0 ? 0 : sequence_add(known->batches[known->count - 1].last_sequence, 1);
     return append->first_sequence == expected ? KAFKA_NONE : KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
@@ -174,7 +173,7 @@ static void end_txn(struct producers *p, struct producer *producer,
     set_txn(p, producer, -1);
     producer->marker_offset = marker->last_offset;
     producer->coordinator_epoch = marker->coordinator_epoch;
-    producer->forgot = true; /* the marker itself is not among the batches */
+    producer->forgot = true; /* Markers are not stored in `batches`. */
     if (was_open) {
         txn.stable_offset = first_open(p, marker->last_offset + 1);
         txns_add(&p->ended, &txn);
@@ -238,7 +237,8 @@ bool producers_truncate(struct producers *p, int64_t end_offset)
         if (producer->txn_first_offset >= end_offset) {
             set_txn(p, producer, -1);
         }
-        complete = complete && producer->marker_offset < end_offset; /* else it is open again */
+        /* Removing a marker reopens its transaction, which requires a rebuild. */
+        complete = complete && producer->marker_offset < end_offset;
         if (producer->count == before && (before > 0 || !producer->forgot)) {
             continue;
         }
@@ -268,7 +268,8 @@ void producers_expire(struct producers *p, int64_t now_ms, int64_t keep_ms)
     }
 }
 
-/* EndTransactionMarker: the key says which, the value is int16 version, int32 coordinator epoch. */
+/* Parses an EndTransactionMarker. The key holds the type (commit or abort); the value holds an
+ * int16 version and the int32 coordinator epoch. */
 static void read_marker(const struct batch *batch, const uint8_t *data, struct producer_append *out)
 {
     struct record_walk walk;

@@ -37,8 +37,8 @@ void segment_facts_place(struct segment_facts *f, const struct batch *batch,
     f->end_offset = last_offset + 1;
 }
 
-/* Whether what comes next, if it is sane, begins past that offset. Offsets are not under the CRC:
- * of two batches that do not follow each other, the one behind a gap is the damaged one. */
+/* Returns false if the next batch is valid and starts at or below `last_offset`. The CRC does not
+ * cover offsets, so this distinguishes a corrupt base offset from a compaction gap. */
 static bool followed(struct scan *scan, int64_t last_offset)
 {
     struct scanned next;
@@ -68,7 +68,9 @@ enum err segment_walk(struct env_fs *fs, struct env_file *file, int64_t size, in
         bool gap = found.batch.base_offset > facts->end_offset;
         if (found.batch.base_offset < facts->end_offset || last_offset - base_offset > INT32_MAX ||
             (gap && !followed(&scan, last_offset))) {
-            err_set(text, "offset %lld at position %lld does not follow %lld",
+            err_set(text,
+                    "base offset %lld at position %lld is out of order; the previous batch ends at "
+                    "%lld",
                     (long long)found.batch.base_offset, (long long)found.position,
                     (long long)facts->end_offset);
             e = ERR_CORRUPT;
@@ -103,7 +105,7 @@ enum err file_put(struct env_fs *fs, const char *path, const void *data, size_t 
     if (e == ERR_NONE && size > 0) {
         e = env_fs_write(fs, file, &iov, 1, 0, text);
     }
-    if (e == ERR_NO_SPACE && file != NULL) { /* the metadata log may do with the little there was */
+    if (e == ERR_NO_SPACE && file != NULL) { /* Leave the last free blocks to the metadata log. */
         (void)env_fs_truncate(fs, file, 0, NULL);
     }
     if (e == ERR_NONE && sync) {
@@ -157,7 +159,7 @@ enum err segment_write_indexes(struct env_fs *fs, const char *dir_path, int64_t 
     return e;
 }
 
-/* Searches the .index file; any doubt gives position 0, which is right, only slower. */
+/* An unusable index yields position 0, which is slower but still correct. */
 int64_t index_file_floor(struct env_fs *fs, const char *log_path, int64_t base_offset,
                          int64_t offset, int64_t file_size)
 {

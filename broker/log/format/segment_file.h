@@ -5,13 +5,13 @@
 
 #include "broker/log/format/format.h"
 
-/* On a worker. Reads ahead in chunks, so that walking small batches costs few reads and walking
- * large ones skips their bodies. */
+/* Iterates over the batches of a file. It reads ahead in chunks, so small batches need few reads
+ * and the bodies of large batches can be skipped. */
 struct scan {
     struct env_fs *fs;
     struct env_file *file;
-    int64_t at;            /* of the next batch */
-    int64_t size;          /* of the file */
+    int64_t at;            /* file position of the next batch */
+    int64_t size;          /* file size in bytes */
     bool exact_timestamps; /* derive an unset maximum timestamp from the records */
     uint8_t *chunk;
     size_t chunk_capacity;
@@ -20,19 +20,19 @@ struct scan {
 };
 
 struct scanned {
-    struct batch batch; /* header fields */
+    struct batch batch; /* the parsed header */
     int64_t position;
-    const uint8_t
-        *bytes; /* the whole batch when asked for, else the header only; until the next call */
+    const uint8_t *bytes; /* the header, or the whole batch; valid until the next call */
 };
 
 void scan_init(struct scan *s, struct env_fs *fs, struct env_file *file, int64_t at, int64_t size);
 void scan_free(struct scan *s);
-/* ERR_NOT_FOUND at the end; ERR_CORRUPT when no whole sane batch begins at s->at (text says why).
- * With `whole` the CRC is checked too. After success s->at is behind the batch. */
+/* Reads the next batch header and advances past the batch. With `whole`, also reads the records and
+ * checks the CRC. Returns ERR_NOT_FOUND at the end of the file, and ERR_CORRUPT for an incomplete
+ * or invalid batch. */
 enum err scan_next(struct scan *s, bool whole, struct scanned *out, struct err_text *text);
 
-/* What a job found out about a segment's file. */
+/* The offsets, timestamps and indexes of a segment, as computed by a disk job. */
 struct segment_facts {
     int64_t base_offset;
     int64_t end_offset;
@@ -40,31 +40,31 @@ struct segment_facts {
     int64_t max_timestamp;
     int64_t max_timestamp_offset;
     int64_t first_timestamp;
-    int64_t modified_ms; /* of the file, where that matters; 0 elsewhere */
+    int64_t modified_ms; /* the file's modification time, or 0 if it was not read */
     int32_t unindexed_bytes;
-    bool settled; /* `index` is empty, its files are there */
+    bool settled; /* the indexes are on disk, and `index` is empty */
     struct segment_index index;
 };
 
 struct segment_facts segment_facts_empty(int64_t base_offset);
-/* Accounts for a batch at the segment's end, in index and times. */
+/* Updates the size, timestamps and indexes for a batch appended to the segment. */
 void segment_facts_place(struct segment_facts *facts, const struct batch *batch,
                          int32_t index_interval_bytes);
-/* Walks a file of `size` bytes from the start by headers (or whole with CRC) up to `end_offset`,
- * filling facts anew. Stops before the first batch that reaches end_offset or beyond; facts->size
- * says where. `each` may be NULL. Returns ERR_CORRUPT with facts up to the bad place. */
+/* Rebuilds `summary`, whose base_offset must be set, from the first `size` bytes of a segment file.
+ * Stops before the first batch that reaches `end_offset`. `each` may be NULL. On ERR_CORRUPT, the
+ * summary describes the valid prefix of the file. */
 enum err segment_walk(struct env_fs *fs, struct env_file *file, int64_t size, int64_t end_offset,
                       bool check_crc, int32_t index_interval_bytes, struct segment_facts *facts,
                       void (*each)(void *ctx, const struct batch *batch), void *ctx,
                       struct err_text *text);
-/* On a worker: index_floor from the .index file. */
+/* Like index_floor, but searches the .index file. */
 int64_t index_file_floor(struct env_fs *fs, const char *log_path, int64_t base_offset,
                          int64_t offset, int64_t file_size);
-/* Writes, and syncs if asked to, .index and .timeindex; the caller syncs the directory. */
+/* Writes .index and .timeindex, and syncs them if `sync` is set. The caller syncs the directory. */
 enum err segment_write_indexes(struct env_fs *fs, const char *dir_path, int64_t base_offset,
                                const struct segment_index *index, bool sync, struct err_text *text);
-/* Those of a segment that is about to hold other batches, or of which nothing is known: they are
- * made anew when it is closed. The caller syncs the directory. */
+/* Removes .index and .timeindex, which are written again when the segment is rolled or closed. The
+ * caller syncs the directory. */
 enum err segment_remove_indexes(struct env_fs *fs, const char *dir_path, int64_t base_offset,
                                 struct err_text *text);
 /* Removes one of a segment's files. A missing file is not an error. */
@@ -75,22 +75,23 @@ enum err segment_open_file(struct env_fs *fs, const char *dir_path, int64_t base
                            const char *suffix, int flags, struct env_file **file,
                            struct err_text *text);
 
-/* Creates or overwrites PATH and syncs its content; the caller syncs the directory. */
+/* Creates or overwrites a file and syncs its content. The caller syncs the directory. */
 enum err file_write(struct env_fs *fs, const char *path, const void *data, size_t size,
                     struct err_text *text);
-/* The same, synced or not. */
+/* Creates or overwrites a file, and syncs its content only if `sync` is set. */
 enum err file_put(struct env_fs *fs, const char *path, const void *data, size_t size, bool sync,
                   struct err_text *text);
-/* Syncs a .log file. A sync that finds no room has lost what was written: ERR_IO, never
- * ERR_NO_SPACE, which stands for "not done, to be tried again". */
+/* Syncs a .log file. ENOSPC is reported as ERR_IO, because a failed sync may have lost data and
+ * callers treat ERR_NO_SPACE as retriable. */
 enum err segment_sync(struct env_fs *fs, struct env_file *file, struct err_text *text);
-/* The whole file system, by the same rule. `file` is the directory's lock: it was opened before
- * anything was written. */
+/* Syncs the whole file system, and reports ENOSPC as ERR_IO. `file` must be the directory's lock
+ * file: syncfs reports only the errors that occurred after its descriptor was opened. */
 enum err sync_all(struct env_fs *fs, struct env_file *file, struct err_text *text);
-/* As env_fs_unlink, but a file that is not there is no error. */
+/* Removes a file. A missing file is not an error. */
 enum err file_remove(struct env_fs *fs, const char *path, struct err_text *text);
 
-/* Every file kind of a segment, .log last: what is listed has all or was being deleted. */
+/* The suffixes of a segment's files, NULL-terminated. ".log" is last, so that an interrupted
+ * deletion leaves no orphaned indexes. */
 extern const char *const segment_suffixes[];
 
 #endif

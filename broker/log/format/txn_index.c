@@ -1,9 +1,9 @@
-/* Transactions that were aborted: Kafka's .txnindex files (TransactionIndex, AbortedTxn). Nobody
- * begins a transaction here yet, but Apache Kafka may have written the log.
+/* Aborted transactions and Kafka's .txnindex files (TransactionIndex, AbortedTxn). Barnabas does
+ * not start transactions, but it serves logs that Kafka wrote.
  *
- * In memory those of a whole log, for there are few; on disk by segment, that of the marker. Who
- * finds a producer snapshot finds everything below its offset in these files: they are synced
- * before it is written. What comes after it is learned from the markers (producer_recovery.c). */
+ * Memory holds the list for the whole log. On disk, each transaction is listed with the segment
+ * that contains its marker. The files are synced before a later producer snapshot is written, so
+ * recovery only has to replay the markers after the snapshot. */
 #include <endian.h>
 #include <string.h>
 
@@ -76,7 +76,7 @@ enum err txns_decode(const uint8_t *data, size_t size, int64_t below, struct txn
                      struct err_text *text)
 {
     if (size % ENTRY_BYTES != 0) {
-        err_set(text, "%zu bytes do not hold whole entries", size);
+        err_set(text, "the transaction index (%zu bytes) ends with an incomplete entry", size);
         return ERR_CORRUPT;
     }
     for (size_t at = 0; at < size; at += ENTRY_BYTES) {
@@ -85,7 +85,7 @@ enum err txns_decode(const uint8_t *data, size_t size, int64_t below, struct txn
         bool sane = entry[0] == 0 && entry[1] == VERSION && txn.producer_id >= 0 &&
                     txn.first_offset >= 0 && txn.last_offset >= txn.first_offset;
         if (!sane) {
-            err_set(text, "entry %zu is of no transaction", at / ENTRY_BYTES);
+            err_set(text, "transaction index entry %zu is invalid", at / ENTRY_BYTES);
             return ERR_CORRUPT;
         }
         if (txn.last_offset < below) {

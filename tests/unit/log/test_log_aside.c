@@ -307,7 +307,7 @@ static void test_verify(void **state)
         assert_int_equal(rig_open(r), !verify);
         if (verify) {
             assert_int_equal(r->opened.error, ERR_CORRUPT);
-            assert_non_null(strstr(r->opened.text.text, SEGMENT_0 " is damaged at offset 0"));
+            assert_non_null(strstr(r->opened.text.text, SEGMENT_0 " is corrupt at offset 0"));
             assert_int_equal(strays_of(r).files, 0);
         }
         rig_free(r);

@@ -177,7 +177,7 @@ static void test_size_does_not_fit(void **state)
             bytes_free(&content);
             assert_false(rig_open(r));
             assert_int_equal(r->error, ERR_CORRUPT);
-            assert_non_null(strstr(r->text.text, "damaged"));
+            assert_non_null(strstr(r->text.text, "corrupt"));
             rig_free(r);
         }
     }
