@@ -5,7 +5,7 @@
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
 
-struct refusal {
+struct rejection {
     int16_t error;
     const char *message;
 };
@@ -13,9 +13,9 @@ struct refusal {
 const char *const log_full_message =
     "the broker's disk is full; writes resume within seconds after space is freed";
 
-static const struct refusal accepted = {KAFKA_NONE, NULL};
+static const struct rejection accepted = {KAFKA_NONE, NULL};
 
-static void refuse(struct log_append_result *result, int16_t error, const char *message)
+static void reject(struct log_append_result *result, int16_t error, const char *message)
 {
     *result = (struct log_append_result){.error = error,
                                          .message = message,
@@ -24,17 +24,17 @@ static void refuse(struct log_append_result *result, int16_t error, const char *
                                          .append_time_ms = -1};
 }
 
-static struct refusal check_producer(const struct log *log, const struct batch *batch,
-                                     const struct producer_batch **duplicate)
+static struct rejection check_producer(const struct log *log, const struct batch *batch,
+                                       const struct producer_batch **duplicate)
 {
     if (!log->producers_known) {
-        return (struct refusal){
+        return (struct rejection){
             KAFKA_KAFKA_STORAGE_ERROR,
             "the partition's producer state is being rebuilt; retry the request"};
     }
     struct producer_append append = producer_append_of(batch, NULL);
     int16_t error = producers_check(&log->producers, &append, duplicate);
-    return (struct refusal){error, NULL};
+    return (struct rejection){error, NULL};
 }
 
 bool log_knows_producer(const struct log *log, int64_t producer_id)
@@ -44,30 +44,30 @@ bool log_knows_producer(const struct log *log, int64_t producer_id)
 
 /* Checks all batches before any is appended. Consecutive batches of one producer are checked
  * against each other, because the producer state does not include them yet. */
-static struct refusal check_all(const struct log *log, const uint8_t *data, size_t size,
-                                const struct producer_batch **duplicate, int *count)
+static struct rejection check_batches(const struct log *log, const uint8_t *data, size_t size,
+                                      const struct producer_batch **duplicate, int *count)
 {
     struct batch previous = {.producer_id = -1};
     *count = 0;
     for (size_t at = 0; at < size;) {
         struct batch batch;
-        struct refusal r = accepted;
+        struct rejection r = accepted;
         enum err parsed = batch_parse(data + at, size - at, &batch, NULL);
         if (parsed != ERR_NONE) {
-            return (struct refusal){
+            return (struct rejection){
                 parsed == ERR_UNSUPPORTED ? KAFKA_INVALID_RECORD : KAFKA_CORRUPT_MESSAGE,
                 "the records are not complete record batches in message format v2"};
         }
         if (batch.size > (uint32_t)log->config.max_message_bytes) {
-            return (struct refusal){KAFKA_MESSAGE_TOO_LARGE,
-                                    "the batch is larger than max.message.bytes"};
+            return (struct rejection){KAFKA_MESSAGE_TOO_LARGE,
+                                      "the batch is larger than max.message.bytes"};
         }
         if (batch.producer_id >= 0 && previous.producer_id == batch.producer_id) {
             bool follows = previous.producer_epoch == batch.producer_epoch &&
                            batch.base_sequence ==
                                (int32_t)(((int64_t)batch_last_sequence(&previous) + 1) & INT32_MAX);
             if (!follows) {
-                return (struct refusal){KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER, NULL};
+                return (struct rejection){KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER, NULL};
             }
         } else if (batch.producer_id >= 0) {
             r = check_producer(log, &batch, duplicate);
@@ -82,8 +82,8 @@ static struct refusal check_all(const struct log *log, const uint8_t *data, size
     return accepted;
 }
 
-static void take_one(struct log *log, struct buf *buf, size_t at, int32_t leader_epoch,
-                     int64_t append_time_ms)
+static void append_leader_batch(struct log *log, struct buf *buf, size_t at, int32_t leader_epoch,
+                                int64_t append_time_ms)
 {
     struct batch batch;
     enum err parsed = batch_parse(buf->data + at, buf->size - at, &batch, NULL);
@@ -99,7 +99,7 @@ static void take_one(struct log *log, struct buf *buf, size_t at, int32_t leader
     batch.partition_leader_epoch = leader_epoch;
     log->epoch_file.dirty =
         epochs_assign(&log->epochs, leader_epoch, batch.base_offset) || log->epoch_file.dirty;
-    queue_add(log, buf, at, &batch);
+    write_queue_add(log, buf, at, &batch);
     if (batch.producer_id >= 0) {
         struct producer_append append = producer_append_of(&batch, buf->data + at);
         producers_update(&log->producers, &append);
@@ -112,23 +112,23 @@ void log_append_as_leader(struct log *log, struct buf *buf, size_t offset, size_
     ASSERT(offset <= buf->size && size <= buf->size - offset);
     ASSERT(leader_epoch >= 0);
     if (log->failed || log->state != LOG_OPEN) {
-        refuse(result, KAFKA_KAFKA_STORAGE_ERROR, "the log directory is offline");
+        reject(result, KAFKA_KAFKA_STORAGE_ERROR, "the log directory is offline");
         return;
     }
     if (log->dir->space.full && log->owner.events.full != NULL) {
-        refuse(result, KAFKA_KAFKA_STORAGE_ERROR, log_full_message);
+        reject(result, KAFKA_KAFKA_STORAGE_ERROR, log_full_message);
         return;
     }
     const struct producer_batch *duplicate = NULL;
     int count = 0;
-    struct refusal r = check_all(log, buf->data + offset, size, &duplicate, &count);
+    struct rejection r = check_batches(log, buf->data + offset, size, &duplicate, &count);
     if (r.error != KAFKA_NONE || (count == 0 && duplicate == NULL)) {
-        refuse(result, r.error == KAFKA_NONE ? KAFKA_INVALID_RECORD : r.error,
+        reject(result, r.error == KAFKA_NONE ? KAFKA_INVALID_RECORD : r.error,
                r.error == KAFKA_NONE ? "the request contains no records" : r.message);
         return;
     }
     if (size > (size_t)log->config.segment_bytes) {
-        refuse(result, KAFKA_RECORD_LIST_TOO_LARGE, "the records are larger than segment.bytes");
+        reject(result, KAFKA_RECORD_LIST_TOO_LARGE, "the records are larger than segment.bytes");
         return;
     }
     *result = (struct log_append_result){.append_time_ms = -1};
@@ -145,7 +145,7 @@ void log_append_as_leader(struct log *log, struct buf *buf, size_t offset, size_
         struct batch batch;
         enum err parsed = batch_parse_header(buf->data + at, offset + size - at, &batch, NULL);
         ASSERT(parsed == ERR_NONE);
-        take_one(log, buf, at, leader_epoch, result->append_time_ms);
+        append_leader_batch(log, buf, at, leader_epoch, result->append_time_ms);
         at += batch.size;
     }
     result->last_offset = log->assigned - 1;
@@ -154,8 +154,9 @@ void log_append_as_leader(struct log *log, struct buf *buf, size_t offset, size_
 
 /* Offset gaps are accepted under any cleanup.policy, because the topic may once have been
  * compacted. */
-static enum err check_copied(const struct log *log, const uint8_t *data, const struct batch *batch,
-                             int64_t expected, struct err_text *text)
+static enum err check_follower_batch(const struct log *log, const uint8_t *data,
+                                     const struct batch *batch, int64_t expected,
+                                     struct err_text *text)
 {
     if (batch->base_offset < expected) {
         err_set(text, "%s: received a batch at offset %lld, below the log end offset %lld",
@@ -170,12 +171,13 @@ static enum err check_copied(const struct log *log, const uint8_t *data, const s
     return ERR_NONE;
 }
 
-static void take_copied(struct log *log, struct buf *buf, size_t at, const struct batch *batch)
+static void append_follower_batch(struct log *log, struct buf *buf, size_t at,
+                                  const struct batch *batch)
 {
     log->epoch_file.dirty =
         epochs_assign(&log->epochs, batch->partition_leader_epoch, batch->base_offset) ||
         log->epoch_file.dirty;
-    queue_add(log, buf, at, batch);
+    write_queue_add(log, buf, at, batch);
     if (batch->producer_id >= 0) {
         struct producer_append append = producer_append_of(batch, buf->data + at);
         producers_update(&log->producers, &append);
@@ -188,7 +190,7 @@ enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset,
     ASSERT(offset <= buf->size && size <= buf->size - offset);
     *next_offset = log->assigned;
     if (log->failed || log->state != LOG_OPEN) {
-        err_set(text, "log %s is offline: %s", log->name, log_why(log)->text);
+        err_set(text, "log %s is offline: %s", log->name, log_error_text(log)->text);
         return log->failed ? log->error : ERR_CLOSED;
     }
     if (log->dir->space.full && log->owner.events.full != NULL) {
@@ -205,15 +207,15 @@ enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset,
             break;
         }
         if (e == ERR_NONE) {
-            e = check_copied(log, buf->data + at, &batch, log->assigned, text);
+            e = check_follower_batch(log, buf->data + at, &batch, log->assigned, text);
         }
         if (e == ERR_NONE) {
-            if (!batch_derive_max_timestamp(buf->data + at, &batch, WALK_LIMIT_BYTES) &&
+            if (!batch_derive_max_timestamp(buf->data + at, &batch, INLINE_DECOMPRESS_MAX_BYTES) &&
                 batch.max_timestamp < env_wall_ms(log->env)) {
                 /* The unread records may be newer. Overestimating only delays their expiry. */
                 batch.max_timestamp = env_wall_ms(log->env);
             }
-            take_copied(log, buf, at, &batch);
+            append_follower_batch(log, buf, at, &batch);
             at += batch.size;
         }
     }

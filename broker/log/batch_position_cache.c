@@ -5,18 +5,18 @@
 #include "common/base/mem.h"
 #include "common/base/assert.h"
 
-const struct recent *recents_at(const struct recents *r, size_t slot)
+const struct batch_position *position_cache_at(const struct position_cache *r, size_t slot)
 {
     ASSERT(slot < r->count);
     return &r->ring[(r->first + slot) % r->capacity];
 }
 
-void recents_push(struct recents *r, const struct recent *recent)
+void position_cache_push(struct position_cache *r, const struct batch_position *cached)
 {
-    ASSERT(recent->last_offset >= recent->base_offset);
-    ASSERT(r->count == 0 || recents_at(r, r->count - 1)->last_offset < recent->base_offset);
+    ASSERT(cached->last_offset >= cached->base_offset);
+    ASSERT(r->count == 0 || position_cache_at(r, r->count - 1)->last_offset < cached->base_offset);
     if (r->count == r->capacity) {
-        if (r->capacity == RECENT_MAX) {
+        if (r->capacity == POSITION_CACHE_MAX) {
             r->first = (r->first + 1) % r->capacity;
             r->count--;
         } else {
@@ -26,47 +26,48 @@ void recents_push(struct recents *r, const struct recent *recent)
             r->ring = mem_realloc(r->ring, r->capacity * sizeof *r->ring);
         }
     }
-    r->ring[(r->first + r->count) % r->capacity] = *recent;
+    r->ring[(r->first + r->count) % r->capacity] = *cached;
     r->count++;
 }
 
-const struct recent *recents_find(const struct recents *r, int64_t offset, size_t *slot)
+const struct batch_position *position_cache_find(const struct position_cache *r, int64_t offset,
+                                                 size_t *slot)
 {
-    if (r->count == 0 || offset < recents_at(r, 0)->base_offset ||
-        offset > recents_at(r, r->count - 1)->last_offset) {
+    if (r->count == 0 || offset < position_cache_at(r, 0)->base_offset ||
+        offset > position_cache_at(r, r->count - 1)->last_offset) {
         return NULL;
     }
     size_t low = 0;
     size_t high = r->count - 1;
     while (low < high) {
         size_t mid = low + (high - low) / 2;
-        if (recents_at(r, mid)->last_offset < offset) {
+        if (position_cache_at(r, mid)->last_offset < offset) {
             low = mid + 1;
         } else {
             high = mid;
         }
     }
     *slot = low;
-    return recents_at(r, low);
+    return position_cache_at(r, low);
 }
 
-void recents_truncate(struct recents *r, int64_t end_offset)
+void position_cache_truncate(struct position_cache *r, int64_t end_offset)
 {
-    while (r->count > 0 && recents_at(r, r->count - 1)->last_offset >= end_offset) {
+    while (r->count > 0 && position_cache_at(r, r->count - 1)->last_offset >= end_offset) {
         r->count--;
     }
 }
 
-void recents_free(struct recents *r)
+void position_cache_free(struct position_cache *r)
 {
     mem_free(r->ring);
-    *r = (struct recents){0};
+    *r = (struct position_cache){0};
 }
 
-void recents_forget(struct recents *r, int64_t offset)
+void position_cache_drop_before(struct position_cache *r, int64_t offset)
 {
-    while (r->count > 0 && recents_at(r, 0)->last_offset < offset) {
-        if (r->capacity == RECENT_MAX) {
+    while (r->count > 0 && position_cache_at(r, 0)->last_offset < offset) {
+        if (r->capacity == POSITION_CACHE_MAX) {
             r->first = (r->first + 1) % r->capacity;
         } else {
             /* A ring that can still grow must keep its first entry at index 0. */

@@ -6,10 +6,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { RECENT_MAX = 1024 };
+enum { POSITION_CACHE_MAX = 1024 };
 
 /* The location of a recently appended batch. */
-struct recent {
+struct batch_position {
     int64_t base_offset;
     int64_t last_offset;
     int64_t segment_base;
@@ -17,21 +17,22 @@ struct recent {
     int32_t size;
 };
 
-struct recents {
-    struct recent *ring;
-    size_t capacity; /* doubles up to RECENT_MAX */
+struct position_cache {
+    struct batch_position *ring;
+    size_t capacity; /* doubles up to POSITION_CACHE_MAX */
     size_t first;
     size_t count;
 };
 
-void recents_push(struct recents *r, const struct recent *recent);
+void position_cache_push(struct position_cache *r, const struct batch_position *cached);
 /* Returns the first cached batch that ends at or above `offset`, and its index in *slot. Returns
  * NULL if `offset` is outside the cached range. */
-const struct recent *recents_find(const struct recents *r, int64_t offset, size_t *slot);
-const struct recent *recents_at(const struct recents *r, size_t slot);
-void recents_truncate(struct recents *r, int64_t end_offset);
+const struct batch_position *position_cache_find(const struct position_cache *r, int64_t offset,
+                                                 size_t *slot);
+const struct batch_position *position_cache_at(const struct position_cache *r, size_t slot);
+void position_cache_truncate(struct position_cache *r, int64_t end_offset);
 /* Removes the batches that end below `offset`. */
-void recents_forget(struct recents *r, int64_t offset);
-void recents_free(struct recents *r);
+void position_cache_drop_before(struct position_cache *r, int64_t offset);
+void position_cache_free(struct position_cache *r);
 
 #endif

@@ -3,18 +3,18 @@
 #include "broker/log/dir/segment_manifest.h"
 #include "common/base/assert.h"
 
-struct shut_file {
+struct flush_file {
     int64_t base_offset;
     struct env_file *file;
     struct segment_index index; /* borrowed from the segment, which outlives the job */
     struct bytes txns;
 };
 
-struct shut_task {
+struct flush_task {
     struct task task;
     char *path;
     int64_t end_offset;
-    struct shut_file *files; /* the segments that are not flushed yet */
+    struct flush_file *files; /* the segments that are not flushed yet */
     size_t file_count;
     size_t file_capacity;
     struct bytes snapshot;
@@ -23,9 +23,9 @@ struct shut_task {
     bool names; /* sync new directory entries now, because a checkpoint may precede that syncfs */
 };
 
-static void shut_release(struct task *task)
+static void flush_release(struct task *task)
 {
-    struct shut_task *t = CONTAINER_OF(task, struct shut_task, task);
+    struct flush_task *t = CONTAINER_OF(task, struct flush_task, task);
     for (size_t i = 0; i < t->file_count; i++) {
         env_file_unref(t->files[i].file);
         bytes_free(&t->files[i].txns);
@@ -36,12 +36,12 @@ static void shut_release(struct task *task)
     bytes_free(&t->epochs);
 }
 
-static void shut_run(struct task *task, struct env_fs *fs)
+static void flush_run(struct task *task, struct env_fs *fs)
 {
-    struct shut_task *t = CONTAINER_OF(task, struct shut_task, task);
+    struct flush_task *t = CONTAINER_OF(task, struct flush_task, task);
     enum err e = ERR_NONE;
     for (size_t i = 0; e == ERR_NONE && i < t->file_count; i++) {
-        struct shut_file *file = &t->files[i];
+        struct flush_file *file = &t->files[i];
         if (file->file != NULL) {
             e = segment_sync(fs, file->file, &task->text);
         }
@@ -67,13 +67,13 @@ static void shut_run(struct task *task, struct env_fs *fs)
         e == ERR_NONE && (t->sync || t->names) ? env_fs_sync_dir(fs, t->path, &task->text) : e;
 }
 
-static void shut_finished(struct task *task)
+static void flush_finished(struct task *task)
 {
     struct log *log = task->log;
     if (task->error != ERR_NONE) {
         err_wrap(&task->text, "close log %s", log->name);
         if (task->error == ERR_NO_SPACE) {
-            log_give_up(log, task->error, &task->text);
+            log_fail_alone(log, task->error, &task->text);
         } else {
             log_fail(log, task->error, &task->text);
         }
@@ -87,12 +87,12 @@ static void shut_finished(struct task *task)
     }
 }
 
-static void shut(struct log *log)
+static void submit_final_flush(struct log *log)
 {
     ASSERT(log->written == log->assigned && log->closing.state == CLOSING_IDLE);
     log->closing.state = CLOSING_FLUSHING;
-    commit_forget(log);
-    struct shut_task *task = task_new(sizeof *task, log->dir, log);
+    group_commit_cancel(log);
+    struct flush_task *task = task_new(sizeof *task, log->dir, log);
     task->path = mem_strdup(log->path);
     task->end_offset = log->assigned;
     for (size_t i = log_first_unsettled(log); i < log->segment_count; i++) {
@@ -100,13 +100,13 @@ static void shut(struct log *log)
         if (!segment->exists) {
             continue;
         }
-        segment_seal_times(segment);
+        segment_finish_time_index(segment);
         task->names = task->names || segment->name_dirty;
-        bool behind = segment->dirty || log->durable < log->written;
-        struct shut_file *file = MEM_PUSH(task->files, task->file_count, task->file_capacity);
-        *file = (struct shut_file){
+        bool needs_sync = segment->dirty || log->durable < log->written;
+        struct flush_file *file = MEM_PUSH(task->files, task->file_count, task->file_capacity);
+        *file = (struct flush_file){
             .base_offset = segment->base_offset,
-            .file = behind && segment->file != NULL ? env_file_ref(segment->file) : NULL,
+            .file = needs_sync && segment->file != NULL ? env_file_ref(segment->file) : NULL,
             .index = segment->index};
         txns_encode(&log->producers.aborted, segment->base_offset, segment->end_offset,
                     &file->txns);
@@ -118,9 +118,9 @@ static void shut(struct log *log)
     }
     task->sync = !dir_prefers_sync_all(log->dir, HASH_COUNT(log->dir->entries));
     log->dir->close.needs_sync = log->dir->close.needs_sync || !task->sync;
-    task->task.run = shut_run;
-    task->task.finished = shut_finished;
-    task->task.release = shut_release;
+    task->task.run = flush_run;
+    task->task.finished = flush_finished;
+    task->task.release = flush_release;
     task_submit(&task->task, log->writer.queue);
 }
 
@@ -130,26 +130,26 @@ static bool is_idle(const struct log *log)
            log->creation.sync.state != SYNC_RUNNING && log->epoch_file.sync.state != SYNC_RUNNING;
 }
 
-static void closed(struct log *log)
+static void finish_close(struct log *log)
 {
     struct dir_entry *entry = log->entry;
-    dir_refresh(entry);
+    dir_entry_refresh(entry);
     if (log->closing.state == CLOSING_FLUSHED) {
         entry->recovery_point = log_shown_end(log);
-        known_keep(entry, log);
+        manifest_record_log(entry, log);
     } else if (log_is_truncating(log) &&
                log->dir->checkpoints.completed < log->truncation.checkpoint) {
         /* The truncation never started, so the checkpoints on disk still describe the files. */
         entry->recovery_point = entry->kept_recovery_point;
-        entry->high_watermark = entry->kept_high_watermark;
+        entry->high_watermark = entry->checkpointed_high_watermark;
     }
     log->state = LOG_CLOSED;
-    clean_drop(log); /* The next open completes a swap that ran out of disk space. */
+    cleaner_discard(log); /* The next open completes a swap that ran out of disk space. */
     for (size_t i = 0; i < log->segment_count; i++) {
-        log_drop_file(log->segments[i]);
+        file_cache_evict(log->segments[i]);
     }
-    log_leave(log);
-    log->closing.closed(log->closing.ctx, log->failed ? log->error : ERR_NONE, log_why(log));
+    log_detach(log);
+    log->closing.closed(log->closing.ctx, log->failed ? log->error : ERR_NONE, log_error_text(log));
 }
 
 static void delete_submit(struct log *log);
@@ -162,7 +162,7 @@ static void check_closing(const struct log *log)
     ASSERT(state != CLOSING_AWAITS_SPACE || log->state == LOG_DELETING);
 }
 
-void log_settle(struct log *log)
+void log_close_step(struct log *log)
 {
     check_closing(log);
     if (!is_idle(log) || log->closing.state == CLOSING_AWAITS_SPACE) {
@@ -172,15 +172,15 @@ void log_settle(struct log *log)
         delete_submit(log);
     } else if (log->state == LOG_CLOSING) {
         if (log->failed || log->closing.state == CLOSING_FLUSHED) {
-            closed(log);
+            finish_close(log);
         } else if (!list_empty(&log->writer.batches) || log_is_truncating(log)) {
             queue_flush_soon(log);
         } else if (!log->creation.done || log->entry->clean) {
             /* Nothing has been written since the last clean shutdown. */
             log->closing.state = CLOSING_FLUSHED;
-            closed(log);
+            finish_close(log);
         } else {
-            shut(log);
+            submit_final_flush(log);
         }
     }
 }
@@ -191,10 +191,10 @@ void log_close(struct log *log,
     ASSERT(log->state == LOG_OPEN);
     ASSERT(done != NULL);
     log->state = LOG_CLOSING;
-    clean_cancel(log);
+    cleaner_cancel(log);
     log->closing.closed = done;
     log->closing.ctx = ctx;
-    commit_forget(log);
+    group_commit_cancel(log);
     env_post(log->env, &log->closing.post);
 }
 
@@ -202,8 +202,8 @@ struct delete_task {
     struct task task;
     char *from;
     char *to;
-    bool moved; /* the old name is gone, but the parent directory may need a sync */
-    bool gone;  /* there is no renamed directory to schedule for removal */
+    bool renamed; /* the old name is gone, but the parent directory may need a sync */
+    bool gone;    /* there is no renamed directory to schedule for removal */
 };
 
 static void delete_release(struct task *task)
@@ -216,7 +216,7 @@ static void delete_release(struct task *task)
 static void delete_run(struct task *task, struct env_fs *fs)
 {
     struct delete_task *t = CONTAINER_OF(task, struct delete_task, task);
-    if (!t->moved) {
+    if (!t->renamed) {
         task->error = env_fs_rename(fs, t->from, t->to, &task->text);
         if (task->error == ERR_NO_SPACE) {
             /* There is no space even for a rename, so delete immediately. */
@@ -228,7 +228,7 @@ static void delete_run(struct task *task, struct env_fs *fs)
             task->error = ERR_NONE;
             return;
         }
-        t->moved = task->error == ERR_NONE;
+        t->renamed = task->error == ERR_NONE;
     }
     if (task->error == ERR_NONE) {
         task->error = env_fs_sync_dir(fs, task->dir->path, &task->text);
@@ -243,13 +243,13 @@ static void delete_finished(struct task *task)
     void (*deleted)(void *ctx, enum err error) = log->closing.deleted;
     void *ctx = log->closing.ctx;
     struct dir_entry *entry = log->entry;
-    if (t->moved && !t->gone && (task->error == ERR_NONE || task->error == ERR_NO_SPACE)) {
+    if (t->renamed && !t->gone && (task->error == ERR_NONE || task->error == ERR_NO_SPACE)) {
         dir_remove_later(dir, t->to, dir->space.full ? 0 : log->config.file_delete_delay_ms);
     }
     if (task->error == ERR_NO_SPACE && !dir->failed && !dir->shutting_down) {
         log->state = LOG_DELETING;
         log->closing.state = CLOSING_AWAITS_SPACE;
-        log->closing.renamed = t->moved;
+        log->closing.renamed = t->renamed;
         dir_full(dir, &task->text);
         return;
     }
@@ -259,13 +259,13 @@ static void delete_finished(struct task *task)
             dir_fail(dir, task->error, &task->text);
         }
     }
-    log_leave(log);
+    log_detach(log);
     if (task->error == ERR_NONE) {
         dir_entry_drop(dir, entry);
-        dir_tidy_checkpoints(dir);
+        dir_purge_checkpoints(dir);
     }
     /* The task is already unlinked from the log, so the log can be freed first. */
-    log_drop_memory(log);
+    log_destroy(log);
     deleted(ctx, task->error);
 }
 
@@ -273,14 +273,14 @@ static void delete_submit(struct log *log)
 {
     struct delete_task *task = task_new(sizeof *task, log->dir, log);
     task->from = mem_strdup(log->path);
-    task->to = dir_way_out(log->dir, log->entry->topic, log->entry->partition, "-delete");
-    task->moved = log->closing.renamed;
+    task->to = dir_unique_path(log->dir, log->entry->topic, log->entry->partition, "-delete");
+    task->renamed = log->closing.renamed;
     task->gone = log->closing.renamed;
     task->task.run = delete_run;
     task->task.finished = delete_finished;
     task->task.release = delete_release;
     log->state = LOG_BROKEN; /* This prevents a second deletion job. */
-    clean_drop(log);
+    cleaner_discard(log);
     task_submit(&task->task, log->jobs.bulk_queue);
 }
 
@@ -289,11 +289,11 @@ void log_delete(struct log *log, void (*done)(void *ctx, enum err error), void *
     ASSERT(log->state == LOG_OPEN);
     ASSERT(done != NULL);
     log->state = LOG_DELETING;
-    clean_cancel(log);
+    cleaner_cancel(log);
     log->closing.deleted = done;
     log->closing.ctx = ctx;
-    queue_drop(log, -1);
+    write_queue_drop(log, -1);
     sync_group_leave(&log->creation.sync);
-    commit_forget(log);
+    group_commit_cancel(log);
     env_post(log->env, &log->closing.post);
 }

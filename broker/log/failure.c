@@ -2,29 +2,29 @@
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
-void log_give_up(struct log *log, enum err error, const struct err_text *text)
+void log_fail_alone(struct log *log, enum err error, const struct err_text *text)
 {
     ASSERT(error != ERR_NONE);
     if (log->failed) {
         return;
     }
     log->dir->close.unclean = true;
-    clean_cancel(log);
+    cleaner_cancel(log);
     log->failed = true;
     log->error = error;
     log->error_text = mem_alloc(sizeof *log->error_text);
     *log->error_text = *text;
-    queue_drop(log, -1);
+    write_queue_drop(log, -1);
     list_remove(&log->writer.file_wait_node);
     log->assigned = log->written;
-    recents_truncate(&log->positions, log->written);
+    position_cache_truncate(&log->positions, log->written);
     (void)epochs_truncate_end(&log->epochs, log->written + 1);
     if (!producers_truncate(&log->producers, log->written)) {
         log->producers_known = false;
     }
-    commit_forget(log);
+    group_commit_cancel(log);
     log->owner.failed_pending = true;
-    log_announce(log);
+    log_notify_owner(log);
 }
 
 void log_fail(struct log *log, enum err error, const struct err_text *text)
@@ -32,7 +32,7 @@ void log_fail(struct log *log, enum err error, const struct err_text *text)
     if (log->failed) {
         return;
     }
-    log_give_up(log, error, text);
+    log_fail_alone(log, error, text);
     if (error != ERR_CORRUPT) {
         dir_fail(log->dir, error, text);
         return;
@@ -57,7 +57,7 @@ void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text)
                 "disk and restart the broker: %s",
                 dir->path, text->text);
     dir_stop_checkpoints(dir);
-    dir_stop_waiting(dir);
+    disk_space_stop_polling(dir);
     cleaner_stop(dir);
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         struct log *log = entry->log;

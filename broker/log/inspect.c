@@ -12,16 +12,16 @@ enum err log_inspect_file(struct env_fs *fs, const char *path, int64_t from_offs
         return error;
     }
     error = env_fs_size(fs, file, &size_bytes, text);
-    struct scan scan;
-    scan_init(&scan, fs, file, 0, size_bytes);
+    struct batch_scanner scan;
+    batch_scanner_init(&scan, fs, file, 0, size_bytes);
     while (error == ERR_NONE && scan.at < size_bytes) {
-        struct scanned next;
-        error = scan_next(&scan, true, &next, text);
+        struct scanned_batch next;
+        error = batch_scanner_next(&scan, true, &next, text);
         if (error == ERR_NONE && next.batch.base_offset >= from_offset) {
             visit(ctx, &next.batch, next.bytes);
         }
     }
-    scan_free(&scan);
+    batch_scanner_free(&scan);
     env_file_unref(file);
     return error;
 }

@@ -5,7 +5,7 @@
 static void task_release(void *self)
 {
     struct task *task = self;
-    list_remove(&task->parked);
+    list_remove(&task->delay_node);
     if (task->release != NULL) {
         task->release(task);
     }
@@ -13,7 +13,7 @@ static void task_release(void *self)
 
 /* Records the I/O error for the next broker process, which may see the same page cache. Failure is
  * ignored: a file system that cannot create a file needs a remount, which drops the cache. */
-static void leave_doubt(struct env_fs *fs, const char *dir_path)
+static void mark_write_failure(struct env_fs *fs, const char *dir_path)
 {
     struct env_file *file = NULL;
     char *path = path_join(dir_path, DIR_DOUBT_FILE);
@@ -27,7 +27,7 @@ static void task_run(void *self, struct env_fs *fs)
     struct task *task = self;
     task->run(task, fs);
     if (task->error == ERR_IO) {
-        leave_doubt(fs, task->dir->path);
+        mark_write_failure(fs, task->dir->path);
     }
 }
 
@@ -54,7 +54,7 @@ void *task_new(size_t size, struct log_dir *dir, struct log *log)
     struct task *task = env_task_new(size, log != NULL ? &log->tasks : &dir->tasks, &task_ops);
     task->dir = dir;
     task->log = log;
-    list_init(&task->parked);
+    list_init(&task->delay_node);
     return task;
 }
 
@@ -65,20 +65,20 @@ void task_submit(struct task *task, struct env_lane *lane)
     env_job_submit(task->dir->env, lane, &task->base.job);
 }
 
-void task_skip(struct task *task)
+void task_cancel(struct task *task)
 {
     task->error = ERR_CANCELLED;
     task->base.job.done(&task->base.job);
 }
 
-static void skip(struct task *task, struct env_fs *fs)
+static void run_cancelled(struct task *task, struct env_fs *fs)
 {
     (void)fs;
     task->error = ERR_CANCELLED;
 }
 
-void log_wait_for_cut(struct log *log, struct task *task)
+void log_wait_for_truncation(struct log *log, struct task *task)
 {
-    task->run = skip;
+    task->run = run_cancelled;
     task_submit(task, log->writer.queue);
 }

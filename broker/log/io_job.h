@@ -6,7 +6,7 @@
 
 struct task {
     struct env_task base;
-    struct list parked; /* in dir_cleaner.delayed_reads */
+    struct list delay_node; /* in dir_cleaner.delayed_reads */
     struct log_dir *dir;
     struct log *log;                                   /* NULL if the directory owns the task */
     void (*run)(struct task *task, struct env_fs *fs); /* on a worker; sets error and text */
@@ -21,6 +21,6 @@ struct task {
 void *task_new(size_t size, struct log_dir *dir, struct log *log);
 void task_submit(struct task *task, struct env_lane *lane);
 /* Completes a task that was never submitted, with ERR_CANCELLED. */
-void task_skip(struct task *task);
+void task_cancel(struct task *task);
 
 #endif

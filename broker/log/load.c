@@ -27,7 +27,7 @@ void load_release(struct task *task)
     epochs_free(&load->epochs);
     producers_free(&load->producers);
     mem_free(load->bases);
-    mem_free(load->known);
+    mem_free(load->manifest);
     mem_free(load->snapshots);
     free_names(load->leftovers, load->leftover_count);
     free_names(load->swaps, load->swap_count);
@@ -106,7 +106,7 @@ static enum err write_metadata(struct load *load, struct env_fs *fs)
 
 /* Syncs the parent directory before writing partition.metadata, so that the file's presence implies
  * a durable directory entry. After a crash in between, the next open repeats both steps. */
-static enum err found_directory(struct load *load, struct env_fs *fs)
+static enum err init_directory(struct load *load, struct env_fs *fs)
 {
     enum err e = env_fs_sync_dir(fs, load->dir_path, &load->task.text);
     return e == ERR_NONE && !uuid_is_zero(&load->topic_id) ? write_metadata(load, fs) : e;
@@ -115,13 +115,13 @@ static enum err found_directory(struct load *load, struct env_fs *fs)
 static enum err create(struct load *load, struct env_fs *fs)
 {
     load->opened.created = true;
-    return found_directory(load, fs);
+    return init_directory(load, fs);
 }
 
 static enum err check_metadata(struct load *load, struct env_fs *fs)
 {
     if (!load->found_metadata) {
-        return found_directory(load, fs);
+        return init_directory(load, fs);
     }
     bool used = load->base_count > 0 || load->snapshot_count > 0;
     struct bytes content = {0};
@@ -133,17 +133,17 @@ static enum err check_metadata(struct load *load, struct env_fs *fs)
         if (!used && (e != ERR_NONE || uuid_equal(&found, &load->topic_id))) {
             /* The directory has no data, so its creation may have been interrupted. The file may be
              * incomplete or unsynced, and is written again. */
-            e = found_directory(load, fs);
+            e = init_directory(load, fs);
             found = load->topic_id;
         } else if (e != ERR_NONE) {
             err_wrap(&load->task.text, "%s is corrupt", path);
         }
     }
     if (e == ERR_NONE && !uuid_equal(&found, &load->topic_id) && !uuid_is_zero(&load->topic_id)) {
-        char has[UUID_TEXT_BYTES];
-        char wants[UUID_TEXT_BYTES];
+        char actual[UUID_TEXT_BYTES];
+        char expected[UUID_TEXT_BYTES];
         err_set(&load->task.text, "%s belongs to topic id %s, not to %s", load->path,
-                uuid_format(&found, has), uuid_format(&load->topic_id, wants));
+                uuid_format(&found, actual), uuid_format(&load->topic_id, expected));
         e = ERR_STALE;
     }
     mem_free(path);
@@ -174,21 +174,21 @@ static enum err finish_swap(struct load *load, struct env_fs *fs, const char *na
     char *from = path_join(load->path, name);
     char *to = segment_path(load->path, base, ".log");
     struct env_file *file = NULL;
-    struct segment_facts facts = {.base_offset = base};
+    struct segment_summary summary = {.base_offset = base};
     int64_t size = 0;
     enum err e = env_fs_open(fs, from, ENV_OPEN_READ, &file, &load->task.text);
     if (e == ERR_NONE) {
         e = env_fs_size(fs, file, &size, &load->task.text);
     }
     if (e == ERR_NONE) {
-        e = segment_walk(fs, file, size, INT64_MAX, true, load->index_interval_bytes, &facts, NULL,
-                         NULL, &load->task.text);
+        e = segment_scan(fs, file, size, INT64_MAX, true, load->index_interval_bytes, &summary,
+                         NULL, NULL, &load->task.text);
     }
     for (size_t i = 0; e == ERR_NONE && i < load->base_count; i++) {
         /* The segment with the same base offset is removed even if the .swap file is empty, so that
          * its stale indexes are not reused. */
         if (load->bases[i] == base ||
-            (load->bases[i] > base && load->bases[i] < facts.end_offset)) {
+            (load->bases[i] > base && load->bases[i] < summary.end_offset)) {
             e = load_remove_segment(load, fs, load->bases[i], load->bases[i] == base);
         }
     }
@@ -202,14 +202,14 @@ static enum err finish_swap(struct load *load, struct env_fs *fs, const char *na
     if (e == ERR_NONE) {
         e = env_fs_sync_dir(fs, load->path, &load->task.text);
     }
-    index_free(&facts.index);
+    index_free(&summary.index);
     env_file_unref(file);
     mem_free(from);
     mem_free(to);
     return e;
 }
 
-static enum err tidy(struct load *load, struct env_fs *fs)
+static enum err clean_up_directory(struct load *load, struct env_fs *fs)
 {
     enum err e = remove_leftovers(load, fs);
     for (size_t i = 0; e == ERR_NONE && i < load->swap_count; i++) {
@@ -240,7 +240,7 @@ void load_run(struct task *task, struct env_fs *fs)
     } else if (e == ERR_NONE) {
         e = check_metadata(load, fs);
         if (e == ERR_NONE) {
-            e = tidy(load, fs);
+            e = clean_up_directory(load, fs);
         }
     }
     if (e == ERR_NONE) {

@@ -15,22 +15,22 @@ struct load {
     bool fresh; /* the directory is created later, by the first write */
     bool clean;
     bool old_time_indexes;
-    bool doubt;  /* data that is read may exist only in the page cache */
-    bool verify; /* check the CRC of every batch in the log */
+    bool had_write_failure; /* data that is read may exist only in the page cache */
+    bool verify;            /* check the CRC of every batch in the log */
     bool compacted;
     int32_t index_interval_bytes;
     int64_t recovery_point; /* -1 if unknown */
     int64_t high_watermark;
     int64_t start_offset;
-    struct known_segment *known;
-    size_t known_count;
+    struct known_segment *manifest;
+    size_t manifest_count;
     /* Results. */
     struct log_opened opened;
-    struct segment_facts *segments;
+    struct segment_summary *segments;
     size_t segment_count;
     size_t segment_capacity;
     struct epochs epochs;
-    bool epochs_kept; /* leader-epoch-checkpoint already matches `epochs` */
+    bool epoch_file_current; /* leader-epoch-checkpoint already matches `epochs` */
     struct producers producers;
     /* Working state of the job. */
     int64_t *bases;

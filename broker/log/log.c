@@ -24,12 +24,12 @@ struct log_config log_config_default(void)
                                .delete_retention_ms = 86400000};
 }
 
-void log_announce(struct log *log)
+void log_notify_owner(struct log *log)
 {
     env_post(log->env, &log->owner.post);
 }
 
-void log_leave(struct log *log)
+void log_detach(struct log *log)
 {
     struct dir_entry *entry = log->entry;
     if (entry == NULL) {
@@ -69,15 +69,15 @@ size_t log_segment_index(const struct log *log, int64_t offset)
     return low;
 }
 
-bool log_is_cut(const struct log *log, enum err error)
+bool log_read_hit_truncation(const struct log *log, enum err error)
 {
     return error != ERR_NONE && log_is_truncating(log) && log->writer.busy;
 }
 
-bool log_changed(const struct log *log, uint32_t generation, uint32_t layout, enum err error)
+bool log_read_is_stale(const struct log *log, uint32_t generation, uint32_t layout, enum err error)
 {
     return generation != log->generation || layout != log->layout || error == ERR_CANCELLED ||
-           log_is_cut(log, error);
+           log_read_hit_truncation(log, error);
 }
 
 void log_add_segment(struct log *log, struct segment *segment)
@@ -85,8 +85,8 @@ void log_add_segment(struct log *log, struct segment *segment)
     int64_t jitter_ms = log->config.segment_jitter_ms;
     int64_t segment_ms = log->config.segment_ms;
     if (jitter_ms > 0) {
-        uint64_t most = (uint64_t)(jitter_ms < segment_ms ? jitter_ms : segment_ms);
-        segment->jitter_ms = (int64_t)(env_random(log->env) % most);
+        uint64_t upper_bound = (uint64_t)(jitter_ms < segment_ms ? jitter_ms : segment_ms);
+        segment->jitter_ms = (int64_t)(env_random(log->env) % upper_bound);
     }
     ASSERT(log->segment_count == 0 || log_active(log)->end_offset <= segment->base_offset);
     *MEM_PUSH(log->segments, log->segment_count, log->segment_capacity) = segment;
@@ -122,7 +122,7 @@ int64_t log_bytes(const struct log *log)
     return log->bytes;
 }
 
-const struct err_text *log_why(const struct log *log)
+const struct err_text *log_error_text(const struct log *log)
 {
     static const struct err_text none = {""};
     return log->error_text != NULL ? log->error_text : &none;

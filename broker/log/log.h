@@ -104,7 +104,8 @@ int log_dir_partitions(const struct log_dir *dir);
 /* Renames the directory of a partition that is not open to TOPIC-PARTITION.UNIQUE-stray, which the
  * broker never reads or removes, and logs `reason`. `done` may be NULL. ERR_NO_SPACE leaves
  * everything unchanged; any other error takes the log directory offline. */
-void log_dir_set_aside(struct log_dir *dir, const char *topic, int32_t partition, const char *why,
+void log_dir_set_aside(struct log_dir *dir, const char *topic, int32_t partition,
+                       const char *reason,
                        void (*done)(void *ctx, enum err error, const struct err_text *text),
                        void *ctx);
 /* Writes a marker stating that, from this broker epoch on, records are synced before they are
@@ -208,7 +209,7 @@ void log_free(struct log *log);
 void log_configure(struct log *log, const struct log_config *config);
 /* Moves the log's syncs to a separate group commit, so that they do not delay other logs. The
  * default is false. */
-void log_sync_apart(struct log *log, bool apart);
+void log_sync_apart(struct log *log, bool separate);
 const struct log_config *log_configuration(const struct log *log);
 
 int64_t log_start(const struct log *log);
@@ -281,8 +282,8 @@ struct log_read {
     /* The remaining fields are private to the log. */
     struct log *log;
     void *log_task;
-    bool log_copies; /* the file could not be pinned, so the range is copied */
-    bool log_waits;  /* the read must wait for a running truncation */
+    bool must_copy;         /* the file could not be pinned, so the range is copied */
+    bool awaits_truncation; /* the read must wait for a running truncation */
 };
 
 /* Reads whole batches, starting with the one that contains read->offset. Returns true if the result
@@ -304,7 +305,7 @@ struct log_lookup {
     int32_t leader_epoch;
     struct err_text text;
     struct log *log;
-    bool log_waits; /* private: the lookup must wait for a running truncation */
+    bool awaits_truncation; /* private: the lookup must wait for a running truncation */
 };
 /* Finds the first record whose timestamp is at least timestamp_ms, for ListOffsets. The resulting
  * offset is -1 if there is none. `done` is always called later, with ERR_CANCELLED if the log was

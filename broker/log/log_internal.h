@@ -16,7 +16,7 @@
 enum log_state { LOG_OPENING, LOG_OPEN, LOG_CLOSING, LOG_CLOSED, LOG_DELETING, LOG_BROKEN };
 
 /* A batch that has offsets but is not written yet. */
-struct pending {
+struct pending_batch {
     struct list node;
     struct buf *buf; /* a counted reference */
     size_t at;
@@ -116,8 +116,8 @@ enum cleaning_state {
 
 struct log_cleaning {
     enum cleaning_state state;
-    struct clean *compaction; /* NULL in CLEANING_IDLE */
-    bool cancelled;           /* stop after the current step or swap */
+    struct compaction *compaction; /* NULL in CLEANING_IDLE */
+    bool cancelled;                /* stop after the current step or swap */
 };
 
 enum closing_state {
@@ -163,7 +163,7 @@ struct log {
     struct segment **segments; /* sorted by base offset; the last one is active */
     size_t segment_count;
     size_t segment_capacity;
-    struct recents positions;
+    struct position_cache positions;
     struct epochs epochs;
     struct producers producers;
     bool producers_known; /* false while a truncation rebuilds producer state */
@@ -184,23 +184,23 @@ struct log {
 /* Submits the load job, unless it must still wait for a rename or a checkpoint. */
 void log_open_step(struct log *log);
 /* Detaches the log from its directory entry, so that the partition can be opened again. */
-void log_leave(struct log *log);
+void log_detach(struct log *log);
 /* Takes the log offline. Any error other than ERR_CORRUPT also takes its directory offline. */
 void log_fail(struct log *log, enum err error, const struct err_text *text);
 /* Takes only this log offline. The directory will not get a clean shutdown marker. */
-void log_give_up(struct log *log, enum err error, const struct err_text *text);
+void log_fail_alone(struct log *log, enum err error, const struct err_text *text);
 /* Continues a pending close or deletion if the log has no jobs in flight. */
-void log_settle(struct log *log);
+void log_close_step(struct log *log);
 /* Lets a deletion that ran out of disk space be retried. */
 void log_unblock_delete(struct log *log);
 /* Schedules delivery of the events that are pending in log->owner. */
-void log_announce(struct log *log);
+void log_notify_owner(struct log *log);
 struct log_view log_view_of(const struct log *log);
 bool log_is_truncating(const struct log *log);
 /* Returns true while the cleaner is replacing segment files. */
 bool log_is_swapping(const struct log *log);
 /* Returns the message of the error that failed the log, or an empty text. */
-const struct err_text *log_why(const struct log *log);
+const struct err_text *log_error_text(const struct log *log);
 struct segment *log_active(const struct log *log); /* NULL if the log has no segments */
 /* Returns the index of the first segment that ends above `offset`, or segment_count if none
  * does. */
@@ -210,37 +210,40 @@ size_t log_first_unsettled(const struct log *log);
 void log_add_segment(struct log *log, struct segment *segment);
 /* Returns true if a read job that began at `generation` and `layout` must be repeated: it was
  * cancelled, the files have changed, or it failed during a truncation. */
-bool log_changed(const struct log *log, uint32_t generation, uint32_t layout, enum err error);
+bool log_read_is_stale(const struct log *log, uint32_t generation, uint32_t layout, enum err error);
 /* Returns true if a read failed while a truncation is running, so an immediate retry is useless. */
-bool log_is_cut(const struct log *log, enum err error);
+bool log_read_hit_truncation(const struct log *log, enum err error);
 /* Completes a read task with ERR_CANCELLED after the running write or truncation, for a retry. */
-void log_wait_for_cut(struct log *log, struct task *task);
-void log_drop_memory(struct log *log);
+void log_wait_for_truncation(struct log *log, struct task *task);
+void log_destroy(struct log *log);
 
-void queue_add(struct log *log, struct buf *buf, size_t at, const struct batch *batch);
-/* Schedules queue_flush, which starts the writes, truncation, rolls and deletions that are due. */
+/* Queues the batch at byte `at` of `buf` and advances the assigned end offset. */
+void write_queue_add(struct log *log, struct buf *buf, size_t at, const struct batch *batch);
+/* Schedules write_queue_run, which starts the writes, truncation, rolls and deletions that are due.
+ */
 void queue_flush_soon(struct log *log);
-void queue_flush(struct env_post *post);
+void write_queue_run(struct env_post *post);
 /* Drops the queued batches that contain `offset` or later offsets. */
-void queue_drop(struct log *log, int64_t offset);
+void write_queue_drop(struct log *log, int64_t offset);
 /* Seals the active segment and starts a new one at `base_offset`. Does nothing if the active
  * segment is empty. */
 void queue_roll(struct log *log, int64_t base_offset);
 /* Assigns file positions to the batches that were appended during a truncation. */
-void queue_undefer(struct log *log);
+void write_queue_add_deferred(struct log *log);
 
+/* Flushes a sealed, completely written segment in the background. */
 void roll_submit(struct log *log, struct segment *segment);
 
 /* Schedules a write of leader-epoch-checkpoint if a change affects written records. */
-void epochs_save(struct log *log);
+void epoch_checkpoint_schedule(struct log *log);
 /* Returns true if an epoch that starts below `offset` is missing from leader-epoch-checkpoint. */
 bool epochs_wait(const struct log *log, int64_t offset);
 /* Removes the epochs that start at or above `offset`. The checkpoint file is then stale, because
  * batches of an older epoch may be appended at those offsets. */
-void epochs_cut(struct log *log, int64_t offset);
+void epoch_checkpoint_truncate(struct log *log, int64_t offset);
 
 /* Submits the pending truncation if nothing blocks it. Returns true while there is a truncation. */
-bool cut_step(struct log *log);
+bool truncation_step(struct log *log);
 /* Returns an end offset that recovery is certain to reach. This is the durable end offset, or less
  * during and shortly after a truncation. */
 int64_t log_shown_end(const struct log *log);
@@ -248,6 +251,7 @@ int64_t log_shown_end(const struct log *log);
 /* Confirms the segment's age in the background, then applies retention again. */
 void timestamp_check_start(struct log *log, const struct segment *segment, int64_t high_watermark);
 
+/* Starts deleting the segments below the log start offset once their checkpoint is on disk. */
 void retention_step(struct log *log);
 
 #endif

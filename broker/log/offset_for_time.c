@@ -22,7 +22,7 @@ struct lookup_task {
     uint32_t layout;
     int64_t timestamp_ms;
     bool largest;
-    bool guess; /* this is the first segment of a MAX_TIMESTAMP search */
+    bool is_first_candidate; /* this is the first segment of a MAX_TIMESTAMP search */
     int64_t start_offset;
     int64_t limit_offset;
     /* Results. */
@@ -40,7 +40,7 @@ static void lookup_release(struct task *task)
 
 /* A malformed batch, stored before produce validated records, matches from its first offset, so
  * that no record is skipped. */
-static void take_batch(struct lookup_task *t, const struct batch *batch)
+static void match_whole_batch(struct lookup_task *t, const struct batch *batch)
 {
     t->offset = batch->base_offset > t->start_offset ? batch->base_offset : t->start_offset;
     t->found_timestamp_ms = batch->max_timestamp;
@@ -49,7 +49,8 @@ static void take_batch(struct lookup_task *t, const struct batch *batch)
 
 /* Finds the batch's first record in the offset range with a timestamp of at least
  * `timestamp_ms`. */
-static void look_in_batch(struct lookup_task *t, const struct scanned *found, int64_t timestamp_ms)
+static void search_batch(struct lookup_task *t, const struct scanned_batch *found,
+                         int64_t timestamp_ms)
 {
     struct record_walk walk;
     struct record record;
@@ -64,37 +65,39 @@ static void look_in_batch(struct lookup_task *t, const struct scanned *found, in
         }
     }
     if (walk.in.error != ERR_NONE) {
-        take_batch(t, &found->batch);
+        match_whole_batch(t, &found->batch);
     }
     record_walk_free(&walk);
 }
 
 /* Reads the header of the next batch that overlaps the offset range, or returns ERR_NOT_FOUND.
  * *next tracks the end offset of the previous batch. */
-static enum err next_batch(struct lookup_task *t, struct scan *scan, int64_t *next,
-                           struct scanned *found)
+static enum err next_batch(struct lookup_task *t, struct batch_scanner *scan, int64_t *next,
+                           struct scanned_batch *found)
 {
     enum err e = ERR_NONE;
     do {
-        e = *next >= t->limit_offset ? ERR_NOT_FOUND : scan_next(scan, false, found, &t->task.text);
+        e = *next >= t->limit_offset ? ERR_NOT_FOUND
+                                     : batch_scanner_next(scan, false, found, &t->task.text);
         *next = e == ERR_NONE ? batch_next_offset(&found->batch) : *next;
     } while (e == ERR_NONE && *next <= t->start_offset);
     return e == ERR_NONE && found->batch.base_offset >= t->limit_offset ? ERR_NOT_FOUND : e;
 }
 
 /* Reads the current batch again with its records, and checks its CRC. */
-static enum err read_whole(struct lookup_task *t, struct scan *scan, struct scanned *found)
+static enum err read_whole(struct lookup_task *t, struct batch_scanner *scan,
+                           struct scanned_batch *found)
 {
     scan->at = found->position;
-    return scan_next(scan, true, found, &t->task.text);
+    return batch_scanner_next(scan, true, found, &t->task.text);
 }
 
-static enum err look_first(struct lookup_task *t, struct env_fs *fs)
+static enum err search_by_timestamp(struct lookup_task *t, struct env_fs *fs)
 {
-    struct scan scan;
-    struct scanned found;
+    struct batch_scanner scan;
+    struct scanned_batch found;
     int64_t next = t->base_offset;
-    scan_init(&scan, fs, t->file, t->from, t->file_size);
+    batch_scanner_init(&scan, fs, t->file, t->from, t->file_size);
     scan.exact_timestamps = true;
     enum err e = ERR_NONE;
     while (t->offset < 0 && (e = next_batch(t, &scan, &next, &found)) == ERR_NONE) {
@@ -105,14 +108,14 @@ static enum err look_first(struct lookup_task *t, struct env_fs *fs)
         if (e != ERR_NONE) {
             break;
         }
-        look_in_batch(t, &found, t->timestamp_ms);
+        search_batch(t, &found, t->timestamp_ms);
     }
-    scan_free(&scan);
+    batch_scanner_free(&scan);
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
 /* Returns the largest timestamp among the batch's records that lie in the offset range. */
-static int64_t largest_left(const struct lookup_task *t, const struct scanned *found)
+static int64_t largest_in_range(const struct lookup_task *t, const struct scanned_batch *found)
 {
     struct record_walk walk;
     struct record record;
@@ -131,56 +134,56 @@ static int64_t largest_left(const struct lookup_task *t, const struct scanned *f
 
 /* Finds the batch with the largest timestamp; *largest is -1 if there is none. *largest_empty is
  * the largest header timestamp among batches that compaction has emptied. */
-static enum err scan_largest(struct lookup_task *t, struct scan *scan, struct scanned *best,
-                             int64_t *largest, int64_t *hollow)
+static enum err scan_largest(struct lookup_task *t, struct batch_scanner *scan,
+                             struct scanned_batch *best, int64_t *largest, int64_t *largest_empty)
 {
-    struct scanned found;
+    struct scanned_batch found;
     int64_t next = t->base_offset;
     enum err e = ERR_NONE;
     *largest = -1;
-    *hollow = -1;
+    *largest_empty = -1;
     while ((e = next_batch(t, scan, &next, &found)) == ERR_NONE) {
-        int64_t its = found.batch.max_timestamp;
+        int64_t timestamp = found.batch.max_timestamp;
         if (found.batch.records_count == 0) {
-            *hollow = its > *hollow ? its : *hollow;
+            *largest_empty = timestamp > *largest_empty ? timestamp : *largest_empty;
             continue;
         }
-        if (its > *largest &&
+        if (timestamp > *largest &&
             (found.batch.base_offset < t->start_offset || next > t->limit_offset)) {
             e = read_whole(t, scan, &found);
             if (e != ERR_NONE) {
                 break;
             }
-            its = largest_left(t, &found);
+            timestamp = largest_in_range(t, &found);
         }
-        if (its > *largest) {
-            *largest = its;
+        if (timestamp > *largest) {
+            *largest = timestamp;
             *best = found;
         }
     }
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
-static enum err look_largest(struct lookup_task *t, struct env_fs *fs)
+static enum err search_max_timestamp(struct lookup_task *t, struct env_fs *fs)
 {
-    struct scan scan;
-    struct scanned best = {0};
+    struct batch_scanner scan;
+    struct scanned_batch best = {0};
     int64_t largest = -1;
-    int64_t hollow = -1;
-    scan_init(&scan, fs, t->file, t->from, t->file_size);
+    int64_t largest_empty = -1;
+    batch_scanner_init(&scan, fs, t->file, t->from, t->file_size);
     scan.exact_timestamps = true;
-    enum err e = scan_largest(t, &scan, &best, &largest, &hollow);
-    if (e == ERR_NONE && hollow > largest && t->from > 0) {
+    enum err e = scan_largest(t, &scan, &best, &largest, &largest_empty);
+    if (e == ERR_NONE && largest_empty > largest && t->from > 0) {
         scan.at = 0; /* The index pointed to an emptied batch, so scan the whole segment. */
-        e = scan_largest(t, &scan, &best, &largest, &hollow);
+        e = scan_largest(t, &scan, &best, &largest, &largest_empty);
     }
     if (e == ERR_NONE && largest >= 0) {
         e = read_whole(t, &scan, &best);
         if (e == ERR_NONE) {
-            look_in_batch(t, &best, largest);
+            search_batch(t, &best, largest);
         }
     }
-    scan_free(&scan);
+    batch_scanner_free(&scan);
     return e;
 }
 
@@ -224,7 +227,7 @@ static void lookup_run(struct task *task, struct env_fs *fs)
                       : time_floor_on_disk(t, fs);
     }
     if (e == ERR_NONE) {
-        e = t->largest ? look_largest(t, fs) : look_first(t, fs);
+        e = t->largest ? search_max_timestamp(t, fs) : search_by_timestamp(t, fs);
     }
     if (e == ERR_CORRUPT) {
         err_wrap(&task->text, "%s/%020lld.log is corrupt", t->path, (long long)t->base_offset);
@@ -232,7 +235,7 @@ static void lookup_run(struct task *task, struct env_fs *fs)
     task->error = e;
 }
 
-static void answer(struct log_lookup *lookup, enum err error)
+static void complete_lookup(struct log_lookup *lookup, enum err error)
 {
     lookup->error = error;
     lookup->done(lookup);
@@ -240,7 +243,7 @@ static void answer(struct log_lookup *lookup, enum err error)
 
 static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_base);
 
-static void take(struct log_lookup *lookup, const struct lookup_task *t)
+static void keep_better_result(struct log_lookup *lookup, const struct lookup_task *t)
 {
     int64_t best = lookup->found_timestamp_ms;
     if (t->offset >= 0 && (lookup->offset < 0 || t->found_timestamp_ms > best ||
@@ -257,15 +260,15 @@ static void lookup_finished(struct task *task)
     struct log *log = task->log;
     struct log_lookup *lookup = t->lookup;
     if (log->state != LOG_OPEN) {
-        answer(lookup, ERR_CANCELLED);
+        complete_lookup(lookup, ERR_CANCELLED);
         return;
     }
     /* If the log start offset has advanced, the error may only mean that the segment was
      * deleted. */
-    if (log_changed(log, t->generation, t->layout, task->error) ||
+    if (log_read_is_stale(log, t->generation, t->layout, task->error) ||
         (task->error != ERR_NONE && t->start_offset != log->start)) {
         lookup->offset = -1;
-        lookup->log_waits = log_is_cut(log, task->error);
+        lookup->awaits_truncation = log_read_hit_truncation(log, task->error);
         dispatch(log, lookup, -1);
         return;
     }
@@ -275,19 +278,19 @@ static void lookup_finished(struct task *task)
             log_fail(log, task->error, &task->text);
         }
         err_wrap(&lookup->text, "find an offset by timestamp in %s", log->name);
-        answer(lookup, task->error);
+        complete_lookup(lookup, task->error);
         return;
     }
-    take(lookup, t);
+    keep_better_result(lookup, t);
     if (t->base_offset < 0 || (lookup->offset >= 0 && !t->largest)) {
-        answer(lookup, ERR_NONE);
+        complete_lookup(lookup, ERR_NONE);
         return;
     }
-    dispatch(log, lookup, t->guess ? 0 : t->base_offset + 1);
+    dispatch(log, lookup, t->is_first_candidate ? 0 : t->base_offset + 1);
 }
 
 /* Returns true if `segment` may contain a better match than the current result. */
-static bool worth_it(const struct log_lookup *lookup, const struct segment *segment)
+static bool may_improve_result(const struct log_lookup *lookup, const struct segment *segment)
 {
     if (segment->written == 0) {
         return false;
@@ -343,12 +346,12 @@ static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_ba
     }
     int64_t limit = lookup->limit_offset;
     size_t i = log_segment_index(log, log->start);
-    task->guess = lookup->timestamp_ms == LOG_MAX_TIMESTAMP && from_base < 0;
-    if (task->guess) {
+    task->is_first_candidate = lookup->timestamp_ms == LOG_MAX_TIMESTAMP && from_base < 0;
+    if (task->is_first_candidate) {
         i = latest_segment(log, i, limit);
     }
-    while (i < log->segment_count &&
-           (log->segments[i]->base_offset < from_base || !worth_it(lookup, log->segments[i]))) {
+    while (i < log->segment_count && (log->segments[i]->base_offset < from_base ||
+                                      !may_improve_result(lookup, log->segments[i]))) {
         i++;
     }
     task->lookup = lookup;
@@ -382,9 +385,9 @@ static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_ba
     if (log->jobs.read_queue == NULL) {
         log->jobs.read_queue = env_lane_open(log->env, ENV_WORKER_READ);
     }
-    if (lookup->log_waits) {
-        log_wait_for_cut(log, &task->task);
-    } else if (segment == NULL || !clean_parks(&task->task, segment)) {
+    if (lookup->awaits_truncation) {
+        log_wait_for_truncation(log, &task->task);
+    } else if (segment == NULL || !cleaner_delay_read(&task->task, segment)) {
         task_submit(&task->task, log->jobs.read_queue);
     }
 }
@@ -397,6 +400,6 @@ void log_lookup(struct log *log, struct log_lookup *lookup)
     lookup->offset = -1;
     lookup->found_timestamp_ms = -1;
     lookup->leader_epoch = -1;
-    lookup->log_waits = false;
+    lookup->awaits_truncation = false;
     dispatch(log, lookup, -1);
 }

@@ -5,10 +5,10 @@
 #include "broker/log/load.h"
 #include "common/base/assert.h"
 
-static void take_load(struct log *log, struct load *load)
+static void apply_load(struct log *log, struct load *load)
 {
     for (size_t i = 0; i < load->segment_count; i++) {
-        struct segment *segment = segment_of_facts(&load->segments[i], env_wall_ms(log->env));
+        struct segment *segment = segment_from_summary(&load->segments[i], env_wall_ms(log->env));
         segment->exists = true;
         segment->age_unconfirmed = segment->size > 0;
         segment->sealed = i + 1 < load->segment_count;
@@ -26,7 +26,7 @@ static void take_load(struct log *log, struct load *load)
     log->epochs = load->epochs;
     load->epochs = (struct epochs){0};
     log->epoch_file.dirty = true;
-    log->epoch_file.end_offset = load->epochs_kept ? log->assigned : 0;
+    log->epoch_file.end_offset = load->epoch_file_current ? log->assigned : 0;
     producers_swap(&log->producers, &load->producers);
     log->producers_known = true;
     int64_t high_watermark = load->high_watermark;
@@ -45,7 +45,7 @@ static void take_load(struct log *log, struct load *load)
 }
 
 /* Returns true unless the error indicates a failure of the whole disk. */
-static bool is_own_error(enum err error)
+static bool is_partition_error(enum err error)
 {
     return error == ERR_NONE || error == ERR_CORRUPT || error == ERR_STALE ||
            error == ERR_NO_SPACE || error == ERR_CANCELLED;
@@ -69,16 +69,16 @@ static void load_finished(struct task *task)
         /* A log that failed to open must be recovered again at the next start. */
         log->dir->close.unclean = log->dir->close.unclean || !load->fresh;
         log->state = LOG_BROKEN;
-        if (!is_own_error(task->error)) {
+        if (!is_partition_error(task->error)) {
             dir_fail(log->dir, task->error, &load->opened.text);
         }
         log->opening.done(log->owner.ctx, log, &load->opened);
         return;
     }
-    take_load(log, load);
+    apply_load(log, load);
     log->state = LOG_OPEN;
     if (epochs_wait(log, log->written)) {
-        epochs_save(log); /* Persist the epochs that recovery found in the batches. */
+        epoch_checkpoint_schedule(log); /* Persist the epochs that recovery found in the batches. */
     }
     log->entry->clean =
         load->clean && load->opened.cut_bytes == 0 && load->opened.recovered_bytes == 0;
@@ -92,7 +92,7 @@ static void load_finished(struct task *task)
     log->opening.done(log->owner.ctx, log, &load->opened);
 }
 
-static void news(struct env_post *post)
+static void deliver_events(struct env_post *post)
 {
     struct log *log = CONTAINER_OF(post, struct log, owner.post);
     bool written = log->owner.written_pending;
@@ -108,7 +108,7 @@ static void news(struct env_post *post)
     }
     if (failed) {
         if (log->owner.events.failed != NULL) {
-            log->owner.events.failed(log->owner.ctx, log, log->error, log_why(log));
+            log->owner.events.failed(log->owner.ctx, log, log->error, log_error_text(log));
         }
         return;
     }
@@ -124,23 +124,23 @@ static void news(struct env_post *post)
     }
 }
 
-static void settle(struct env_post *post)
+static void on_close_post(struct env_post *post)
 {
-    log_settle(CONTAINER_OF(post, struct log, closing.post));
+    log_close_step(CONTAINER_OF(post, struct log, closing.post));
 }
 
 /* Copies the partition's checkpointed offsets and manifest entries into the load job. */
-static void take_entry(struct load *load, const struct log *log)
+static void copy_entry(struct load *load, const struct log *log)
 {
     struct dir_entry *entry = log->entry;
     load->fresh = !entry->on_disk && log->writer.worker != ENV_WORKER_META;
     load->clean = entry->clean;
     load->old_time_indexes = log->dir->old_time_indexes;
-    load->doubt = log->dir->had_write_failure;
-    load->known = entry->known;
-    load->known_count = entry->known_count;
-    entry->known = NULL;
-    known_drop(entry);
+    load->had_write_failure = log->dir->had_write_failure;
+    load->manifest = entry->manifest;
+    load->manifest_count = entry->manifest_count;
+    entry->manifest = NULL;
+    dir_entry_clear_manifest(entry);
     /* A log that was ever compacted may have offset gaps. */
     load->compacted = log->config.compacted || entry->cleaned >= 0;
     load->recovery_point = entry->recovery_point;
@@ -148,7 +148,7 @@ static void take_entry(struct load *load, const struct log *log)
     load->start_offset = entry->start < 0 ? 0 : entry->start;
 }
 
-static struct load *load_of(struct log *log)
+static struct load *load_new(struct log *log)
 {
     struct load *load = task_new(sizeof *load, log->dir, log);
     load->path = mem_strdup(log->path);
@@ -175,7 +175,7 @@ struct log *log_open(struct log_dir *dir, const char *topic, int32_t partition,
     struct log *log = mem_zalloc(sizeof *log);
     log->dir = dir;
     log->env = dir->env;
-    log->entry = dir_entry_of(dir, topic, partition);
+    log->entry = dir_find_or_add_entry(dir, topic, partition);
     ASSERT(log->entry->log == NULL);
     log->entry->log = log;
     log->topic_id = *topic_id;
@@ -195,13 +195,13 @@ struct log *log_open(struct log_dir *dir, const char *topic, int32_t partition,
     sync_member_init(&log->commit.sync, log);
     sync_member_init(&log->creation.sync, log);
     sync_member_init(&log->epoch_file.sync, log);
-    env_post_init(&log->writer.post, queue_flush);
+    env_post_init(&log->writer.post, write_queue_run);
     list_init(&log->writer.file_wait_node);
-    env_post_init(&log->owner.post, news);
-    env_post_init(&log->closing.post, settle);
+    env_post_init(&log->owner.post, deliver_events);
+    env_post_init(&log->closing.post, on_close_post);
     log->writer.queue = env_lane_open(dir->env, append);
     log->jobs.bulk_queue = env_lane_open(dir->env, ENV_WORKER_BULK);
-    log->opening.load = load_of(log);
+    log->opening.load = load_new(log);
     log_open_step(log);
     return log;
 }
@@ -211,42 +211,42 @@ void log_open_step(struct log *log)
     struct load *load = log->opening.load;
     const struct log_dir *dir = log->dir;
     const struct dir_entry *entry = log->entry;
-    bool untidy = !entry->on_disk && dir->checkpoints.completed < dir->checkpoints.purge;
-    bool in_vain = untidy && dir->space.full && dir->shutting_down;
-    if (load == NULL || (!dir->failed && (entry->going || (untidy && !in_vain)))) {
+    bool awaits_purge = !entry->on_disk && dir->checkpoints.completed < dir->checkpoints.purge;
+    bool cannot_wait = awaits_purge && dir->space.full && dir->shutting_down;
+    if (load == NULL || (!dir->failed && (entry->renaming || (awaits_purge && !cannot_wait)))) {
         return;
     }
     log->opening.load = NULL;
     if (dir->failed) { /* Its checkpoints may still describe a deleted partition. */
         load->task.error = dir->error;
         load->task.text = dir->text;
-    } else if (in_vain) {
+    } else if (cannot_wait) {
         load->task.error = ERR_CANCELLED;
         err_set(&load->task.text, "the broker is shutting down, and log directory %s is full",
                 dir->path);
     }
-    take_entry(load, log);
+    copy_entry(load, log);
     task_submit(&load->task, log->jobs.bulk_queue);
 }
 
-void log_drop_memory(struct log *log)
+void log_destroy(struct log *log)
 {
     env_post_cancel(log->env, &log->owner.post);
     env_post_cancel(log->env, &log->closing.post);
     env_post_cancel(log->env, &log->writer.post);
-    commit_forget(log);
+    group_commit_cancel(log);
     sync_group_leave(&log->creation.sync);
     sync_group_leave(&log->epoch_file.sync);
     list_remove(&log->writer.file_wait_node);
-    files_release(log);
-    clean_drop(log);
+    file_cache_unreserve(log);
+    cleaner_discard(log);
     env_tasks_free(&log->tasks);
-    queue_drop(log, -1);
+    write_queue_drop(log, -1);
     for (size_t i = 0; i < log->segment_count; i++) {
         segment_free(log->segments[i]);
     }
     mem_free(log->segments);
-    recents_free(&log->positions);
+    position_cache_free(&log->positions);
     epochs_free(&log->epochs);
     producers_free(&log->producers);
     env_lane_close(log->env, log->writer.queue);
@@ -262,17 +262,17 @@ void log_drop_memory(struct log *log)
 
 void log_free(struct log *log)
 {
-    log_leave(log);
-    log_drop_memory(log);
+    log_detach(log);
+    log_destroy(log);
 }
 
 void log_configure(struct log *log, const struct log_config *config)
 {
     log->config = *config;
     if (!config->compacted) {
-        clean_cancel(log); /* No more records may be removed. */
+        cleaner_cancel(log); /* No more records may be removed. */
     }
     if (log->state == LOG_OPEN) {
-        commit_consider(log);
+        group_commit_schedule(log);
     }
 }

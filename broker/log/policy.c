@@ -50,7 +50,7 @@ int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark,
     for (size_t i = 0; i < log->segment_count; i++) {
         const struct segment *segment = log->segments[i];
         if (end_of(log, i) > high_watermark ||
-            log->now_ms - segment_age_from(segment) <= log->config->retention_ms) {
+            log->now_ms - segment_largest_timestamp(segment) <= log->config->retention_ms) {
             break;
         }
         if (segment->age_unconfirmed && end_of(log, i) > log->start_offset) {
@@ -96,16 +96,18 @@ bool policy_compaction_overdue(const struct log_view *log, int64_t dirty_offset)
     return false;
 }
 
-struct dirt policy_cleanable(const struct log_view *log, int64_t dirty_offset, int64_t limit)
+struct cleanable_range policy_cleanable(const struct log_view *log, int64_t dirty_offset,
+                                        int64_t limit)
 {
-    struct dirt d = {.dirty_offset = dirty_offset};
+    struct cleanable_range d = {.dirty_offset = dirty_offset};
     int64_t min_lag_ms = log->config->min_compaction_lag_ms;
     for (size_t i = 0; i + 1 < log->segment_count; i++) {
         const struct segment *segment = log->segments[i];
         bool dirty = segment->end_offset > d.dirty_offset;
         if (!segment->settled || segment->working || segment->end_offset > limit ||
 
-            (dirty && min_lag_ms > 0 && log->now_ms - segment_age_from(segment) < min_lag_ms)) {
+            (dirty && min_lag_ms > 0 &&
+             log->now_ms - segment_largest_timestamp(segment) < min_lag_ms)) {
             break;
         }
         d.segments++;

@@ -16,7 +16,7 @@ struct log_view {
     int64_t now_ms; /* Unix time */
 };
 
-struct dirt {
+struct cleanable_range {
     int64_t dirty_offset; /* the first offset that has not been compacted */
     size_t segments;      /* number of cleanable segments at the start of the log */
     int64_t clean_bytes;
@@ -36,6 +36,7 @@ int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark,
 int64_t policy_start_by_size(const struct log_view *log, int64_t high_watermark);
 bool policy_compaction_overdue(const struct log_view *log, int64_t dirty_offset);
 /* Measures the cleanable segments that end at or below the offset `limit`. */
-struct dirt policy_cleanable(const struct log_view *log, int64_t dirty_offset, int64_t limit);
+struct cleanable_range policy_cleanable(const struct log_view *log, int64_t dirty_offset,
+                                        int64_t limit);
 
 #endif

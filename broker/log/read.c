@@ -14,12 +14,12 @@ enum { OPENING_MAX = 16 };
 
 struct read_task {
     struct task task;
-    struct list waiting;   /* in dir->files.waiting_reads */
+    struct list waiting;   /* in file_cache.waiting_reads */
     struct log_read *read; /* NULL once the read is cancelled */
     char *path;
     int64_t base_offset;
     struct env_file *file; /* if NULL, the job opens the file */
-    bool opening;          /* counted in dir->files.reads_opening */
+    bool opening;          /* counted in file_cache.reads_opening */
     bool opened;
     bool located; /* the range is already known from the batch position cache */
     bool index_on_disk;
@@ -38,7 +38,7 @@ struct read_task {
     int64_t at;
     int64_t size;
     int64_t next_offset;
-    bool beyond; /* the requested offset is past this segment's last batch */
+    bool past_end; /* the requested offset is past this segment's last batch */
     struct buf *bytes;
 };
 
@@ -54,34 +54,34 @@ static void read_release(struct task *task)
 /* Reads the next batch and checks its CRC. The CRC does not cover the base offset, so the offsets
  * are also compared with the neighbouring batches. *next is the end offset of the previous batch,
  * or -1 if unknown. A batch at or past the limit may be partly written; only its header is read. */
-static enum err check_next(const struct read_task *t, struct scan *scan, int64_t *next,
-                           struct scanned *found, struct err_text *text)
+static enum err check_next(const struct read_task *t, struct batch_scanner *scan, int64_t *next,
+                           struct scanned_batch *found, struct err_text *text)
 {
-    struct scanned after;
+    struct scanned_batch after;
     struct err_text ignored;
-    enum err e = scan_next(scan, false, found, text);
-    bool settled = e == ERR_NONE && found->batch.base_offset < t->limit_offset;
-    if (settled) {
+    enum err e = batch_scanner_next(scan, false, found, text);
+    bool below_limit = e == ERR_NONE && found->batch.base_offset < t->limit_offset;
+    if (below_limit) {
         scan->at = found->position;
-        e = scan_next(scan, true, found, text);
+        e = batch_scanner_next(scan, true, found, text);
     }
     if (e != ERR_NONE) {
         return e;
     }
-    int64_t least = *next >= 0 ? *next : t->base_offset;
-    int64_t most = t->end_offset;
-    int64_t behind = scan->at;
-    if (settled && scan_next(scan, false, &after, &ignored) == ERR_NONE) {
-        most = after.batch.base_offset;
+    int64_t lower_bound = *next >= 0 ? *next : t->base_offset;
+    int64_t upper_bound = t->end_offset;
+    int64_t next_position = scan->at;
+    if (below_limit && batch_scanner_next(scan, false, &after, &ignored) == ERR_NONE) {
+        upper_bound = after.batch.base_offset;
     }
-    scan->at = behind;
+    scan->at = next_position;
     *next = batch_next_offset(&found->batch);
-    if (found->batch.base_offset < least || *next > most) {
+    if (found->batch.base_offset < lower_bound || *next > upper_bound) {
         err_set(text,
                 "the batch with offsets %lld to %lld at position %lld is outside the expected "
                 "range [%lld, %lld)",
                 (long long)found->batch.base_offset, (long long)*next - 1,
-                (long long)found->position, (long long)least, (long long)most);
+                (long long)found->position, (long long)lower_bound, (long long)upper_bound);
         return ERR_CORRUPT;
     }
     return ERR_NONE;
@@ -91,13 +91,13 @@ static enum err check_next(const struct read_task *t, struct scan *scan, int64_t
  * data must be read from disk anyway. */
 static enum err locate(struct read_task *t, struct env_fs *fs)
 {
-    struct scan scan;
-    struct scanned found;
+    struct batch_scanner scan;
+    struct scanned_batch found;
     int64_t next = -1;
     if (t->index_on_disk) {
         t->from = index_file_floor(fs, t->path, t->base_offset, t->offset, t->file_size);
     }
-    scan_init(&scan, fs, t->file, t->from, t->file_size);
+    batch_scanner_init(&scan, fs, t->file, t->from, t->file_size);
     enum err e = ERR_NONE;
     t->at = -1;
     t->size = 0;
@@ -118,11 +118,11 @@ static enum err locate(struct read_task *t, struct env_fs *fs)
         t->size += (int64_t)found.batch.size;
         t->next_offset = next;
     }
-    scan_free(&scan);
+    batch_scanner_free(&scan);
     if (e == ERR_CORRUPT && t->size > 0) {
         return ERR_NONE; /* Return the valid batches; the next read reports the corruption. */
     }
-    t->beyond = t->at < 0;
+    t->past_end = t->at < 0;
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
@@ -157,7 +157,7 @@ static void read_run(struct task *task, struct env_fs *fs)
     task->error = e;
 }
 
-static void answer(struct log_read *read, enum err error)
+static void complete_read(struct log_read *read, enum err error)
 {
     read->error = error;
     read->done(read);
@@ -166,15 +166,15 @@ static void answer(struct log_read *read, enum err error)
 static bool dispatch(struct log *log, struct log_read *read, int64_t from_base);
 
 /* Returns the segment that the job read, or NULL if it has changed or been deleted. */
-static struct segment *segment_read(const struct read_task *t, struct log *log)
+static struct segment *find_read_segment(const struct read_task *t, struct log *log)
 {
     size_t at = log_segment_index(log, t->base_offset);
-    bool there = t->generation == log->generation && t->layout == log->layout &&
-                 at < log->segment_count && log->segments[at]->base_offset == t->base_offset;
-    return there ? log->segments[at] : NULL;
+    bool unchanged = t->generation == log->generation && t->layout == log->layout &&
+                     at < log->segment_count && log->segments[at]->base_offset == t->base_offset;
+    return unchanged ? log->segments[at] : NULL;
 }
 
-static void next_opening(struct log_dir *dir)
+static void start_waiting_read(struct log_dir *dir)
 {
     ASSERT(dir->files.reads_opening > 0);
     dir->files.reads_opening--;
@@ -187,7 +187,7 @@ static void next_opening(struct log_dir *dir)
 }
 
 /* Gives the caller the copy or a file reference. Returns false if the file cannot be pinned. */
-static bool hand_over(struct read_task *t, struct segment *segment)
+static bool transfer_result(struct read_task *t, struct segment *segment)
 {
     struct log_read *read = t->read;
     if (t->bytes != NULL) {
@@ -195,7 +195,7 @@ static bool hand_over(struct read_task *t, struct segment *segment)
         t->bytes = NULL;
     } else if (read->copy_max_bytes == 0) {
         read->file = env_file_ref(t->file);
-    } else if (segment != NULL && segment->file != NULL && lend_file(t->task.log, segment)) {
+    } else if (segment != NULL && segment->file != NULL && file_pins_add(t->task.log, segment)) {
         read->file = env_file_ref(segment->file);
     } else {
         return false;
@@ -208,30 +208,30 @@ static void read_finished(struct task *task)
     struct read_task *t = CONTAINER_OF(task, struct read_task, task);
     struct log *log = task->log;
     struct log_read *read = t->read;
-    struct segment *segment = segment_read(t, log);
+    struct segment *segment = find_read_segment(t, log);
     if (t->opened && task->error == ERR_NONE && segment != NULL && segment->file == NULL &&
-        files_room(log->dir)) {
-        log_keep_file(log, segment, env_file_ref(t->file));
+        file_cache_make_space(log->dir)) {
+        file_cache_put(log, segment, env_file_ref(t->file));
     }
     if (t->opening) {
-        next_opening(log->dir);
+        start_waiting_read(log->dir);
     }
     if (read == NULL) {
         return;
     }
     read->log_task = NULL;
     if (log->state != LOG_OPEN && (log->state != LOG_CLOSING || log_is_swapping(log))) {
-        answer(read, ERR_CANCELLED);
+        complete_read(read, ERR_CANCELLED);
         return;
     }
-    bool stale = log_changed(log, t->generation, t->layout, task->error) ||
+    bool stale = log_read_is_stale(log, t->generation, t->layout, task->error) ||
                  (task->error != ERR_NONE && read->offset < log->start);
-    read->log_waits = log_is_cut(log, task->error);
-    if (stale || (task->error == ERR_NONE && t->beyond)) {
+    read->awaits_truncation = log_read_hit_truncation(log, task->error);
+    if (stale || (task->error == ERR_NONE && t->past_end)) {
         /* Retry a stale read. If the offset is in a gap at the segment's end, try the next
          * segment. */
         if (dispatch(log, read, stale ? -1 : t->base_offset + 1)) {
-            answer(read, read->error);
+            complete_read(read, read->error);
         }
         return;
     }
@@ -241,22 +241,23 @@ static void read_finished(struct task *task)
     if (task->error != ERR_NONE) {
         read->text = task->text;
         err_wrap(&read->text, "read %s at offset %lld", log->name, (long long)read->offset);
-        answer(read, task->error);
+        complete_read(read, task->error);
         return;
     }
     read->at = t->at;
     read->size = (uint32_t)t->size;
     read->next_offset = t->next_offset;
-    if (t->size > 0 && !hand_over(t, segment)) {
-        read->log_copies = true;
+    if (t->size > 0 && !transfer_result(t, segment)) {
+        read->must_copy = true;
         if (!dispatch(log, read, -1)) {
             return;
         }
     }
-    answer(read, read->error);
+    complete_read(read, read->error);
 }
 
-static struct read_task *submit(struct log *log, struct log_read *read, struct segment *segment)
+static struct read_task *read_task_new(struct log *log, struct log_read *read,
+                                       struct segment *segment)
 {
     struct read_task *task = task_new(sizeof *task, log->dir, log);
     list_init(&task->waiting);
@@ -287,14 +288,14 @@ static struct read_task *submit(struct log *log, struct log_read *read, struct s
 }
 
 /* Submits the job, or delays it for a truncation, a swap or the limit on opening files. */
-static void start(struct log *log, struct read_task *task, const struct segment *segment)
+static void submit_read(struct log *log, struct read_task *task, const struct segment *segment)
 {
     struct log_dir *dir = log->dir;
-    if (task->read->log_waits) {
-        log_wait_for_cut(log, &task->task);
+    if (task->read->awaits_truncation) {
+        log_wait_for_truncation(log, &task->task);
         return;
     }
-    if (clean_parks(&task->task, segment)) {
+    if (cleaner_delay_read(&task->task, segment)) {
         return;
     }
     task->opening = task->file == NULL;
@@ -307,18 +308,18 @@ static void start(struct log *log, struct read_task *task, const struct segment 
 }
 
 /* Finds the range in the batch position cache. Returns false if the offset is not cached. */
-static bool from_recents(const struct log *log, struct log_read *read, int64_t limit,
-                         int64_t *segment_base)
+static bool locate_in_cache(const struct log *log, struct log_read *read, int64_t limit,
+                            int64_t *segment_base)
 {
     size_t slot = 0;
-    const struct recent *first = recents_find(&log->positions, read->offset, &slot);
+    const struct batch_position *first = position_cache_find(&log->positions, read->offset, &slot);
     if (first == NULL) {
         return false;
     }
     uint64_t size = 0;
     int64_t next = read->offset;
     for (; slot < log->positions.count; slot++) {
-        const struct recent *batch = recents_at(&log->positions, slot);
+        const struct batch_position *batch = position_cache_at(&log->positions, slot);
         bool fits = size + (uint64_t)batch->size <= read->max_bytes ||
                     (batch->base_offset == first->base_offset && read->whole_first);
         if (batch->segment_base != first->segment_base || batch->last_offset >= limit || !fits) {
@@ -337,46 +338,47 @@ static bool from_recents(const struct log *log, struct log_read *read, int64_t l
 /* Returns true if the result must be a copy instead of a file range. */
 static bool must_copy(struct log *log, const struct log_read *read, const struct segment *segment)
 {
-    if (read->want_bytes || read->log_copies) {
+    if (read->want_bytes || read->must_copy) {
         return true;
     }
-    bool is_lent = segment->file != NULL && !list_empty(&segment->lent);
-    return read->copy_max_bytes > 0 && !is_lent && !lend_room(log->dir);
+    bool is_pinned = segment->file != NULL && !list_empty(&segment->pin_node);
+    return read->copy_max_bytes > 0 && !is_pinned && !file_pins_available(log->dir);
 }
 
-static bool from_segment(struct log *log, struct log_read *read, struct segment *segment,
+static bool read_segment(struct log *log, struct log_read *read, struct segment *segment,
                          int64_t limit)
 {
     uint32_t wanted = read->max_bytes;
-    int64_t hot_base = 0;
+    int64_t cached_base = 0;
     bool copies = must_copy(log, read, segment);
     if (copies && read->copy_max_bytes > 0 && wanted > read->copy_max_bytes) {
         read->max_bytes = read->copy_max_bytes;
     }
-    bool located = from_recents(log, read, limit, &hot_base) && hot_base == segment->base_offset;
-    bool answered = located && (read->size == 0 || (segment->file != NULL && !copies));
-    if (answered && read->size > 0) {
-        bool lent = read->copy_max_bytes == 0 || lend_file(log, segment);
-        ASSERT(lent);
+    bool located =
+        locate_in_cache(log, read, limit, &cached_base) && cached_base == segment->base_offset;
+    bool completed = located && (read->size == 0 || (segment->file != NULL && !copies));
+    if (completed && read->size > 0) {
+        bool pinned = read->copy_max_bytes == 0 || file_pins_add(log, segment);
+        ASSERT(pinned);
         read->file = env_file_ref(segment->file);
     }
-    if (!answered) {
-        struct read_task *task = submit(log, read, segment);
+    if (!completed) {
+        struct read_task *task = read_task_new(log, read, segment);
         task->located = located;
         task->want_bytes = copies;
         task->at = read->at;
         task->size = located ? read->size : 0;
         task->next_offset = read->next_offset;
         task->limit_offset = limit;
-        start(log, task, segment);
+        submit_read(log, task, segment);
     }
     read->max_bytes = wanted;
-    return answered;
+    return completed;
 }
 
 /* Returns false if the segment's first write is still to come. Comparing its base offset with the
  * limit is not enough, because the segment may start with an offset gap. */
-static bool begun(const struct log *log, size_t i)
+static bool is_readable(const struct log *log, size_t i)
 {
     const struct segment *segment = log->segments[i];
     return segment->written > 0 || (segment->size == 0 && i + 1 < log->segment_count);
@@ -412,11 +414,11 @@ static bool dispatch(struct log *log, struct log_read *read, int64_t from_base)
     while (i < log->segment_count && log->segments[i]->base_offset < from_base) {
         i++;
     }
-    if (i == log->segment_count || log->segments[i]->base_offset >= limit || !begun(log, i)) {
+    if (i == log->segment_count || log->segments[i]->base_offset >= limit || !is_readable(log, i)) {
         return true;
     }
     read->more_segments = i + 1 < log->segment_count && log->segments[i + 1]->base_offset < limit;
-    return from_segment(log, read, log->segments[i], limit);
+    return read_segment(log, read, log->segments[i], limit);
 }
 
 bool log_read(struct log *log, struct log_read *read)
@@ -425,8 +427,8 @@ bool log_read(struct log *log, struct log_read *read)
     ASSERT(log->state != LOG_OPENING);
     read->log = log;
     read->log_task = NULL;
-    read->log_copies = false;
-    read->log_waits = false;
+    read->must_copy = false;
+    read->awaits_truncation = false;
     if (log->state != LOG_OPEN) {
         read->error = ERR_CLOSED;
         err_set(&read->text, "log %s is closed", log->name);

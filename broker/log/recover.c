@@ -15,7 +15,7 @@
 #include "broker/log/load.h"
 #include "common/base/assert.h"
 
-enum { ANEW_BYTES = 1 << 20 };
+enum { REWRITE_CHUNK_BYTES = 1 << 20 };
 
 static bool begins_segment(const struct load *load, int64_t offset)
 {
@@ -63,14 +63,14 @@ static enum err load_producers(struct load *load, struct env_fs *fs, int64_t end
     return e;
 }
 
-static int64_t promised(const struct load *load)
+static int64_t checkpointed_end(const struct load *load)
 {
     return load->recovery_point > load->high_watermark ? load->recovery_point
                                                        : load->high_watermark;
 }
 
-static enum err slurp_index(struct load *load, struct env_fs *fs, int64_t base, const char *suffix,
-                            struct bytes *out)
+static enum err read_index_file(struct load *load, struct env_fs *fs, int64_t base,
+                                const char *suffix, struct bytes *out)
 {
     enum { INDEX_LIMIT_BYTES = 256 << 20 };
     char *path = segment_path(load->path, base, suffix);
@@ -86,9 +86,9 @@ static enum err load_index(struct load *load, struct env_fs *fs, int64_t base, i
 {
     struct bytes offsets = {0};
     struct bytes times = {0};
-    enum err e = slurp_index(load, fs, base, ".index", &offsets);
+    enum err e = read_index_file(load, fs, base, ".index", &offsets);
     if (e == ERR_NONE) {
-        e = slurp_index(load, fs, base, ".timeindex", &times);
+        e = read_index_file(load, fs, base, ".timeindex", &times);
     }
     if (e == ERR_NONE) {
         e = index_decode(index, &offsets, &times, base, size, &load->task.text);
@@ -104,66 +104,68 @@ static enum err load_index(struct load *load, struct env_fs *fs, int64_t base, i
 /* Builds a segment's summary from its indexes and the batch headers after their last entries.
  * Returns ERR_CORRUPT if they disagree. For example, a timestamp above the last time index entry
  * shows that the index is incomplete. */
-static enum err trust_segment(struct load *load, struct env_fs *fs, struct env_file *file,
-                              int64_t size, struct segment_facts *facts)
+static enum err summarize_from_index(struct load *load, struct env_fs *fs, struct env_file *file,
+                                     int64_t size, struct segment_summary *summary)
 {
-    int64_t base = facts->base_offset;
-    struct scan scan;
-    struct scanned found;
+    int64_t base = summary->base_offset;
+    struct batch_scanner scan;
+    struct scanned_batch found;
     struct index_offset last = {0};
-    if (facts->index.offset_count > 0) {
-        last = facts->index.offsets[facts->index.offset_count - 1];
+    if (summary->index.offset_count > 0) {
+        last = summary->index.offsets[summary->index.offset_count - 1];
     }
-    *facts = (struct segment_facts){.base_offset = base,
-                                    .end_offset = base,
-                                    .size = size,
-                                    .max_timestamp = -1,
-                                    .max_timestamp_offset = base,
-                                    .first_timestamp = -1,
-                                    .index = facts->index};
-    if (facts->index.time_count > 0) {
-        const struct index_time *time = &facts->index.times[facts->index.time_count - 1];
-        facts->max_timestamp = time->timestamp;
-        facts->max_timestamp_offset = base + time->relative_offset;
+    *summary = (struct segment_summary){.base_offset = base,
+                                        .end_offset = base,
+                                        .size = size,
+                                        .max_timestamp = -1,
+                                        .max_timestamp_offset = base,
+                                        .first_timestamp = -1,
+                                        .index = summary->index};
+    if (summary->index.time_count > 0) {
+        const struct index_time *time = &summary->index.times[summary->index.time_count - 1];
+        summary->max_timestamp = time->timestamp;
+        summary->max_timestamp_offset = base + time->relative_offset;
     }
-    int64_t from =
-        load->old_time_indexes ? 0 : index_floor(&facts->index, base, facts->max_timestamp_offset);
-    scan_init(&scan, fs, file, 0, size);
+    int64_t from = load->old_time_indexes
+                       ? 0
+                       : index_floor(&summary->index, base, summary->max_timestamp_offset);
+    batch_scanner_init(&scan, fs, file, 0, size);
     scan.exact_timestamps = true;
-    enum err e = scan_next(&scan, false, &found, &load->task.text);
+    enum err e = batch_scanner_next(&scan, false, &found, &load->task.text);
     if (e == ERR_NONE) {
-        facts->first_timestamp = found.batch.max_timestamp;
+        summary->first_timestamp = found.batch.max_timestamp;
     }
     scan.at = from < last.position ? from : last.position;
-    while (e == ERR_NONE && (e = scan_next(&scan, false, &found, &load->task.text)) == ERR_NONE) {
-        if (found.batch.base_offset < facts->end_offset ||
+    while (e == ERR_NONE &&
+           (e = batch_scanner_next(&scan, false, &found, &load->task.text)) == ERR_NONE) {
+        if (found.batch.base_offset < summary->end_offset ||
             batch_last_offset(&found.batch) - base > INT32_MAX ||
-            found.batch.max_timestamp > facts->max_timestamp) {
+            found.batch.max_timestamp > summary->max_timestamp) {
             e = ERR_CORRUPT;
         }
-        facts->end_offset = batch_next_offset(&found.batch);
-        facts->unindexed_bytes = (int32_t)(scan.at - last.position);
-        if (facts->index.offset_count > 0 && found.position == last.position &&
-            facts->end_offset - 1 != base + last.relative_offset) {
+        summary->end_offset = batch_next_offset(&found.batch);
+        summary->unindexed_bytes = (int32_t)(scan.at - last.position);
+        if (summary->index.offset_count > 0 && found.position == last.position &&
+            summary->end_offset - 1 != base + last.relative_offset) {
             e = ERR_CORRUPT; /* The index does not match this segment. */
         }
     }
-    scan_free(&scan);
+    batch_scanner_free(&scan);
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
 /* Frees the in-memory indexes of a rolled segment whose index files are valid. */
-static void rest(struct segment_facts *facts)
+static void mark_flushed(struct segment_summary *summary)
 {
-    index_free(&facts->index);
-    facts->settled = true;
+    index_free(&summary->index);
+    summary->flushed = true;
 }
 
-static enum err write_index(struct load *load, struct env_fs *fs, struct segment_facts *facts)
+static enum err write_index(struct load *load, struct env_fs *fs, struct segment_summary *summary)
 {
-    index_add_time(&facts->index, facts->base_offset, facts->max_timestamp,
-                   facts->max_timestamp_offset);
-    enum err e = segment_write_indexes(fs, load->path, facts->base_offset, &facts->index, true,
+    index_add_time(&summary->index, summary->base_offset, summary->max_timestamp,
+                   summary->max_timestamp_offset);
+    enum err e = segment_write_indexes(fs, load->path, summary->base_offset, &summary->index, true,
                                        &load->task.text);
     return e == ERR_NONE ? env_fs_sync_dir(fs, load->path, &load->task.text) : e;
 }
@@ -177,45 +179,46 @@ static void on_batch(void *ctx, const struct batch *batch)
 /* Checks every batch of a segment, and sets *intact if all are valid. `rebuild_epochs` is false if
  * only the indexes are missing, because the leader epochs are then already known. */
 static enum err check_segment(struct load *load, struct env_fs *fs, struct env_file *file,
-                              int64_t size, struct segment_facts *facts, bool learn, bool *whole)
+                              int64_t size, struct segment_summary *summary, bool rebuild_epochs,
+                              bool *intact)
 {
-    struct err_text why = {{0}};
+    struct err_text reason = {{0}};
     size_t after = load->segment_count; /* index of the following segment */
     int64_t below = after < load->base_count ? load->bases[after] : INT64_MAX;
-    enum err e = segment_walk(fs, file, size, below, true, load->index_interval_bytes, facts,
-                              learn ? on_batch : NULL, load, &why);
-    if (e == ERR_NONE && facts->size < size) {
-        err_set(&why, "a batch reaches offset %lld, where the next segment begins",
+    enum err e = segment_scan(fs, file, size, below, true, load->index_interval_bytes, summary,
+                              rebuild_epochs ? on_batch : NULL, load, &reason);
+    if (e == ERR_NONE && summary->size < size) {
+        err_set(&reason, "a batch reaches offset %lld, where the next segment begins",
                 (long long)below);
         e = ERR_CORRUPT;
     }
-    load->opened.recovered_bytes += facts->size;
-    *whole = e == ERR_NONE;
+    load->opened.recovered_bytes += summary->size;
+    *intact = e == ERR_NONE;
     if (e == ERR_CORRUPT) {
-        if (facts->end_offset < promised(load)) {
+        if (summary->end_offset < checkpointed_end(load)) {
             err_set(&load->task.text,
                     "%s/%020lld.log is corrupt at offset %lld, although the log was synced up to "
                     "offset %lld; nothing was changed: %s",
-                    load->path, (long long)facts->base_offset, (long long)facts->end_offset,
-                    (long long)promised(load), why.text);
+                    load->path, (long long)summary->base_offset, (long long)summary->end_offset,
+                    (long long)checkpointed_end(load), reason.text);
             return ERR_CORRUPT;
         }
         return ERR_NONE;
     }
-    load->task.text = e == ERR_NONE ? load->task.text : why;
+    load->task.text = e == ERR_NONE ? load->task.text : reason;
     return e;
 }
 
 /* Rewrites the file in place. After a failed writeback the kernel marks the pages clean, so a sync
  * alone would not write them. */
-static enum err write_anew(struct env_fs *fs, struct env_file *file, int64_t size,
-                           struct err_text *text)
+static enum err rewrite_file(struct env_fs *fs, struct env_file *file, int64_t size,
+                             struct err_text *text)
 {
     enum err e = ERR_NONE;
     size_t got = 0;
-    uint8_t *part = mem_alloc(ANEW_BYTES);
+    uint8_t *part = mem_alloc(REWRITE_CHUNK_BYTES);
     for (int64_t at = 0; e == ERR_NONE && at < size; at += (int64_t)got) {
-        size_t wanted = size - at < ANEW_BYTES ? (size_t)(size - at) : ANEW_BYTES;
+        size_t wanted = size - at < REWRITE_CHUNK_BYTES ? (size_t)(size - at) : REWRITE_CHUNK_BYTES;
         e = env_fs_read(fs, file, part, wanted, at, &got, text);
         struct env_iov iov = {.data = part, .size = got};
         if (e == ERR_NONE) {
@@ -254,26 +257,27 @@ static enum err remove_after(struct load *load, struct env_fs *fs, size_t keep)
 /* Returns true if an offset gap before segment `i` means that the previous segment lost its tail. A
  * gap is legitimate below the log start offset. It is also legitimate below the checkpointed
  * offsets if the log was compacted, or if the gap is too wide for one segment to span. */
-static bool torn_between(const struct load *load, size_t i)
+static bool has_lost_tail(const struct load *load, size_t i)
 {
     if (i == 0 || load->segment_count == 0 || load->bases[i] <= load->start_offset ||
         load->segments[i - 1].end_offset == load->bases[i]) {
         return false;
     }
-    bool by_right = load->compacted || load->bases[i] - load->bases[i - 1] > INT32_MAX;
-    return !by_right || load->segments[i - 1].end_offset >= promised(load);
+    bool gap_expected = load->compacted || load->bases[i] - load->bases[i - 1] > INT32_MAX;
+    return !gap_expected || load->segments[i - 1].end_offset >= checkpointed_end(load);
 }
 
-static enum err gap_is_corrupt(struct load *load, size_t i)
+static enum err check_gap(struct load *load, size_t i)
 {
     int64_t end = load->segments[i - 1].end_offset;
-    if (end >= promised(load)) {
+    if (end >= checkpointed_end(load)) {
         return ERR_NONE;
     }
     err_set(&load->task.text,
             "%s/%020lld.log ends at offset %lld, although the log was synced up to offset %lld; "
             "nothing was changed",
-            load->path, (long long)load->bases[i - 1], (long long)end, (long long)promised(load));
+            load->path, (long long)load->bases[i - 1], (long long)end,
+            (long long)checkpointed_end(load));
     return ERR_CORRUPT;
 }
 
@@ -282,7 +286,7 @@ static enum err gap_is_corrupt(struct load *load, size_t i)
 static enum err check_overlap(struct load *load, size_t i, bool trusted)
 {
     int64_t end = i > 0 ? load->segments[i - 1].end_offset : load->bases[i];
-    if (end <= load->bases[i] || (!trusted && end >= promised(load))) {
+    if (end <= load->bases[i] || (!trusted && end >= checkpointed_end(load))) {
         return ERR_NONE;
     }
     err_set(&load->task.text,
@@ -291,66 +295,67 @@ static enum err check_overlap(struct load *load, size_t i, bool trusted)
     return ERR_CORRUPT;
 }
 
-static enum err load_one(struct load *load, struct env_fs *fs, size_t i, bool check, bool *whole)
+static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, bool check,
+                             bool *intact)
 {
     int64_t base = load->bases[i];
     bool last = i + 1 == load->base_count;
-    struct segment_facts *facts =
+    struct segment_summary *summary =
         MEM_PUSH(load->segments, load->segment_count, load->segment_capacity);
-    *facts = (struct segment_facts){.base_offset = base, .end_offset = base};
+    *summary = (struct segment_summary){.base_offset = base, .end_offset = base};
     char *path = segment_path(load->path, base, ".log");
     struct env_file *file = NULL;
     int64_t size = 0;
-    *whole = true;
+    *intact = true;
     enum err e = env_fs_open(fs, path, ENV_OPEN_WRITE, &file, &load->task.text);
     if (e == ERR_NONE) {
         e = env_fs_size(fs, file, &size, &load->task.text);
     }
-    bool index_made = check;
+    bool rebuild_index = check;
     if (e == ERR_NONE && !check) {
-        enum err loaded = load_index(load, fs, base, size, &facts->index);
+        enum err loaded = load_index(load, fs, base, size, &summary->index);
         if (loaded == ERR_NONE) {
-            loaded = trust_segment(load, fs, file, size, facts);
+            loaded = summarize_from_index(load, fs, file, size, summary);
         }
-        index_made = loaded != ERR_NONE;
+        rebuild_index = loaded != ERR_NONE;
         e = loaded == ERR_NOT_FOUND || loaded == ERR_CORRUPT ? ERR_NONE : loaded;
     }
-    if (e == ERR_NONE && index_made) {
-        e = check_segment(load, fs, file, size, facts, check, whole);
-        if (e == ERR_NONE && !check && !*whole) {
+    if (e == ERR_NONE && rebuild_index) {
+        e = check_segment(load, fs, file, size, summary, check, intact);
+        if (e == ERR_NONE && !check && !*intact) {
             err_set(
                 &load->task.text,
                 "%s is corrupt at offset %lld although it was closed cleanly; nothing was changed",
-                path, (long long)facts->end_offset);
+                path, (long long)summary->end_offset);
             e = ERR_CORRUPT;
         }
     }
-    if (e == ERR_NONE && (last || facts->max_timestamp < 0)) {
-        e = env_fs_modified(fs, file, &facts->modified_ms, &load->task.text);
+    if (e == ERR_NONE && (last || summary->max_timestamp < 0)) {
+        e = env_fs_modified(fs, file, &summary->modified_ms, &load->task.text);
     }
-    if (e == ERR_NONE && !*whole) {
-        load->opened.cut_bytes += size - facts->size;
-        e = env_fs_truncate(fs, file, facts->size, &load->task.text);
+    if (e == ERR_NONE && !*intact) {
+        load->opened.cut_bytes += size - summary->size;
+        e = env_fs_truncate(fs, file, summary->size, &load->task.text);
     }
-    if (e == ERR_NONE && check && load->doubt) {
-        e = write_anew(fs, file, facts->size, &load->task.text);
+    if (e == ERR_NONE && check && load->had_write_failure) {
+        e = rewrite_file(fs, file, summary->size, &load->task.text);
     }
     if (e == ERR_NONE && check) {
         e = segment_sync(fs, file, &load->task.text);
     }
-    if (e == ERR_NONE && check && (last || !*whole)) {
+    if (e == ERR_NONE && check && (last || !*intact)) {
         e = segment_remove_indexes(fs, load->path, base, &load->task.text);
     }
     /* On a full disk the index stays in memory until it can be written. So do the indexes of all
      * later segments, because segments are flushed in order. */
-    bool roomless = load->segment_count > 1 && !load->segments[load->segment_count - 2].settled;
-    if (e == ERR_NONE && index_made && !last && *whole && !roomless) {
-        e = write_index(load, fs, facts);
-        roomless = e == ERR_NO_SPACE;
-        e = roomless ? ERR_NONE : e;
+    bool disk_full = load->segment_count > 1 && !load->segments[load->segment_count - 2].flushed;
+    if (e == ERR_NONE && rebuild_index && !last && *intact && !disk_full) {
+        e = write_index(load, fs, summary);
+        disk_full = e == ERR_NO_SPACE;
+        e = disk_full ? ERR_NONE : e;
     }
-    if (e == ERR_NONE && !last && *whole && !roomless) {
-        rest(facts);
+    if (e == ERR_NONE && !last && *intact && !disk_full) {
+        mark_flushed(summary);
     }
     env_file_unref(file);
     mem_free(path);
@@ -395,18 +400,18 @@ static enum err load_each(struct load *load, struct env_fs *fs, size_t check_fro
 {
     enum err e = ERR_NONE;
     for (size_t i = 0; e == ERR_NONE && i < load->base_count; i++) {
-        bool whole = true;
+        bool intact = true;
         e = check_overlap(load, i, i <= check_from);
-        if (e == ERR_NONE && i > check_from && torn_between(load, i)) {
-            e = gap_is_corrupt(load, i);
+        if (e == ERR_NONE && i > check_from && has_lost_tail(load, i)) {
+            e = check_gap(load, i);
             return e == ERR_NONE ? remove_after(load, fs, i) : e;
         }
         if (e == ERR_NONE && i >= check_from && load->task.dir->shutting_down) {
             err_set(&load->task.text, "the broker is shutting down");
             e = ERR_CANCELLED; /* The next start repeats the recovery. */
         }
-        e = e == ERR_NONE ? load_one(load, fs, i, i >= check_from, &whole) : e;
-        if (e == ERR_NONE && !whole && i + 1 < load->base_count) {
+        e = e == ERR_NONE ? load_segment(load, fs, i, i >= check_from, &intact) : e;
+        if (e == ERR_NONE && !intact && i + 1 < load->base_count) {
             e = remove_after(load, fs, i + 1);
         }
     }
@@ -414,22 +419,22 @@ static enum err load_each(struct load *load, struct env_fs *fs, size_t check_fro
 }
 
 /* Loads the indexes of the last segment, which becomes the active segment. */
-static enum err wake_last(struct load *load, struct env_fs *fs)
+static enum err load_active_index(struct load *load, struct env_fs *fs)
 {
     if (load->segment_count == 0) {
         return ERR_NONE;
     }
-    struct segment_facts *last = &load->segments[load->segment_count - 1];
-    if (!last->settled) {
+    struct segment_summary *last = &load->segments[load->segment_count - 1];
+    if (!last->flushed) {
         return ERR_NONE;
     }
-    last->settled = false;
+    last->flushed = false;
     enum err e = load_index(load, fs, last->base_offset, last->size, &last->index);
     /* load_index reports an empty time index as missing, but it is valid without timestamps. */
     return e == ERR_NOT_FOUND && last->max_timestamp < 0 ? ERR_NONE : e;
 }
 
-static enum err start_anew(struct load *load, struct env_fs *fs)
+static enum err restart_at_log_start(struct load *load, struct env_fs *fs)
 {
     /* All segments lie below the log start offset. As in Kafka, the log restarts there. */
     enum err e = remove_after(load, fs, 0);
@@ -448,21 +453,21 @@ static enum err start_anew(struct load *load, struct env_fs *fs)
         e = env_fs_sync_dir(fs, load->path, &load->task.text);
     }
     *MEM_PUSH(load->segments, load->segment_count, load->segment_capacity) =
-        segment_facts_empty(load->start_offset);
+        segment_summary_empty(load->start_offset);
     return e;
 }
 
 /* Checks that the log reaches its checkpointed offsets, unless they are below the log start. */
 static enum err check_end(struct load *load)
 {
-    bool has_all = load->opened.end_offset >= promised(load);
-    if (has_all || load->start_offset >= promised(load) || load->opened.created) {
+    bool has_all = load->opened.end_offset >= checkpointed_end(load);
+    if (has_all || load->start_offset >= checkpointed_end(load) || load->opened.created) {
         return ERR_NONE;
     }
     err_set(&load->task.text,
             "%s ends at offset %lld, although it was synced up to offset %lld; restore the missing "
             "segment files, or delete the partition",
-            load->path, (long long)load->opened.end_offset, (long long)promised(load));
+            load->path, (long long)load->opened.end_offset, (long long)checkpointed_end(load));
     return ERR_CORRUPT;
 }
 
@@ -487,9 +492,9 @@ static enum err save_txns(struct load *load, struct env_fs *fs)
 
 /* Writes a producer snapshot if the newest one is older than the last segment, because retention
  * could delete the batches needed to replay from it. Sets *disk_full if there is no space. */
-static enum err renew_snapshot(struct load *load, struct env_fs *fs, bool *lacking)
+static enum err renew_snapshot(struct load *load, struct env_fs *fs, bool *disk_full)
 {
-    const struct segment_facts *last = &load->segments[load->segment_count - 1];
+    const struct segment_summary *last = &load->segments[load->segment_count - 1];
     if (load->clean || load->best_snapshot >= last->base_offset ||
         (load->snapshot_count == 0 && producers_count(&load->producers) == 0)) {
         return ERR_NONE;
@@ -499,27 +504,27 @@ static enum err renew_snapshot(struct load *load, struct env_fs *fs, bool *lacki
     producers_snapshot(&load->producers, &content);
     enum err e = save_txns(load, fs);
     if (e == ERR_NONE) {
-        e = file_write(fs, path, content.data, content.size, &load->task.text);
+        e = file_write_synced(fs, path, content.data, content.size, &load->task.text);
     }
     if (e == ERR_NONE) {
         e = env_fs_sync_dir(fs, load->path, &load->task.text);
     }
     mem_free(path);
     bytes_free(&content);
-    *lacking = e == ERR_NO_SPACE;
-    return *lacking ? ERR_NONE : e;
+    *disk_full = e == ERR_NO_SPACE;
+    return *disk_full ? ERR_NONE : e;
 }
 
 /* Completes an interrupted deletion of segments below the log start offset. */
 static enum err drop_below_start(struct load *load, struct env_fs *fs)
 {
-    bool lacking = false;
+    bool disk_full = false;
     size_t drop = 0;
     if (load->segment_count == 0) {
         return ERR_NONE;
     }
-    enum err e = renew_snapshot(load, fs, &lacking);
-    while (!lacking && drop + 1 < load->segment_count &&
+    enum err e = renew_snapshot(load, fs, &disk_full);
+    while (!disk_full && drop + 1 < load->segment_count &&
            load->segments[drop + 1].base_offset <= load->start_offset) {
         drop++;
     }
@@ -533,19 +538,19 @@ static enum err drop_below_start(struct load *load, struct env_fs *fs)
 }
 
 /* Returns true if the segment files match the manifest in names and sizes, and all have indexes. */
-static bool same_files(const struct load *load, struct env_fs *fs)
+static bool files_match_manifest(const struct load *load, struct env_fs *fs)
 {
-    bool same = load->known_count == load->base_count && load->index_count == load->base_count &&
+    bool same = load->manifest_count == load->base_count && load->index_count == load->base_count &&
                 load->time_index_count == load->base_count;
-    for (size_t i = 0; same && i < load->known_count; i++) {
-        const struct known_segment *k = &load->known[i];
+    for (size_t i = 0; same && i < load->manifest_count; i++) {
+        const struct known_segment *k = &load->manifest[i];
         struct env_file *file = NULL;
         int64_t size = -1;
         char *path = segment_path(load->path, load->bases[i], ".log");
         same = k->base_offset == load->bases[i] &&
                env_fs_open(fs, path, ENV_OPEN_READ, &file, NULL) == ERR_NONE &&
                env_fs_size(fs, file, &size, NULL) == ERR_NONE && size == k->size &&
-               (i == 0 || load->known[i - 1].end_offset <= k->base_offset);
+               (i == 0 || load->manifest[i - 1].end_offset <= k->base_offset);
         env_file_unref(file);
         mem_free(path);
     }
@@ -553,7 +558,7 @@ static bool same_files(const struct load *load, struct env_fs *fs)
 }
 
 /* Returns true if the indexes are consistent with the manifest entry. */
-static bool agrees(const struct segment_index *index, const struct known_segment *k)
+static bool index_matches_manifest(const struct segment_index *index, const struct known_segment *k)
 {
     if (index->time_count > 0 &&
         index->times[index->time_count - 1].timestamp != k->max_timestamp) {
@@ -564,36 +569,37 @@ static bool agrees(const struct segment_index *index, const struct known_segment
 }
 
 /* Fills load->segments from the manifest. Returns false if the segments must be read instead. */
-static bool known_fits(struct load *load, struct env_fs *fs)
+static bool load_from_manifest(struct load *load, struct env_fs *fs)
 {
-    size_t count = load->known_count;
+    size_t count = load->manifest_count;
     if (!load->clean || load->verify || count == 0 ||
-        load->known[count - 1].end_offset != load->recovery_point || !same_files(load, fs)) {
+        load->manifest[count - 1].end_offset != load->recovery_point ||
+        !files_match_manifest(load, fs)) {
         return false;
     }
     struct segment_index index = {0};
-    const struct known_segment *last = &load->known[count - 1];
+    const struct known_segment *last = &load->manifest[count - 1];
     if (last->unindexed_bytes == last->size && (last->size == 0 || last->max_timestamp >= 0)) {
         /* The segment is too small to have index entries other than the final timestamp, so its
          * index files need not be read. */
         index_add_time(&index, last->base_offset, last->max_timestamp, last->max_timestamp_offset);
     } else if (load_index(load, fs, last->base_offset, last->size, &index) != ERR_NONE ||
-               !agrees(&index, last)) {
+               !index_matches_manifest(&index, last)) {
         index_free(&index);
         return false;
     }
     ASSERT(load->segment_count == 0);
     for (size_t i = 0; i < count; i++) {
-        const struct known_segment *k = &load->known[i];
+        const struct known_segment *k = &load->manifest[i];
         *MEM_PUSH(load->segments, load->segment_count, load->segment_capacity) =
-            (struct segment_facts){.base_offset = k->base_offset,
-                                   .end_offset = k->end_offset,
-                                   .size = k->size,
-                                   .max_timestamp = k->max_timestamp,
-                                   .max_timestamp_offset = k->max_timestamp_offset,
-                                   .first_timestamp = k->first_timestamp,
-                                   .unindexed_bytes = (int32_t)k->unindexed_bytes,
-                                   .settled = i + 1 < count};
+            (struct segment_summary){.base_offset = k->base_offset,
+                                     .end_offset = k->end_offset,
+                                     .size = k->size,
+                                     .max_timestamp = k->max_timestamp,
+                                     .max_timestamp_offset = k->max_timestamp_offset,
+                                     .first_timestamp = k->first_timestamp,
+                                     .unindexed_bytes = (int32_t)k->unindexed_bytes,
+                                     .flushed = i + 1 < count};
     }
     load->segments[count - 1].index = index;
     load->no_producers = last->producers == 0;
@@ -609,12 +615,12 @@ enum err load_segments(struct load *load, struct env_fs *fs)
     if (e == ERR_NONE && check_from < load->base_count) {
         (void)epochs_truncate_end(&load->epochs, load->bases[check_from]);
     }
-    bool known = e == ERR_NONE && known_fits(load, fs);
-    if (e == ERR_NONE && !known) {
+    bool from_manifest = e == ERR_NONE && load_from_manifest(load, fs);
+    if (e == ERR_NONE && !from_manifest) {
         e = load_each(load, fs, check_from);
     }
-    if (e == ERR_NONE && !known) {
-        e = wake_last(load, fs);
+    if (e == ERR_NONE && !from_manifest) {
+        e = load_active_index(load, fs);
     }
     size_t count = load->segment_count;
     load->opened.end_offset = count == 0 ? 0 : load->segments[count - 1].end_offset;
@@ -622,7 +628,7 @@ enum err load_segments(struct load *load, struct env_fs *fs)
         e = check_end(load);
     }
     if (e == ERR_NONE && load->start_offset > load->opened.end_offset) {
-        e = start_anew(load, fs);
+        e = restart_at_log_start(load, fs);
         load->opened.end_offset = load->start_offset;
     }
     load->opened.start_offset = load->start_offset;
@@ -634,7 +640,7 @@ enum err load_segments(struct load *load, struct env_fs *fs)
         (void)epochs_truncate_start(&load->epochs, load->opened.start_offset);
         struct bytes now = {0};
         epochs_format(&load->epochs, &now);
-        load->epochs_kept =
+        load->epoch_file_current =
             now.size == as_read.size && memcmp(now.data, as_read.data, now.size) == 0;
         bytes_free(&now);
         e = load_producers(load, fs, load->opened.end_offset);

@@ -15,7 +15,7 @@ struct drop_task {
     size_t base_count;
     size_t base_capacity;
     int64_t active_base; /* base offset of an empty segment to create first, or -1 */
-    bool told;           /* the new log start offset is already checkpointed */
+    bool checkpointed;   /* the new log start offset is already checkpointed */
 };
 
 static void drop_release(struct task *task)
@@ -26,7 +26,7 @@ static void drop_release(struct task *task)
 }
 
 /* Adds the suffix .deleted to a segment's files. Missing files are ignored. */
-static enum err set_aside(struct drop_task *t, struct env_fs *fs, int64_t base_offset)
+static enum err rename_to_deleted(struct drop_task *t, struct env_fs *fs, int64_t base_offset)
 {
     enum err e = ERR_NONE;
     for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
@@ -63,8 +63,8 @@ static void drop_run(struct task *task, struct env_fs *fs)
         }
     }
     for (size_t i = 0; e == ERR_NONE && i < t->base_count; i++) {
-        e = set_aside(t, fs, t->bases[i]);
-        if (e == ERR_NONE && !t->told) {
+        e = rename_to_deleted(t, fs, t->bases[i]);
+        if (e == ERR_NONE && !t->checkpointed) {
             /* Keep the deletions in order. If an older segment reappeared after a crash, recovery
              * would treat the gap after it as data loss. */
             e = env_fs_sync_dir(fs, t->path, &t->task.text);
@@ -82,7 +82,7 @@ static void drop_finished(struct task *task)
         for (size_t i = 0; i < t->base_count; i++) {
             log->segments[i]->working = false;
         }
-        log->retention.checkpoint = dir_checkpoint(log->dir, CHECKPOINT_START);
+        log->retention.checkpoint = dir_request_checkpoint(log->dir, CHECKPOINT_START);
         dir_full(log->dir, &task->text);
         return;
     }
@@ -118,7 +118,7 @@ static bool below_start(const struct log *log, size_t i)
 
 /* A segment must be flushed before it is deleted, so that a snapshot covers its producers. A full
  * disk is the exception, because flushing needs the space that the deletion would free. */
-static bool may_go(const struct log *log, const struct segment *segment)
+static bool is_deletable(const struct log *log, const struct segment *segment)
 {
     return !segment->working &&
            (segment->settled || (log->dir->space.full && segment->end_offset <= log->written));
@@ -132,12 +132,12 @@ void retention_step(struct log *log)
     }
     /* On a full disk the deletion cannot wait for the checkpoint, which needs space. A crash may
      * then move the log start offset back to the first remaining record. */
-    bool told = log->dir->checkpoints.completed >= log->retention.checkpoint;
-    if (!told && !log->dir->space.full) {
+    bool checkpointed = log->dir->checkpoints.completed >= log->retention.checkpoint;
+    if (!checkpointed && !log->dir->space.full) {
         return;
     }
     size_t count = 0;
-    while (below_start(log, count) && may_go(log, log->segments[count])) {
+    while (below_start(log, count) && is_deletable(log, log->segments[count])) {
         count++;
     }
     bool more = below_start(log, count);
@@ -148,7 +148,7 @@ void retention_step(struct log *log)
     struct drop_task *task = task_new(sizeof *task, log->dir, log);
     task->path = mem_strdup(log->path);
     task->active_base = -1;
-    task->told = told;
+    task->checkpointed = checkpointed;
     for (size_t i = 0; i < count; i++) {
         log->segments[i]->working = true;
         *MEM_PUSH(task->bases, task->base_count, task->base_capacity) =
@@ -169,7 +169,7 @@ void retention_step(struct log *log)
 static void delete_below_start(struct log *log)
 {
     if (below_start(log, 0)) {
-        log->retention.checkpoint = dir_checkpoint(log->dir, CHECKPOINT_START);
+        log->retention.checkpoint = dir_request_checkpoint(log->dir, CHECKPOINT_START);
         queue_flush_soon(log); /* On a full disk the checkpoint may never complete. */
     }
 }
@@ -183,7 +183,7 @@ void log_advance_start(struct log *log, int64_t offset)
     ASSERT(offset <= log->assigned);
     log->start = offset;
     log->epoch_file.dirty = epochs_truncate_start(&log->epochs, offset) || log->epoch_file.dirty;
-    epochs_save(log);
+    epoch_checkpoint_schedule(log);
     if (log->high_watermark < offset) {
         log->high_watermark = offset;
     }

@@ -40,7 +40,7 @@ static void roll_run(struct task *task, struct env_fs *fs)
     }
     if (task->error == ERR_NONE && t->snapshot.size > 0) {
         char *path = segment_path(t->path, t->end_offset, ".snapshot");
-        task->error = file_write(fs, path, t->snapshot.data, t->snapshot.size, &task->text);
+        task->error = file_write_synced(fs, path, t->snapshot.data, t->snapshot.size, &task->text);
         mem_free(path);
     }
     if (task->error == ERR_NONE) {
@@ -84,14 +84,14 @@ static void roll_finished(struct task *task)
     index_free(&segment->index);
     struct env_file *file = segment->file != NULL ? env_file_ref(segment->file) : NULL;
     if (file != NULL) {
-        log_keep_file(log, segment, file); /* The cache may now close the file. */
+        file_cache_put(log, segment, file); /* The cache may now close the file. */
     }
     if (!log->failed && at < log_first_unsettled(log) && segment->end_offset > log->durable &&
         segment->end_offset <= log->written) {
         log->durable = segment->end_offset;
         log->owner.durable_pending = true;
-        log_announce(log);
-        commit_consider(log);
+        log_notify_owner(log);
+        group_commit_schedule(log);
     }
     queue_flush_soon(log);
 }

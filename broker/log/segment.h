@@ -26,23 +26,23 @@ struct segment {
     bool working;                /* a roll, deletion or compaction job is using it */
     bool idle;                   /* the file was unused since the last idle check */
     struct segment_index index;
-    struct bytes snapshot;    /* producer snapshot for the roll job; may be empty */
-    struct env_file *file;    /* NULL while the file is closed */
-    struct list lru;          /* in file_cache.idle */
-    struct log_dir *files_of; /* the directory whose cache holds `file` */
-    struct list lent;         /* in file_cache.pinned */
-    struct log *lender;       /* the segment's log; set while the file is pinned */
+    struct bytes snapshot; /* producer snapshot for the roll job; may be empty */
+    struct env_file *file; /* NULL while the file is closed */
+    struct list lru;       /* in file_cache.idle */
+    struct log_dir *dir;   /* the directory whose cache holds `file` */
+    struct list pin_node;  /* in file_cache.pinned */
+    struct log *log;       /* the segment's log; set while the file is pinned */
 };
 
 struct segment *segment_new(int64_t base_offset, int64_t created_ms);
 /* Creates a segment for an existing file and takes ownership of the summary's index. */
-struct segment *segment_of_facts(struct segment_facts *facts, int64_t now_ms);
+struct segment *segment_from_summary(struct segment_summary *summary, int64_t now_ms);
 /* Returns the timestamp that retention uses: the largest record timestamp, or the modification time
  * if there is none (Kafka's LogSegment.largestTimestamp). */
-int64_t segment_age_from(const struct segment *segment);
-void segment_place(struct segment *segment, const struct batch *batch,
-                   int32_t index_interval_bytes);
+int64_t segment_largest_timestamp(const struct segment *segment);
+void segment_append(struct segment *segment, const struct batch *batch,
+                    int32_t index_interval_bytes);
 /* Adds the final time index entry when the segment is rolled or closed. */
-void segment_seal_times(struct segment *segment);
+void segment_finish_time_index(struct segment *segment);
 
 #endif

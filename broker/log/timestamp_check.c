@@ -33,12 +33,12 @@ static void check_run(struct task *task, struct env_fs *fs)
     }
     t->max_timestamp = modified_ms;
     if (task->error == ERR_NONE && modified_ms >= t->cutoff_ms) {
-        struct segment_facts facts = {.base_offset = t->base_offset};
-        if (segment_walk(fs, file, t->size, INT64_MAX, false, INT32_MAX, &facts, NULL, NULL,
+        struct segment_summary summary = {.base_offset = t->base_offset};
+        if (segment_scan(fs, file, t->size, INT64_MAX, false, INT32_MAX, &summary, NULL, NULL,
                          &task->text) == ERR_NONE) {
-            t->max_timestamp = facts.max_timestamp;
+            t->max_timestamp = summary.max_timestamp;
         }
-        index_free(&facts.index);
+        index_free(&summary.index);
     }
     env_file_unref(file);
 }
@@ -48,7 +48,7 @@ static void check_finished(struct task *task)
     struct check_task *t = CONTAINER_OF(task, struct check_task, task);
     struct log *log = task->log;
     log->retention.checking_timestamps = false;
-    if (log->state != LOG_OPEN || log_changed(log, t->generation, t->layout, task->error)) {
+    if (log->state != LOG_OPEN || log_read_is_stale(log, t->generation, t->layout, task->error)) {
         return;
     }
     for (size_t i = 0; i < log->segment_count; i++) {

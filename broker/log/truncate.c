@@ -13,7 +13,7 @@
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
-struct cut_task {
+struct truncate_task {
     struct task task;
     char *path;
     int64_t offset;
@@ -31,7 +31,7 @@ struct cut_task {
     size_t kept_count;
     size_t kept_capacity;
     /* Results. */
-    struct segment_facts facts;
+    struct segment_summary summary;
     bool exists;
     struct env_file *file;
     struct producers producers;
@@ -42,31 +42,31 @@ struct cut_task {
     size_t snapshot_capacity;
 };
 
-static int64_t lower(int64_t a, int64_t b)
+static int64_t min_i64(int64_t a, int64_t b)
 {
     return a < b ? a : b;
 }
 
-static void cut_release(struct task *task)
+static void truncate_release(struct task *task)
 {
-    struct cut_task *t = CONTAINER_OF(task, struct cut_task, task);
+    struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
     mem_free(t->path);
     mem_free(t->bases);
     mem_free(t->kept_bases);
     mem_free(t->snapshots);
-    index_free(&t->facts.index);
+    index_free(&t->summary.index);
     env_file_unref(t->file);
     producers_free(&t->producers);
 }
 
-static enum err remove_segment(struct cut_task *t, struct env_fs *fs, int64_t base_offset)
+static enum err remove_segment(struct truncate_task *t, struct env_fs *fs, int64_t base_offset)
 {
     enum err e = ERR_NONE;
     for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
         if (strcmp(segment_suffixes[i], ".snapshot") == 0) {
             continue; /* remove_snapshots handles these, and keeps one at the truncation offset. */
         }
-        if (strcmp(segment_suffixes[i], ".log") == 0 && base_offset == t->facts.base_offset) {
+        if (strcmp(segment_suffixes[i], ".log") == 0 && base_offset == t->summary.base_offset) {
             continue; /* This file is emptied instead, since its name records the log end offset. */
         }
         e = segment_remove_file(fs, t->path, base_offset, segment_suffixes[i], &t->task.text);
@@ -74,14 +74,14 @@ static enum err remove_segment(struct cut_task *t, struct env_fs *fs, int64_t ba
     return e == ERR_NONE ? env_fs_sync_dir(fs, t->path, &t->task.text) : e;
 }
 
-static enum err cut_segment(struct cut_task *t, struct env_fs *fs)
+static enum err truncate_segment(struct truncate_task *t, struct env_fs *fs)
 {
-    char *path = segment_path(t->path, t->facts.base_offset, ".log");
+    char *path = segment_path(t->path, t->summary.base_offset, ".log");
     int flags = ENV_OPEN_WRITE | (t->keep ? 0 : ENV_OPEN_CREATE);
     enum err e = env_fs_open(fs, path, flags, &t->file, &t->task.text);
     mem_free(path);
     if (e == ERR_NOT_FOUND && t->keep) {
-        t->facts = segment_facts_empty(t->facts.base_offset);
+        t->summary = segment_summary_empty(t->summary.base_offset);
         return ERR_NONE; /* The segment's file has not been created yet. */
     }
     int64_t size = 0;
@@ -90,11 +90,11 @@ static enum err cut_segment(struct cut_task *t, struct env_fs *fs)
         e = env_fs_size(fs, t->file, &size, &t->task.text);
     }
     if (e == ERR_NONE) {
-        e = segment_walk(fs, t->file, lower(size, t->written), t->offset, false,
-                         t->index_interval_bytes, &t->facts, NULL, NULL, &t->task.text);
+        e = segment_scan(fs, t->file, min_i64(size, t->written), t->offset, false,
+                         t->index_interval_bytes, &t->summary, NULL, NULL, &t->task.text);
     }
-    if (e == ERR_NONE && t->facts.size < size) {
-        e = env_fs_truncate(fs, t->file, t->facts.size, &t->task.text);
+    if (e == ERR_NONE && t->summary.size < size) {
+        e = env_fs_truncate(fs, t->file, t->summary.size, &t->task.text);
     }
     if (e == ERR_NONE) {
         e = segment_sync(fs, t->file, &t->task.text);
@@ -104,7 +104,7 @@ static enum err cut_segment(struct cut_task *t, struct env_fs *fs)
 
 static void on_snapshot(void *ctx, const char *name, bool is_dir)
 {
-    struct cut_task *t = ctx;
+    struct truncate_task *t = ctx;
     int64_t offset = 0;
     t->txns = t->txns || segment_name_parse(name, ".txnindex", &offset);
     if (is_dir || !segment_name_parse(name, ".snapshot", &offset)) {
@@ -117,7 +117,7 @@ static void on_snapshot(void *ctx, const char *name, bool is_dir)
     }
 }
 
-static enum err remove_snapshots(struct cut_task *t, struct env_fs *fs)
+static enum err remove_snapshots(struct truncate_task *t, struct env_fs *fs)
 {
     t->best_snapshot = -1;
     enum err e = env_fs_list(fs, t->path, on_snapshot, t, &t->task.text);
@@ -129,23 +129,23 @@ static enum err remove_snapshots(struct cut_task *t, struct env_fs *fs)
 
 /* Truncates the transaction index. A corrupt index is ignored here and rebuilt when it is
  * loaded. */
-static enum err cut_txns(struct cut_task *t, struct env_fs *fs)
+static enum err truncate_txn_index(struct truncate_task *t, struct env_fs *fs)
 {
     struct txns kept = {0};
     struct bytes content = {0};
-    enum err e = txns_read(fs, t->path, t->facts.base_offset, t->offset, &kept, &t->task.text);
+    enum err e = txns_read(fs, t->path, t->summary.base_offset, t->offset, &kept, &t->task.text);
     txns_encode(&kept, 0, t->offset, &content);
     if (e == ERR_NONE && content.size > 0) {
-        e = txns_write(fs, t->path, t->facts.base_offset, &content, &t->task.text);
+        e = txns_write(fs, t->path, t->summary.base_offset, &content, &t->task.text);
     } else if (e == ERR_NONE) {
-        e = segment_remove_file(fs, t->path, t->facts.base_offset, ".txnindex", &t->task.text);
+        e = segment_remove_file(fs, t->path, t->summary.base_offset, ".txnindex", &t->task.text);
     }
     txns_free(&kept);
     bytes_free(&content);
     return e == ERR_CORRUPT || e == ERR_TOO_LARGE ? ERR_NONE : e;
 }
 
-static enum err rebuild_producers(struct cut_task *t, struct env_fs *fs)
+static enum err rebuild_producers(struct truncate_task *t, struct env_fs *fs)
 {
     /* A snapshot below the first segment is unusable, as the batches after it have been deleted. */
     int64_t first = t->kept_count > 0 ? t->kept_bases[0] : t->offset;
@@ -164,9 +164,9 @@ static enum err rebuild_producers(struct cut_task *t, struct env_fs *fs)
                                    t->txns, t->start_offset, t->offset, &t->task.text);
 }
 
-static void cut_run(struct task *task, struct env_fs *fs)
+static void truncate_run(struct task *task, struct env_fs *fs)
 {
-    struct cut_task *t = CONTAINER_OF(task, struct cut_task, task);
+    struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
     enum err e = ERR_NONE;
     /* Remove snapshots first: one that outlived its batches would make retries look like
      * duplicates. */
@@ -175,13 +175,13 @@ static void cut_run(struct task *task, struct env_fs *fs)
         e = remove_segment(t, fs, t->bases[i - 1]);
     }
     if (e == ERR_NONE && t->keep) {
-        e = segment_remove_indexes(fs, t->path, t->facts.base_offset, &task->text);
+        e = segment_remove_indexes(fs, t->path, t->summary.base_offset, &task->text);
     }
     if (e == ERR_NONE && t->keep && t->txns) {
-        e = cut_txns(t, fs);
+        e = truncate_txn_index(t, fs);
     }
     if (e == ERR_NONE) {
-        e = cut_segment(t, fs);
+        e = truncate_segment(t, fs);
     }
     if (e == ERR_NONE && t->rebuild_producers) {
         e = rebuild_producers(t, fs);
@@ -192,7 +192,7 @@ static void cut_run(struct task *task, struct env_fs *fs)
 static void replay_deferred(struct log *log)
 {
     LIST_FOREACH(node, &log->truncation.deferred) {
-        struct pending *pending = CONTAINER_OF(node, struct pending, node);
+        struct pending_batch *pending = CONTAINER_OF(node, struct pending_batch, node);
         if (pending->batch.producer_id >= 0) {
             struct producer_append append =
                 producer_append_of(&pending->batch, pending->buf->data + pending->at);
@@ -212,34 +212,34 @@ static void drop_segments_from(struct log *log, int64_t base_offset)
     }
 }
 
-static void cut_finished(struct task *task)
+static void truncate_finished(struct task *task)
 {
-    struct cut_task *t = CONTAINER_OF(task, struct cut_task, task);
+    struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
     struct log *log = task->log;
     log->writer.busy = false;
     log->layout++;
     if (task->error != ERR_NONE) {
         err_wrap(&task->text, "truncate %s to %lld", log->name, (long long)t->offset);
         if (task->error == ERR_NO_SPACE && log->state == LOG_CLOSING) {
-            log_give_up(log, task->error, &task->text);
+            log_fail_alone(log, task->error, &task->text);
             return;
         }
         if (task->error == ERR_NO_SPACE) {
             dir_full(log->dir, &task->text); /* The truncation stays pending and is retried. */
-            room_wanted(log);
+            disk_space_notify_blocked(log);
             return;
         }
         log_fail(log, task->error, &task->text);
         return;
     }
-    drop_segments_from(log, t->fully ? 0 : t->facts.base_offset);
-    struct segment *segment = segment_of_facts(&t->facts, env_wall_ms(log->env));
+    drop_segments_from(log, t->fully ? 0 : t->summary.base_offset);
+    struct segment *segment = segment_from_summary(&t->summary, env_wall_ms(log->env));
     segment->exists = t->exists;
     segment->settled = false;
     segment->sealed = false;
     log_add_segment(log, segment);
     if (t->file != NULL) {
-        log_keep_file(log, segment, t->file);
+        file_cache_put(log, segment, t->file);
         t->file = NULL;
     }
     log->bytes += segment->size;
@@ -250,39 +250,39 @@ static void cut_finished(struct task *task)
     log->truncation.state = TRUNCATION_NONE;
     if (t->fully && log->entry->cleaned == 0) {
         log->entry->cleaned = -1; /* No compacted segments remain. */
-        dir_checkpoint(log->dir, CHECKPOINT_CLEANER);
+        dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
     log->truncation.file_end_offset = segment->end_offset;
     int64_t end = segment->end_offset > log->start ? segment->end_offset : log->start;
-    bool more = !list_empty(&log->truncation.deferred);
-    if (more) {
+    bool has_deferred = !list_empty(&log->truncation.deferred);
+    if (has_deferred) {
         end = batch_next_offset(
-            &CONTAINER_OF(log->truncation.deferred.prev, struct pending, node)->batch);
+            &CONTAINER_OF(log->truncation.deferred.prev, struct pending_batch, node)->batch);
     }
     if (end < log->assigned) {
         /* The truncation offset was inside a batch or an offset gap, so the log ends earlier. */
-        log->truncation.offset = more ? log->truncation.offset : end;
+        log->truncation.offset = has_deferred ? log->truncation.offset : end;
         log->assigned = end;
-        log->written = lower(log->written, end);
-        log->durable = lower(log->durable, end);
-        epochs_cut(log, end);
+        log->written = min_i64(log->written, end);
+        log->durable = min_i64(log->durable, end);
+        epoch_checkpoint_truncate(log, end);
         log->owner.written_pending = true;
-        log_announce(log);
+        log_notify_owner(log);
     }
     if (t->rebuild_producers) {
         producers_swap(&log->producers, &t->producers);
         log->producers_known = true;
         replay_deferred(log);
     }
-    queue_undefer(log);
-    epochs_save(log);
-    commit_consider(log);
+    write_queue_add_deferred(log);
+    epoch_checkpoint_schedule(log);
+    group_commit_schedule(log);
     queue_flush_soon(log);
 }
 
-static void cut_submit(struct log *log)
+static void truncate_submit(struct log *log)
 {
-    struct cut_task *task = task_new(sizeof *task, log->dir, log);
+    struct truncate_task *task = task_new(sizeof *task, log->dir, log);
     task->path = mem_strdup(log->path);
     task->offset = log->truncation.offset;
     task->fully = log->truncation.state == TRUNCATION_FULL;
@@ -303,12 +303,12 @@ static void cut_submit(struct log *log)
     }
     task->keep = keep >= 0;
     /* If no segment remains, the log ends at its start offset. */
-    task->facts.base_offset = task->keep ? keep : lower(log->truncation.offset, log->start);
+    task->summary.base_offset = task->keep ? keep : min_i64(log->truncation.offset, log->start);
     log->writer.busy = true;
     log->entry->clean = false;
-    task->task.run = cut_run;
-    task->task.finished = cut_finished;
-    task->task.release = cut_release;
+    task->task.run = truncate_run;
+    task->task.finished = truncate_finished;
+    task->task.release = truncate_release;
     task_submit(&task->task, log->writer.queue);
 }
 
@@ -319,7 +319,7 @@ static void check_truncation(const struct log *log)
     ASSERT(log->truncation.checkpoint <= log->dir->checkpoints.requested);
 }
 
-bool cut_step(struct log *log)
+bool truncation_step(struct log *log)
 {
     check_truncation(log);
     if (!log_is_truncating(log)) {
@@ -328,7 +328,7 @@ bool cut_step(struct log *log)
     ASSERT(!log->writer.busy && list_empty(&log->writer.batches));
     if (log->jobs.segment_changes == 0 && log->epoch_file.sync.state != SYNC_RUNNING &&
         log->dir->checkpoints.completed >= log->truncation.checkpoint) {
-        cut_submit(log);
+        truncate_submit(log);
     }
     return true;
 }
@@ -337,14 +337,14 @@ bool cut_step(struct log *log)
 static int64_t batch_start(const struct log *log, int64_t offset)
 {
     size_t slot = 0;
-    const struct recent *recent = recents_find(&log->positions, offset, &slot);
-    if (recent != NULL && recent->base_offset < offset) {
-        return recent->base_offset;
+    const struct batch_position *cached = position_cache_find(&log->positions, offset, &slot);
+    if (cached != NULL && cached->base_offset < offset) {
+        return cached->base_offset;
     }
     const struct list *lists[2] = {&log->writer.batches, &log->truncation.deferred};
     for (int i = 0; i < 2; i++) {
         LIST_FOREACH(node, lists[i]) {
-            const struct pending *pending = CONTAINER_OF(node, struct pending, node);
+            const struct pending_batch *pending = CONTAINER_OF(node, struct pending_batch, node);
             int64_t base = pending->batch.base_offset;
             if (base < offset && base + pending->batch.last_offset_delta >= offset) {
                 return base;
@@ -356,12 +356,12 @@ static int64_t batch_start(const struct log *log, int64_t offset)
 
 /* Returns a lower bound on the end offset after truncating to `offset`. The log ends earlier than
  * `offset` if that lies inside a batch or an offset gap. */
-static int64_t sure_end(const struct log *log, int64_t offset)
+static int64_t min_end_after_truncation(const struct log *log, int64_t offset)
 {
     size_t slot = 0;
-    const struct recent *recent = recents_find(&log->positions, offset - 1, &slot);
+    const struct batch_position *cached = position_cache_find(&log->positions, offset - 1, &slot);
     size_t i = log->segment_count;
-    if (recent != NULL && recent->last_offset == offset - 1) {
+    if (cached != NULL && cached->last_offset == offset - 1) {
         return offset;
     }
     while (i > 0 && log->segments[i - 1]->base_offset >= offset) {
@@ -372,37 +372,38 @@ static int64_t sure_end(const struct log *log, int64_t offset)
 }
 
 /* Returns true if no record appended after the latest truncation is durable yet. */
-static bool at_cut(const struct log *log)
+static bool ends_at_truncation(const struct log *log)
 {
     return log_is_truncating(log) || log->durable <= log->truncation.offset;
 }
 
 int64_t log_shown_end(const struct log *log)
 {
-    if (!at_cut(log)) {
+    if (!ends_at_truncation(log)) {
         return log->durable;
     }
     /* A truncation syncs only the last segment. Earlier ones may still be waiting to be flushed. */
-    int64_t end = lower(log->durable, log->truncation.file_end_offset);
+    int64_t end = min_i64(log->durable, log->truncation.file_end_offset);
     size_t i = log_first_unsettled(log);
     return log->closing.state == CLOSING_FLUSHED || i + 1 >= log->segment_count
                ? end
-               : lower(end, log->segments[i]->base_offset);
+               : min_i64(end, log->segments[i]->base_offset);
 }
 
-static void want_cut(struct log *log, int64_t offset, bool fully)
+static void request_truncation(struct log *log, int64_t offset, bool fully)
 {
     log->truncation.file_end_offset =
-        lower(at_cut(log) ? log->truncation.file_end_offset : offset, sure_end(log, offset));
+        min_i64(ends_at_truncation(log) ? log->truncation.file_end_offset : offset,
+                min_end_after_truncation(log, offset));
     log->generation++;
-    log->epoch_file.end_offset = lower(log->epoch_file.end_offset, fully ? 0 : offset);
-    clean_cancel(log);
+    log->epoch_file.end_offset = min_i64(log->epoch_file.end_offset, fully ? 0 : offset);
+    cleaner_cancel(log);
     if (log->entry->cleaned > offset || (fully && log->entry->cleaned >= 0)) {
         /* 0 rather than -1, because compaction gaps remain until the files are removed. */
         log->entry->cleaned = fully ? 0 : offset;
-        dir_checkpoint(log->dir, CHECKPOINT_CLEANER);
+        dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
-    queue_drop(log, fully ? -1 : offset);
+    write_queue_drop(log, fully ? -1 : offset);
     if (log->truncation.state == TRUNCATION_FULL) {
         /* A full truncation is already pending, so only its restart offset can change. */
         log->truncation.offset =
@@ -416,14 +417,14 @@ static void want_cut(struct log *log, int64_t offset, bool fully)
     const struct dir_entry *entry = log->entry;
     /* The latest checkpoint may still be in flight, so check both its values and those on disk. */
     if (fully || entry->saved_recovery_point > log->truncation.file_end_offset ||
-        entry->saved_high_watermark > log->truncation.file_end_offset ||
+        entry->submitted_high_watermark > log->truncation.file_end_offset ||
         entry->kept_recovery_point > log->truncation.file_end_offset ||
-        entry->kept_high_watermark > log->truncation.file_end_offset) {
+        entry->checkpointed_high_watermark > log->truncation.file_end_offset) {
         log->truncation.checkpoint =
-            dir_checkpoint(log->dir, CHECKPOINT_HIGH_WATERMARK | CHECKPOINT_RECOVERY_POINT |
-                                         (fully ? CHECKPOINT_START : 0));
+            dir_request_checkpoint(log->dir, CHECKPOINT_HIGH_WATERMARK | CHECKPOINT_RECOVERY_POINT |
+                                                 (fully ? CHECKPOINT_START : 0));
     }
-    commit_forget(log);
+    group_commit_cancel(log);
     queue_flush_soon(log);
 }
 
@@ -437,7 +438,7 @@ void log_truncate(struct log *log, int64_t offset)
     if (offset >= log->assigned) {
         /* Drop any empty epoch that starts here, since the new leader does not have it
          * (KIP-101). */
-        epochs_cut(log, offset);
+        epoch_checkpoint_truncate(log, offset);
         return;
     }
     offset = batch_start(log, offset);
@@ -448,15 +449,15 @@ void log_truncate(struct log *log, int64_t offset)
     trace_info(env_trace(log->env), "truncating %s from offset %lld to %lld", log->name,
                (long long)log->assigned, (long long)offset);
     log->assigned = offset;
-    log->written = lower(log->written, offset);
-    log->durable = lower(log->durable, offset);
-    log->high_watermark = lower(log->high_watermark, offset);
-    recents_truncate(&log->positions, offset);
-    epochs_cut(log, offset);
+    log->written = min_i64(log->written, offset);
+    log->durable = min_i64(log->durable, offset);
+    log->high_watermark = min_i64(log->high_watermark, offset);
+    position_cache_truncate(&log->positions, offset);
+    epoch_checkpoint_truncate(log, offset);
     if (!producers_truncate(&log->producers, offset)) {
         log->producers_known = false;
     }
-    want_cut(log, offset, false);
+    request_truncation(log, offset, false);
 }
 
 void log_truncate_fully(struct log *log, int64_t offset)
@@ -473,10 +474,10 @@ void log_truncate_fully(struct log *log, int64_t offset)
     log->written = offset;
     log->durable = offset;
     log->high_watermark = offset;
-    recents_free(&log->positions);
+    position_cache_free(&log->positions);
     log->epoch_file.dirty = log->epochs.count > 0 || log->epoch_file.dirty;
     epochs_free(&log->epochs);
     producers_free(&log->producers);
     log->producers_known = true;
-    want_cut(log, offset, true);
+    request_truncation(log, offset, true);
 }

@@ -34,12 +34,12 @@ struct write_task {
     struct list batches; /* the pending batches that this job writes */
     int64_t end_offset;
     int64_t bytes;
-    bool looks; /* measure the free space before writing */
+    bool checks_space; /* measure the free space before writing */
     int64_t free_bytes;
     int64_t total_bytes;
 };
 
-static void pending_free(struct pending *pending)
+static void pending_free(struct pending_batch *pending)
 {
     list_remove(&pending->node);
     buf_unref(pending->buf);
@@ -49,14 +49,14 @@ static void pending_free(struct pending *pending)
 static void drop_list(struct list *list, int64_t offset)
 {
     LIST_FOREACH(node, list) {
-        struct pending *pending = CONTAINER_OF(node, struct pending, node);
+        struct pending_batch *pending = CONTAINER_OF(node, struct pending_batch, node);
         if (batch_last_offset(&pending->batch) >= offset) {
             pending_free(pending);
         }
     }
 }
 
-void queue_drop(struct log *log, int64_t offset)
+void write_queue_drop(struct log *log, int64_t offset)
 {
     drop_list(&log->writer.batches, offset);
     drop_list(&log->truncation.deferred, offset);
@@ -70,7 +70,7 @@ void queue_roll(struct log *log, int64_t base_offset)
     }
     if (active != NULL) {
         ASSERT(base_offset >= active->end_offset);
-        segment_seal_times(active);
+        segment_finish_time_index(active);
         active->sealed = true;
         /* Take a snapshot only if the producer state ends exactly here. If it included later
          * batches and a crash lost them, their retries would be dropped as duplicates. */
@@ -91,7 +91,7 @@ static int64_t next_base(const struct log *log)
 
 /* Starts a new segment at the batch if it follows a gap of more than 2^31 offsets, which one
  * segment cannot span. This can happen when a follower replicates a compacted log. */
-static void leap(struct log *log, const struct batch *batch)
+static void roll_over_wide_gap(struct log *log, const struct batch *batch)
 {
     struct segment *active = log_active(log);
     if (batch_last_offset(batch) - next_base(log) <= INT32_MAX) {
@@ -112,10 +112,10 @@ static void leap(struct log *log, const struct batch *batch)
     log_add_segment(log, segment_new(batch->base_offset, env_wall_ms(log->env)));
 }
 
-static void place(struct log *log, struct pending *pending)
+static void assign_position(struct log *log, struct pending_batch *pending)
 {
     const struct batch *batch = &pending->batch;
-    leap(log, batch);
+    roll_over_wide_gap(log, batch);
     struct segment *active = log_active(log);
     if (active == NULL || policy_should_roll(&log->config, active, batch, env_wall_ms(log->env))) {
         queue_roll(log, next_base(log));
@@ -124,24 +124,24 @@ static void place(struct log *log, struct pending *pending)
     ASSERT(!active->sealed && active->size + (int64_t)batch->size <= INT32_MAX);
     pending->segment = active;
     pending->position = active->size;
-    struct recent recent = {.base_offset = batch->base_offset,
-                            .last_offset = batch_last_offset(batch),
-                            .segment_base = active->base_offset,
-                            .position = (int32_t)active->size,
-                            .size = (int32_t)batch->size};
-    segment_place(active, batch, log->config.index_interval_bytes);
+    struct batch_position cached = {.base_offset = batch->base_offset,
+                                    .last_offset = batch_last_offset(batch),
+                                    .segment_base = active->base_offset,
+                                    .position = (int32_t)active->size,
+                                    .size = (int32_t)batch->size};
+    segment_append(active, batch, log->config.index_interval_bytes);
     if (batch->max_timestamp < 0) {
         active->modified_ms = env_wall_ms(log->env);
     }
-    recents_push(&log->positions, &recent);
+    position_cache_push(&log->positions, &cached);
     log->bytes += (int64_t)batch->size;
     list_push(&log->writer.batches, &pending->node);
 }
 
-void queue_add(struct log *log, struct buf *buf, size_t at, const struct batch *batch)
+void write_queue_add(struct log *log, struct buf *buf, size_t at, const struct batch *batch)
 {
     ASSERT(batch->base_offset >= log->assigned);
-    struct pending *pending = mem_zalloc(sizeof *pending);
+    struct pending_batch *pending = mem_zalloc(sizeof *pending);
     pending->buf = buf_ref(buf);
     pending->at = at;
     pending->batch = *batch;
@@ -149,22 +149,23 @@ void queue_add(struct log *log, struct buf *buf, size_t at, const struct batch *
     if (log_is_truncating(log)) {
         list_push(&log->truncation.deferred, &pending->node);
     } else {
-        place(log, pending);
+        assign_position(log, pending);
     }
     log->assigned = batch_next_offset(batch);
     queue_flush_soon(log);
 }
 
-void queue_undefer(struct log *log)
+void write_queue_add_deferred(struct log *log)
 {
     ASSERT(!log_is_truncating(log));
     while (!list_empty(&log->truncation.deferred)) {
         /* The marker keeps the list non-empty, so that a roll takes no producer snapshot. */
-        struct pending *pending = CONTAINER_OF(log->truncation.deferred.next, struct pending, node);
+        struct pending_batch *pending =
+            CONTAINER_OF(log->truncation.deferred.next, struct pending_batch, node);
         struct list marker;
         list_push(&log->truncation.deferred, &marker);
         list_remove(&pending->node);
-        place(log, pending);
+        assign_position(log, pending);
         list_remove(&marker);
     }
 }
@@ -173,7 +174,7 @@ static void write_release(struct task *task)
 {
     struct write_task *t = CONTAINER_OF(task, struct write_task, task);
     while (!list_empty(&t->batches)) {
-        pending_free(CONTAINER_OF(t->batches.next, struct pending, node));
+        pending_free(CONTAINER_OF(t->batches.next, struct pending_batch, node));
     }
     for (size_t i = 0; i < t->run_count; i++) {
         env_file_unref(t->runs[i].file);
@@ -185,24 +186,24 @@ static void write_release(struct task *task)
 
 /* Undoes a partial write, because the metadata log needs the last free bytes to record topic
  * deletions. A failure is harmless: the retry writes to the same position. */
-static void give_back(struct write_task *t, struct env_fs *fs)
+static void undo_partial_write(struct write_task *t, struct env_fs *fs)
 {
     for (size_t i = 0; i < t->run_count && t->runs[i].file != NULL; i++) {
         (void)env_fs_truncate(fs, t->runs[i].file, t->runs[i].position, NULL);
     }
 }
 
-static enum err look_for_room(struct write_task *t, struct env_fs *fs)
+static enum err check_free_space(struct write_task *t, struct env_fs *fs)
 {
     const char *path = t->task.dir->path;
     enum err e = env_fs_space(fs, path, &t->free_bytes, &t->total_bytes, &t->task.text);
-    int64_t kept = log_room_kept(t->total_bytes);
+    int64_t reserved = log_room_kept(t->total_bytes);
     t->free_bytes -= t->bytes;
-    if (e == ERR_NONE && kept > 0 && t->free_bytes < kept) {
+    if (e == ERR_NONE && reserved > 0 && t->free_bytes < reserved) {
         err_set(
             &t->task.text,
             "the write would use the last %lld bytes of the disk, which are reserved for metadata",
-            (long long)kept);
+            (long long)reserved);
         e = ERR_NO_SPACE;
     }
     return e;
@@ -211,7 +212,7 @@ static enum err look_for_room(struct write_task *t, struct env_fs *fs)
 static void write_run_job(struct task *task, struct env_fs *fs)
 {
     struct write_task *t = CONTAINER_OF(task, struct write_task, task);
-    task->error = t->looks ? look_for_room(t, fs) : ERR_NONE;
+    task->error = t->checks_space ? check_free_space(t, fs) : ERR_NONE;
     for (size_t i = 0; task->error == ERR_NONE && i < t->run_count; i++) {
         struct write_run *run = &t->runs[i];
         if (run->file == NULL) {
@@ -225,11 +226,11 @@ static void write_run_job(struct task *task, struct env_fs *fs)
         }
     }
     if (task->error == ERR_NO_SPACE) {
-        give_back(t, fs);
+        undo_partial_write(t, fs);
     }
 }
 
-static void wait_for_room(struct log *log, struct write_task *t)
+static void requeue_for_space(struct log *log, struct write_task *t)
 {
     list_splice(&t->batches, &log->writer.batches);
     list_splice(&log->writer.batches, &t->batches);
@@ -238,7 +239,7 @@ static void wait_for_room(struct log *log, struct write_task *t)
                   log->truncation.state == TRUNCATION_FULL ? -1 : log->truncation.offset);
     }
     dir_full(log->dir, &t->task.text);
-    room_wanted(log);
+    disk_space_notify_blocked(log);
 }
 
 static void write_finished(struct task *task)
@@ -246,9 +247,9 @@ static void write_finished(struct task *task)
     struct write_task *t = CONTAINER_OF(task, struct write_task, task);
     struct log *log = task->log;
     log->writer.busy = false;
-    files_release(log);
-    if (t->looks && task->error == ERR_NONE) {
-        dir_saw_space(log->dir, t->free_bytes, t->total_bytes);
+    file_cache_unreserve(log);
+    if (t->checks_space && task->error == ERR_NONE) {
+        dir_record_space(log->dir, t->free_bytes, t->total_bytes);
     }
     if (task->error != ERR_NONE && log->failed) {
         return; /* The log is already offline and its queue is empty. */
@@ -256,11 +257,11 @@ static void write_finished(struct task *task)
     if (task->error != ERR_NONE) {
         err_wrap(&task->text, "append to %s", log->name);
         if (task->error == ERR_NO_SPACE && log->state != LOG_CLOSING) {
-            wait_for_room(log, t);
+            requeue_for_space(log, t);
             return;
         }
         if (task->error == ERR_NO_SPACE) {
-            log_give_up(log, task->error, &task->text);
+            log_fail_alone(log, task->error, &task->text);
             return;
         }
         log_fail(log, task->error, &task->text);
@@ -274,7 +275,7 @@ static void write_finished(struct task *task)
         segment->dirty = true;
         segment->name_dirty = segment->name_dirty || run->created;
         if (segment->file == NULL) {
-            log_keep_file(log, segment, run->file);
+            file_cache_put(log, segment, run->file);
             run->file = NULL;
         }
     }
@@ -286,17 +287,17 @@ static void write_finished(struct task *task)
     if (!log->failed && end > log->written) {
         log->written = end;
         log->owner.written_pending = true;
-        log_announce(log);
-        epochs_save(log);
-        commit_consider(log);
+        log_notify_owner(log);
+        epoch_checkpoint_schedule(log);
+        group_commit_schedule(log);
     }
     queue_flush_soon(log);
 }
 
-static void add_to_run(struct write_task *t, struct log *log, struct pending *pending)
+static void add_to_run(struct write_task *t, struct log *log, struct pending_batch *pending)
 {
     struct segment *segment = pending->segment;
-    files_busy(segment);
+    file_cache_mark_busy(segment);
     struct write_run *run = t->run_count == 0 ? NULL : &t->runs[t->run_count - 1];
     if (run == NULL || run->segment != segment) {
         run = MEM_PUSH(t->runs, t->run_count, t->run_capacity);
@@ -321,10 +322,10 @@ static void submit_write(struct log *log)
     struct write_task *task = task_new(sizeof *task, log->dir, log);
     list_init(&task->batches);
     LIST_FOREACH(node, &log->writer.batches) {
-        add_to_run(task, log, CONTAINER_OF(node, struct pending, node));
+        add_to_run(task, log, CONTAINER_OF(node, struct pending_batch, node));
     }
     list_splice(&task->batches, &log->writer.batches);
-    task->looks = room_doubtful(log, task->bytes);
+    task->checks_space = disk_space_charge(log, task->bytes);
     log->writer.busy = true;
     log->entry->clean = false;
     task->task.run = write_run_job;
@@ -347,33 +348,33 @@ static void submit_rolls(struct log *log)
     }
 }
 
-void queue_flush(struct env_post *post)
+void write_queue_run(struct env_post *post)
 {
     struct log *log = CONTAINER_OF(post, struct log, writer.post);
     if (log->failed || log->writer.busy || log->closing.state != CLOSING_IDLE ||
         (log->state != LOG_OPEN && log->state != LOG_CLOSING)) {
         return;
     }
-    bool waits = !list_empty(&log->writer.batches) || log_is_truncating(log);
-    if (waits && log->dir->space.full && log->state == LOG_CLOSING) {
+    bool has_work = !list_empty(&log->writer.batches) || log_is_truncating(log);
+    if (has_work && log->dir->space.full && log->state == LOG_CLOSING) {
         struct err_text text;
         err_set(&text, "close log %s: log directory %s is full", log->name, log->dir->path);
-        log_give_up(log, ERR_NO_SPACE, &text);
+        log_fail_alone(log, ERR_NO_SPACE, &text);
         env_post(log->env, &log->closing.post);
         return;
     }
     if (log->dir->space.full) {
-        room_wanted(log);
+        disk_space_notify_blocked(log);
     }
-    if (waits && !make_ready(log)) {
+    if (has_work && !partition_ensure_created(log)) {
         return;
     }
-    if (list_empty(&log->writer.batches) && cut_step(log)) {
+    if (list_empty(&log->writer.batches) && truncation_step(log)) {
         return;
     }
     /* The metadata log keeps trying on a full disk, because it may use the reserved space. */
-    bool tries = !log->dir->space.full || log->owner.events.full == NULL;
-    if (!list_empty(&log->writer.batches) && tries && files_admit(log)) {
+    bool may_write = !log->dir->space.full || log->owner.events.full == NULL;
+    if (!list_empty(&log->writer.batches) && may_write && file_cache_reserve(log)) {
         submit_write(log);
     }
     submit_rolls(log);

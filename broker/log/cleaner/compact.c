@@ -22,7 +22,7 @@
 
 enum { WRITE_BYTES = 1 << 20, GROUP_BYTES_MAX = 1900 << 20 };
 
-void clean_free(struct clean *c)
+void compaction_free(struct compaction *c)
 {
     if (c == NULL) {
         return;
@@ -35,18 +35,18 @@ void clean_free(struct clean *c)
     env_file_unref(c->to);
     bytes_free(&c->pending);
     bytes_free(&c->txns);
-    index_free(&c->facts.index);
+    index_free(&c->summary.index);
     mem_free(c);
 }
 
-static enum err open_source(struct clean *c, struct env_fs *fs, struct err_text *text)
+static enum err open_source(struct compaction *c, struct env_fs *fs, struct err_text *text)
 {
     enum err e = segment_open_file(fs, c->path, c->sources[c->at].base_offset, ".log",
                                    ENV_OPEN_READ, &c->from, text);
     return e;
 }
 
-static void close_source(struct clean *c)
+static void close_source(struct compaction *c)
 {
     env_file_unref(c->from);
     c->from = NULL;
@@ -54,14 +54,14 @@ static void close_source(struct clean *c)
     c->at++;
 }
 
-static bool plain(const struct batch *batch)
+static bool is_compactable(const struct batch *batch)
 {
     return (batch->attributes & (BATCH_CONTROL | BATCH_TRANSACTIONAL)) == 0;
 }
 
 /* max.decompressed.message.bytes does not apply: values are streamed, and a batch that was skipped
  * under one limit would be missing from the key map when a higher limit made it readable. */
-static void begin_walk(struct record_walk *walk, const struct scanned *found)
+static void begin_records(struct record_walk *walk, const struct scanned_batch *found)
 {
     record_walk_stream(walk, found->bytes, &found->batch,
                        (struct record_stream_options){.keys = true});
@@ -69,11 +69,11 @@ static void begin_walk(struct record_walk *walk, const struct scanned *found)
 
 /* Batches that were stored before produce validated records may be malformed. Their keys must not
  * replace records that consumers can read. */
-static bool is_readable(const struct scanned *found)
+static bool is_readable(const struct scanned_batch *found)
 {
     struct record_walk walk;
     struct record record;
-    begin_walk(&walk, found);
+    begin_records(&walk, found);
     while (record_walk_next(&walk, &record)) {
     }
     record_walk_free(&walk);
@@ -82,19 +82,20 @@ static bool is_readable(const struct scanned *found)
 
 /* Calls `each` for the batches of the current source segment until the budget is spent or `each`
  * returns an error. Sets *ended at the end of the segment. */
-static enum err read_batches(struct clean *c, struct env_fs *fs, int64_t budget_bytes,
-                             enum err (*each)(struct clean *c, struct env_fs *fs,
-                                              const struct scanned *found, struct err_text *text),
+static enum err read_batches(struct compaction *c, struct env_fs *fs, int64_t budget_bytes,
+                             enum err (*each)(struct compaction *c, struct env_fs *fs,
+                                              const struct scanned_batch *found,
+                                              struct err_text *text),
                              bool *ended, struct err_text *text)
 {
-    struct scan scan;
-    struct scanned found;
-    const struct clean_source *source = &c->sources[c->at];
+    struct batch_scanner scan;
+    struct scanned_batch found;
+    const struct compaction_source *source = &c->sources[c->at];
     enum err e = ERR_NONE;
     *ended = false;
-    scan_init(&scan, fs, c->from, c->position, source->size);
+    batch_scanner_init(&scan, fs, c->from, c->position, source->size);
     while (e == ERR_NONE && c->step_bytes < budget_bytes) {
-        e = scan_next(&scan, true, &found, text);
+        e = batch_scanner_next(&scan, true, &found, text);
         if (e == ERR_NOT_FOUND) {
             *ended = true;
             break;
@@ -108,7 +109,7 @@ static enum err read_batches(struct clean *c, struct env_fs *fs, int64_t budget_
             c->read_bytes += (int64_t)found.batch.size;
         }
     }
-    scan_free(&scan);
+    batch_scanner_free(&scan);
     if (e == ERR_CORRUPT) {
         err_wrap(text, "%s/%020lld.log is corrupt", c->path, (long long)source->base_offset);
     }
@@ -116,25 +117,26 @@ static enum err read_batches(struct clean *c, struct env_fs *fs, int64_t budget_
 }
 
 /* Adds the batch's keys to the offset map. Returns ERR_BUSY if the map is full. */
-static enum err map_batch(struct clean *c, struct env_fs *fs, const struct scanned *found,
-                          struct err_text *text)
+static enum err map_batch(struct compaction *c, struct env_fs *fs,
+                          const struct scanned_batch *found, struct err_text *text)
 {
     (void)fs;
     (void)text;
     struct record_walk walk;
     struct record record;
-    if (!plain(&found->batch) || batch_last_offset(&found->batch) < c->dirty_offset) {
+    if (!is_compactable(&found->batch) || batch_last_offset(&found->batch) < c->dirty_offset) {
         return ERR_NONE;
     }
     enum err e = ERR_NONE;
     if (!is_readable(found)) {
         return ERR_NONE;
     }
-    begin_walk(&walk, found);
+    begin_records(&walk, found);
     bool first = found->batch.base_offset <= c->dirty_offset;
     while (e == ERR_NONE && record_walk_next(&walk, &record)) {
-        if (first && c->map.used == c->map.most) {
-            c->map.most *= 2; /* The first batch must fit, or compaction would never progress. */
+        if (first && c->map.used == c->map.max_entries) {
+            c->map.max_entries *=
+                2; /* The first batch must fit, or compaction would never progress. */
         }
         if (record.key.size >= 0 &&
             !keymap_put(&c->map, record.key.data, (size_t)record.key.size, record.offset)) {
@@ -146,7 +148,7 @@ static enum err map_batch(struct clean *c, struct env_fs *fs, const struct scann
     return e;
 }
 
-static void begin_copy(struct clean *c)
+static void begin_copy(struct compaction *c)
 {
     env_file_unref(c->from);
     c->from = NULL;
@@ -154,14 +156,14 @@ static void begin_copy(struct clean *c)
     c->at = 0;
     c->group = 0;
     c->group_end = 0;
-    c->phase = CLEAN_COPY;
+    c->phase = COMPACTION_COPY;
 }
 
-static enum err map_step(struct clean *c, struct env_fs *fs, int64_t budget_bytes,
+static enum err map_step(struct compaction *c, struct env_fs *fs, int64_t budget_bytes,
                          struct err_text *text)
 {
     while (c->at < c->source_count && c->step_bytes < budget_bytes) {
-        const struct clean_source *source = &c->sources[c->at];
+        const struct compaction_source *source = &c->sources[c->at];
         bool ended = source->end_offset <= c->dirty_offset;
         enum err e = ERR_NONE;
         if (!ended && c->from == NULL) {
@@ -188,8 +190,8 @@ static enum err map_step(struct clean *c, struct env_fs *fs, int64_t budget_byte
     return ERR_NONE;
 }
 
-struct judged {
-    const struct clean *clean;
+struct batch_filter {
+    const struct compaction *clean;
     const struct batch *batch;
     int32_t kept;
     int32_t seen;
@@ -199,30 +201,30 @@ struct judged {
 
 static bool keep_record(void *ctx, const struct record *record)
 {
-    struct judged *j = ctx;
-    const struct clean *c = j->clean;
+    struct batch_filter *filter = ctx;
+    const struct compaction *c = filter->clean;
     bool keep = record->offset >= c->map_end;
     if (!keep && record->key.size >= 0) {
-        bool horizon = (j->batch->attributes & BATCH_DELETE_HORIZON) != 0;
+        bool horizon = (filter->batch->attributes & BATCH_DELETE_HORIZON) != 0;
         keep = keymap_get(&c->map, record->key.data, (size_t)record->key.size) <= record->offset;
-        if (record->value.size < 0 && horizon && c->now_ms >= j->batch->base_timestamp &&
+        if (record->value.size < 0 && horizon && c->now_ms >= filter->batch->base_timestamp &&
             !c->passed_transaction && c->skipped_batches == 0) {
             keep = false;
         }
     }
-    j->seen++;
-    j->kept += keep;
-    j->tombstones = j->tombstones || (keep && record->value.size < 0);
+    filter->seen++;
+    filter->kept += keep;
+    filter->tombstones = filter->tombstones || (keep && record->value.size < 0);
     return keep;
 }
 
 /* Counts the records to keep. Returns false, with counts of zero, if the batch cannot be parsed. */
-static bool judge(struct judged *j, const struct scanned *found)
+static bool count_retained(struct batch_filter *filter, const struct scanned_batch *found)
 {
     struct record_walk walk;
     struct record record;
-    struct judged counted = *j;
-    begin_walk(&walk, found);
+    struct batch_filter counted = *filter;
+    begin_records(&walk, found);
     while (record_walk_next(&walk, &record)) {
         (void)keep_record(&counted, &record);
     }
@@ -230,14 +232,14 @@ static bool judge(struct judged *j, const struct scanned *found)
     if (walk.in.error != ERR_NONE) {
         return false;
     }
-    *j = counted;
-    j->decompressed_bytes = (size_t)walk.decompressed_bytes;
+    *filter = counted;
+    filter->decompressed_bytes = (size_t)walk.decompressed_bytes;
     return true;
 }
 
 /* Returns true if the batch must be kept even when it is empty. A producer's last batch preserves
  * its sequence number, and the last cleanable batch lets followers reach the end offset. */
-static bool must_stay(const struct clean *c, const struct batch *batch)
+static bool must_keep_header(const struct compaction *c, const struct batch *batch)
 {
     size_t low = 0;
     size_t high = c->producer_count;
@@ -257,7 +259,7 @@ static bool must_stay(const struct clean *c, const struct batch *batch)
            c->producers[low].last_offset == batch_last_offset(batch);
 }
 
-static enum err write_pending(struct clean *c, struct env_fs *fs, struct err_text *text)
+static enum err write_pending(struct compaction *c, struct env_fs *fs, struct err_text *text)
 {
     struct env_iov iov = {.data = c->pending.data, .size = c->pending.size};
     enum err e = ERR_NONE;
@@ -274,33 +276,33 @@ static enum err write_pending(struct clean *c, struct env_fs *fs, struct err_tex
 }
 
 /* Adds the batch at the end of the output buffer to the new segment's indexes. */
-static void place_written(struct clean *c, size_t start)
+static void index_output_batch(struct compaction *c, size_t start)
 {
     struct batch batch;
     enum err parsed = batch_parse(c->pending.data + start, c->pending.size - start, &batch, NULL);
     ASSERT(parsed == ERR_NONE && start + batch.size == c->pending.size);
     (void)batch_derive_max_timestamp(c->pending.data + start, &batch, 0);
-    segment_facts_place(&c->facts, &batch, c->index_interval_bytes);
+    segment_summary_append(&c->summary, &batch, c->index_interval_bytes);
 }
 
-static enum err copy_batch(struct clean *c, struct env_fs *fs, const struct scanned *found,
-                           struct err_text *text)
+static enum err copy_batch(struct compaction *c, struct env_fs *fs,
+                           const struct scanned_batch *found, struct err_text *text)
 {
-    struct judged j = {.clean = c, .batch = &found->batch};
+    struct batch_filter filter = {.clean = c, .batch = &found->batch};
     size_t start = c->pending.size;
-    bool judged = plain(&found->batch) && judge(&j, found);
-    c->skipped_batches += plain(&found->batch) && !judged;
+    bool parsed = is_compactable(&found->batch) && count_retained(&filter, found);
+    c->skipped_batches += is_compactable(&found->batch) && !parsed;
     c->passed_transaction =
         c->passed_transaction ||
         (found->batch.attributes & (BATCH_CONTROL | BATCH_TRANSACTIONAL)) == BATCH_TRANSACTIONAL;
-    c->kept_records += j.kept;
-    c->dropped_records += j.seen - j.kept;
-    bool set_horizon = j.tombstones && batch_next_offset(&found->batch) <= c->map_end &&
+    c->kept_records += filter.kept;
+    c->dropped_records += filter.seen - filter.kept;
+    bool set_horizon = filter.tombstones && batch_next_offset(&found->batch) <= c->map_end &&
                        (found->batch.attributes & BATCH_DELETE_HORIZON) == 0;
-    if (judged && j.kept == 0 && !must_stay(c, &found->batch)) {
+    if (parsed && filter.kept == 0 && !must_keep_header(c, &found->batch)) {
         return ERR_NONE;
     }
-    if (j.kept == j.seen && !set_horizon) {
+    if (filter.kept == filter.seen && !set_horizon) {
         bytes_append(&c->pending, found->bytes, found->batch.size);
     } else {
         int64_t horizon = set_horizon ? env_later_ms(c->now_ms, c->delete_retention_ms)
@@ -308,34 +310,34 @@ static enum err copy_batch(struct clean *c, struct env_fs *fs, const struct scan
                               ? found->batch.base_timestamp
                               : -1;
         struct batch_rewrite how = {.codec = batch_codec(&found->batch),
-                                    .size_hint = j.decompressed_bytes,
+                                    .size_hint = filter.decompressed_bytes,
                                     .delete_horizon_ms = horizon,
                                     .max_bytes = GROUP_BYTES_MAX,
                                     .keep = keep_record,
-                                    .ctx = &j};
+                                    .ctx = &filter};
         if (!batch_rewrite(found->bytes, &found->batch, &how, &c->pending)) {
             bytes_append(&c->pending, found->bytes, found->batch.size);
             c->skipped_batches++;
         }
     }
-    place_written(c, start);
+    index_output_batch(c, start);
     return c->pending.size >= WRITE_BYTES ? write_pending(c, fs, text) : ERR_NONE;
 }
 
 /* Selects the next run of segments that fits into one. Returns false if none starts below
  * map_end. */
-static bool begin_group(struct clean *c)
+static bool begin_group(struct compaction *c)
 {
-    int64_t most = c->segment_bytes < GROUP_BYTES_MAX ? c->segment_bytes : GROUP_BYTES_MAX;
+    int64_t max_bytes = c->segment_bytes < GROUP_BYTES_MAX ? c->segment_bytes : GROUP_BYTES_MAX;
     int64_t size = 0;
-    int64_t entries_most = c->segment_index_bytes / 12 - 1;
+    int64_t max_entries = c->segment_index_bytes / 12 - 1;
     c->group = c->group_end;
     while (c->group_end < c->source_count && c->sources[c->group_end].base_offset < c->map_end) {
-        const struct clean_source *source = &c->sources[c->group_end];
+        const struct compaction_source *source = &c->sources[c->group_end];
         size += source->size;
-        bool fits = size <= most &&
+        bool fits = size <= max_bytes &&
                     source->end_offset - c->sources[c->group].base_offset <= INT32_MAX &&
-                    size / (c->index_interval_bytes + 1) < entries_most;
+                    size / (c->index_interval_bytes + 1) < max_entries;
         if (c->group_end > c->group && !fits) {
             break;
         }
@@ -345,18 +347,18 @@ static bool begin_group(struct clean *c)
     return c->group_end > c->group;
 }
 
-static char *cleaned_path(const struct clean *c, const char *suffix)
+static char *cleaned_path(const struct compaction *c, const char *suffix)
 {
     return segment_path(c->path, c->sources[c->group].base_offset, suffix);
 }
 
-static enum err copy_step(struct clean *c, struct env_fs *fs, int64_t budget_bytes,
+static enum err copy_step(struct compaction *c, struct env_fs *fs, int64_t budget_bytes,
                           struct err_text *text)
 {
     enum err e = ERR_NONE;
     if (c->to == NULL) {
         if (!begin_group(c)) {
-            c->phase = CLEAN_DONE;
+            c->phase = COMPACTION_DONE;
             return ERR_NONE;
         }
         char *path = cleaned_path(c, ".log.cleaned");
@@ -364,8 +366,8 @@ static enum err copy_step(struct clean *c, struct env_fs *fs, int64_t budget_byt
                         text);
         mem_free(path);
         int64_t base = c->sources[c->group].base_offset;
-        index_free(&c->facts.index);
-        c->facts = segment_facts_empty(base);
+        index_free(&c->summary.index);
+        c->summary = segment_summary_empty(base);
         c->to_size = 0;
     }
     while (e == ERR_NONE && c->at < c->group_end && c->step_bytes < budget_bytes) {
@@ -379,23 +381,23 @@ static enum err copy_step(struct clean *c, struct env_fs *fs, int64_t budget_byt
         }
     }
     if (e == ERR_NONE && c->at == c->group_end) {
-        c->phase = CLEAN_SEAL;
+        c->phase = COMPACTION_SEAL;
     }
     return e;
 }
 
-static enum err write_index(struct clean *c, struct env_fs *fs, const struct bytes *content,
+static enum err write_index(struct compaction *c, struct env_fs *fs, const struct bytes *content,
                             const char *suffix, struct err_text *text)
 {
     char *path = cleaned_path(c, suffix);
-    enum err e = file_write(fs, path, content->data, content->size, text);
+    enum err e = file_write_synced(fs, path, content->data, content->size, text);
     mem_free(path);
     return e;
 }
 
 /* Writes the transaction index of the whole group under its final name. Until the swap, some
  * transactions are listed in two files, which is harmless. */
-static enum err write_txns(struct clean *c, struct env_fs *fs, struct err_text *text)
+static enum err write_txns(struct compaction *c, struct env_fs *fs, struct err_text *text)
 {
     struct txns all = {0};
     struct bytes content = {0};
@@ -409,15 +411,15 @@ static enum err write_txns(struct clean *c, struct env_fs *fs, struct err_text *
     return e;
 }
 
-static enum err seal_step(struct clean *c, struct env_fs *fs, struct err_text *text)
+static enum err seal_step(struct compaction *c, struct env_fs *fs, struct err_text *text)
 {
     struct bytes offsets = {0};
     struct bytes times = {0};
-    index_add_time(&c->facts.index, c->facts.base_offset, c->facts.max_timestamp,
-                   c->facts.max_timestamp_offset);
-    index_encode(&c->facts.index, &offsets, &times);
+    index_add_time(&c->summary.index, c->summary.base_offset, c->summary.max_timestamp,
+                   c->summary.max_timestamp_offset);
+    index_encode(&c->summary.index, &offsets, &times);
     enum err e = write_pending(c, fs, text);
-    ASSERT(e != ERR_NONE || c->to_size == c->facts.size);
+    ASSERT(e != ERR_NONE || c->to_size == c->summary.size);
     if (e == ERR_NONE) {
         e = segment_sync(fs, c->to, text);
     }
@@ -435,14 +437,14 @@ static enum err seal_step(struct clean *c, struct env_fs *fs, struct err_text *t
     }
     bytes_free(&offsets);
     bytes_free(&times);
-    index_free(&c->facts.index);
-    c->phase = CLEAN_SWAP;
+    index_free(&c->summary.index);
+    c->phase = COMPACTION_SWAP;
     return e;
 }
 
-static const char *const swapped[] = {".index", ".timeindex", ".log"};
+static const char *const swap_suffixes[] = {".index", ".timeindex", ".log"};
 
-static enum err rename_one(struct clean *c, struct env_fs *fs, int64_t base_offset,
+static enum err rename_one(struct compaction *c, struct env_fs *fs, int64_t base_offset,
                            const char *suffix, const char *from_end, const char *to_end,
                            struct err_text *text)
 {
@@ -459,20 +461,20 @@ static enum err rename_one(struct clean *c, struct env_fs *fs, int64_t base_offs
 }
 
 /* Changes the extra suffix of the index files, and lastly of the .log file. */
-static enum err rename_all(struct clean *c, struct env_fs *fs, int64_t base_offset,
+static enum err rename_all(struct compaction *c, struct env_fs *fs, int64_t base_offset,
                            const char *from_end, const char *to_end, struct err_text *text)
 {
     enum err e = ERR_NONE;
-    for (size_t i = 0; e == ERR_NONE && i < sizeof swapped / sizeof swapped[0]; i++) {
-        e = rename_one(c, fs, base_offset, swapped[i], from_end, to_end, text);
-        if (e == ERR_NOT_FOUND && (i < 2 || c->again)) {
+    for (size_t i = 0; e == ERR_NONE && i < sizeof swap_suffixes / sizeof swap_suffixes[0]; i++) {
+        e = rename_one(c, fs, base_offset, swap_suffixes[i], from_end, to_end, text);
+        if (e == ERR_NOT_FOUND && (i < 2 || c->swap_retried)) {
             e = ERR_NONE; /* Missing indexes are rebuilt, and a retry finds some files renamed. */
         }
     }
     return e;
 }
 
-static bool has_snapshot(const struct clean *c, struct env_fs *fs, int64_t offset)
+static bool has_snapshot(const struct compaction *c, struct env_fs *fs, int64_t offset)
 {
     struct env_file *file = NULL;
     bool has =
@@ -484,7 +486,7 @@ static bool has_snapshot(const struct clean *c, struct env_fs *fs, int64_t offse
 /* Removes a segment that was merged into an earlier one. Its producer snapshot is removed only if a
  * later one exists. The files are not renamed to .deleted first, because a rename can fail on a
  * full disk and would keep readers waiting. */
-static enum err drop_source(struct clean *c, struct env_fs *fs, int64_t base_offset,
+static enum err drop_source(struct compaction *c, struct env_fs *fs, int64_t base_offset,
                             bool with_snapshot, struct err_text *text)
 {
     enum err e = ERR_NONE;
@@ -496,17 +498,17 @@ static enum err drop_source(struct clean *c, struct env_fs *fs, int64_t base_off
     return e;
 }
 
-static enum err swap_step(struct clean *c, struct env_fs *fs, struct err_text *text)
+static enum err swap_step(struct compaction *c, struct env_fs *fs, struct err_text *text)
 {
     int64_t base = c->sources[c->group].base_offset;
-    bool followed = has_snapshot(c, fs, c->sources[c->group_end - 1].end_offset);
+    bool has_later_snapshot = has_snapshot(c, fs, c->sources[c->group_end - 1].end_offset);
     enum err e = rename_all(c, fs, base, ".cleaned", ".swap", text);
-    c->bound = c->bound || e == ERR_NONE;
+    c->swap_committed = c->swap_committed || e == ERR_NONE;
     if (e == ERR_NONE) {
         e = env_fs_sync_dir(fs, c->path, text);
     }
     for (size_t i = c->group + 1; e == ERR_NONE && i < c->group_end; i++) {
-        e = drop_source(c, fs, c->sources[i].base_offset, followed, text);
+        e = drop_source(c, fs, c->sources[i].base_offset, has_later_snapshot, text);
     }
     if (e == ERR_NONE && c->group_end - c->group > 1) {
         /* Sync the removals first. Without a journal, the rename could reach the disk before them
@@ -519,22 +521,23 @@ static enum err swap_step(struct clean *c, struct env_fs *fs, struct err_text *t
     if (e == ERR_NONE) {
         e = env_fs_sync_dir(fs, c->path, text);
     }
-    c->again = e == ERR_NO_SPACE && c->bound;
+    c->swap_retried = e == ERR_NO_SPACE && c->swap_committed;
     if (e != ERR_NONE) {
         return e;
     }
     env_file_unref(c->to);
     c->to = NULL;
-    c->bound = false;
-    c->phase = CLEAN_COPY;
+    c->swap_committed = false;
+    c->phase = COMPACTION_COPY;
     return e;
 }
 
-void clean_remove(const struct clean *c, struct env_fs *fs)
+void compaction_remove_files(const struct compaction *c, struct env_fs *fs)
 {
-    for (size_t i = 0; c->group < c->source_count && i < sizeof swapped / sizeof swapped[0]; i++) {
+    for (size_t i = 0;
+         c->group < c->source_count && i < sizeof swap_suffixes / sizeof swap_suffixes[0]; i++) {
         struct bytes path = {0};
-        char *plain_path = cleaned_path(c, swapped[i]);
+        char *plain_path = cleaned_path(c, swap_suffixes[i]);
         bytes_printf(&path, "%s.cleaned", plain_path);
         (void)file_remove(fs, (const char *)path.data, NULL);
         bytes_free(&path);
@@ -542,23 +545,24 @@ void clean_remove(const struct clean *c, struct env_fs *fs)
     }
 }
 
-enum err clean_step(struct clean *c, struct env_fs *fs, int64_t budget_bytes, struct err_text *text)
+enum err compaction_step(struct compaction *c, struct env_fs *fs, int64_t budget_bytes,
+                         struct err_text *text)
 {
-    ASSERT(c->phase != CLEAN_DONE && budget_bytes > 0);
+    ASSERT(c->phase != COMPACTION_DONE && budget_bytes > 0);
     enum err e = ERR_NONE;
     c->step_bytes = 0;
     switch (c->phase) {
-    case CLEAN_MAP:
+    case COMPACTION_MAP:
         e = map_step(c, fs, budget_bytes, text);
         break;
-    case CLEAN_COPY:
+    case COMPACTION_COPY:
         e = copy_step(c, fs, budget_bytes, text);
         break;
-    case CLEAN_SEAL:
+    case COMPACTION_SEAL:
         e = seal_step(c, fs, text);
         break;
-    case CLEAN_SWAP:
-    case CLEAN_DONE:
+    case COMPACTION_SWAP:
+    case COMPACTION_DONE:
         e = swap_step(c, fs, text);
         break;
     }

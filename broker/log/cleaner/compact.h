@@ -5,7 +5,7 @@
 #include "broker/log/cleaner/offset_map.h"
 #include "broker/log/format/segment_file.h"
 
-struct clean_source {
+struct compaction_source {
     int64_t base_offset;
     int64_t end_offset;
     int64_t size;
@@ -13,15 +13,21 @@ struct clean_source {
 
 /* A producer's last offset. Compaction keeps that batch's header to preserve the sequence
  * number. */
-struct clean_producer {
+struct compaction_producer {
     int64_t id;
     int64_t last_offset;
 };
 
-enum clean_phase { CLEAN_MAP, CLEAN_COPY, CLEAN_SEAL, CLEAN_SWAP, CLEAN_DONE };
+enum compaction_phase {
+    COMPACTION_MAP,
+    COMPACTION_COPY,
+    COMPACTION_SEAL,
+    COMPACTION_SWAP,
+    COMPACTION_DONE
+};
 
 /* One compaction pass over a log. A worker owns it during a step, and the event loop in between. */
-struct clean {
+struct compaction {
     /* Inputs. */
     char *path;
     int64_t dirty_offset;
@@ -30,14 +36,14 @@ struct clean {
     int64_t segment_bytes;
     int32_t segment_index_bytes;
     int32_t index_interval_bytes;
-    struct clean_source *sources; /* the cleanable segments */
+    struct compaction_source *sources; /* the cleanable segments */
     size_t source_count;
     size_t source_capacity;
-    struct clean_producer *producers; /* sorted by producer ID */
+    struct compaction_producer *producers; /* sorted by producer ID */
     size_t producer_count;
     struct bytes txns; /* the log's aborted transactions, in .txnindex format */
     /* Progress. */
-    enum clean_phase phase;
+    enum compaction_phase phase;
     struct keymap map;
     int64_t map_end; /* the map covers the dirty offsets below this one */
     size_t at;       /* index of the source segment being read */
@@ -49,9 +55,9 @@ struct clean {
     struct env_file *to;
     struct bytes pending; /* output that is not written yet */
     int64_t to_size;
-    struct segment_facts facts; /* describes the output segment */
-    bool bound;                 /* the .swap file exists, so the swap must be completed */
-    bool again;                 /* the swap ran out of disk space and is being retried */
+    struct segment_summary summary; /* describes the output segment */
+    bool swap_committed;            /* the .swap file exists, so the swap must be completed */
+    bool swap_retried;              /* the swap ran out of disk space and is being retried */
     /* Statistics. */
     int64_t step_bytes; /* bytes read and written by the last step */
     int64_t read_bytes;
@@ -61,12 +67,12 @@ struct clean {
     int64_t skipped_batches; /* copied unchanged because they cannot be parsed or rewritten */
 };
 
-void clean_free(struct clean *c);
-/* Runs until about `budget_bytes` are read and written, or the phase ends. Before the CLEAN_SWAP
- * step, the caller must check that the group's segments can still be replaced. */
-enum err clean_step(struct clean *c, struct env_fs *fs, int64_t budget_bytes,
-                    struct err_text *text);
+void compaction_free(struct compaction *c);
+/* Runs until about `budget_bytes` are read and written, or the phase ends. Before the
+ * COMPACTION_SWAP step, the caller must check that the group's segments can still be replaced. */
+enum err compaction_step(struct compaction *c, struct env_fs *fs, int64_t budget_bytes,
+                         struct err_text *text);
 /* Removes the .cleaned files of a cancelled compaction. Worker threads only. */
-void clean_remove(const struct clean *c, struct env_fs *fs);
+void compaction_remove_files(const struct compaction *c, struct env_fs *fs);
 
 #endif

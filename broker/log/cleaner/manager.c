@@ -2,11 +2,11 @@
  *
  * Each log directory compacts one log at a time, the dirtiest eligible one first, and pauses for
  * log.cleaner.backoff.ms when there is none. The work (compact.c) runs in steps of a megabyte, so
- * it can be throttled, or cancelled when the log is truncated, closed, deleted or fails. The swap
- * of a group cannot be cancelled; it counts as `working`, which truncation and deletion wait for.
+ * it can be throttled, or cancelled when the log is truncated, closed, deleted or fails. A segment
+ * swap cannot be cancelled, so truncation and deletion wait for it.
  *
- * Never compacted: the active segment, records at or above the high watermark or last stable
- * offset, and records younger than min.compaction.lag.ms.
+ * The active segment, records at or above the last stable offset, and records younger than
+ * min.compaction.lag.ms are never compacted.
  *
  * Crash safety: recovery treats an offset gap above the checkpointed recovery point as lost data
  * (recover.c). The cleaner therefore has that checkpoint written before it compacts past it. */
@@ -17,7 +17,7 @@
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
-enum { STEP_BYTES = 1 << 20, AGAIN_MS = 1000, LEAST_PAUSE_MS = 10 };
+enum { STEP_BYTES = 1 << 20, SWAP_RETRY_MS = 1000, MIN_BACKOFF_MS = 10 };
 
 struct log_cleaner log_cleaner_default(void)
 {
@@ -36,7 +36,7 @@ void log_dir_configure_cleaner(struct log_dir *dir, const struct log_cleaner *cl
 }
 
 /* Measures the cleanable segments that end at or below `recovery_point`. */
-static struct dirt dirt_of(const struct log *log, int64_t recovery_point)
+static struct cleanable_range measure_cleanable(const struct log *log, int64_t recovery_point)
 {
     struct log_view view = log_view_of(log);
     int64_t cleaned = log->entry->cleaned;
@@ -46,7 +46,7 @@ static struct dirt dirt_of(const struct log *log, int64_t recovery_point)
                             stable < recovery_point ? stable : recovery_point);
 }
 
-static double ratio_of(const struct dirt *d)
+static double dirty_ratio(const struct cleanable_range *d)
 {
     return d->dirty_bytes == 0 ? 0
                                : (double)d->dirty_bytes / (double)(d->dirty_bytes + d->clean_bytes);
@@ -59,43 +59,43 @@ static bool may_be_cleaned(const struct log *log)
            log->cleaning.compaction == NULL;
 }
 
-static bool is_swapped(const struct log *log)
+static bool swap_blocks_reads(const struct log *log)
 {
     return log_is_swapping(log) && log->state == LOG_OPEN && !log->failed;
 }
 
-bool clean_parks(struct task *task, const struct segment *segment)
+bool cleaner_delay_read(struct task *task, const struct segment *segment)
 {
-    bool parks = is_swapped(task->log) && segment->working && segment->settled;
-    if (parks) {
-        list_push(&task->dir->cleaner.delayed_reads, &task->parked);
+    bool delayed = swap_blocks_reads(task->log) && segment->working && segment->settled;
+    if (delayed) {
+        list_push(&task->dir->cleaner.delayed_reads, &task->delay_node);
     }
-    return parks;
+    return delayed;
 }
 
-static void unpark(struct env_post *post)
+static void resume_reads(struct env_post *post)
 {
     struct log_dir *dir = CONTAINER_OF(post, struct log_dir, cleaner.resume_post);
-    bool waits = dir->cleaner.log != NULL && is_swapped(dir->cleaner.log);
+    bool waits = dir->cleaner.log != NULL && swap_blocks_reads(dir->cleaner.log);
     struct list *node = waits ? NULL : list_pop(&dir->cleaner.delayed_reads);
     if (node != NULL) {
         env_post(dir->env, post);
-        task_skip(CONTAINER_OF(node, struct task, parked));
+        task_cancel(CONTAINER_OF(node, struct task, delay_node));
     }
 }
 
-struct clean_task {
+struct compaction_task {
     struct task task;
-    struct clean *clean; /* owned by the log during a step, and by the task during cleanup */
+    struct compaction *clean; /* owned by the log during a step, and by the task during cleanup */
 };
 
-static void clean_submit(struct log *log);
+static void submit_step(struct log *log);
 
 /* Detaches the compaction from the log, so that the directory can start another. */
-static struct clean *clean_detach(struct log *log)
+static struct compaction *detach_compaction(struct log *log)
 {
     struct log_dir *dir = log->dir;
-    struct clean *c = log->cleaning.compaction;
+    struct compaction *c = log->cleaning.compaction;
     ASSERT(dir->cleaner.log == log && log->cleaning.state == CLEANING_PAUSED);
     env_timer_cancel(dir->env, &dir->cleaner.step_timer);
     dir->cleaner.log = NULL;
@@ -106,7 +106,7 @@ static struct clean *clean_detach(struct log *log)
 
 static void remove_run(struct task *task, struct env_fs *fs)
 {
-    clean_remove(CONTAINER_OF(task, struct clean_task, task)->clean, fs);
+    compaction_remove_files(CONTAINER_OF(task, struct compaction_task, task)->clean, fs);
 }
 
 static void remove_finished(struct task *task)
@@ -116,20 +116,20 @@ static void remove_finished(struct task *task)
 
 static void remove_release(struct task *task)
 {
-    clean_free(CONTAINER_OF(task, struct clean_task, task)->clean);
+    compaction_free(CONTAINER_OF(task, struct compaction_task, task)->clean);
 }
 
 /* Ends the compaction. Its temporary files are removed on the cleaner's queue, so they are gone
  * before the next compaction starts. */
-static void clean_end(struct log *log)
+static void end_compaction(struct log *log)
 {
     struct log_dir *dir = log->dir;
-    struct clean *c = clean_detach(log);
+    struct compaction *c = detach_compaction(log);
     if (c->to == NULL) {
-        clean_free(c);
+        compaction_free(c);
         return;
     }
-    struct clean_task *task = task_new(sizeof *task, dir, NULL);
+    struct compaction_task *task = task_new(sizeof *task, dir, NULL);
     keymap_free(&c->map); /* Free the map now, so that two never exist at once. */
     task->clean = c;
     task->task.run = remove_run;
@@ -146,7 +146,7 @@ static void check_cleaning(const struct log *log)
     ASSERT(!log_is_swapping(log) || log->jobs.segment_changes > 0);
 }
 
-void clean_cancel(struct log *log)
+void cleaner_cancel(struct log *log)
 {
     check_cleaning(log);
     if (log->cleaning.compaction == NULL) {
@@ -156,26 +156,26 @@ void clean_cancel(struct log *log)
     if (log->cleaning.state != CLEANING_PAUSED) {
         log->cleaning.cancelled = true;
     } else {
-        clean_end(log);
+        end_compaction(log);
     }
 }
 
-void clean_drop(struct log *log)
+void cleaner_discard(struct log *log)
 {
     if (log->cleaning.compaction != NULL) {
         log->cleaning.state = CLEANING_PAUSED;
-        clean_free(clean_detach(log));
+        compaction_free(detach_compaction(log));
     }
 }
 
 static int by_id(const void *a, const void *b)
 {
-    int64_t x = ((const struct clean_producer *)a)->id;
-    int64_t y = ((const struct clean_producer *)b)->id;
+    int64_t x = ((const struct compaction_producer *)a)->id;
+    int64_t y = ((const struct compaction_producer *)b)->id;
     return x < y ? -1 : x > y;
 }
 
-static void take_producers(struct clean *c, const struct log *log)
+static void copy_producers(struct compaction *c, const struct log *log)
 {
     const struct producer *producer = NULL;
     const struct producer *next = NULL;
@@ -183,7 +183,7 @@ static void take_producers(struct clean *c, const struct log *log)
     HASH_ITER(hh, log->producers.by_id, producer, next)
     {
         if (producer->count > 0) {
-            c->producers[c->producer_count++] = (struct clean_producer){
+            c->producers[c->producer_count++] = (struct compaction_producer){
                 .id = producer->id,
                 .last_offset = producer->batches[producer->count - 1].last_offset};
         }
@@ -191,10 +191,10 @@ static void take_producers(struct clean *c, const struct log *log)
     qsort(c->producers, c->producer_count, sizeof *c->producers, by_id);
 }
 
-static void clean_begin(struct log *log, const struct dirt *d)
+static void start_compaction(struct log *log, const struct cleanable_range *d)
 {
     struct log_dir *dir = log->dir;
-    struct clean *c = mem_zalloc(sizeof *c);
+    struct compaction *c = mem_zalloc(sizeof *c);
     const uint64_t secret[2] = {env_random(log->env), env_random(log->env)};
     c->path = mem_strdup(log->path);
     c->dirty_offset = d->dirty_offset;
@@ -207,23 +207,23 @@ static void clean_begin(struct log *log, const struct dirt *d)
     for (size_t i = 0; i < d->segments; i++) {
         const struct segment *segment = log->segments[i];
         *MEM_PUSH(c->sources, c->source_count, c->source_capacity) =
-            (struct clean_source){.base_offset = segment->base_offset,
-                                  .end_offset = segment->end_offset,
-                                  .size = segment->size};
+            (struct compaction_source){.base_offset = segment->base_offset,
+                                       .end_offset = segment->end_offset,
+                                       .size = segment->size};
     }
-    take_producers(c, log);
+    copy_producers(c, log);
     txns_encode(&log->producers.aborted, 0, INT64_MAX, &c->txns);
     keymap_init(&c->map, (size_t)dir->cleaner.config.dedupe_buffer_bytes, secret);
-    c->phase = CLEAN_MAP;
+    c->phase = COMPACTION_MAP;
     log->cleaning.compaction = c;
     log->cleaning.cancelled = false;
     log->cleaning.state = CLEANING_PAUSED;
     dir->cleaner.log = log;
-    clean_submit(log);
+    submit_step(log);
 }
 
 /* Returns true if the group's segments are unchanged and not in use by another job. */
-static bool group_stands(const struct log *log, const struct clean *c, size_t *first)
+static bool group_is_unchanged(const struct log *log, const struct compaction *c, size_t *first)
 {
     *first = log_segment_index(log, c->sources[c->group].base_offset);
     size_t count = c->group_end - c->group;
@@ -244,25 +244,25 @@ static bool group_stands(const struct log *log, const struct clean *c, size_t *f
  * reads. */
 static void begin_swap(struct log *log, size_t first)
 {
-    const struct clean *c = log->cleaning.compaction;
+    const struct compaction *c = log->cleaning.compaction;
     /* Record that the log may have offset gaps, in case this pass does not finish. */
     if (log->entry->cleaned < 0) {
         log->entry->cleaned = c->dirty_offset;
-        dir_checkpoint(log->dir, CHECKPOINT_CLEANER);
+        dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
     for (size_t i = c->group; i < c->group_end; i++) {
         log->segments[first + i - c->group]->working = true;
     }
     log->layout++;
-    recents_forget(&log->positions, c->sources[c->group_end - 1].end_offset);
+    position_cache_drop_before(&log->positions, c->sources[c->group_end - 1].end_offset);
     log->jobs.segment_changes++;
     log->cleaning.state = CLEANING_SWAP_PAUSED;
 }
 
 /* Releases the group's segments after a failed swap. */
-static void call_off_swap(struct log *log)
+static void abort_swap(struct log *log)
 {
-    const struct clean *c = log->cleaning.compaction;
+    const struct compaction *c = log->cleaning.compaction;
     size_t first = log_segment_index(log, c->sources[c->group].base_offset);
     for (size_t i = c->group; i < c->group_end; i++) {
         log->segments[first + i - c->group]->working = false;
@@ -275,14 +275,14 @@ static void call_off_swap(struct log *log)
 
 static void end_swap(struct log *log)
 {
-    struct clean *c = log->cleaning.compaction;
+    struct compaction *c = log->cleaning.compaction;
     size_t first = log_segment_index(log, c->sources[c->group].base_offset);
     size_t count = c->group_end - c->group;
     int64_t end_offset = c->sources[c->group_end - 1].end_offset;
     struct segment *old = log->segments[first];
-    ASSERT(old->base_offset == c->facts.base_offset && c->facts.end_offset <= end_offset);
-    c->facts.settled = true;
-    struct segment *segment = segment_of_facts(&c->facts, old->created_ms);
+    ASSERT(old->base_offset == c->summary.base_offset && c->summary.end_offset <= end_offset);
+    c->summary.flushed = true;
+    struct segment *segment = segment_from_summary(&c->summary, old->created_ms);
     segment->modified_ms = log->segments[first + count - 1]->modified_ms;
     segment->end_offset = end_offset;
     for (size_t i = 0; i < count; i++) {
@@ -302,9 +302,9 @@ static void end_swap(struct log *log)
     queue_flush_soon(log); /* A truncation or deletion may be waiting for the swap. */
 }
 
-static void clean_finish(struct log *log)
+static void finish_compaction(struct log *log)
 {
-    const struct clean *c = log->cleaning.compaction;
+    const struct compaction *c = log->cleaning.compaction;
     trace_info(env_trace(log->env),
                "compacted %s up to offset %lld: %lld bytes read, %lld written, %lld records kept, "
                "%lld dropped",
@@ -320,22 +320,22 @@ static void clean_finish(struct log *log)
             log->name, (long long)c->skipped_batches);
     }
     log->entry->cleaned = c->map_end;
-    dir_checkpoint(log->dir, CHECKPOINT_CLEANER);
+    dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
     /* Other logs may be due, so skip the backoff, unless this pass would only be repeated. */
     if (c->map_end > c->dirty_offset && env_timer_armed(&log->dir->cleaner.timer)) {
-        env_timer_after(log->env, &log->dir->cleaner.timer, LEAST_PAUSE_MS);
+        env_timer_after(log->env, &log->dir->cleaner.timer, MIN_BACKOFF_MS);
     }
-    clean_end(log);
+    end_compaction(log);
 }
 
 /* Schedules the next step, delayed as log.cleaner.io.max.bytes.per.second requires. */
-static void clean_go_on(struct log *log)
+static void schedule_step(struct log *log)
 {
     struct log_dir *dir = log->dir;
     double wait_ms = (double)log->cleaning.compaction->step_bytes * 1000.0 /
                      dir->cleaner.config.io_max_bytes_per_second;
     if (wait_ms < 1) {
-        clean_submit(log);
+        submit_step(log);
     } else {
         env_timer_after(dir->env, &dir->cleaner.step_timer,
                         (int64_t)(wait_ms > 60000 ? 60000 : wait_ms));
@@ -346,17 +346,18 @@ static void step_failed(struct log *log, struct task *task)
 {
     struct log_dir *dir = log->dir;
     err_wrap(&task->text, "compact %s", log->name);
-    if (task->error == ERR_NO_SPACE && log_is_swapping(log) && log->cleaning.compaction->bound) {
-        env_timer_after(dir->env, &dir->cleaner.step_timer, AGAIN_MS);
+    if (task->error == ERR_NO_SPACE && log_is_swapping(log) &&
+        log->cleaning.compaction->swap_committed) {
+        env_timer_after(dir->env, &dir->cleaner.step_timer, SWAP_RETRY_MS);
         return;
     }
     if (log_is_swapping(log)) {
-        call_off_swap(log);
+        abort_swap(log);
     }
-    clean_end(log);
+    end_compaction(log);
     /* A concurrent truncation can make a valid segment look corrupt. */
-    bool was_cut = task->error == ERR_CORRUPT && log->cleaning.cancelled;
-    if (task->error == ERR_NO_SPACE || task->error == ERR_NOT_FOUND || was_cut) {
+    bool was_truncated = task->error == ERR_CORRUPT && log->cleaning.cancelled;
+    if (task->error == ERR_NO_SPACE || task->error == ERR_NOT_FOUND || was_truncated) {
         trace_warn(env_trace(log->env), "compaction was aborted and will be retried: %s",
                    task->text.text);
         return;
@@ -367,7 +368,7 @@ static void step_failed(struct log *log, struct task *task)
 static void step_finished(struct task *task)
 {
     struct log *log = task->log;
-    struct clean *c = log->cleaning.compaction;
+    struct compaction *c = log->cleaning.compaction;
     size_t first = 0;
     check_cleaning(log);
     log->cleaning.state = log_is_swapping(log) ? CLEANING_SWAP_PAUSED : CLEANING_PAUSED;
@@ -379,29 +380,29 @@ static void step_finished(struct task *task)
         end_swap(log);
     }
     if (log->cleaning.cancelled || log->state != LOG_OPEN || log->failed) {
-        clean_end(log);
-    } else if (c->phase == CLEAN_DONE) {
-        clean_finish(log);
-    } else if (c->phase != CLEAN_SWAP) {
-        clean_go_on(log);
-    } else if (group_stands(log, c, &first)) {
+        end_compaction(log);
+    } else if (c->phase == COMPACTION_DONE) {
+        finish_compaction(log);
+    } else if (c->phase != COMPACTION_SWAP) {
+        schedule_step(log);
+    } else if (group_is_unchanged(log, c, &first)) {
         begin_swap(log, first);
-        clean_submit(log);
+        submit_step(log);
     } else {
-        clean_end(log);
+        end_compaction(log);
     }
 }
 
 static void step_run(struct task *task, struct env_fs *fs)
 {
-    struct clean_task *t = CONTAINER_OF(task, struct clean_task, task);
-    task->error = clean_step(t->clean, fs, STEP_BYTES, &task->text);
+    struct compaction_task *t = CONTAINER_OF(task, struct compaction_task, task);
+    task->error = compaction_step(t->clean, fs, STEP_BYTES, &task->text);
 }
 
-static void clean_submit(struct log *log)
+static void submit_step(struct log *log)
 {
     struct log_dir *dir = log->dir;
-    struct clean_task *task = task_new(sizeof *task, dir, log);
+    struct compaction_task *task = task_new(sizeof *task, dir, log);
     task->clean = log->cleaning.compaction;
     task->task.run = step_run;
     task->task.finished = step_finished;
@@ -417,19 +418,20 @@ static void step_due(struct env_timer *timer)
 {
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, cleaner.step_timer);
     ASSERT(dir->cleaner.log != NULL);
-    clean_submit(dir->cleaner.log);
+    submit_step(dir->cleaner.log);
 }
 
 /* The backoff has a lower limit, because each check iterates over all logs. */
 static int64_t pause_ms(const struct log_dir *dir)
 {
-    return dir->cleaner.config.backoff_ms > LEAST_PAUSE_MS ? dir->cleaner.config.backoff_ms
-                                                           : LEAST_PAUSE_MS;
+    return dir->cleaner.config.backoff_ms > MIN_BACKOFF_MS ? dir->cleaner.config.backoff_ms
+                                                           : MIN_BACKOFF_MS;
 }
 
 /* Returns the dirtiest log that is due, or NULL. Segments count up to the recovery point on disk if
  * `checkpointed`, otherwise up to the one that a checkpoint would record now. */
-static struct log *select_log(struct log_dir *dir, bool checkpointed, struct dirt *best_dirt)
+static struct log *select_log(struct log_dir *dir, bool checkpointed,
+                              struct cleanable_range *best_range)
 {
     struct log *best = NULL;
     if (dir->cleaner.log != NULL || dir->space.full) {
@@ -440,15 +442,16 @@ static struct log *select_log(struct log_dir *dir, bool checkpointed, struct dir
         if (log == NULL || !may_be_cleaned(log)) {
             continue;
         }
-        dir_refresh(entry);
-        struct dirt d =
-            dirt_of(log, checkpointed ? entry->kept_recovery_point : entry->recovery_point);
+        dir_entry_refresh(entry);
+        struct cleanable_range d = measure_cleanable(log, checkpointed ? entry->kept_recovery_point
+                                                                       : entry->recovery_point);
         struct log_view view = log_view_of(log);
-        bool due = ratio_of(&d) > log->config.min_cleanable_dirty_ratio ||
+        bool due = dirty_ratio(&d) > log->config.min_cleanable_dirty_ratio ||
                    policy_compaction_overdue(&view, d.dirty_offset);
-        if (d.dirty_bytes > 0 && due && (best == NULL || ratio_of(&d) > ratio_of(best_dirt))) {
+        if (d.dirty_bytes > 0 && due &&
+            (best == NULL || dirty_ratio(&d) > dirty_ratio(best_range))) {
             best = log;
-            *best_dirt = d;
+            *best_range = d;
         }
     }
     return best;
@@ -457,16 +460,17 @@ static struct log *select_log(struct log_dir *dir, bool checkpointed, struct dir
 static void cleaner_due(struct env_timer *timer)
 {
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, cleaner.timer);
-    struct dirt d = {0};
+    struct cleanable_range d = {0};
     env_timer_after(dir->env, timer, pause_ms(dir));
     struct log *log = select_log(dir, false, &d);
     if (log == NULL) {
         return;
     }
     if (log->segments[d.segments - 1]->end_offset <= log->entry->kept_recovery_point) {
-        clean_begin(log, &d);
+        start_compaction(log, &d);
     } else if (dir->cleaner.checkpoint == 0) {
-        dir->cleaner.checkpoint = dir_checkpoint(dir, CHECKPOINT_RECOVERY_POINT | CHECKPOINT_START);
+        dir->cleaner.checkpoint =
+            dir_request_checkpoint(dir, CHECKPOINT_RECOVERY_POINT | CHECKPOINT_START);
     }
 }
 
@@ -477,10 +481,10 @@ void cleaner_on_checkpoint(struct log_dir *dir)
     }
     dir->cleaner.checkpoint = 0;
     /* Segments rolled meanwhile are left for the next pass, or a busy log would never start. */
-    struct dirt d = {0};
+    struct cleanable_range d = {0};
     struct log *log = env_timer_armed(&dir->cleaner.timer) ? select_log(dir, true, &d) : NULL;
     if (log != NULL) {
-        clean_begin(log, &d);
+        start_compaction(log, &d);
     }
 }
 
@@ -488,7 +492,7 @@ void cleaner_init(struct log_dir *dir)
 {
     dir->cleaner.config = log_cleaner_default();
     list_init(&dir->cleaner.delayed_reads);
-    env_post_init(&dir->cleaner.resume_post, unpark);
+    env_post_init(&dir->cleaner.resume_post, resume_reads);
 }
 
 void cleaner_start(struct log_dir *dir)
@@ -507,6 +511,6 @@ void cleaner_stop(struct log_dir *dir)
     env_timer_cancel(dir->env, &dir->cleaner.timer);
     env_timer_cancel(dir->env, &dir->cleaner.step_timer);
     if (dir->cleaner.log != NULL) {
-        clean_cancel(dir->cleaner.log);
+        cleaner_cancel(dir->cleaner.log);
     }
 }

@@ -14,12 +14,12 @@ void siphash128(const uint64_t secret[2], const void *data, size_t size, uint64_
     crypto_shorthash_siphashx24((uint8_t *)out, data, size, (const uint8_t *)secret);
 }
 
-static size_t most_of(size_t slot_count)
+static size_t max_load(size_t slot_count)
 {
     return slot_count / 4 * 3;
 }
 
-static void make_slots(struct keymap *map, size_t slot_count)
+static void allocate_slots(struct keymap *map, size_t slot_count)
 {
     map->slots = mem_array(slot_count, sizeof *map->slots);
     map->slot_count = slot_count;
@@ -35,9 +35,9 @@ void keymap_init(struct keymap *map, size_t bytes, const uint64_t secret[2])
     while (slots * 2 * sizeof *map->slots <= bytes) {
         slots *= 2;
     }
-    map->most = most_of(slots);
-    make_slots(map, FIRST_SLOTS);
-    ASSERT(map->most >= most_of(FIRST_SLOTS));
+    map->max_entries = max_load(slots);
+    allocate_slots(map, FIRST_SLOTS);
+    ASSERT(map->max_entries >= max_load(FIRST_SLOTS));
 }
 
 void keymap_free(struct keymap *map)
@@ -47,7 +47,7 @@ void keymap_free(struct keymap *map)
 }
 
 /* Returns the key's slot, or the empty slot where it belongs. */
-static struct keymap_slot *slot_of(const struct keymap *map, const uint64_t hash[2])
+static struct keymap_slot *find_slot(const struct keymap *map, const uint64_t hash[2])
 {
     size_t mask = map->slot_count - 1;
     ASSERT(map->slots != NULL && (map->slot_count & mask) == 0);
@@ -63,10 +63,10 @@ static void grow(struct keymap *map)
 {
     struct keymap_slot *old = map->slots;
     size_t count = map->slot_count;
-    make_slots(map, count * 2);
+    allocate_slots(map, count * 2);
     for (size_t i = 0; i < count; i++) {
         if (old[i].offset >= 0) {
-            *slot_of(map, old[i].hash) = old[i];
+            *find_slot(map, old[i].hash) = old[i];
         }
     }
     mem_free(old);
@@ -77,14 +77,14 @@ bool keymap_put(struct keymap *map, const void *key, size_t size, int64_t offset
     uint64_t hash[2];
     ASSERT(offset >= 0);
     siphash128(map->secret, key, size, hash);
-    struct keymap_slot *slot = slot_of(map, hash);
+    struct keymap_slot *slot = find_slot(map, hash);
     if (slot->offset < 0) {
-        if (map->used == map->most) {
+        if (map->used == map->max_entries) {
             return false;
         }
-        if (map->used == most_of(map->slot_count)) {
+        if (map->used == max_load(map->slot_count)) {
             grow(map);
-            slot = slot_of(map, hash);
+            slot = find_slot(map, hash);
         }
         map->used++;
         slot->hash[0] = hash[0];
@@ -98,5 +98,5 @@ int64_t keymap_get(const struct keymap *map, const void *key, size_t size)
 {
     uint64_t hash[2];
     siphash128(map->secret, key, size, hash);
-    return slot_of(map, hash)->offset;
+    return find_slot(map, hash)->offset;
 }

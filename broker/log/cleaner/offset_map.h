@@ -18,7 +18,7 @@ struct keymap {
     struct keymap_slot *slots;
     size_t slot_count; /* a power of two */
     size_t used;
-    size_t most; /* the limit on `used` */
+    size_t max_entries; /* the limit on `used` */
     uint64_t secret[2];
 };
 

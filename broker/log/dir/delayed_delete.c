@@ -127,7 +127,7 @@ static void removal_due(struct env_timer *timer)
     removal_free(removal);
 }
 
-static void later(struct log_dir *dir, const char *path, bool segment, int64_t delay_ms)
+static void schedule_removal(struct log_dir *dir, const char *path, bool segment, int64_t delay_ms)
 {
     ASSERT(delay_ms >= 0);
     if (dir->close.state != DIR_CLOSE_NONE) {
@@ -144,15 +144,15 @@ static void later(struct log_dir *dir, const char *path, bool segment, int64_t d
 
 void dir_remove_later(struct log_dir *dir, const char *path, int64_t delay_ms)
 {
-    later(dir, path, false, delay_ms);
+    schedule_removal(dir, path, false, delay_ms);
 }
 
 void dir_remove_segment_later(struct log_dir *dir, const char *path, int64_t delay_ms)
 {
-    later(dir, path, true, delay_ms);
+    schedule_removal(dir, path, true, delay_ms);
 }
 
-void dir_hasten_deletions(struct log_dir *dir)
+void dir_run_deletions_now(struct log_dir *dir)
 {
     LIST_FOREACH(node, &dir->deletions) {
         struct removal *removal = CONTAINER_OF(node, struct removal, node);

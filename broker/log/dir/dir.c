@@ -9,7 +9,7 @@ const char *const dir_checkpoint_names[CHECKPOINTS] = {
     "replication-offset-checkpoint", "recovery-point-offset-checkpoint",
     "log-start-offset-checkpoint", "cleaner-offset-checkpoint"};
 
-void dir_entry_forget(struct dir_entry *entry)
+void dir_entry_reset(struct dir_entry *entry)
 {
     entry->on_disk = false;
     entry->clean = false;
@@ -19,13 +19,13 @@ void dir_entry_forget(struct dir_entry *entry)
     entry->start = -1;
     entry->cleaned = -1;
     entry->kept_recovery_point = -1;
-    entry->kept_high_watermark = -1;
+    entry->checkpointed_high_watermark = -1;
     entry->saved_recovery_point = 0;
-    entry->saved_high_watermark = 0;
-    entry->saved_start = 0;
+    entry->submitted_high_watermark = 0;
+    entry->submitted_start = 0;
 }
 
-struct dir_entry *dir_entry_of(struct log_dir *dir, const char *topic, int32_t partition)
+struct dir_entry *dir_find_or_add_entry(struct log_dir *dir, const char *topic, int32_t partition)
 {
     char name[LOG_NAME_MAX];
     int length = snprintf(name, sizeof name, "%s-%d", topic, (int)partition);
@@ -37,7 +37,7 @@ struct dir_entry *dir_entry_of(struct log_dir *dir, const char *topic, int32_t p
         entry->name = mem_strdup(name);
         entry->topic = mem_strdup(topic);
         entry->partition = partition;
-        dir_entry_forget(entry);
+        dir_entry_reset(entry);
         HASH_ADD_KEYPTR(hh, dir->entries, entry->name, strlen(entry->name), entry);
     }
     return entry;
@@ -48,7 +48,7 @@ void dir_entry_drop(struct log_dir *dir, struct dir_entry *entry)
     HASH_DEL(dir->entries, entry);
     mem_free(entry->name);
     mem_free(entry->topic);
-    known_drop(entry);
+    dir_entry_clear_manifest(entry);
     mem_free(entry);
 }
 
@@ -140,7 +140,7 @@ bool log_dir_holds(const struct log_dir *dir, const char *topic, int32_t partiti
                    const struct uuid *topic_id)
 {
     const struct dir_entry *entry = find(dir, topic, partition);
-    return entry != NULL && entry->on_disk && !entry->going &&
+    return entry != NULL && entry->on_disk && !entry->renaming &&
            uuid_equal(&entry->topic_id, topic_id);
 }
 
@@ -164,13 +164,13 @@ void log_dir_unopened(const struct log_dir *dir,
     struct dir_entry *next = NULL;
     HASH_ITER(hh, dir->entries, entry, next)
     {
-        if (entry->log == NULL && entry->on_disk && !entry->going) {
+        if (entry->log == NULL && entry->on_disk && !entry->renaming) {
             each(ctx, entry->topic, entry->partition, &entry->topic_id);
         }
     }
 }
 
-uint64_t dir_checkpoint(struct log_dir *dir, int mask)
+uint64_t dir_request_checkpoint(struct log_dir *dir, int mask)
 {
     ASSERT(mask != 0);
     dir->checkpoints.pending_mask |= mask;
@@ -179,20 +179,20 @@ uint64_t dir_checkpoint(struct log_dir *dir, int mask)
     return dir->checkpoints.requested;
 }
 
-void dir_tidy_checkpoints(struct log_dir *dir)
+void dir_purge_checkpoints(struct log_dir *dir)
 {
-    dir->checkpoints.purge = dir_checkpoint(dir, CHECKPOINT_ALL);
+    dir->checkpoints.purge = dir_request_checkpoint(dir, CHECKPOINT_ALL);
 }
 
-void known_drop(struct dir_entry *entry)
+void dir_entry_clear_manifest(struct dir_entry *entry)
 {
-    mem_free(entry->known);
-    entry->known = NULL;
-    entry->known_count = 0;
-    entry->known_capacity = 0;
+    mem_free(entry->manifest);
+    entry->manifest = NULL;
+    entry->manifest_count = 0;
+    entry->manifest_capacity = 0;
 }
 
-void dir_saw_space(struct log_dir *dir, int64_t free_bytes, int64_t total_bytes)
+void dir_record_space(struct log_dir *dir, int64_t free_bytes, int64_t total_bytes)
 {
     dir->space.free_bytes = free_bytes;
     dir->space.total_bytes = total_bytes;

@@ -14,28 +14,29 @@ enum {
     RECOVERY_CHECKPOINT_MS = 60000       /* log.flush.offset.checkpoint.interval.ms */
 };
 
+/* A partition in a log directory, whether or not its log is open. */
 struct dir_entry {
     char *name; /* TOPIC-PARTITION */
     char *topic;
     int32_t partition;
     struct uuid topic_id; /* from partition.metadata; zero if that is missing */
     bool on_disk;
-    bool going; /* the directory is being renamed and cannot be opened */
-    bool clean; /* closed cleanly since it was last written */
+    bool renaming; /* the directory is being renamed and cannot be opened */
+    bool clean;    /* closed cleanly since it was last written */
     /* The next three offsets are the values to checkpoint; -1 if unknown. */
     int64_t recovery_point;
     int64_t high_watermark;
     int64_t start;
     int64_t cleaned;             /* the first dirty offset; -1 if never compacted */
     int64_t kept_recovery_point; /* The values that the last completed checkpoint wrote. */
-    int64_t kept_high_watermark;
+    int64_t checkpointed_high_watermark;
     /* The values that were passed to the latest checkpoint job, which may still be running. */
     int64_t saved_recovery_point;
-    int64_t saved_high_watermark;
-    int64_t saved_start;
-    struct known_segment *known; /* sorted by base offset; see segment_manifest.h */
-    size_t known_count;
-    size_t known_capacity;
+    int64_t submitted_high_watermark;
+    int64_t submitted_start;
+    struct known_segment *manifest; /* sorted by base offset; see segment_manifest.h */
+    size_t manifest_count;
+    size_t manifest_capacity;
     struct log *log;
     UT_hash_handle hh;
 };
@@ -162,28 +163,28 @@ struct log_dir {
 
 /* Rewrites the checkpoints without deleted partitions. New partitions wait for this, so that they
  * cannot inherit the offsets of a deleted partition with the same name. */
-void dir_tidy_checkpoints(struct log_dir *dir);
-struct dir_entry *dir_entry_of(struct log_dir *dir, const char *topic, int32_t partition);
+void dir_purge_checkpoints(struct log_dir *dir);
+struct dir_entry *dir_find_or_add_entry(struct log_dir *dir, const char *topic, int32_t partition);
 /* Resets the entry to describe a partition that does not exist on disk. */
-void dir_entry_forget(struct dir_entry *entry);
-void known_drop(struct dir_entry *entry);
+void dir_entry_reset(struct dir_entry *entry);
+void dir_entry_clear_manifest(struct dir_entry *entry);
 void dir_entry_drop(struct log_dir *dir, struct dir_entry *entry);
 /* Returns DIR/TOPIC-PARTITION.UNIQUE followed by `suffix`. The caller frees the string. */
-char *dir_way_out(const struct log_dir *dir, const char *topic, int32_t partition,
-                  const char *suffix);
+char *dir_unique_path(const struct log_dir *dir, const char *topic, int32_t partition,
+                      const char *suffix);
 void dir_close_step(struct env_post *post);
 /* Takes the directory and all its logs offline until the broker restarts. */
 void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text);
 /* Requests a write of the checkpoint files in `mask`. The write is durable once
  * checkpoints.completed reaches the returned number. */
-uint64_t dir_checkpoint(struct log_dir *dir, int mask);
+uint64_t dir_request_checkpoint(struct log_dir *dir, int mask);
 /* Copies the offsets that are safe to checkpoint from the entry's log, if it is open. */
-void dir_refresh(struct dir_entry *entry);
+void dir_entry_refresh(struct dir_entry *entry);
 void dir_init_checkpoints(struct log_dir *dir);
 void dir_start_checkpoints(struct log_dir *dir);
 void dir_stop_checkpoints(struct log_dir *dir);
 /* Formats all checkpoint files, and records the values of those in `mask` as submitted. */
-void dir_checkpoint_texts(struct log_dir *dir, int mask, struct bytes texts[CHECKPOINTS]);
+void dir_format_checkpoints(struct log_dir *dir, int mask, struct bytes texts[CHECKPOINTS]);
 /* Replaces the checkpoint files in `mask`. Worker threads only. */
 enum err dir_checkpoint_write(struct env_fs *fs, const char *dir_path,
                               const struct bytes texts[CHECKPOINTS], int mask,
@@ -200,7 +201,7 @@ void dir_remove_segment_later(struct log_dir *dir, const char *path, int64_t del
 
 void dir_drop_deletions(struct log_dir *dir);
 /* Starts all delayed deletions immediately. */
-void dir_hasten_deletions(struct log_dir *dir);
+void dir_run_deletions_now(struct log_dir *dir);
 
 void cleaner_init(struct log_dir *dir);
 void cleaner_start(struct log_dir *dir);
@@ -208,61 +209,62 @@ void cleaner_stop(struct log_dir *dir);
 /* Called after each checkpoint. Starts the compaction that requested it, if any. */
 void cleaner_on_checkpoint(struct log_dir *dir);
 /* Cancels the log's compaction, if any. A running step or swap completes first. */
-void clean_cancel(struct log *log);
+void cleaner_cancel(struct log *log);
 /* Frees the log's compaction immediately, without removing its temporary files. */
-void clean_drop(struct log *log);
+void cleaner_discard(struct log *log);
 /* Returns true, and takes over the read task, if `segment` is being swapped. The task completes
  * with ERR_CANCELLED after the swap, so that the reader retries. */
-bool clean_parks(struct task *task, const struct segment *segment);
+bool cleaner_delay_read(struct task *task, const struct segment *segment);
 
 /* Caches `file` as the segment's open file and takes over the reference. */
-void log_keep_file(struct log *log, struct segment *segment, struct env_file *file);
+void file_cache_put(struct log *log, struct segment *segment, struct env_file *file);
 /* Frees a segment and removes its file from the cache. */
 void segment_free(struct segment *segment);
 /* Evicts the segment's file from the cache, if it is open. */
-void log_drop_file(struct segment *segment);
+void file_cache_evict(struct segment *segment);
 /* Returns true if the queued batches may be written now, and reserves a slot if they need one.
  * Otherwise the write queue is resumed when a slot is free. */
-bool files_admit(struct log *log);
-void files_release(struct log *log); /* Releases the slot that files_admit reserved. */
-void files_busy(struct segment *segment);
+bool file_cache_reserve(struct log *log);
+void file_cache_unreserve(
+    struct log *log); /* Releases the slot that file_cache_reserve reserved. */
+void file_cache_mark_busy(struct segment *segment);
 /* Returns true if another file fits in the cache, closing an idle file if necessary. */
-bool files_room(struct log_dir *dir);
-void files_may_rest(struct log *log, struct segment *segment);
+bool file_cache_make_space(struct log_dir *dir);
+void file_cache_mark_if_idle(struct log *log, struct segment *segment);
 /* Marks the log's fully synced files as idle and resumes writes that wait for a slot. */
-void files_rest(struct log *log);
+void file_cache_on_sync(struct log *log);
 /* Starts the timer that closes idle files. */
-void files_start(struct log_dir *dir);
-void files_stop(struct log_dir *dir);
+void file_cache_start(struct log_dir *dir);
+void file_cache_stop(struct log_dir *dir);
 
 /* Pins the segment's open file for a fetch response. Returns false if too many are pinned. */
-bool lend_file(struct log *log, struct segment *segment);
+bool file_pins_add(struct log *log, struct segment *segment);
 /* Returns true if another file may be pinned. */
-bool lend_room(struct log_dir *dir);
+bool file_pins_available(struct log_dir *dir);
 /* Unpins the files that no response references any more. */
-void lend_sweep(struct log_dir *dir);
+void file_pins_sweep(struct log_dir *dir);
 /* Called before a file is evicted. A file that is still referenced keeps counting as open. */
-void lend_forget(struct log_dir *dir, struct segment *segment);
-void lend_fini(struct log_dir *dir);
+void file_pins_on_evict(struct log_dir *dir, struct segment *segment);
+void file_pins_fini(struct log_dir *dir);
 
 /* Returns true if the partition directory exists. Otherwise schedules its creation, after which the
  * write queue resumes. */
-bool make_ready(struct log *log);
+bool partition_ensure_created(struct log *log);
 
 /* Records a new sample of the volume's free space. */
-void dir_saw_space(struct log_dir *dir, int64_t free_bytes, int64_t total_bytes);
+void dir_record_space(struct log_dir *dir, int64_t free_bytes, int64_t total_bytes);
 /* Subtracts `bytes` from the free space estimate. Returns true if the write must measure the free
  * space first. */
-bool room_doubtful(struct log *log, int64_t bytes);
+bool disk_space_charge(struct log *log, int64_t bytes);
 /* Marks the directory as full, and polls until there is space to retry the failed writes. */
 void dir_full(struct log_dir *dir, const struct err_text *text);
 /* Notifies the log's owner if queued batches are waiting for disk space. */
-void room_wanted(struct log *log);
-void dir_stop_waiting(struct log_dir *dir);
+void disk_space_notify_blocked(struct log *log);
+void disk_space_stop_polling(struct log_dir *dir);
 
 /* Schedules a sync of the log's unsynced records according to flush.messages and flush.ms. */
-void commit_consider(struct log *log);
-void commit_forget(struct log *log);
+void group_commit_schedule(struct log *log);
+void group_commit_cancel(struct log *log);
 
 extern const struct sync_group_ops group_commit_ops;
 extern const struct sync_group_ops partition_create_ops;

@@ -22,9 +22,9 @@ struct checkpoint_task {
 static int64_t recovery_point_of(const struct log *log)
 {
     int64_t point = log_shown_end(log);
-    size_t unsettled = log_first_unsettled(log);
-    if (unsettled + 1 < log->segment_count && log->segments[unsettled]->base_offset < point) {
-        point = log->segments[unsettled]->base_offset;
+    size_t unflushed = log_first_unsettled(log);
+    if (unflushed + 1 < log->segment_count && log->segments[unflushed]->base_offset < point) {
+        point = log->segments[unflushed]->base_offset;
     }
     /* Recovery does not rebuild leader epochs below this point, so they must be on disk. */
     if ((epochs_wait(log, point) || log->epoch_file.sync.state == SYNC_RUNNING) &&
@@ -34,7 +34,7 @@ static int64_t recovery_point_of(const struct log *log)
     return point;
 }
 
-void dir_refresh(struct dir_entry *entry)
+void dir_entry_refresh(struct dir_entry *entry)
 {
     const struct log *log = entry->log;
     if (log == NULL || log->state == LOG_OPENING || log->state == LOG_BROKEN) {
@@ -50,9 +50,9 @@ void dir_refresh(struct dir_entry *entry)
         return;
     }
     int64_t high_watermark = log->high_watermark;
-    int64_t shown_end = log_shown_end(log);
-    if (high_watermark > shown_end) {
-        high_watermark = shown_end;
+    int64_t recoverable_end = log_shown_end(log);
+    if (high_watermark > recoverable_end) {
+        high_watermark = recoverable_end;
     }
     entry->recovery_point = recovery_point_of(log);
     entry->high_watermark = high_watermark;
@@ -60,11 +60,11 @@ void dir_refresh(struct dir_entry *entry)
     ASSERT(entry->recovery_point <= log->durable);
 }
 
-void dir_checkpoint_texts(struct log_dir *dir, int mask, struct bytes texts[CHECKPOINTS])
+void dir_format_checkpoints(struct log_dir *dir, int mask, struct bytes texts[CHECKPOINTS])
 {
     struct checkpoint lists[CHECKPOINTS] = {{0}};
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
-        dir_refresh(entry);
+        dir_entry_refresh(entry);
         if (!entry->on_disk) {
             continue;
         }
@@ -77,13 +77,13 @@ void dir_checkpoint_texts(struct log_dir *dir, int mask, struct bytes texts[CHEC
             }
         }
         if (mask & CHECKPOINT_HIGH_WATERMARK) {
-            entry->saved_high_watermark = entry->high_watermark;
+            entry->submitted_high_watermark = entry->high_watermark;
         }
         if (mask & CHECKPOINT_RECOVERY_POINT) {
             entry->saved_recovery_point = entry->recovery_point;
         }
         if (mask & CHECKPOINT_START) {
-            entry->saved_start = entry->start;
+            entry->submitted_start = entry->start;
         }
     }
     for (int i = 0; i < CHECKPOINTS; i++) {
@@ -133,14 +133,14 @@ static void checkpoint_finished(struct task *task)
         return;
     }
     dir->checkpoints.completed = t->number;
-    dir_saw_space(dir, t->free_bytes, t->total_bytes);
+    dir_record_space(dir, t->free_bytes, t->total_bytes);
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         struct log *log = entry->log;
         if (t->mask & CHECKPOINT_RECOVERY_POINT) {
             entry->kept_recovery_point = entry->saved_recovery_point;
         }
         if (t->mask & CHECKPOINT_HIGH_WATERMARK) {
-            entry->kept_high_watermark = entry->saved_high_watermark;
+            entry->checkpointed_high_watermark = entry->submitted_high_watermark;
         }
         if (log != NULL) {
             log_open_step(log);
@@ -174,7 +174,7 @@ static void checkpoint_start(struct env_post *post)
     struct checkpoint_task *task = task_new(sizeof *task, dir, NULL);
     task->mask = dir->checkpoints.pending_mask;
     task->number = dir->checkpoints.requested;
-    dir_checkpoint_texts(dir, task->mask, task->texts);
+    dir_format_checkpoints(dir, task->mask, task->texts);
     dir->checkpoints.pending_mask = 0;
     dir->checkpoints.running = true;
     task->task.run = checkpoint_run;
@@ -183,13 +183,13 @@ static void checkpoint_start(struct env_post *post)
     task_submit(&task->task, dir->checkpoint_queue);
 }
 
-static bool moved(struct log_dir *dir, bool high_watermark)
+static bool offsets_changed(struct log_dir *dir, bool high_watermark)
 {
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
-        dir_refresh(entry);
-        if (high_watermark ? entry->high_watermark != entry->saved_high_watermark
+        dir_entry_refresh(entry);
+        if (high_watermark ? entry->high_watermark != entry->submitted_high_watermark
                            : entry->recovery_point != entry->saved_recovery_point ||
-                                 entry->start != entry->saved_start) {
+                                 entry->start != entry->submitted_start) {
             return true;
         }
     }
@@ -199,8 +199,8 @@ static bool moved(struct log_dir *dir, bool high_watermark)
 static void high_watermark_due(struct env_timer *timer)
 {
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, checkpoints.high_watermark_timer);
-    if (moved(dir, true)) {
-        dir_checkpoint(dir, CHECKPOINT_HIGH_WATERMARK);
+    if (offsets_changed(dir, true)) {
+        dir_request_checkpoint(dir, CHECKPOINT_HIGH_WATERMARK);
     }
     env_timer_after(dir->env, timer, dir->checkpoints.high_watermark_interval_ms);
 }
@@ -208,8 +208,8 @@ static void high_watermark_due(struct env_timer *timer)
 static void recovery_due(struct env_timer *timer)
 {
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, checkpoints.recovery_timer);
-    if (moved(dir, false)) {
-        dir_checkpoint(dir, CHECKPOINT_RECOVERY_POINT | CHECKPOINT_START);
+    if (offsets_changed(dir, false)) {
+        dir_request_checkpoint(dir, CHECKPOINT_RECOVERY_POINT | CHECKPOINT_START);
     }
     env_timer_after(dir->env, timer, dir->checkpoints.recovery_interval_ms);
 }

@@ -5,7 +5,7 @@
 struct close_task {
     struct task task;
     struct bytes texts[CHECKPOINTS];
-    struct bytes known;
+    struct bytes manifest;
     struct env_file *lock; /* the descriptor for syncfs; NULL if everything is synced */
     int64_t broker_epoch;
     bool clean;
@@ -17,7 +17,7 @@ static void close_release(struct task *task)
     for (int i = 0; i < CHECKPOINTS; i++) {
         bytes_free(&t->texts[i]);
     }
-    bytes_free(&t->known);
+    bytes_free(&t->manifest);
     env_file_unref(t->lock);
 }
 
@@ -31,7 +31,7 @@ static void close_run(struct task *task, struct env_fs *fs)
     }
     if (task->error == ERR_NONE && t->clean) {
         char *path = path_join(task->dir->path, DIR_KNOWN_FILE);
-        task->error = env_fs_replace(fs, path, t->known.data, t->known.size, &task->text);
+        task->error = env_fs_replace(fs, path, t->manifest.data, t->manifest.size, &task->text);
         mem_free(path);
     }
     if (task->error == ERR_NONE && t->clean) {
@@ -75,8 +75,8 @@ static void close_start(struct log_dir *dir)
     task->broker_epoch = dir->close.broker_epoch;
     task->clean = all_clean(dir);
     task->lock = dir->close.needs_sync ? env_file_ref(dir->lock) : NULL;
-    dir_checkpoint_texts(dir, CHECKPOINT_ALL, task->texts);
-    known_format(dir, dir->close.broker_epoch, &task->known);
+    dir_format_checkpoints(dir, CHECKPOINT_ALL, task->texts);
+    manifest_format(dir, dir->close.broker_epoch, &task->manifest);
     task->task.run = close_run;
     task->task.finished = close_finished;
     task->task.release = close_release;
@@ -108,9 +108,9 @@ void log_dir_close(struct log_dir *dir, int64_t broker_epoch,
     dir->close.done = done;
     dir->close.ctx = ctx;
     dir->close.broker_epoch = broker_epoch;
-    files_stop(dir);
+    file_cache_stop(dir);
     dir_stop_checkpoints(dir);
-    dir_stop_waiting(dir);
+    disk_space_stop_polling(dir);
     cleaner_stop(dir);
     dir_drop_deletions(dir); /* The next start removes these files. */
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
@@ -121,9 +121,9 @@ void log_dir_close(struct log_dir *dir, int64_t broker_epoch,
 
 void log_dir_free(struct log_dir *dir)
 {
-    files_stop(dir);
+    file_cache_stop(dir);
     dir_stop_checkpoints(dir);
-    dir_stop_waiting(dir);
+    disk_space_stop_polling(dir);
     cleaner_stop(dir);
     env_post_cancel(dir->env, &dir->close.post);
     env_post_cancel(dir->env, &dir->cleaner.resume_post);
@@ -146,7 +146,7 @@ void log_dir_free(struct log_dir *dir)
     if (dir->cleaner.queue != NULL) {
         env_lane_close(dir->env, dir->cleaner.queue);
     }
-    lend_fini(dir);
+    file_pins_fini(dir);
     env_file_unref(dir->lock);
     mem_free(dir->path);
     mem_free(dir);

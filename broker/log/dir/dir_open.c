@@ -13,9 +13,9 @@ struct open_entry {
     char *name;
     bool gone; /* the directory was empty and has been removed */
     struct uuid topic_id;
-    struct known_segment *known;
-    size_t known_count;
-    size_t known_capacity;
+    struct known_segment *manifest;
+    size_t manifest_count;
+    size_t manifest_capacity;
 };
 
 struct open_task {
@@ -24,7 +24,7 @@ struct open_task {
     struct env_file *lock;
     struct log_dir_found found;
     struct checkpoint checkpoints[CHECKPOINTS];
-    bool doubt;
+    bool had_write_failure;
     bool old_time_indexes;
     struct bytes content; /* buffer for the file being read */
     struct open_entry *entries;
@@ -46,7 +46,7 @@ static void open_release(struct task *task)
     }
     for (size_t i = 0; i < t->entry_count; i++) {
         mem_free(t->entries[i].name);
-        mem_free(t->entries[i].known);
+        mem_free(t->entries[i].manifest);
     }
     mem_free(t->entries);
     for (size_t i = 0; i < t->deletion_count; i++) {
@@ -81,7 +81,7 @@ static bool is_formatted(struct env_fs *fs, const char *path)
     return e == ERR_NONE;
 }
 
-static enum err make_directories(struct env_fs *fs, const char *path, struct err_text *text)
+static enum err create_directories(struct env_fs *fs, const char *path, struct err_text *text)
 {
     if (is_formatted(fs, path)) {
         return ERR_NONE;
@@ -95,10 +95,10 @@ static enum err make_directories(struct env_fs *fs, const char *path, struct err
         char kept = *at;
         *at = '\0';
         e = env_fs_mkdir(fs, part, text);
-        bool made = e == ERR_NONE;
-        if (made || e == ERR_EXISTS) {
+        bool created = e == ERR_NONE;
+        if (created || e == ERR_EXISTS) {
             e = sync_parent(fs, part, text);
-            e = made ? e : ERR_NONE;
+            e = created ? e : ERR_NONE;
         }
         *at = kept;
         if (kept == '\0') {
@@ -159,15 +159,15 @@ static enum err read_checkpoints(struct open_task *t, struct env_fs *fs)
 }
 
 /* The write failure marker stays until a clean shutdown, when all data is known to be on disk. */
-static enum err read_doubt(struct open_task *t, struct env_fs *fs)
+static enum err read_write_failure_marker(struct open_task *t, struct env_fs *fs)
 {
     enum err e = read_small(t, fs, t->path, DIR_DOUBT_FILE);
-    t->doubt = e == ERR_NONE;
+    t->had_write_failure = e == ERR_NONE;
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
 /* The durability marker is not removed, as it applies only to the broker epoch that it names. */
-static enum err read_synced_mark(struct open_task *t, struct env_fs *fs)
+static enum err read_durability_marker(struct open_task *t, struct env_fs *fs)
 {
     enum err e = read_small(t, fs, t->path, DIR_SYNCED_FILE);
     t->found.whole_broker_epoch =
@@ -210,8 +210,8 @@ static int by_name(const void *a, const void *b)
     return strcmp(((const struct open_entry *)a)->name, ((const struct open_entry *)b)->name);
 }
 
-static void on_known(void *ctx, const char *name, const struct uuid *topic_id,
-                     const struct known_segment *segment)
+static void on_manifest_entry(void *ctx, const char *name, const struct uuid *topic_id,
+                              const struct known_segment *segment)
 {
     struct open_task *t = ctx;
     struct open_entry key = {.name = (char *)(uintptr_t)name};
@@ -219,18 +219,18 @@ static void on_known(void *ctx, const char *name, const struct uuid *topic_id,
         bsearch(&key, t->entries, t->entry_count, sizeof *t->entries, by_name);
     if (entry != NULL) {
         entry->topic_id = *topic_id;
-        *MEM_PUSH(entry->known, entry->known_count, entry->known_capacity) = *segment;
+        *MEM_PUSH(entry->manifest, entry->manifest_count, entry->manifest_capacity) = *segment;
     }
 }
 
-static void read_known(struct open_task *t, struct env_fs *fs)
+static void read_manifest(struct open_task *t, struct env_fs *fs)
 {
     struct bytes text = {0};
     char *path = path_join(t->path, DIR_KNOWN_FILE);
     if (t->entry_count > 0 &&
         env_fs_slurp(fs, path, CHECKPOINT_LIMIT_BYTES, &text, NULL) == ERR_NONE) {
         t->old_time_indexes = manifest_is_version_1(&text);
-        known_each(&text, t->found.clean_shutdown_broker_epoch, on_known, t);
+        manifest_parse(&text, t->found.clean_shutdown_broker_epoch, on_manifest_entry, t);
     }
     mem_free(path);
     bytes_free(&text);
@@ -240,10 +240,10 @@ static enum err read_partitions(struct open_task *t, struct env_fs *fs)
 {
     enum err e = env_fs_list(fs, t->path, on_name, t, &t->task.text);
     if (e == ERR_NONE && t->found.clean_shutdown) {
-        read_known(t, fs);
+        read_manifest(t, fs);
     }
     for (size_t i = 0; e == ERR_NONE && i < t->entry_count; i++) {
-        if (t->entries[i].known_count > 0) {
+        if (t->entries[i].manifest_count > 0) {
             continue;
         }
         char *path = path_join(t->path, t->entries[i].name);
@@ -304,7 +304,7 @@ static enum err read_meta(struct open_task *t, struct env_fs *fs)
 static void open_run(struct task *task, struct env_fs *fs)
 {
     struct open_task *t = CONTAINER_OF(task, struct open_task, task);
-    enum err e = make_directories(fs, t->path, &task->text);
+    enum err e = create_directories(fs, t->path, &task->text);
     if (e == ERR_NONE) {
         e = lock_directory(t, fs);
     }
@@ -315,10 +315,10 @@ static void open_run(struct task *task, struct env_fs *fs)
         e = read_checkpoints(t, fs);
     }
     if (e == ERR_NONE) {
-        e = read_doubt(t, fs);
+        e = read_write_failure_marker(t, fs);
     }
     if (e == ERR_NONE) {
-        e = read_synced_mark(t, fs);
+        e = read_durability_marker(t, fs);
     }
     if (e == ERR_NONE) {
         e = read_clean_marker(t, fs);
@@ -337,18 +337,18 @@ static void open_run(struct task *task, struct env_fs *fs)
     task->error = e;
 }
 
-static void take_checkpoint(struct log_dir *dir, const struct checkpoint *from, int which)
+static void apply_checkpoint(struct log_dir *dir, const struct checkpoint *from, int which)
 {
     for (size_t i = 0; i < from->count; i++) {
         const struct checkpoint_line *line = &from->lines[i];
         if (strlen(line->topic) + 16 > LOG_NAME_MAX) {
             continue;
         }
-        struct dir_entry *entry = dir_entry_of(dir, line->topic, line->partition);
+        struct dir_entry *entry = dir_find_or_add_entry(dir, line->topic, line->partition);
         if (which == 0) {
             entry->high_watermark = line->offset;
-            entry->saved_high_watermark = line->offset;
-            entry->kept_high_watermark = line->offset;
+            entry->submitted_high_watermark = line->offset;
+            entry->checkpointed_high_watermark = line->offset;
         } else if (which == 1) {
             entry->recovery_point = line->offset;
             entry->saved_recovery_point = line->offset;
@@ -361,7 +361,7 @@ static void take_checkpoint(struct log_dir *dir, const struct checkpoint *from, 
     }
 }
 
-static void take_entries(struct log_dir *dir, struct open_task *t)
+static void add_entries(struct log_dir *dir, struct open_task *t)
 {
     for (size_t i = 0; i < t->entry_count; i++) {
         char topic[LOG_NAME_MAX];
@@ -371,20 +371,20 @@ static void take_entries(struct log_dir *dir, struct open_task *t)
         if (t->entries[i].gone) {
             continue;
         }
-        struct dir_entry *entry = dir_entry_of(dir, topic, partition);
+        struct dir_entry *entry = dir_find_or_add_entry(dir, topic, partition);
         entry->on_disk = true;
         entry->clean = t->found.clean_shutdown;
         entry->topic_id = t->entries[i].topic_id;
-        ASSERT(entry->known == NULL);
-        entry->known = t->entries[i].known;
-        entry->known_count = t->entries[i].known_count;
-        entry->known_capacity = t->entries[i].known_capacity;
-        t->entries[i].known = NULL;
+        ASSERT(entry->manifest == NULL);
+        entry->manifest = t->entries[i].manifest;
+        entry->manifest_count = t->entries[i].manifest_count;
+        entry->manifest_capacity = t->entries[i].manifest_capacity;
+        t->entries[i].manifest = NULL;
     }
     for (int i = 0; i < CHECKPOINTS; i++) {
-        take_checkpoint(dir, &t->checkpoints[i], i);
+        apply_checkpoint(dir, &t->checkpoints[i], i);
     }
-    bool tidy = true;
+    bool all_present = true;
     struct dir_entry *entry = NULL;
     struct dir_entry *next = NULL;
     HASH_ITER(hh, dir->entries, entry, next)
@@ -395,11 +395,11 @@ static void take_entries(struct log_dir *dir, struct open_task *t)
             t->found.whole_broker_epoch =
                 entry->high_watermark > 0 ? -1 : t->found.whole_broker_epoch;
             dir_entry_drop(dir, entry);
-            tidy = false;
+            all_present = false;
         }
     }
-    if (!tidy) {
-        dir_tidy_checkpoints(dir);
+    if (!all_present) {
+        dir_purge_checkpoints(dir);
     }
 }
 
@@ -416,21 +416,21 @@ static void open_finished(struct task *task)
         dir->lock = t->lock;
         t->lock = NULL;
         dir->old_time_indexes = t->old_time_indexes;
-        dir->had_write_failure = t->doubt;
-        if (t->doubt) {
+        dir->had_write_failure = t->had_write_failure;
+        if (t->had_write_failure) {
             trace_warn(env_trace(dir->env),
                        "log directory %s had an I/O error in an earlier run; rewriting data that "
                        "may not have reached the disk",
                        dir->path);
         }
         dir->meta = t->found.meta;
-        dir_saw_space(dir, t->free_bytes, t->total_bytes);
-        take_entries(dir, t);
+        dir_record_space(dir, t->free_bytes, t->total_bytes);
+        add_entries(dir, t);
         dir->ready = true;
         for (size_t i = 0; i < t->deletion_count; i++) {
             dir_remove_later(dir, t->deletions[i], 0);
         }
-        files_start(dir);
+        file_cache_start(dir);
         dir_start_checkpoints(dir);
         cleaner_start(dir);
     }

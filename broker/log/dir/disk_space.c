@@ -9,64 +9,66 @@
 #include "common/base/assert.h"
 
 enum {
-    LOOK_EVERY_MS = 1000,
-    SAY_EVERY_MS = 60000,
-    KEPT_BYTES = 16 << 20,
-    NEAR = 4 /* below this multiple of the reserve, every write measures the free space */
+    POLL_INTERVAL_MS = 1000,
+    LOG_INTERVAL_MS = 60000,
+    RESERVED_BYTES = 16 << 20,
+    LOW_SPACE_FACTOR =
+        4 /* below this multiple of the reserve, every write measures the free space */
 };
 
 /* The reserve lets a broker with a full disk still learn of topic deletions and leader changes. */
 int64_t log_room_kept(int64_t total_bytes)
 {
-    return total_bytes / 16 < KEPT_BYTES ? total_bytes / 16 : KEPT_BYTES;
+    return total_bytes / 16 < RESERVED_BYTES ? total_bytes / 16 : RESERVED_BYTES;
 }
 
 /* The metadata log may use the reserve. So may a closing log, to allow a clean shutdown. */
-bool room_doubtful(struct log *log, int64_t bytes)
+bool disk_space_charge(struct log *log, int64_t bytes)
 {
     struct log_dir *dir = log->dir;
     int64_t now = env_now_ms(dir->env);
-    bool old = now - dir->space.sampled_ms >= LOOK_EVERY_MS;
+    bool sample_is_stale = now - dir->space.sampled_ms >= POLL_INTERVAL_MS;
     dir->space.free_bytes = dir->space.free_bytes > bytes ? dir->space.free_bytes - bytes : 0;
     if (log->owner.events.full == NULL || log->state != LOG_OPEN ||
-        (!old && dir->space.free_bytes >= NEAR * log_room_kept(dir->space.total_bytes))) {
+        (!sample_is_stale &&
+         dir->space.free_bytes >= LOW_SPACE_FACTOR * log_room_kept(dir->space.total_bytes))) {
         return false;
     }
     dir->space.sampled_ms = now; /* Other writes need not repeat this measurement. */
     return true;
 }
 
-struct room_task {
+struct poll_task {
     struct task task;
     int64_t free_bytes;
     int64_t total_bytes;
 };
 
-static void room_run(struct task *task, struct env_fs *fs)
+static void poll_run(struct task *task, struct env_fs *fs)
 {
-    struct room_task *t = CONTAINER_OF(task, struct room_task, task);
+    struct poll_task *t = CONTAINER_OF(task, struct poll_task, task);
     task->error = env_fs_space(fs, task->dir->path, &t->free_bytes, &t->total_bytes, &task->text);
 }
 
 /* The message is rate-limited, because a disk that is out of inodes or quota shows free space and
  * becomes full again every second. */
-static void say_full(struct log_dir *dir, const char *why)
+static void report_full(struct log_dir *dir, const char *reason)
 {
     int64_t now = env_now_ms(dir->env);
     if (dir->space.full_logged ||
-        (dir->space.full_logged_ms != 0 && now - dir->space.full_logged_ms < SAY_EVERY_MS)) {
+        (dir->space.full_logged_ms != 0 && now - dir->space.full_logged_ms < LOG_INTERVAL_MS)) {
         return;
     }
     trace_error(
         env_trace(dir->env),
         "log directory %s is full: producers get KAFKA_STORAGE_ERROR, while reads continue. Free "
         "disk space, delete topics or shorten their retention; writes are retried every second: %s",
-        dir->path, why);
+        dir->path, reason);
     dir->space.full_logged = true;
     dir->space.full_logged_ms = now > 0 ? now : 1;
 }
 
-static void say_room(struct log_dir *dir)
+static void report_recovered(struct log_dir *dir)
 {
     if (dir->space.full_logged) {
         trace_info(env_trace(dir->env),
@@ -76,12 +78,12 @@ static void say_room(struct log_dir *dir)
     }
 }
 
-static void look_again(struct log_dir *dir)
+static void schedule_poll(struct log_dir *dir)
 {
-    env_timer_after(dir->env, &dir->space.poll_timer, LOOK_EVERY_MS);
+    env_timer_after(dir->env, &dir->space.poll_timer, POLL_INTERVAL_MS);
 }
 
-static void begin_anew(struct log_dir *dir)
+static void resume_writes(struct log_dir *dir)
 {
     dir->space.full = false;
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
@@ -91,7 +93,7 @@ static void begin_anew(struct log_dir *dir)
         }
         log_unblock_delete(log);
         if (log->state == LOG_OPEN) {
-            epochs_save(log);
+            epoch_checkpoint_schedule(log);
             queue_flush_soon(log);
         } else {
             env_post(dir->env, &log->closing.post);
@@ -109,7 +111,7 @@ static int64_t waiting_bytes(const struct log_dir *dir)
     for (const struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         if (entry->log != NULL) {
             LIST_FOREACH(node, &entry->log->writer.batches) {
-                bytes += (int64_t)CONTAINER_OF(node, struct pending, node)->batch.size;
+                bytes += (int64_t)CONTAINER_OF(node, struct pending_batch, node)->batch.size;
             }
         }
     }
@@ -117,7 +119,7 @@ static int64_t waiting_bytes(const struct log_dir *dir)
 }
 
 /* Retries the work that may proceed on a full disk: metadata log writes and segment deletions. */
-static void try_those_who_wait(struct log_dir *dir)
+static void retry_urgent_work(struct log_dir *dir)
 {
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         struct log *log = entry->log;
@@ -133,9 +135,9 @@ static void try_those_who_wait(struct log_dir *dir)
     }
 }
 
-static void room_finished(struct task *task)
+static void poll_finished(struct task *task)
 {
-    struct room_task *t = CONTAINER_OF(task, struct room_task, task);
+    struct poll_task *t = CONTAINER_OF(task, struct poll_task, task);
     struct log_dir *dir = task->dir;
     if (!dir->space.full || dir->failed || dir->close.state != DIR_CLOSE_NONE) {
         return;
@@ -144,38 +146,38 @@ static void room_finished(struct task *task)
         dir_fail(dir, task->error, &task->text);
         return;
     }
-    dir_saw_space(dir, t->free_bytes, t->total_bytes);
+    dir_record_space(dir, t->free_bytes, t->total_bytes);
     if (t->free_bytes < log_room_kept(t->total_bytes) + waiting_bytes(dir)) {
-        say_full(dir, "there is not enough free space for the queued writes");
-        try_those_who_wait(dir);
-        look_again(dir);
+        report_full(dir, "there is not enough free space for the queued writes");
+        retry_urgent_work(dir);
+        schedule_poll(dir);
         return;
     }
-    begin_anew(dir);
-    say_room(dir);
+    resume_writes(dir);
+    report_recovered(dir);
 }
 
-static void look(struct env_timer *timer)
+static void poll_due(struct env_timer *timer)
 {
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, space.poll_timer);
     ASSERT(dir->space.full);
-    struct room_task *task = task_new(sizeof *task, dir, NULL);
-    task->task.run = room_run;
-    task->task.finished = room_finished;
+    struct poll_task *task = task_new(sizeof *task, dir, NULL);
+    task->task.run = poll_run;
+    task->task.finished = poll_finished;
     task_submit(&task->task, dir->checkpoint_queue);
 }
 
-void room_wanted(struct log *log)
+void disk_space_notify_blocked(struct log *log)
 {
     if (log->state == LOG_OPEN && !log->failed && !log->writer.busy &&
         log->written < log->assigned) {
         log->owner.full_pending = true;
-        log_announce(log);
+        log_notify_owner(log);
     }
 }
 
 /* Resumes the log's operations that must not wait for disk space, and notifies its owner. */
-static void find_no_room(struct log *log)
+static void on_disk_full(struct log *log)
 {
     if (log->state == LOG_CLOSING) {
         env_post(log->env, &log->closing.post);
@@ -184,7 +186,7 @@ static void find_no_room(struct log *log)
     } else if (log->dir->shutting_down) {
         log_open_step(log);
     }
-    room_wanted(log);
+    disk_space_notify_blocked(log);
 }
 
 void dir_full(struct log_dir *dir, const struct err_text *text)
@@ -193,15 +195,15 @@ void dir_full(struct log_dir *dir, const struct err_text *text)
         return;
     }
     dir->space.full = true;
-    dir->space.poll_timer.fire = look;
-    say_full(dir, text->text);
-    dir_hasten_deletions(dir);
+    dir->space.poll_timer.fire = poll_due;
+    report_full(dir, text->text);
+    dir_run_deletions_now(dir);
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         if (entry->log != NULL) {
-            find_no_room(entry->log);
+            on_disk_full(entry->log);
         }
     }
-    look_again(dir);
+    schedule_poll(dir);
 }
 
 void log_dir_hurry(struct log_dir *dir)
@@ -217,7 +219,7 @@ void log_dir_hurry(struct log_dir *dir)
     }
 }
 
-void dir_stop_waiting(struct log_dir *dir)
+void disk_space_stop_polling(struct log_dir *dir)
 {
     env_timer_cancel(dir->env, &dir->space.poll_timer);
     dir->space.full = false;

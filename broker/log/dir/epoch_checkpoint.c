@@ -26,24 +26,24 @@ static enum err put_each(struct sync_round *round, struct env_fs *fs, bool renam
     enum err e = ERR_NONE;
     for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
         const struct sync_item *item = &round->items[i];
-        struct bytes beside = {0};
-        bytes_printf(&beside, "%s.tmp", item->path);
-        const char *path = (const char *)beside.data;
+        struct bytes temp_path = {0};
+        bytes_printf(&temp_path, "%s.tmp", item->path);
+        const char *path = (const char *)temp_path.data;
         e = rename ? env_fs_rename(fs, path, item->path, text)
                    : file_put(fs, path, item->content.data, item->content.size, false, text);
-        bytes_free(&beside);
+        bytes_free(&temp_path);
     }
     return e == ERR_NONE ? sync_all(fs, round->lock, text) : e;
 }
 
 /* Removes the temporary files, because the metadata log may need their blocks on a full disk. */
-static void give_back(const struct sync_round *round, struct env_fs *fs)
+static void remove_temp_files(const struct sync_round *round, struct env_fs *fs)
 {
     for (size_t i = 0; i < round->item_count; i++) {
-        struct bytes beside = {0};
-        bytes_printf(&beside, "%s.tmp", round->items[i].path);
-        (void)file_remove(fs, (const char *)beside.data, NULL);
-        bytes_free(&beside);
+        struct bytes temp_path = {0};
+        bytes_printf(&temp_path, "%s.tmp", round->items[i].path);
+        (void)file_remove(fs, (const char *)temp_path.data, NULL);
+        bytes_free(&temp_path);
     }
 }
 
@@ -57,7 +57,7 @@ static enum err run_round(struct sync_round *round, struct env_fs *fs, struct er
         e = put_each(round, fs, true, text);
     }
     if (e == ERR_NO_SPACE) {
-        give_back(round, fs);
+        remove_temp_files(round, fs);
     }
     return e;
 }
@@ -66,24 +66,24 @@ static void finish_item(struct log *log, const struct sync_item *item, enum err 
 {
     /* After a concurrent truncation the file may be stale. Write it again, or the recovery point
      * would not advance until the next epoch. */
-    bool kept = error == ERR_NONE && item->generation == log->generation;
-    if (kept && !log->epoch_file.dirty) {
+    bool up_to_date = error == ERR_NONE && item->generation == log->generation;
+    if (up_to_date && !log->epoch_file.dirty) {
         log->epoch_file.end_offset = item->end_offset;
         /* An epoch that is still empty is written again with its first record. */
-        kept = log->epochs.count == 0 ||
-               log->epochs.entries[log->epochs.count - 1].start_offset < item->end_offset;
+        up_to_date = log->epochs.count == 0 ||
+                     log->epochs.entries[log->epochs.count - 1].start_offset < item->end_offset;
     }
-    log->epoch_file.dirty = log->epoch_file.dirty || !kept;
+    log->epoch_file.dirty = log->epoch_file.dirty || !up_to_date;
     if (log->state != LOG_OPEN) {
         env_post(log->env, &log->closing.post);
     }
     if (!log->failed) {
-        epochs_save(log);
+        epoch_checkpoint_schedule(log);
         queue_flush_soon(log); /* A truncation may be waiting for this write. */
     }
 }
 
-static bool worth_it(const struct log *log)
+static bool needs_write(const struct log *log)
 {
     if (!log->creation.done || !log->epoch_file.dirty ||
         log->epoch_file.sync.state == SYNC_RUNNING || log->failed || log_is_truncating(log) ||
@@ -95,28 +95,28 @@ static bool worth_it(const struct log *log)
            log->epochs.entries[log->epochs.count - 1].start_offset < log->written;
 }
 
-void epochs_cut(struct log *log, int64_t offset)
+void epoch_checkpoint_truncate(struct log *log, int64_t offset)
 {
     bool in_file = !log->epoch_file.dirty || offset < log->epoch_file.end_offset;
     if (epochs_truncate_end(&log->epochs, offset)) {
         log->epoch_file.dirty = true;
         log->epoch_file.end_offset = in_file ? 0 : log->epoch_file.end_offset;
     }
-    if (log->epoch_file.end_offset > offset) { /* what begins there from now on is in no file */
+    if (log->epoch_file.end_offset > offset) { /* Later epochs are not in the file. */
         log->epoch_file.end_offset = offset;
     }
 }
 
-void epochs_save(struct log *log)
+void epoch_checkpoint_schedule(struct log *log)
 {
-    if (worth_it(log) && log->epoch_file.sync.state == SYNC_IDLE) {
+    if (needs_write(log) && log->epoch_file.sync.state == SYNC_IDLE) {
         sync_group_join(&log->dir->epoch_writer, &log->epoch_file.sync);
     }
 }
 
 static bool prepare_item(struct log *log, struct sync_item *item)
 {
-    if (!worth_it(log)) {
+    if (!needs_write(log)) {
         return false;
     }
     item->end_offset = log->assigned;
@@ -128,7 +128,7 @@ static bool prepare_item(struct log *log, struct sync_item *item)
 
 const struct sync_group_ops epoch_checkpoint_ops = {.error_prefix =
                                                         "write leader epoch checkpoints",
-                                                    .max_items = TOGETHER_MAX,
+                                                    .max_items = SYNC_ROUND_MAX_LOGS,
                                                     .retries_when_full = true,
                                                     .is_blocked = log_dir_failed,
                                                     .prepare = prepare_item,

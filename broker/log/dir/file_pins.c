@@ -9,29 +9,29 @@
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
-static int lent(const struct log_dir *dir)
+static int pinned_total(const struct log_dir *dir)
 {
     return dir->files.pinned_count + (int)dir->files.lingering_count;
 }
 
 /* Unpins the segment's file, so that it can be evicted again. */
-static void give_back(struct segment *segment)
+static void unpin(struct segment *segment)
 {
-    struct log_dir *dir = segment->files_of;
-    struct log *log = segment->lender;
+    struct log_dir *dir = segment->dir;
+    struct log *log = segment->log;
     ASSERT(dir->files.pinned_count > 0 && segment->file != NULL);
-    list_remove(&segment->lent);
+    list_remove(&segment->pin_node);
     dir->files.pinned_count--;
-    segment->lender = NULL;
-    files_may_rest(log, segment);
+    segment->log = NULL;
+    file_cache_mark_if_idle(log, segment);
 }
 
-void lend_sweep(struct log_dir *dir)
+void file_pins_sweep(struct log_dir *dir)
 {
     LIST_FOREACH(node, &dir->files.pinned) {
-        struct segment *segment = CONTAINER_OF(node, struct segment, lent);
+        struct segment *segment = CONTAINER_OF(node, struct segment, pin_node);
         if (!env_file_shared(segment->file)) {
-            give_back(segment);
+            unpin(segment);
         }
     }
     for (size_t i = dir->files.lingering_count; i > 0; i--) {
@@ -43,42 +43,42 @@ void lend_sweep(struct log_dir *dir)
     dir->files.pins_swept_ms = env_now_ms(dir->env);
 }
 
-bool lend_room(struct log_dir *dir)
+bool file_pins_available(struct log_dir *dir)
 {
-    if (lent(dir) < dir->files.limit / 2) {
+    if (pinned_total(dir) < dir->files.limit / 2) {
         return true;
     }
     if (dir->files.pins_swept_ms == env_now_ms(dir->env)) {
         return false; /* Sweep at most once per millisecond. */
     }
-    lend_sweep(dir);
-    return lent(dir) < dir->files.limit / 2;
+    file_pins_sweep(dir);
+    return pinned_total(dir) < dir->files.limit / 2;
 }
 
-bool lend_file(struct log *log, struct segment *segment)
+bool file_pins_add(struct log *log, struct segment *segment)
 {
     struct log_dir *dir = log->dir;
-    ASSERT(segment->file != NULL && segment->files_of == dir);
-    if (!list_empty(&segment->lent)) {
+    ASSERT(segment->file != NULL && segment->dir == dir);
+    if (!list_empty(&segment->pin_node)) {
         return true;
     }
-    if (!lend_room(dir)) {
+    if (!file_pins_available(dir)) {
         return false;
     }
-    files_busy(segment);
-    list_push(&dir->files.pinned, &segment->lent);
-    segment->lender = log;
+    file_cache_mark_busy(segment);
+    list_push(&dir->files.pinned, &segment->pin_node);
+    segment->log = log;
     dir->files.pinned_count++;
     return true;
 }
 
-void lend_forget(struct log_dir *dir, struct segment *segment)
+void file_pins_on_evict(struct log_dir *dir, struct segment *segment)
 {
-    ASSERT(segment->files_of == dir);
-    if (!list_empty(&segment->lent)) {
-        list_remove(&segment->lent);
+    ASSERT(segment->dir == dir);
+    if (!list_empty(&segment->pin_node)) {
+        list_remove(&segment->pin_node);
         dir->files.pinned_count--;
-        segment->lender = NULL;
+        segment->log = NULL;
     }
     if (env_file_shared(segment->file)) {
         *MEM_PUSH(dir->files.lingering, dir->files.lingering_count, dir->files.lingering_capacity) =
@@ -86,7 +86,7 @@ void lend_forget(struct log_dir *dir, struct segment *segment)
     }
 }
 
-void lend_fini(struct log_dir *dir)
+void file_pins_fini(struct log_dir *dir)
 {
     ASSERT(list_empty(&dir->files.pinned));
     for (size_t i = 0; i < dir->files.lingering_count; i++) {

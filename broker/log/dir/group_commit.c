@@ -83,27 +83,27 @@ static void finish_item(struct log *log, const struct sync_item *item, enum err 
     } else if (item->end_offset > log->durable) {
         ASSERT(item->end_offset <= log->written);
         log->durable = item->end_offset;
-        files_rest(log);
+        file_cache_on_sync(log);
         log->owner.durable_pending = true;
-        log_announce(log);
+        log_notify_owner(log);
     }
-    commit_consider(log);
+    group_commit_schedule(log);
 }
 
-static void join(struct log *log)
+static void join_round(struct log *log)
 {
     env_timer_cancel(log->env, &log->commit.flush_timer);
     sync_group_join(&log->dir->committers[log->commit.worker], &log->commit.sync);
 }
 
-void log_sync_apart(struct log *log, bool apart)
+void log_sync_apart(struct log *log, bool separate)
 {
-    bool waits = log->commit.sync.state == SYNC_QUEUED;
+    bool queued = log->commit.sync.state == SYNC_QUEUED;
     ASSERT(log->commit.worker != ENV_WORKER_META);
     sync_group_leave(&log->commit.sync);
-    log->commit.worker = apart ? ENV_WORKER_BULK : ENV_WORKER_COMMIT;
-    if (waits) {
-        join(log);
+    log->commit.worker = separate ? ENV_WORKER_BULK : ENV_WORKER_COMMIT;
+    if (queued) {
+        join_round(log);
     }
 }
 
@@ -112,12 +112,12 @@ static void flush_due(struct env_timer *timer)
     struct log *log = CONTAINER_OF(timer, struct log, commit.flush_timer);
     if (log->state == LOG_OPEN && !log->failed && log->commit.sync.state != SYNC_RUNNING &&
         log->written > log->durable) {
-        join(log);
+        join_round(log);
     }
 }
 
 /* flush.ms counts from the oldest unsynced write, even if the config has changed since. */
-static void arm(struct log *log)
+static void arm_flush_timer(struct log *log)
 {
     int64_t since = log->commit.unsynced_since_ms;
     if (log->config.flush_ms == INT64_MAX) {
@@ -132,12 +132,12 @@ static void arm(struct log *log)
  * queued batches, which may be waiting for a sync to free a file cache slot. */
 static bool may_be_synced(const struct log *log)
 {
-    bool settled = log->state == LOG_OPEN && !log_is_truncating(log);
-    bool ending = log->state == LOG_OPEN || log->state == LOG_CLOSING;
-    return !log->failed && (settled || (ending && !list_empty(&log->writer.batches)));
+    bool steady = log->state == LOG_OPEN && !log_is_truncating(log);
+    bool writable = log->state == LOG_OPEN || log->state == LOG_CLOSING;
+    return !log->failed && (steady || (writable && !list_empty(&log->writer.batches)));
 }
 
-void commit_consider(struct log *log)
+void group_commit_schedule(struct log *log)
 {
     check_commit(log);
     if (log->written <= log->durable) {
@@ -157,13 +157,13 @@ void commit_consider(struct log *log)
     }
     if (log->written - log->durable >= log->config.flush_messages ||
         !list_empty(&log->dir->files.waiting_logs)) {
-        join(log);
+        join_round(log);
     } else {
-        arm(log);
+        arm_flush_timer(log);
     }
 }
 
-void commit_forget(struct log *log)
+void group_commit_cancel(struct log *log)
 {
     sync_group_leave(&log->commit.sync);
     log->commit.unsynced_since_ms = -1;

@@ -19,8 +19,8 @@ static void on_name(void *ctx, const char *name, bool is_dir)
 }
 
 /* An existing directory without segments is reused; an earlier attempt may have left it. */
-static enum err make_one(struct sync_item *item, struct env_fs *fs, bool sync,
-                         struct err_text *text)
+static enum err create_directory(struct sync_item *item, struct env_fs *fs, bool sync,
+                                 struct err_text *text)
 {
     enum err e = env_fs_mkdir(fs, item->path, text);
     if (e == ERR_EXISTS) {
@@ -39,7 +39,7 @@ static enum err make_one(struct sync_item *item, struct env_fs *fs, bool sync,
 }
 
 /* Removes the new directories, because the metadata log may need their blocks on a full disk. */
-static void give_back(const struct sync_item *items, size_t count, struct env_fs *fs)
+static void remove_directories(const struct sync_item *items, size_t count, struct env_fs *fs)
 {
     for (size_t i = 0; i < count; i++) {
         if (!items[i].has_segments) {
@@ -53,23 +53,23 @@ static void give_back(const struct sync_item *items, size_t count, struct env_fs
 
 static enum err run_round(struct sync_round *round, struct env_fs *fs, struct err_text *text)
 {
-    bool together = round->lock != NULL;
-    size_t looked_at = 0;
+    bool use_syncfs = round->lock != NULL;
+    size_t attempted = 0;
     enum err e = ERR_NONE;
-    for (; e == ERR_NONE && looked_at < round->item_count; looked_at++) {
-        e = make_one(&round->items[looked_at], fs, !together, text);
+    for (; e == ERR_NONE && attempted < round->item_count; attempted++) {
+        e = create_directory(&round->items[attempted], fs, !use_syncfs, text);
     }
     if (e == ERR_NO_SPACE) {
-        give_back(round->items, looked_at, fs);
+        remove_directories(round->items, attempted, fs);
     }
     if (e == ERR_NONE) {
-        e = together ? sync_all(fs, round->lock, text)
-                     : env_fs_sync_dir(fs, round->task.dir->path, text);
+        e = use_syncfs ? sync_all(fs, round->lock, text)
+                       : env_fs_sync_dir(fs, round->task.dir->path, text);
     }
     return e;
 }
 
-static void refuse_foreign(struct log *log)
+static void reject_existing_directory(struct log *log)
 {
     struct err_text text;
     err_set(&text,
@@ -78,20 +78,20 @@ static void refuse_foreign(struct log *log)
             log->path);
     log->entry->on_disk = true; /* This allows the directory to be renamed to -stray later. */
     log->entry->topic_id = uuid_zero();
-    log_give_up(log, ERR_EXISTS, &text);
+    log_fail_alone(log, ERR_EXISTS, &text);
 }
 
 static void finish_item(struct log *log, const struct sync_item *item, enum err error)
 {
     ASSERT(!log->creation.done);
     if (error == ERR_NONE && item->has_segments) {
-        refuse_foreign(log);
+        reject_existing_directory(log);
     } else if (error == ERR_NONE) {
         log->creation.done = true;
         log->entry->on_disk = true;
         queue_flush_soon(log);
     } else if (error == ERR_NO_SPACE) {
-        room_wanted(log);
+        disk_space_notify_blocked(log);
     }
     if (log->state != LOG_OPEN) {
         env_post(log->env, &log->closing.post);
@@ -110,7 +110,7 @@ static bool is_blocked(const struct log_dir *dir)
     return dir->failed || dir->space.full;
 }
 
-bool make_ready(struct log *log)
+bool partition_ensure_created(struct log *log)
 {
     if (!log->creation.done && log->creation.sync.state != SYNC_RUNNING) {
         sync_group_join(&log->dir->partition_creator, &log->creation.sync);
@@ -119,7 +119,7 @@ bool make_ready(struct log *log)
 }
 
 const struct sync_group_ops partition_create_ops = {.error_prefix = "create partition directories",
-                                                    .max_items = TOGETHER_MAX,
+                                                    .max_items = SYNC_ROUND_MAX_LOGS,
                                                     .retries_when_full = true,
                                                     .is_blocked = is_blocked,
                                                     .prepare = prepare_item,

@@ -12,15 +12,15 @@
 /* The tail is the checksum line: "crc ", 8 hex digits and a newline. */
 enum { HEAD_BYTES = 64, TAIL_BYTES = 13, NUMBERS = 8 };
 
-void known_keep(struct dir_entry *entry, const struct log *log)
+void manifest_record_log(struct dir_entry *entry, const struct log *log)
 {
     ASSERT(log->closing.state == CLOSING_FLUSHED);
-    known_drop(entry);
+    dir_entry_clear_manifest(entry);
     int64_t producers = (int64_t)(producers_count(&log->producers) + log->producers.aborted.count);
     for (size_t i = 0; i < log->segment_count; i++) {
         const struct segment *segment = log->segments[i];
         if (segment->exists) {
-            *MEM_PUSH(entry->known, entry->known_count, entry->known_capacity) =
+            *MEM_PUSH(entry->manifest, entry->manifest_count, entry->manifest_capacity) =
                 (struct known_segment){.base_offset = segment->base_offset,
                                        .end_offset = segment->end_offset,
                                        .size = segment->size,
@@ -33,13 +33,13 @@ void known_keep(struct dir_entry *entry, const struct log *log)
     }
 }
 
-void known_format(const struct log_dir *dir, int64_t broker_epoch, struct bytes *out)
+void manifest_format(const struct log_dir *dir, int64_t broker_epoch, struct bytes *out)
 {
     bytes_printf(out, "segment manifest 2, broker epoch %" PRId64 "\n", broker_epoch);
     char id[UUID_TEXT_BYTES];
     for (const struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
-        for (size_t i = 0; i < entry->known_count; i++) {
-            const struct known_segment *k = &entry->known[i];
+        for (size_t i = 0; i < entry->manifest_count; i++) {
+            const struct known_segment *k = &entry->manifest[i];
             bytes_printf(out,
                          "%s %s %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64
                          " %" PRId64 " %" PRId64 " %" PRId64 "\n",
@@ -90,7 +90,7 @@ static bool parse_line(const char *line, char *name, struct uuid *topic_id, stru
 }
 
 /* Returns true if the manifest has the expected broker epoch and a valid checksum. */
-static bool is_whole(const char *text, size_t size, int64_t broker_epoch)
+static bool is_valid(const char *text, size_t size, int64_t broker_epoch)
 {
     char head[HEAD_BYTES];
     char tail[TAIL_BYTES + 1];
@@ -110,24 +110,24 @@ bool manifest_is_version_1(const struct bytes *text)
     return text->size >= strlen(header) && memcmp(text->data, header, strlen(header)) == 0;
 }
 
-void known_each(struct bytes *text, int64_t broker_epoch,
-                void (*each)(void *ctx, const char *name, const struct uuid *topic_id,
-                             const struct known_segment *segment),
-                void *ctx)
+void manifest_parse(struct bytes *text, int64_t broker_epoch,
+                    void (*each)(void *ctx, const char *name, const struct uuid *topic_id,
+                                 const struct known_segment *segment),
+                    void *ctx)
 {
     size_t size = text->size;
     bytes_append(text, "", 1);
     const char *at = (const char *)text->data;
     const char *end = at + size;
-    if (broker_epoch < 0 || !is_whole(at, size, broker_epoch)) {
+    if (broker_epoch < 0 || !is_valid(at, size, broker_epoch)) {
         return;
     }
     for (at = strchr(at, '\n') + 1; at < end - TAIL_BYTES; at = strchr(at, '\n') + 1) {
         char name[LOG_NAME_MAX];
         struct uuid topic_id;
-        struct known_segment known;
-        if (parse_line(at, name, &topic_id, &known)) {
-            each(ctx, name, &topic_id, &known);
+        struct known_segment segment;
+        if (parse_line(at, name, &topic_id, &segment)) {
+            each(ctx, name, &topic_id, &segment);
         }
     }
 }

@@ -16,16 +16,16 @@
 #define DIR_KNOWN_FILE ".barnabas-segments"
 
 /* Records the segments of a cleanly closed log for the manifest. Event loop only. */
-void known_keep(struct dir_entry *entry, const struct log *log);
+void manifest_record_log(struct dir_entry *entry, const struct log *log);
 /* Writes the content of the manifest to `out`, which must be empty. */
-void known_format(const struct log_dir *dir, int64_t broker_epoch, struct bytes *out);
+void manifest_format(const struct log_dir *dir, int64_t broker_epoch, struct bytes *out);
 /* True if the file was written by a version of Barnabas that did not validate produced records. */
 bool manifest_is_version_1(const struct bytes *text);
 /* Calls `each` for every segment in the manifest, unless its checksum or broker epoch does not
  * match. Appends a NUL byte to `text`. */
-void known_each(struct bytes *text, int64_t broker_epoch,
-                void (*each)(void *ctx, const char *name, const struct uuid *topic_id,
-                             const struct known_segment *segment),
-                void *ctx);
+void manifest_parse(struct bytes *text, int64_t broker_epoch,
+                    void (*each)(void *ctx, const char *name, const struct uuid *topic_id,
+                                 const struct known_segment *segment),
+                    void *ctx);
 
 #endif

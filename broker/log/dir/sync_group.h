@@ -9,8 +9,8 @@
 #include "common/base/buf.h"
 
 enum {
-    TOGETHER_MIN = 4,   /* one syncfs call replaces this many fsync calls or more */
-    TOGETHER_MAX = 1024 /* limit on the logs in a round that creates files */
+    TOGETHER_MIN = 4,          /* one syncfs call replaces this many fsync calls or more */
+    SYNC_ROUND_MAX_LOGS = 1024 /* limit on the logs in a round that creates files */
 };
 
 enum sync_state { SYNC_IDLE, SYNC_QUEUED, SYNC_RUNNING };

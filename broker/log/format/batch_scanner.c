@@ -6,20 +6,21 @@
 
 enum { CHUNK_BYTES = 64 << 10 };
 
-void scan_init(struct scan *s, struct env_fs *fs, struct env_file *file, int64_t at, int64_t size)
+void batch_scanner_init(struct batch_scanner *s, struct env_fs *fs, struct env_file *file,
+                        int64_t at, int64_t size)
 {
     ASSERT(at >= 0);
-    *s = (struct scan){.fs = fs, .file = file, .at = at, .size = size};
+    *s = (struct batch_scanner){.fs = fs, .file = file, .at = at, .size = size};
 }
 
-void scan_free(struct scan *s)
+void batch_scanner_free(struct batch_scanner *s)
 {
     mem_free(s->chunk);
     s->chunk = NULL;
 }
 
 /* Ensures that the buffer holds the next `want` bytes, which must lie within the file. */
-static enum err fill(struct scan *s, size_t want, struct err_text *text)
+static enum err fill(struct batch_scanner *s, size_t want, struct err_text *text)
 {
     ASSERT(s->at + (int64_t)want <= s->size);
     if (s->at >= s->chunk_at && s->at + (int64_t)want <= s->chunk_at + (int64_t)s->chunk_size) {
@@ -45,7 +46,8 @@ static enum err fill(struct scan *s, size_t want, struct err_text *text)
     return e;
 }
 
-enum err scan_next(struct scan *s, bool whole, struct scanned *out, struct err_text *text)
+enum err batch_scanner_next(struct batch_scanner *s, bool whole, struct scanned_batch *out,
+                            struct err_text *text)
 {
     int64_t left = s->size - s->at;
     if (left <= 0) {
@@ -60,16 +62,16 @@ enum err scan_next(struct scan *s, bool whole, struct scanned *out, struct err_t
     if (e != ERR_NONE) {
         return e;
     }
-    struct err_text why = {{0}};
+    struct err_text reason = {{0}};
     const uint8_t *head = s->chunk + (s->at - s->chunk_at);
-    e = batch_parse_header(head, BATCH_HEADER_BYTES, &out->batch, &why);
+    e = batch_parse_header(head, BATCH_HEADER_BYTES, &out->batch, &reason);
     if (e == ERR_NONE && (int64_t)out->batch.size > left) {
-        err_set(&why, "the batch claims %u bytes, but only %lld remain in the file",
+        err_set(&reason, "the batch claims %u bytes, but only %lld remain in the file",
                 out->batch.size, (long long)left);
         e = ERR_CORRUPT;
     }
     if (e != ERR_NONE) {
-        err_set(text, "invalid batch at position %lld: %s", (long long)s->at, why.text);
+        err_set(text, "invalid batch at position %lld: %s", (long long)s->at, reason.text);
         return ERR_CORRUPT;
     }
     bool derive = s->exact_timestamps && batch_max_timestamp_is_unset(&out->batch);

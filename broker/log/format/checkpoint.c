@@ -36,7 +36,7 @@ void checkpoint_format(const struct checkpoint *c, struct bytes *out)
     }
 }
 
-struct words {
+struct line_reader {
     const char *at;
     const char *end;
     int line; /* number of the last line read, starting at 1 */
@@ -44,7 +44,7 @@ struct words {
 
 /* Copies the next line into `line`. Returns false at the end, or if the line is too long or has no
  * newline, since a truncated number would otherwise parse as valid. */
-static bool line_get(struct words *in, char *line, size_t line_size)
+static bool read_line(struct line_reader *in, char *line, size_t line_size)
 {
     if (in->at >= in->end) {
         return false;
@@ -61,7 +61,7 @@ static bool line_get(struct words *in, char *line, size_t line_size)
     return true;
 }
 
-static bool word_number(const char *word, int64_t max, int64_t *out)
+static bool parse_number(const char *word, int64_t max, int64_t *out)
 {
     if (word == NULL || word[0] < '0' || word[0] > '9') {
         return false;
@@ -74,17 +74,17 @@ static bool word_number(const char *word, int64_t max, int64_t *out)
 }
 
 /* Parses the version and count lines. */
-static bool head_get(struct words *in, int64_t *count)
+static bool read_header(struct line_reader *in, int64_t *count)
 {
     char line[64];
     int64_t version = -1;
-    if (!line_get(in, line, sizeof line) || !word_number(line, 0, &version)) {
+    if (!read_line(in, line, sizeof line) || !parse_number(line, 0, &version)) {
         return false;
     }
-    return line_get(in, line, sizeof line) && word_number(line, INT32_MAX, count);
+    return read_line(in, line, sizeof line) && parse_number(line, INT32_MAX, count);
 }
 
-static enum err bad_line(const struct words *in, const char *expected, struct err_text *text)
+static enum err bad_line(const struct line_reader *in, const char *expected, struct err_text *text)
 {
     err_set(text, "line %d: expected %s", in->line + 1, expected);
     return ERR_CORRUPT;
@@ -93,13 +93,13 @@ static enum err bad_line(const struct words *in, const char *expected, struct er
 enum err checkpoint_parse(const void *data, size_t size, struct checkpoint *out,
                           struct err_text *text)
 {
-    struct words in = {.at = data, .end = (const char *)data + size};
+    struct line_reader in = {.at = data, .end = (const char *)data + size};
     int64_t count = 0;
     ASSERT(out->count == 0);
     if (size == 0) {
         return ERR_NONE; /* Kafka creates empty checkpoint files. */
     }
-    if (!head_get(&in, &count)) {
+    if (!read_header(&in, &count)) {
         return bad_line(&in, "version 0, followed by the number of entries", text);
     }
     char line[512];
@@ -107,13 +107,13 @@ enum err checkpoint_parse(const void *data, size_t size, struct checkpoint *out,
         char *rest = NULL;
         int64_t partition = 0;
         int64_t offset = 0;
-        if (!line_get(&in, line, sizeof line)) {
+        if (!read_line(&in, line, sizeof line)) {
             checkpoint_free(out);
             return bad_line(&in, "another \"topic partition offset\"", text);
         }
         const char *topic = strtok_r(line, " ", &rest);
-        if (topic == NULL || !word_number(strtok_r(NULL, " ", &rest), INT32_MAX, &partition) ||
-            !word_number(strtok_r(NULL, " ", &rest), INT64_MAX, &offset)) {
+        if (topic == NULL || !parse_number(strtok_r(NULL, " ", &rest), INT32_MAX, &partition) ||
+            !parse_number(strtok_r(NULL, " ", &rest), INT64_MAX, &offset)) {
             in.line--;
             checkpoint_free(out);
             return bad_line(&in, "\"topic partition offset\"", text);
@@ -138,13 +138,13 @@ void epochs_format(const struct epochs *e, struct bytes *out)
 
 enum err epochs_parse(const void *data, size_t size, struct epochs *out, struct err_text *text)
 {
-    struct words in = {.at = data, .end = (const char *)data + size};
+    struct line_reader in = {.at = data, .end = (const char *)data + size};
     int64_t count = 0;
     ASSERT(out->count == 0);
     if (size == 0) {
         return ERR_NONE; /* Kafka creates empty checkpoint files. */
     }
-    if (!head_get(&in, &count)) {
+    if (!read_header(&in, &count)) {
         return bad_line(&in, "version 0, followed by the number of entries", text);
     }
     char line[128];
@@ -152,9 +152,9 @@ enum err epochs_parse(const void *data, size_t size, struct epochs *out, struct 
         char *rest = NULL;
         int64_t epoch = 0;
         int64_t start = 0;
-        bool good = line_get(&in, line, sizeof line);
-        if (!good || !word_number(strtok_r(line, " ", &rest), INT32_MAX, &epoch) ||
-            !word_number(strtok_r(NULL, " ", &rest), INT64_MAX, &start) ||
+        bool good = read_line(&in, line, sizeof line);
+        if (!good || !parse_number(strtok_r(line, " ", &rest), INT32_MAX, &epoch) ||
+            !parse_number(strtok_r(NULL, " ", &rest), INT64_MAX, &start) ||
             (out->count > 0 && (out->entries[out->count - 1].epoch >= epoch ||
                                 out->entries[out->count - 1].start_offset >= start))) {
             in.line -= good;

@@ -179,13 +179,14 @@ struct producer {
     int64_t id;
     int16_t epoch;
     int16_t count;
-    bool forgot; /* the log may hold older batches of this producer than `batches` does */
+    bool
+        has_older_batches; /* the log may hold older batches of this producer than `batches` does */
     int32_t coordinator_epoch; /* from the last transaction marker, or -1 */
     int64_t marker_offset;     /* of the last marker; -1 if none, INT64_MAX if unknown */
     int64_t txn_first_offset;  /* -1 if no transaction is open */
     int64_t last_timestamp;
-    int64_t heard_ms;
-    bool heard;                                      /* appended since the last expiry check */
+    int64_t last_active_ms;
+    bool active;                                     /* appended since the last expiry check */
     struct producer_batch batches[PRODUCER_BATCHES]; /* oldest first */
     UT_hash_handle hh;
 };
@@ -250,6 +251,6 @@ enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *p
                            int64_t start_offset, int64_t end_offset, struct err_text *text);
 
 /* Limit on decompression on the event loop, for one batch. */
-enum { WALK_LIMIT_BYTES = 256 << 10 };
+enum { INLINE_DECOMPRESS_MAX_BYTES = 256 << 10 };
 
 #endif

@@ -2,36 +2,36 @@
 #include "broker/log/format/segment_file.h"
 #include "common/base/assert.h"
 
-struct feed {
+struct replay {
     struct producers *producers;
     int64_t from;
 };
 
 /* Applies one batch to the producer state. Only transaction markers need more than the header. */
-static enum err feed_batch(struct feed *feed, struct scan *scan, struct scanned *found,
-                           struct err_text *text)
+static enum err replay_batch(struct replay *replay, struct batch_scanner *scan,
+                             struct scanned_batch *found, struct err_text *text)
 {
     enum err e = ERR_NONE;
     bool marker = (found->batch.attributes & BATCH_CONTROL) != 0;
-    ASSERT(feed->from >= 0);
-    if (found->batch.producer_id < 0 || batch_last_offset(&found->batch) < feed->from) {
+    ASSERT(replay->from >= 0);
+    if (found->batch.producer_id < 0 || batch_last_offset(&found->batch) < replay->from) {
         return ERR_NONE;
     }
     if (marker) {
         scan->at = found->position;
-        e = scan_next(scan, true, found, text);
+        e = batch_scanner_next(scan, true, found, text);
     }
     if (e == ERR_NONE) {
         struct producer_append append =
             producer_append_of(&found->batch, marker ? found->bytes : NULL);
-        producers_update(feed->producers, &append);
+        producers_update(replay->producers, &append);
     }
     return e;
 }
 
 /* Replays the batches of one segment up to `end_offset`. */
-static enum err feed_segment(struct feed *feed, struct env_fs *fs, const char *path, int64_t base,
-                             int64_t end_offset, struct err_text *text)
+static enum err replay_segment(struct replay *replay, struct env_fs *fs, const char *path,
+                               int64_t base, int64_t end_offset, struct err_text *text)
 {
     char *file_path = segment_path(path, base, ".log");
     struct env_file *file = NULL;
@@ -40,16 +40,16 @@ static enum err feed_segment(struct feed *feed, struct env_fs *fs, const char *p
     if (e == ERR_NONE) {
         e = env_fs_size(fs, file, &size, text);
     }
-    struct scan scan;
-    struct scanned found;
-    scan_init(&scan, fs, file, index_file_floor(fs, path, base, feed->from, size), size);
-    while (e == ERR_NONE && (e = scan_next(&scan, false, &found, text)) == ERR_NONE) {
+    struct batch_scanner scan;
+    struct scanned_batch found;
+    batch_scanner_init(&scan, fs, file, index_file_floor(fs, path, base, replay->from, size), size);
+    while (e == ERR_NONE && (e = batch_scanner_next(&scan, false, &found, text)) == ERR_NONE) {
         if (found.batch.base_offset >= end_offset) {
             break;
         }
-        e = feed_batch(feed, &scan, &found, text);
+        e = replay_batch(replay, &scan, &found, text);
     }
-    scan_free(&scan);
+    batch_scanner_free(&scan);
     env_file_unref(file);
     if (e == ERR_CORRUPT) {
         err_wrap(text, "%s", file_path);
@@ -77,20 +77,20 @@ enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *p
                            int64_t start_offset, int64_t end_offset, struct err_text *text)
 {
     ASSERT((snapshot >= 0 || p->by_id == NULL) && start_offset <= end_offset);
-    struct feed feed = {.producers = p, .from = snapshot >= 0 ? snapshot : start_offset};
+    struct replay replay = {.producers = p, .from = snapshot >= 0 ? snapshot : start_offset};
     enum err e = ERR_NONE;
-    for (size_t i = 0; txns && e == ERR_NONE && i < base_count && feed.from > start_offset; i++) {
-        e = txns_read(fs, path, bases[i], feed.from, &p->aborted, text);
+    for (size_t i = 0; txns && e == ERR_NONE && i < base_count && replay.from > start_offset; i++) {
+        e = txns_read(fs, path, bases[i], replay.from, &p->aborted, text);
         if (e == ERR_CORRUPT || e == ERR_TOO_LARGE) {
             producers_free(p); /* Rebuild from the transaction markers in the log instead. */
-            feed.from = start_offset;
+            replay.from = start_offset;
             e = ERR_NONE;
         }
     }
     for (size_t i = 0; e == ERR_NONE && i < base_count; i++) {
-        bool below = i + 1 < base_count && bases[i + 1] <= feed.from;
-        if (!below && bases[i] < end_offset && feed.from < end_offset) {
-            e = feed_segment(&feed, fs, path, bases[i], end_offset, text);
+        bool below = i + 1 < base_count && bases[i + 1] <= replay.from;
+        if (!below && bases[i] < end_offset && replay.from < end_offset) {
+            e = replay_segment(&replay, fs, path, bases[i], end_offset, text);
         }
     }
     return e;

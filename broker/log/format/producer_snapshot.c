@@ -96,12 +96,12 @@ static void restore_entry(struct producers *p, struct wire_in *in)
     int64_t last_offset = wire_get_i64(in);
     int32_t delta = wire_get_i32(in);
     producer->last_timestamp = wire_get_i64(in);
-    producer->heard = true;
+    producer->active = true;
     producer->coordinator_epoch = wire_get_i32(in);
     producer->marker_offset = producer->coordinator_epoch >= 0 ? INT64_MAX : -1;
     producer->txn_first_offset = wire_get_i64(in);
     p->open_txns += producer->txn_first_offset >= 0;
-    producer->forgot = true;
+    producer->has_older_batches = true;
     if (producer->count == PRODUCER_BATCHES) {
         memmove(producer->batches, producer->batches + 1,
                 (PRODUCER_BATCHES - 1) * sizeof producer->batches[0]);

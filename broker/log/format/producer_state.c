@@ -173,7 +173,7 @@ static void end_txn(struct producers *p, struct producer *producer,
     set_txn(p, producer, -1);
     producer->marker_offset = marker->last_offset;
     producer->coordinator_epoch = marker->coordinator_epoch;
-    producer->forgot = true; /* Markers are not stored in `batches`. */
+    producer->has_older_batches = true; /* Markers are not stored in `batches`. */
     if (was_open) {
         txn.stable_offset = first_open(p, marker->last_offset + 1);
         txns_add(&p->ended, &txn);
@@ -187,13 +187,13 @@ void producers_update(struct producers *p, const struct producer_append *append)
 {
     ASSERT(append->id >= 0);
     struct producer *producer = find_or_add(p, append);
-    producer->heard = true;
+    producer->active = true;
     if (producer->count > 0 &&
         producer->batches[producer->count - 1].last_offset >= append->last_offset) {
         return;
     }
     if (append->epoch != producer->epoch) {
-        producer->forgot = producer->forgot || producer->count > 0;
+        producer->has_older_batches = producer->has_older_batches || producer->count > 0;
         producer->epoch = append->epoch;
         producer->count = 0;
     }
@@ -209,7 +209,7 @@ void producers_update(struct producers *p, const struct producer_append *append)
         memmove(producer->batches, producer->batches + 1,
                 (PRODUCER_BATCHES - 1) * sizeof producer->batches[0]);
         producer->count--;
-        producer->forgot = true;
+        producer->has_older_batches = true;
     }
     producer->batches[producer->count++] =
         (struct producer_batch){.epoch = append->epoch,
@@ -239,7 +239,7 @@ bool producers_truncate(struct producers *p, int64_t end_offset)
         }
         /* Removing a marker reopens its transaction, which requires a rebuild. */
         complete = complete && producer->marker_offset < end_offset;
-        if (producer->count == before && (before > 0 || !producer->forgot)) {
+        if (producer->count == before && (before > 0 || !producer->has_older_batches)) {
             continue;
         }
         if (producer->count > 0) {
@@ -247,7 +247,7 @@ bool producers_truncate(struct producers *p, int64_t end_offset)
             producer->epoch = last->epoch;
             producer->last_timestamp = last->timestamp;
         } else {
-            complete = complete && !producer->forgot;
+            complete = complete && !producer->has_older_batches;
             drop(p, producer);
         }
     }
@@ -260,9 +260,9 @@ void producers_expire(struct producers *p, int64_t now_ms, int64_t keep_ms)
     struct producer *next = NULL;
     HASH_ITER(hh, p->by_id, producer, next)
     {
-        producer->heard_ms = producer->heard ? now_ms : producer->heard_ms;
-        producer->heard = false;
-        if (producer->txn_first_offset < 0 && now_ms - producer->heard_ms >= keep_ms) {
+        producer->last_active_ms = producer->active ? now_ms : producer->last_active_ms;
+        producer->active = false;
+        if (producer->txn_first_offset < 0 && now_ms - producer->last_active_ms >= keep_ms) {
             drop(p, producer);
         }
     }
@@ -274,7 +274,7 @@ static void read_marker(const struct batch *batch, const uint8_t *data, struct p
 {
     struct record_walk walk;
     struct record record;
-    if (record_walk_init(&walk, data, batch->size, WALK_LIMIT_BYTES, NULL) != ERR_NONE) {
+    if (record_walk_init(&walk, data, batch->size, INLINE_DECOMPRESS_MAX_BYTES, NULL) != ERR_NONE) {
         return;
     }
     if (record_walk_next(&walk, &record)) {

@@ -6,17 +6,17 @@
 const char *const segment_suffixes[] = {".index",    ".timeindex", ".txnindex",
                                         ".snapshot", ".log",       NULL};
 
-struct segment_facts segment_facts_empty(int64_t base_offset)
+struct segment_summary segment_summary_empty(int64_t base_offset)
 {
-    return (struct segment_facts){.base_offset = base_offset,
-                                  .end_offset = base_offset,
-                                  .max_timestamp = -1,
-                                  .max_timestamp_offset = base_offset,
-                                  .first_timestamp = -1};
+    return (struct segment_summary){.base_offset = base_offset,
+                                    .end_offset = base_offset,
+                                    .max_timestamp = -1,
+                                    .max_timestamp_offset = base_offset,
+                                    .first_timestamp = -1};
 }
 
-void segment_facts_place(struct segment_facts *f, const struct batch *batch,
-                         int32_t index_interval_bytes)
+void segment_summary_append(struct segment_summary *f, const struct batch *batch,
+                            int32_t index_interval_bytes)
 {
     int64_t last_offset = batch_last_offset(batch);
     ASSERT(batch->base_offset >= f->base_offset && last_offset >= f->end_offset);
@@ -39,40 +39,41 @@ void segment_facts_place(struct segment_facts *f, const struct batch *batch,
 
 /* Returns false if the next batch is valid and starts at or below `last_offset`. The CRC does not
  * cover offsets, so this distinguishes a corrupt base offset from a compaction gap. */
-static bool followed(struct scan *scan, int64_t last_offset)
+static bool next_batch_follows(struct batch_scanner *scan, int64_t last_offset)
 {
-    struct scanned next;
+    struct scanned_batch next;
     struct err_text ignored;
     int64_t at = scan->at;
-    bool past =
-        scan_next(scan, false, &next, &ignored) != ERR_NONE || next.batch.base_offset > last_offset;
+    bool past = batch_scanner_next(scan, false, &next, &ignored) != ERR_NONE ||
+                next.batch.base_offset > last_offset;
     scan->at = at;
     return past;
 }
 
-enum err segment_walk(struct env_fs *fs, struct env_file *file, int64_t size, int64_t end_offset,
-                      bool check_crc, int32_t index_interval_bytes, struct segment_facts *facts,
+enum err segment_scan(struct env_fs *fs, struct env_file *file, int64_t size, int64_t end_offset,
+                      bool check_crc, int32_t index_interval_bytes, struct segment_summary *summary,
                       void (*each)(void *ctx, const struct batch *batch), void *ctx,
                       struct err_text *text)
 {
-    int64_t base_offset = facts->base_offset;
-    index_free(&facts->index);
-    *facts = segment_facts_empty(base_offset);
-    struct scan scan;
-    struct scanned found;
-    scan_init(&scan, fs, file, 0, size);
+    int64_t base_offset = summary->base_offset;
+    index_free(&summary->index);
+    *summary = segment_summary_empty(base_offset);
+    struct batch_scanner scan;
+    struct scanned_batch found;
+    batch_scanner_init(&scan, fs, file, 0, size);
     scan.exact_timestamps = true;
     enum err e = ERR_NONE;
-    while ((e = scan_next(&scan, check_crc, &found, text)) == ERR_NONE) {
+    while ((e = batch_scanner_next(&scan, check_crc, &found, text)) == ERR_NONE) {
         int64_t last_offset = batch_last_offset(&found.batch);
-        bool gap = found.batch.base_offset > facts->end_offset;
-        if (found.batch.base_offset < facts->end_offset || last_offset - base_offset > INT32_MAX ||
-            (gap && !followed(&scan, last_offset))) {
+        bool gap = found.batch.base_offset > summary->end_offset;
+        if (found.batch.base_offset < summary->end_offset ||
+            last_offset - base_offset > INT32_MAX ||
+            (gap && !next_batch_follows(&scan, last_offset))) {
             err_set(text,
                     "base offset %lld at position %lld is out of order; the previous batch ends at "
                     "%lld",
                     (long long)found.batch.base_offset, (long long)found.position,
-                    (long long)facts->end_offset);
+                    (long long)summary->end_offset);
             e = ERR_CORRUPT;
             break;
         }
@@ -80,17 +81,17 @@ enum err segment_walk(struct env_fs *fs, struct env_file *file, int64_t size, in
             e = ERR_NOT_FOUND;
             break;
         }
-        segment_facts_place(facts, &found.batch, index_interval_bytes);
+        segment_summary_append(summary, &found.batch, index_interval_bytes);
         if (each != NULL) {
             each(ctx, &found.batch);
         }
     }
-    scan_free(&scan);
+    batch_scanner_free(&scan);
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
-enum err file_write(struct env_fs *fs, const char *path, const void *data, size_t size,
-                    struct err_text *text)
+enum err file_write_synced(struct env_fs *fs, const char *path, const void *data, size_t size,
+                           struct err_text *text)
 {
     return file_put(fs, path, data, size, true, text);
 }

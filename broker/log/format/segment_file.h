@@ -7,7 +7,7 @@
 
 /* Iterates over the batches of a file. It reads ahead in chunks, so small batches need few reads
  * and the bodies of large batches can be skipped. */
-struct scan {
+struct batch_scanner {
     struct env_fs *fs;
     struct env_file *file;
     int64_t at;            /* file position of the next batch */
@@ -19,21 +19,23 @@ struct scan {
     size_t chunk_size;
 };
 
-struct scanned {
+struct scanned_batch {
     struct batch batch; /* the parsed header */
     int64_t position;
     const uint8_t *bytes; /* the header, or the whole batch; valid until the next call */
 };
 
-void scan_init(struct scan *s, struct env_fs *fs, struct env_file *file, int64_t at, int64_t size);
-void scan_free(struct scan *s);
+void batch_scanner_init(struct batch_scanner *s, struct env_fs *fs, struct env_file *file,
+                        int64_t at, int64_t size);
+void batch_scanner_free(struct batch_scanner *s);
 /* Reads the next batch header and advances past the batch. With `whole`, also reads the records and
  * checks the CRC. Returns ERR_NOT_FOUND at the end of the file, and ERR_CORRUPT for an incomplete
  * or invalid batch. */
-enum err scan_next(struct scan *s, bool whole, struct scanned *out, struct err_text *text);
+enum err batch_scanner_next(struct batch_scanner *s, bool whole, struct scanned_batch *out,
+                            struct err_text *text);
 
 /* The offsets, timestamps and indexes of a segment, as computed by a disk job. */
-struct segment_facts {
+struct segment_summary {
     int64_t base_offset;
     int64_t end_offset;
     int64_t size;
@@ -42,19 +44,19 @@ struct segment_facts {
     int64_t first_timestamp;
     int64_t modified_ms; /* the file's modification time, or 0 if it was not read */
     int32_t unindexed_bytes;
-    bool settled; /* the indexes are on disk, and `index` is empty */
+    bool flushed; /* the indexes are on disk, and `index` is empty */
     struct segment_index index;
 };
 
-struct segment_facts segment_facts_empty(int64_t base_offset);
+struct segment_summary segment_summary_empty(int64_t base_offset);
 /* Updates the size, timestamps and indexes for a batch appended to the segment. */
-void segment_facts_place(struct segment_facts *facts, const struct batch *batch,
-                         int32_t index_interval_bytes);
+void segment_summary_append(struct segment_summary *summary, const struct batch *batch,
+                            int32_t index_interval_bytes);
 /* Rebuilds `summary`, whose base_offset must be set, from the first `size` bytes of a segment file.
  * Stops before the first batch that reaches `end_offset`. `each` may be NULL. On ERR_CORRUPT, the
  * summary describes the valid prefix of the file. */
-enum err segment_walk(struct env_fs *fs, struct env_file *file, int64_t size, int64_t end_offset,
-                      bool check_crc, int32_t index_interval_bytes, struct segment_facts *facts,
+enum err segment_scan(struct env_fs *fs, struct env_file *file, int64_t size, int64_t end_offset,
+                      bool check_crc, int32_t index_interval_bytes, struct segment_summary *summary,
                       void (*each)(void *ctx, const struct batch *batch), void *ctx,
                       struct err_text *text);
 /* Like index_floor, but searches the .index file. */
@@ -76,8 +78,8 @@ enum err segment_open_file(struct env_fs *fs, const char *dir_path, int64_t base
                            struct err_text *text);
 
 /* Creates or overwrites a file and syncs its content. The caller syncs the directory. */
-enum err file_write(struct env_fs *fs, const char *path, const void *data, size_t size,
-                    struct err_text *text);
+enum err file_write_synced(struct env_fs *fs, const char *path, const void *data, size_t size,
+                           struct err_text *text);
 /* Creates or overwrites a file, and syncs its content only if `sync` is set. */
 enum err file_put(struct env_fs *fs, const char *path, const void *data, size_t size, bool sync,
                   struct err_text *text);

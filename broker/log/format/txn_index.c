@@ -82,9 +82,9 @@ enum err txns_decode(const uint8_t *data, size_t size, int64_t below, struct txn
     for (size_t at = 0; at < size; at += ENTRY_BYTES) {
         const uint8_t *entry = data + at;
         struct txn txn = {get(entry + 2), get(entry + 10), get(entry + 18), get(entry + 26)};
-        bool sane = entry[0] == 0 && entry[1] == VERSION && txn.producer_id >= 0 &&
-                    txn.first_offset >= 0 && txn.last_offset >= txn.first_offset;
-        if (!sane) {
+        bool valid = entry[0] == 0 && entry[1] == VERSION && txn.producer_id >= 0 &&
+                     txn.first_offset >= 0 && txn.last_offset >= txn.first_offset;
+        if (!valid) {
             err_set(text, "transaction index entry %zu is invalid", at / ENTRY_BYTES);
             return ERR_CORRUPT;
         }

@@ -121,7 +121,7 @@ static void test_nobody_keeps_the_last_blocks(void **state)
 static void on_line(void *ctx, enum trace_level level, const char *line)
 {
     (void)level;
-    *(int *)ctx += strstr(line, "is full") != NULL || strstr(line, "taken again") != NULL;
+    *(int *)ctx += strstr(line, "is full") != NULL || strstr(line, "accepts writes again") != NULL;
 }
 
 /* Bytes there are, but no inode, which nobody sees before he tries: that is every second, and no
