@@ -3,7 +3,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-enum { LONGEST_WAIT_MS = 86400000 }; /* a turn for nothing once a day hurts nobody */
+enum { LONGEST_WAIT_MS = 86400000 }; /* an idle loop wakes up once a day */
 
 int64_t env_now_ms(const struct env *env)
 {
@@ -53,8 +53,6 @@ void env_set_trace_level(struct env *env, enum trace_level level)
         env->trace->level = level;
     }
 }
-
-/* ---- timers and posts ---- */
 
 void env_timer_set(struct env *env, struct env_timer *timer, int64_t due_ms)
 {
@@ -121,7 +119,8 @@ int64_t env_wait_ms(const struct env *env)
 
 void env_run_due(struct env *env)
 {
-    /* Bounded by what was due and posted when the call began: new ones wait for the next. */
+    /* Timers and callbacks scheduled during this call wait for the next one, so I/O is not
+     * starved. */
     struct list ready;
     list_init(&ready);
     list_splice(&ready, &env->posts);
@@ -149,8 +148,6 @@ void env_fini(struct env *env)
     while (list_pop(&env->posts) != NULL) {
     }
 }
-
-/* ---- the rest goes to the implementation ---- */
 
 struct env_lane *env_lane_open(struct env *env, enum env_worker worker)
 {

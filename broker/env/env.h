@@ -1,17 +1,16 @@
-/* env: what every broker room may ask of the world.
+/* The broker's only interface to time, randomness, threads, files and the network.
  *
- * Two implementations stand behind it: broker/os (libuv, threads, real files) and the simulator's
- * (virtual time, network and disk from a seed). No other room knows a clock, a thread, a socket or
- * a file.
+ * It has two implementations: broker/os (libuv, threads and real files) and the deterministic
+ * simulator.
  *
- * THE TURN. The core is one thread and handles one event at a time: a timer, a frame, a finished
- * job, a post. Time stands still within a turn. No callback of env is ever made from inside a call
- * into env; what a call causes arrives in a later turn.
+ * One event-loop thread owns all broker state and runs one callback at a time. The clocks do not
+ * advance during a callback. Callbacks for timers, jobs and connections are never invoked from
+ * within the call that caused them.
  *
- * TWO FACES. The core submits and is called back. A job runs blocking code against env_fs on a
- * worker; it may touch its own struct, immutable input and refcounted buffers, never core state.
- * Its result is applied by `done`, on the core, in one turn. The simulator may crash a node between
- * any two file operations of a job: `done` is then never called and the node's memory is gone. */
+ * Blocking work runs as a job on a worker thread. A job may access its own struct, immutable input
+ * and reference-counted buffers, but no event-loop state. Its `done` callback applies the result on
+ * the event loop. The simulator can crash a node between any two file operations of a job, in which
+ * case `done` never runs. */
 #ifndef BROKER_ENV_ENV_H
 #define BROKER_ENV_ENV_H
 
@@ -30,46 +29,41 @@ struct env;
 struct env_fs;
 struct env_file;
 
-/* ---- time and chance --------------------------------------------------------------------------
- */
-
-/* Milliseconds from an arbitrary start, never going back; constant within a turn. */
+/* Returns monotonic time in milliseconds. The value is constant during a callback. */
 int64_t env_now_ms(const struct env *env);
-/* Milliseconds since the epoch; may jump. Constant within a turn. */
+/* Returns Unix time in milliseconds. The value can jump, but is constant during a callback. */
 int64_t env_wall_ms(const struct env *env);
 uint64_t env_random(struct env *env);
-/* A random uuid whose text does not begin with '-'. */
+/* Returns a random UUID whose base64 form does not begin with '-'. */
 struct uuid env_random_uuid(struct env *env);
 const struct trace *env_trace(const struct env *env);
 void env_set_trace_level(struct env *env, enum trace_level level);
-/* How many files and connections there may be at once; 0: nothing is known of a limit. */
+/* Returns the process's file descriptor limit, or 0 if it is unknown. */
 int env_open_files_max(const struct env *env);
 /* Whether env_fs_sync_all may be called. False before Linux 5.8, where it would hide errors. */
 bool env_can_sync_all(const struct env *env);
 
-/* ---- timers and posts -------------------------------------------------------------------------
- */
-
-/* Embedded in its owner; zero-initialise. Fires once, in a turn at or after due_ms. */
+/* A one-shot timer. Embed it in its owner and zero-initialize it. */
 struct env_timer {
     struct heap_node node;
     void (*fire)(struct env_timer *timer);
 };
 
-/* (Re)arms. `timer->fire` must be set. */
+/* Arms or re-arms the timer for the monotonic time due_ms. timer->fire must be set. */
 void env_timer_set(struct env *env, struct env_timer *timer, int64_t due_ms);
-/* Settings go up to INT64_MAX, which is never. */
+/* Adds a delay to a time, saturating at INT64_MAX, which settings use to mean "never". */
 static inline int64_t env_later_ms(int64_t at_ms, int64_t delay_ms)
 {
     return delay_ms < INT64_MAX - at_ms ? at_ms + delay_ms : INT64_MAX;
 }
-/* ... in so long from now. */
+/* Arms or re-arms the timer to fire delay_ms from now. */
 void env_timer_after(struct env *env, struct env_timer *timer, int64_t delay_ms);
-void env_timer_cancel(struct env *env, struct env_timer *timer); /* harmless when not armed */
+void env_timer_cancel(struct env *env, struct env_timer *timer); /* does nothing if not armed */
 bool env_timer_armed(const struct env_timer *timer);
 
-/* A call on the next turn: how news goes up (image changed, marker appended) without re-entry.
- * Embedded in its owner; posting one that is already posted is harmless (it runs once). */
+/* A deferred callback, embedded in its owner. It runs in the next event-loop iteration, which lets
+ * a module notify its caller without re-entering it. Posting it again while it is pending has no
+ * effect. */
 struct env_post {
     struct list node;
     void (*run)(struct env_post *post);
@@ -79,48 +73,43 @@ void env_post_init(struct env_post *post, void (*run)(struct env_post *post));
 void env_post(struct env *env, struct env_post *post);
 void env_post_cancel(struct env *env, struct env_post *post);
 
-/* ---- jobs -------------------------------------------------------------------------------------
- */
-
-/* Separate threads, so that none waits for another's kind of work. */
+/* Each kind of work has its own thread pool, so that one kind cannot delay another. */
 enum env_worker {
     ENV_WORKER_META,   /* metadata log and quorum state: append and sync */
     ENV_WORKER_APPEND, /* partition appends */
     ENV_WORKER_COMMIT, /* fdatasync of partition logs, checkpoints */
-    ENV_WORKER_READ,   /* cold reads and lookups */
-    ENV_WORKER_BULK,   /* recovery, compaction, deletion, roll work */
+    ENV_WORKER_READ,   /* uncached log reads and offset lookups */
+    ENV_WORKER_BULK,   /* recovery, compaction, deletion and segment rolling */
     ENV_WORKER_CPU,    /* validation and recompression of produced batches; no file access */
     ENV_WORKERS
 };
 
-/* A lane runs its jobs one at a time, in the order submitted; lanes of one worker share its
- * threads. */
+/* A serial queue, which runs its jobs one at a time in submission order. Queues of the same
+ * env_worker share its thread pool. */
 struct env_lane;
 
 struct env_job {
-    struct list node; /* env's */
-    /* On a worker. May block; must not touch core state. */
+    struct list node; /* private to the env implementation */
+    /* Runs on a worker thread. It may block, and must not access event-loop state. */
     void (*run)(struct env_job *job, struct env_fs *fs);
-    /* On the core. The job's memory is the owner's again. */
+    /* Runs on the event loop after `run`. It may free or resubmit the job. */
     void (*done)(struct env_job *job);
-    struct env_lane *lane; /* env's */
-    struct env *env;       /* env's */
+    struct env_lane *lane; /* private to the env implementation */
+    struct env *env;       /* private to the env implementation */
 };
 
 struct env_lane *env_lane_open(struct env *env, enum env_worker worker);
-/* The lane goes when its last job is done. */
+/* Frees the queue after its last job has completed. */
 void env_lane_close(struct env *env, struct env_lane *lane);
-/* `job` must stay in place until `done`. run and done must be set. */
+/* Queues a job. Its `run` and `done` must be set, and it must stay at the same address until `done`
+ * runs. */
 void env_job_submit(struct env *env, struct env_lane *lane, struct env_job *job);
-
-/* ---- files: inside jobs only ------------------------------------------------------------------
- */
 
 enum env_open_flags {
     ENV_OPEN_READ = 0,
     ENV_OPEN_WRITE = 1 << 0,
     ENV_OPEN_CREATE = 1 << 1,   /* with WRITE: create when absent, mode 0600 */
-    ENV_OPEN_TRUNCATE = 1 << 2, /* with WRITE */
+    ENV_OPEN_TRUNCATE = 1 << 2, /* with WRITE: discard existing content */
     ENV_OPEN_EXCLUSIVE = 1 << 3 /* with CREATE: ERR_EXISTS when present */
 };
 
@@ -129,15 +118,18 @@ struct env_iov {
     size_t size;
 };
 
-/* Every operation returns ERR_NONE or an error whose text (if `text` is not NULL) names path and
- * cause. Paths are absolute or relative to the process. A file is durable after sync_data; its name
- * is durable after sync_dir of its directory; a rename replaces and is durable after sync_dir. */
+/* The env_fs functions block and may be called only from jobs. On error, `text` (if not NULL)
+ * receives the path and the cause. File content is durable after env_fs_sync_data(). A new or
+ * renamed file's name is durable after env_fs_sync_dir(). A rename replaces an existing target.
+ *
+ * env_fs_open() returns one reference in *out; release it with env_file_unref(). */
 enum err env_fs_open(struct env_fs *fs, const char *path, int flags, struct env_file **out,
                      struct err_text *text);
-/* Reads up to size bytes; *got is less only at the end of the file. */
+/* Reads up to `size` bytes at file position `at`. *got is smaller only at the end of the file. */
 enum err env_fs_read(struct env_fs *fs, struct env_file *file, void *to, size_t size, int64_t at,
                      size_t *got, struct err_text *text);
-/* Writes all of it or fails. After a failure any part of it may be in the file. */
+/* Writes all buffers at file position `at`. After an error, any part of the data may be in the
+ * file. */
 enum err env_fs_write(struct env_fs *fs, struct env_file *file, const struct env_iov *iov,
                       int iov_count, int64_t at, struct err_text *text);
 /* Makes earlier writes to the file durable (fdatasync). Some handle must have stayed open since
@@ -152,7 +144,7 @@ enum err env_fs_truncate(struct env_fs *fs, struct env_file *file, int64_t size,
                          struct err_text *text);
 enum err env_fs_size(struct env_fs *fs, struct env_file *file, int64_t *size,
                      struct err_text *text);
-/* When its content was last changed, by the wall clock. */
+/* Gets the file's modification time, in Unix milliseconds. */
 enum err env_fs_modified(struct env_fs *fs, struct env_file *file, int64_t *wall_ms,
                          struct err_text *text);
 enum err env_fs_rename(struct env_fs *fs, const char *from, const char *to, struct err_text *text);
@@ -174,29 +166,27 @@ enum err env_fs_list(struct env_fs *fs, const char *path,
 /* Exclusive advisory lock on a file open for writing, held until its last reference is dropped;
  * ERR_IN_USE when another process holds it. */
 enum err env_fs_lock(struct env_fs *fs, struct env_file *file, struct err_text *text);
-/* Bytes free for us and in all on the volume that holds `path`. */
+/* Gets the available and total bytes of the file system that contains `path`. */
 enum err env_fs_space(struct env_fs *fs, const char *path, int64_t *free_bytes,
                       int64_t *total_bytes, struct err_text *text);
 
-/* Open files are refcounted so that a range on its way to a socket outlives unlink, swap and
- * eviction. Any thread. The last drop closes. */
+/* Open files are reference-counted, so that a pending sendfile survives the deletion, replacement
+ * or cache eviction of its segment. Releasing the last reference closes the file. Thread-safe. */
 struct env_file *env_file_ref(struct env_file *file);
 void env_file_unref(struct env_file *file); /* NULL is allowed */
-/* Whether anybody but the caller holds it. May be out of date at once when other threads do. */
+/* Returns true if the file has more than one reference. Other threads can change that at any
+ * time. */
 bool env_file_shared(const struct env_file *file);
 
-/* Convenience, in fs.c, built on the above: whole small files. */
-/* Reads a file of at most `limit` bytes; appends to `out`. */
+/* Appends the whole file to `out`. Returns ERR_TOO_LARGE if the file exceeds `limit` bytes. */
 enum err env_fs_slurp(struct env_fs *fs, const char *path, size_t limit, struct bytes *out,
                       struct err_text *text);
-/* Writes path.tmp, syncs it, renames it over `path`, syncs the directory. */
+/* Replaces a file atomically: writes and fsyncs path.tmp, renames it, and fsyncs the directory. */
 enum err env_fs_replace(struct env_fs *fs, const char *path, const void *data, size_t size,
                         struct err_text *text);
 
-/* ---- network ----------------------------------------------------------------------------------
- */
-
-/* A connection's name: never reused while anyone may hold it (index + generation). Zero is none. */
+/* A connection handle. The generation keeps a stale handle from matching a new connection. A zeroed
+ * handle means no connection. */
 typedef struct env_conn {
     uint32_t index;
     uint32_t generation;
@@ -212,67 +202,69 @@ struct env_peer {
     uint16_t port;
 };
 
-/* What a connection's owner is told. Frames are Kafka's: the int32 length is checked against
- * max_frame_bytes and taken off; the buffer holds exactly the rest and is the receiver's. */
+/* Connection callbacks. Input uses Kafka's framing: the int32 size prefix is checked against
+ * max_frame_bytes and stripped. The `frame` callback takes ownership of its buffer. */
 struct env_conn_events {
-    /* Dialled connections only: the way is open. (A failed dial is `closed`.) */
+    /* An outbound connection was established. A failed attempt calls `closed` instead. */
     void (*connected)(void *ctx, env_conn conn);
     void (*frame)(void *ctx, env_conn conn, struct buf *frame);
-    /* Queued output fell to zero after env_conn_queued was above ENV_QUEUE_HIGH. */
+    /* The output queue became empty after it had exceeded ENV_QUEUE_HIGH bytes. */
     void (*drained)(void *ctx, env_conn conn);
-    /* The peer, an error or a bad frame ended it; last call for this conn. Not made after
-     * env_close. `why` reads on its own: "peer closed the connection", "frame of 2147483647 bytes
-     * is larger than 104857600". */
+    /* The connection ended because of the peer, an I/O error or an invalid frame. This is the last
+     * callback, and is not invoked after env_close(). `why` is a complete message, such as "peer
+     * closed the connection". */
     void (*closed)(void *ctx, env_conn conn, enum err reason, const char *why);
 };
 
 enum { ENV_QUEUE_HIGH = 1 << 20 };
 
 struct env_listener {
-    /* Owned by the caller, must stay in place until env_unlisten. */
+    /* The caller keeps the listener and its events at the same address until env_unlisten(). */
     const struct env_conn_events *events;
     uint32_t max_frame_bytes;
     /* Returns the ctx for the connection's events. */
     void *(*accepted)(void *listener_ctx, env_conn conn, const struct env_peer *peer);
     void *listener_ctx;
-    uint16_t bound_port; /* set by env_listen; differs from the asked port when that was 0 */
-    void *impl;          /* env's */
+    uint16_t bound_port; /* set by env_listen(); useful when port 0 was requested */
+    void *impl;          /* private to the env implementation */
 };
 
-/* Binds and listens at once. host is a numeric address or a name; "" and "0.0.0.0" are every
- * interface. ERR_IN_USE, ERR_ACCESS, ERR_UNREACHABLE with text. */
+/* Binds and listens synchronously. `host` is an address or a name; "" and "0.0.0.0" mean all
+ * interfaces. Errors: ERR_IN_USE, ERR_ACCESS, ERR_UNREACHABLE. */
 enum err env_listen(struct env *env, struct env_listener *listener, const char *host, uint16_t port,
                     struct err_text *text);
-/* No more accepts; connections live on. Harmless when not listening. */
+/* Stops accepting connections; existing ones stay open. Does nothing if not listening. */
 void env_unlisten(struct env *env, struct env_listener *listener);
 
-/* Calls `connected` or `closed` in a later turn. ERR_REFUSED means that nothing listens at this
- * address; it shows that a process has died only if the address is known to have reached it. */
+/* Starts an outbound connection; `connected` or `closed` is called later. ERR_REFUSED means that
+ * nothing listens at this address. That proves a process dead only if the address is known to have
+ * reached it. */
 env_conn env_dial(struct env *env, const char *host, uint16_t port, uint32_t max_frame_bytes,
                   const struct env_conn_events *events, void *ctx);
 
-/* A piece of output: bytes, or a range of a file sent without passing through the core. */
+/* One part of an outgoing message: bytes in memory, or a file range for zero-copy transfer. */
 struct env_piece {
     struct slice bytes;    /* used when file is NULL */
-    struct env_file *file; /* else `size` bytes from `at` */
+    struct env_file *file; /* if set, `size` bytes are sent from file position `at` */
     int64_t at;
     uint32_t size;
 };
 
-/* Queues the pieces in order and takes over one reference of each (also when conn is gone, where
- * they are dropped). The caller writes the frame's length itself. A file that proves shorter than
- * its range closes the connection. */
+/* Queues the parts in order and takes over one reference to each, even if the connection is closed.
+ * The caller supplies the frame's size prefix. A file that is shorter than its range closes the
+ * connection. */
 void env_send(struct env *env, env_conn conn, const struct env_piece *pieces, int count);
 size_t env_conn_queued(const struct env *env,
-                       env_conn conn); /* bytes not yet taken by the system */
-/* While paused no frame is delivered; the peer feels it by TCP's window. */
+                       /* Returns the number of queued bytes that have not been written to the
+                        * socket. */
+                       env_conn conn);
+/* Pauses or resumes the delivery of frames. TCP flow control then slows the peer down. */
 void env_conn_pause(struct env *env, env_conn conn, bool paused);
-/* Drops queued output and input; no further events. `flush_first` sends what is queued, then
- * closes. */
+/* Closes the connection without further callbacks. Queued output is discarded unless flush_first is
+ * set. */
 void env_close(struct env *env, env_conn conn, bool flush_first);
 
-/* ---- for implementers -------------------------------------------------------------------------
- */
+/* The rest of this header is for implementations of the interface. */
 
 struct env_ops {
     uint64_t (*random)(struct env *env);
@@ -290,7 +282,7 @@ struct env_ops {
     void (*close)(struct env *env, env_conn conn, bool flush_first);
 };
 
-/* An implementation embeds this first in its own struct and keeps the two times current. */
+/* An implementation embeds this as its first member and keeps now_ms and wall_ms current. */
 struct env {
     const struct env_ops *ops;
     struct trace *trace;
@@ -303,9 +295,10 @@ struct env {
 };
 
 void env_init(struct env *env, const struct env_ops *ops, struct trace *trace);
-/* Milliseconds until the next timer or post: 0 when something is due, -1 when nothing waits. */
+/* Returns the milliseconds until the next timer or deferred callback is due, or -1 if there is
+ * none. */
 int64_t env_wait_ms(const struct env *env);
-/* Runs every timer that is due and every post made before this call. Each callback is a turn. */
+/* Runs the deferred callbacks posted before this call, then the expired timers. */
 void env_run_due(struct env *env);
 void env_fini(struct env *env);
 

@@ -1,4 +1,5 @@
-/* The blocking file face: checks and forwards; and whole small files on top of it. */
+/* Blocking file operations: forwards to the env_fs implementation, and reads or replaces small
+ * files. */
 #include <stdio.h>
 #include <string.h>
 
@@ -157,7 +158,7 @@ enum err env_fs_replace(struct env_fs *fs, const char *path, const void *data, s
     if (e == ERR_NONE) {
         e = env_fs_rename(fs, tmp, path, text);
     }
-    if (e == ERR_NO_SPACE && file != NULL) { /* what there was may do for somebody else */
+    if (e == ERR_NO_SPACE && file != NULL) { /* release the space used by the partial file */
         (void)env_fs_truncate(fs, file, 0, NULL);
     }
     env_file_unref(file);

@@ -1,17 +1,18 @@
-/* What a follower asks of its leader for its own sake (KIP-853, KIP-1186): that the voters know
- * where it is now and what it supports (UpdateRaftVoter); or, where it may join by itself, to
- * become a voter, its own former disk being removed first. One request a fetch timeout, in a
- * Fetch's place.
+/* Keeps a follower's own entry in the voter set current (KIP-853, KIP-1186).
  *
- * At kraft.version 0 every new leader is told once, so that it can raise the version. Who leads may
- * be older than that: then it is left at peace. */
+ * A voter sends UpdateRaftVoter when its listeners or supported versions have changed. With
+ * auto-join enabled, an observer sends AddRaftVoter, after RemoveRaftVoter if the set still
+ * contains its previous directory ID. At most one such request per fetch timeout replaces a Fetch.
+ *
+ * At kraft.version 0 a voter sends UpdateRaftVoter once to each new leader, which needs it to
+ * upgrade the version. The request is not retried if the leader does not support it. */
 #include <inttypes.h>
 
 #include "broker/quorum/quorum_internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 
-static void ask_update(struct quorum *quorum, struct quorum_peer *leader)
+static void send_update_voter(struct quorum *quorum, struct quorum_peer *leader)
 {
     const struct quorum_config *config = &quorum->config;
     struct update_raft_voter_request request;
@@ -23,7 +24,7 @@ static void ask_update(struct quorum *quorum, struct quorum_peer *leader)
         listeners[i].port = config->endpoints[i].port;
     }
     request.cluster_id = wire_str(config->cluster_id);
-    request.current_leader_epoch = quorum->now.epoch;
+    request.current_leader_epoch = quorum->election.epoch;
     request.voter_id = config->node_id;
     request.voter_directory_id = config->directory_id;
     request.listeners.items = listeners;
@@ -33,7 +34,7 @@ static void ask_update(struct quorum *quorum, struct quorum_peer *leader)
     quorum_send(quorum, leader, API_UPDATE_RAFT_VOTER, 0, 0, &request);
 }
 
-static void ask_add(struct quorum *quorum, struct quorum_peer *leader)
+static void send_add_voter(struct quorum *quorum, struct quorum_peer *leader)
 {
     const struct quorum_config *config = &quorum->config;
     struct add_raft_voter_request request;
@@ -50,12 +51,12 @@ static void ask_add(struct quorum *quorum, struct quorum_peer *leader)
     request.voter_directory_id = config->directory_id;
     request.listeners.items = listeners;
     request.listeners.count = config->endpoint_count;
-    request.ack_when_committed = false; /* our next Fetch is what commits it */
+    request.ack_when_committed = false; /* the commit may need this node's next Fetch */
     quorum_send(quorum, leader, API_ADD_RAFT_VOTER, 1, 1, &request);
 }
 
-static void ask_remove(struct quorum *quorum, struct quorum_peer *leader,
-                       const struct quorum_voter *old)
+static void send_remove_voter(struct quorum *quorum, struct quorum_peer *leader,
+                              const struct quorum_voter *old)
 {
     struct remove_raft_voter_request request;
     wire_defaults(&wire_remove_raft_voter_request, &request);
@@ -65,7 +66,7 @@ static void ask_remove(struct quorum *quorum, struct quorum_peer *leader,
     quorum_send(quorum, leader, API_REMOVE_RAFT_VOTER, 0, 0, &request);
 }
 
-static bool outdated(const struct quorum *quorum)
+static bool voter_entry_is_stale(const struct quorum *quorum)
 {
     struct quorum_voter self;
     quorum_voter_self(quorum, &self);
@@ -75,63 +76,65 @@ static bool outdated(const struct quorum *quorum)
     return !quorum_voter_equal(quorum_set_find(quorum_voters(quorum), self.id), &self);
 }
 
-bool quorum_join_ask(struct quorum *quorum, struct quorum_peer *leader)
+bool quorum_join_poll(struct quorum *quorum, struct quorum_peer *leader)
 {
     int64_t now_ms = env_now_ms(quorum->env);
     ASSERT(quorum->role == QUORUM_FOLLOWER);
-    if (now_ms < quorum->update_at_ms || !quorum->config.may_vote || !quorum->proven ||
+    if (now_ms < quorum->update_at_ms || !quorum->config.may_vote || !quorum->voting_enabled ||
         quorum->config.endpoint_count == 0 || quorum->download.active) {
         return false;
     }
     quorum->update_at_ms = now_ms + quorum->config.fetch_timeout_ms;
-    if (quorum_votes(quorum)) {
-        bool tell = outdated(quorum);
-        if (tell) {
-            ask_update(quorum, leader);
+    if (quorum_self_is_voter(quorum)) {
+        bool stale = voter_entry_is_stale(quorum);
+        if (stale) {
+            send_update_voter(quorum, leader);
         }
-        return tell;
+        return stale;
     }
     if (!quorum->config.auto_join || quorum_kraft_version(quorum) == 0) {
         return false;
     }
     const struct quorum_voter *old = quorum_set_find(quorum_voters(quorum), quorum->config.node_id);
-    trace_info(env_trace(quorum->env), "quorum: node %" PRId32 " asks node %" PRId32 " to %s",
-               quorum->config.node_id, quorum->now.leader_id,
-               old != NULL ? "remove what it was on another disk" : "make it a voter");
+    trace_info(env_trace(quorum->env),
+               "quorum: node %" PRId32 " is asking leader %" PRId32 " to %s",
+               quorum->config.node_id, quorum->election.leader_id,
+               old != NULL ? "remove the voter entry with its previous directory ID"
+                           : "add it as a voter");
     if (old != NULL) {
-        ask_remove(quorum, leader, old);
+        send_remove_voter(quorum, leader, old);
     } else {
-        ask_add(quorum, leader);
+        send_add_voter(quorum, leader);
     }
     return true;
 }
 
-static void updated(struct quorum *quorum, struct quorum_peer *peer,
-                    const struct update_raft_voter_response *response)
+static void on_update_voter_response(struct quorum *quorum, struct quorum_peer *peer,
+                                     const struct update_raft_voter_response *response)
 {
     struct quorum_endpoint at;
     int32_t leader_id = response->current_leader.leader_id;
     int32_t epoch = response->current_leader.leader_epoch;
     bool known =
-        quorum_endpoint_take(response->current_leader.host, response->current_leader.port, &at);
-    if (epoch >= 0 &&
-        quorum_answer_common(quorum, response->error_code, leader_id, epoch, known ? &at : NULL)) {
+        quorum_parse_endpoint(response->current_leader.host, response->current_leader.port, &at);
+    if (epoch >= 0 && quorum_handle_leader_info(quorum, response->error_code, leader_id, epoch,
+                                                known ? &at : NULL)) {
         return;
     }
-    if (quorum->role == QUORUM_FOLLOWER && quorum->now.leader_id == peer->voter.id &&
+    if (quorum->role == QUORUM_FOLLOWER && quorum->election.leader_id == peer->voter.id &&
         (response->error_code == KAFKA_NONE || response->error_code == KAFKA_UNSUPPORTED_VERSION)) {
         quorum->updated = true;
         quorum->deadline_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
     }
 }
 
-void quorum_join_answered(struct quorum *quorum, struct quorum_peer *peer, const void *response)
+void quorum_on_join_response(struct quorum *quorum, struct quorum_peer *peer, const void *response)
 {
     int16_t error = KAFKA_NONE;
-    peer->retry_at_ms = 0; /* Fetch goes on */
+    peer->retry_at_ms = 0; /* resume fetching immediately */
     if (peer->api_key == API_UPDATE_RAFT_VOTER) {
         error = ((const struct update_raft_voter_response *)response)->error_code;
-        updated(quorum, peer, response);
+        on_update_voter_response(quorum, peer, response);
     } else if (peer->api_key == API_ADD_RAFT_VOTER) {
         error = ((const struct add_raft_voter_response *)response)->error_code;
     } else {
@@ -139,18 +142,18 @@ void quorum_join_answered(struct quorum *quorum, struct quorum_peer *peer, const
     }
     if (error != KAFKA_NONE) {
         trace_info(env_trace(quorum->env),
-                   "quorum: node %" PRId32 " answers what node %" PRId32
-                   " asked as a voter with %s",
+                   "quorum: node %" PRId32 " rejected the voter change requested by node %" PRId32
+                   ": %s",
                    peer->voter.id, quorum->config.node_id, kafka_error_name(error));
     }
 }
 
-void quorum_join_failed(struct quorum *quorum, struct quorum_peer *peer, enum err error)
+void quorum_on_join_failed(struct quorum *quorum, struct quorum_peer *peer, enum err error)
 {
     if (error == ERR_UNSUPPORTED) {
         quorum->updated = true;
         peer->retry_at_ms = 0;
         return;
     }
-    quorum_follow_failed(quorum, peer, error);
+    quorum_on_fetch_failed(quorum, peer, error);
 }

@@ -1,6 +1,5 @@
-/* Record batches (magic 2) of the metadata log: one producer-less, uncompressed batch per append,
- * and what a leader's own control records say (KIP-595, KIP-853).
- * Base offset and leader epoch are the log's to fill in. */
+/* Encodes the metadata log's v2 record batches and control records (KIP-595, KIP-853). Batches are
+ * uncompressed and have no producer ID. The log fills in the base offset and leader epoch. */
 #include <string.h>
 
 #include "broker/quorum/quorum_internal.h"
@@ -36,9 +35,9 @@ static void put_header(struct wire_out *out, size_t count, bool control, int64_t
     wire_put_i32(out, 0); /* crc */
     wire_put_i16(out, control ? CONTROL_ATTRIBUTE : 0);
     wire_put_i32(out, (int32_t)count - 1);
-    wire_put_i64(out, timestamp_ms); /* base */
-    wire_put_i64(out, timestamp_ms); /* maximum */
-    wire_put_i64(out, -1);           /* producer id, epoch, sequence: none */
+    wire_put_i64(out, timestamp_ms); /* base timestamp */
+    wire_put_i64(out, timestamp_ms); /* max timestamp */
+    wire_put_i64(out, -1);           /* no producer ID, epoch or sequence */
     wire_put_i16(out, -1);
     wire_put_i32(out, -1);
     wire_put_i32(out, (int32_t)count);
@@ -59,7 +58,7 @@ static void put_record(struct wire_out *out, size_t index, struct quorum_record 
     wire_put_raw(out, key.data, key.size_bytes);
     wire_put_varint(out, (int64_t)value.size_bytes);
     wire_put_raw(out, value.data, value.size_bytes);
-    wire_put_varint(out, 0); /* headers */
+    wire_put_varint(out, 0); /* header count */
 }
 
 static struct buf *finish(struct wire_out *out)
@@ -76,7 +75,8 @@ static struct buf *finish(struct wire_out *out)
     return buf;
 }
 
-struct buf *quorum_batch(const struct quorum_record *records, size_t count, int64_t timestamp_ms)
+struct buf *quorum_data_batch(const struct quorum_record *records, size_t count,
+                              int64_t timestamp_ms)
 {
     ASSERT(count > 0 && count <= INT32_MAX);
     struct wire_out out = {0};
@@ -87,7 +87,7 @@ struct buf *quorum_batch(const struct quorum_record *records, size_t count, int6
     return finish(&out);
 }
 
-/* Empties `value`. */
+/* Appends a control record and resets `value`. */
 static void put_control(struct wire_out *out, size_t index, int16_t type, struct wire_out *value)
 {
     struct wire_out key = {0};

@@ -1,4 +1,5 @@
-/* DescribeQuorum (KIP-595, KIP-836, KIP-853), as the leader sees those who fetch from it. */
+/* Builds the DescribeQuorum response from the leader's replica state (KIP-595, KIP-836,
+ * KIP-853). */
 #include "broker/quorum/quorum_internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
@@ -9,15 +10,15 @@ typedef __typeof__(((described_topic *)0)->partitions.items[0]) described_partit
 typedef __typeof__(((described_partition *)0)->current_voters.items[0]) described_replica;
 
 static void fill_replica(described_replica *replica, int16_t version, int32_t id,
-                         const struct quorum_seen *seen)
+                         const struct quorum_progress *progress)
 {
     replica->replica_id = id;
-    if (version >= 2) { /* older ones cannot carry it */
-        replica->replica_directory_id = seen->directory_id;
+    if (version >= 2) { /* older versions lack this field */
+        replica->replica_directory_id = progress->directory_id;
     }
-    replica->log_end_offset = seen->end_offset;
-    replica->last_fetch_timestamp = seen->last_fetch_ms;
-    replica->last_caught_up_timestamp = seen->last_caught_up_ms;
+    replica->log_end_offset = progress->end_offset;
+    replica->last_fetch_timestamp = progress->last_fetch_ms;
+    replica->last_caught_up_timestamp = progress->last_caught_up_ms;
 }
 
 static void fill_voters(const struct quorum *quorum, int16_t version,
@@ -30,17 +31,17 @@ static void fill_voters(const struct quorum *quorum, int16_t version,
     int32_t n = 0;
     FOR_EACH_VOTER(quorum, i) {
         const struct quorum_peer *peer = &quorum->peers[i];
-        struct quorum_seen seen = peer->seen;
+        struct quorum_progress progress = peer->progress;
         if (peer->voter.id == quorum->config.node_id) {
             int64_t now_ms = env_wall_ms(quorum->env);
-            seen = (struct quorum_seen){.end_offset = log_end(quorum->log),
-                                        .last_fetch_ms = now_ms,
-                                        .last_caught_up_ms = now_ms,
-                                        .directory_id = quorum->config.directory_id};
+            progress = (struct quorum_progress){.end_offset = log_end(quorum->log),
+                                                .last_fetch_ms = now_ms,
+                                                .last_caught_up_ms = now_ms,
+                                                .directory_id = quorum->config.directory_id};
         } else if (!uuid_is_zero(&peer->voter.directory_id)) {
-            seen.directory_id = peer->voter.directory_id;
+            progress.directory_id = peer->voter.directory_id;
         }
-        fill_replica(&partition->current_voters.items[n++], version, peer->voter.id, &seen);
+        fill_replica(&partition->current_voters.items[n++], version, peer->voter.id, &progress);
     }
 }
 
@@ -53,7 +54,7 @@ static void fill_observers(const struct quorum *quorum, int16_t version,
     partition->observers.count = count;
     for (int32_t i = 0; i < count; i++) {
         fill_replica(&partition->observers.items[i], version, quorum->observers[i].id,
-                     &quorum->observers[i].seen);
+                     &quorum->observers[i].progress);
     }
 }
 
@@ -81,7 +82,7 @@ static void fill_nodes(const struct quorum *quorum, struct describe_quorum_respo
             continue;
         }
         node->listeners.items = arena_array(arena, 1, sizeof *node->listeners.items);
-        /* A lone node may have no controller listener: then none is named. */
+        /* A single-node cluster may have no controller listener. */
         node->listeners.count = quorum->config.listener[0] != '\0' ? 1 : 0;
         node->listeners.items[0].name = wire_str(arena_strdup(arena, quorum->config.listener));
         node->listeners.items[0].host = wire_str(arena_strdup(arena, voter->host));
@@ -102,15 +103,15 @@ void quorum_describe(struct quorum *quorum, int16_t version,
     topic->partitions.items = partition;
     topic->partitions.count = 1;
     partition->error_message = WIRE_STR_NULL;
-    partition->leader_id = quorum->now.leader_id;
-    partition->leader_epoch = quorum->now.epoch;
+    partition->leader_id = quorum->election.leader_id;
+    partition->leader_epoch = quorum->election.epoch;
     partition->high_watermark = quorum->high_watermark;
     if (quorum->role != QUORUM_LEADER) {
         partition->error_code = KAFKA_NOT_LEADER_OR_FOLLOWER;
-        partition->error_message = wire_str("this node does not lead the metadata quorum");
+        partition->error_message = wire_str("this node is not the leader of the metadata quorum");
         return;
     }
-    quorum_observers_tidy(quorum);
+    quorum_expire_observers(quorum);
     fill_voters(quorum, version, partition, arena);
     fill_observers(quorum, version, partition, arena);
     if (version >= 2) {

@@ -1,5 +1,5 @@
-/* The voters that a new cluster begins with: a snapshot that ends at offset 0 (KIP-853, Kafka's
- * Formatter). The first leader writes them into the log; until then it is what says who votes. */
+/* Writes the bootstrap snapshot, which ends at offset 0 and lists a new cluster's initial voters
+ * (KIP-853, Kafka's Formatter). The first leader copies these voters into the log. */
 #include <stdio.h>
 
 #include "broker/quorum/snapshot.h"

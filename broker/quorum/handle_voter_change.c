@@ -1,16 +1,15 @@
-/* AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter served (KIP-853), by who leads.
+/* Handles AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter on the leader (KIP-853).
  *
- * HAPPY PATH of one that is added: nothing else is pending and the set before is committed; it is
- * asked for its ApiVersions, for it must support our kraft.version; it has caught up as an
- * observer; the new set goes into the log and holds at once; the answer leaves when the record is
- * committed, by a majority of the new set. One that is removed: likewise, and a leader that has
- * removed itself counts the others only, and resigns once that is committed.
+ * Happy path: no change is pending and the current voter set is committed. The leader checks
+ * through ApiVersions that a new voter supports the cluster's kraft.version, and that it has caught
+ * up as an observer. The new set takes effect when it is appended, and the response is sent when a
+ * majority of the new set has committed it. A leader that removes itself stops counting its own log
+ * and resigns after the commit.
  *
- * FAILURES. Something else is pending, the high watermark of this epoch is not known yet, the new
- * one does not answer, is behind, or the record is not committed in time: REQUEST_TIMED_OUT, and in
- * the last case it may be committed yet. The leader resigns: NOT_LEADER_OR_FOLLOWER, likewise. Two
- * changes never overlap, whatever became of the answers: the set before must be committed. Nor is
- * one removed whom the others could not do without. */
+ * Failure modes: REQUEST_TIMED_OUT is returned if another change is uncommitted, the leader has
+ * committed nothing in its epoch, the new voter is unreachable or lagging, a removal would leave no
+ * live majority, or the record does not commit in time. NOT_LEADER_OR_FOLLOWER is returned if the
+ * leader resigns. In the last two cases the change may still commit. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -21,9 +20,7 @@
 enum { CAUGHT_UP_MS = 3600000 };
 static const char feature_name[] = "kraft.version";
 
-/* ---- answers ---- */
-
-static void fill(struct quorum_call *call, int16_t error, const char *why)
+static void fill_response(struct api_call *call, int16_t error, const char *why)
 {
     struct wire_str message = WIRE_STR_NULL;
     if (error != KAFKA_NONE && why != NULL) {
@@ -43,18 +40,18 @@ static void fill(struct quorum_call *call, int16_t error, const char *why)
     }
 }
 
-static void answer(struct quorum_waiting *waiting, int16_t error, const char *why)
+static void respond(struct quorum_pending *pending, int16_t error, const char *why)
 {
-    fill(waiting->call, error, why);
-    quorum_call_answer(waiting);
+    fill_response(pending->call, error, why);
+    quorum_respond(pending);
 }
 
-static void answer_change(struct quorum *quorum, int16_t error, const char *why)
+static void respond_to_change(struct quorum *quorum, int16_t error, const char *why)
 {
-    struct quorum_waiting *waiting = quorum->change.waiting;
-    if (waiting != NULL) {
-        quorum->change.waiting = NULL;
-        answer(waiting, error, why);
+    struct quorum_pending *pending = quorum->change.pending;
+    if (pending != NULL) {
+        quorum->change.pending = NULL;
+        respond(pending, error, why);
     }
 }
 
@@ -63,75 +60,73 @@ void quorum_change_end(struct quorum *quorum, int16_t error, const char *why)
     if (quorum->change.api_key == 0) {
         return;
     }
-    answer_change(quorum, error, why);
+    respond_to_change(quorum, error, why);
     if (error != KAFKA_NONE) {
-        trace_info(env_trace(quorum->env), "quorum: a change of the voters ends with %s: %s",
+        trace_info(env_trace(quorum->env), "quorum: voter change failed with %s: %s",
                    kafka_error_name(error), why);
     }
     quorum->change = (struct quorum_change){0};
 }
 
-/* ---- what any change asks for ---- */
-
-static int16_t judge_leader(const struct quorum *quorum, struct wire_str cluster_id,
+static int16_t check_leader(const struct quorum *quorum, struct wire_str cluster_id,
                             struct err_text *why)
 {
-    if (!quorum_our_cluster(quorum, cluster_id)) {
-        err_set(why, "the request names another cluster than %s", quorum->config.cluster_id);
+    if (!quorum_cluster_id_matches(quorum, cluster_id)) {
+        err_set(why, "the request's cluster ID does not match %s", quorum->config.cluster_id);
         return KAFKA_INCONSISTENT_CLUSTER_ID;
     }
     if (quorum->role != QUORUM_LEADER || quorum->broken || quorum->closing) {
-        err_set(why, "node %" PRId32 " does not lead the quorum", quorum->config.node_id);
+        err_set(why, "node %" PRId32 " is not the quorum leader", quorum->config.node_id);
         return KAFKA_NOT_LEADER_OR_FOLLOWER;
     }
     return KAFKA_NONE;
 }
 
-/* The set before is committed, in an epoch that is our own. */
-static bool settled_set(const struct quorum *quorum)
+/* Returns true if the latest voter set is below a high watermark of the current epoch. */
+static bool voter_set_is_committed(const struct quorum *quorum)
 {
     const struct quorum_voters_entry *entry = quorum_history_at(&quorum->history, INT64_MAX);
-    return entry != NULL && entry->offset < quorum_lead_watermark(quorum);
+    return entry != NULL && entry->offset < quorum_leader_watermark(quorum);
 }
 
-static int16_t judge_now(const struct quorum *quorum, struct err_text *why)
+static int16_t check_change_allowed(const struct quorum *quorum, struct err_text *why)
 {
     if (quorum->change.api_key != 0) {
-        err_set(why, "another change of the voters is pending: try again");
+        err_set(why, "another voter change is in progress; retry later");
         return KAFKA_REQUEST_TIMED_OUT;
     }
-    if (quorum_lead_watermark(quorum) < 0) {
-        err_set(why, "the leader has committed nothing in its epoch yet: try again");
+    if (quorum_leader_watermark(quorum) < 0) {
+        err_set(why, "the leader has not committed a record in its epoch yet; retry later");
         return KAFKA_REQUEST_TIMED_OUT;
     }
     if (quorum_kraft_version(quorum) == 0) {
-        err_set(why, "kraft.version is 0, the configuration names the voters: raise it to 1 first "
+        err_set(why, "the voter set is static because kraft.version is 0; upgrade it first "
                      "(kafka-features upgrade --feature kraft.version=1)");
         return KAFKA_UNSUPPORTED_VERSION;
     }
-    if (!settled_set(quorum)) {
-        err_set(why, "the last change of the voters is not committed yet: try again");
+    if (!voter_set_is_committed(quorum)) {
+        err_set(why, "the previous voter change is not committed yet; retry later");
         return KAFKA_REQUEST_TIMED_OUT;
     }
     return KAFKA_NONE;
 }
 
-static void begin(struct quorum *quorum, struct quorum_waiting *waiting)
+static void begin_change(struct quorum *quorum, struct quorum_pending *pending)
 {
     ASSERT(quorum->change.api_key == 0);
-    quorum->change = (struct quorum_change){.api_key = waiting->call->api_key,
-                                            .waiting = waiting,
+    quorum->change = (struct quorum_change){.api_key = pending->call->api_key,
+                                            .pending = pending,
                                             .offset = -1,
                                             .deadline_ms = env_now_ms(quorum->env) +
                                                            quorum->config.request_timeout_ms};
-    list_push(&quorum->changing, &waiting->node);
+    list_push(&quorum->changing, &pending->node);
 }
 
-/* False: the log failed, and with it the change. */
-static bool append(struct quorum *quorum, const struct quorum_voter_set *set)
+/* Returns false if the append failed, which also ends the pending change. */
+static bool append_voter_set(struct quorum *quorum, const struct quorum_voter_set *set)
 {
     int64_t offset = -1;
-    if (!quorum_lead_voters(quorum, 0, set, &offset)) {
+    if (!quorum_append_voters(quorum, 0, set, &offset)) {
         return false;
     }
     quorum->change.offset = offset;
@@ -143,72 +138,72 @@ void quorum_change_committed(struct quorum *quorum)
 {
     const struct quorum_change *change = &quorum->change;
     if (change->api_key != 0 && change->offset >= 0 &&
-        quorum_lead_watermark(quorum) > change->offset) {
+        quorum_leader_watermark(quorum) > change->offset) {
         quorum_change_end(quorum, KAFKA_NONE, NULL);
     }
 }
 
-/* ---- adding ---- */
-
-static int16_t judge_add(const struct quorum *quorum, const struct quorum_voter *voter,
-                         bool listeners, struct err_text *why)
+static int16_t validate_add(const struct quorum *quorum, const struct quorum_voter *voter,
+                            bool listeners_valid, struct err_text *why)
 {
     if (voter->id < 0 || uuid_is_zero(&voter->directory_id)) {
-        err_set(why, "the request does not name a voter with its directory id");
+        err_set(why, "the request must contain a valid voter ID and directory ID");
         return KAFKA_INVALID_REQUEST;
     }
-    if (!listeners || voter->port == 0) {
-        err_set(why, "the request does not say where its listener %s is", quorum->config.listener);
+    if (!listeners_valid || voter->port == 0) {
+        err_set(why, "the request must contain a valid endpoint for listener %s",
+                quorum->config.listener);
         return KAFKA_INVALID_REQUEST;
     }
-    int16_t error = judge_now(quorum, why);
+    int16_t error = check_change_allowed(quorum, why);
     if (error != KAFKA_NONE) {
         return error;
     }
     if (quorum_set_find(quorum_voters(quorum), voter->id) != NULL ||
         voter->id == quorum->config.node_id) {
         err_set(why,
-                "node %" PRId32 " is a voter already: remove the one with the other directory "
-                "first",
+                "node %" PRId32 " is already a voter; to change its directory ID, remove it first",
                 voter->id);
         return KAFKA_DUPLICATE_VOTER;
     }
     if (quorum_voters(quorum)->count == QUORUM_VOTERS_MAX) {
-        err_set(why, "there are %d voters, more are not supported", QUORUM_VOTERS_MAX);
+        err_set(why, "the quorum already has the maximum of %d voters", QUORUM_VOTERS_MAX);
         return KAFKA_INVALID_REQUEST;
     }
     return KAFKA_NONE;
 }
 
-void quorum_serve_add(struct quorum *quorum, struct quorum_waiting *waiting)
+void quorum_handle_add_voter(struct quorum *quorum, struct quorum_pending *pending)
 {
-    const struct add_raft_voter_request *request = waiting->call->request;
+    const struct add_raft_voter_request *request = pending->call->request;
     struct err_text why = {{0}};
     struct quorum_voter voter = {.id = request->voter_id,
                                  .directory_id = request->voter_directory_id};
-    bool listeners = QUORUM_TAKE_LISTENERS(&voter, request->listeners, quorum->config.listener);
-    int16_t error = judge_leader(quorum, request->cluster_id, &why);
+    bool listeners_valid =
+        QUORUM_PARSE_LISTENERS(&voter, request->listeners, quorum->config.listener);
+    int16_t error = check_leader(quorum, request->cluster_id, &why);
     if (error == KAFKA_NONE) {
-        error = judge_add(quorum, &voter, listeners, &why);
+        error = validate_add(quorum, &voter, listeners_valid, &why);
     }
     if (error != KAFKA_NONE) {
-        answer(waiting, error, why.text);
+        respond(pending, error, why.text);
         return;
     }
-    begin(quorum, waiting);
+    begin_change(quorum, pending);
     quorum->change.voter = voter;
-    quorum->change.ask = true;
-    quorum->change.at_once = waiting->call->version >= 1 && !request->ack_when_committed;
+    quorum->change.awaiting_versions = true;
+    quorum->change.ack_on_append = pending->call->version >= 1 && !request->ack_when_committed;
     struct quorum_endpoint at = {.port = voter.port};
     memcpy(at.host, voter.host, sizeof at.host);
-    (void)quorum_roster_meet(quorum, voter.id, &at);
-    trace_info(env_trace(quorum->env), "quorum: node %" PRId32 " at %s:%u is to be a voter",
-               voter.id, voter.host, (unsigned)voter.port);
+    (void)quorum_add_peer(quorum, voter.id, &at);
+    trace_info(env_trace(quorum->env),
+               "quorum: node %" PRId32 " at %s:%u is being added as a voter", voter.id, voter.host,
+               (unsigned)voter.port);
 }
 
-static void ask_versions(struct quorum *quorum)
+static void send_api_versions(struct quorum *quorum)
 {
-    struct quorum_peer *peer = quorum_contact_of(quorum, quorum->change.voter.id);
+    struct quorum_peer *peer = quorum_find_peer(quorum, quorum->change.voter.id);
     ASSERT(peer != NULL);
     if (!quorum_may_send(quorum, peer)) {
         return;
@@ -220,28 +215,30 @@ static void ask_versions(struct quorum *quorum)
     quorum_send(quorum, peer, API_API_VERSIONS, 3, 4, &request);
 }
 
-void quorum_change_failed(struct quorum *quorum, struct quorum_peer *peer, enum err error)
+void quorum_on_api_versions_failed(struct quorum *quorum, struct quorum_peer *peer, enum err error)
 {
-    if (quorum->change.ask && quorum->change.voter.id == peer->voter.id) {
+    if (quorum->change.awaiting_versions && quorum->change.voter.id == peer->voter.id) {
         quorum_change_end(quorum, KAFKA_REQUEST_TIMED_OUT,
                           error == ERR_REFUSED
                               ? "the new voter refused the connection; check that it "
                                 "is running and that its endpoint is correct"
-                              : "the new voter does not answer");
+                              : "the new voter did not respond to ApiVersions");
     }
 }
 
 static bool caught_up(const struct quorum *quorum, const struct quorum_voter *voter)
 {
     const struct quorum_observer *observer =
-        quorum_observer_of(quorum, voter->id, &voter->directory_id);
-    return observer != NULL && observer->seen.last_caught_up_ms > 0 &&
+        quorum_find_observer(quorum, voter->id, &voter->directory_id);
+    return observer != NULL && observer->progress.last_caught_up_ms > 0 &&
            env_now_ms(quorum->env) - observer->fetched_at_ms < CAUGHT_UP_MS;
 }
 
-/* It supports what we do. */
-static bool take_range(const struct quorum *quorum, const struct api_versions_response *versions,
-                       struct quorum_voter *voter)
+/* Stores the voter's supported kraft.version range. Returns true if it includes the current
+ * level. */
+static bool read_supported_versions(const struct quorum *quorum,
+                                    const struct api_versions_response *versions,
+                                    struct quorum_voter *voter)
 {
     for (int32_t i = 0; i < versions->supported_features.count; i++) {
         if (wire_str_is(versions->supported_features.items[i].name, feature_name)) {
@@ -253,20 +250,21 @@ static bool take_range(const struct quorum *quorum, const struct api_versions_re
     return voter->min_version <= version && version <= voter->max_version;
 }
 
-void quorum_change_asked(struct quorum *quorum, struct quorum_peer *peer, const void *response)
+void quorum_on_api_versions(struct quorum *quorum, struct quorum_peer *peer, const void *response)
 {
     const struct api_versions_response *versions = response;
     struct quorum_change *change = &quorum->change;
-    if (!change->ask || change->voter.id != peer->voter.id || quorum->role != QUORUM_LEADER) {
+    if (!change->awaiting_versions || change->voter.id != peer->voter.id ||
+        quorum->role != QUORUM_LEADER) {
         return;
     }
-    change->ask = false;
+    change->awaiting_versions = false;
     if (versions->error_code != KAFKA_NONE) {
         quorum_change_end(quorum, KAFKA_REQUEST_TIMED_OUT,
-                          "the new voter answered ApiVersions with an error");
+                          "the new voter returned an error for ApiVersions");
         return;
     }
-    if (!take_range(quorum, versions, &change->voter)) {
+    if (!read_supported_versions(quorum, versions, &change->voter)) {
         quorum_change_end(quorum, KAFKA_INVALID_REQUEST,
                           "the new voter does not support the cluster's kraft.version");
         return;
@@ -280,18 +278,16 @@ void quorum_change_asked(struct quorum *quorum, struct quorum_peer *peer, const 
     *set = *quorum_voters(quorum);
     bool added = quorum_set_add(set, &change->voter);
     ASSERT(added);
-    if (append(quorum, set) && change->at_once) {
-        answer_change(quorum, KAFKA_NONE, NULL);
+    if (append_voter_set(quorum, set) && change->ack_on_append) {
+        respond_to_change(quorum, KAFKA_NONE, NULL);
     }
     mem_free(set);
 }
 
-/* ---- removing ---- */
-
-/* Whoever is left must be able to go on: a majority of them is up and has taken part in this epoch.
- * Kafka does not ask for that; a voter removed while another one is down for good would leave a
- * quorum that never decides anything again, that change included. */
-static bool can_go_on(const struct quorum *quorum, int32_t without)
+/* Returns true if a majority of the remaining voters is alive and has replicated records of this
+ * epoch. Kafka has no such check. Without it, removing a live voter while another is permanently
+ * down would leave a quorum that can never commit again. */
+static bool has_live_majority(const struct quorum *quorum, int32_t removed_id)
 {
     int64_t since_ms = env_now_ms(quorum->env) - (int64_t)quorum->config.fetch_timeout_ms * 3 / 2;
     int32_t left = 0;
@@ -299,76 +295,75 @@ static bool can_go_on(const struct quorum *quorum, int32_t without)
     FOR_EACH_VOTER(quorum, i) {
         const struct quorum_peer *peer = &quorum->peers[i];
         bool self = peer->voter.id == quorum->config.node_id;
-        bool takes_part = peer->heard_at_ms >= 0 && peer->heard_at_ms >= since_ms &&
-                          peer->seen.end_offset > quorum->epoch_start_offset;
-        left += peer->voter.id != without;
-        up += peer->voter.id != without && (self || takes_part);
+        bool is_live = peer->last_contact_ms >= 0 && peer->last_contact_ms >= since_ms &&
+                       peer->progress.end_offset > quorum->epoch_start_offset;
+        left += peer->voter.id != removed_id;
+        up += peer->voter.id != removed_id && (self || is_live);
     }
     return 2 * up > left;
 }
 
-void quorum_serve_remove(struct quorum *quorum, struct quorum_waiting *waiting)
+void quorum_handle_remove_voter(struct quorum *quorum, struct quorum_pending *pending)
 {
-    const struct remove_raft_voter_request *request = waiting->call->request;
+    const struct remove_raft_voter_request *request = pending->call->request;
     struct err_text why = {{0}};
-    int16_t error = judge_leader(quorum, request->cluster_id, &why);
+    int16_t error = check_leader(quorum, request->cluster_id, &why);
     if (error == KAFKA_NONE &&
         (request->voter_id < 0 || uuid_is_zero(&request->voter_directory_id))) {
-        err_set(&why, "the request does not name a voter with its directory id");
+        err_set(&why, "the request must contain a valid voter ID and directory ID");
         error = KAFKA_INVALID_REQUEST;
     }
     if (error == KAFKA_NONE) {
-        error = judge_now(quorum, &why);
+        error = check_change_allowed(quorum, &why);
     }
     const struct quorum_voter *voter = quorum_set_find(quorum_voters(quorum), request->voter_id);
     if (error == KAFKA_NONE &&
         (voter == NULL || !uuid_equal(&voter->directory_id, &request->voter_directory_id) ||
          quorum_voters(quorum)->count == 1)) {
         err_set(&why,
-                voter == NULL ? "node %" PRId32 " is no voter"
-                              : "voter %" PRId32 " has another directory id, or is the last",
+                voter == NULL ? "node %" PRId32 " is not a voter"
+                              : "voter %" PRId32
+                                " has a different directory ID or is the only voter",
                 request->voter_id);
         error = KAFKA_VOTER_NOT_FOUND;
     }
-    if (error == KAFKA_NONE && !can_go_on(quorum, request->voter_id)) {
-        err_set(&why, "the voters that are left have no majority that is up: bring them back, or "
-                      "remove those first that are not coming back");
+    if (error == KAFKA_NONE && !has_live_majority(quorum, request->voter_id)) {
+        err_set(&why, "the remaining voters would have no live majority; restart or remove the "
+                      "offline voters first");
         error = KAFKA_REQUEST_TIMED_OUT;
     }
     if (error != KAFKA_NONE) {
-        answer(waiting, error, why.text);
+        respond(pending, error, why.text);
         return;
     }
-    begin(quorum, waiting);
-    trace_info(env_trace(quorum->env), "quorum: node %" PRId32 " is to be a voter no more",
-               request->voter_id);
+    begin_change(quorum, pending);
+    trace_info(env_trace(quorum->env),
+               "quorum: node %" PRId32 " is being removed from the voter set", request->voter_id);
     struct quorum_voter_set *set = mem_zalloc(sizeof *set);
     *set = *quorum_voters(quorum);
     quorum_set_remove(set, request->voter_id);
-    (void)append(quorum, set);
+    (void)append_voter_set(quorum, set);
     mem_free(set);
 }
 
-/* ---- updating ---- */
-
-static int16_t judge_update(const struct quorum *quorum,
-                            const struct update_raft_voter_request *request,
-                            const struct quorum_voter *voter, bool listeners)
+static int16_t validate_update(const struct quorum *quorum,
+                               const struct update_raft_voter_request *request,
+                               const struct quorum_voter *voter, bool listeners_valid)
 {
-    if (!quorum_our_cluster(quorum, request->cluster_id)) {
+    if (!quorum_cluster_id_matches(quorum, request->cluster_id)) {
         return KAFKA_INCONSISTENT_CLUSTER_ID;
     }
-    int16_t error = quorum_judge_fetch(quorum, request->current_leader_epoch);
+    int16_t error = quorum_validate_leader_epoch(quorum, request->current_leader_epoch);
     if (error != KAFKA_NONE) {
         return error;
     }
-    if (voter->id < 0 || uuid_is_zero(&voter->directory_id) || !listeners || voter->port == 0 ||
-        voter->min_version < 0 || voter->max_version < voter->min_version) {
+    if (voter->id < 0 || uuid_is_zero(&voter->directory_id) || !listeners_valid ||
+        voter->port == 0 || voter->min_version < 0 || voter->max_version < voter->min_version) {
         return KAFKA_INVALID_REQUEST;
     }
     int16_t version = quorum_kraft_version(quorum);
-    bool ready = quorum->change.api_key == 0 && quorum_lead_watermark(quorum) >= 0 &&
-                 (version > 0 ? settled_set(quorum) : quorum->told_voters != NULL);
+    bool ready = quorum->change.api_key == 0 && quorum_leader_watermark(quorum) >= 0 &&
+                 (version > 0 ? voter_set_is_committed(quorum) : quorum->told_voters != NULL);
     if (!ready) {
         return KAFKA_REQUEST_TIMED_OUT;
     }
@@ -376,12 +371,12 @@ static int16_t judge_update(const struct quorum *quorum,
         return KAFKA_INVALID_REQUEST;
     }
     const struct quorum_voter *known = quorum_set_find(quorum_voters(quorum), voter->id);
-    bool it = known != NULL && quorum_key_fits(known, voter->id, &voter->directory_id);
-    return it ? KAFKA_NONE : KAFKA_VOTER_NOT_FOUND;
+    bool matches = known != NULL && quorum_key_fits(known, voter->id, &voter->directory_id);
+    return matches ? KAFKA_NONE : KAFKA_VOTER_NOT_FOUND;
 }
 
-/* At version 0 the leader keeps it in mind only, until the version is raised. */
-static void update(struct quorum *quorum, const struct quorum_voter *voter)
+/* At kraft.version 0 the leader keeps the update in memory, for a later upgrade. */
+static void update_voter(struct quorum *quorum, const struct quorum_voter *voter)
 {
     struct quorum_voter_set *set = mem_zalloc(sizeof *set);
     bool logged = quorum_kraft_version(quorum) > 0;
@@ -393,43 +388,42 @@ static void update(struct quorum *quorum, const struct quorum_voter *voter)
         *quorum->told_voters = *set;
     } else if (!quorum_voter_equal(quorum_set_find(quorum_voters(quorum), voter->id), voter)) {
         int64_t offset = -1;
-        (void)quorum_lead_voters(quorum, 0, set, &offset);
+        (void)quorum_append_voters(quorum, 0, set, &offset);
     }
     mem_free(set);
-    struct quorum_peer *peer = quorum_peer_of(quorum, voter->id);
+    struct quorum_peer *peer = quorum_find_voter(quorum, voter->id);
     if (peer != NULL && quorum->role == QUORUM_LEADER && voter->id != quorum->config.node_id) {
-        quorum_lead_heard(quorum, peer);
+        quorum_mark_voter_alive(quorum, peer);
     }
 }
 
-void quorum_serve_update(struct quorum *quorum, struct quorum_waiting *waiting)
+void quorum_handle_update_voter(struct quorum *quorum, struct quorum_pending *pending)
 {
-    const struct update_raft_voter_request *request = waiting->call->request;
-    struct update_raft_voter_response *response = waiting->call->response;
+    const struct update_raft_voter_request *request = pending->call->request;
+    struct update_raft_voter_response *response = pending->call->response;
     wire_defaults(&wire_update_raft_voter_response, response);
     struct quorum_voter voter = {
         .id = request->voter_id,
         .directory_id = request->voter_directory_id,
         .min_version = request->k_raft_version_feature.min_supported_version,
         .max_version = request->k_raft_version_feature.max_supported_version};
-    bool listeners = QUORUM_TAKE_LISTENERS(&voter, request->listeners, quorum->config.listener);
-    response->error_code = judge_update(quorum, request, &voter, listeners);
+    bool listeners_valid =
+        QUORUM_PARSE_LISTENERS(&voter, request->listeners, quorum->config.listener);
+    response->error_code = validate_update(quorum, request, &voter, listeners_valid);
     if (response->error_code == KAFKA_NONE) {
-        update(quorum, &voter);
+        update_voter(quorum, &voter);
     }
     struct quorum_endpoint at;
-    response->current_leader.leader_id = quorum->now.leader_id;
-    response->current_leader.leader_epoch = quorum->now.epoch;
+    response->current_leader.leader_id = quorum->election.leader_id;
+    response->current_leader.leader_epoch = quorum->election.epoch;
     if (quorum_leader_endpoint(quorum, &at)) {
-        response->current_leader.host = wire_str(arena_strdup(waiting->call->arena, at.host));
+        response->current_leader.host = wire_str(arena_strdup(pending->call->arena, at.host));
         response->current_leader.port = at.port;
     }
-    quorum_call_answer(waiting);
+    quorum_respond(pending);
 }
 
-/* ---- as time goes by ---- */
-
-void quorum_change_step(struct quorum *quorum)
+void quorum_change_poll(struct quorum *quorum)
 {
     struct quorum_change *change = &quorum->change;
     if (quorum->role != QUORUM_LEADER) {
@@ -437,12 +431,12 @@ void quorum_change_step(struct quorum *quorum)
     }
     if (change->api_key != 0 && env_now_ms(quorum->env) >= change->deadline_ms) {
         quorum_change_end(quorum, KAFKA_REQUEST_TIMED_OUT,
-                          change->offset >= 0 ? "the new voters have not committed it in time"
-                                              : "the new voter did not answer in time");
-    } else if (change->ask) {
-        ask_versions(quorum);
+                          change->offset >= 0 ? "the new voter set was not committed in time"
+                                              : "the new voter did not respond in time");
+    } else if (change->awaiting_versions) {
+        send_api_versions(quorum);
     }
-    if (!quorum_votes(quorum) && settled_set(quorum)) {
-        quorum_step_down(quorum, "it is no voter any more");
+    if (!quorum_self_is_voter(quorum) && voter_set_is_committed(quorum)) {
+        quorum_step_down(quorum, "it was removed from the voter set");
     }
 }

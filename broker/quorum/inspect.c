@@ -1,4 +1,4 @@
-/* Reads the records that a start would replay, without opening the metadata log. */
+/* Reads the records that startup would replay, without opening the metadata log. */
 #include "broker/log/inspect.h"
 
 #include <stdio.h>
@@ -9,7 +9,7 @@ struct inspection {
     quorum_inspect_fn *visit;
     void *ctx;
     struct snapshot_path dir;
-    char snapshot_name[64]; /* of the newest snapshot; "" if there is none */
+    char snapshot_name[64]; /* file name of the newest snapshot; "" if there is none */
     int64_t snapshot_end;
     bool in_snapshot;
     enum err error; /* the first problem with the content of a batch */

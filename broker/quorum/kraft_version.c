@@ -1,5 +1,5 @@
-/* kraft.version from 0 to 1 (KIP-853, KRaftVersionUpgrade): the voters that the configuration names
- * go into the log, with what each has told this leader of its directory and listeners. */
+/* Upgrades kraft.version from 0 to 1 (KIP-853, Kafka's KRaftVersionUpgrade). The leader writes the
+ * static voters to the log, with the directory IDs and listeners that they reported. */
 #include <inttypes.h>
 
 #include "broker/quorum/quorum_internal.h"
@@ -26,28 +26,29 @@ void quorum_upgrade_end(struct quorum *quorum)
     quorum->told_voters = NULL;
 }
 
-static int16_t judge(const struct quorum *quorum, int16_t level, struct err_text *text)
+static int16_t validate_upgrade(const struct quorum *quorum, int16_t level, struct err_text *text)
 {
     if (level < QUORUM_KRAFT_VERSION_MIN || level > QUORUM_KRAFT_VERSION_MAX) {
-        err_set(text, "this version of Barnabas does kraft.version %d to %d",
+        err_set(text, "this version of Barnabas supports kraft.version %d to %d",
                 QUORUM_KRAFT_VERSION_MIN, QUORUM_KRAFT_VERSION_MAX);
         return KAFKA_INVALID_UPDATE_VERSION;
     }
     if (level < quorum_kraft_version(quorum)) {
-        err_set(text, "kraft.version is never lowered");
+        err_set(text, "kraft.version cannot be downgraded");
         return KAFKA_INVALID_UPDATE_VERSION;
     }
     for (int32_t i = 0; i < quorum->told_voters->count; i++) {
         const struct quorum_voter *voter = &quorum->told_voters->voters[i];
         if (uuid_is_zero(&voter->directory_id) || voter->endpoint_count == 0) {
             err_set(text,
-                    "voter %" PRId32 " has not told of its directory and listeners: is it up, and "
-                    "of a version that knows of this feature?",
+                    "voter %" PRId32 " has not reported its directory ID and listeners; check that "
+                    "it is running and supports kraft.version 1",
                     voter->id);
             return KAFKA_INVALID_UPDATE_VERSION;
         }
         if (level < voter->min_version || level > voter->max_version) {
-            err_set(text, "voter %" PRId32 " does not support it", voter->id);
+            err_set(text, "voter %" PRId32 " does not support the requested kraft.version",
+                    voter->id);
             return KAFKA_INVALID_UPDATE_VERSION;
         }
     }
@@ -57,22 +58,22 @@ static int16_t judge(const struct quorum *quorum, int16_t level, struct err_text
 int16_t quorum_upgrade(struct quorum *quorum, int32_t epoch, int16_t level, bool validate_only,
                        struct err_text *text)
 {
-    if (quorum->role != QUORUM_LEADER || quorum->now.epoch != epoch) {
-        err_set(text, "node %" PRId32 " does not lead epoch %" PRId32, quorum->config.node_id,
-                epoch);
+    if (quorum->role != QUORUM_LEADER || quorum->election.epoch != epoch) {
+        err_set(text, "node %" PRId32 " is not the leader of epoch %" PRId32,
+                quorum->config.node_id, epoch);
         return KAFKA_NOT_CONTROLLER;
     }
     if (level == quorum_kraft_version(quorum)) {
         return KAFKA_NONE;
     }
     ASSERT(quorum->told_voters != NULL || quorum_kraft_version(quorum) > 0);
-    int16_t error = judge(quorum, level, text);
+    int16_t error = validate_upgrade(quorum, level, text);
     if (error != KAFKA_NONE || validate_only) {
         return error;
     }
     int64_t offset = -1;
-    trace_info(env_trace(quorum->env), "quorum: kraft.version moves from 0 to %d", level);
-    return quorum_lead_voters(quorum, level, quorum->told_voters, &offset)
+    trace_info(env_trace(quorum->env), "quorum: upgrading kraft.version from 0 to %d", level);
+    return quorum_append_voters(quorum, level, quorum->told_voters, &offset)
                ? KAFKA_NONE
                : KAFKA_UNKNOWN_SERVER_ERROR;
 }

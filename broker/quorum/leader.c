@@ -1,17 +1,17 @@
-/* What a leader does: append, find out what is committed, say that it leads and that it does no
- * more. */
+/* The leader role: appends records, advances the high watermark, and sends BeginQuorumEpoch and
+ * EndQuorumEpoch. */
 #include <inttypes.h>
 #include <stdlib.h>
 
 #include "broker/quorum/quorum_internal.h"
 #include "common/wire/messages.h"
 
-/* Queues the batch (whose reference it takes over) and remembers it until it has been delivered. */
+/* Appends the batch and caches it until it is delivered. Takes over the reference to `buf`. */
 static enum err append_batch(struct quorum *quorum, struct buf *buf, int64_t *last_offset,
                              struct err_text *text)
 {
     struct log_append_result result = {0};
-    log_append_as_leader(quorum->log, buf, 0, buf->size, quorum->now.epoch, &result);
+    log_append_as_leader(quorum->log, buf, 0, buf->size, quorum->election.epoch, &result);
     if (result.error != 0) {
         err_set(text, "append %zu bytes to the metadata log: %s (%d)", buf->size,
                 result.message == NULL ? "refused" : result.message, result.error);
@@ -20,18 +20,17 @@ static enum err append_batch(struct quorum *quorum, struct buf *buf, int64_t *la
     }
     ASSERT(!result.duplicate && result.last_offset >= result.base_offset);
     ASSERT(result.last_offset < log_assigned_end(quorum->log));
-    struct quorum_own_batch *own = mem_zalloc(sizeof *own);
-    own->buf = buf;
-    own->base_offset = result.base_offset;
-    own->last_offset = result.last_offset;
-    list_push(&quorum->own, &own->node);
+    struct quorum_cached_batch *cached = mem_zalloc(sizeof *cached);
+    cached->buf = buf;
+    cached->base_offset = result.base_offset;
+    cached->last_offset = result.last_offset;
+    list_push(&quorum->own, &cached->node);
     *last_offset = result.last_offset;
     return ERR_NONE;
 }
 
-/* What goes into the log with the LeaderChange record: the voters, where the log itself has never
- * named them (they came from a bootstrap snapshot) or has us elsewhere than we are. NULL: nothing.
- */
+/* Returns the voter set to append with the LeaderChange record, or NULL. One is needed if the
+ * voters came from the bootstrap snapshot or this node's entry is stale. The caller frees it. */
 static struct quorum_voter_set *voters_at_start(const struct quorum *quorum)
 {
     const struct quorum_voters_entry *entry = quorum_history_at(&quorum->history, INT64_MAX);
@@ -52,10 +51,10 @@ static struct quorum_voter_set *voters_at_start(const struct quorum *quorum)
     return set;
 }
 
-bool quorum_lead_start(struct quorum *quorum)
+bool quorum_append_leader_change(struct quorum *quorum)
 {
     ASSERT(quorum->role == QUORUM_LEADER);
-    log_begin_epoch(quorum->log, quorum->now.epoch);
+    log_begin_epoch(quorum->log, quorum->election.epoch);
     struct err_text text = {{0}};
     int64_t offset = -1;
     struct quorum_voter_set *voters = voters_at_start(quorum);
@@ -78,8 +77,8 @@ bool quorum_lead_start(struct quorum *quorum)
     return true;
 }
 
-bool quorum_lead_voters(struct quorum *quorum, int16_t version, const struct quorum_voter_set *set,
-                        int64_t *offset)
+bool quorum_append_voters(struct quorum *quorum, int16_t version,
+                          const struct quorum_voter_set *set, int64_t *offset)
 {
     ASSERT(quorum->role == QUORUM_LEADER && set->count > 0);
     struct err_text text = {{0}};
@@ -94,7 +93,7 @@ bool quorum_lead_voters(struct quorum *quorum, int16_t version, const struct quo
     }
     quorum_history_add(&quorum->history, *offset, set);
     quorum_history_apply(quorum);
-    quorum_lead_advance(quorum);
+    quorum_leader_update_watermark(quorum);
     return true;
 }
 
@@ -102,14 +101,15 @@ enum err quorum_append(struct quorum *quorum, int32_t epoch, const struct quorum
                        size_t count, int64_t *last_offset, struct err_text *text)
 {
     ASSERT(count > 0);
-    if (quorum->role != QUORUM_LEADER || quorum->now.epoch != epoch) {
-        err_set(text, "node %" PRId32 " does not lead epoch %" PRId32, quorum->config.node_id,
-                epoch);
+    if (quorum->role != QUORUM_LEADER || quorum->election.epoch != epoch) {
+        err_set(text, "node %" PRId32 " is not the leader of epoch %" PRId32,
+                quorum->config.node_id, epoch);
         return ERR_STALE;
     }
-    struct buf *buf = quorum_batch(records, count, env_wall_ms(quorum->env));
+    struct buf *buf = quorum_data_batch(records, count, env_wall_ms(quorum->env));
     if (buf->size > QUORUM_BATCH_BYTES_MAX) {
-        err_set(text, "a batch of %zu bytes is larger than %d", buf->size, QUORUM_BATCH_BYTES_MAX);
+        err_set(text, "a metadata batch of %zu bytes exceeds the limit of %d bytes", buf->size,
+                QUORUM_BATCH_BYTES_MAX);
         buf_unref(buf);
         return ERR_TOO_LARGE;
     }
@@ -131,69 +131,70 @@ static int descending(const void *a, const void *b)
 
 bool quorum_lead_recorded(const struct quorum *quorum)
 {
-    return quorum->durable.epoch == quorum->now.epoch &&
+    return quorum->durable.epoch == quorum->election.epoch &&
            quorum->durable.leader_id == quorum->config.node_id;
 }
 
-/* This node counts itself where its log is durable, and not at all before its leadership is. */
-static int64_t own_end(const struct quorum *quorum)
+/* The leader counts only its fsynced records, and none until its leadership is persisted. */
+static int64_t local_durable_end(const struct quorum *quorum)
 {
     return quorum_lead_recorded(quorum) ? log_durable_end(quorum->log) : -1;
 }
 
-/* `end`, or where the batch begins that it lies within: one that fetches so is no sound peer, and a
- * batch commits as a whole. */
-static int64_t whole_batches(const struct quorum *quorum, int64_t end)
+/* Rounds `end` down to a batch boundary. A batch must commit atomically, even if a faulty replica
+ * fetches from the middle of it. */
+static int64_t round_down_to_batch(const struct quorum *quorum, int64_t end)
 {
     LIST_FOREACH(node, &quorum->own) {
-        const struct quorum_own_batch *own = CONTAINER_OF(node, struct quorum_own_batch, node);
-        if (own->last_offset >= end) {
-            return own->base_offset < end ? own->base_offset : end;
+        const struct quorum_cached_batch *cached =
+            CONTAINER_OF(node, struct quorum_cached_batch, node);
+        if (cached->last_offset >= end) {
+            return cached->base_offset < end ? cached->base_offset : end;
         }
     }
     return end;
 }
 
-void quorum_lead_advance(struct quorum *quorum)
+void quorum_leader_update_watermark(struct quorum *quorum)
 {
     if (quorum->role != QUORUM_LEADER || quorum->epoch_start_offset < 0) {
         return;
     }
     int64_t ends[QUORUM_VOTERS_MAX];
     int32_t count = 0;
-    FOR_EACH_VOTER(quorum, i) { /* a leader that is to be removed is none of them */
+    FOR_EACH_VOTER(quorum, i) { /* excludes a leader that is being removed */
         bool self = quorum->peers[i].voter.id == quorum->config.node_id;
-        ends[count++] = self ? own_end(quorum) : quorum->peers[i].seen.end_offset;
+        ends[count++] = self ? local_durable_end(quorum) : quorum->peers[i].progress.end_offset;
     }
     ASSERT(count > 0 && count == quorum->voter_count);
     qsort(ends, (size_t)count, sizeof ends[0], descending);
-    int64_t end = ends[count / 2]; /* at least a majority has everything below it */
+    int64_t end = ends[count / 2]; /* a majority has all records below this offset */
     int64_t written = log_end(quorum->log);
-    end = whole_batches(quorum, end < written ? end : written);
-    /* Raft, figure 8: entries of earlier epochs count only once one of this epoch does. */
+    end = round_down_to_batch(quorum, end < written ? end : written);
+    /* Records of earlier epochs commit only with a record of this epoch (Raft paper, figure 8). */
     if (end <= quorum->epoch_start_offset || end <= quorum->high_watermark) {
         return;
     }
     quorum->high_watermark = end;
     log_note_high_watermark(quorum->log, end);
-    quorum_deliver_wake(quorum);
-    quorum_serve_parked(quorum);
+    quorum_wake_listener(quorum);
+    quorum_poll_delayed_fetches(quorum);
     quorum_change_committed(quorum);
 }
 
-/* ---- towards the voters ---- */
-
 bool quorum_lacks_room(const struct quorum *quorum)
 {
-    return quorum->store.said_full || (quorum->log != NULL && log_dir_full(quorum->dir) &&
-                                       log_end(quorum->log) < log_assigned_end(quorum->log));
+    return quorum->state_file.disk_full || (quorum->log != NULL && log_dir_full(quorum->dir) &&
+                                            log_end(quorum->log) < log_assigned_end(quorum->log));
 }
 
-static void count_fetched(struct quorum *quorum)
+/* Extends the leader's check-quorum deadline once a majority has fetched since the last
+ * extension. */
+static void update_check_quorum(struct quorum *quorum)
 {
-    int32_t fetched = quorum_votes(quorum) ? 1 : 0; /* itself */
+    int32_t fetched = quorum_self_is_voter(quorum) ? 1 : 0; /* the leader counts itself */
     if (quorum_lacks_room(quorum)) {
-        return; /* what it cannot write nobody gets: another is to lead */
+        return; /* let the deadline expire, so that a node with free space takes over */
     }
     FOR_EACH_VOTER(quorum, i) {
         fetched += quorum->peers[i].fetched;
@@ -208,29 +209,29 @@ static void count_fetched(struct quorum *quorum)
         env_now_ms(quorum->env) + (int64_t)quorum->config.fetch_timeout_ms * 3 / 2;
 }
 
-void quorum_lead_heard(struct quorum *quorum, struct quorum_peer *peer)
+void quorum_mark_voter_alive(struct quorum *quorum, struct quorum_peer *peer)
 {
     ASSERT(quorum->role == QUORUM_LEADER && peer->voter.id != quorum->config.node_id);
     peer->fetched = true;
-    peer->heard_at_ms = env_now_ms(quorum->env);
+    peer->last_contact_ms = env_now_ms(quorum->env);
     peer->retry_at_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms / 2;
-    count_fetched(quorum);
+    update_check_quorum(quorum);
 }
 
-void quorum_lead_fetched(struct quorum *quorum, struct quorum_peer *peer, int64_t offset,
-                         const struct uuid *directory_id)
+void quorum_on_voter_fetch(struct quorum *quorum, struct quorum_peer *peer, int64_t offset,
+                           const struct uuid *directory_id)
 {
-    quorum_seen_note(quorum, &peer->seen, offset, directory_id);
-    quorum_lead_heard(quorum, peer);
-    quorum_lead_advance(quorum);
+    quorum_update_progress(quorum, &peer->progress, offset, directory_id);
+    quorum_mark_voter_alive(quorum, peer);
+    quorum_leader_update_watermark(quorum);
 }
 
-static void announce(struct quorum *quorum, struct quorum_peer *peer)
+static void send_begin_epoch(struct quorum *quorum, struct quorum_peer *peer)
 {
     struct begin_quorum_epoch_request_partition partition = {
         .voter_directory_id = peer->voter.directory_id,
         .leader_id = quorum->config.node_id,
-        .leader_epoch = quorum->now.epoch,
+        .leader_epoch = quorum->election.epoch,
     };
     struct begin_quorum_epoch_request_topic topic = {.topic_name = wire_str(QUORUM_TOPIC)};
     topic.partitions.items = &partition;
@@ -254,16 +255,17 @@ static void announce(struct quorum *quorum, struct quorum_peer *peer)
     quorum_send(quorum, peer, API_BEGIN_QUORUM_EPOCH, 0, 1, &request);
 }
 
-void quorum_lead_announce(struct quorum *quorum)
+void quorum_send_begin_epoch(struct quorum *quorum)
 {
     FOR_EACH_VOTER(quorum, i) {
         if (quorum->role == QUORUM_LEADER && quorum_may_send(quorum, &quorum->peers[i])) {
-            announce(quorum, &quorum->peers[i]);
+            send_begin_epoch(quorum, &quorum->peers[i]);
         }
     }
 }
 
-void quorum_announce_answered(struct quorum *quorum, struct quorum_peer *peer, const void *response)
+void quorum_on_begin_epoch_response(struct quorum *quorum, struct quorum_peer *peer,
+                                    const void *response)
 {
     const struct begin_quorum_epoch_response *begun = response;
     if (begun->error_code != 0 || begun->topics.count != 1 ||
@@ -273,18 +275,18 @@ void quorum_announce_answered(struct quorum *quorum, struct quorum_peer *peer, c
     const struct begin_quorum_epoch_response_partition *partition =
         begun->topics.items[0].partitions.items;
     struct quorum_endpoint at;
-    if (!quorum_answer_common(
+    if (!quorum_handle_leader_info(
             quorum, partition->error_code, partition->leader_id, partition->leader_epoch,
-            QUORUM_ENDPOINT_IN(begun->node_endpoints, partition->leader_id, &at)) &&
+            QUORUM_FIND_ENDPOINT(begun->node_endpoints, partition->leader_id, &at)) &&
         partition->error_code == 0 && quorum->role == QUORUM_LEADER) {
-        /* Not again for a while, unless it does not come to fetch. */
+        /* Resend BeginQuorumEpoch only if the voter does not fetch within this time. */
         peer->retry_at_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms / 2;
     }
 }
 
-static void renounce(struct quorum *quorum, struct quorum_peer *peer)
+static void send_end_epoch(struct quorum *quorum, struct quorum_peer *peer)
 {
-    /* The voters that have most come first. */
+    /* Order the preferred successors by descending log end offset. */
     struct end_quorum_epoch_request_preferred_candidate candidates[QUORUM_VOTERS_MAX];
     int32_t successors[QUORUM_VOTERS_MAX];
     int64_t ends[QUORUM_VOTERS_MAX];
@@ -295,19 +297,19 @@ static void renounce(struct quorum *quorum, struct quorum_peer *peer)
             continue;
         }
         int32_t at = count++;
-        for (; at > 0 && ends[at - 1] < other->seen.end_offset; at--) {
+        for (; at > 0 && ends[at - 1] < other->progress.end_offset; at--) {
             ends[at] = ends[at - 1];
             successors[at] = successors[at - 1];
             candidates[at] = candidates[at - 1];
         }
-        ends[at] = other->seen.end_offset;
+        ends[at] = other->progress.end_offset;
         successors[at] = other->voter.id;
         candidates[at].candidate_id = other->voter.id;
         candidates[at].candidate_directory_id = other->voter.directory_id;
     }
     struct end_quorum_epoch_request_partition partition = {
         .leader_id = quorum->config.node_id,
-        .leader_epoch = quorum->now.epoch,
+        .leader_epoch = quorum->election.epoch,
     };
     partition.preferred_successors.items = successors;
     partition.preferred_successors.count = count;
@@ -324,27 +326,29 @@ static void renounce(struct quorum *quorum, struct quorum_peer *peer)
     quorum_send(quorum, peer, API_END_QUORUM_EPOCH, 0, 1, &request);
 }
 
-void quorum_lead_renounce(struct quorum *quorum)
+void quorum_send_end_epoch(struct quorum *quorum)
 {
     FOR_EACH_VOTER(quorum, i) {
         struct quorum_peer *peer = &quorum->peers[i];
-        if (quorum->role == QUORUM_RESIGNED && !peer->told && quorum_may_send(quorum, peer)) {
-            renounce(quorum, peer);
+        if (quorum->role == QUORUM_RESIGNED && !peer->acked_end_epoch &&
+            quorum_may_send(quorum, peer)) {
+            send_end_epoch(quorum, peer);
         }
     }
 }
 
-static bool all_told(const struct quorum *quorum)
+static bool all_acked_end_epoch(const struct quorum *quorum)
 {
     FOR_EACH_VOTER(quorum, i) {
-        if (!quorum->peers[i].told) {
+        if (!quorum->peers[i].acked_end_epoch) {
             return false;
         }
     }
     return true;
 }
 
-void quorum_renounce_answered(struct quorum *quorum, struct quorum_peer *peer, const void *response)
+void quorum_on_end_epoch_response(struct quorum *quorum, struct quorum_peer *peer,
+                                  const void *response)
 {
     const struct end_quorum_epoch_response *ended = response;
     if (ended->error_code != 0 || ended->topics.count != 1 ||
@@ -353,13 +357,16 @@ void quorum_renounce_answered(struct quorum *quorum, struct quorum_peer *peer, c
     }
     const struct end_quorum_epoch_response_partition *partition =
         ended->topics.items[0].partitions.items;
-    peer->told = true;
+    peer->acked_end_epoch = true;
     struct quorum_endpoint at;
-    (void)quorum_answer_common(
+    (void)quorum_handle_leader_info(
         quorum, partition->error_code, partition->leader_id, partition->leader_epoch,
-        QUORUM_ENDPOINT_IN(ended->node_endpoints, partition->leader_id, &at));
-    if (quorum->role == QUORUM_RESIGNED && !quorum_may_stand(quorum) && all_told(quorum)) {
+        QUORUM_FIND_ENDPOINT(ended->node_endpoints, partition->leader_id, &at));
+    if (quorum->role == QUORUM_RESIGNED && !quorum_can_be_candidate(quorum) &&
+        all_acked_end_epoch(quorum)) {
         quorum_become_unattached(quorum,
-                                 quorum->now.epoch); /* who is no voter must ask who leads */
+                                 /* An observer receives no BeginQuorumEpoch, so it must discover
+                                  * the new leader. */
+                                 quorum->election.epoch);
     }
 }

@@ -1,46 +1,44 @@
-/* News upward: one piece a turn, in this order: what ended, who leads, a snapshot, what is
- * committed, that we may decide, that a snapshot is due.
+/* Delivers quorum_events to the owner, one per event-loop callback. In priority order they are:
+ * opened, deactivated, leader_changed, snapshot or committed, activated, and snapshot_due.
  *
- * Committed batches come from memory when this leader appended them, else from the log, a chunk at
- * a time, the next one being read while the last is told. */
+ * Committed batches come from the cache if this leader appended them. Otherwise they are read from
+ * the log in chunks. */
 #include <inttypes.h>
 
 #include "broker/quorum/quorum_internal.h"
 
-static bool working(const struct quorum *quorum)
+static bool is_running(const struct quorum *quorum)
 {
     return !quorum->closing && !quorum->broken;
 }
 
-void quorum_deliver_wake(struct quorum *quorum)
+void quorum_wake_listener(struct quorum *quorum)
 {
     if (!quorum->closing) {
         env_post(quorum->env, &quorum->pump);
     }
 }
 
-void quorum_own_clear(struct quorum *quorum)
+void quorum_clear_batch_cache(struct quorum *quorum)
 {
     struct list *node;
     while ((node = list_pop(&quorum->own)) != NULL) {
-        struct quorum_own_batch *own = CONTAINER_OF(node, struct quorum_own_batch, node);
-        buf_unref(own->buf);
-        mem_free(own);
+        struct quorum_cached_batch *cached = CONTAINER_OF(node, struct quorum_cached_batch, node);
+        buf_unref(cached->buf);
+        mem_free(cached);
     }
 }
 
-/* ---- reading ---- */
-
-static void take_chunk(struct quorum *quorum)
+static void complete_read(struct quorum *quorum)
 {
     struct log_read *read = &quorum->read;
     ASSERT(quorum->reading && quorum->chunk == NULL);
     quorum->reading = false;
-    if (!working(quorum) || quorum->read_is_stale) {
+    if (!is_running(quorum) || quorum->read_is_stale) {
         quorum->read_is_stale = false;
         buf_unref(read->bytes);
         read->bytes = NULL;
-        quorum_deliver_wake(quorum);
+        quorum_wake_listener(quorum);
         return;
     }
     if (read->error != ERR_NONE || read->bytes == NULL || read->next_offset <= read->offset) {
@@ -53,7 +51,7 @@ static void take_chunk(struct quorum *quorum)
     quorum->chunk = read->bytes;
     quorum->chunk_next = read->next_offset;
     read->bytes = NULL;
-    quorum_deliver_wake(quorum);
+    quorum_wake_listener(quorum);
 }
 
 static void read_done(struct log_read *read)
@@ -61,9 +59,9 @@ static void read_done(struct log_read *read)
     struct quorum *quorum = read->ctx;
     env_file_unref(read->file);
     read->file = NULL;
-    take_chunk(quorum);
+    complete_read(quorum);
     if (quorum->closing) {
-        quorum_close_step(quorum);
+        quorum_try_finish_close(quorum);
     }
 }
 
@@ -82,13 +80,11 @@ static void read_more(struct quorum *quorum)
     };
     quorum->reading = true;
     if (log_read(quorum->log, &quorum->read)) {
-        take_chunk(quorum);
+        complete_read(quorum);
     }
 }
 
-/* ---- telling ---- */
-
-static void tell_batches(struct quorum *quorum, struct buf *buf, int64_t next_offset)
+static void deliver_batches(struct quorum *quorum, struct buf *buf, int64_t next_offset)
 {
     struct quorum_committed committed = {
         .batches = buf->data,
@@ -103,50 +99,50 @@ static void tell_batches(struct quorum *quorum, struct buf *buf, int64_t next_of
     buf_unref(buf);
 }
 
-/* The own batch that comes next, if it is committed; drops those told already. */
-static struct quorum_own_batch *own_next(struct quorum *quorum)
+/* Returns the next batch to deliver if it is cached and committed. Evicts delivered batches. */
+static struct quorum_cached_batch *next_cached_batch(struct quorum *quorum)
 {
     while (!list_empty(&quorum->own)) {
-        struct quorum_own_batch *own =
-            CONTAINER_OF(quorum->own.next, struct quorum_own_batch, node);
-        if (own->base_offset >= quorum->delivered) {
-            bool due =
-                own->base_offset == quorum->delivered && own->last_offset < quorum->high_watermark;
-            return due ? own : NULL;
+        struct quorum_cached_batch *cached =
+            CONTAINER_OF(quorum->own.next, struct quorum_cached_batch, node);
+        if (cached->base_offset >= quorum->delivered) {
+            bool due = cached->base_offset == quorum->delivered &&
+                       cached->last_offset < quorum->high_watermark;
+            return due ? cached : NULL;
         }
-        list_remove(&own->node);
-        buf_unref(own->buf);
-        mem_free(own);
+        list_remove(&cached->node);
+        buf_unref(cached->buf);
+        mem_free(cached);
     }
     return NULL;
 }
 
-/* True when something was told. */
-static bool tell_committed(struct quorum *quorum)
+/* Like the other notify functions, returns true if it invoked a callback. */
+static bool notify_committed(struct quorum *quorum)
 {
     if (quorum->chunk != NULL) {
         struct buf *chunk = quorum->chunk;
         quorum->chunk = NULL;
-        tell_batches(quorum, chunk, quorum->chunk_next);
+        deliver_batches(quorum, chunk, quorum->chunk_next);
         return true;
     }
     if (quorum->reading || quorum->delivered >= quorum->high_watermark) {
         return false;
     }
-    struct quorum_own_batch *own = own_next(quorum);
-    if (own == NULL) {
+    struct quorum_cached_batch *cached = next_cached_batch(quorum);
+    if (cached == NULL) {
         read_more(quorum);
         return false;
     }
-    struct buf *buf = own->buf;
-    int64_t next_offset = own->last_offset + 1;
-    list_remove(&own->node);
-    mem_free(own);
-    tell_batches(quorum, buf, next_offset);
+    struct buf *buf = cached->buf;
+    int64_t next_offset = cached->last_offset + 1;
+    list_remove(&cached->node);
+    mem_free(cached);
+    deliver_batches(quorum, buf, next_offset);
     return true;
 }
 
-static bool tell_due(struct quorum *quorum)
+static bool notify_snapshot_due(struct quorum *quorum)
 {
     if (!quorum_snapshot_due(quorum)) {
         return false;
@@ -156,7 +152,7 @@ static bool tell_due(struct quorum *quorum)
     return true;
 }
 
-static bool tell_failure(struct quorum *quorum)
+static bool notify_failed(struct quorum *quorum)
 {
     if (!quorum->tell_failed) {
         return false;
@@ -171,7 +167,7 @@ static bool tell_failure(struct quorum *quorum)
     return true;
 }
 
-static bool tell_opened(struct quorum *quorum)
+static bool notify_opened(struct quorum *quorum)
 {
     if (!quorum->tell_opened) {
         return false;
@@ -183,15 +179,15 @@ static bool tell_opened(struct quorum *quorum)
     return true;
 }
 
-static bool leads(const struct quorum *quorum, int32_t epoch)
+static bool is_leader_of(const struct quorum *quorum, int32_t epoch)
 {
-    return quorum->role == QUORUM_LEADER && quorum->now.epoch == epoch;
+    return quorum->role == QUORUM_LEADER && quorum->election.epoch == epoch;
 }
 
-static bool tell_end(struct quorum *quorum)
+static bool notify_deactivated(struct quorum *quorum)
 {
     int32_t epoch = quorum->active_epoch;
-    if (epoch < 0 || leads(quorum, epoch)) {
+    if (epoch < 0 || is_leader_of(quorum, epoch)) {
         return false;
     }
     quorum->active_epoch = -1;
@@ -199,49 +195,50 @@ static bool tell_end(struct quorum *quorum)
     return true;
 }
 
-static bool tell_leader(struct quorum *quorum)
+static bool notify_leader_changed(struct quorum *quorum)
 {
-    if (quorum->role == QUORUM_OPENING ||
-        (quorum->told_leader == quorum->now.leader_id && quorum->told_epoch == quorum->now.epoch)) {
+    if (quorum->role == QUORUM_OPENING || (quorum->told_leader == quorum->election.leader_id &&
+                                           quorum->told_epoch == quorum->election.epoch)) {
         return false;
     }
-    quorum->told_leader = quorum->now.leader_id;
-    quorum->told_epoch = quorum->now.epoch;
+    quorum->told_leader = quorum->election.leader_id;
+    quorum->told_epoch = quorum->election.epoch;
     quorum->events->leader_changed(quorum->ctx, quorum->told_leader, quorum->told_epoch);
     return true;
 }
 
-static bool tell_active(struct quorum *quorum)
+static bool notify_activated(struct quorum *quorum)
 {
-    if (quorum->role != QUORUM_LEADER || quorum->active_epoch == quorum->now.epoch ||
+    if (quorum->role != QUORUM_LEADER || quorum->active_epoch == quorum->election.epoch ||
         quorum->epoch_start_offset < 0 || quorum->delivered <= quorum->epoch_start_offset) {
         return false;
     }
     ASSERT(quorum->active_epoch == -1);
-    quorum->active_epoch = quorum->now.epoch;
+    quorum->active_epoch = quorum->election.epoch;
     quorum->events->activated(quorum->ctx, quorum->active_epoch);
     return true;
 }
 
-static void pump(struct env_post *post)
+static void notify_next(struct env_post *post)
 {
     struct quorum *quorum = CONTAINER_OF(post, struct quorum, pump);
     ASSERT(!quorum->closing);
-    bool told = false;
+    bool notified = false;
     if (quorum->broken) {
-        told = tell_end(quorum) || tell_failure(quorum);
+        notified = notify_deactivated(quorum) || notify_failed(quorum);
     } else if (quorum->opened || quorum->tell_opened) {
-        told = tell_opened(quorum) || tell_end(quorum) || tell_leader(quorum) ||
-               (quorum->load.wanted ? quorum_tell_snapshot(quorum) : tell_committed(quorum)) ||
-               tell_active(quorum) || tell_due(quorum);
+        notified =
+            notify_opened(quorum) || notify_deactivated(quorum) || notify_leader_changed(quorum) ||
+            (quorum->load.active ? quorum_deliver_snapshot(quorum) : notify_committed(quorum)) ||
+            notify_activated(quorum) || notify_snapshot_due(quorum);
     }
-    if (told) {
-        quorum_deliver_wake(quorum);
+    if (notified) {
+        quorum_wake_listener(quorum);
     }
 }
 
-void quorum_deliver_init(struct quorum *quorum)
+void quorum_listener_init(struct quorum *quorum)
 {
     list_init(&quorum->own);
-    env_post_init(&quorum->pump, pump);
+    env_post_init(&quorum->pump, notify_next);
 }

@@ -1,60 +1,62 @@
-/* What a leader notes of who fetches: voters, and the observers among whom are all brokers that are
- * no voters (KIP-836). An observer that was silent for five minutes is forgotten. */
+/* Tracks the fetch progress of voters and observers on the leader (KIP-836). An observer that has
+ * not fetched for five minutes is dropped. */
 #include "broker/quorum/quorum_internal.h"
 
-enum { OBSERVER_SILENT_MS = 300000 };
+enum { OBSERVER_TIMEOUT_MS = 300000 };
 
-const struct quorum_seen quorum_not_seen = {
-    .end_offset = -1, .leader_end = -1, .last_fetch_ms = -1, .last_caught_up_ms = -1};
+const struct quorum_progress quorum_unknown_progress = {
+    .end_offset = -1, .leader_end_offset = -1, .last_fetch_ms = -1, .last_caught_up_ms = -1};
 
-/* Caught up: it had everything at its last fetch, or has now what there was at the one before. */
-void quorum_seen_note(const struct quorum *quorum, struct quorum_seen *seen, int64_t offset,
-                      const struct uuid *directory_id)
+/* A replica is caught up now if it fetches at the log end offset. It was caught up as of its
+ * previous fetch if it has reached the log end offset of that time. */
+void quorum_update_progress(const struct quorum *quorum, struct quorum_progress *progress,
+                            int64_t offset, const struct uuid *directory_id)
 {
     int64_t end = log_end(quorum->log);
     int64_t now_ms = env_wall_ms(quorum->env);
     if (offset >= end) {
-        seen->last_caught_up_ms = now_ms;
-    } else if (seen->last_fetch_ms >= 0 && offset >= seen->leader_end) {
-        seen->last_caught_up_ms = seen->last_fetch_ms;
+        progress->last_caught_up_ms = now_ms;
+    } else if (progress->last_fetch_ms >= 0 && offset >= progress->leader_end_offset) {
+        progress->last_caught_up_ms = progress->last_fetch_ms;
     }
-    seen->end_offset = offset;
-    seen->leader_end = end;
-    seen->last_fetch_ms = now_ms;
+    progress->end_offset = offset;
+    progress->leader_end_offset = end;
+    progress->last_fetch_ms = now_ms;
     if (!uuid_is_zero(directory_id)) {
-        seen->directory_id = *directory_id;
+        progress->directory_id = *directory_id;
     }
 }
 
-void quorum_observer_forget(struct quorum *quorum, const struct quorum_observer *observer)
+void quorum_remove_observer(struct quorum *quorum, const struct quorum_observer *observer)
 {
     ptrdiff_t at = observer - quorum->observers;
     ASSERT(at >= 0 && at < quorum->observer_count);
     quorum->observers[at] = quorum->observers[--quorum->observer_count];
 }
 
-void quorum_observers_tidy(struct quorum *quorum)
+void quorum_expire_observers(struct quorum *quorum)
 {
     for (int32_t i = quorum->observer_count - 1; i >= 0; i--) {
-        if (env_now_ms(quorum->env) - quorum->observers[i].fetched_at_ms > OBSERVER_SILENT_MS) {
-            quorum_observer_forget(quorum, &quorum->observers[i]);
+        if (env_now_ms(quorum->env) - quorum->observers[i].fetched_at_ms > OBSERVER_TIMEOUT_MS) {
+            quorum_remove_observer(quorum, &quorum->observers[i]);
         }
     }
 }
 
-const struct quorum_observer *quorum_observer_of(const struct quorum *quorum, int32_t id,
-                                                 const struct uuid *directory_id)
+const struct quorum_observer *quorum_find_observer(const struct quorum *quorum, int32_t id,
+                                                   const struct uuid *directory_id)
 {
     for (int32_t i = 0; i < quorum->observer_count; i++) {
         const struct quorum_observer *observer = &quorum->observers[i];
-        if (observer->id == id && uuid_equal(&observer->seen.directory_id, directory_id)) {
+        if (observer->id == id && uuid_equal(&observer->progress.directory_id, directory_id)) {
             return observer;
         }
     }
     return NULL;
 }
 
-static struct quorum_observer *room_for(struct quorum *quorum)
+/* Returns a free slot, or the slot of the observer that fetched least recently. */
+static struct quorum_observer *allocate_observer(struct quorum *quorum)
 {
     if (quorum->observer_count < QUORUM_OBSERVERS_MAX) {
         return &quorum->observers[quorum->observer_count++];
@@ -68,25 +70,25 @@ static struct quorum_observer *room_for(struct quorum *quorum)
     return oldest;
 }
 
-void quorum_observer_fetched(struct quorum *quorum, int32_t id, int64_t offset,
-                             const struct uuid *directory_id)
+void quorum_on_observer_fetch(struct quorum *quorum, int32_t id, int64_t offset,
+                              const struct uuid *directory_id)
 {
     ASSERT(quorum->role == QUORUM_LEADER);
     if (id < 0 || id == quorum->config.node_id) {
-        return; /* somebody looks without being of the cluster */
+        return; /* anonymous fetchers are not tracked */
     }
-    quorum_observers_tidy(quorum);
+    quorum_expire_observers(quorum);
     struct quorum_observer *observer = NULL;
     for (int32_t i = 0; i < quorum->observer_count && observer == NULL; i++) {
-        bool it = quorum->observers[i].id == id &&
-                  uuid_equal(&quorum->observers[i].seen.directory_id, directory_id);
-        observer = it ? &quorum->observers[i] : NULL;
+        bool matches = quorum->observers[i].id == id &&
+                       uuid_equal(&quorum->observers[i].progress.directory_id, directory_id);
+        observer = matches ? &quorum->observers[i] : NULL;
     }
     if (observer == NULL) {
-        observer = room_for(quorum);
-        *observer = (struct quorum_observer){.id = id, .seen = quorum_not_seen};
+        observer = allocate_observer(quorum);
+        *observer = (struct quorum_observer){.id = id, .progress = quorum_unknown_progress};
     }
-    observer->seen.directory_id = *directory_id;
+    observer->progress.directory_id = *directory_id;
     observer->fetched_at_ms = env_now_ms(quorum->env);
-    quorum_seen_note(quorum, &observer->seen, offset, directory_id);
+    quorum_update_progress(quorum, &observer->progress, offset, directory_id);
 }

@@ -1,4 +1,4 @@
-/* Requests out, one to a voter at a time, and their answers in. */
+/* Sends requests, at most one in flight per peer, and dispatches their responses. */
 #include <inttypes.h>
 
 #include "broker/quorum/quorum_internal.h"
@@ -30,7 +30,7 @@ void quorum_send(struct quorum *quorum, struct quorum_peer *peer, int16_t api_ke
     quorum->config.peers.send(quorum->config.peers.ctx, &send);
 }
 
-void quorum_send_forget(struct quorum *quorum)
+void quorum_abandon_outbound(struct quorum *quorum)
 {
     FOR_EACH_PEER(quorum, i) {
         quorum->peers[i].token = 0;
@@ -38,41 +38,41 @@ void quorum_send_forget(struct quorum *quorum)
     }
 }
 
-bool quorum_answer_common(struct quorum *quorum, int16_t kafka_error, int32_t leader_id,
-                          int32_t epoch, const struct quorum_endpoint *at)
+bool quorum_handle_leader_info(struct quorum *quorum, int16_t kafka_error, int32_t leader_id,
+                               int32_t epoch, const struct quorum_endpoint *at)
 {
-    if (epoch < quorum->now.epoch || kafka_error == KAFKA_UNKNOWN_LEADER_EPOCH) {
-        return true; /* it is behind us */
+    if (epoch < quorum->election.epoch || kafka_error == KAFKA_UNKNOWN_LEADER_EPOCH) {
+        return true; /* the peer's epoch is stale */
     }
-    if (epoch > quorum->now.epoch) {
-        (void)quorum_learn(quorum, epoch, leader_id, at);
+    if (epoch > quorum->election.epoch) {
+        (void)quorum_maybe_transition(quorum, epoch, leader_id, at);
         return true;
     }
     enum quorum_role role = quorum->role;
-    if (!quorum_learn(quorum, epoch, leader_id, at)) {
+    if (!quorum_maybe_transition(quorum, epoch, leader_id, at)) {
         trace_error(env_trace(quorum->env),
-                    "quorum: an answer names node %" PRId32 " as leader of epoch %" PRId32
-                    ", which node %" PRId32 " leads",
-                    leader_id, epoch, quorum->now.leader_id);
+                    "quorum: a response names node %" PRId32 " as leader of epoch %" PRId32
+                    ", but node %" PRId32 " is the known leader",
+                    leader_id, epoch, quorum->election.leader_id);
         return true;
     }
     return quorum->role != role;
 }
 
-static void failed(struct quorum *quorum, struct quorum_peer *peer, enum err error)
+static void on_request_failed(struct quorum *quorum, struct quorum_peer *peer, enum err error)
 {
     if (peer->api_key == API_API_VERSIONS) {
-        quorum_change_failed(quorum, peer, error);
+        quorum_on_api_versions_failed(quorum, peer, error);
     } else if (peer->api_key >= API_ADD_RAFT_VOTER) {
-        quorum_join_failed(quorum, peer, error);
+        quorum_on_join_failed(quorum, peer, error);
     } else if (peer->api_key == API_FETCH || peer->api_key == API_FETCH_SNAPSHOT) {
-        quorum_follow_failed(quorum, peer, error);
+        quorum_on_fetch_failed(quorum, peer, error);
     } else if (peer->api_key == API_VOTE && peer->pre_vote && error == ERR_UNSUPPORTED) {
-        peer->ballot = BALLOT_GRANTED; /* older than KIP-996: it cannot object beforehand */
-        quorum_elect_count(quorum);
+        peer->ballot = BALLOT_GRANTED; /* a voter without KIP-996 support counts as granting */
+        quorum_count_votes(quorum);
     } else if (peer->api_key == API_VOTE && error == ERR_REFUSED) {
-        peer->absent = true;
-        quorum_elect_count(quorum);
+        peer->connection_refused = true;
+        quorum_count_votes(quorum);
     }
 }
 
@@ -91,25 +91,25 @@ void quorum_answered(struct quorum *quorum, uint64_t token, enum err error, cons
     peer->token = 0;
     peer->retry_at_ms = env_now_ms(quorum->env) + quorum->config.retry_backoff_ms;
     if (error == ERR_NONE) {
-        peer->answered_at_ms = env_now_ms(quorum->env);
+        peer->last_response_ms = env_now_ms(quorum->env);
     }
     if (error != ERR_NONE) {
-        failed(quorum, peer, error);
+        on_request_failed(quorum, peer, error);
     } else if (peer->api_key == API_FETCH) {
-        quorum_follow_answered(quorum, peer, response);
+        quorum_on_fetch_response(quorum, peer, response);
     } else if (peer->api_key == API_FETCH_SNAPSHOT) {
-        quorum_download_answered(quorum, peer, response);
+        quorum_on_fetch_snapshot_response(quorum, peer, response);
     } else if (peer->api_key == API_VOTE) {
-        quorum_vote_answered(quorum, peer, response);
+        quorum_on_vote_response(quorum, peer, response);
     } else if (peer->api_key == API_BEGIN_QUORUM_EPOCH) {
-        quorum_announce_answered(quorum, peer, response);
+        quorum_on_begin_epoch_response(quorum, peer, response);
     } else if (peer->api_key == API_API_VERSIONS) {
-        quorum_change_asked(quorum, peer, response);
+        quorum_on_api_versions(quorum, peer, response);
     } else if (peer->api_key >= API_ADD_RAFT_VOTER) {
-        quorum_join_answered(quorum, peer, response);
+        quorum_on_join_response(quorum, peer, response);
     } else {
         ASSERT(peer->api_key == API_END_QUORUM_EPOCH);
-        quorum_renounce_answered(quorum, peer, response);
+        quorum_on_end_epoch_response(quorum, peer, response);
     }
-    quorum_step(quorum);
+    quorum_poll(quorum);
 }

@@ -1,5 +1,5 @@
-/* Whom we may speak to. A place in the table stays one peer's as long as it is used: who holds a
- * pointer to it within a turn may go on. */
+/* The table of nodes that this node can send requests to. Entries never move, so a pointer to a
+ * peer stays valid while the peer is in use. */
 #include <stdio.h>
 #include <string.h>
 
@@ -8,7 +8,7 @@
 int32_t quorum_next_voter(const struct quorum *quorum, int32_t after)
 {
     for (int32_t i = after + 1; i < QUORUM_PEERS_MAX; i++) {
-        if (quorum->peers[i].used && quorum->peers[i].votes) {
+        if (quorum->peers[i].used && quorum->peers[i].is_voter) {
             return i;
         }
     }
@@ -25,7 +25,7 @@ int32_t quorum_next_peer(const struct quorum *quorum, int32_t after)
     return -1;
 }
 
-struct quorum_peer *quorum_contact_of(struct quorum *quorum, int32_t id)
+struct quorum_peer *quorum_find_peer(struct quorum *quorum, int32_t id)
 {
     FOR_EACH_PEER(quorum, i) {
         if (quorum->peers[i].voter.id == id) {
@@ -35,10 +35,10 @@ struct quorum_peer *quorum_contact_of(struct quorum *quorum, int32_t id)
     return NULL;
 }
 
-struct quorum_peer *quorum_peer_of(struct quorum *quorum, int32_t id)
+struct quorum_peer *quorum_find_voter(struct quorum *quorum, int32_t id)
 {
-    struct quorum_peer *peer = quorum_contact_of(quorum, id);
-    return peer != NULL && peer->votes ? peer : NULL;
+    struct quorum_peer *peer = quorum_find_peer(quorum, id);
+    return peer != NULL && peer->is_voter ? peer : NULL;
 }
 
 bool quorum_is_voter(const struct quorum *quorum, int32_t id)
@@ -51,14 +51,14 @@ bool quorum_is_voter(const struct quorum *quorum, int32_t id)
     return false;
 }
 
-struct quorum_peer *quorum_voter_of(struct quorum *quorum, int32_t id,
-                                    const struct uuid *directory_id)
+struct quorum_peer *quorum_find_voter_by_key(struct quorum *quorum, int32_t id,
+                                             const struct uuid *directory_id)
 {
-    struct quorum_peer *peer = quorum_peer_of(quorum, id);
+    struct quorum_peer *peer = quorum_find_voter(quorum, id);
     return peer != NULL && quorum_key_fits(&peer->voter, id, directory_id) ? peer : NULL;
 }
 
-bool quorum_votes(const struct quorum *quorum)
+bool quorum_self_is_voter(const struct quorum *quorum)
 {
     FOR_EACH_VOTER(quorum, i) {
         if (quorum_key_fits(&quorum->peers[i].voter, quorum->config.node_id,
@@ -69,11 +69,11 @@ bool quorum_votes(const struct quorum *quorum)
     return false;
 }
 
-bool quorum_may_stand(const struct quorum *quorum)
+bool quorum_can_be_candidate(const struct quorum *quorum)
 {
     const struct quorum_history *history = &quorum->history;
     size_t count = history->voters_count;
-    if (quorum_votes(quorum)) {
+    if (quorum_self_is_voter(quorum)) {
         return true;
     }
     if (count < 2 || history->voters[count - 1]->offset < quorum->high_watermark) {
@@ -89,7 +89,7 @@ int64_t quorum_answered_at_ms(const struct quorum *quorum, int32_t id)
 {
     FOR_EACH_VOTER(quorum, i) {
         if (quorum->peers[i].voter.id == id) {
-            return quorum->peers[i].answered_at_ms;
+            return quorum->peers[i].last_response_ms;
         }
     }
     return -1;
@@ -101,91 +101,93 @@ static struct quorum_peer *new_peer(struct quorum *quorum)
     for (int32_t i = 0; i < QUORUM_PEERS_MAX && peer == NULL; i++) {
         peer = quorum->peers[i].used ? NULL : &quorum->peers[i];
     }
-    ASSERT(peer != NULL); /* see tidy */
-    *peer = (struct quorum_peer){
-        .used = true, .seen = quorum_not_seen, .heard_at_ms = -1, .answered_at_ms = -1};
+    ASSERT(peer != NULL); /* remove_unused_peers() guarantees a free slot */
+    *peer = (struct quorum_peer){.used = true,
+                                 .progress = quorum_unknown_progress,
+                                 .last_contact_ms = -1,
+                                 .last_response_ms = -1};
     return peer;
 }
 
-/* Who is neither voter nor bootstrap server, nor leads, nor is to be added, is nobody's business
- * any more. */
-static void tidy(struct quorum *quorum)
+/* Keeps only voters, bootstrap servers, the leader and a voter that is being added. */
+static void remove_unused_peers(struct quorum *quorum)
 {
     FOR_EACH_PEER(quorum, i) {
         struct quorum_peer *peer = &quorum->peers[i];
         bool joins = quorum->change.api_key == API_ADD_RAFT_VOTER &&
                      quorum->change.voter.id == peer->voter.id;
-        if (!peer->votes && !peer->bootstrap && !joins && peer->voter.id != quorum->now.leader_id) {
+        if (!peer->is_voter && !peer->bootstrap && !joins &&
+            peer->voter.id != quorum->election.leader_id) {
             peer->used = false;
         }
     }
 }
 
-static void place(struct quorum *quorum, const struct quorum_voter *voter)
+static void add_voter(struct quorum *quorum, const struct quorum_voter *voter)
 {
-    struct quorum_peer *peer = quorum_contact_of(quorum, voter->id);
+    struct quorum_peer *peer = quorum_find_peer(quorum, voter->id);
     if (peer == NULL) {
         peer = new_peer(quorum);
         peer->voter.id = voter->id;
     } else if (!uuid_is_zero(&peer->voter.directory_id) &&
                !uuid_equal(&peer->voter.directory_id, &voter->directory_id)) {
-        /* The node, and another disk: what the one before had, this one has not. */
-        peer->seen = quorum_not_seen;
+        /* The node has a new directory ID, so its previous replica state no longer applies. */
+        peer->progress = quorum_unknown_progress;
         peer->fetched = false;
-        peer->ballot = BALLOT_OPEN;
-        peer->heard_empty = false;
-        peer->epoch_heard = false;
+        peer->ballot = BALLOT_PENDING;
+        peer->has_empty_log = false;
+        peer->epoch_known = false;
     }
     peer->voter = *voter;
-    peer->votes = true;
+    peer->is_voter = true;
     const struct quorum_observer *observer =
-        quorum_observer_of(quorum, voter->id, &voter->directory_id);
+        quorum_find_observer(quorum, voter->id, &voter->directory_id);
     if (observer != NULL && quorum->role == QUORUM_LEADER) {
-        peer->seen = observer->seen;
-        quorum_observer_forget(quorum, observer);
+        peer->progress = observer->progress;
+        quorum_remove_observer(quorum, observer);
     }
 }
 
-void quorum_roster_set(struct quorum *quorum, const struct quorum_voter_set *set)
+void quorum_peers_set_voters(struct quorum *quorum, const struct quorum_voter_set *set)
 {
     ASSERT(set->count >= 0 && set->count <= QUORUM_VOTERS_MAX);
     FOR_EACH_PEER(quorum, i) {
-        quorum->peers[i].votes = false;
+        quorum->peers[i].is_voter = false;
     }
     quorum->voter_count = set->count;
-    tidy(quorum);
+    remove_unused_peers(quorum);
     for (int32_t i = 0; i < set->count; i++) {
-        place(quorum, &set->voters[i]);
+        add_voter(quorum, &set->voters[i]);
     }
-    for (int32_t i = 0; i < QUORUM_PEERS_MAX; i++) { /* who is voter no more begins anew as one */
+    for (int32_t i = 0; i < QUORUM_PEERS_MAX; i++) { /* reset the progress of non-voters */
         struct quorum_peer *peer = &quorum->peers[i];
-        peer->seen = peer->votes ? peer->seen : quorum_not_seen;
-        peer->fetched = peer->fetched && peer->votes;
+        peer->progress = peer->is_voter ? peer->progress : quorum_unknown_progress;
+        peer->fetched = peer->fetched && peer->is_voter;
     }
 }
 
-struct quorum_peer *quorum_roster_meet(struct quorum *quorum, int32_t id,
-                                       const struct quorum_endpoint *at)
+struct quorum_peer *quorum_add_peer(struct quorum *quorum, int32_t id,
+                                    const struct quorum_endpoint *at)
 {
     ASSERT(id >= 0 && id != quorum->config.node_id);
-    struct quorum_peer *peer = quorum_contact_of(quorum, id);
+    struct quorum_peer *peer = quorum_find_peer(quorum, id);
     if (peer == NULL && at == NULL) {
         return NULL;
     }
     if (peer == NULL) {
-        tidy(quorum);
+        remove_unused_peers(quorum);
         peer = new_peer(quorum);
         peer->voter.id = id;
     }
-    /* Where the configuration names the voters, it says where they are. */
-    if (at != NULL && (!peer->votes || quorum_kraft_version(quorum) > 0)) {
+    /* A static voter always keeps its configured address. */
+    if (at != NULL && (!peer->is_voter || quorum_kraft_version(quorum) > 0)) {
         memcpy(peer->voter.host, at->host, sizeof peer->voter.host);
         peer->voter.port = at->port;
     }
     return peer;
 }
 
-static bool our_own(const struct quorum *quorum, const struct quorum_endpoint *at)
+static bool is_local_endpoint(const struct quorum *quorum, const struct quorum_endpoint *at)
 {
     for (int32_t i = 0; i < quorum->config.endpoint_count; i++) {
         if (quorum->config.endpoints[i].port == at->port &&
@@ -196,14 +198,14 @@ static bool our_own(const struct quorum *quorum, const struct quorum_endpoint *a
     return false;
 }
 
-void quorum_roster_init(struct quorum *quorum)
+void quorum_peers_init(struct quorum *quorum)
 {
     const struct quorum_config *config = &quorum->config;
-    quorum->fixed.count = config->voter_count;
-    memcpy(quorum->fixed.voters, config->voters, sizeof quorum->fixed.voters);
-    quorum_roster_set(quorum, &quorum->fixed);
+    quorum->static_voters.count = config->voter_count;
+    memcpy(quorum->static_voters.voters, config->voters, sizeof quorum->static_voters.voters);
+    quorum_peers_set_voters(quorum, &quorum->static_voters);
     for (int32_t i = 0; i < config->bootstrap_count; i++) {
-        if (our_own(quorum, &config->bootstrap[i])) {
+        if (is_local_endpoint(quorum, &config->bootstrap[i])) {
             continue;
         }
         struct quorum_peer *peer = new_peer(quorum);
@@ -216,7 +218,7 @@ void quorum_roster_init(struct quorum *quorum)
 
 bool quorum_leader_endpoint(const struct quorum *quorum, struct quorum_endpoint *out)
 {
-    int32_t id = quorum->now.leader_id;
+    int32_t id = quorum->election.leader_id;
     *out = (struct quorum_endpoint){0};
     if (id >= 0 && id == quorum->config.node_id && quorum->config.endpoint_count > 0) {
         *out = quorum->config.endpoints[0];

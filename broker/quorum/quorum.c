@@ -1,3 +1,4 @@
+/* Opens, closes and frees the quorum, and implements its accessors. */
 #include "broker/quorum/quorum.h"
 
 #include <string.h>
@@ -10,16 +11,14 @@ struct uuid quorum_topic_id(void)
     return uuid_from_number(1);
 }
 
-/* ---- the log's news ---------------------------------------------------------------------------
- */
-
 static void log_written(void *ctx, struct log *log)
 {
     struct quorum *quorum = ctx;
     ASSERT(log == quorum->log);
     if (!quorum->closing) {
-        quorum_history_cut_log(quorum, log_assigned_end(log)); /* a cut may end lower than asked */
-        quorum_serve_parked(quorum);
+        /* A truncation may have ended below the requested offset. */
+        quorum_history_truncate(quorum, log_assigned_end(log));
+        quorum_poll_delayed_fetches(quorum);
     }
 }
 
@@ -27,20 +26,21 @@ static void log_durable(void *ctx, struct log *log)
 {
     struct quorum *quorum = ctx;
     ASSERT(log == quorum->log);
-    quorum_lead_advance(quorum);
-    quorum_follow_advance(quorum);
-    quorum_step(quorum);
+    quorum_leader_update_watermark(quorum);
+    quorum_follower_update_watermark(quorum);
+    quorum_poll(quorum);
 }
 
-static void log_broke(void *ctx, struct log *log, enum err error, const struct err_text *text)
+static void on_log_failed(void *ctx, struct log *log, enum err error, const struct err_text *text)
 {
     (void)log;
     quorum_fail(ctx, error, text);
 }
 
-/* Without `full`: on a full disk metadata waits for room, it is not refused. */
-static const struct log_events log_news = {
-    .written = log_written, .durable = log_durable, .failed = log_broke};
+/* There is no `full` callback, so on a full disk metadata writes wait for space instead of
+ * failing. */
+static const struct log_events metadata_log_events = {
+    .written = log_written, .durable = log_durable, .failed = on_log_failed};
 
 static void log_opened(void *ctx, struct log *log, const struct log_opened *opened)
 {
@@ -49,7 +49,7 @@ static void log_opened(void *ctx, struct log *log, const struct log_opened *open
     quorum->log_opening = false;
     if (quorum->closing) {
         quorum->log_ready = opened->error == ERR_NONE;
-        quorum_close_step(quorum);
+        quorum_try_finish_close(quorum);
         return;
     }
     if (opened->error != ERR_NONE) {
@@ -59,10 +59,10 @@ static void log_opened(void *ctx, struct log *log, const struct log_opened *open
         return;
     }
     quorum->log_ready = true;
-    quorum_snapshots_open(quorum); /* its directory exists now */
+    quorum_snapshots_open(quorum); /* the partition directory now exists */
 }
 
-/* The metadata log keeps everything (snapshots shorten it) and syncs every write. */
+/* The metadata log fsyncs every write. Snapshots replace normal log retention. */
 static struct log_config metadata_log_config(const struct quorum_config *quorum)
 {
     struct log_config config = log_config_default();
@@ -82,9 +82,6 @@ static struct log_config metadata_log_config(const struct quorum_config *quorum)
     return config;
 }
 
-/* ---- life -------------------------------------------------------------------------------------
- */
-
 struct quorum *quorum_open(struct env *env, struct log_dir *dir, const struct quorum_config *config,
                            const struct quorum_events *events, void *ctx)
 {
@@ -97,8 +94,8 @@ struct quorum *quorum_open(struct env *env, struct log_dir *dir, const struct qu
     quorum->events = events;
     quorum->ctx = ctx;
     quorum->role = QUORUM_OPENING;
-    quorum->now = (struct quorum_state){.leader_id = -1, .voted_id = -1};
-    quorum->durable = quorum->now;
+    quorum->election = (struct quorum_election){.leader_id = -1, .voted_id = -1};
+    quorum->durable = quorum->election;
     quorum->high_watermark = -1;
     quorum->leader_watermark = -1;
     quorum->deadline_ms = INT64_MAX;
@@ -106,7 +103,7 @@ struct quorum *quorum_open(struct env *env, struct log_dir *dir, const struct qu
     quorum->told_leader = -1;
     quorum->told_epoch = -1;
     quorum->active_epoch = -1;
-    quorum_roster_init(quorum);
+    quorum_peers_init(quorum);
     if (quorum->config.request_timeout_ms <= 0) {
         quorum->config.request_timeout_ms = 2000;
     }
@@ -122,13 +119,13 @@ struct quorum *quorum_open(struct env *env, struct log_dir *dir, const struct qu
     list_init(&quorum->tasks);
     quorum->asked_at = -1;
     quorum->since_ms = env_now_ms(env);
-    quorum_calls_init(quorum);
-    quorum_deliver_init(quorum);
+    quorum_requests_init(quorum);
+    quorum_listener_init(quorum);
     struct log_config log_config = metadata_log_config(config);
     struct uuid id = quorum_topic_id();
     quorum->log_opening = true;
     quorum->log = log_open(dir, QUORUM_TOPIC, 0, &id, &log_config, ENV_WORKER_META, ENV_WORKER_META,
-                           &log_news, log_opened, quorum);
+                           &metadata_log_events, log_opened, quorum);
     return quorum;
 }
 
@@ -141,7 +138,8 @@ static void log_closed(void *ctx, enum err error, const struct err_text *text)
 {
     struct quorum *quorum = ctx;
     if (error != ERR_NONE) {
-        trace_error(env_trace(quorum->env), "quorum: close the metadata log: %s", text->text);
+        trace_error(env_trace(quorum->env), "quorum: cannot close the metadata log: %s",
+                    text->text);
     }
     close_finished(quorum);
 }
@@ -151,22 +149,22 @@ static void close_posted(struct env_post *post)
     close_finished(CONTAINER_OF(post, struct quorum, pump));
 }
 
-/* Each of the things a close waits for comes through here when it is done. */
-void quorum_close_step(struct quorum *quorum)
+void quorum_try_finish_close(struct quorum *quorum)
 {
     ASSERT(quorum->closing);
-    if (quorum->log_opening || quorum->reading || quorum->scanning || quorum->store.busy ||
-        quorum_calls_busy(quorum) || !list_empty(&quorum->tasks) || quorum->close_begun) {
+    if (quorum->log_opening || quorum->reading || quorum->scanning || quorum->state_file.busy ||
+        quorum_requests_busy(quorum) || !list_empty(&quorum->tasks) || quorum->close_begun) {
         return;
     }
     quorum->close_begun = true;
-    quorum_store_close(quorum);
+    quorum_state_file_close(quorum);
     quorum_tasks_close(quorum);
     if (quorum->log_ready) {
         log_close(quorum->log, log_closed, quorum);
     } else {
         if (quorum->log != NULL) {
-            log_free(quorum->log); /* it did not open; its directory may be closed next */
+            /* The log failed to open. Free it before the caller closes the log directory. */
+            log_free(quorum->log);
             quorum->log = NULL;
         }
         env_post_init(&quorum->pump, close_posted);
@@ -177,28 +175,28 @@ void quorum_close_step(struct quorum *quorum)
 void quorum_close(struct quorum *quorum, void (*done)(void *ctx), void *ctx)
 {
     ASSERT(!quorum->closing);
-    quorum_snapshot_at_stop(quorum);
-    if (quorum->role == QUORUM_LEADER && quorum_has_others(quorum)) {
-        quorum_step_down(quorum, "it stops"); /* EndQuorumEpoch leaves here */
+    quorum_snapshot_on_close(quorum);
+    if (quorum->role == QUORUM_LEADER && quorum_has_remote_voters(quorum)) {
+        quorum_step_down(quorum, "it is shutting down"); /* sends EndQuorumEpoch */
     }
-    quorum_change_end(quorum, KAFKA_NOT_LEADER_OR_FOLLOWER, "this node stops");
+    quorum_change_end(quorum, KAFKA_NOT_LEADER_OR_FOLLOWER, "this node is shutting down");
     quorum->closing = true;
     quorum->closed = done;
     quorum->closed_ctx = ctx;
     quorum->role = QUORUM_RESIGNED;
-    quorum_send_forget(quorum);
-    quorum_serve_end_all(quorum);
-    quorum_calls_refuse(quorum);
+    quorum_abandon_outbound(quorum);
+    quorum_fail_delayed_fetches(quorum);
+    quorum_reject_pending_votes(quorum);
     env_timer_cancel(quorum->env, &quorum->timer);
     env_timer_cancel(quorum->env, &quorum->tend);
     env_post_cancel(quorum->env, &quorum->pump);
-    quorum_own_clear(quorum);
-    quorum_load_drop(quorum);
-    quorum_download_drop(quorum);
+    quorum_clear_batch_cache(quorum);
+    quorum_load_cancel(quorum);
+    quorum_download_cancel(quorum);
     if (quorum->reading && log_read_cancel(&quorum->read)) {
         quorum->reading = false;
     }
-    quorum_close_step(quorum);
+    quorum_try_finish_close(quorum);
 }
 
 void quorum_free(struct quorum *quorum)
@@ -208,25 +206,22 @@ void quorum_free(struct quorum *quorum)
     }
     env_timer_cancel(quorum->env, &quorum->timer);
     env_timer_cancel(quorum->env, &quorum->tend);
-    env_timer_cancel(quorum->env, &quorum->store.retry);
+    env_timer_cancel(quorum->env, &quorum->state_file.retry);
     env_post_cancel(quorum->env, &quorum->pump);
-    quorum_own_clear(quorum);
+    quorum_clear_batch_cache(quorum);
     buf_unref(quorum->chunk);
     env_tasks_free(&quorum->tasks);
-    quorum_load_drop(quorum);
+    quorum_load_cancel(quorum);
     mem_free(quorum->snapshots);
     quorum_history_free(&quorum->history);
     mem_free(quorum->told_voters);
-    bytes_free(&quorum->store.content);
+    bytes_free(&quorum->state_file.content);
     if (quorum->log != NULL) {
         log_free(quorum->log);
     }
-    quorum_calls_free(quorum);
+    quorum_requests_free(quorum);
     mem_free(quorum);
 }
-
-/* ---- looking ----------------------------------------------------------------------------------
- */
 
 enum quorum_role quorum_role(const struct quorum *quorum)
 {
@@ -247,12 +242,12 @@ const char *quorum_role_name(enum quorum_role role)
 
 int32_t quorum_epoch(const struct quorum *quorum)
 {
-    return quorum->now.epoch;
+    return quorum->election.epoch;
 }
 
 int32_t quorum_leader(const struct quorum *quorum)
 {
-    return quorum->now.leader_id;
+    return quorum->election.leader_id;
 }
 
 int64_t quorum_high_watermark(const struct quorum *quorum)
@@ -268,7 +263,8 @@ int64_t quorum_delivered(const struct quorum *quorum)
 bool quorum_caught_up(const struct quorum *quorum)
 {
     bool leads = quorum->role == QUORUM_LEADER;
-    return quorum->delivered == (leads ? quorum_lead_watermark(quorum) : quorum->leader_watermark);
+    return quorum->delivered ==
+           (leads ? quorum_leader_watermark(quorum) : quorum->leader_watermark);
 }
 
 struct log *quorum_log(const struct quorum *quorum)

@@ -1,34 +1,34 @@
-/* quorum: KRaft (KIP-595, KIP-630, KIP-853, KIP-996) over the log __cluster_metadata-0.
+/* The KRaft metadata quorum (KIP-595, KIP-630, KIP-853, KIP-996; Kafka's KafkaRaftClient).
  *
- * It elects, replicates and commits; it knows nothing of what the records mean. News goes up
- * through quorum_events, each in a turn of its own, in the order of the log.
+ * This module elects a leader and replicates the log __cluster_metadata-0, without interpreting
+ * metadata records. It reports to its owner through quorum_events. It has no sockets: requests
+ * leave through quorum_peers and arrive through quorum_submit(). All functions run on the event
+ * loop unless they take a struct env_fs.
  *
- * SAFETY. quorum-state is synced before a vote is asked for or answered and before leadership takes
- * effect. No leader keeps its epoch across a restart. A leader counts itself at its durable end,
- * and a voter where its Fetch says, which is the voter's durable end; it moves the high watermark
- * only by entries of its own epoch, the first of which is its LeaderChange record. Only what is
- * below the high watermark is ever delivered, and nothing below it is ever cut off.
+ * Safety: quorum-state is fsynced before a vote is requested or granted, and before leadership
+ * takes effect. A leader never resumes its epoch after a restart. The high watermark counts only
+ * fsynced records, and advances only once a majority has a record of the leader's own epoch. Only
+ * records below the high watermark are delivered, and they are never truncated.
  *
- * A WIPED DISK. A voter without quorum-state, in a set of several, has no memory of what it
- * promised. It neither votes nor stands, and its fetches do not count for a majority, until every
- * other voter has been heard with an empty log (a new cluster), or every other voter has said which
- * epoch it is in (it may have had our vote for that one) and we hold durably all that is below the
- * high watermark of a leader of no older epoch. Its pre-votes go out meanwhile: they bind nobody
- * and are how empty voters hear of each other. Nobody stands in a new cluster before all may vote,
- * or an election timeout has passed: it must not depend on its first leader.
+ * Wiped disks: a voter without a quorum-state file may have forgotten votes and acknowledged
+ * records. Unless it is the only voter, it does not vote, become a candidate or count toward the
+ * high watermark until one of these conditions holds:
+ *   - Every other voter has reported an empty log, so the cluster is new.
+ *   - Every other voter has reported its epoch, and this node has fsynced the log up to the high
+ *     watermark of a leader whose epoch is at least as high.
+ * Meanwhile the node still sends pre-vote requests, which is how empty voters discover each other.
+ * The first election of a new cluster waits up to one election timeout until all voters can vote,
+ * so that the cluster survives the immediate loss of its first leader.
  *
- * SNAPSHOTS. Now and then its owner is asked for all it holds, which a worker writes to a file; the
- * log's beginning goes once it is too old or too much. Who lacks what is gone fetches a snapshot
- * from the leader instead. A snapshot holds what is committed only, so it may take the log's place
- * wherever it is ahead of it.
+ * Snapshots: the owner periodically supplies its state, which a worker writes to a file. The log
+ * prefix is then deleted by age or size. A replica that needs deleted records fetches a snapshot
+ * instead. A snapshot contains only committed records, so it can replace a log that is behind it.
  *
- * VOTERS. At kraft.version 0 the configuration names them. From version 1 on the log does: a set
- * holds from the moment its record is appended, is taken back when the record is cut off, and
- * overlaps with the one before in every majority, since one voter comes or goes at a time and only
- * once the set before is committed. A voter is then an id with a directory id: the same node with
- * another disk is not that voter.
- *
- * PEERS. The room has no socket: requests go out by quorum_peers, come in by quorum_submit. */
+ * Voters: at kraft.version 0 the voter set is configured statically. At version 1 it is stored in
+ * the log: a set takes effect when its record is appended and is reverted if the record is
+ * truncated. Each change adds or removes one voter, and only after the previous change has
+ * committed, so consecutive majorities overlap. A voter is identified by node ID and directory
+ * ID. */
 #ifndef BROKER_QUORUM_QUORUM_H
 #define BROKER_QUORUM_QUORUM_H
 
@@ -46,31 +46,31 @@
 #define QUORUM_TOPIC "__cluster_metadata"
 
 struct quorum;
-struct describe_quorum_response; /* common/wire/messages.h */
+struct describe_quorum_response; /* defined in common/wire/messages.h */
 
-/* 00000000-0000-0000-0000-000000000001: AAAAAAAAAAAAAAAAAAAAAQ */
+/* Returns the fixed topic ID of __cluster_metadata, AAAAAAAAAAAAAAAAAAAAAQ. */
 struct uuid quorum_topic_id(void);
 
 enum { QUORUM_VOTERS_MAX = 15, QUORUM_ENDPOINTS_MAX = 4 };
 
-/* What this build does of kraft.version (KIP-853). */
+/* The supported levels of kraft.version (KIP-853). */
 enum { QUORUM_KRAFT_VERSION_MIN = 0, QUORUM_KRAFT_VERSION_MAX = 1 };
 
 struct quorum_endpoint {
-    char name[64]; /* of the listener; "" where it does not matter */
+    char name[64]; /* listener name; may be empty */
     char host[256];
     uint16_t port;
 };
 
 struct quorum_voter {
     int32_t id;
-    struct uuid directory_id; /* zero: not known (static voters) */
-    char host[256];           /* of its controller listener */
+    struct uuid directory_id; /* zero if unknown, as for static voters */
+    char host[256];           /* address of the voter's controller listener */
     uint16_t port;
-    /* As its VotersRecord has them, every controller listener; a static voter has none. */
+    /* All controller listeners, as stored in the VotersRecord. Empty for a static voter. */
     struct quorum_endpoint endpoints[QUORUM_ENDPOINTS_MAX];
     int32_t endpoint_count;
-    int16_t min_version; /* of kraft.version, what it supports */
+    int16_t min_version; /* supported range of kraft.version */
     int16_t max_version;
 };
 
@@ -79,22 +79,22 @@ struct quorum_voter_set {
     int32_t count;
 };
 
-/* A request for another node's controller listener. */
+/* An outbound request to another node's controller listener. */
 struct quorum_send {
-    uint64_t token;   /* names it in quorum_answered */
-    int32_t to;       /* a node's id, never our own; below -1: a bootstrap server's place */
-    const char *host; /* good during the call; may differ from the last time */
+    uint64_t token;   /* correlation token for quorum_answered() */
+    int32_t to;       /* destination node ID; values below -1 identify bootstrap servers */
+    const char *host; /* valid during the call; a node's address can change between requests */
     uint16_t port;
     int16_t api_key;
-    int16_t min_version; /* any of these will do */
+    int16_t min_version; /* range of acceptable API versions */
     int16_t max_version;
-    const void *body; /* struct NAME_request; good during the call */
+    const void *body; /* the API's request struct; valid during the call */
     int64_t timeout_ms;
 };
 
 struct quorum_peers {
-    /* The answer, or a failure, comes once by quorum_answered, in a later turn. One that is no
-     * longer waited for is dropped there. Must not call back. */
+    /* Sends a request. The transport must report the response or failure exactly once through
+     * quorum_answered(), after this function has returned. */
     void (*send)(void *ctx, const struct quorum_send *send);
     void *ctx;
 };
@@ -103,28 +103,28 @@ struct quorum_config {
     int32_t node_id;
     struct uuid directory_id;
     char cluster_id[64];
-    char listener[64]; /* the controller listener's name, for DescribeQuorum's nodes */
-    /* Those of the configuration: they hold until the log names others. Either these or bootstrap
-     * servers are needed, unless a bootstrap snapshot names voters. */
+    char listener[64]; /* controller listener name */
+    /* controller.quorum.voters, used until the log contains a VotersRecord. Either these or
+     * bootstrap servers are required, unless a bootstrap snapshot lists the voters. */
     struct quorum_voter voters[QUORUM_VOTERS_MAX];
     int32_t voter_count;
-    /* controller.quorum.bootstrap.servers: asked for the leader where nobody else is known. */
+    /* controller.quorum.bootstrap.servers, used to discover the leader. */
     struct quorum_endpoint bootstrap[QUORUM_VOTERS_MAX];
     int32_t bootstrap_count;
-    /* Our own controller listeners as others reach them, `listener` the first. */
+    /* This node's advertised controller listeners. The first is the one named `listener`. */
     struct quorum_endpoint endpoints[QUORUM_ENDPOINTS_MAX];
     int32_t endpoint_count;
-    bool may_vote;               /* a controller: it may be made a voter */
+    bool may_vote;               /* this node is a controller, so it can become a voter */
     bool auto_join;              /* controller.quorum.auto.join.enable (KIP-1186) */
-    struct quorum_peers peers;   /* a lone voter needs none */
+    struct quorum_peers peers;   /* the transport; optional in a single-node quorum */
     int32_t election_timeout_ms; /* controller.quorum.election.timeout.ms */
     int32_t fetch_timeout_ms;    /* controller.quorum.fetch.timeout.ms */
     int32_t election_backoff_max_ms;
     int32_t request_timeout_ms;  /* controller.quorum.request.timeout.ms; 0 = 2000 */
     int32_t retry_backoff_ms;    /* controller.quorum.retry.backoff.ms; 0 = 20 */
-    uint32_t replay_chunk_bytes; /* read and delivered in one turn; 0 = 64 KiB */
+    uint32_t replay_chunk_bytes; /* bytes read and delivered per callback; 0 = 64 KiB */
     int64_t
-        snapshot_bytes; /* metadata.log.max.record.bytes.between.snapshots; 0: none are written */
+        snapshot_bytes; /* metadata.log.max.record.bytes.between.snapshots; 0 disables snapshots */
     int64_t snapshot_interval_ms; /* metadata.log.max.snapshot.interval.ms; 0: by bytes only */
     int64_t retention_bytes;      /* metadata.max.retention.bytes, log and snapshots; -1 no limit */
     int64_t retention_ms;         /* metadata.max.retention.ms, of snapshots; -1 no limit */
@@ -134,73 +134,76 @@ struct quorum_config {
     int32_t fetch_snapshot_bytes; /* controller.quorum.fetch.snapshot.max.bytes; 0 = 1 MiB */
 };
 
-/* KafkaRaftClient's states. A node that is no voter is unattached or a follower. */
+/* The states of Kafka's QuorumState. An observer is normally unattached or a follower. */
 enum quorum_role {
     QUORUM_OPENING,
     QUORUM_UNATTACHED,
-    QUORUM_VOTED,       /* unattached, its vote of this epoch given */
-    QUORUM_PROSPECTIVE, /* asks whether it could win, before it raises the epoch (KIP-996) */
+    QUORUM_VOTED,       /* unattached, and has voted in this epoch */
+    QUORUM_PROSPECTIVE, /* requests pre-votes before it increments the epoch (KIP-996) */
     QUORUM_CANDIDATE,
     QUORUM_LEADER,
     QUORUM_FOLLOWER,
     QUORUM_RESIGNED
 };
 
-/* Committed record batches (magic 2), whole, control batches among them. */
+/* One or more complete, committed v2 record batches, including control batches. */
 struct quorum_committed {
-    const uint8_t *batches; /* good during the call */
+    const uint8_t *batches; /* valid only during the callback */
     size_t size_bytes;
     int64_t base_offset;
     int64_t last_offset;
 };
 
-/* A piece of a snapshot: record batches, whole, control batches among them, whose own offsets mean
- * nothing. From the first to the last piece they say all there is to know of what the log held up
- * to and including last_offset: whatever was delivered before is replaced. */
+/* One chunk of a snapshot: complete record batches, including control batches, whose offsets are
+ * unrelated to log offsets. Together the chunks describe the state up to and including last_offset,
+ * and replace everything delivered earlier. */
 struct quorum_snapshot_part {
-    const uint8_t *batches; /* good during the call */
+    const uint8_t *batches; /* valid only during the callback */
     size_t size_bytes;
-    bool first; /* also of a newer one, before the last piece of an older */
+    bool first; /* starts a snapshot; discard any partially loaded one */
     bool last;
     int64_t last_offset;
-    int32_t epoch;        /* of that record */
-    int64_t timestamp_ms; /* of that record */
+    int32_t epoch;        /* taken from the record at last_offset */
+    int64_t timestamp_ms; /* taken from the record at last_offset */
 };
 
-/* Every call comes in a turn of its own; a callee may call quorum_append and the readers, not
- * quorum_free. */
+/* Callbacks to the quorum's owner (Kafka's RaftClient.Listener). They may call quorum_append() and
+ * the accessors, but not quorum_free(). */
 struct quorum_events {
-    /* The log and quorum-state are read (or not: then nothing else follows). */
+    /* The log and quorum-state have been loaded. If `error` is set, no other callback follows. */
     void (*opened)(void *ctx, enum err error, const struct err_text *text);
-    /* In order, from the log's start or from where the last snapshot ended, no gap, nothing twice.
-     */
+    /* Delivers committed batches in order, without gaps or duplicates, starting at the log start
+     * offset or at the end of the last delivered snapshot. */
     void (*committed)(void *ctx, const struct quorum_committed *committed);
-    /* leader_id -1: none known. */
+    /* The leader or epoch changed. leader_id is -1 if the leader is unknown. */
     void (*leader_changed)(void *ctx, int32_t leader_id, int32_t epoch);
-    /* This node leads `epoch`, its LeaderChange record is committed and everything up to it has
-     * been delivered: now it may decide and quorum_append. */
+    /* This node is the leader of `epoch`, and everything up to its LeaderChange record is committed
+     * and delivered. The owner may now call quorum_append(). */
     void (*activated)(void *ctx, int32_t epoch);
-    /* After activated only: it leads `epoch` no more; what it appended and has not seen committed
-     * may or may not survive. */
+    /* This node lost the leadership reported by `activated`. Its uncommitted records may or may not
+     * survive. */
     void (*deactivated)(void *ctx, int32_t epoch);
-    /* The log or quorum-state could not be written: this node takes no part any more. */
+    /* A fatal error, such as a storage failure, occurred. This node has left the quorum. */
     void (*failed)(void *ctx, enum err error, const struct err_text *text);
-    /* At the start, and when this node was too far behind its leader. Never while it leads. */
+    /* Delivers a snapshot chunk, at startup or after this node fetched a snapshot. Never called on
+     * an active leader. */
     void (*snapshot)(void *ctx, const struct quorum_snapshot_part *part);
-    /* All that was delivered so far should be written: answered by quorum_snapshot, within the call
-     * or not at all (then asked again after what is delivered next). */
+    /* A snapshot is due. The owner either calls quorum_snapshot() within this callback, or declines
+     * and is called again after the next delivery. */
     void (*snapshot_due)(void *ctx);
 };
 
-/* Opens the log in `dir` (which stays the caller's), reads or makes quorum-state, and takes part.
- */
+/* Starts to open the metadata log and quorum-state in `dir`, then joins the quorum. The result is
+ * reported through events->opened. `config` is copied; `dir` and `events` must outlive the
+ * quorum. */
 struct quorum *quorum_open(struct env *env, struct log_dir *dir, const struct quorum_config *config,
                            const struct quorum_events *events, void *ctx);
-/* Steps down (a leader sends EndQuorumEpoch and waits for no answer), answers what is parked,
- * closes the log. May ask for a last snapshot within the call, and waits until it is written.
- * `done` in a later turn; no other event follows. */
+/* Shuts down: a leader sends EndQuorumEpoch without waiting for responses, pending requests are
+ * completed, and the log is closed. May invoke snapshot_due synchronously, and then waits for that
+ * snapshot to be written. `done` runs later and is the last callback. */
 void quorum_close(struct quorum *quorum, void (*done)(void *ctx), void *ctx);
-/* Memory only: after close, after a failed opening, or in a crash. */
+/* Frees memory without I/O. Call it after quorum_close() completes, after opening failed, or after
+ * a simulated crash. Accepts NULL. */
 void quorum_free(struct quorum *quorum);
 
 /* `record` is a framed metadata record, valid until the call returns. The records of a snapshot all
@@ -213,100 +216,95 @@ typedef void quorum_inspect_fn(void *ctx, const void *record, size_t size_bytes,
 enum err quorum_inspect(struct env_fs *fs, const char *dir, quorum_inspect_fn *visit, void *ctx,
                         struct err_text *text);
 
-/* ---- leading ----------------------------------------------------------------------------------
- */
-
 struct quorum_record {
-    const void *data; /* the value: a framed metadata record */
+    const void *data; /* the record value: a framed metadata record */
     size_t size_bytes;
 };
 
-/* Appends the records as one batch, which commits as a whole or not at all. *last_offset gets the
- * offset of the last one; the caller may act on it once `committed` has passed it. ERR_STALE: this
- * node does not lead `epoch` (any more). ERR_TOO_LARGE: the batch exceeds 8 MiB (split it, in a
- * metadata transaction). */
+/* Copies the records into one batch, which commits atomically, and appends it. Sets *last_offset to
+ * the offset of the last record; the batch is committed when events->committed reaches that offset.
+ *
+ * Errors: ERR_STALE if this node is not the leader of `epoch`; ERR_TOO_LARGE if the batch exceeds 8
+ * MiB (use a metadata transaction); ERR_IO if the log rejects it. */
 enum err quorum_append(struct quorum *quorum, int32_t epoch, const struct quorum_record *records,
                        size_t count, int64_t *last_offset, struct err_text *text);
 /* The offset the next appended record will get. */
 int64_t quorum_next_offset(const struct quorum *quorum);
-/* Steps down on the caller's wish (a decision failed half way, a controlled stop). */
+/* Resigns if this node is the leader of `epoch`; otherwise does nothing. `why` is logged. */
 void quorum_resign(struct quorum *quorum, int32_t epoch, const char *why);
 
-/* ---- snapshots --------------------------------------------------------------------------------
- */
-
-/* All that was delivered up to now, as framed records. */
+/* An immutable copy of the owner's state as of the last delivered record. */
 struct quorum_snapshot_source {
-    /* On a worker, while the core goes on: hands every record to `put`; ends at once with what it
-     * returns unless that is ERR_NONE. */
+    /* Passes each framed metadata record to `put`, stopping at the first error, which it returns.
+     * Runs on a worker thread, concurrently with the event loop. */
     enum err (*write)(const void *state,
                       enum err (*put)(void *to, const void *record, size_t size_bytes), void *to);
-    void (*release)(void *state); /* on the core, in any case */
+    void (*release)(void *state); /* always called, on the event loop */
     void *state;
-    int64_t timestamp_ms; /* of the last record it holds */
+    int64_t timestamp_ms; /* timestamp of the last record included */
 };
 
-/* In answer to snapshot_due. */
+/* Starts writing a snapshot and takes ownership of source->state. Call only from snapshot_due. */
 void quorum_snapshot(struct quorum *quorum, const struct quorum_snapshot_source *source);
 
-/* ---- peers ------------------------------------------------------------------------------------
- */
-
-/* `response` (struct NAME_response of the request sent) is read during the call; NULL with an
- * error. After ERR_REFUSED from its leader a follower requests pre-votes at once. That is harmless
- * if only the address is wrong: voters that still reach the leader reject them (KIP-996).
- * ERR_UNSUPPORTED says that there is no common version. Not from within quorum_peers.send. */
+/* Reports the result of an outbound request. `response` is the API's response struct, read only
+ * during the call, or NULL on error. Stale tokens are ignored.
+ *
+ * ERR_UNSUPPORTED means that the nodes share no API version. After ERR_REFUSED from its leader, a
+ * follower requests pre-votes immediately. That is harmless if only the address is wrong, because
+ * voters that still reach the leader reject them (KIP-996). */
 void quorum_answered(struct quorum *quorum, uint64_t token, enum err error, const void *response);
 
 /* Transitional alias; the struct is defined in common/wire/api_call.h. */
 #define quorum_call api_call
 
+/* Returns true if quorum_submit() accepts this API. */
 bool quorum_handles(int16_t api_key);
-void quorum_submit(struct quorum *quorum, struct quorum_call *call);
-/* `done` will not come (the asker is gone). Harmless after `done`. */
-void quorum_cancel(struct quorum *quorum, struct quorum_call *call);
+/* Handles Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch, FetchSnapshot, AddRaftVoter,
+ * RemoveRaftVoter or UpdateRaftVoter. The caller authorizes the request, which is read only during
+ * this call. call->done runs once, later, and must not free the quorum. The caller then owns the
+ * reference in call->records, if any. */
+void quorum_submit(struct quorum *quorum, struct api_call *call);
+/* Cancels a request, so that `done` is not called. Does nothing if the request has completed. */
+void quorum_cancel(struct quorum *quorum, struct api_call *call);
 
-/* ---- voters -----------------------------------------------------------------------------------
- */
-
-/* Raises kraft.version from 0 to `level` (UpdateFeatures), as the leader of `epoch`: the log names
- * the voters from then on. Kafka's code with words, or 0; `validate_only`: nothing is appended. */
+/* Upgrades kraft.version from 0 to `level` (UpdateFeatures), which moves the voter set into the
+ * log. This node must be the leader of `epoch`. Returns a Kafka error code, with a message in
+ * `text`. Appends nothing if validate_only is set. */
 int16_t quorum_upgrade(struct quorum *quorum, int32_t epoch, int16_t level, bool validate_only,
                        struct err_text *text);
-/* Writes 00000000000000000000-0000000000.checkpoint below `dir`, on a worker: the voters a new
- * cluster begins with (Kafka's Formatter). Durable when it returns. */
+/* Writes and fsyncs the bootstrap snapshot 00000000000000000000-0000000000.checkpoint, which lists
+ * a new cluster's initial voters, in log directory `dir` (Kafka's Formatter). Runs on a worker
+ * thread. now_ms is Unix time. Returns file system errors. */
 enum err quorum_format(struct env_fs *fs, const char *dir, const struct quorum_voter_set *voters,
                        int64_t now_ms, struct err_text *text);
-
-/* ---- looking ----------------------------------------------------------------------------------
- */
 
 enum quorum_role quorum_role(const struct quorum *quorum);
 const char *quorum_role_name(enum quorum_role role);
 int32_t quorum_epoch(const struct quorum *quorum);
-int32_t quorum_leader(const struct quorum *quorum);         /* -1: none known */
-int64_t quorum_high_watermark(const struct quorum *quorum); /* -1: not known yet */
+int32_t quorum_leader(const struct quorum *quorum);         /* -1 if unknown */
+int64_t quorum_high_watermark(const struct quorum *quorum); /* -1 if unknown */
 int64_t quorum_delivered(const struct quorum *quorum);      /* one past the last delivered offset */
 /* True if the delivered records end at the leader's high watermark as last reported, so that they
  * describe the current state of the cluster and not a point in its history. */
 bool quorum_caught_up(const struct quorum *quorum);
-/* Its disk is full, and records or an epoch could not be written: nothing new is delivered. */
+/* Returns true if a full disk is blocking a write to the metadata log or quorum-state. */
 bool quorum_lacks_room(const struct quorum *quorum);
 struct log *quorum_log(const struct quorum *quorum); /* NULL while opening */
 
-/* When that voter last answered anything (env_now_ms): its process was alive. -1: never, or it is
- * no voter. */
+/* Returns the monotonic time of the last response from voter `id`, or -1 if it has never responded
+ * or is not a voter. */
 int64_t quorum_answered_at_ms(const struct quorum *quorum, int32_t id);
 
-/* The leader's controller listener; false when no leader is known. */
+/* Gets the leader's controller listener. Returns false if the leader or its address is unknown. */
 bool quorum_leader_endpoint(const struct quorum *quorum, struct quorum_endpoint *out);
-/* kraft.version and the voters as the log has them, committed or not. */
+/* These return the latest kraft.version and voter set, which may be uncommitted. The set is
+ * borrowed; do not keep it across event-loop callbacks. */
 int16_t quorum_kraft_version(const struct quorum *quorum);
 const struct quorum_voter_set *quorum_voters(const struct quorum *quorum);
 
-/* Fills a DescribeQuorum response for __cluster_metadata-0, memory from `arena`: voters and
- * observers with their log ends and times, as only the leader knows them; elsewhere
- * NOT_LEADER_OR_FOLLOWER with the leader. */
+/* Fills a DescribeQuorum response for __cluster_metadata-0, allocating from `arena`. A node that is
+ * not the leader sets NOT_LEADER_OR_FOLLOWER and the current leader's ID. */
 void quorum_describe(struct quorum *quorum, int16_t version,
                      struct describe_quorum_response *response, struct arena *arena);
 

@@ -1,15 +1,16 @@
 /* Inside room quorum: the state machine's data.
  *
- * Files: quorum.c (life and looking), role.c (roles and what moves between them), tick.c (what is
+ * Files: quorum.c (life and looking), role.c (roles and what moves between them), poll.c (what is
  * due now, and the timer), candidate.c (votes asked for), handle_vote.c (Vote, BeginQuorumEpoch,
- * EndQuorumEpoch served), leader.c (appending, high watermark, duties of a leader), handle_fetch.c (Fetch
- * served), follower.c (Fetch asked), outbound.c (requests out, answers in), dispatch.c (requests in, answers
- * out), listener.c (news upward), state_file.c (the quorum-state file), batch.c (record batches),
- * observers.c (who fetches), describe.c, snapshot_job.c (jobs), snapshot_retention.c (which there are),
- * snapshot_write.c, snapshot_load.c (told upward), handle_fetch_snapshot.c, snapshot_fetch.c,
- * snapshot_file.c, voters.c (sets of voters, their records), voter_history.c (which set holds, by
- * offset), voter_recovery.c (the log is looked through for them), peer_table.c (whom we speak to), handle_voter_change.c (Add,
- * Remove and UpdateRaftVoter served), auto_join.c (asked), kraft_version.c (kraft.version 0 to 1), format.c.
+ * EndQuorumEpoch served), leader.c (appending, high watermark, duties of a leader), handle_fetch.c
+ * (Fetch served), follower.c (Fetch asked), outbound.c (requests out, answers in), dispatch.c
+ * (requests in, answers out), listener.c (news upward), state_file.c (the quorum-state file),
+ * batch.c (record batches), observers.c (who fetches), describe.c, snapshot_job.c (jobs),
+ * snapshot_retention.c (which there are), snapshot_write.c, snapshot_load.c (told upward),
+ * handle_fetch_snapshot.c, snapshot_fetch.c, snapshot_file.c, voters.c (sets of voters, their
+ * records), voter_history.c (which set holds, by offset), voter_recovery.c (the log is looked
+ * through for them), peer_table.c (whom we speak to), handle_voter_change.c (Add, Remove and
+ * UpdateRaftVoter served), auto_join.c (asked), kraft_version.c (kraft.version 0 to 1), format.c.
  */
 #ifndef BROKER_QUORUM_QUORUM_INTERNAL_H
 #define BROKER_QUORUM_QUORUM_INTERNAL_H
@@ -69,12 +70,12 @@ struct quorum_snapshot {
     struct quorum_snapshot_id id;
     int64_t size_bytes;
     int64_t timestamp_ms;    /* of the last record it stands for */
-    int64_t wanted_until_ms; /* somebody fetches it: it stays until then */
+    int64_t pinned_until_ms; /* somebody fetches it: it stays until then */
 };
 
 /* A snapshot that is being told upward. */
 struct quorum_load {
-    bool wanted;
+    bool active;
     struct quorum_snapshot snapshot;
     int64_t at; /* told so far, in bytes */
     struct env_file *file;
@@ -93,7 +94,7 @@ struct quorum_download {
 };
 
 /* What quorum-state says: an election's outcome as far as this node knows it. */
-struct quorum_state {
+struct quorum_election {
     int32_t epoch;
     int32_t leader_id;              /* -1 none */
     int32_t voted_id;               /* -1 none */
@@ -126,47 +127,47 @@ struct quorum_history {
 /* One change of the voters at a time, until it is committed or its time is over. */
 struct quorum_change {
     int16_t api_key;                /* 0: none is pending */
-    struct quorum_waiting *waiting; /* NULL: answered, or nobody waits any more */
+    struct quorum_pending *pending; /* NULL: answered, or nobody waits any more */
     struct quorum_voter voter;      /* to be added */
-    bool ask;                       /* its ApiVersions are not known yet */
-    bool at_once;                   /* answered when the record is appended */
+    bool awaiting_versions;         /* its ApiVersions are not known yet */
+    bool ack_on_append;             /* answered when the record is appended */
     int64_t offset;                 /* of the record; -1 not appended yet */
     int64_t deadline_ms;
 };
 
 /* One file operation on quorum-state; a newer state waits until it is done. Every state written has
  * a number: what must not happen before a state is durable waits for its number. */
-struct quorum_store {
+struct quorum_state_file {
     struct env_timer retry; /* the disk is full */
-    bool said_full;
+    bool disk_full;
     struct env_job job;
     struct quorum *quorum;
     struct env_lane *lane;
     char path[1024];
     bool busy;
     bool reading;
-    struct quorum_state writing; /* what the running write holds */
-    uint64_t writing_number;
-    bool again;           /* the state moved on meanwhile */
+    struct quorum_election writing; /* what the running write holds */
+    uint64_t writing_sequence;
+    bool dirty;           /* the state moved on meanwhile */
     struct bytes content; /* read, or to be written */
     enum err error;
     struct err_text text;
 };
 
 /* A batch this leader appended, kept until it is committed so that it need not be read back. */
-struct quorum_own_batch {
+struct quorum_cached_batch {
     struct list node;
     struct buf *buf;
     int64_t base_offset;
     int64_t last_offset;
 };
 
-enum quorum_ballot { BALLOT_OPEN, BALLOT_GRANTED, BALLOT_REFUSED };
+enum quorum_ballot { BALLOT_PENDING, BALLOT_GRANTED, BALLOT_REJECTED };
 
 /* Who fetches, as its leader sees it; -1: not known. */
-struct quorum_seen {
+struct quorum_progress {
     int64_t end_offset;        /* all below it has the one who fetches */
-    int64_t leader_end;        /* of our log, then */
+    int64_t leader_end_offset; /* of our log, then */
     int64_t last_fetch_ms;     /* wall */
     int64_t last_caught_up_ms; /* wall */
     struct uuid directory_id;  /* as its Fetch says; zero: it does not */
@@ -175,26 +176,26 @@ struct quorum_seen {
 struct quorum_observer {
     int32_t id;            /* with seen.directory_id: a replica */
     int64_t fetched_at_ms; /* env_now_ms */
-    struct quorum_seen seen;
+    struct quorum_progress progress;
 };
 
 /* Whom we may speak to: a voter, ourselves among them, a bootstrap server, a leader that is no
  * voter as far as we know, one that is to become a voter. */
 struct quorum_peer {
     bool used;
-    bool votes;
+    bool is_voter;
     bool bootstrap;
-    struct quorum_voter voter; /* no voter: id, host and port only */
-    struct quorum_seen seen;   /* as its leader sees it */
-    bool fetched;              /* since the majority was last counted */
-    int64_t heard_at_ms;       /* env_now_ms; by the leader of this epoch; -1 never */
-    int64_t answered_at_ms;    /* env_now_ms; anything we asked; -1 never */
-    bool told;                 /* EndQuorumEpoch answered */
+    struct quorum_voter voter;       /* no voter: id, host and port only */
+    struct quorum_progress progress; /* as its leader sees it */
+    bool fetched;                    /* since the majority was last counted */
+    int64_t last_contact_ms;         /* env_now_ms; by the leader of this epoch; -1 never */
+    int64_t last_response_ms;        /* env_now_ms; anything we asked; -1 never */
+    bool acked_end_epoch;            /* EndQuorumEpoch answered */
     /* As one who stands sees it. */
     enum quorum_ballot ballot;
-    bool absent;      /* its machine says that no process is there to be asked */
-    bool heard_empty; /* it asked for a vote with an empty log */
-    bool epoch_heard; /* it has told which epoch it is in: see "A wiped disk" */
+    bool connection_refused; /* its machine says that no process is there to be asked */
+    bool has_empty_log;      /* it asked for a vote with an empty log */
+    bool epoch_known;        /* it has told which epoch it is in: see "A wiped disk" */
     /* The request it has not answered: 0 none. */
     uint64_t token;
     int16_t api_key;
@@ -203,18 +204,18 @@ struct quorum_peer {
 };
 
 /* A call that cannot be answered yet, or whose answer is on its way up. */
-struct quorum_waiting {
+struct quorum_pending {
     struct list node; /* quorum->parked, ->serving, ->unsynced or ->answered */
     struct quorum *quorum;
-    struct quorum_call *call;
-    struct buf *records;   /* of the answer */
-    uint64_t state_number; /* unsynced: of the state that must be durable first */
+    struct api_call *call;
+    struct buf *records;     /* of the answer */
+    uint64_t state_sequence; /* unsynced: of the state that must be durable first */
     /* A parked Fetch. */
     int32_t epoch;
     int64_t fetch_offset;
     int64_t known_high_watermark; /* what the asker has; INT64_MAX: it cannot say */
     uint32_t max_bytes;
-    int64_t until_ms;
+    int64_t deadline_ms;
     bool reading;
     struct log_read read;
     struct quorum_task *task; /* of a FetchSnapshot: reads the piece */
@@ -239,16 +240,16 @@ struct quorum {
     void *closed_ctx;
 
     enum quorum_role role;
-    struct quorum_state now;     /* in memory */
-    struct quorum_state durable; /* on disk */
+    struct quorum_election election; /* in memory */
+    struct quorum_election durable;  /* on disk */
     uint64_t now_number;
     uint64_t durable_number;
-    struct quorum_store store;
+    struct quorum_state_file state_file;
     struct quorum_peer peers[QUORUM_PEERS_MAX];
     int32_t voter_count; /* of peers */
     struct quorum_history history;
-    struct quorum_voter_set fixed; /* the configuration's */
-    struct log_read scan;          /* while opening */
+    struct quorum_voter_set static_voters; /* the configuration's */
+    struct log_read scan;                  /* while opening */
     bool scanning;
     struct quorum_change change; /* of a leader */
     /* Of a leader at version 0: what the voters have told of themselves (KRaftVersionUpgrade). */
@@ -257,7 +258,7 @@ struct quorum {
     bool updated;         /* this leader knows of us */
     struct quorum_observer observers[QUORUM_OBSERVERS_MAX]; /* of a leader */
     int32_t observer_count;
-    bool proven;              /* may vote and stand: see "A wiped disk" */
+    bool voting_enabled;      /* may vote and stand: see "A wiped disk" */
     bool won;                 /* a candidate that has its majority; it leads once that is durable */
     bool lost;                /* a candidate that waits before it tries again */
     bool fetched;             /* a follower that has heard from its leader */
@@ -270,7 +271,7 @@ struct quorum {
     int64_t leader_watermark; /* what our leader said last; -1 nothing */
     int64_t epoch_start_offset; /* of this leader's LeaderChange record; -1 when not leading */
     uint64_t last_token;
-    struct env_timer timer; /* quorum_step */
+    struct env_timer timer; /* quorum_poll */
 
     /* Calls. */
     struct list parked;
@@ -291,7 +292,7 @@ struct quorum {
     int32_t told_epoch;
     int32_t active_epoch; /* told `activated` for it; -1 none */
     int64_t delivered;    /* one past the last delivered offset */
-    struct list own;      /* struct quorum_own_batch, by offset */
+    struct list own;      /* struct quorum_cached_batch, by offset */
     struct log_read read;
     bool reading;
     struct buf *chunk; /* read and waiting to be delivered */
@@ -316,16 +317,16 @@ struct quorum {
 };
 
 /* quorum.c */
-void quorum_close_step(struct quorum *quorum); /* something a close waited for is done */
+void quorum_try_finish_close(struct quorum *quorum); /* something a close waited for is done */
 
 /* role.c */
-void quorum_state_ready(struct quorum *quorum);
-void quorum_state_stored(struct quorum *quorum);
+void quorum_on_state_loaded(struct quorum *quorum);
+void quorum_on_state_persisted(struct quorum *quorum);
 void quorum_fail(struct quorum *quorum, enum err error, const struct err_text *text);
 /* In a set of several: the others must be asked. */
-bool quorum_has_others(const struct quorum *quorum);
+bool quorum_has_remote_voters(const struct quorum *quorum);
 /* What is in memory is on disk. */
-bool quorum_settled(const struct quorum *quorum);
+bool quorum_state_is_durable(const struct quorum *quorum);
 void quorum_become_unattached(struct quorum *quorum, int32_t epoch);
 void quorum_become_follower(struct quorum *quorum, int32_t epoch, int32_t leader_id);
 void quorum_become_voted(struct quorum *quorum, int32_t candidate_id, struct uuid directory_id);
@@ -333,190 +334,193 @@ void quorum_become_prospective(struct quorum *quorum);
 void quorum_become_candidate(struct quorum *quorum);
 void quorum_become_leader(struct quorum *quorum);
 void quorum_step_down(struct quorum *quorum, const char *why);
-void quorum_lead_alone(struct quorum *quorum);
+void quorum_become_sole_leader(struct quorum *quorum);
 /* Someone named `leader_id` (-1: none) as the leader of `epoch`, which is not below ours, and
  * perhaps where it is (`at`, else NULL). False when that contradicts what we know. */
-bool quorum_learn(struct quorum *quorum, int32_t epoch, int32_t leader_id,
-                  const struct quorum_endpoint *at);
+bool quorum_maybe_transition(struct quorum *quorum, int32_t epoch, int32_t leader_id,
+                             const struct quorum_endpoint *at);
 /* The voters are others now: in the role we are in. */
-void quorum_state_revote(struct quorum *quorum, bool voted_before);
-void quorum_prove(struct quorum *quorum, const char *why);
+void quorum_on_voters_changed(struct quorum *quorum, bool voted_before);
+void quorum_enable_voting(struct quorum *quorum, const char *why);
 int64_t quorum_random_ms(struct quorum *quorum, int64_t at_least, int64_t below);
 
-/* tick.c */
-void quorum_step(struct quorum *quorum);
+/* poll.c */
+void quorum_poll(struct quorum *quorum);
 
 /* candidate.c */
-void quorum_elect_start(struct quorum *quorum);
-void quorum_elect_ask(struct quorum *quorum);
-void quorum_elect_count(struct quorum *quorum);
-void quorum_vote_answered(struct quorum *quorum, struct quorum_peer *peer, const void *response);
+void quorum_reset_ballots(struct quorum *quorum);
+void quorum_request_votes(struct quorum *quorum);
+void quorum_count_votes(struct quorum *quorum);
+void quorum_on_vote_response(struct quorum *quorum, struct quorum_peer *peer, const void *response);
 
 /* handle_vote.c */
-void quorum_serve_vote(struct quorum *quorum, struct quorum_waiting *waiting);
-void quorum_serve_begin(struct quorum *quorum, struct quorum_waiting *waiting);
-void quorum_serve_end(struct quorum *quorum, struct quorum_waiting *waiting);
+void quorum_handle_vote(struct quorum *quorum, struct quorum_pending *pending);
+void quorum_handle_begin_epoch(struct quorum *quorum, struct quorum_pending *pending);
+void quorum_handle_end_epoch(struct quorum *quorum, struct quorum_pending *pending);
 
 /* handle_fetch.c */
-void quorum_serve_fetch(struct quorum *quorum, struct quorum_waiting *waiting);
+void quorum_handle_fetch(struct quorum *quorum, struct quorum_pending *pending);
 /* Something moved: answers the parked fetches it concerns. */
-void quorum_serve_parked(struct quorum *quorum);
+void quorum_poll_delayed_fetches(struct quorum *quorum);
 /* We lead no more. */
-void quorum_serve_end_all(struct quorum *quorum);
+void quorum_fail_delayed_fetches(struct quorum *quorum);
 /* Kafka's code for who asks what only the leader of `epoch` may answer. */
-int16_t quorum_judge_fetch(const struct quorum *quorum, int32_t epoch);
+int16_t quorum_validate_leader_epoch(const struct quorum *quorum, int32_t epoch);
 /* The high watermark as a leader may give it out: -1 before it covers an entry of its own epoch. */
-int64_t quorum_lead_watermark(const struct quorum *quorum);
+int64_t quorum_leader_watermark(const struct quorum *quorum);
 
 /* follower.c */
-void quorum_follow_fetch(struct quorum *quorum, struct quorum_peer *peer);
-void quorum_follow_answered(struct quorum *quorum, struct quorum_peer *peer, const void *response);
-void quorum_follow_failed(struct quorum *quorum, struct quorum_peer *peer, enum err error);
+void quorum_send_fetch(struct quorum *quorum, struct quorum_peer *peer);
+void quorum_on_fetch_response(struct quorum *quorum, struct quorum_peer *peer,
+                              const void *response);
+void quorum_on_fetch_failed(struct quorum *quorum, struct quorum_peer *peer, enum err error);
 /* Of who must not vote yet: asks every voter that has not told its epoch. */
-void quorum_follow_ask_epochs(struct quorum *quorum);
+void quorum_probe_voter_epochs(struct quorum *quorum);
 /* The log became durable, or the leader spoke: moves the high watermark. */
-void quorum_follow_advance(struct quorum *quorum);
+void quorum_follower_update_watermark(struct quorum *quorum);
 
 /* outbound.c */
 bool quorum_may_send(const struct quorum *quorum, const struct quorum_peer *peer);
 void quorum_send(struct quorum *quorum, struct quorum_peer *peer, int16_t api_key,
                  int16_t min_version, int16_t max_version, const void *body);
-void quorum_send_forget(struct quorum *quorum); /* what is under way concerns us no more */
+void quorum_abandon_outbound(struct quorum *quorum); /* what is under way concerns us no more */
 /* What every answer says first. True: it is dealt with. */
-bool quorum_answer_common(struct quorum *quorum, int16_t kafka_error, int32_t leader_id,
-                          int32_t epoch, const struct quorum_endpoint *at);
+bool quorum_handle_leader_info(struct quorum *quorum, int16_t kafka_error, int32_t leader_id,
+                               int32_t epoch, const struct quorum_endpoint *at);
 /* The leader's endpoint out of an answer's or a request's array; NULL when it is not there. */
-#define QUORUM_ENDPOINT_IN(array, leader, out)                                                     \
+#define QUORUM_FIND_ENDPOINT(array, leader, out)                                                   \
     __extension__({                                                                                \
         const struct quorum_endpoint *found_ = NULL;                                               \
         for (int32_t i_ = 0; i_ < (array).count && found_ == NULL; i_++) {                         \
             if ((array).items[i_].node_id == (leader) &&                                           \
-                quorum_endpoint_take((array).items[i_].host, (array).items[i_].port, (out))) {     \
+                quorum_parse_endpoint((array).items[i_].host, (array).items[i_].port, (out))) {    \
                 found_ = (out);                                                                    \
             }                                                                                      \
         }                                                                                          \
         found_;                                                                                    \
     })
 /* Names the leader we know in such an array. */
-#define QUORUM_ENDPOINT_PUT(quorum, array, arena)                                                  \
+#define QUORUM_PUT_LEADER_ENDPOINT(quorum, array, arena)                                           \
     do {                                                                                           \
         struct quorum_endpoint endpoint_;                                                          \
         if (quorum_leader_endpoint((quorum), &endpoint_)) {                                        \
             (array).items = arena_array((arena), 1, sizeof *(array).items);                        \
             (array).count = 1;                                                                     \
-            (array).items[0].node_id = (quorum)->now.leader_id;                                    \
+            (array).items[0].node_id = (quorum)->election.leader_id;                               \
             (array).items[0].host = wire_str(arena_strdup((arena), endpoint_.host));               \
             (array).items[0].port = endpoint_.port;                                                \
         }                                                                                          \
     } while (0)
 /* False when there is no such address. */
-bool quorum_endpoint_take(struct wire_str host, int32_t port, struct quorum_endpoint *out);
+bool quorum_parse_endpoint(struct wire_str host, int32_t port, struct quorum_endpoint *out);
 
 /* dispatch.c */
-void quorum_calls_init(struct quorum *quorum);
-void quorum_calls_free(struct quorum *quorum);
+void quorum_requests_init(struct quorum *quorum);
+void quorum_requests_free(struct quorum *quorum);
 /* The response is filled: `done` in a later turn. */
-void quorum_call_answer(struct quorum_waiting *waiting);
+void quorum_respond(struct quorum_pending *pending);
 /* The same once what is in memory now is durable. */
-void quorum_call_answer_stored(struct quorum_waiting *waiting);
-void quorum_calls_stored(struct quorum *quorum);
-void quorum_calls_refuse(struct quorum *quorum);
-bool quorum_our_cluster(const struct quorum *quorum, struct wire_str cluster_id);
-bool quorum_calls_busy(const struct quorum *quorum);
+void quorum_respond_when_durable(struct quorum_pending *pending);
+void quorum_send_durable_votes(struct quorum *quorum);
+void quorum_reject_pending_votes(struct quorum *quorum);
+bool quorum_cluster_id_matches(const struct quorum *quorum, struct wire_str cluster_id);
+bool quorum_requests_busy(const struct quorum *quorum);
 
 /* leader.c */
-bool quorum_lead_recorded(const struct quorum *quorum); /* that we do is on our disk */
-bool quorum_lead_start(struct quorum *quorum);          /* appends the LeaderChange record */
+bool quorum_lead_recorded(const struct quorum *quorum);  /* that we do is on our disk */
+bool quorum_append_leader_change(struct quorum *quorum); /* appends the LeaderChange record */
 /* Appends the voters, which hold from here on. False: the log failed. `version` 0: not written. */
-bool quorum_lead_voters(struct quorum *quorum, int16_t version, const struct quorum_voter_set *set,
-                        int64_t *offset);
-void quorum_lead_advance(struct quorum *quorum);
-void quorum_lead_announce(struct quorum *quorum); /* BeginQuorumEpoch where it is due */
-void quorum_lead_renounce(struct quorum *quorum); /* EndQuorumEpoch likewise */
-void quorum_announce_answered(struct quorum *quorum, struct quorum_peer *peer,
-                              const void *response);
-void quorum_renounce_answered(struct quorum *quorum, struct quorum_peer *peer,
-                              const void *response);
+bool quorum_append_voters(struct quorum *quorum, int16_t version,
+                          const struct quorum_voter_set *set, int64_t *offset);
+void quorum_leader_update_watermark(struct quorum *quorum);
+void quorum_send_begin_epoch(struct quorum *quorum); /* BeginQuorumEpoch where it is due */
+void quorum_send_end_epoch(struct quorum *quorum);   /* EndQuorumEpoch likewise */
+void quorum_on_begin_epoch_response(struct quorum *quorum, struct quorum_peer *peer,
+                                    const void *response);
+void quorum_on_end_epoch_response(struct quorum *quorum, struct quorum_peer *peer,
+                                  const void *response);
 /* A voter's Fetch at `offset` is valid: it has all below durably. */
-void quorum_lead_fetched(struct quorum *quorum, struct quorum_peer *peer, int64_t offset,
-                         const struct uuid *directory_id);
+void quorum_on_voter_fetch(struct quorum *quorum, struct quorum_peer *peer, int64_t offset,
+                           const struct uuid *directory_id);
 /* It asked for something that only the leader of this epoch has. */
-void quorum_lead_heard(struct quorum *quorum, struct quorum_peer *peer);
+void quorum_mark_voter_alive(struct quorum *quorum, struct quorum_peer *peer);
 
 /* observers.c */
-extern const struct quorum_seen quorum_not_seen;
-void quorum_seen_note(const struct quorum *quorum, struct quorum_seen *seen, int64_t offset,
-                      const struct uuid *directory_id);
+extern const struct quorum_progress quorum_unknown_progress;
+void quorum_update_progress(const struct quorum *quorum, struct quorum_progress *progress,
+                            int64_t offset, const struct uuid *directory_id);
 /* A valid Fetch of one that is no voter; `id` -1 is not noted. */
-void quorum_observer_fetched(struct quorum *quorum, int32_t id, int64_t offset,
-                             const struct uuid *directory_id);
-void quorum_observers_tidy(struct quorum *quorum); /* forgets the silent */
-void quorum_observer_forget(struct quorum *quorum, const struct quorum_observer *observer);
+void quorum_on_observer_fetch(struct quorum *quorum, int32_t id, int64_t offset,
+                              const struct uuid *directory_id);
+void quorum_expire_observers(struct quorum *quorum); /* forgets the silent */
+void quorum_remove_observer(struct quorum *quorum, const struct quorum_observer *observer);
 /* NULL: it does not fetch. */
-const struct quorum_observer *quorum_observer_of(const struct quorum *quorum, int32_t id,
-                                                 const struct uuid *directory_id);
+const struct quorum_observer *quorum_find_observer(const struct quorum *quorum, int32_t id,
+                                                   const struct uuid *directory_id);
 
-/* snapshot_job.c: `size` is of a struct that begins with quorum_task and is freed when its news is in. */
+/* snapshot_job.c: `size` is of a struct that begins with quorum_task and is freed when its news is
+ * in. */
 void *quorum_task_new(struct quorum *quorum, size_t size);
 void quorum_task_submit(struct quorum_task *task, enum env_worker worker);
 void quorum_tasks_close(struct quorum *quorum);
 
 /* snapshot_retention.c */
-void quorum_snapshots_open(struct quorum *quorum); /* then quorum-state is read */
-void quorum_snapshots_tend(struct quorum *quorum); /* from time to time from now on */
+void quorum_snapshots_open(struct quorum *quorum);     /* then quorum-state is read */
+void quorum_schedule_retention(struct quorum *quorum); /* from time to time from now on */
 const struct quorum_snapshot *quorum_snapshot_newest(const struct quorum *quorum); /* or NULL */
 const struct quorum_snapshot *quorum_snapshot_oldest(const struct quorum *quorum);
-const struct quorum_snapshot *quorum_snapshot_of(const struct quorum *quorum,
-                                                 struct quorum_snapshot_id id);
+const struct quorum_snapshot *quorum_snapshot_find(const struct quorum *quorum,
+                                                   struct quorum_snapshot_id id);
 /* Somebody fetches it. */
-void quorum_snapshot_want(struct quorum *quorum, struct quorum_snapshot_id id);
+void quorum_snapshot_pin(struct quorum *quorum, struct quorum_snapshot_id id);
 void quorum_snapshot_add(struct quorum *quorum, const struct quorum_snapshot *snapshot);
 /* A fetched one: takes the log's place when it is ahead of it. */
-void quorum_snapshot_adopt(struct quorum *quorum, const struct quorum_snapshot *snapshot,
-                           const struct buf *head);
+void quorum_snapshot_install(struct quorum *quorum, const struct quorum_snapshot *snapshot,
+                             const struct buf *head);
 /* The end of our log: one past its last offset, and that one's epoch (0 when there never was one).
  */
-int64_t quorum_own_end(const struct quorum *quorum, int32_t *last_epoch);
+int64_t quorum_log_end(const struct quorum *quorum, int32_t *last_epoch);
 int32_t quorum_last_epoch(const struct quorum *quorum);
 /* KafkaRaftLog.endOffsetForEpoch. */
 void quorum_end_of_epoch(const struct quorum *quorum, int32_t epoch, int32_t *found_epoch,
                          int64_t *end_offset);
 /* All below is known to be committed; -1 nothing. */
-int64_t quorum_floor(const struct quorum *quorum);
+int64_t quorum_committed_end(const struct quorum *quorum);
 
 /* snapshot_write.c */
 bool quorum_snapshot_due(const struct quorum *quorum);
 /* Asks for one when the next start would have much to replay. */
-void quorum_snapshot_at_stop(struct quorum *quorum);
+void quorum_snapshot_on_close(struct quorum *quorum);
 
 /* snapshot_load.c */
 void quorum_load_begin(struct quorum *quorum, const struct quorum_snapshot *snapshot);
-void quorum_load_drop(struct quorum *quorum);
-bool quorum_tell_snapshot(struct quorum *quorum); /* true when something was told */
+void quorum_load_cancel(struct quorum *quorum);
+bool quorum_deliver_snapshot(struct quorum *quorum); /* true when something was told */
 
 /* handle_fetch_snapshot.c */
-void quorum_serve_snapshot(struct quorum *quorum, struct quorum_waiting *waiting);
-void quorum_serve_snapshot_cancel(struct quorum_waiting *waiting);
+void quorum_handle_fetch_snapshot(struct quorum *quorum, struct quorum_pending *pending);
+void quorum_cancel_fetch_snapshot(struct quorum_pending *pending);
 
 /* snapshot_fetch.c */
 void quorum_download_begin(struct quorum *quorum, int64_t end_offset, int32_t epoch);
-void quorum_download_drop(struct quorum *quorum);
-void quorum_download_ask(struct quorum *quorum, struct quorum_peer *peer);
-void quorum_download_answered(struct quorum *quorum, struct quorum_peer *peer,
-                              const void *response);
+void quorum_download_cancel(struct quorum *quorum);
+void quorum_send_fetch_snapshot(struct quorum *quorum, struct quorum_peer *peer);
+void quorum_on_fetch_snapshot_response(struct quorum *quorum, struct quorum_peer *peer,
+                                       const void *response);
 
 /* listener.c */
-void quorum_deliver_init(struct quorum *quorum);
-void quorum_deliver_wake(struct quorum *quorum);
-void quorum_own_clear(struct quorum *quorum);
+void quorum_listener_init(struct quorum *quorum);
+void quorum_wake_listener(struct quorum *quorum);
+void quorum_clear_batch_cache(struct quorum *quorum);
 
 /* state_file.c */
-void quorum_store_open(struct quorum *quorum);
-void quorum_store_write(struct quorum *quorum); /* makes quorum->now durable */
-void quorum_store_close(struct quorum *quorum);
+void quorum_state_file_open(struct quorum *quorum);
+void quorum_state_file_write(struct quorum *quorum); /* makes quorum->now durable */
+void quorum_state_file_close(struct quorum *quorum);
 
 /* batch.c */
-struct buf *quorum_batch(const struct quorum_record *records, size_t count, int64_t timestamp_ms);
+struct buf *quorum_data_batch(const struct quorum_record *records, size_t count,
+                              int64_t timestamp_ms);
 /* `voters` NULL: none are written. Their version goes before them where that is not 0. */
 struct buf *quorum_leader_change_batch(const struct quorum *quorum, int16_t version,
                                        const struct quorum_voter_set *voters, int64_t timestamp_ms);

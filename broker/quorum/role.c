@@ -1,31 +1,29 @@
-/* Roles, and what moves between them.
+/* Role transitions (Kafka's QuorumState).
  *
- * HAPPY PATH of a lone voter: the log and quorum-state are read; the epoch rises above both; the
- * new state (it voted for and leads itself) goes to disk while the LeaderChange record goes to the
- * log; when both are durable the record is committed and the high watermark is known.
+ * Happy path, single voter: the node picks an epoch above those in its log and quorum-state, then
+ * writes quorum-state and the LeaderChange record in parallel. The record commits when both are
+ * fsynced.
  *
- * HAPPY PATH among several: unattached, nobody heard for an election timeout -> prospective, asks
- * for pre-votes; a majority -> candidate: the epoch rises, its own vote goes to disk, then votes
- * are asked for; a majority -> the state that says so goes to disk, then it leads: LeaderChange
- * into the log, BeginQuorumEpoch to the others. They follow: the leader's name goes to disk, then
- * they fetch.
+ * Happy path, several voters: after an election timeout, an unattached node becomes prospective and
+ * requests pre-votes. With a majority it becomes a candidate, increments the epoch, persists its
+ * own vote and requests votes. With a majority of those it persists its leadership, appends
+ * LeaderChange and sends BeginQuorumEpoch. The other nodes persist the leader's ID and then fetch.
  *
- * FAILURES. A follower that hears nothing for a fetch timeout becomes prospective and follows again
- * when it is refused. A leader that a majority does not fetch from for one and a half fetch
- * timeouts resigns. A higher epoch ends every role. quorum-state unreadable or unwritable, the log
- * failed: this node takes no part any more and says so once. What a resigned leader had appended
- * stays in the log and is committed, or not, by whoever leads next. */
+ * Failure modes: after a fetch timeout a follower becomes prospective, and returns to its leader if
+ * its pre-votes are rejected. A leader resigns if no majority fetches for 1.5 fetch timeouts; the
+ * next leader either commits or truncates its uncommitted records. A higher epoch ends any role. If
+ * the log or quorum-state fails, the node leaves the quorum and reports the error once. */
 #include <inttypes.h>
 
 #include "broker/quorum/quorum_internal.h"
 #include "common/wire/kafka_error.h"
 
-bool quorum_has_others(const struct quorum *quorum)
+bool quorum_has_remote_voters(const struct quorum *quorum)
 {
-    return quorum->voter_count > 1 || !quorum_votes(quorum);
+    return quorum->voter_count > 1 || !quorum_self_is_voter(quorum);
 }
 
-bool quorum_settled(const struct quorum *quorum)
+bool quorum_state_is_durable(const struct quorum *quorum)
 {
     ASSERT(quorum->durable_number <= quorum->now_number);
     return quorum->durable_number == quorum->now_number;
@@ -52,32 +50,34 @@ void quorum_fail(struct quorum *quorum, enum err error, const struct err_text *t
     if (quorum->broken || quorum->closing) {
         return;
     }
-    trace_error(env_trace(quorum->env), "quorum: node %" PRId32 " takes no part any more: %s",
+    trace_error(env_trace(quorum->env),
+                "quorum: node %" PRId32 " left the quorum after a fatal error: %s",
                 quorum->config.node_id, text->text);
     quorum->broken = true;
     quorum->role = QUORUM_RESIGNED;
-    quorum->now.leader_id = -1;
+    quorum->election.leader_id = -1;
     quorum->tell_failed = true;
     quorum->failure = error;
     quorum->failure_text = *text;
     quorum->epoch_start_offset = -1;
     env_timer_cancel(quorum->env, &quorum->timer);
     env_timer_cancel(quorum->env, &quorum->tend);
-    quorum_send_forget(quorum);
-    quorum_own_clear(quorum);
-    quorum_load_drop(quorum);
-    quorum_download_drop(quorum);
-    quorum_serve_end_all(quorum);
-    quorum_change_end(quorum, KAFKA_BROKER_NOT_AVAILABLE, "this node takes no part any more");
+    quorum_abandon_outbound(quorum);
+    quorum_clear_batch_cache(quorum);
+    quorum_load_cancel(quorum);
+    quorum_download_cancel(quorum);
+    quorum_fail_delayed_fetches(quorum);
+    quorum_change_end(quorum, KAFKA_BROKER_NOT_AVAILABLE,
+                      "this node left the quorum after a fatal error");
     quorum_upgrade_end(quorum);
-    quorum_calls_refuse(quorum);
-    quorum_deliver_wake(quorum);
+    quorum_reject_pending_votes(quorum);
+    quorum_wake_listener(quorum);
 }
 
-/* Ends the present role. */
-static void enter(struct quorum *quorum, enum quorum_role role)
+/* Switches to `role` and clears the state of the previous role. */
+static void enter_role(struct quorum *quorum, enum quorum_role role)
 {
-    bool led = quorum->role == QUORUM_LEADER;
+    bool was_leader = quorum->role == QUORUM_LEADER;
     quorum->role = role;
     quorum->won = false;
     quorum->lost = false;
@@ -85,30 +85,31 @@ static void enter(struct quorum *quorum, enum quorum_role role)
     quorum->let_go = false;
     quorum->leader_watermark = -1;
     quorum->deadline_ms = INT64_MAX;
-    quorum_send_forget(quorum);
-    quorum_download_drop(quorum);
-    if (led) {
+    quorum_abandon_outbound(quorum);
+    quorum_download_cancel(quorum);
+    if (was_leader) {
         quorum->epoch_start_offset = -1;
-        quorum_own_clear(quorum);
-        quorum_serve_end_all(quorum);
+        quorum_clear_batch_cache(quorum);
+        quorum_fail_delayed_fetches(quorum);
     }
-    quorum_change_end(quorum, KAFKA_NOT_LEADER_OR_FOLLOWER, "this node leads the quorum no more");
+    quorum_change_end(quorum, KAFKA_NOT_LEADER_OR_FOLLOWER,
+                      "this node is no longer the quorum leader");
     quorum_upgrade_end(quorum);
-    quorum_deliver_wake(quorum);
+    quorum_wake_listener(quorum);
 }
 
-void quorum_state_revote(struct quorum *quorum, bool voted_before)
+void quorum_on_voters_changed(struct quorum *quorum, bool was_voter)
 {
-    bool now = quorum_votes(quorum);
-    if (now != voted_before && quorum->role != QUORUM_OPENING) {
+    bool is_voter = quorum_self_is_voter(quorum);
+    if (is_voter != was_voter && quorum->role != QUORUM_OPENING) {
         trace_info(env_trace(quorum->env), "quorum: node %" PRId32 " is %s voter",
-                   quorum->config.node_id, now ? "a" : "no longer a");
+                   quorum->config.node_id, is_voter ? "a" : "no longer a");
     }
     switch (quorum->role) {
     case QUORUM_LEADER:
-        /* A majority of others: a new time to hear from it. */
+        /* The majority has changed, so restart the check-quorum timer. */
         quorum->deadline_ms =
-            quorum_has_others(quorum)
+            quorum_has_remote_voters(quorum)
                 ? env_now_ms(quorum->env) + (int64_t)quorum->config.fetch_timeout_ms * 3 / 2
                 : INT64_MAX;
         break;
@@ -120,61 +121,65 @@ void quorum_state_revote(struct quorum *quorum, bool voted_before)
     case QUORUM_VOTED:
     case QUORUM_PROSPECTIVE:
     case QUORUM_CANDIDATE:
-        /* Out of a snapshot whose leader is gone meanwhile. */
-        quorum_become_unattached(quorum, quorum->now.epoch);
+        /* The voters came from a snapshot download that finished after its leader was lost. */
+        quorum_become_unattached(quorum, quorum->election.epoch);
         break;
     }
 }
 
 void quorum_become_unattached(struct quorum *quorum, int32_t epoch)
 {
-    ASSERT(epoch >= quorum->now.epoch);
-    /* Who waits for a leader goes on waiting: a stream of candidates must not hold it off. */
-    bool waits = quorum->role == QUORUM_UNATTACHED || quorum->role == QUORUM_VOTED ||
-                 quorum->role == QUORUM_PROSPECTIVE || quorum->role == QUORUM_FOLLOWER;
+    ASSERT(epoch >= quorum->election.epoch);
+    /* Keep a running election timer. Otherwise repeated Vote requests from unelectable candidates
+     * could prevent this node from ever starting an election. */
+    bool timer_running = quorum->role == QUORUM_UNATTACHED || quorum->role == QUORUM_VOTED ||
+                         quorum->role == QUORUM_PROSPECTIVE || quorum->role == QUORUM_FOLLOWER;
     int64_t deadline_ms = quorum->deadline_ms;
-    if (epoch > quorum->now.epoch) {
-        quorum->now = (struct quorum_state){.epoch = epoch, .leader_id = -1, .voted_id = -1};
-        quorum_store_write(quorum);
+    if (epoch > quorum->election.epoch) {
+        quorum->election =
+            (struct quorum_election){.epoch = epoch, .leader_id = -1, .voted_id = -1};
+        quorum_state_file_write(quorum);
     }
-    quorum->now.leader_id = -1;
-    enter(quorum, quorum->now.voted_id >= 0 ? QUORUM_VOTED : QUORUM_UNATTACHED);
-    if (quorum_may_stand(quorum)) {
-        bool keep = waits && deadline_ms > env_now_ms(quorum->env) && deadline_ms != INT64_MAX;
+    quorum->election.leader_id = -1;
+    enter_role(quorum, quorum->election.voted_id >= 0 ? QUORUM_VOTED : QUORUM_UNATTACHED);
+    if (quorum_can_be_candidate(quorum)) {
+        bool keep =
+            timer_running && deadline_ms > env_now_ms(quorum->env) && deadline_ms != INT64_MAX;
         quorum->deadline_ms = keep ? deadline_ms : election_due_ms(quorum);
     }
 }
 
 void quorum_become_voted(struct quorum *quorum, int32_t candidate_id, struct uuid directory_id)
 {
-    ASSERT(quorum->now.voted_id < 0 && quorum->proven);
-    quorum->now.voted_id = candidate_id;
-    quorum->now.voted_directory_id = directory_id;
-    quorum_store_write(quorum);
-    quorum->now.leader_id = -1;
-    enter(quorum, QUORUM_VOTED);
-    /* The candidate gets its time. Who is no voter as far as it knows does not stand after it. */
-    quorum->deadline_ms = quorum_may_stand(quorum) ? election_due_ms(quorum) : INT64_MAX;
+    ASSERT(quorum->election.voted_id < 0 && quorum->voting_enabled);
+    quorum->election.voted_id = candidate_id;
+    quorum->election.voted_directory_id = directory_id;
+    quorum_state_file_write(quorum);
+    quorum->election.leader_id = -1;
+    enter_role(quorum, QUORUM_VOTED);
+    /* Give the candidate a full election timeout. A non-voter never starts an election. */
+    quorum->deadline_ms = quorum_can_be_candidate(quorum) ? election_due_ms(quorum) : INT64_MAX;
 }
 
 void quorum_become_follower(struct quorum *quorum, int32_t epoch, int32_t leader_id)
 {
-    ASSERT(epoch >= quorum->now.epoch && leader_id != quorum->config.node_id);
-    ASSERT(quorum_contact_of(quorum, leader_id) != NULL);
-    if (epoch > quorum->now.epoch) {
-        quorum->now = (struct quorum_state){.epoch = epoch, .leader_id = -1, .voted_id = -1};
+    ASSERT(epoch >= quorum->election.epoch && leader_id != quorum->config.node_id);
+    ASSERT(quorum_find_peer(quorum, leader_id) != NULL);
+    if (epoch > quorum->election.epoch) {
+        quorum->election =
+            (struct quorum_election){.epoch = epoch, .leader_id = -1, .voted_id = -1};
     }
-    if (quorum->now.leader_id != leader_id) {
-        quorum->now.leader_id = leader_id;
+    if (quorum->election.leader_id != leader_id) {
+        quorum->election.leader_id = leader_id;
         trace_info(env_trace(quorum->env),
                    "quorum: node %" PRId32 " follows node %" PRId32 " in epoch %" PRId32,
                    quorum->config.node_id, leader_id, epoch);
-        quorum_store_write(quorum);
+        quorum_state_file_write(quorum);
     }
-    enter(quorum, QUORUM_FOLLOWER);
+    enter_role(quorum, QUORUM_FOLLOWER);
     quorum->elections = 0;
     FOR_EACH_VOTER(quorum, i) {
-        quorum->peers[i].heard_empty = false; /* no new cluster, then */
+        quorum->peers[i].has_empty_log = false; /* a leader exists, so the cluster is not new */
     }
     quorum->deadline_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
     quorum->update_at_ms = quorum->deadline_ms;
@@ -183,218 +188,222 @@ void quorum_become_follower(struct quorum *quorum, int32_t epoch, int32_t leader
 
 void quorum_become_prospective(struct quorum *quorum)
 {
-    if (!quorum_may_stand(quorum)) {
-        quorum_become_unattached(quorum, quorum->now.epoch);
+    if (!quorum_can_be_candidate(quorum)) {
+        quorum_become_unattached(quorum, quorum->election.epoch);
         return;
     }
-    if (!quorum_has_others(quorum)) {
-        quorum_lead_alone(quorum); /* the others have been removed */
+    if (!quorum_has_remote_voters(quorum)) {
+        quorum_become_sole_leader(quorum); /* all other voters have been removed */
         return;
     }
-    enter(quorum, QUORUM_PROSPECTIVE);
-    quorum_elect_start(quorum);
+    enter_role(quorum, QUORUM_PROSPECTIVE);
+    quorum_reset_ballots(quorum);
     quorum->deadline_ms = election_due_ms(quorum);
 }
 
-static bool last_epoch(struct quorum *quorum)
+static bool fail_if_epochs_exhausted(struct quorum *quorum)
 {
-    if (quorum->now.epoch < INT32_MAX) {
+    if (quorum->election.epoch < INT32_MAX) {
         return false;
     }
     struct err_text text = {{0}};
-    err_set(&text, "the metadata log has reached the last leader epoch, %" PRId32,
-            quorum->now.epoch);
+    err_set(&text, "the metadata log has reached the maximum leader epoch, %" PRId32,
+            quorum->election.epoch);
     quorum_fail(quorum, ERR_OUT_OF_RANGE, &text);
     return true;
 }
 
 void quorum_become_candidate(struct quorum *quorum)
 {
-    ASSERT(quorum->role == QUORUM_PROSPECTIVE && quorum->proven);
-    if (last_epoch(quorum)) {
+    ASSERT(quorum->role == QUORUM_PROSPECTIVE && quorum->voting_enabled);
+    if (fail_if_epochs_exhausted(quorum)) {
         return;
     }
-    quorum->now = (struct quorum_state){.epoch = quorum->now.epoch + 1,
-                                        .leader_id = -1,
-                                        .voted_id = quorum->config.node_id,
-                                        .voted_directory_id = quorum->config.directory_id};
-    quorum_store_write(quorum);
-    enter(quorum, QUORUM_CANDIDATE);
-    quorum_elect_start(quorum);
+    quorum->election = (struct quorum_election){.epoch = quorum->election.epoch + 1,
+                                                .leader_id = -1,
+                                                .voted_id = quorum->config.node_id,
+                                                .voted_directory_id = quorum->config.directory_id};
+    quorum_state_file_write(quorum);
+    enter_role(quorum, QUORUM_CANDIDATE);
+    quorum_reset_ballots(quorum);
     quorum->elections++;
     quorum->deadline_ms = election_due_ms(quorum);
-    trace_info(env_trace(quorum->env), "quorum: node %" PRId32 " stands in epoch %" PRId32,
-               quorum->config.node_id, quorum->now.epoch);
+    trace_info(env_trace(quorum->env), "quorum: node %" PRId32 " is a candidate in epoch %" PRId32,
+               quorum->config.node_id, quorum->election.epoch);
 }
 
 void quorum_become_leader(struct quorum *quorum)
 {
-    ASSERT(quorum->role == QUORUM_CANDIDATE && quorum->won && quorum_settled(quorum));
+    ASSERT(quorum->role == QUORUM_CANDIDATE && quorum->won && quorum_state_is_durable(quorum));
     ASSERT(quorum->durable.leader_id == quorum->config.node_id);
-    enter(quorum, QUORUM_LEADER);
+    enter_role(quorum, QUORUM_LEADER);
     quorum->elections = 0;
     FOR_EACH_VOTER(quorum, i) {
         struct quorum_peer *peer = &quorum->peers[i];
-        peer->seen = quorum_not_seen;
+        peer->progress = quorum_unknown_progress;
         peer->fetched = false;
-        peer->heard_at_ms = -1;
+        peer->last_contact_ms = -1;
     }
     quorum->observer_count = 0;
     quorum->deadline_ms =
         env_now_ms(quorum->env) + (int64_t)quorum->config.fetch_timeout_ms * 3 / 2;
     trace_info(env_trace(quorum->env), "quorum: node %" PRId32 " leads epoch %" PRId32,
-               quorum->config.node_id, quorum->now.epoch);
+               quorum->config.node_id, quorum->election.epoch);
     quorum_upgrade_begin(quorum);
-    (void)quorum_lead_start(quorum);
+    (void)quorum_append_leader_change(quorum);
 }
 
-/* This node's own vote is the majority: it leads the next epoch as soon as that is on disk. */
-void quorum_lead_alone(struct quorum *quorum)
+void quorum_become_sole_leader(struct quorum *quorum)
 {
-    ASSERT(quorum->voter_count == 1 && quorum_votes(quorum));
+    ASSERT(quorum->voter_count == 1 && quorum_self_is_voter(quorum));
     ASSERT(quorum->role != QUORUM_LEADER);
-    if (last_epoch(quorum)) {
+    if (fail_if_epochs_exhausted(quorum)) {
         return;
     }
-    if (!quorum->proven) {
-        quorum_prove(quorum, "nobody else does"); /* as at a start */
+    if (!quorum->voting_enabled) {
+        quorum_enable_voting(quorum, "it is the only voter");
     }
     int32_t id = quorum->config.node_id;
-    quorum->now = (struct quorum_state){.epoch = quorum->now.epoch + 1,
-                                        .leader_id = id,
-                                        .voted_id = id,
-                                        .voted_directory_id = quorum->config.directory_id};
-    enter(quorum, QUORUM_LEADER);
+    quorum->election = (struct quorum_election){.epoch = quorum->election.epoch + 1,
+                                                .leader_id = id,
+                                                .voted_id = id,
+                                                .voted_directory_id = quorum->config.directory_id};
+    enter_role(quorum, QUORUM_LEADER);
     quorum->elections = 0;
     quorum->observer_count = 0;
-    quorum_peer_of(quorum, id)->ballot = BALLOT_GRANTED;
+    quorum_find_voter(quorum, id)->ballot = BALLOT_GRANTED;
     trace_info(env_trace(quorum->env),
                "quorum: node %" PRId32 " leads epoch %" PRId32 ": it is the only voter", id,
-               quorum->now.epoch);
-    quorum_store_write(quorum);
+               quorum->election.epoch);
+    quorum_state_file_write(quorum);
     quorum_upgrade_begin(quorum);
-    if (quorum_lead_start(quorum)) {
-        quorum_deliver_wake(quorum);
+    if (quorum_append_leader_change(quorum)) {
+        quorum_wake_listener(quorum);
     }
 }
 
-static void take_part(struct quorum *quorum)
+static void enter_initial_role(struct quorum *quorum)
 {
-    if (!quorum_has_others(quorum)) {
-        quorum_lead_alone(quorum); /* no reason to wait a turn */
+    if (!quorum_has_remote_voters(quorum)) {
+        quorum_become_sole_leader(quorum);
         return;
     }
-    int32_t leader_id = quorum->now.leader_id;
-    quorum->now.leader_id = -1;
+    int32_t leader_id = quorum->election.leader_id;
+    quorum->election.leader_id = -1;
     if (leader_id >= 0 && leader_id != quorum->config.node_id &&
-        quorum_peer_of(quorum, leader_id) != NULL) {
-        quorum_become_follower(quorum, quorum->now.epoch, leader_id);
+        quorum_find_voter(quorum, leader_id) != NULL) {
+        quorum_become_follower(quorum, quorum->election.epoch, leader_id);
     } else {
-        quorum_become_unattached(quorum, quorum->now.epoch);
+        quorum_become_unattached(quorum, quorum->election.epoch);
     }
-    if (!quorum->proven) {
+    if (!quorum->voting_enabled) {
         trace_info(env_trace(quorum->env),
-                   "quorum: node %" PRId32 " has no quorum-state: it votes once it has heard that "
-                   "the others are empty too, or holds all that is committed",
+                   "quorum: node %" PRId32
+                   " has no quorum-state file; it will not vote until all other voters report "
+                   "empty logs or it has replicated all committed records",
                    quorum->config.node_id);
-        /* Its pre-votes are but a greeting: no need to wait long. */
+        /* These pre-votes only announce an empty log, so send them early. */
         int64_t now_ms = env_now_ms(quorum->env);
         quorum->deadline_ms =
             now_ms + quorum_random_ms(quorum, 1, quorum->config.election_timeout_ms / 4);
     }
-    quorum_step(quorum);
+    quorum_poll(quorum);
 }
 
-void quorum_state_ready(struct quorum *quorum)
+void quorum_on_state_loaded(struct quorum *quorum)
 {
     if (!quorum->log_ready || !quorum->state_ready || quorum->broken) {
         return;
     }
     ASSERT(quorum->role == QUORUM_OPENING);
-    quorum->proven = quorum->was_stored || !quorum_votes(quorum) || quorum->voter_count == 1;
+    quorum->voting_enabled =
+        quorum->was_stored || !quorum_self_is_voter(quorum) || quorum->voter_count == 1;
     int32_t log_epoch = quorum_last_epoch(quorum);
-    if (log_epoch > quorum->now.epoch) {
-        quorum->now = (struct quorum_state){.epoch = log_epoch, .leader_id = -1, .voted_id = -1};
+    if (log_epoch > quorum->election.epoch) {
+        quorum->election =
+            (struct quorum_election){.epoch = log_epoch, .leader_id = -1, .voted_id = -1};
     }
-    /* Whoever led before this start leads no more, if it was us. */
-    if (quorum->now.leader_id == quorum->config.node_id || !quorum_has_others(quorum)) {
-        quorum->now.leader_id = -1;
+    /* A leader never resumes its epoch after a restart. */
+    if (quorum->election.leader_id == quorum->config.node_id || !quorum_has_remote_voters(quorum)) {
+        quorum->election.leader_id = -1;
     }
-    quorum->role = quorum->now.voted_id >= 0 ? QUORUM_VOTED : QUORUM_UNATTACHED;
+    quorum->role = quorum->election.voted_id >= 0 ? QUORUM_VOTED : QUORUM_UNATTACHED;
     trace_info(env_trace(quorum->env),
                "quorum: node %" PRId32 " opened its log: offsets %" PRId64 " to %" PRId64
                ", epoch %" PRId32,
                quorum->config.node_id, log_start(quorum->log), log_end(quorum->log),
-               quorum->now.epoch);
-    ASSERT(quorum->delivered == 0 && (quorum->load.wanted || log_start(quorum->log) == 0));
+               quorum->election.epoch);
+    ASSERT(quorum->delivered == 0 && (quorum->load.active || log_start(quorum->log) == 0));
     quorum->tell_opened = true;
-    quorum_deliver_wake(quorum);
-    take_part(quorum);
+    quorum_wake_listener(quorum);
+    enter_initial_role(quorum);
 }
 
-void quorum_state_stored(struct quorum *quorum)
+void quorum_on_state_persisted(struct quorum *quorum)
 {
     if (quorum->broken) {
         return;
     }
-    quorum_calls_stored(quorum);
-    quorum_lead_advance(quorum);
-    quorum_step(quorum);
+    quorum_send_durable_votes(quorum);
+    quorum_leader_update_watermark(quorum);
+    quorum_poll(quorum);
 }
 
 void quorum_step_down(struct quorum *quorum, const char *why)
 {
     ASSERT(quorum->role == QUORUM_LEADER);
-    trace_info(env_trace(quorum->env), "quorum: node %" PRId32 " resigns epoch %" PRId32 ": %s",
-               quorum->config.node_id, quorum->now.epoch, why);
-    quorum->now.leader_id = -1;
-    enter(quorum, QUORUM_RESIGNED);
+    trace_info(env_trace(quorum->env),
+               "quorum: node %" PRId32 " resigns as leader of epoch %" PRId32 ": %s",
+               quorum->config.node_id, quorum->election.epoch, why);
+    quorum->election.leader_id = -1;
+    enter_role(quorum, QUORUM_RESIGNED);
     FOR_EACH_VOTER(quorum, i) {
-        quorum->peers[i].told = quorum->peers[i].voter.id == quorum->config.node_id;
+        quorum->peers[i].acked_end_epoch = quorum->peers[i].voter.id == quorum->config.node_id;
     }
     quorum->deadline_ms =
-        quorum_has_others(quorum) ? election_due_ms(quorum) : env_now_ms(quorum->env);
-    quorum_step(quorum);
+        quorum_has_remote_voters(quorum) ? election_due_ms(quorum) : env_now_ms(quorum->env);
+    quorum_poll(quorum);
 }
 
 void quorum_resign(struct quorum *quorum, int32_t epoch, const char *why)
 {
-    if (quorum->role == QUORUM_LEADER && quorum->now.epoch == epoch) {
+    if (quorum->role == QUORUM_LEADER && quorum->election.epoch == epoch) {
         quorum_step_down(quorum, why);
     }
 }
 
-bool quorum_learn(struct quorum *quorum, int32_t epoch, int32_t leader_id,
-                  const struct quorum_endpoint *at)
+bool quorum_maybe_transition(struct quorum *quorum, int32_t epoch, int32_t leader_id,
+                             const struct quorum_endpoint *at)
 {
-    ASSERT(epoch >= quorum->now.epoch);
-    bool other = leader_id >= 0 && leader_id != quorum->config.node_id;
-    bool leads = quorum->role == QUORUM_LEADER && epoch == quorum->now.epoch;
-    if (other && (leads || quorum_roster_meet(quorum, leader_id, at) == NULL)) {
-        other = false; /* nobody has said where it is */
+    ASSERT(epoch >= quorum->election.epoch);
+    bool can_follow = leader_id >= 0 && leader_id != quorum->config.node_id;
+    bool leads = quorum->role == QUORUM_LEADER && epoch == quorum->election.epoch;
+    if (can_follow && (leads || quorum_add_peer(quorum, leader_id, at) == NULL)) {
+        can_follow = false; /* the leader's address is unknown, or this node leads the epoch */
     }
-    if (epoch > quorum->now.epoch) {
-        if (other) {
+    if (epoch > quorum->election.epoch) {
+        if (can_follow) {
             quorum_become_follower(quorum, epoch, leader_id);
         } else {
             quorum_become_unattached(quorum, epoch);
         }
         return true;
     }
-    if (!other) {
-        return leader_id < 0 || quorum->now.leader_id < 0 || quorum->now.leader_id == leader_id;
+    if (!can_follow) {
+        return leader_id < 0 || quorum->election.leader_id < 0 ||
+               quorum->election.leader_id == leader_id;
     }
-    if (quorum->now.leader_id < 0 && quorum->role != QUORUM_RESIGNED) {
+    if (quorum->election.leader_id < 0 && quorum->role != QUORUM_RESIGNED) {
         quorum_become_follower(quorum, epoch, leader_id);
     }
-    return quorum->now.leader_id == leader_id;
+    return quorum->election.leader_id == leader_id;
 }
 
-void quorum_prove(struct quorum *quorum, const char *why)
+void quorum_enable_voting(struct quorum *quorum, const char *why)
 {
-    ASSERT(!quorum->proven);
-    trace_info(env_trace(quorum->env), "quorum: node %" PRId32 " votes from now on: %s",
+    ASSERT(!quorum->voting_enabled);
+    trace_info(env_trace(quorum->env), "quorum: node %" PRId32 " can now vote: %s",
                quorum->config.node_id, why);
-    quorum->proven = true;
-    quorum_store_write(quorum);
+    quorum->voting_enabled = true;
+    quorum_state_file_write(quorum);
 }

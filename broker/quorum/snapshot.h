@@ -1,4 +1,5 @@
-/* Inside room quorum: a snapshot's file, on a worker. See snapshot_file.c. */
+/* Reads and writes metadata snapshot files on worker threads. snapshot_file.c describes the
+ * format. */
 #ifndef BROKER_QUORUM_SNAPSHOT_H
 #define BROKER_QUORUM_SNAPSHOT_H
 
@@ -6,9 +7,11 @@
 #include "common/wire/batch.h"
 
 enum {
-    QUORUM_SNAPSHOT_BATCH_BYTES = 32 << 10, /* so that a batch is a short turn's work */
+    /* small, so that applying one batch does not stall the event loop */
+    QUORUM_SNAPSHOT_BATCH_BYTES = 32 << 10,
     QUORUM_SNAPSHOT_BATCH_RECORDS = 1024,
-    QUORUM_SNAPSHOT_BATCH_BYTES_MAX = 2 * QUORUM_BATCH_BYTES_MAX /* read */
+    /* largest batch accepted on read */
+    QUORUM_SNAPSHOT_BATCH_BYTES_MAX = 2 * QUORUM_BATCH_BYTES_MAX
 };
 
 struct snapshot_path {
@@ -20,27 +23,30 @@ void snapshot_path(const struct quorum *quorum, struct quorum_snapshot_id id, bo
 void snapshot_dir(const struct quorum *quorum, struct snapshot_path *out);
 bool snapshot_name_parse(const char *name, struct quorum_snapshot_id *id, bool *part);
 
-/* Whole batches from byte `at` on, about chunk_bytes of them and at least one: sound, and with
- * header and footer where the file begins and ends. ERR_CORRUPT with words (without the path). */
+/* Reads about chunk_bytes of complete batches, at least one, starting at byte `at`. Verifies their
+ * CRCs, and the snapshot header and footer at the ends of the file. The caller owns *out. The
+ * message for ERR_CORRUPT does not include the path. */
 enum err snapshot_read(struct env_fs *fs, struct env_file *file, int64_t size_bytes, int64_t at,
                        size_t chunk_bytes, struct buf **out, struct err_text *text);
-/* Reads all of it that way. */
+/* Validates the whole file with snapshot_read(). */
 enum err snapshot_check(struct env_fs *fs, struct env_file *file, int64_t size_bytes,
                         struct err_text *text);
-/* Size and time, from its first batch; which begins `head` (may be NULL), the caller's. */
-enum err snapshot_look(struct env_fs *fs, const char *path, struct quorum_snapshot *out,
-                       struct buf **head, struct err_text *text);
-/* The name becomes that of a whole file, durably. */
+/* Reads the snapshot's size and timestamp. If `head` is not NULL, it receives a buffer that starts
+ * with the header batch and that the caller must release. */
+enum err snapshot_read_header(struct env_fs *fs, const char *path, struct quorum_snapshot *out,
+                              struct buf **head, struct err_text *text);
+/* Renames the ".part" file to its final name and fsyncs the directory. */
 enum err snapshot_publish(struct env_fs *fs, const char *part, const char *path, const char *dir,
                           struct err_text *text);
 
-/* Zero-initialise, with `text`; open, header, put..., finish; close in any case. */
+/* Zero-initialize the writer and set `text`. Then call open, header, put (once per record) and
+ * finish. Always call close, even after an error. */
 struct snapshot_writer {
     struct err_text *text;
     struct env_fs *fs;
     struct env_file *file;
-    int32_t epoch;        /* of its batches */
-    int64_t timestamp_ms; /* of its records */
+    int32_t epoch;        /* leader epoch of the written batches */
+    int64_t timestamp_ms; /* timestamp of the written records */
     int64_t next_offset;
     int64_t at; /* bytes written */
     struct batch_builder builder;
@@ -49,11 +55,11 @@ struct snapshot_writer {
 
 enum err snapshot_writer_open(struct snapshot_writer *w, struct env_fs *fs, const char *path,
                               int32_t epoch, int64_t timestamp_ms);
-/* `version` 0: no voters. */
+/* Writes the header batch. `version` is the kraft.version; at 0 the voters are omitted. */
 enum err snapshot_writer_header(struct snapshot_writer *w, int64_t contained_timestamp_ms,
                                 int16_t version, const struct quorum_voter_set *voters);
 enum err snapshot_writer_put(void *ctx, const void *record, size_t size_bytes);
-enum err snapshot_writer_finish(struct snapshot_writer *w); /* synced */
+enum err snapshot_writer_finish(struct snapshot_writer *w); /* writes the footer and fsyncs */
 void snapshot_writer_close(struct snapshot_writer *w);
 
 #endif

@@ -1,13 +1,12 @@
-/* Fetching a snapshot from the leader, which has trimmed its log behind what we have (KIP-630).
+/* Downloads a snapshot when the leader has deleted records that this follower needs (KIP-630).
  *
- * HAPPY PATH. A Fetch is answered with a snapshot's id: pieces of it are asked for one after the
- * other and written to ".part"; when all are there the file is synced, read through and named, and
- * the log begins anew where it ends. Then Fetch goes on.
+ * Happy path: a Fetch response contains a snapshot ID. The follower requests chunks in order and
+ * writes them to a ".part" file. It then validates and renames the file, restarts its log at the
+ * snapshot's end offset, and resumes fetching.
  *
- * FAILURES. The leader has it no more, or it does not come whole: Fetch is asked again and names a
- * newer one. The leader's epoch ends: what was fetched is forgotten. A crash before the name leaves
- * a ".part", removed by the next start; a crash after it leaves a snapshot ahead of the log, which
- * the next start puts in its place. */
+ * Failure modes: if the snapshot is missing or corrupt, the next Fetch obtains a new ID. A role
+ * change abandons the download. After a crash, startup deletes a ".part" file, or installs a
+ * complete snapshot that is ahead of the log. */
 #include <inttypes.h>
 
 #include "broker/quorum/snapshot.h"
@@ -16,64 +15,65 @@
 
 enum { DROPPED_RETRY_MS = 1000 };
 
-struct piece {
+struct chunk_job {
     struct quorum_task task;
-    struct quorum_snapshot snapshot; /* size -1: this is not the last one */
+    struct quorum_snapshot snapshot; /* size_bytes is -1 unless this is the last chunk */
     struct snapshot_path path;
     struct snapshot_path part;
     struct snapshot_path dir;
     struct buf *buf;
-    struct buf *head; /* of the whole one */
+    struct buf *head; /* header batch of the completed snapshot */
     int64_t at;
 };
 
-static enum err complete(struct piece *piece, struct env_fs *fs, struct env_file *file)
+static enum err validate_and_publish(struct chunk_job *chunk, struct env_fs *fs,
+                                     struct env_file *file)
 {
-    struct err_text *text = &piece->task.text;
-    enum err e = snapshot_check(fs, file, piece->snapshot.size_bytes, text);
-    err_wrap(text, "%s", piece->part.path);
-    struct quorum_snapshot found = piece->snapshot;
+    struct err_text *text = &chunk->task.text;
+    enum err e = snapshot_check(fs, file, chunk->snapshot.size_bytes, text);
+    err_wrap(text, "%s", chunk->part.path);
+    struct quorum_snapshot found = chunk->snapshot;
     if (e == ERR_NONE) {
-        e = snapshot_look(fs, piece->part.path, &found, &piece->head, text);
+        e = snapshot_read_header(fs, chunk->part.path, &found, &chunk->head, text);
     }
-    if (e == ERR_NONE && found.size_bytes != piece->snapshot.size_bytes) {
-        err_set(text, "%s has %" PRId64 " bytes of %" PRId64, piece->part.path, found.size_bytes,
-                piece->snapshot.size_bytes);
+    if (e == ERR_NONE && found.size_bytes != chunk->snapshot.size_bytes) {
+        err_set(text, "%s has %" PRId64 " bytes, expected %" PRId64, chunk->part.path,
+                found.size_bytes, chunk->snapshot.size_bytes);
         e = ERR_CORRUPT;
     }
-    piece->snapshot.timestamp_ms = found.timestamp_ms;
+    chunk->snapshot.timestamp_ms = found.timestamp_ms;
     return e == ERR_NONE
-               ? snapshot_publish(fs, piece->part.path, piece->path.path, piece->dir.path, text)
+               ? snapshot_publish(fs, chunk->part.path, chunk->path.path, chunk->dir.path, text)
                : e;
 }
 
-static enum err piece_run(struct quorum_task *task, struct env_fs *fs)
+static enum err chunk_run(struct quorum_task *task, struct env_fs *fs)
 {
-    struct piece *piece = CONTAINER_OF(task, struct piece, task);
+    struct chunk_job *chunk = CONTAINER_OF(task, struct chunk_job, task);
     struct env_file *file = NULL;
-    int flags = ENV_OPEN_WRITE | (piece->at == 0 ? ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE : 0);
-    struct env_iov iov = {piece->buf->data, piece->buf->size};
-    enum err e = env_fs_open(fs, piece->part.path, flags, &file, &task->text);
+    int flags = ENV_OPEN_WRITE | (chunk->at == 0 ? ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE : 0);
+    struct env_iov iov = {chunk->buf->data, chunk->buf->size};
+    enum err e = env_fs_open(fs, chunk->part.path, flags, &file, &task->text);
     if (e == ERR_NONE) {
-        e = env_fs_write(fs, file, &iov, 1, piece->at, &task->text);
+        e = env_fs_write(fs, file, &iov, 1, chunk->at, &task->text);
     }
-    /* Sync every piece: the kernel may forget a write-back error while the file is closed. */
+    /* Sync every chunk: the kernel may forget a write-back error while the file is closed. */
     if (e == ERR_NONE) {
         e = env_fs_sync_data(fs, file, &task->text);
     }
-    if (e == ERR_NONE && piece->snapshot.size_bytes >= 0) {
-        e = complete(piece, fs, file);
+    if (e == ERR_NONE && chunk->snapshot.size_bytes >= 0) {
+        e = validate_and_publish(chunk, fs, file);
     }
     env_file_unref(file);
     if (e == ERR_NO_SPACE || e == ERR_CORRUPT) {
-        (void)env_fs_unlink(fs, piece->part.path, NULL);
+        (void)env_fs_unlink(fs, chunk->part.path, NULL);
     }
     return e;
 }
 
-static void piece_finished(struct quorum_task *task)
+static void chunk_finished(struct quorum_task *task)
 {
-    struct piece *piece = CONTAINER_OF(task, struct piece, task);
+    struct chunk_job *chunk = CONTAINER_OF(task, struct chunk_job, task);
     struct quorum *quorum = task->quorum;
     struct quorum_download *download = &quorum->download;
     bool current = download->task == task;
@@ -84,60 +84,60 @@ static void piece_finished(struct quorum_task *task)
         return;
     }
     if (task->error == ERR_NO_SPACE || task->error == ERR_CORRUPT) {
-        trace_error(env_trace(quorum->env), "quorum: a snapshot is fetched anew: %s",
-                    task->text.text);
+        trace_error(env_trace(quorum->env),
+                    "quorum: snapshot download failed and will be retried: %s", task->text.text);
         if (current) {
-            quorum_download_drop(quorum);
+            quorum_download_cancel(quorum);
             quorum->download.not_before_ms = env_now_ms(quorum->env) + DROPPED_RETRY_MS;
         }
     } else if (task->error != ERR_NONE) {
         err_wrap(&task->text, "write a fetched snapshot");
         quorum_fail(quorum, task->error, &task->text);
         return;
-    } else if (piece->snapshot.size_bytes >= 0) {
+    } else if (chunk->snapshot.size_bytes >= 0) {
         trace_info(env_trace(quorum->env),
                    "quorum: node %" PRId32 " has fetched snapshot %" PRId64 "-%" PRId32 ", %" PRId64
                    " bytes",
-                   quorum->config.node_id, piece->snapshot.id.end_offset, piece->snapshot.id.epoch,
-                   piece->snapshot.size_bytes);
+                   quorum->config.node_id, chunk->snapshot.id.end_offset, chunk->snapshot.id.epoch,
+                   chunk->snapshot.size_bytes);
         if (current) {
-            quorum_download_drop(quorum);
+            quorum_download_cancel(quorum);
         }
-        quorum_snapshot_adopt(quorum, &piece->snapshot, piece->head);
+        quorum_snapshot_install(quorum, &chunk->snapshot, chunk->head);
     }
-    quorum_step(quorum);
+    quorum_poll(quorum);
 }
 
-static void piece_release(struct quorum_task *task)
+static void chunk_release(struct quorum_task *task)
 {
-    struct piece *piece = CONTAINER_OF(task, struct piece, task);
-    buf_unref(piece->buf);
-    buf_unref(piece->head);
+    struct chunk_job *chunk = CONTAINER_OF(task, struct chunk_job, task);
+    buf_unref(chunk->buf);
+    buf_unref(chunk->head);
 }
 
-static void write_piece(struct quorum *quorum, struct buf *buf, bool last)
+static void write_chunk(struct quorum *quorum, struct buf *buf, bool last)
 {
     struct quorum_download *download = &quorum->download;
-    struct piece *piece = quorum_task_new(quorum, sizeof *piece);
+    struct chunk_job *chunk = quorum_task_new(quorum, sizeof *chunk);
     ASSERT(download->active && download->task == NULL);
-    piece->snapshot = (struct quorum_snapshot){.id = download->id, .size_bytes = -1};
-    piece->buf = buf;
-    piece->at = download->position;
+    chunk->snapshot = (struct quorum_snapshot){.id = download->id, .size_bytes = -1};
+    chunk->buf = buf;
+    chunk->at = download->position;
     download->position += (int64_t)buf->size;
     if (last) {
-        piece->snapshot.size_bytes = download->position;
+        chunk->snapshot.size_bytes = download->position;
     }
-    snapshot_path(quorum, download->id, false, &piece->path);
-    snapshot_path(quorum, download->id, true, &piece->part);
-    snapshot_dir(quorum, &piece->dir);
-    piece->task.run = piece_run;
-    piece->task.finished = piece_finished;
-    piece->task.release = piece_release;
-    download->task = &piece->task;
-    quorum_task_submit(&piece->task, ENV_WORKER_META);
+    snapshot_path(quorum, download->id, false, &chunk->path);
+    snapshot_path(quorum, download->id, true, &chunk->part);
+    snapshot_dir(quorum, &chunk->dir);
+    chunk->task.run = chunk_run;
+    chunk->task.finished = chunk_finished;
+    chunk->task.release = chunk_release;
+    download->task = &chunk->task;
+    quorum_task_submit(&chunk->task, ENV_WORKER_META);
 }
 
-void quorum_download_drop(struct quorum *quorum)
+void quorum_download_cancel(struct quorum *quorum)
 {
     quorum->download = (struct quorum_download){0};
 }
@@ -145,12 +145,12 @@ void quorum_download_drop(struct quorum *quorum)
 void quorum_download_begin(struct quorum *quorum, int64_t end_offset, int32_t epoch)
 {
     ASSERT(quorum->role == QUORUM_FOLLOWER && !quorum->download.active);
-    if (end_offset <= 0 || epoch < 0 || epoch > quorum->now.epoch ||
-        end_offset <= quorum_floor(quorum)) {
+    if (end_offset <= 0 || epoch < 0 || epoch > quorum->election.epoch ||
+        end_offset <= quorum_committed_end(quorum)) {
         trace_error(env_trace(quorum->env),
-                    "quorum: node %" PRId32 " would have us fetch snapshot %" PRId64 "-%" PRId32
-                    ", and %" PRId64 " is committed here",
-                    quorum->now.leader_id, end_offset, epoch, quorum_floor(quorum));
+                    "quorum: node %" PRId32 " offered invalid or outdated snapshot %" PRId64
+                    "-%" PRId32 "; offsets below %" PRId64 " are already committed locally",
+                    quorum->election.leader_id, end_offset, epoch, quorum_committed_end(quorum));
         return;
     }
     if (env_now_ms(quorum->env) < quorum->download.not_before_ms) {
@@ -159,20 +159,20 @@ void quorum_download_begin(struct quorum *quorum, int64_t end_offset, int32_t ep
     trace_info(env_trace(quorum->env),
                "quorum: node %" PRId32 " fetches snapshot %" PRId64 "-%" PRId32
                " from node %" PRId32,
-               quorum->config.node_id, end_offset, epoch, quorum->now.leader_id);
+               quorum->config.node_id, end_offset, epoch, quorum->election.leader_id);
     quorum->download =
         (struct quorum_download){.active = true, .id = {end_offset, epoch}, .size_bytes = -1};
 }
 
-void quorum_download_ask(struct quorum *quorum, struct quorum_peer *peer)
+void quorum_send_fetch_snapshot(struct quorum *quorum, struct quorum_peer *peer)
 {
     const struct quorum_download *download = &quorum->download;
     if (download->task != NULL) {
-        return; /* once the last piece is written */
+        return; /* retried when the previous chunk has been written */
     }
     struct fetch_snapshot_request_partition partition;
     wire_struct_defaults(&wire_struct_fetch_snapshot_request_partition, &partition);
-    partition.current_leader_epoch = quorum->now.epoch;
+    partition.current_leader_epoch = quorum->election.epoch;
     partition.snapshot_id.end_offset = download->id.end_offset;
     partition.snapshot_id.epoch = download->id.epoch;
     partition.position = download->position;
@@ -183,55 +183,59 @@ void quorum_download_ask(struct quorum *quorum, struct quorum_peer *peer)
     struct fetch_snapshot_request request;
     wire_defaults(&wire_fetch_snapshot_request, &request);
     request.cluster_id = wire_str(quorum->config.cluster_id);
-    request.replica_id = quorum->proven ? quorum->config.node_id : -1;
+    request.replica_id = quorum->voting_enabled ? quorum->config.node_id : -1;
     request.max_bytes = quorum->config.fetch_snapshot_bytes;
     request.topics.items = &topic;
     request.topics.count = 1;
-    bool named = quorum_kraft_version(quorum) > 0;
-    quorum_send(quorum, peer, API_FETCH_SNAPSHOT, named ? 1 : 0, 1, &request);
+    bool needs_directory_id = quorum_kraft_version(quorum) > 0;
+    quorum_send(quorum, peer, API_FETCH_SNAPSHOT, needs_directory_id ? 1 : 0, 1, &request);
 }
 
-/* A piece as it was asked for. */
-static void take(struct quorum *quorum, const struct fetch_snapshot_response_partition *partition)
+/* Checks that the response contains the requested byte range, then writes it. */
+static void accept_chunk(struct quorum *quorum,
+                         const struct fetch_snapshot_response_partition *partition)
 {
     struct quorum_download *download = &quorum->download;
     const struct wire_records *records = &partition->unaligned_records;
-    bool as_asked = partition->snapshot_id.end_offset == download->id.end_offset &&
-                    partition->snapshot_id.epoch == download->id.epoch &&
-                    partition->position == download->position && records->size > 0 &&
-                    (download->size_bytes < 0 || partition->size == download->size_bytes) &&
-                    partition->size - partition->position >= records->size;
-    if (!as_asked) {
+    bool matches_request = partition->snapshot_id.end_offset == download->id.end_offset &&
+                           partition->snapshot_id.epoch == download->id.epoch &&
+                           partition->position == download->position && records->size > 0 &&
+                           (download->size_bytes < 0 || partition->size == download->size_bytes) &&
+                           partition->size - partition->position >= records->size;
+    if (!matches_request) {
         trace_error(env_trace(quorum->env),
-                    "quorum: node %" PRId32 " sent another piece of a snapshot than was asked for",
-                    quorum->now.leader_id);
-        quorum_download_drop(quorum);
+                    "quorum: node %" PRId32
+                    " returned a snapshot range that was not requested; restarting the download",
+                    quorum->election.leader_id);
+        quorum_download_cancel(quorum);
         return;
     }
     download->size_bytes = partition->size;
-    write_piece(quorum, buf_copy(records->data, (size_t)records->size),
+    write_chunk(quorum, buf_copy(records->data, (size_t)records->size),
                 download->position + records->size == download->size_bytes);
 }
 
-void quorum_download_answered(struct quorum *quorum, struct quorum_peer *peer, const void *response)
+void quorum_on_fetch_snapshot_response(struct quorum *quorum, struct quorum_peer *peer,
+                                       const void *response)
 {
-    const struct fetch_snapshot_response *answer = response;
-    if (answer->error_code != 0 || answer->topics.count != 1 ||
-        answer->topics.items[0].partitions.count != 1) {
+    const struct fetch_snapshot_response *fetched = response;
+    if (fetched->error_code != 0 || fetched->topics.count != 1 ||
+        fetched->topics.items[0].partitions.count != 1) {
         trace_warn(env_trace(quorum->env),
-                   "quorum: node %" PRId32 " answered FetchSnapshot with %s", peer->voter.id,
-                   kafka_error_name(answer->error_code));
-        quorum_download_drop(quorum);
+                   "quorum: node %" PRId32 " rejected a FetchSnapshot request: %s", peer->voter.id,
+                   kafka_error_name(fetched->error_code));
+        quorum_download_cancel(quorum);
         return;
     }
     const struct fetch_snapshot_response_partition *partition =
-        answer->topics.items[0].partitions.items;
+        fetched->topics.items[0].partitions.items;
     struct quorum_endpoint leader;
-    if (quorum_answer_common(quorum, partition->error_code, partition->current_leader.leader_id,
-                             partition->current_leader.leader_epoch,
-                             QUORUM_ENDPOINT_IN(answer->node_endpoints,
-                                                partition->current_leader.leader_id, &leader)) ||
-        quorum->role != QUORUM_FOLLOWER || quorum->now.leader_id != peer->voter.id ||
+    if (quorum_handle_leader_info(
+            quorum, partition->error_code, partition->current_leader.leader_id,
+            partition->current_leader.leader_epoch,
+            QUORUM_FIND_ENDPOINT(fetched->node_endpoints, partition->current_leader.leader_id,
+                                 &leader)) ||
+        quorum->role != QUORUM_FOLLOWER || quorum->election.leader_id != peer->voter.id ||
         !quorum->download.active || quorum->download.task != NULL) {
         return;
     }
@@ -242,10 +246,11 @@ void quorum_download_answered(struct quorum *quorum, struct quorum_peer *peer, c
     }
     if (partition->error_code != KAFKA_NONE) {
         trace_info(env_trace(quorum->env),
-                   "quorum: node %" PRId32 " answered FetchSnapshot with %s: it is asked anew",
+                   "quorum: node %" PRId32
+                   " returned %s for FetchSnapshot; restarting the download",
                    peer->voter.id, kafka_error_name(partition->error_code));
-        quorum_download_drop(quorum);
+        quorum_download_cancel(quorum);
         return;
     }
-    take(quorum, partition);
+    accept_chunk(quorum, partition);
 }

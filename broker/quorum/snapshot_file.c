@@ -1,8 +1,9 @@
-/* A snapshot's file: OFFSET-EPOCH.checkpoint beside the metadata log, Kafka's own (KIP-630,
- * RecordsSnapshotWriter): record batches whose offsets count from 0, the first of them a control
- * batch with a SnapshotHeader, the last one with a SnapshotFooter. OFFSET is one past the last
- * record it stands for, EPOCH that record's leader epoch. While it is being made its name ends with
- * ".part"; a name without that is a whole file. */
+/* Kafka's metadata snapshot format (KIP-630, RecordsSnapshotWriter).
+ *
+ * The file OFFSET-EPOCH.checkpoint is stored with the metadata log. OFFSET is the exclusive end
+ * offset, and EPOCH is the leader epoch of the last included record. The file contains record
+ * batches with offsets from 0, starting with a SnapshotHeader and ending with a SnapshotFooter. An
+ * incomplete file has the suffix ".part". */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -31,7 +32,7 @@ void snapshot_dir(const struct quorum *quorum, struct snapshot_path *out)
     ASSERT(size > 0 && (size_t)size < sizeof out->path);
 }
 
-static bool digits(const char *at, size_t count, int64_t *value)
+static bool parse_digits(const char *at, size_t count, int64_t *value)
 {
     *value = 0;
     for (size_t i = 0; i < count; i++) {
@@ -56,16 +57,15 @@ bool snapshot_name_parse(const char *name, struct quorum_snapshot_id *id, bool *
         length -= sizeof part_suffix - 1;
     }
     if (length != whole || memcmp(name + 31, suffix, sizeof suffix - 1) != 0 || name[20] != '-' ||
-        !digits(name, 20, &offset) || !digits(name + 21, 10, &epoch) || epoch > INT32_MAX) {
+        !parse_digits(name, 20, &offset) || !parse_digits(name + 21, 10, &epoch) ||
+        epoch > INT32_MAX) {
         return false;
     }
     *id = (struct quorum_snapshot_id){offset, (int32_t)epoch};
     return true;
 }
 
-/* ---- reading ---- */
-
-/* The type of a control batch's first record; -1 when it is none. */
+/* Returns the type of a control batch's first record, or -1 if the batch has no control record. */
 static int16_t control_type(const uint8_t *data, const struct batch *batch, struct record *record,
                             struct record_walk *walk)
 {
@@ -91,9 +91,10 @@ static bool is_control(const uint8_t *data, const struct batch *batch, int16_t t
     return found == type;
 }
 
-/* How many bytes of whole, sound batches `buf` begins with; of them the last one's header. */
-static enum err walk_batches(const struct buf *buf, int64_t at, size_t *whole, struct batch *last,
-                             size_t *last_at, struct err_text *text)
+/* Validates the complete batches at the start of `buf`. Outputs their total size, and the header
+ * and position of the last one. */
+static enum err validate_batches(const struct buf *buf, int64_t at, size_t *whole,
+                                 struct batch *last, size_t *last_at, struct err_text *text)
 {
     *whole = 0;
     while (*whole < buf->size) {
@@ -104,7 +105,7 @@ static enum err walk_batches(const struct buf *buf, int64_t at, size_t *whole, s
             return ERR_NONE;
         }
         if (e == ERR_NONE && !batch_crc_ok(data, &batch)) {
-            err_set(text, "its CRC does not fit");
+            err_set(text, "CRC mismatch");
             e = ERR_CORRUPT;
         }
         if (e != ERR_NONE) {
@@ -125,7 +126,7 @@ static enum err read_bytes(struct env_fs *fs, struct env_file *file, int64_t at,
     size_t got = 0;
     enum err e = env_fs_read(fs, file, buf->data, size, at, &got, text);
     if (e == ERR_NONE && got < size) {
-        err_set(text, "it ends at byte %" PRId64, at + (int64_t)got);
+        err_set(text, "unexpected end of file at byte %" PRId64, at + (int64_t)got);
         e = ERR_CORRUPT;
     }
     buf->size = got;
@@ -137,13 +138,14 @@ static enum err read_bytes(struct env_fs *fs, struct env_file *file, int64_t at,
     return e;
 }
 
-/* Of the batch that begins at `at` and is larger than what was read of it. */
-static enum err first_size(const struct buf *buf, int64_t left, size_t *size, struct err_text *text)
+/* Gets the full size of the partially read batch at the start of `buf`. */
+static enum err first_batch_size(const struct buf *buf, int64_t left, size_t *size,
+                                 struct err_text *text)
 {
     struct batch batch;
     enum err e = batch_parse_header(buf->data, buf->size, &batch, text);
     if (e == ERR_NONE && (batch.size > left || batch.size > QUORUM_SNAPSHOT_BATCH_BYTES_MAX)) {
-        err_set(text, "a batch of %" PRIu32 " bytes", batch.size);
+        err_set(text, "invalid batch size of %" PRIu32 " bytes", batch.size);
         e = ERR_CORRUPT;
     }
     if (e == ERR_TRUNCATED) {
@@ -166,29 +168,29 @@ enum err snapshot_read(struct env_fs *fs, struct env_file *file, int64_t size_by
     *out = NULL;
     enum err e = read_bytes(fs, file, at, want, &buf, text);
     if (e == ERR_NONE) {
-        e = walk_batches(buf, at, &whole, &last, &last_at, text);
+        e = validate_batches(buf, at, &whole, &last, &last_at, text);
     }
     if (e == ERR_NONE && whole == 0) {
-        e = first_size(buf, left, &want, text);
+        e = first_batch_size(buf, left, &want, text);
         buf_unref(buf);
         buf = NULL;
         if (e == ERR_NONE) {
             e = read_bytes(fs, file, at, want, &buf, text);
         }
         if (e == ERR_NONE) {
-            e = walk_batches(buf, at, &whole, &last, &last_at, text);
+            e = validate_batches(buf, at, &whole, &last, &last_at, text);
         }
     }
     struct batch first;
     if (e == ERR_NONE && at == 0 &&
         (batch_parse(buf->data, buf->size, &first, text) != ERR_NONE ||
          !is_control(buf->data, &first, CONTROL_SNAPSHOT_HEADER))) {
-        err_set(text, "it does not begin with a snapshot's header");
+        err_set(text, "the snapshot header is missing");
         e = ERR_CORRUPT;
     }
     if (e == ERR_NONE && at + (int64_t)whole == size_bytes &&
         !is_control(buf->data + last_at, &last, CONTROL_SNAPSHOT_FOOTER)) {
-        err_set(text, "it does not end with a snapshot's footer");
+        err_set(text, "the snapshot footer is missing");
         e = ERR_CORRUPT;
     }
     if (e != ERR_NONE) {
@@ -215,14 +217,14 @@ enum err snapshot_check(struct env_fs *fs, struct env_file *file, int64_t size_b
         }
     }
     if (e == ERR_NONE && size_bytes == 0) {
-        err_set(text, "it is empty");
+        err_set(text, "the snapshot file is empty");
         e = ERR_CORRUPT;
     }
     return e;
 }
 
-enum err snapshot_look(struct env_fs *fs, const char *path, struct quorum_snapshot *out,
-                       struct buf **head, struct err_text *text)
+enum err snapshot_read_header(struct env_fs *fs, const char *path, struct quorum_snapshot *out,
+                              struct buf **head, struct err_text *text)
 {
     struct env_file *file = NULL;
     struct buf *buf = NULL;
@@ -232,7 +234,7 @@ enum err snapshot_look(struct env_fs *fs, const char *path, struct quorum_snapsh
     }
     e = env_fs_size(fs, file, &out->size_bytes, text);
     if (e == ERR_NONE && out->size_bytes == 0) {
-        err_set(text, "it is empty");
+        err_set(text, "the snapshot file is empty");
         e = ERR_CORRUPT;
     }
     if (e == ERR_NONE) {
@@ -243,7 +245,7 @@ enum err snapshot_look(struct env_fs *fs, const char *path, struct quorum_snapsh
         struct record_walk walk;
         struct record record;
         e = batch_parse(buf->data, buf->size, &batch, text);
-        ASSERT(e == ERR_NONE); /* snapshot_read has */
+        ASSERT(e == ERR_NONE); /* snapshot_read() has already parsed this batch */
         int16_t type = control_type(buf->data, &batch, &record, &walk);
         ASSERT(type == CONTROL_SNAPSHOT_HEADER);
         struct wire_in in = wire_in_of(record.value.data, (size_t)record.value.size);
@@ -261,8 +263,6 @@ enum err snapshot_look(struct env_fs *fs, const char *path, struct quorum_snapsh
     env_file_unref(file);
     return e;
 }
-
-/* ---- writing ---- */
 
 enum err snapshot_writer_open(struct snapshot_writer *w, struct env_fs *fs, const char *path,
                               int32_t epoch, int64_t timestamp_ms)
@@ -295,7 +295,7 @@ static enum err flush(struct snapshot_writer *w, uint16_t flags)
     return e;
 }
 
-/* Empties `value`. */
+/* Adds a control record to the current batch and resets `value`. */
 static void put_control(struct snapshot_writer *w, enum control_type type, struct wire_out *value)
 {
     struct wire_out key = {0};

@@ -1,4 +1,4 @@
-/* Jobs about snapshots: linked until their news is in, so that a crash can free what they hold. */
+/* Runs snapshot file operations as worker tasks. Shutdown waits for all of them. */
 #include "broker/quorum/quorum_internal.h"
 
 static void task_release(void *self)
@@ -21,7 +21,7 @@ static void task_done(void *self)
     struct quorum *quorum = task->quorum;
     task->finished(task);
     if (quorum->closing) {
-        quorum_close_step(quorum);
+        quorum_try_finish_close(quorum);
     }
 }
 

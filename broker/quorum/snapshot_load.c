@@ -1,12 +1,12 @@
-/* Telling what a snapshot holds: at the start, and when one was fetched. A chunk at a time is read
- * and checked by a worker and told in a turn of its own; `committed` goes on where it ends. */
+/* Delivers a snapshot to the owner, at startup or after a download. A worker reads and validates
+ * one chunk at a time. Delivery of log records then resumes at the snapshot's end offset. */
 
 #include "broker/quorum/snapshot.h"
 
-struct loading {
+struct load_job {
     struct quorum_task task;
     struct snapshot_path path;
-    struct env_file *file; /* the load's between two chunks */
+    struct env_file *file; /* passed back to struct quorum_load between chunks */
     int64_t size_bytes;
     int64_t at;
     size_t chunk_bytes;
@@ -15,26 +15,26 @@ struct loading {
 
 static enum err load_run(struct quorum_task *task, struct env_fs *fs)
 {
-    struct loading *loading = CONTAINER_OF(task, struct loading, task);
+    struct load_job *job = CONTAINER_OF(task, struct load_job, task);
     enum err e = ERR_NONE;
-    if (loading->file == NULL) {
-        e = env_fs_open(fs, loading->path.path, ENV_OPEN_READ, &loading->file, &task->text);
+    if (job->file == NULL) {
+        e = env_fs_open(fs, job->path.path, ENV_OPEN_READ, &job->file, &task->text);
     }
     if (e == ERR_NONE) {
-        e = snapshot_read(fs, loading->file, loading->size_bytes, loading->at, loading->chunk_bytes,
-                          &loading->buf, &task->text);
-        err_wrap(&task->text, "%s", loading->path.path);
+        e = snapshot_read(fs, job->file, job->size_bytes, job->at, job->chunk_bytes, &job->buf,
+                          &task->text);
+        err_wrap(&task->text, "%s", job->path.path);
     }
     return e;
 }
 
 static void load_finished(struct quorum_task *task)
 {
-    struct loading *loading = CONTAINER_OF(task, struct loading, task);
+    struct load_job *job = CONTAINER_OF(task, struct load_job, task);
     struct quorum *quorum = task->quorum;
     struct quorum_load *load = &quorum->load;
     if (load->task != task) {
-        return; /* a newer one has taken its place */
+        return; /* the load was cancelled or replaced by a newer snapshot */
     }
     load->task = NULL;
     if (quorum->closing || quorum->broken) {
@@ -45,39 +45,39 @@ static void load_finished(struct quorum_task *task)
         quorum_fail(quorum, task->error, &task->text);
         return;
     }
-    load->file = loading->file;
-    load->chunk = loading->buf;
-    loading->file = NULL;
-    loading->buf = NULL;
-    quorum_deliver_wake(quorum);
+    load->file = job->file;
+    load->chunk = job->buf;
+    job->file = NULL;
+    job->buf = NULL;
+    quorum_wake_listener(quorum);
 }
 
 static void load_release(struct quorum_task *task)
 {
-    struct loading *loading = CONTAINER_OF(task, struct loading, task);
-    env_file_unref(loading->file);
-    buf_unref(loading->buf);
+    struct load_job *job = CONTAINER_OF(task, struct load_job, task);
+    env_file_unref(job->file);
+    buf_unref(job->buf);
 }
 
 static void read_more(struct quorum *quorum)
 {
     struct quorum_load *load = &quorum->load;
-    struct loading *loading = quorum_task_new(quorum, sizeof *loading);
+    struct load_job *job = quorum_task_new(quorum, sizeof *job);
     ASSERT(load->task == NULL && load->chunk == NULL && load->at < load->snapshot.size_bytes);
-    snapshot_path(quorum, load->snapshot.id, false, &loading->path);
-    loading->file = load->file;
+    snapshot_path(quorum, load->snapshot.id, false, &job->path);
+    job->file = load->file;
     load->file = NULL;
-    loading->size_bytes = load->snapshot.size_bytes;
-    loading->at = load->at;
-    loading->chunk_bytes = QUORUM_REPLAY_CHUNK_BYTES;
-    loading->task.run = load_run;
-    loading->task.finished = load_finished;
-    loading->task.release = load_release;
-    load->task = &loading->task;
-    quorum_task_submit(&loading->task, ENV_WORKER_READ);
+    job->size_bytes = load->snapshot.size_bytes;
+    job->at = load->at;
+    job->chunk_bytes = QUORUM_REPLAY_CHUNK_BYTES;
+    job->task.run = load_run;
+    job->task.finished = load_finished;
+    job->task.release = load_release;
+    load->task = &job->task;
+    quorum_task_submit(&job->task, ENV_WORKER_READ);
 }
 
-void quorum_load_drop(struct quorum *quorum)
+void quorum_load_cancel(struct quorum *quorum)
 {
     struct quorum_load *load = &quorum->load;
     env_file_unref(load->file);
@@ -87,16 +87,16 @@ void quorum_load_drop(struct quorum *quorum)
 
 void quorum_load_begin(struct quorum *quorum, const struct quorum_snapshot *snapshot)
 {
-    quorum_load_drop(quorum);
-    quorum->load.wanted = true;
+    quorum_load_cancel(quorum);
+    quorum->load.active = true;
     quorum->load.snapshot = *snapshot;
-    quorum_deliver_wake(quorum);
+    quorum_wake_listener(quorum);
 }
 
-bool quorum_tell_snapshot(struct quorum *quorum)
+bool quorum_deliver_snapshot(struct quorum *quorum)
 {
     struct quorum_load *load = &quorum->load;
-    ASSERT(load->wanted);
+    ASSERT(load->active);
     if (load->chunk == NULL) {
         if (load->task == NULL) {
             read_more(quorum);
@@ -120,7 +120,7 @@ bool quorum_tell_snapshot(struct quorum *quorum)
         quorum->delivered = load->snapshot.id.end_offset;
         quorum->since_bytes = 0;
         quorum->since_ms = env_now_ms(quorum->env);
-        quorum_load_drop(quorum);
+        quorum_load_cancel(quorum);
     }
     quorum->events->snapshot(quorum->ctx, &part);
     buf_unref(chunk);

@@ -1,7 +1,7 @@
-/* The quorum-state file: Kafka's JSON, replaced whole and synced (KIP-595, ElectionState's data).
+/* Reads and atomically replaces quorum-state, Kafka's JSON election state file (KIP-595).
  *
- * data_version 0 goes with kraft.version 0, that is with voters named by the configuration, 1 with
- * kraft.version 1: a vote names the directory it was given to. */
+ * The file's data_version equals kraft.version. Version 0 lists the static voters; version 1 adds
+ * the directory ID of the candidate that received the vote. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 
 #include "broker/quorum/quorum_internal.h"
 
-static void format_state(const struct quorum *quorum, const struct quorum_state *state,
+static void format_state(const struct quorum *quorum, const struct quorum_election *state,
                          struct bytes *out)
 {
     if (quorum_kraft_version(quorum) > 0) {
@@ -26,22 +26,22 @@ static void format_state(const struct quorum *quorum, const struct quorum_state 
                  "{\"clusterId\":\"\",\"leaderId\":%" PRId32 ",\"leaderEpoch\":%" PRId32
                  ",\"votedId\":%" PRId32 ",\"appliedOffset\":0,\"currentVoters\":[",
                  state->leader_id, state->epoch, state->voted_id);
-    int named = 0;
+    int listed = 0;
     FOR_EACH_VOTER(quorum, i) {
-        bytes_printf(out, "%s{\"voterId\":%" PRId32 "}", named++ == 0 ? "" : ",",
+        bytes_printf(out, "%s{\"voterId\":%" PRId32 "}", listed++ == 0 ? "" : ",",
                      quorum->peers[i].voter.id);
     }
     bytes_printf(out, "],\"data_version\":0}");
 }
 
-/* False when the member is there and no int32, or is missing and needed. */
-static bool get_int(const json_t *object, const char *name, bool needed, int32_t fallback,
+/* Returns false if the member is not an int32, or if it is required and missing. */
+static bool get_int(const json_t *object, const char *name, bool required, int32_t fallback,
                     int32_t *out)
 {
     const json_t *value = json_object_get(object, name);
     *out = fallback;
     if (value == NULL) {
-        return !needed;
+        return !required;
     }
     if (!json_is_integer(value)) {
         return false;
@@ -58,13 +58,13 @@ static bool get_directory(const json_t *object, struct uuid *out)
     return value == NULL || (json_is_string(value) && uuid_parse(json_string_value(value), out));
 }
 
-static enum err parse_state(const char *json, size_t size, struct quorum_state *state,
+static enum err parse_state(const char *json, size_t size, struct quorum_election *state,
                             struct err_text *text)
 {
     json_error_t why;
     json_t *root = json_loadb(json, size, JSON_REJECT_DUPLICATES, &why);
     if (root == NULL) {
-        err_set(text, "not JSON: %s (line %d)", why.text, why.line);
+        err_set(text, "invalid JSON: %s (line %d)", why.text, why.line);
         return ERR_CORRUPT;
     }
     int32_t version = -1;
@@ -73,7 +73,7 @@ static enum err parse_state(const char *json, size_t size, struct quorum_state *
         err_set(text, "data_version is missing or not a number");
         error = ERR_CORRUPT;
     } else if (version < 0 || version > 1) {
-        err_set(text, "data_version is %" PRId32 ", this build reads 0 and 1", version);
+        err_set(text, "data_version is %" PRId32 ", but only 0 and 1 are supported", version);
         error = ERR_UNSUPPORTED;
     } else if (!get_int(root, "leaderEpoch", true, -1, &state->epoch) || state->epoch < 0 ||
                !get_int(root, "leaderId", false, -1, &state->leader_id) ||
@@ -82,156 +82,156 @@ static enum err parse_state(const char *json, size_t size, struct quorum_state *
         error = ERR_CORRUPT;
     }
     if (error == ERR_NONE && !get_directory(root, &state->voted_directory_id)) {
-        err_set(text, "votedDirectoryId is not a directory's id");
+        err_set(text, "votedDirectoryId is not a valid UUID");
         error = ERR_CORRUPT;
     }
     json_decref(root);
     return error;
 }
 
-static void store_run(struct env_job *job, struct env_fs *fs)
+static void run_job(struct env_job *job, struct env_fs *fs)
 {
-    struct quorum_store *store = CONTAINER_OF(job, struct quorum_store, job);
-    if (store->reading) {
-        store->error =
-            env_fs_slurp(fs, store->path, QUORUM_STATE_BYTES_MAX, &store->content, &store->text);
+    struct quorum_state_file *file = CONTAINER_OF(job, struct quorum_state_file, job);
+    if (file->reading) {
+        file->error =
+            env_fs_slurp(fs, file->path, QUORUM_STATE_BYTES_MAX, &file->content, &file->text);
     } else {
-        store->error =
-            env_fs_replace(fs, store->path, store->content.data, store->content.size, &store->text);
+        file->error =
+            env_fs_replace(fs, file->path, file->content.data, file->content.size, &file->text);
     }
 }
 
-static void store_read_done(struct quorum *quorum)
+static void on_read_done(struct quorum *quorum)
 {
-    struct quorum_store *store = &quorum->store;
-    struct quorum_state found = {.leader_id = -1, .voted_id = -1};
-    if (store->error == ERR_NONE) {
-        store->error = parse_state((const char *)store->content.data, store->content.size, &found,
-                                   &store->text);
-        err_wrap(&store->text, "%s", store->path);
-    } else if (store->error == ERR_NOT_FOUND) {
-        store->error = ERR_NONE; /* a new node */
+    struct quorum_state_file *file = &quorum->state_file;
+    struct quorum_election found = {.leader_id = -1, .voted_id = -1};
+    if (file->error == ERR_NONE) {
+        file->error =
+            parse_state((const char *)file->content.data, file->content.size, &found, &file->text);
+        err_wrap(&file->text, "%s", file->path);
+    } else if (file->error == ERR_NOT_FOUND) {
+        file->error = ERR_NONE; /* a new or wiped node has no state file */
     }
-    if (store->error != ERR_NONE) {
-        quorum_fail(quorum, store->error, &store->text);
+    if (file->error != ERR_NONE) {
+        quorum_fail(quorum, file->error, &file->text);
         return;
     }
     ASSERT(found.epoch >= 0 && !quorum->state_ready);
-    quorum->was_stored = store->content.size > 0;
+    quorum->was_stored = file->content.size > 0;
     quorum->durable = found;
-    quorum->now = found;
+    quorum->election = found;
     quorum->state_ready = true;
-    quorum_state_ready(quorum);
+    quorum_on_state_loaded(quorum);
 }
 
-static void store_submit(struct quorum_store *store)
+static void submit_job(struct quorum_state_file *file)
 {
-    ASSERT(!store->busy);
-    store->busy = true;
-    store->error = ERR_NONE;
-    store->text.text[0] = '\0';
-    env_job_submit(store->quorum->env, store->lane, &store->job);
+    ASSERT(!file->busy);
+    file->busy = true;
+    file->error = ERR_NONE;
+    file->text.text[0] = '\0';
+    env_job_submit(file->quorum->env, file->lane, &file->job);
 }
 
-static void store_begin(struct quorum *quorum)
+static void begin_write(struct quorum *quorum)
 {
-    struct quorum_store *store = &quorum->store;
-    store->again = false;
-    store->writing = quorum->now;
-    store->writing_number = quorum->now_number;
-    store->content.size = 0;
-    format_state(quorum, &store->writing, &store->content);
-    store_submit(store);
+    struct quorum_state_file *file = &quorum->state_file;
+    file->dirty = false;
+    file->writing = quorum->election;
+    file->writing_sequence = quorum->now_number;
+    file->content.size = 0;
+    format_state(quorum, &file->writing, &file->content);
+    submit_job(file);
 }
 
-static void store_done(struct env_job *job)
+static void on_job_done(struct env_job *job)
 {
-    struct quorum_store *store = CONTAINER_OF(job, struct quorum_store, job);
-    struct quorum *quorum = store->quorum;
-    ASSERT(store->busy);
-    store->busy = false;
+    struct quorum_state_file *file = CONTAINER_OF(job, struct quorum_state_file, job);
+    struct quorum *quorum = file->quorum;
+    ASSERT(file->busy);
+    file->busy = false;
     if (quorum->closing) {
-        quorum_close_step(quorum);
+        quorum_try_finish_close(quorum);
         return;
     }
-    if (store->reading) {
-        store->reading = false;
-        store_read_done(quorum);
+    if (file->reading) {
+        file->reading = false;
+        on_read_done(quorum);
         return;
     }
-    if (store->error == ERR_NO_SPACE) {
-        if (!store->said_full) {
+    if (file->error == ERR_NO_SPACE) {
+        if (!file->disk_full) {
             trace_error(env_trace(quorum->env),
-                        "the disk is full: nothing is voted or led until there is room, it is "
-                        "tried again every second: write the quorum state: %s",
-                        store->text.text);
+                        "the disk is full: this node cannot vote or become leader until "
+                        "quorum-state is written; retrying every second: %s",
+                        file->text.text);
         }
-        store->said_full = true;
-        store->again = false;
-        env_timer_after(quorum->env, &store->retry, 1000);
+        file->disk_full = true;
+        file->dirty = false;
+        env_timer_after(quorum->env, &file->retry, 1000);
         return;
     }
-    if (store->error != ERR_NONE) {
-        err_wrap(&store->text, "write the quorum state");
-        quorum_fail(quorum, store->error, &store->text);
+    if (file->error != ERR_NONE) {
+        err_wrap(&file->text, "write the quorum state");
+        quorum_fail(quorum, file->error, &file->text);
         return;
     }
-    store->said_full = false;
-    ASSERT(store->writing.epoch >= quorum->durable.epoch);
-    quorum->durable = store->writing;
-    quorum->durable_number = store->writing_number;
-    if (store->again) {
-        store_begin(quorum);
+    file->disk_full = false;
+    ASSERT(file->writing.epoch >= quorum->durable.epoch);
+    quorum->durable = file->writing;
+    quorum->durable_number = file->writing_sequence;
+    if (file->dirty) {
+        begin_write(quorum);
     }
-    quorum_state_stored(quorum);
+    quorum_on_state_persisted(quorum);
 }
 
-static void store_again(struct env_timer *timer)
+static void retry_write(struct env_timer *timer)
 {
-    struct quorum_store *store = CONTAINER_OF(timer, struct quorum_store, retry);
-    if (!store->busy) {
-        store_begin(store->quorum);
+    struct quorum_state_file *file = CONTAINER_OF(timer, struct quorum_state_file, retry);
+    if (!file->busy) {
+        begin_write(file->quorum);
     }
 }
 
-void quorum_store_open(struct quorum *quorum)
+void quorum_state_file_open(struct quorum *quorum)
 {
-    struct quorum_store *store = &quorum->store;
-    store->quorum = quorum;
-    store->job.run = store_run;
-    store->job.done = store_done;
-    store->lane = env_lane_open(quorum->env, ENV_WORKER_META);
-    int size = snprintf(store->path, sizeof store->path, "%s/%s-0/quorum-state",
+    struct quorum_state_file *file = &quorum->state_file;
+    file->quorum = quorum;
+    file->job.run = run_job;
+    file->job.done = on_job_done;
+    file->lane = env_lane_open(quorum->env, ENV_WORKER_META);
+    int size = snprintf(file->path, sizeof file->path, "%s/%s-0/quorum-state",
                         log_dir_path(quorum->dir), QUORUM_TOPIC);
-    ASSERT(size > 0 && (size_t)size < sizeof store->path);
-    store->retry.fire = store_again;
-    store->reading = true;
-    store_submit(store);
+    ASSERT(size > 0 && (size_t)size < sizeof file->path);
+    file->retry.fire = retry_write;
+    file->reading = true;
+    submit_job(file);
 }
 
-void quorum_store_write(struct quorum *quorum)
+void quorum_state_file_write(struct quorum *quorum)
 {
-    struct quorum_store *store = &quorum->store;
+    struct quorum_state_file *file = &quorum->state_file;
     quorum->now_number++;
-    if (!quorum->proven) {
-        /* It promises nothing; the file's absence is what says so after a restart. */
-        quorum->durable = quorum->now;
+    if (!quorum->voting_enabled) {
+        /* Do not create the file yet. Its absence keeps voting disabled after a restart. */
+        quorum->durable = quorum->election;
         quorum->durable_number = quorum->now_number;
         return;
     }
-    if (store->busy) {
-        store->again = true;
+    if (file->busy) {
+        file->dirty = true;
         return;
     }
-    store_begin(quorum);
+    begin_write(quorum);
 }
 
-void quorum_store_close(struct quorum *quorum)
+void quorum_state_file_close(struct quorum *quorum)
 {
-    struct quorum_store *store = &quorum->store;
-    env_timer_cancel(quorum->env, &store->retry);
-    if (!store->busy && store->lane != NULL) {
-        env_lane_close(quorum->env, store->lane);
-        store->lane = NULL;
+    struct quorum_state_file *file = &quorum->state_file;
+    env_timer_cancel(quorum->env, &file->retry);
+    if (!file->busy && file->lane != NULL) {
+        env_lane_close(quorum->env, file->lane);
+        file->lane = NULL;
     }
 }

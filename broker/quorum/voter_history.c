@@ -1,12 +1,11 @@
-/* Which voters hold, by offset (KIP-853, VoterSetHistory).
+/* The voter set and kraft.version by log offset (KIP-853, Kafka's VoterSetHistory).
  *
- * HAPPY PATH. A set is added where its record is appended, on the leader and on whoever fetched it,
- * and holds at once, committed or not: so the majorities of two sets in a row overlap whichever of
- * them a node goes by. A snapshot says which one held at its end.
+ * Happy path: on leaders and followers alike, a voter set takes effect as soon as its record is
+ * appended. A snapshot stores the set in effect at its end offset.
  *
- * FAILURES. The record is cut off again: the set before it holds again. A snapshot takes the log's
- * place: it says all there is. A record that this build cannot take ends its part in the quorum,
- * for a node that goes by another set than the rest could make a majority that is none. */
+ * Failure modes: truncating a record restores the previous set. Installing a snapshot replaces the
+ * history. An unsupported record is fatal, because a node with the wrong voter set could count a
+ * false majority. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -31,7 +30,7 @@ void quorum_history_free(struct quorum_history *history)
     *history = (struct quorum_history){0};
 }
 
-static void cut_voters(struct quorum_history *history, int64_t end_offset)
+static void truncate_voters(struct quorum_history *history, int64_t end_offset)
 {
     while (history->voters_count > 0 &&
            history->voters[history->voters_count - 1]->offset >= end_offset) {
@@ -39,7 +38,7 @@ static void cut_voters(struct quorum_history *history, int64_t end_offset)
     }
 }
 
-static void cut_versions(struct quorum_history *history, int64_t end_offset)
+static void truncate_versions(struct quorum_history *history, int64_t end_offset)
 {
     while (history->versions_count > 0 &&
            history->versions[history->versions_count - 1].offset >= end_offset) {
@@ -47,13 +46,13 @@ static void cut_versions(struct quorum_history *history, int64_t end_offset)
     }
 }
 
-static void history_cut(struct quorum_history *history, int64_t end_offset)
+static void truncate_history(struct quorum_history *history, int64_t end_offset)
 {
-    cut_voters(history, end_offset);
-    cut_versions(history, end_offset);
+    truncate_voters(history, end_offset);
+    truncate_versions(history, end_offset);
 }
 
-/* The last of those before it still says what holds there. */
+/* Keeps the last entry below start_offset, since that entry is still in effect there. */
 void quorum_history_trim(struct quorum_history *history, int64_t start_offset)
 {
     while (history->voters_count > 1 && history->voters[1]->offset < start_offset) {
@@ -107,10 +106,6 @@ int16_t quorum_history_version_at(const struct quorum_history *history, int64_t 
     return version;
 }
 
-/* ---- out of batches ----
- *
- * Who says two things of one offset, which no sound peer does, means the latter. */
-
 enum err quorum_parse_version(struct wire_bytes value, int16_t *level, struct err_text *text)
 {
     struct arena arena = {0};
@@ -135,7 +130,7 @@ static enum err read_version(struct quorum *quorum, struct wire_bytes value, int
     int16_t level = 0;
     enum err error = quorum_parse_version(value, &level, text);
     if (error == ERR_NONE) {
-        cut_versions(&quorum->history, offset);
+        truncate_versions(&quorum->history, offset);
         quorum_history_add_version(&quorum->history, offset, level);
     }
     return error;
@@ -145,9 +140,10 @@ static enum err read_voters(struct quorum *quorum, struct wire_bytes value, int6
                             struct err_text *text)
 {
     struct quorum_voter_set *set = mem_zalloc(sizeof *set);
-    enum err error = quorum_take_voters(quorum->config.listener, value, set, text);
+    enum err error = quorum_parse_voters(quorum->config.listener, value, set, text);
     if (error == ERR_NONE) {
-        cut_voters(&quorum->history, offset);
+        /* If a malformed snapshot has two voter sets for one offset, the later one wins. */
+        truncate_voters(&quorum->history, offset);
         quorum_history_add(&quorum->history, offset, set);
     }
     mem_free(set);
@@ -185,7 +181,7 @@ enum err quorum_history_read(struct quorum *quorum, const uint8_t *data, size_t 
         struct batch batch;
         error = batch_parse(data + at, size - at, &batch, text);
         if (error == ERR_TRUNCATED) {
-            return ERR_NONE; /* what is not whole was not taken either */
+            return ERR_NONE; /* the log does not append a trailing partial batch either */
         }
         if (error == ERR_NONE && (batch.attributes & BATCH_CONTROL) != 0) {
             error = read_batch(quorum, data + at, &batch, offset, text);
@@ -195,13 +191,11 @@ enum err quorum_history_read(struct quorum *quorum, const uint8_t *data, size_t 
     return error;
 }
 
-/* ---- what holds now ---- */
-
 const struct quorum_voter_set *quorum_voters(const struct quorum *quorum)
 {
     const struct quorum_history *history = &quorum->history;
     return history->voters_count > 0 ? &history->voters[history->voters_count - 1]->set
-                                     : &quorum->fixed;
+                                     : &quorum->static_voters;
 }
 
 int16_t quorum_kraft_version(const struct quorum *quorum)
@@ -211,18 +205,19 @@ int16_t quorum_kraft_version(const struct quorum *quorum)
 
 void quorum_history_apply(struct quorum *quorum)
 {
-    bool voted = quorum_votes(quorum);
-    quorum_roster_set(quorum, quorum_voters(quorum));
-    quorum_state_revote(quorum, voted);
+    bool was_voter = quorum_self_is_voter(quorum);
+    quorum_peers_set_voters(quorum, quorum_voters(quorum));
+    quorum_on_voters_changed(quorum, was_voter);
 }
 
-void quorum_history_cut_log(struct quorum *quorum, int64_t end_offset)
+void quorum_history_truncate(struct quorum *quorum, int64_t end_offset)
 {
     size_t before = quorum->history.voters_count;
-    history_cut(&quorum->history, end_offset);
+    truncate_history(&quorum->history, end_offset);
     if (quorum->history.voters_count != before) {
         trace_info(env_trace(quorum->env),
-                   "quorum: node %" PRId32 " takes back a change of the voters that was cut off",
+                   "quorum: node %" PRId32
+                   " reverted a voter change because its record was truncated",
                    quorum->config.node_id);
         quorum_history_apply(quorum);
     }

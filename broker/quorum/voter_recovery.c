@@ -1,18 +1,18 @@
-/* The log is looked through for voters and kraft.version when it is opened, from where the newest
- * snapshot ends to its end: what is not committed holds as well. */
+/* Rebuilds the voter history at startup by scanning the log after the newest snapshot. Uncommitted
+ * records take effect too. */
 #include "broker/quorum/quorum_internal.h"
 
 enum { SCAN_BYTES = 1 << 20 };
 
-static void scan_on(struct quorum *quorum, int64_t from_offset);
+static void scan_from(struct quorum *quorum, int64_t from_offset);
 
 static void scan_end(struct quorum *quorum)
 {
     quorum_history_apply(quorum);
-    quorum_store_open(quorum);
+    quorum_state_file_open(quorum);
 }
 
-static void scan_take(struct quorum *quorum)
+static void process_chunk(struct quorum *quorum)
 {
     struct log_read *read = &quorum->scan;
     struct buf *buf = read->bytes;
@@ -25,7 +25,7 @@ static void scan_take(struct quorum *quorum)
     struct err_text text = read->text;
     enum err error = read->error;
     if (error == ERR_NONE && (buf == NULL || read->next_offset <= read->offset)) {
-        err_set(&text, "it ends before its end");
+        err_set(&text, "no records found below the log end offset");
         error = ERR_CORRUPT;
     }
     if (error == ERR_NONE) {
@@ -33,11 +33,11 @@ static void scan_take(struct quorum *quorum)
     }
     buf_unref(buf);
     if (error != ERR_NONE) {
-        err_wrap(&text, "look for voters in the metadata log");
+        err_wrap(&text, "scan the metadata log for voter records");
         quorum_fail(quorum, error, &text);
         return;
     }
-    scan_on(quorum, read->next_offset);
+    scan_from(quorum, read->next_offset);
 }
 
 static void scan_done(struct log_read *read)
@@ -45,13 +45,13 @@ static void scan_done(struct log_read *read)
     struct quorum *quorum = read->ctx;
     env_file_unref(read->file);
     read->file = NULL;
-    scan_take(quorum);
+    process_chunk(quorum);
     if (quorum->closing) {
-        quorum_close_step(quorum);
+        quorum_try_finish_close(quorum);
     }
 }
 
-static void scan_on(struct quorum *quorum, int64_t from_offset)
+static void scan_from(struct quorum *quorum, int64_t from_offset)
 {
     int64_t end = log_end(quorum->log);
     ASSERT(!quorum->scanning && from_offset <= end);
@@ -70,12 +70,12 @@ static void scan_on(struct quorum *quorum, int64_t from_offset)
     };
     quorum->scanning = true;
     if (log_read(quorum->log, &quorum->scan)) {
-        scan_take(quorum);
+        process_chunk(quorum);
     }
 }
 
-void quorum_scan_begin(struct quorum *quorum, int64_t from_offset)
+void quorum_recover_voters(struct quorum *quorum, int64_t from_offset)
 {
     int64_t start = log_start(quorum->log);
-    scan_on(quorum, from_offset > start ? from_offset : start);
+    scan_from(quorum, from_offset > start ? from_offset : start);
 }

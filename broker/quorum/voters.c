@@ -1,5 +1,5 @@
-/* Sets of voters, and the control records that name them: KRaftVersionRecord and VotersRecord
- * (KIP-853, VoterSet). */
+/* Voter set operations, and the encoding of KRaftVersionRecord and VotersRecord (KIP-853, Kafka's
+ * VoterSet). */
 #include <string.h>
 #include <strings.h>
 
@@ -83,9 +83,7 @@ void quorum_voter_self(const struct quorum *quorum, struct quorum_voter *out)
     }
 }
 
-/* ---- addresses ---- */
-
-static bool take_text(struct wire_str text, char *out, size_t size)
+static bool copy_string(struct wire_str text, char *out, size_t size)
 {
     if (text.size <= 0 || (size_t)text.size >= size) {
         return false;
@@ -95,21 +93,21 @@ static bool take_text(struct wire_str text, char *out, size_t size)
     return strstr(out, UTF8_INTERNAL_NUL) == NULL;
 }
 
-bool quorum_endpoint_take(struct wire_str host, int32_t port, struct quorum_endpoint *out)
+bool quorum_parse_endpoint(struct wire_str host, int32_t port, struct quorum_endpoint *out)
 {
     *out = (struct quorum_endpoint){.port = (uint16_t)port};
-    return port > 0 && port <= UINT16_MAX && take_text(host, out->host, sizeof out->host);
+    return port > 0 && port <= UINT16_MAX && copy_string(host, out->host, sizeof out->host);
 }
 
-bool quorum_voter_listener(struct quorum_voter *voter, const char *listener, struct wire_str name,
-                           struct wire_str host, int32_t port)
+bool quorum_voter_add_listener(struct quorum_voter *voter, const char *listener,
+                               struct wire_str name, struct wire_str host, int32_t port)
 {
     if (voter->endpoint_count == QUORUM_ENDPOINTS_MAX) {
         return false;
     }
     struct quorum_endpoint *endpoint = &voter->endpoints[voter->endpoint_count];
-    if (!quorum_endpoint_take(host, port, endpoint) ||
-        !take_text(name, endpoint->name, sizeof endpoint->name)) {
+    if (!quorum_parse_endpoint(host, port, endpoint) ||
+        !copy_string(name, endpoint->name, sizeof endpoint->name)) {
         return false;
     }
     voter->endpoint_count++;
@@ -119,8 +117,6 @@ bool quorum_voter_listener(struct quorum_voter *voter, const char *listener, str
     }
     return true;
 }
-
-/* ---- records ---- */
 
 void quorum_put_version(struct wire_out *value, int16_t version)
 {
@@ -159,36 +155,36 @@ void quorum_put_voters(struct wire_out *value, const struct quorum_voter_set *se
     arena_free(&arena);
 }
 
-enum err quorum_take_voters(const char *listener, struct wire_bytes value,
-                            struct quorum_voter_set *out, struct err_text *text)
+enum err quorum_parse_voters(const char *listener, struct wire_bytes value,
+                             struct quorum_voter_set *out, struct err_text *text)
 {
     struct arena arena = {0};
     struct voters_record record;
     struct wire_in in = wire_in_of(value.data, value.size > 0 ? (size_t)value.size : 0);
     enum err error = wire_decode(&wire_voters_record, 0, &in, &record, &arena);
-    bool good = error == ERR_NONE && record.version == 0 && record.voters.count > 0 &&
-                record.voters.count <= QUORUM_VOTERS_MAX;
+    bool valid = error == ERR_NONE && record.version == 0 && record.voters.count > 0 &&
+                 record.voters.count <= QUORUM_VOTERS_MAX;
     out->count = 0;
-    for (int32_t i = 0; good && i < record.voters.count; i++) {
+    for (int32_t i = 0; valid && i < record.voters.count; i++) {
         const __typeof__(record.voters.items) from = &record.voters.items[i];
         struct quorum_voter voter = {
             .id = from->voter_id,
             .directory_id = from->voter_directory_id,
             .min_version = from->k_raft_version_feature.min_supported_version,
             .max_version = from->k_raft_version_feature.max_supported_version};
-        good = voter.id >= 0 && QUORUM_TAKE_LISTENERS(&voter, from->endpoints, listener);
-        if (good && voter.port == 0 && voter.endpoint_count > 0) {
-            /* None of its listeners is called as ours: the first will have to do. */
+        valid = voter.id >= 0 && QUORUM_PARSE_LISTENERS(&voter, from->endpoints, listener);
+        if (valid && voter.port == 0 && voter.endpoint_count > 0) {
+            /* The voter has no listener with the local listener's name, so use its first one. */
             memcpy(voter.host, voter.endpoints[0].host, sizeof voter.host);
             voter.port = voter.endpoints[0].port;
         }
-        good = good && quorum_set_add(out, &voter);
+        valid = valid && quorum_set_add(out, &voter);
     }
     arena_free(&arena);
-    if (!good) {
+    if (!valid) {
         err_set(text,
-                "a record of voters that this build cannot take: it knows version 0, up to %d "
-                "voters with up to %d endpoints each",
+                "invalid or unsupported VotersRecord; expected version 0 with up to %d voters and "
+                "up to %d endpoints each",
                 QUORUM_VOTERS_MAX, QUORUM_ENDPOINTS_MAX);
         return ERR_UNSUPPORTED;
     }

@@ -170,7 +170,7 @@ class DiskFull(Disk, unittest.TestCase):
         self.fill(leave=0)
         self.broker.stop()
         self.broker.start(wait=False)
-        self.wait('it says what it waits for', lambda: 'nothing is voted or led until there is room' in self.broker.log())
+        self.wait('it says what it waits for', lambda: 'cannot vote or become leader until quorum-state is written' in self.broker.log())
         os.unlink(self.filler)
         self.broker.wait_ready()
         self.assertEqual(self.stored()[0], list(range(20000)))

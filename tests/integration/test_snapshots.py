@@ -79,7 +79,7 @@ class Snapshots(unittest.TestCase):
         away.start()
         self.assertIn('has fetched snapshot', away.log())
         self.wait_known(away)
-        self.cluster.until('it votes again', lambda: 'votes from now on' in away.log())
+        self.cluster.until('it votes again', lambda: 'can now vote' in away.log())
 
     def test_a_cluster_that_was_killed_begins_with_its_snapshots(self):
         brokers = self.cluster.brokers

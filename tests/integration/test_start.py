@@ -230,7 +230,7 @@ class Quorum(unittest.TestCase):
         """A voter with an empty disk may have lost what it promised: it votes once it has heard from all others."""
         end = time.monotonic() + 30
         for number, node in nodes.items():
-            while 'node %d votes from now on' % number not in node.log():
+            while 'node %d can now vote' % number not in node.log():
                 self.assertLess(time.monotonic(), end, node.log()[-2000:])
                 time.sleep(0.02)
 

@@ -56,7 +56,7 @@ def checkpoints(data):
 def begin_late(servers):
     for i in range(10):
         assert create(servers.brokers[0], 'early%d' % i, 3, 2) == 0
-    servers.until('metadata logs begin late', lambda: all('now, what came before is in snapshots' in b.log() for b in servers.brokers))
+    servers.until('metadata logs begin late', lambda: all('earlier records are covered by a snapshot' in b.log() for b in servers.brokers))
 
 
 class Tools:

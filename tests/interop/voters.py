@@ -78,7 +78,7 @@ def come_and_go(tools):
           'add-controller')
     said = tools.until(r'CurrentVoters:.*"id": 3', *status)
     assert voters(said) == [1, 2, 3] and all(node.directory() in said and node.controller_address in said for node in nodes), said
-    tools('is a voter already', 'MetadataQuorumCommand', '--bootstrap-controller', nodes[0].controller_address, '--command-config',
+    tools('is already a voter', 'MetadataQuorumCommand', '--bootstrap-controller', nodes[0].controller_address, '--command-config',
           nodes[1].properties, 'add-controller', code=1)
 
     # Any of them may be missed now.
@@ -104,7 +104,7 @@ def come_and_go(tools):
           '--controller-directory-id', nodes[leader - 1].directory())
     said = tools.until(r'LeaderId: +[^%d]\b(?s:.*)CurrentObservers:.*"id": %d\b' % (leader, leader), *status)
     assert voters(said) == sorted({1, 2, 3} - {leader}), said
-    tools('is no voter', 'MetadataQuorumCommand', '--bootstrap-server', nodes[0].address, 'remove-controller', '--controller-id', str(leader),
+    tools('is not a voter', 'MetadataQuorumCommand', '--bootstrap-server', nodes[0].address, 'remove-controller', '--controller-id', str(leader),
           '--controller-directory-id', nodes[leader - 1].directory(), code=1)
     log = dump(tools, *metadata_files(nodes[0].data, '.log'))
     assert log.count('KRaftVoters') >= 5 and 'KRaftVersion' in log and nodes[0].directory() in log, log[:3000]
@@ -132,7 +132,7 @@ def apache_votes(tools, nodes, status):
     gone.start()
     said = tools.until(r'LeaderId: +(9|%d)\b' % left.node_id, *status)
     directory = re.search('"id": 9, "directoryId": "([^"]+)"', said).group(1)
-    tools.until('Removed|is no voter|not part of|VoterNotFound', 'MetadataQuorumCommand', '--bootstrap-server', left.address, 'remove-controller',
+    tools.until('Removed|is not a voter|not part of|VoterNotFound', 'MetadataQuorumCommand', '--bootstrap-server', left.address, 'remove-controller',
                 '--controller-id', '9', '--controller-directory-id', directory)
     tools.until(r'LeaderId: +[123]\b(?s:.*)CurrentObservers:.*"id": 9\b', *status)
     assert not [line for line in apache.wrong() if 'Fatal' in line], apache.wrong()[:10]

@@ -1,34 +1,34 @@
-unit_test(test_quorum_life
-  SOURCES test_quorum_life.c house.c
+unit_test(test_quorum_lifecycle
+  SOURCES test_quorum_lifecycle.c node_fixture.c
   USES quorum controller metadata_inspect metadata log simenv env wire base)
-# The crew's requests go through the server's own links.
-set(crew crew.c crew_net.c crew_snapshot.c crew_voters.c
+# The cluster fixture sends its requests through the server's real quorum client.
+set(cluster cluster_fixture.c cluster_listener.c cluster_snapshots.c cluster_voters.c
   ${PROJECT_SOURCE_DIR}/broker/server/quorum_client.c
   ${PROJECT_SOURCE_DIR}/broker/server/node_client.c)
-unit_test(test_quorum_three
-  SOURCES test_quorum_three.c ${crew}
+unit_test(test_quorum_multi_voter
+  SOURCES test_quorum_multi_voter.c ${cluster}
   USES quorum client log simenv env wire base)
-unit_test(test_quorum_served
-  SOURCES test_quorum_served.c ${crew}
+unit_test(test_quorum_handlers
+  SOURCES test_quorum_handlers.c ${cluster}
   USES quorum client log simenv env wire base)
-unit_test(test_quorum_three_chaos
-  SOURCES test_quorum_three_chaos.c ${crew}
+unit_test(test_quorum_random_faults
+  SOURCES test_quorum_random_faults.c ${cluster}
   USES quorum client log simenv env wire base)
-unit_test(test_quorum_wiped
-  SOURCES test_quorum_wiped.c ${crew}
+unit_test(test_quorum_wiped_disk
+  SOURCES test_quorum_wiped_disk.c ${cluster}
   USES quorum client log simenv env wire base)
 unit_test(test_quorum_snapshot
-  SOURCES test_quorum_snapshot.c ${crew}
+  SOURCES test_quorum_snapshot.c ${cluster}
   USES quorum client log simenv env wire base)
-unit_test(test_quorum_voters
-  SOURCES test_quorum_voters.c ${crew}
+unit_test(test_quorum_voter_changes
+  SOURCES test_quorum_voter_changes.c ${cluster}
   USES quorum client log simenv env wire base)
-unit_test(test_quorum_voters_chaos
-  SOURCES test_quorum_voters_chaos.c ${crew}
+unit_test(test_quorum_random_voter_changes
+  SOURCES test_quorum_random_voter_changes.c ${cluster}
   USES quorum client log simenv env wire base)
-unit_test(test_quorum_odd_chaos
-  SOURCES test_quorum_odd_chaos.c lone.c
+unit_test(test_quorum_random_messages
+  SOURCES test_quorum_random_messages.c fake_peers.c
   USES quorum log simenv env wire base)
-unit_test(test_quorum_odd
-  SOURCES test_quorum_odd.c lone.c
+unit_test(test_quorum_malformed
+  SOURCES test_quorum_malformed.c fake_peers.c
   USES quorum log simenv env wire base)

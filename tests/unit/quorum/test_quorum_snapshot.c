@@ -1,45 +1,44 @@
-/* Metadata snapshots (KIP-630): written, kept, fetched in pieces, put in the log's place, judged.
- */
+/* Tests writing, retaining, downloading, installing and validating metadata snapshots (KIP-630). */
 #include "broker/quorum/snapshot.h"
-#include "tests/unit/quorum/crew.h"
+#include "tests/unit/quorum/cluster_fixture.h"
 
 #define LOG_DIR "/data/meta/__cluster_metadata-0"
 
-static struct crew crew;
+static struct cluster cluster;
 
 static void start_voters(void)
 {
-    for (int i = 0; i < crew.voters; i++) {
-        mate_start(&crew.mates[i]);
+    for (int i = 0; i < cluster.voters; i++) {
+        member_start(&cluster.members[i]);
     }
 }
 
 static int64_t wanted_start;
 
-static bool all_trimmed(struct crew *all)
+static bool all_trimmed(struct cluster *all)
 {
     for (int i = 0; i < all->voters; i++) {
-        const struct mate *mate = &all->mates[i];
-        if (mate->quorum == NULL || quorum_log(mate->quorum) == NULL ||
-            log_start(quorum_log(mate->quorum)) < wanted_start) {
+        const struct member *member = &all->members[i];
+        if (member->quorum == NULL || quorum_log(member->quorum) == NULL ||
+            log_start(quorum_log(member->quorum)) < wanted_start) {
             return false;
         }
     }
     return true;
 }
 
-/* Three voters whose logs begin late; `observers` more that have not started. */
+/* Runs three voters until their log start offsets reach `start`. The observers are not started. */
 static void build_trimmed(uint64_t seed, int observers, int64_t start)
 {
-    crew_build(&crew, seed, 3, observers);
-    crew.load = true;
-    crew.snapshot_bytes = 800;
-    crew.retention_bytes = 1;
-    crew.segment_bytes = 600;
-    crew.piece_bytes = 90;
+    cluster_init(&cluster, seed, 3, observers);
+    cluster.load = true;
+    cluster.snapshot_bytes = 800;
+    cluster.retention_bytes = 1;
+    cluster.segment_bytes = 600;
+    cluster.snapshot_chunk_bytes = 90;
     start_voters();
     wanted_start = start;
-    assert_true(crew_run(&crew, all_trimmed, 60000));
+    assert_true(cluster_run(&cluster, all_trimmed, 60000));
 }
 
 struct files {
@@ -68,16 +67,14 @@ static void count_file(void *ctx, const char *path, const uint8_t *data, size_t 
     files->segments += strlen(name) == 24 && strcmp(name + 20, ".log") == 0;
 }
 
-static struct files files_of(const struct mate *mate)
+static struct files files_of(const struct member *member)
 {
     struct files files = {0};
-    sim_disk_walk(mate->node, LOG_DIR, count_file, &files);
+    sim_disk_walk(member->node, LOG_DIR, count_file, &files);
     return files;
 }
 
-/* ---- written and kept ---- */
-
-static void names_are_kafkas(void **state)
+static void file_names_follow_the_kafka_format(void **state)
 {
     (void)state;
     struct quorum_snapshot_id id;
@@ -105,368 +102,370 @@ static void names_are_kafkas(void **state)
     }
 }
 
-static void the_log_begins_behind_snapshots(void **state)
+static void retention_advances_the_log_start(void **state)
 {
     (void)state;
     build_trimmed(3, 0, 100);
-    crew_run(&crew, NULL, 3000);
+    cluster_run(&cluster, NULL, 3000);
     for (int i = 0; i < 3; i++) {
-        struct files files = files_of(&crew.mates[i]);
+        struct files files = files_of(&cluster.members[i]);
         assert_in_range(files.whole, 1, 3);
-        assert_in_range(files.segments, 1, 6); /* what is below the start is gone */
-        struct quorum *quorum = crew.mates[i].quorum;
-        assert_non_null(quorum_snapshot_of(quorum, quorum_snapshot_oldest(quorum)->id));
+        assert_in_range(files.segments, 1, 6); /* old segments have been deleted */
+        struct quorum *quorum = cluster.members[i].quorum;
+        assert_non_null(quorum_snapshot_find(quorum, quorum_snapshot_oldest(quorum)->id));
         assert_int_equal(quorum_snapshot_oldest(quorum)->id.end_offset,
                          log_start(quorum_log(quorum)));
         assert_int_equal(quorum_snapshot_newest(quorum)->size_bytes, files.newest_size);
     }
-    crew_raze(&crew);
+    cluster_destroy(&cluster);
 }
 
-static void without_limits_nothing_goes(void **state)
+static void unlimited_retention_deletes_nothing(void **state)
 {
     (void)state;
-    crew_build(&crew, 4, 3, 0);
-    crew.load = true;
-    crew.snapshot_bytes = 800;
+    cluster_init(&cluster, 4, 3, 0);
+    cluster.load = true;
+    cluster.snapshot_bytes = 800;
     start_voters();
-    crew_run(&crew, NULL, 8000);
-    assert_true(crew.snapshots_written > 10);
+    cluster_run(&cluster, NULL, 8000);
+    assert_true(cluster.snapshots_written > 10);
     for (int i = 0; i < 3; i++) {
-        assert_int_equal(log_start(quorum_log(crew.mates[i].quorum)), 0);
-        assert_true(files_of(&crew.mates[i]).whole > 5);
+        assert_int_equal(log_start(quorum_log(cluster.members[i].quorum)), 0);
+        assert_true(files_of(&cluster.members[i]).whole > 5);
     }
-    crew.load = false;
-    crew.retention_ms = 1000; /* of the next life */
-    mate_close(&crew.mates[0]);
-    mate_start(&crew.mates[0]);
-    crew_run(&crew, NULL, 70000);
-    assert_true(log_start(quorum_log(crew.mates[0].quorum)) > 0);
-    assert_in_range(files_of(&crew.mates[0]).whole, 1, 12);
-    crew_raze(&crew);
+    cluster.load = false;
+    cluster.retention_ms = 1000; /* takes effect at the next restart */
+    member_close(&cluster.members[0]);
+    member_start(&cluster.members[0]);
+    cluster_run(&cluster, NULL, 70000);
+    assert_true(log_start(quorum_log(cluster.members[0].quorum)) > 0);
+    assert_in_range(files_of(&cluster.members[0]).whole, 1, 12);
+    cluster_destroy(&cluster);
 }
 
-static void a_start_begins_with_the_newest(void **state)
+static void startup_loads_the_newest_snapshot(void **state)
 {
     (void)state;
     static const enum sim_crash kinds[] = {SIM_KILL, SIM_POWER, SIM_POWER_CUT};
     static const char leftover[] = LOG_DIR "/00000000000000000007-0000000001.checkpoint.part";
     build_trimmed(5, 0, 50);
-    for (int life = 0; life < 9; life++) {
-        struct mate *mate = &crew.mates[life % 3];
-        unsigned told = crew.snapshots_told;
-        if (life < 3) {
-            mate_close(mate);
+    for (int run = 0; run < 9; run++) {
+        struct member *member = &cluster.members[run % 3];
+        unsigned loaded = cluster.snapshots_loaded;
+        if (run < 3) {
+            member_close(member);
         } else {
-            mate_crash(mate, kinds[life % 3]);
+            member_crash(member, kinds[run % 3]);
         }
-        sim_disk_put(mate->node, leftover, "x", 1);
-        mate_start(mate);
-        crew_progress(&crew, 20000);
-        assert_true(crew.snapshots_told > told);
-        assert_false(sim_disk_exists(mate->node, leftover)); /* a new one may be on its way */
+        sim_disk_put(member->node, leftover, "x", 1);
+        member_start(member);
+        cluster_expect_progress(&cluster, 20000);
+        assert_true(cluster.snapshots_loaded > loaded);
+        /* Check this file by name, because a new ".part" file may already exist. */
+        assert_false(sim_disk_exists(member->node, leftover));
     }
-    crew_raze(&crew);
+    cluster_destroy(&cluster);
 }
 
-static void time_alone_makes_one_due(void **state)
+static void interval_triggers_a_snapshot(void **state)
 {
     (void)state;
-    crew_build(&crew, 14, 3, 0);
-    crew.snapshot_bytes = 1 << 20;
-    crew.snapshot_interval_ms = 5000;
+    cluster_init(&cluster, 14, 3, 0);
+    cluster.snapshot_bytes = 1 << 20;
+    cluster.snapshot_interval_ms = 5000;
     start_voters();
-    crew_progress(&crew, 5000);
-    crew_run(&crew, NULL, 4000);
-    assert_int_equal(crew.snapshots_written, 0);
-    crew_run(&crew, NULL, 12000);
-    unsigned written = crew.snapshots_written;
+    cluster_expect_progress(&cluster, 5000);
+    cluster_run(&cluster, NULL, 4000);
+    assert_int_equal(cluster.snapshots_written, 0);
+    cluster_run(&cluster, NULL, 12000);
+    unsigned written = cluster.snapshots_written;
     assert_in_range(written, 3, 6);
-    crew_run(&crew, NULL, 30000);
-    assert_int_equal(crew.snapshots_written, written); /* nothing new to write */
-    crew_raze(&crew);
+    cluster_run(&cluster, NULL, 30000);
+    /* No snapshot is written without new records. */
+    assert_int_equal(cluster.snapshots_written, written);
+    cluster_destroy(&cluster);
 }
 
-/* How many of three that stop leave one; who starts again goes on from it. */
-static size_t left_by_stops(int64_t snapshot_bytes)
+/* Restarts each of three voters cleanly and returns how many wrote a snapshot at shutdown. Checks
+ * that each such snapshot is loaded at startup. */
+static size_t count_shutdown_snapshots(int64_t snapshot_bytes)
 {
     size_t whole = 0;
-    crew_build(&crew, 16, 3, 0);
-    crew.snapshot_bytes = snapshot_bytes;
-    crew.load = true;
+    cluster_init(&cluster, 16, 3, 0);
+    cluster.snapshot_bytes = snapshot_bytes;
+    cluster.load = true;
     start_voters();
-    crew_progress(&crew, 5000);
+    cluster_expect_progress(&cluster, 5000);
     for (int i = 0; i < 3; i++) {
-        struct mate *mate = &crew.mates[i];
-        unsigned told = crew.snapshots_told;
-        crew_run(&crew, NULL, 2000);
-        assert_int_equal(files_of(mate).whole, 0);
-        int64_t known = mate->expected_offset;
-        mate_close(mate);
-        struct files files = files_of(mate);
+        struct member *member = &cluster.members[i];
+        unsigned loaded = cluster.snapshots_loaded;
+        cluster_run(&cluster, NULL, 2000);
+        assert_int_equal(files_of(member).whole, 0);
+        int64_t known = member->expected_offset;
+        member_close(member);
+        struct files files = files_of(member);
         whole += files.whole;
         assert_true(files.whole == 0 || files.newest.end_offset >= known);
-        mate_start(mate);
-        crew_progress(&crew, 20000);
-        assert_int_equal(crew.snapshots_told - told, files.whole);
+        member_start(member);
+        cluster_expect_progress(&cluster, 20000);
+        assert_int_equal(cluster.snapshots_loaded - loaded, files.whole);
     }
-    crew_raze(&crew);
+    cluster_destroy(&cluster);
     return whole;
 }
 
-static void a_stop_leaves_one_that_saves_time(void **state)
+static void shutdown_writes_a_snapshot_above_the_threshold(void **state)
 {
     (void)state;
-    assert_int_equal(left_by_stops(1 << 20), 0);
-    assert_in_range(left_by_stops(10000), 2, 3);
+    assert_int_equal(count_shutdown_snapshots(1 << 20), 0);
+    assert_in_range(count_shutdown_snapshots(10000), 2, 3);
 }
 
-static void on_a_full_disk_it_waits(void **state)
+static void full_disk_postpones_snapshots(void **state)
 {
     (void)state;
-    crew_build(&crew, 6, 3, 0);
-    crew.load = true;
-    crew.snapshot_bytes = 800;
+    cluster_init(&cluster, 6, 3, 0);
+    cluster.load = true;
+    cluster.snapshot_bytes = 800;
     for (int i = 0; i < 3; i++) {
-        sim_disk_fail(crew.mates[i].node, 1U << SIM_WRITE, ".checkpoint.part", 1, ERR_NO_SPACE,
+        sim_disk_fail(cluster.members[i].node, 1U << SIM_WRITE, ".checkpoint.part", 1, ERR_NO_SPACE,
                       true);
     }
     start_voters();
-    crew_run(&crew, NULL, 4000);
-    crew_progress(&crew, 5000); /* nothing else waits for it */
+    cluster_run(&cluster, NULL, 4000);
+    cluster_expect_progress(&cluster, 5000); /* replication continues without snapshots */
     for (int i = 0; i < 3; i++) {
-        assert_true(sim_disk_failed(crew.mates[i].node) > 0);
-        assert_int_equal(files_of(&crew.mates[i]).whole, 0);
-        assert_int_equal(files_of(&crew.mates[i]).parts, 0);
-        sim_disk_heal(crew.mates[i].node);
+        assert_true(sim_disk_failed(cluster.members[i].node) > 0);
+        assert_int_equal(files_of(&cluster.members[i]).whole, 0);
+        assert_int_equal(files_of(&cluster.members[i]).parts, 0);
+        sim_disk_heal(cluster.members[i].node);
     }
-    crew.load = false;
-    crew_run(&crew, NULL, 121000); /* within a minute, twice looked for */
+    cluster.load = false;
+    cluster_run(&cluster, NULL, 121000); /* two periods of the one-minute retry timer */
     for (int i = 0; i < 3; i++) {
-        assert_true(files_of(&crew.mates[i]).whole > 0);
+        assert_true(files_of(&cluster.members[i]).whole > 0);
     }
-    crew_raze(&crew);
+    cluster_destroy(&cluster);
 }
-
-/* ---- fetched ---- */
 
 static void path_of(char path[128], struct quorum_snapshot_id id)
 {
     snprintf(path, 128, LOG_DIR "/%020lld-%010d.checkpoint", (long long)id.end_offset, id.epoch);
 }
 
-static bool observer_is_level(struct crew *all)
+static bool observer_is_caught_up(struct cluster *all)
 {
-    const struct mate *mate = &all->mates[3];
-    return mate->up && mate->quorum != NULL && mate->expected_offset > wanted_start &&
-           mate->expected_offset >= all->committed_end - 3;
+    const struct member *member = &all->members[3];
+    return member->up && member->quorum != NULL && member->expected_offset > wanted_start &&
+           member->expected_offset >= all->committed_end - 3;
 }
 
-static void who_comes_late_fetches_one(void **state)
+static void late_observer_downloads_a_snapshot(void **state)
 {
     (void)state;
     build_trimmed(7, 1, 100);
-    unsigned told = crew.snapshots_told;
-    mate_start(&crew.mates[3]);
-    assert_true(crew_run(&crew, observer_is_level, 20000));
-    assert_true(crew.snapshots_told > told);
-    assert_true(log_start(quorum_log(crew.mates[3].quorum)) >= wanted_start);
-    crew_raze(&crew);
+    unsigned loaded = cluster.snapshots_loaded;
+    member_start(&cluster.members[3]);
+    assert_true(cluster_run(&cluster, observer_is_caught_up, 20000));
+    assert_true(cluster.snapshots_loaded > loaded);
+    assert_true(log_start(quorum_log(cluster.members[3].quorum)) >= wanted_start);
+    cluster_destroy(&cluster);
 }
 
-/* Its life ends at every file operation of catching up in turn, and once more in the next. */
-static void a_crash_while_fetching_costs_nothing(void **state)
+/* Crashes the observer at successive file operations while it catches up, and again after its
+ * restart. */
+static void download_recovers_from_crashes(void **state)
 {
     (void)state;
     static const enum sim_crash kinds[] = {SIM_KILL, SIM_POWER};
     uint64_t k = 1;
     for (bool crashed = true; crashed; k += k < 20 ? 1 : 4) {
         build_trimmed(8, 1, 20);
-        struct mate *late = &crew.mates[3];
-        mate_start(late);
-        mate_crash_at_op(late, k, kinds[k % 2]);
-        (void)crew_run(&crew, observer_is_level, 20000);
+        struct member *late = &cluster.members[3];
+        member_start(late);
+        member_crash_at_op(late, k, kinds[k % 2]);
+        (void)cluster_run(&cluster, observer_is_caught_up, 20000);
         crashed = !late->up;
         if (crashed) {
-            mate_start(late);
-            mate_crash_at_op(late, 1 + k * 7 % 50, kinds[(k + 1) % 2]);
-            (void)crew_run(&crew, observer_is_level, 20000);
+            member_start(late);
+            member_crash_at_op(late, 1 + k * 7 % 50, kinds[(k + 1) % 2]);
+            (void)cluster_run(&cluster, observer_is_caught_up, 20000);
             if (!late->up) {
-                mate_start(late);
+                member_start(late);
             }
             sim_node_crash_at_op(late->node, 0, SIM_KILL, NULL, NULL);
-            assert_true(crew_run(&crew, observer_is_level, 20000));
+            assert_true(cluster_run(&cluster, observer_is_caught_up, 20000));
         }
-        crew_raze(&crew);
+        cluster_destroy(&cluster);
     }
-    print_message("crashed at some of %llu file operations\n", (unsigned long long)k);
+    print_message("crashed at a sample of the first %llu file operations\n", (unsigned long long)k);
     assert_true(k > 30);
 }
 
-/* The leader's disk gives back another snapshot than was written: whoever fetches it does not take
- * it, and takes the next one. */
-static void what_comes_damaged_is_not_taken(void **state)
+/* The leader's snapshot is corrupted on disk. The observer rejects it and installs the next one. */
+static void corrupt_download_is_rejected(void **state)
 {
     (void)state;
     build_trimmed(12, 1, 90);
-    crew.load = false;
-    crew_run(&crew, NULL, 3000);
-    struct mate *leader = crew_leader(&crew);
-    struct mate *late = &crew.mates[3];
+    cluster.load = false;
+    cluster_run(&cluster, NULL, 3000);
+    struct member *leader = cluster_leader(&cluster);
+    struct member *late = &cluster.members[3];
     struct files files = files_of(leader);
     char path[128];
     path_of(path, files.newest);
-    assert_true(files.newest_size > 1200); /* more than is looked at for its time */
+    assert_true(files.newest_size > 1200); /* the corruption lies beyond the header read */
     assert_true(sim_disk_flip(leader->node, path, (int64_t)files.newest_size - 100, 1));
-    mate_start(late);
-    crew_run(&crew, NULL, 5000);
+    member_start(late);
+    cluster_run(&cluster, NULL, 5000);
     assert_int_equal(files_of(late).whole, 0);
     assert_int_equal(late->expected_offset, 0);
     for (int i = 0; i < 200; i++) {
         int64_t offset = -1;
-        assert_true(crew_append(&crew, &offset));
-        crew_run(&crew, NULL, 20);
+        assert_true(cluster_append(&cluster, &offset));
+        cluster_run(&cluster, NULL, 20);
     }
-    assert_true(crew_run(&crew, observer_is_level, 20000));
+    assert_true(cluster_run(&cluster, observer_is_caught_up, 20000));
     assert_true(files_of(late).whole > 0);
-    crew_raze(&crew);
+    cluster_destroy(&cluster);
 }
 
-static void with_no_room_it_is_fetched_later(void **state)
+static void full_disk_postpones_the_download(void **state)
 {
     (void)state;
     build_trimmed(13, 1, 30);
-    struct mate *late = &crew.mates[3];
+    struct member *late = &cluster.members[3];
     sim_disk_fail(late->node, 1U << SIM_WRITE, ".checkpoint.part", 3, ERR_NO_SPACE, true);
-    mate_start(late);
-    crew_run(&crew, NULL, 5000);
-    assert_in_range(sim_disk_failed(late->node), 1, 6); /* not over and over */
+    member_start(late);
+    cluster_run(&cluster, NULL, 5000);
+    assert_in_range(sim_disk_failed(late->node), 1, 6); /* retries are rate-limited */
     assert_int_equal(late->expected_offset, 0);
     assert_int_equal(files_of(late).parts, 0);
     sim_disk_heal(late->node);
-    assert_true(crew_run(&crew, observer_is_level, 20000));
-    crew_raze(&crew);
+    assert_true(cluster_run(&cluster, observer_is_caught_up, 20000));
+    cluster_destroy(&cluster);
 }
 
-static bool all_proven(struct crew *all)
+static bool all_can_vote(struct cluster *all)
 {
-    return crew_proven(all);
+    return cluster_all_can_vote(all);
 }
 
-static void a_wiped_voter_fetches_one(void **state)
+static void wiped_voter_downloads_a_snapshot(void **state)
 {
     (void)state;
     build_trimmed(9, 0, 50);
-    struct mate *wiped = crew_leader(&crew);
-    mate_crash(wiped, SIM_POWER);
-    mate_wipe(wiped);
-    mate_start(wiped);
-    assert_true(crew_run(&crew, all_proven, 30000)); /* and votes again */
+    struct member *wiped = cluster_leader(&cluster);
+    member_crash(wiped, SIM_POWER);
+    member_wipe(wiped);
+    member_start(wiped);
+    assert_true(cluster_run(&cluster, all_can_vote, 30000)); /* The wiped node can vote again. */
     assert_true(log_start(quorum_log(wiped->quorum)) >= wanted_start);
-    crew_raze(&crew);
+    cluster_destroy(&cluster);
 }
 
-static struct mate *fetcher;
+static struct member *fetcher;
 
-static bool is_fetching(struct crew *all)
+static bool is_fetching(struct cluster *all)
 {
     (void)all;
     return fetcher->quorum != NULL && fetcher->quorum->download.active;
 }
 
-static bool has_fetched(struct crew *all)
+static bool has_fetched(struct cluster *all)
 {
     return fetcher->quorum != NULL && fetcher->expected_offset >= all->committed_end;
 }
 
-/* With the third voter gone, pieces of a snapshot are all that tells a leader of its majority. */
-static void who_fetches_one_upholds_its_leader(void **state)
+/* With the third voter down, only FetchSnapshot requests show the leader that it still has a
+ * majority. */
+static void download_counts_for_check_quorum(void **state)
 {
     (void)state;
     build_trimmed(15, 0, 60);
-    struct mate *leader = crew_leader(&crew);
-    struct mate *third = &crew.mates[(leader->id + 1) % 3];
-    fetcher = &crew.mates[leader->id % 3];
-    mate_crash(fetcher, SIM_KILL);
-    crew_run(&crew, NULL, 8000);
-    crew.load = false;
-    crew_run(&crew, NULL, 2000);
-    assert_ptr_equal(crew_leader(&crew), leader);
+    struct member *leader = cluster_leader(&cluster);
+    struct member *third = &cluster.members[(leader->id + 1) % 3];
+    fetcher = &cluster.members[leader->id % 3];
+    member_crash(fetcher, SIM_KILL);
+    cluster_run(&cluster, NULL, 8000);
+    cluster.load = false;
+    cluster_run(&cluster, NULL, 2000);
+    assert_ptr_equal(cluster_leader(&cluster), leader);
     int32_t epoch = quorum_epoch(leader->quorum);
     struct sim_path slow = {.delay_min_us = 40000, .delay_max_us = 50000};
     sim_path_set(leader->node, fetcher->node, slow);
     sim_path_set(fetcher->node, leader->node, slow);
-    mate_start(fetcher);
-    assert_true(crew_run(&crew, is_fetching, 5000));
-    int64_t begun_us = sim_now_us(crew.sim);
-    mate_crash(third, SIM_KILL);
-    assert_true(crew_run(&crew, has_fetched, 60000));
-    assert_true(sim_now_us(crew.sim) - begun_us > 3500000); /* longer than it is patient */
+    member_start(fetcher);
+    assert_true(cluster_run(&cluster, is_fetching, 5000));
+    int64_t begun_us = sim_now_us(cluster.sim);
+    member_crash(third, SIM_KILL);
+    assert_true(cluster_run(&cluster, has_fetched, 60000));
+    /* The download outlasted the leader's check-quorum timeout. */
+    assert_true(sim_now_us(cluster.sim) - begun_us > 3500000);
     assert_int_equal(quorum_epoch(leader->quorum), epoch);
     assert_int_equal(quorum_role(leader->quorum), QUORUM_LEADER);
-    crew_raze(&crew);
+    cluster_destroy(&cluster);
 }
 
-/* ---- what is served to whom ---- */
+static bool responded;
 
-static bool answered;
-
-static void call_done(struct quorum_call *call)
+static void call_done(struct api_call *call)
 {
     (void)call;
-    answered = true;
+    responded = true;
 }
 
-static bool is_answered(struct crew *all)
+static bool has_responded(struct cluster *all)
 {
     (void)all;
-    return answered;
+    return responded;
 }
 
-struct ask {
-    struct mate *of;
+struct fetch_params {
+    struct member *target;
     int32_t epoch;
     struct quorum_snapshot_id id;
     int64_t position;
     int32_t max_bytes;
-    const char *cluster;
+    const char *cluster_id;
 };
 
-/* The records are copied to `piece` (may be NULL). */
-static struct fetch_snapshot_response_partition fetch(struct ask ask, struct bytes *piece)
+/* Sends FetchSnapshot and appends the returned bytes to `chunk`, unless that is NULL. */
+static struct fetch_snapshot_response_partition fetch(struct fetch_params params,
+                                                      struct bytes *chunk)
 {
     static struct fetch_snapshot_response response;
     struct arena arena = {0};
     struct fetch_snapshot_request_partition partition;
     wire_struct_defaults(&wire_struct_fetch_snapshot_request_partition, &partition);
-    partition.current_leader_epoch = ask.epoch;
-    partition.snapshot_id.end_offset = ask.id.end_offset;
-    partition.snapshot_id.epoch = ask.id.epoch;
-    partition.position = ask.position;
+    partition.current_leader_epoch = params.epoch;
+    partition.snapshot_id.end_offset = params.id.end_offset;
+    partition.snapshot_id.epoch = params.id.epoch;
+    partition.position = params.position;
     struct fetch_snapshot_request_topic topic = {.name = wire_str(QUORUM_TOPIC)};
     topic.partitions.items = &partition;
     topic.partitions.count = 1;
     struct fetch_snapshot_request request;
     wire_defaults(&wire_fetch_snapshot_request, &request);
-    request.cluster_id = wire_str(ask.cluster);
-    request.max_bytes = ask.max_bytes;
+    request.cluster_id = wire_str(params.cluster_id);
+    request.max_bytes = params.max_bytes;
     request.topics.items = &topic;
     request.topics.count = 1;
-    struct quorum_call call = {.api_key = 59,
+    struct api_call call = {.api_key = 59,
                                .version = 1,
                                .request = &request,
                                .response = &response,
                                .arena = &arena,
                                .done = call_done};
-    answered = false;
-    quorum_submit(ask.of->quorum, &call);
-    assert_false(answered); /* in a later turn */
-    assert_true(crew_run(&crew, is_answered, 1000));
+    responded = false;
+    quorum_submit(params.target->quorum, &call);
+    assert_false(responded); /* the response is never synchronous */
+    assert_true(cluster_run(&cluster, has_responded, 1000));
     struct fetch_snapshot_response_partition found = {.error_code = response.error_code};
     if (response.error_code == 0) {
         found = response.topics.items[0].partitions.items[0];
-        if (piece != NULL && found.unaligned_records.size > 0) {
-            bytes_append(piece, found.unaligned_records.data, (size_t)found.unaligned_records.size);
+        if (chunk != NULL && found.unaligned_records.size > 0) {
+            bytes_append(chunk, found.unaligned_records.data, (size_t)found.unaligned_records.size);
         }
     }
     buf_unref(call.records);
@@ -474,26 +473,26 @@ static struct fetch_snapshot_response_partition fetch(struct ask ask, struct byt
     return found;
 }
 
-static void fetches_are_judged(void **state)
+static void fetch_snapshot_requests_are_validated(void **state)
 {
     (void)state;
     build_trimmed(10, 0, 50);
-    crew.load = false;
-    crew_run(&crew, NULL, 3000);
-    struct mate *leader = crew_leader(&crew);
-    struct mate *other = &crew.mates[leader->id % 3];
+    cluster.load = false;
+    cluster_run(&cluster, NULL, 3000);
+    struct member *leader = cluster_leader(&cluster);
+    struct member *other = &cluster.members[leader->id % 3];
     int32_t epoch = quorum_epoch(leader->quorum);
     struct quorum_snapshot newest = *quorum_snapshot_newest(leader->quorum);
-    struct ask ask = {leader, epoch, newest.id, 0, 100, "crew"};
+    struct fetch_params params = {leader, epoch, newest.id, 0, 100, "test"};
     struct bytes whole = {0};
-    while (ask.position < newest.size_bytes) {
-        struct fetch_snapshot_response_partition piece = fetch(ask, &whole);
-        assert_int_equal(piece.error_code, 0);
-        assert_int_equal(piece.size, newest.size_bytes);
-        assert_int_equal(piece.position, ask.position);
-        assert_int_equal(piece.current_leader.leader_id, leader->id);
-        assert_int_equal(piece.snapshot_id.end_offset, newest.id.end_offset);
-        ask.position = (int64_t)whole.size;
+    while (params.position < newest.size_bytes) {
+        struct fetch_snapshot_response_partition chunk = fetch(params, &whole);
+        assert_int_equal(chunk.error_code, 0);
+        assert_int_equal(chunk.size, newest.size_bytes);
+        assert_int_equal(chunk.position, params.position);
+        assert_int_equal(chunk.current_leader.leader_id, leader->id);
+        assert_int_equal(chunk.snapshot_id.end_offset, newest.id.end_offset);
+        params.position = (int64_t)whole.size;
     }
     char path[128];
     path_of(path, newest.id);
@@ -504,69 +503,67 @@ static void fetches_are_judged(void **state)
     bytes_free(&file);
     bytes_free(&whole);
 
-    assert_int_equal(fetch(ask, NULL).error_code, 99); /* POSITION_OUT_OF_RANGE */
-    ask.position = -1;
-    assert_int_equal(fetch(ask, NULL).error_code, 99);
-    ask.position = 0;
-    ask.epoch = epoch - 1;
-    assert_int_equal(fetch(ask, NULL).error_code, 74); /* FENCED_LEADER_EPOCH */
-    ask.epoch = epoch + 1;
-    assert_int_equal(fetch(ask, NULL).error_code, 75); /* UNKNOWN_LEADER_EPOCH */
-    ask.epoch = epoch;
-    ask.id.epoch++;
-    assert_int_equal(fetch(ask, NULL).error_code, 98); /* SNAPSHOT_NOT_FOUND */
-    ask.id = newest.id;
-    ask.cluster = "another";
-    assert_int_equal(fetch(ask, NULL).error_code, 104); /* INCONSISTENT_CLUSTER_ID */
-    ask.cluster = "crew";
-    ask.of = other;
-    struct fetch_snapshot_response_partition refused = fetch(ask, NULL);
-    assert_int_equal(refused.error_code, 6); /* NOT_LEADER_OR_FOLLOWER */
-    assert_int_equal(refused.current_leader.leader_id, leader->id);
-    ask.of = leader;
-    sim_disk_remove(leader->node, path); /* under its feet */
-    assert_int_equal(fetch(ask, NULL).error_code, 98);
-    crew_raze(&crew);
+    assert_int_equal(fetch(params, NULL).error_code, 99); /* POSITION_OUT_OF_RANGE */
+    params.position = -1;
+    assert_int_equal(fetch(params, NULL).error_code, 99);
+    params.position = 0;
+    params.epoch = epoch - 1;
+    assert_int_equal(fetch(params, NULL).error_code, 74); /* FENCED_LEADER_EPOCH */
+    params.epoch = epoch + 1;
+    assert_int_equal(fetch(params, NULL).error_code, 75); /* UNKNOWN_LEADER_EPOCH */
+    params.epoch = epoch;
+    params.id.epoch++;
+    assert_int_equal(fetch(params, NULL).error_code, 98); /* SNAPSHOT_NOT_FOUND */
+    params.id = newest.id;
+    params.cluster_id = "another";
+    assert_int_equal(fetch(params, NULL).error_code, 104); /* INCONSISTENT_CLUSTER_ID */
+    params.cluster_id = "test";
+    params.target = other;
+    struct fetch_snapshot_response_partition rejected = fetch(params, NULL);
+    assert_int_equal(rejected.error_code, 6); /* NOT_LEADER_OR_FOLLOWER */
+    assert_int_equal(rejected.current_leader.leader_id, leader->id);
+    params.target = leader;
+    sim_disk_remove(leader->node, path); /* delete the file without the leader's knowledge */
+    assert_int_equal(fetch(params, NULL).error_code, 98);
+    cluster_destroy(&cluster);
 }
 
-/* ---- damage ---- */
-
-static void what_is_damaged_is_named(void **state)
+static void corrupt_snapshot_error_names_the_file(void **state)
 {
     (void)state;
     build_trimmed(11, 0, 20);
-    struct mate *mate = &crew.mates[0];
-    struct files files = files_of(mate);
-    mate_crash(mate, SIM_KILL);
+    struct member *member = &cluster.members[0];
+    struct files files = files_of(member);
+    member_crash(member, SIM_KILL);
     char path[128];
     path_of(path, files.newest);
-    assert_true(sim_disk_flip(mate->node, path, (int64_t)files.newest_size / 2, 1));
-    mate->may_fail = true;
-    mate_start(mate);
-    crew_run(&crew, NULL, 2000);
-    assert_true(mate->broken);
-    assert_non_null(strstr(mate->failure, path));
-    crew_raze(&crew);
+    assert_true(sim_disk_flip(member->node, path, (int64_t)files.newest_size / 2, 1));
+    member->may_fail = true;
+    member_start(member);
+    cluster_run(&cluster, NULL, 2000);
+    assert_true(member->failed);
+    assert_non_null(strstr(member->failure, path));
+    cluster_destroy(&cluster);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(names_are_kafkas),
-        cmocka_unit_test(the_log_begins_behind_snapshots),
-        cmocka_unit_test(without_limits_nothing_goes),
-        cmocka_unit_test(a_start_begins_with_the_newest),
-        cmocka_unit_test(time_alone_makes_one_due),
-        cmocka_unit_test(a_stop_leaves_one_that_saves_time),
-        cmocka_unit_test(on_a_full_disk_it_waits),
-        cmocka_unit_test(who_comes_late_fetches_one),
-        cmocka_unit_test(a_crash_while_fetching_costs_nothing),
-        cmocka_unit_test(a_wiped_voter_fetches_one),
-        cmocka_unit_test(what_comes_damaged_is_not_taken),
-        cmocka_unit_test(with_no_room_it_is_fetched_later),
-        cmocka_unit_test(who_fetches_one_upholds_its_leader),
-        cmocka_unit_test(fetches_are_judged),
-        cmocka_unit_test(what_is_damaged_is_named),
+        cmocka_unit_test(file_names_follow_the_kafka_format),
+        cmocka_unit_test(retention_advances_the_log_start),
+        cmocka_unit_test(unlimited_retention_deletes_nothing),
+        cmocka_unit_test(startup_loads_the_newest_snapshot),
+        cmocka_unit_test(interval_triggers_a_snapshot),
+        cmocka_unit_test(shutdown_writes_a_snapshot_above_the_threshold),
+        cmocka_unit_test(full_disk_postpones_snapshots),
+        cmocka_unit_test(late_observer_downloads_a_snapshot),
+        cmocka_unit_test(download_recovers_from_crashes),
+        cmocka_unit_test(wiped_voter_downloads_a_snapshot),
+        cmocka_unit_test(corrupt_download_is_rejected),
+        cmocka_unit_test(full_disk_postpones_the_download),
+        cmocka_unit_test(download_counts_for_check_quorum),
+        cmocka_unit_test(fetch_snapshot_requests_are_validated),
+        cmocka_unit_test(corrupt_snapshot_error_names_the_file),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,11 @@
-#include "tests/unit/quorum/lone.h"
-
-/* ---- what the quorum says ---- */
+#include "tests/unit/quorum/fake_peers.h"
 
 static void on_send(void *ctx, const struct quorum_send *send)
 {
-    struct lone *lone = ctx;
-    lone->asked[send->to & (PEERS - 1)] = *send;
+    struct fake_peers *fake = ctx;
+    fake->last_request[send->to & (PEERS - 1)] = *send;
     if (send->to == LEADER && (send->api_key == FETCH || send->api_key == FETCH_SNAPSHOT)) {
-        lone->fetch = send->token;
+        fake->fetch = send->token;
     }
 }
 
@@ -15,7 +13,7 @@ static void on_opened(void *ctx, enum err error, const struct err_text *text)
 {
     (void)text;
     assert_int_equal(error, ERR_NONE);
-    ((struct lone *)ctx)->opened = true;
+    ((struct fake_peers *)ctx)->opened = true;
 }
 
 static void on_committed(void *ctx, const struct quorum_committed *committed)
@@ -27,22 +25,22 @@ static void on_committed(void *ctx, const struct quorum_committed *committed)
 static void on_leader(void *ctx, int32_t leader_id, int32_t epoch)
 {
     assert_non_null(ctx);
-    assert_true(leader_id == LEADER || leader_id == -1 || ((struct lone *)ctx)->may_lead);
+    assert_true(leader_id == LEADER || leader_id == -1 || ((struct fake_peers *)ctx)->may_lead);
     assert_true(epoch >= 0);
 }
 
 static void on_role(void *ctx, int32_t epoch)
 {
-    struct lone *lone = ctx;
-    assert_true(lone->may_lead && epoch > EPOCH);
-    lone->leads = !lone->leads;
+    struct fake_peers *fake = ctx;
+    assert_true(fake->may_lead && epoch > EPOCH);
+    fake->leads = !fake->leads;
 }
 
 static void on_failed(void *ctx, enum err error, const struct err_text *text)
 {
     assert_int_not_equal(error, ERR_NONE);
     assert_true(text->text[0] != '\0');
-    ((struct lone *)ctx)->failed = true;
+    ((struct fake_peers *)ctx)->failed = true;
 }
 
 static void on_part(void *ctx, const struct quorum_snapshot_part *part)
@@ -59,26 +57,24 @@ static void on_due(void *ctx)
 static const struct quorum_events events = {on_opened, on_committed, on_leader, on_role,
                                             on_role,   on_failed,    on_part,   on_due};
 
-/* ---- a life ---- */
-
 static void on_formatted(void *ctx, enum err error, const struct err_text *text)
 {
-    struct lone *lone = ctx;
+    struct fake_peers *fake = ctx;
     (void)text;
     assert_int_equal(error, ERR_NONE);
     struct quorum_config config = {.node_id = 1,
-                                   .directory_id = *log_dir_id(lone->dir),
+                                   .directory_id = *log_dir_id(fake->dir),
                                    .cluster_id = "cluster",
                                    .voter_count = 3,
                                    .may_vote = true,
-                                   .peers = {on_send, lone},
+                                   .peers = {on_send, fake},
                                    .election_timeout_ms = 1000,
                                    .fetch_timeout_ms = 2000,
                                    .election_backoff_max_ms = 1000};
     for (int32_t i = 0; i < 3; i++) {
         config.voters[i] = (struct quorum_voter){.id = i + 1, .host = "h", .port = 9093};
     }
-    lone->quorum = quorum_open(lone->env, lone->dir, &config, &events, lone);
+    fake->quorum = quorum_open(fake->env, fake->dir, &config, &events, fake);
 }
 
 static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *found)
@@ -91,30 +87,30 @@ static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *f
 
 static bool is_opened(void *ctx)
 {
-    return ((struct lone *)ctx)->opened;
+    return ((struct fake_peers *)ctx)->opened;
 }
 
-static bool is_asked(void *ctx)
+static bool has_sent_fetch(void *ctx)
 {
-    const struct lone *lone = ctx;
-    return lone->fetch != 0 || lone->failed;
+    const struct fake_peers *fake = ctx;
+    return fake->fetch != 0 || fake->failed;
 }
 
-static void on_begun(struct quorum_call *call)
+static void on_begun(struct api_call *call)
 {
     const struct begin_quorum_epoch_response *response = call->response;
     assert_int_equal(response->topics.items[0].partitions.items[0].error_code, 0);
 }
 
-void lone_begin(struct lone *lone)
+void fake_start(struct fake_peers *fake)
 {
-    *lone = (struct lone){0};
+    *fake = (struct fake_peers){0};
     struct sim_options options = {.seed = 3};
-    lone->sim = sim_new(&options);
-    lone->node = sim_node_new(lone->sim, "one", "10.0.0.1");
-    lone->env = sim_node_env(lone->node);
-    lone->dir = log_dir_open(lone->env, "/data/meta", on_dir, lone);
-    assert_true(sim_run_until(lone->sim, is_opened, lone, 10000, 0));
+    fake->sim = sim_new(&options);
+    fake->node = sim_node_new(fake->sim, "one", "10.0.0.1");
+    fake->env = sim_node_env(fake->node);
+    fake->dir = log_dir_open(fake->env, "/data/meta", on_dir, fake);
+    assert_true(sim_run_until(fake->sim, is_opened, fake, 10000, 0));
     struct begin_quorum_epoch_request request;
     struct begin_quorum_epoch_response response;
     struct begin_quorum_epoch_request_partition partition = {.leader_id = LEADER,
@@ -126,35 +122,35 @@ void lone_begin(struct lone *lone)
     topic.partitions.count = 1;
     request.topics.items = &topic;
     request.topics.count = 1;
-    struct quorum_call call = {.api_key = BEGIN,
+    struct api_call call = {.api_key = BEGIN,
                                .request = &request,
                                .response = &response,
                                .arena = &arena,
                                .done = on_begun};
-    quorum_submit(lone->quorum, &call);
-    lone->fetch = 0;
-    assert_true(sim_run_until(lone->sim, is_asked, lone, 10000, 0));
+    quorum_submit(fake->quorum, &call);
+    fake->fetch = 0;
+    assert_true(sim_run_until(fake->sim, has_sent_fetch, fake, 10000, 0));
     assert_null(call.waiting);
     arena_free(&arena);
 }
 
-void lone_end(struct lone *lone)
+void fake_stop(struct fake_peers *fake)
 {
-    sim_node_crash(lone->node, SIM_KILL);
-    quorum_free(lone->quorum);
-    log_dir_free(lone->dir);
-    sim_free(lone->sim);
+    sim_node_crash(fake->node, SIM_KILL);
+    quorum_free(fake->quorum);
+    log_dir_free(fake->dir);
+    sim_free(fake->sim);
 }
 
-static void answer(struct lone *lone, const void *response)
+static void respond(struct fake_peers *fake, const void *response)
 {
-    uint64_t token = lone->fetch;
-    lone->fetch = 0;
-    quorum_answered(lone->quorum, token, ERR_NONE, response);
-    assert_true(sim_run_until(lone->sim, is_asked, lone, 10000, 0));
+    uint64_t token = fake->fetch;
+    fake->fetch = 0;
+    quorum_answered(fake->quorum, token, ERR_NONE, response);
+    assert_true(sim_run_until(fake->sim, has_sent_fetch, fake, 10000, 0));
 }
 
-void lone_answer(struct lone *lone, struct fetch_response_partition *partition)
+void fake_respond(struct fake_peers *fake, struct fetch_response_partition *partition)
 {
     struct fetch_response response;
     struct fetch_response_response topic;
@@ -166,16 +162,16 @@ void lone_answer(struct lone *lone, struct fetch_response_partition *partition)
     topic.partitions.count = 1;
     response.responses.items = &topic;
     response.responses.count = 1;
-    answer(lone, &response);
+    respond(fake, &response);
 }
 
-void lone_answer_snapshot(struct lone *lone, int64_t end_offset, const struct bytes *snapshot)
+void fake_serve_snapshot(struct fake_peers *fake, int64_t end_offset, const struct bytes *snapshot)
 {
-    struct fetch_response_partition named = lone_answered();
-    named.snapshot_id.end_offset = end_offset;
-    named.snapshot_id.epoch = EPOCH;
-    lone_answer(lone, &named);
-    assert_int_equal(lone->asked[LEADER].api_key, FETCH_SNAPSHOT);
+    struct fetch_response_partition redirect = fake_empty_partition();
+    redirect.snapshot_id.end_offset = end_offset;
+    redirect.snapshot_id.epoch = EPOCH;
+    fake_respond(fake, &redirect);
+    assert_int_equal(fake->last_request[LEADER].api_key, FETCH_SNAPSHOT);
     struct fetch_snapshot_response response;
     __typeof__(response.topics.items[0]) topic = {.name = wire_str(QUORUM_TOPIC)};
     __typeof__(topic.partitions.items[0]) partition = {
@@ -188,21 +184,19 @@ void lone_answer_snapshot(struct lone *lone, int64_t end_offset, const struct by
     topic.partitions.count = 1;
     response.topics.items = &topic;
     response.topics.count = 1;
-    answer(lone, &response);
+    respond(fake, &response);
 }
 
-struct fetch_response_partition lone_answered(void)
+struct fetch_response_partition fake_empty_partition(void)
 {
     struct fetch_response_partition partition;
     wire_struct_defaults(&wire_struct_fetch_response_partition, &partition);
     partition.records.data = (const uint8_t *)"";
-    partition.high_watermark = -1; /* it has committed nothing in its epoch yet */
+    partition.high_watermark = -1; /* the leader has committed nothing in its epoch */
     return partition;
 }
 
-/* ---- records ---- */
-
-/* Frees the value. */
+/* Adds a control record to the batch and frees `value`. */
 static void put_control(struct batch_builder *builder, enum control_type type,
                         struct wire_out *value)
 {
@@ -259,7 +253,7 @@ static void add_voters(struct batch_builder *builder, int32_t count)
     add_control(builder, CONTROL_KRAFT_VOTERS, &wire_voters_record, &voters);
 }
 
-void lone_voters(struct bytes *out, int64_t offset, int32_t count)
+void fake_encode_voters(struct bytes *out, int64_t offset, int32_t count)
 {
     struct batch_builder builder;
     begin_batch(&builder, offset);
@@ -267,7 +261,7 @@ void lone_voters(struct bytes *out, int64_t offset, int32_t count)
     end_batch(&builder, out);
 }
 
-void lone_snapshot(struct bytes *out, int32_t first, int32_t then)
+void fake_encode_snapshot(struct bytes *out, int32_t first, int32_t second)
 {
     struct batch_builder builder;
     struct wire_out value = {0};
@@ -277,7 +271,7 @@ void lone_snapshot(struct bytes *out, int32_t first, int32_t then)
     wire_put_uvarint(&value, 0);
     put_control(&builder, CONTROL_SNAPSHOT_HEADER, &value);
     add_voters(&builder, first);
-    add_voters(&builder, then);
+    add_voters(&builder, second);
     end_batch(&builder, out);
     begin_batch(&builder, 5);
     wire_put_i16(&value, 0);

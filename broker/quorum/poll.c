@@ -1,6 +1,5 @@
-/* What is due now: one timer, and one pass over what the role asks for.
- *
- * Everything that happens (an answer, a request, a durable write, the timer) ends here. */
+/* Drives the state machine. After every request, response, fsync or timeout, quorum_poll() sends
+ * the requests that the current role needs and re-arms the timer. */
 #include <inttypes.h>
 
 #include "broker/quorum/quorum_internal.h"
@@ -8,36 +7,37 @@
 static void follower_timed_out(struct quorum *quorum)
 {
     trace_info(env_trace(quorum->env),
-               "quorum: node %" PRId32 " waits no longer for its leader, node %" PRId32 ": %s",
-               quorum->config.node_id, quorum->now.leader_id,
-               quorum->let_go ? "it has resigned" : "nothing was heard for a fetch timeout");
-    if (quorum_may_stand(quorum)) {
+               "quorum: node %" PRId32 " lost its leader, node %" PRId32 ": %s",
+               quorum->config.node_id, quorum->election.leader_id,
+               quorum->let_go ? "the leader resigned" : "the fetch timeout expired");
+    if (quorum_can_be_candidate(quorum)) {
         quorum_become_prospective(quorum);
     } else {
-        quorum_become_unattached(quorum, quorum->now.epoch);
+        quorum_become_unattached(quorum, quorum->election.epoch);
     }
 }
 
-/* Nobody won: back to the leader of before, or a short rest. */
+/* The pre-vote timed out. Follow the last known leader again, or back off if there is none. */
 static void prospective_timed_out(struct quorum *quorum)
 {
-    int32_t leader_id = quorum->now.leader_id;
+    int32_t leader_id = quorum->election.leader_id;
     if (leader_id >= 0 && leader_id != quorum->config.node_id) {
-        quorum_become_follower(quorum, quorum->now.epoch, leader_id);
+        quorum_become_follower(quorum, quorum->election.epoch, leader_id);
         return;
     }
-    quorum_become_unattached(quorum, quorum->now.epoch);
-    int64_t most_ms = quorum->config.election_backoff_max_ms;
+    quorum_become_unattached(quorum, quorum->election.epoch);
+    int64_t max_backoff_ms = quorum->config.election_backoff_max_ms;
     quorum->deadline_ms =
-        env_now_ms(quorum->env) + quorum_random_ms(quorum, QUORUM_BACKOFF_BASE_MS,
-                                                   most_ms > QUORUM_BACKOFF_BASE_MS ? most_ms : 0);
+        env_now_ms(quorum->env) +
+        quorum_random_ms(quorum, QUORUM_BACKOFF_BASE_MS,
+                         max_backoff_ms > QUORUM_BACKOFF_BASE_MS ? max_backoff_ms : 0);
 }
 
 static void majority_lost(struct quorum *quorum)
 {
     struct err_text why = {{0}};
     if (quorum_lacks_room(quorum)) {
-        quorum_step_down(quorum, "its disk is full, no metadata can be written");
+        quorum_step_down(quorum, "its disk is full, so it cannot write metadata");
         return;
     }
     err_set(&why, "no majority of the voters has fetched for %" PRId64 " ms",
@@ -55,10 +55,10 @@ static void deadline_passed(struct quorum *quorum)
         quorum_become_prospective(quorum);
         break;
     case QUORUM_RESIGNED:
-        if (quorum_has_others(quorum)) {
+        if (quorum_has_remote_voters(quorum)) {
             quorum_become_prospective(quorum);
         } else {
-            quorum_lead_alone(quorum);
+            quorum_become_sole_leader(quorum);
         }
         break;
     case QUORUM_PROSPECTIVE:
@@ -75,78 +75,78 @@ static void deadline_passed(struct quorum *quorum)
     }
 }
 
-/* Any voter knows the leader, or who might. */
-static void look_for_leader(struct quorum *quorum)
+/* Sends a Fetch to a random voter or bootstrap server, whose response may name the leader. */
+static void discover_leader(struct quorum *quorum)
 {
-    int32_t places[QUORUM_PEERS_MAX];
+    int32_t indexes[QUORUM_PEERS_MAX];
     int32_t count = 0;
     int64_t now_ms = env_now_ms(quorum->env);
     FOR_EACH_PEER(quorum, i) {
         const struct quorum_peer *peer = &quorum->peers[i];
-        if (!peer->votes && !peer->bootstrap) {
+        if (!peer->is_voter && !peer->bootstrap) {
             continue;
         }
         if (peer->token != 0 || peer->retry_at_ms > now_ms) {
-            return; /* one at a time */
+            return; /* only one discovery request at a time */
         }
-        places[count++] = i;
+        indexes[count++] = i;
     }
     if (count == 0) {
-        return; /* a leader may come to us */
+        return; /* no peers are known; wait for BeginQuorumEpoch */
     }
     int32_t first = (int32_t)(env_random(quorum->env) % (uint64_t)count);
     for (int32_t i = 0; i < count; i++) {
-        struct quorum_peer *peer = &quorum->peers[places[(first + i) % count]];
+        struct quorum_peer *peer = &quorum->peers[indexes[(first + i) % count]];
         if (quorum_may_send(quorum, peer)) {
-            quorum_follow_fetch(quorum, peer);
+            quorum_send_fetch(quorum, peer);
             return;
         }
     }
 }
 
-static void act(struct quorum *quorum)
+static void poll_role(struct quorum *quorum)
 {
     struct quorum_peer *leader;
     switch (quorum->role) {
     case QUORUM_UNATTACHED:
     case QUORUM_VOTED:
-        look_for_leader(quorum);
+        discover_leader(quorum);
         break;
     case QUORUM_PROSPECTIVE:
-        quorum_elect_count(quorum);
+        quorum_count_votes(quorum);
         if (quorum->role == QUORUM_PROSPECTIVE) {
-            quorum_elect_ask(quorum);
+            quorum_request_votes(quorum);
         }
         break;
     case QUORUM_CANDIDATE:
-        if (quorum->won && quorum_settled(quorum)) {
+        if (quorum->won && quorum_state_is_durable(quorum)) {
             quorum_become_leader(quorum);
-            quorum_lead_announce(quorum);
-        } else if (!quorum->won && !quorum->lost && quorum_settled(quorum)) {
-            quorum_elect_ask(quorum);
+            quorum_send_begin_epoch(quorum);
+        } else if (!quorum->won && !quorum->lost && quorum_state_is_durable(quorum)) {
+            quorum_request_votes(quorum);
         }
         break;
     case QUORUM_LEADER:
-        quorum_lead_announce(quorum);
-        quorum_change_step(quorum);
+        quorum_send_begin_epoch(quorum);
+        quorum_change_poll(quorum);
         break;
     case QUORUM_FOLLOWER:
-        leader = quorum_contact_of(quorum, quorum->now.leader_id);
+        leader = quorum_find_peer(quorum, quorum->election.leader_id);
         ASSERT(leader != NULL);
-        if (quorum_settled(quorum) && quorum_may_send(quorum, leader)) {
-            if (quorum_join_ask(quorum, leader)) {
+        if (quorum_state_is_durable(quorum) && quorum_may_send(quorum, leader)) {
+            if (quorum_join_poll(quorum, leader)) {
                 break;
             }
             if (quorum->download.active) {
-                quorum_download_ask(quorum, leader);
+                quorum_send_fetch_snapshot(quorum, leader);
             } else {
-                quorum_follow_fetch(quorum, leader);
+                quorum_send_fetch(quorum, leader);
             }
         }
-        quorum_follow_ask_epochs(quorum);
+        quorum_probe_voter_epochs(quorum);
         break;
     case QUORUM_RESIGNED:
-        quorum_lead_renounce(quorum);
+        quorum_send_end_epoch(quorum);
         break;
     case QUORUM_OPENING:
         break;
@@ -167,9 +167,9 @@ static int64_t next_due_ms(const struct quorum *quorum)
         }
     }
     LIST_FOREACH(node, &quorum->parked) {
-        const struct quorum_waiting *waiting = CONTAINER_OF(node, struct quorum_waiting, node);
-        if (!waiting->reading && waiting->until_ms < due_ms) {
-            due_ms = waiting->until_ms;
+        const struct quorum_pending *pending = CONTAINER_OF(node, struct quorum_pending, node);
+        if (!pending->reading && pending->deadline_ms < due_ms) {
+            due_ms = pending->deadline_ms;
         }
     }
     return due_ms;
@@ -181,19 +181,19 @@ static void timer_fired(struct env_timer *timer)
     if (quorum->broken || quorum->closing) {
         return;
     }
-    quorum_serve_parked(quorum);
+    quorum_poll_delayed_fetches(quorum);
     if (env_now_ms(quorum->env) >= quorum->deadline_ms) {
         deadline_passed(quorum);
     }
-    quorum_step(quorum);
+    quorum_poll(quorum);
 }
 
-void quorum_step(struct quorum *quorum)
+void quorum_poll(struct quorum *quorum)
 {
     if (quorum->broken || quorum->closing || quorum->role == QUORUM_OPENING) {
         return;
     }
-    act(quorum);
+    poll_role(quorum);
     if (quorum->broken) {
         return;
     }

@@ -1,10 +1,10 @@
-/* The listener of a mate: what a node does with frames, in small. */
-#include "tests/unit/quorum/crew_net.h"
+/* A minimal controller listener that decodes requests and passes them to a member's quorum. */
+#include "tests/unit/quorum/cluster_listener.h"
 
 struct reply {
-    struct list node; /* conn->replies, in the order asked */
+    struct list node; /* in conn->replies, in request order */
     struct conn *conn;
-    struct quorum_call call;
+    struct api_call call;
     struct wire_request_header header;
     struct arena arena;
     struct buf *frame;
@@ -13,8 +13,8 @@ struct reply {
 };
 
 struct conn {
-    struct list node; /* mate->conns */
-    struct mate *mate;
+    struct list node; /* in member->conns */
+    struct member *member;
     env_conn handle;
     struct list replies;
 };
@@ -34,7 +34,7 @@ static void conn_free(struct conn *conn, bool cancel)
     LIST_FOREACH(node, &conn->replies) {
         struct reply *reply = CONTAINER_OF(node, struct reply, node);
         if (cancel && !reply->ready) {
-            quorum_cancel(conn->mate->quorum, &reply->call);
+            quorum_cancel(conn->member->quorum, &reply->call);
         }
         reply_free(reply);
     }
@@ -51,7 +51,7 @@ static void flush(struct conn *conn)
         }
         struct buf *buf = buf_copy(reply->out.data, reply->out.size);
         struct env_piece piece = {.bytes = {.owner = buf, .data = buf->data, .size = buf->size}};
-        env_send(conn->mate->env, conn->handle, &piece, 1);
+        env_send(conn->member->env, conn->handle, &piece, 1);
         reply_free(reply);
     }
 }
@@ -74,12 +74,12 @@ static void encode(struct reply *reply)
     flush(reply->conn);
 }
 
-static void call_done(struct quorum_call *call)
+static void call_done(struct api_call *call)
 {
     encode(CONTAINER_OF(call, struct reply, call));
 }
 
-static void answer_versions(struct reply *reply)
+static void handle_api_versions(struct reply *reply)
 {
     static const int16_t keys[][3] = {{1, 4, 18}, {18, 0, 4}, {52, 0, 2}, {53, 0, 1}, {54, 0, 1},
                                       {59, 0, 1}, {80, 0, 1}, {81, 0, 0}, {82, 0, 0}};
@@ -117,7 +117,7 @@ static void on_frame(void *ctx, env_conn handle, struct buf *frame)
         wire_decode(api->request, reply->header.api_version, &in, request, &reply->arena),
         ERR_NONE);
     assert_int_equal(wire_in_left(&in), 0);
-    reply->call = (struct quorum_call){
+    reply->call = (struct api_call){
         .api_key = reply->header.api_key,
         .version = reply->header.api_version,
         .request = request,
@@ -126,9 +126,9 @@ static void on_frame(void *ctx, env_conn handle, struct buf *frame)
         .done = call_done,
     };
     if (reply->header.api_key == 18) {
-        answer_versions(reply);
+        handle_api_versions(reply);
     } else {
-        quorum_submit(conn->mate->quorum, &reply->call);
+        quorum_submit(conn->member->quorum, &reply->call);
     }
 }
 
@@ -146,33 +146,33 @@ static void *accepted(void *ctx, env_conn handle, const struct env_peer *peer)
 {
     (void)peer;
     struct conn *conn = mem_zalloc(sizeof *conn);
-    conn->mate = ctx;
+    conn->member = ctx;
     conn->handle = handle;
     list_init(&conn->replies);
-    list_push(&conn->mate->conns, &conn->node);
+    list_push(&conn->member->conns, &conn->node);
     return conn;
 }
 
-void mate_listen(struct mate *mate)
+void member_listen(struct member *member)
 {
-    mate->listener = (struct env_listener){.events = &conn_events,
-                                           .max_frame_bytes = 64 << 20,
-                                           .accepted = accepted,
-                                           .listener_ctx = mate};
+    member->listener = (struct env_listener){.events = &conn_events,
+                                             .max_frame_bytes = 64 << 20,
+                                             .accepted = accepted,
+                                             .listener_ctx = member};
     struct err_text text;
-    assert_int_equal(env_listen(mate->env, &mate->listener, "", CREW_PORT, &text), ERR_NONE);
+    assert_int_equal(env_listen(member->env, &member->listener, "", CLUSTER_PORT, &text), ERR_NONE);
 }
 
-void mate_hang_up(struct mate *mate, bool crashed)
+void member_close_connections(struct member *member, bool crashed)
 {
-    LIST_FOREACH(node, &mate->conns) {
+    LIST_FOREACH(node, &member->conns) {
         struct conn *conn = CONTAINER_OF(node, struct conn, node);
         if (!crashed) {
-            env_close(mate->env, conn->handle, true);
+            env_close(member->env, conn->handle, true);
         }
         conn_free(conn, false);
     }
     if (!crashed) {
-        env_unlisten(mate->env, &mate->listener);
+        env_unlisten(member->env, &member->listener);
     }
 }

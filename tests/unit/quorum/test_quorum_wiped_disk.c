@@ -1,0 +1,177 @@
+/* Tests voters without a quorum-state file: a wiped voter must not vote too early, and a new
+ * cluster must survive the loss of its first leader. */
+#include "tests/unit/quorum/cluster_fixture.h"
+
+static struct cluster cluster;
+
+/* A and B commit records that C lacks. Then A crashes and B's disk is wiped. B must not help to
+ * elect C. */
+static void wiped_voter_does_not_elect_a_lagging_node(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 50; seed < 60; seed++) {
+        cluster_init(&cluster, seed, 3, 0);
+        cluster_start(&cluster);
+        cluster_expect_progress(&cluster, 10000);
+        assert_true(cluster_all_can_vote(&cluster));
+        struct member *leader = cluster_leader(&cluster);
+        struct member *behind = cluster_other_voter(&cluster, leader, NULL);
+        struct member *wiped = cluster_other_voter(&cluster, leader, behind);
+        member_crash(behind, SIM_KILL);
+        int64_t offset = -1;
+        for (int i = 0; i < 10; i++) {
+            assert_true(cluster_append(&cluster, &offset));
+        }
+        cluster_run(&cluster, NULL, 500);
+        assert_int_equal(cluster.committed_end, offset + 1);
+        member_crash(wiped, SIM_POWER);
+        member_crash(leader, SIM_POWER);
+        member_wipe(wiped);
+        member_start(wiped);
+        member_start(behind);
+        cluster_run(&cluster, NULL, 30000);
+        assert_null(cluster_leader(&cluster)); /* an election would lose committed records */
+        member_start(leader);
+        cluster_expect_progress(&cluster, 20000);
+        assert_true(cluster_all_can_vote(&cluster)); /* the wiped voter has caught up */
+        member_crash(cluster_leader(&cluster), SIM_KILL);
+        cluster_expect_progress(&cluster, 20000); /* this election needs the wiped voter's vote */
+        cluster_destroy(&cluster);
+    }
+}
+
+static bool leads_after(const struct member *member, int32_t epoch)
+{
+    return member->up && member->opened && quorum_role(member->quorum) == QUORUM_LEADER &&
+           quorum_epoch(member->quorum) > epoch;
+}
+
+/* Leader A is isolated, and C votes for B in the next epoch. C's disk is then wiped, and C can
+ * reach only A. A and C must not commit anything in the old epoch. */
+static void wiped_voter_does_not_support_a_stale_leader(void **state)
+{
+    (void)state;
+    int scenario_hits = 0;
+    for (uint64_t seed = 70; seed < 90; seed++) {
+        cluster_init(&cluster, seed, 3, 0);
+        cluster.load = true;
+        cluster_start(&cluster);
+        cluster_expect_progress(&cluster, 10000);
+        struct member *old = cluster_leader(&cluster);
+        int32_t epoch = quorum_epoch(old->quorum);
+        struct member *successor = cluster_other_voter(&cluster, old, NULL);
+        struct member *wiped = cluster_other_voter(&cluster, old, successor);
+        sim_isolate(old->node, true);
+        for (int i = 0; i < 1000 && !leads_after(successor, epoch) && !leads_after(wiped, epoch);
+             i++) {
+            cluster_run(&cluster, NULL, 5);
+        }
+        if (leads_after(wiped, epoch)) {
+            struct member *swapped = wiped;
+            wiped = successor;
+            successor = swapped;
+        }
+        assert_true(leads_after(successor, epoch));
+        member_crash(wiped, SIM_POWER);
+        member_wipe(wiped);
+        sim_isolate(successor->node, true);
+        sim_partition(old->node, wiped->node, false);
+        member_start(wiped);
+        scenario_hits +=
+            quorum_role(old->quorum) == QUORUM_LEADER && quorum_epoch(old->quorum) == epoch;
+        int64_t committed = cluster.committed_end;
+        cluster_run(&cluster, NULL, 10000);
+        assert_int_equal(cluster.committed_end, committed);
+        cluster_heal(&cluster);
+        cluster_expect_progress(&cluster, 20000);
+        cluster_destroy(&cluster);
+    }
+    assert_true(scenario_hits > 0); /* the stale leader was still active in at least one run */
+}
+
+static struct member *find_leader(void)
+{
+    struct member *leader = NULL;
+    for (int i = 0; i < cluster.count; i++) {
+        struct member *member = &cluster.members[i];
+        if (member->opened && quorum_role(member->quorum) == QUORUM_LEADER) {
+            leader = member;
+        }
+    }
+    return leader;
+}
+
+static bool has_leader(struct cluster *all)
+{
+    (void)all;
+    return find_leader() != NULL;
+}
+
+/* The first leader may crash immediately and permanently. By then the other voters must be able to
+ * vote. */
+static void a_new_cluster_outlives_its_first_leader(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < 200; seed++) {
+        cluster_init(&cluster, 100 + seed, seed % 4 == 3 ? 5 : 3, 0);
+        for (int i = 0; i < cluster.count; i++) {
+            member_start(&cluster.members[i]);
+            cluster_run(&cluster, NULL, seed % 2 == 0 ? 0 : 300);
+        }
+        assert_true(cluster_run(&cluster, has_leader, 5000));
+        cluster_run(&cluster, NULL, (int64_t)(seed % 5) * 5);
+        member_crash(find_leader(), SIM_KILL);
+        if (!cluster_run(&cluster, cluster_has_leader, 10000)) {
+            fail_msg("seed %d: no leader was elected", (int)seed);
+        }
+        cluster_destroy(&cluster);
+    }
+}
+
+static bool two_may_vote(struct cluster *all)
+{
+    int can_vote = 0;
+    for (int i = 0; i < all->count; i++) {
+        can_vote +=
+            sim_disk_exists(all->members[i].node, "/data/meta/__cluster_metadata-0/quorum-state");
+    }
+    return can_vote == 2;
+}
+
+/* One voter reports its empty log and is isolated before it can vote. That may delay the first
+ * election, but must not prevent it. */
+static void new_cluster_tolerates_an_isolated_voter(void **state)
+{
+    (void)state;
+    int scenario_hits = 0;
+    for (uint64_t seed = 300; seed < 340; seed++) {
+        cluster_init(&cluster, seed, 3, 0);
+        cluster_start(&cluster);
+        while (!two_may_vote(&cluster) && !cluster_all_can_vote(&cluster)) {
+            cluster_run(&cluster, two_may_vote, 1);
+        }
+        for (int i = 0; i < 3 && !cluster_all_can_vote(&cluster) && find_leader() == NULL; i++) {
+            struct member *member = &cluster.members[i];
+            if (!sim_disk_exists(member->node, "/data/meta/__cluster_metadata-0/quorum-state")) {
+                sim_isolate(member->node, true);
+                scenario_hits++;
+            }
+        }
+        assert_true(cluster_run(&cluster, cluster_has_leader, 5000));
+        cluster_heal(&cluster);
+        cluster_expect_progress(&cluster, 10000);
+        cluster_destroy(&cluster);
+    }
+    assert_true(scenario_hits > 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(wiped_voter_does_not_elect_a_lagging_node),
+        cmocka_unit_test(wiped_voter_does_not_support_a_stale_leader),
+        cmocka_unit_test(a_new_cluster_outlives_its_first_leader),
+        cmocka_unit_test(new_cluster_tolerates_an_isolated_voter),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
