@@ -9,8 +9,6 @@
 #include <inttypes.h>
 
 #include "broker/quorum/quorum_internal.h"
-#include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
 
 static void send_update_voter(struct quorum *quorum, struct quorum_peer *leader)
 {
@@ -31,7 +29,7 @@ static void send_update_voter(struct quorum *quorum, struct quorum_peer *leader)
     request.listeners.count = config->endpoint_count;
     request.k_raft_version_feature.min_supported_version = QUORUM_KRAFT_VERSION_MIN;
     request.k_raft_version_feature.max_supported_version = QUORUM_KRAFT_VERSION_MAX;
-    quorum_send(quorum, leader, API_UPDATE_RAFT_VOTER, 0, 0, &request);
+    quorum_send(quorum, leader, WIRE_UPDATE_RAFT_VOTER, 0, 0, &request);
 }
 
 static void send_add_voter(struct quorum *quorum, struct quorum_peer *leader)
@@ -52,7 +50,7 @@ static void send_add_voter(struct quorum *quorum, struct quorum_peer *leader)
     request.listeners.items = listeners;
     request.listeners.count = config->endpoint_count;
     request.ack_when_committed = false; /* the commit may need this node's next Fetch */
-    quorum_send(quorum, leader, API_ADD_RAFT_VOTER, 1, 1, &request);
+    quorum_send(quorum, leader, WIRE_ADD_RAFT_VOTER, 1, 1, &request);
 }
 
 static void send_remove_voter(struct quorum *quorum, struct quorum_peer *leader,
@@ -63,7 +61,7 @@ static void send_remove_voter(struct quorum *quorum, struct quorum_peer *leader,
     request.cluster_id = wire_str(quorum->config.cluster_id);
     request.voter_id = old->id;
     request.voter_directory_id = old->directory_id;
-    quorum_send(quorum, leader, API_REMOVE_RAFT_VOTER, 0, 0, &request);
+    quorum_send(quorum, leader, WIRE_REMOVE_RAFT_VOTER, 0, 0, &request);
 }
 
 static bool voter_entry_is_stale(const struct quorum *quorum)
@@ -71,7 +69,7 @@ static bool voter_entry_is_stale(const struct quorum *quorum)
     struct quorum_voter self;
     quorum_voter_self(quorum, &self);
     if (quorum_kraft_version(quorum) == 0) {
-        return !quorum->updated;
+        return !quorum->follower.voter_update_acked;
     }
     return !quorum_voter_equal(quorum_set_find(quorum_voters(quorum), self.id), &self);
 }
@@ -80,11 +78,11 @@ bool quorum_join_poll(struct quorum *quorum, struct quorum_peer *leader)
 {
     int64_t now_ms = env_now_ms(quorum->env);
     ASSERT(quorum->role == QUORUM_FOLLOWER);
-    if (now_ms < quorum->update_at_ms || !quorum->config.may_vote || !quorum->voting_enabled ||
-        quorum->config.endpoint_count == 0 || quorum->download.active) {
+    if (now_ms < quorum->follower.voter_update_at_ms || !quorum->config.may_vote ||
+        !quorum->voting_enabled || quorum->config.endpoint_count == 0 || quorum->download.active) {
         return false;
     }
-    quorum->update_at_ms = now_ms + quorum->config.fetch_timeout_ms;
+    quorum->follower.voter_update_at_ms = now_ms + quorum->config.fetch_timeout_ms;
     if (quorum_self_is_voter(quorum)) {
         bool stale = voter_entry_is_stale(quorum);
         if (stale) {
@@ -123,7 +121,7 @@ static void on_update_voter_response(struct quorum *quorum, struct quorum_peer *
     }
     if (quorum->role == QUORUM_FOLLOWER && quorum->election.leader_id == peer->voter.id &&
         (response->error_code == KAFKA_NONE || response->error_code == KAFKA_UNSUPPORTED_VERSION)) {
-        quorum->updated = true;
+        quorum->follower.voter_update_acked = true;
         quorum->deadline_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
     }
 }
@@ -132,16 +130,16 @@ void quorum_on_join_response(struct quorum *quorum, struct quorum_peer *peer, co
 {
     int16_t error = KAFKA_NONE;
     peer->retry_at_ms = 0; /* resume fetching immediately */
-    if (peer->api_key == API_UPDATE_RAFT_VOTER) {
+    if (peer->api_key == WIRE_UPDATE_RAFT_VOTER) {
         error = ((const struct update_raft_voter_response *)response)->error_code;
         on_update_voter_response(quorum, peer, response);
-    } else if (peer->api_key == API_ADD_RAFT_VOTER) {
+    } else if (peer->api_key == WIRE_ADD_RAFT_VOTER) {
         error = ((const struct add_raft_voter_response *)response)->error_code;
     } else {
         error = ((const struct remove_raft_voter_response *)response)->error_code;
     }
     if (error != KAFKA_NONE) {
-        trace_info(env_trace(quorum->env),
+        trace_warn(env_trace(quorum->env),
                    "quorum: node %" PRId32 " rejected the voter change requested by node %" PRId32
                    ": %s",
                    peer->voter.id, quorum->config.node_id, kafka_error_name(error));
@@ -151,7 +149,7 @@ void quorum_on_join_response(struct quorum *quorum, struct quorum_peer *peer, co
 void quorum_on_join_failed(struct quorum *quorum, struct quorum_peer *peer, enum err error)
 {
     if (error == ERR_UNSUPPORTED) {
-        quorum->updated = true;
+        quorum->follower.voter_update_acked = true;
         peer->retry_at_ms = 0;
         return;
     }

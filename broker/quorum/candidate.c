@@ -3,8 +3,6 @@
 #include <inttypes.h>
 
 #include "broker/quorum/quorum_internal.h"
-#include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
 
 void quorum_reset_ballots(struct quorum *quorum)
 {
@@ -25,9 +23,8 @@ static void send_vote_request(struct quorum *quorum, struct quorum_peer *peer)
     partition.voter_directory_id = peer->voter.directory_id;
     partition.last_offset = quorum_log_end(quorum, &partition.last_offset_epoch);
     partition.pre_vote = pre_vote;
-    struct vote_request_topic topic = {.topic_name = wire_str(QUORUM_TOPIC)};
-    topic.partitions.items = &partition;
-    topic.partitions.count = 1;
+    struct vote_request_topic topic = {.topic_name = wire_str(QUORUM_TOPIC),
+                                       .partitions = {.items = &partition, .count = 1}};
     struct vote_request request;
     wire_defaults(&wire_vote_request, &request);
     request.cluster_id = wire_str(quorum->config.cluster_id);
@@ -35,7 +32,7 @@ static void send_vote_request(struct quorum *quorum, struct quorum_peer *peer)
     request.topics.items = &topic;
     request.topics.count = 1;
     peer->pre_vote = pre_vote;
-    quorum_send(quorum, peer, API_VOTE, pre_vote ? 2 : 0, 2, &request);
+    quorum_send(quorum, peer, WIRE_VOTE, pre_vote ? 2 : 0, 2, &request);
 }
 
 void quorum_request_votes(struct quorum *quorum)
@@ -58,7 +55,7 @@ static void on_election_lost(struct quorum *quorum)
         return;
     }
     /* Retry after a randomized exponential backoff, to avoid repeated split votes. */
-    uint32_t doublings = quorum->elections < 10 ? quorum->elections : 10;
+    uint32_t doublings = quorum->candidate.attempts < 10 ? quorum->candidate.attempts : 10;
     int64_t max_backoff_ms = (int64_t)QUORUM_BACKOFF_BASE_MS << doublings;
     if (max_backoff_ms > quorum->config.election_backoff_max_ms) {
         max_backoff_ms = quorum->config.election_backoff_max_ms;
@@ -66,7 +63,7 @@ static void on_election_lost(struct quorum *quorum)
     if (quorum->role == QUORUM_PROSPECTIVE) {
         quorum_become_unattached(quorum, quorum->election.epoch);
     } else {
-        quorum->lost = true;
+        quorum->candidate.state = CANDIDATE_LOST;
     }
     quorum->deadline_ms = env_now_ms(quorum->env) +
                           quorum_random_ms(quorum, QUORUM_BACKOFF_BASE_MS / 2, max_backoff_ms);
@@ -79,12 +76,13 @@ static void on_pre_vote_majority(struct quorum *quorum, int32_t known, int32_t d
 {
     if (quorum->state_file.disk_full) {
         on_election_lost(quorum); /* this node could not persist its own vote */
-    } else if (known == quorum->voter_count || env_now_ms(quorum->env) >= quorum->all_until_ms) {
+    } else if (known == quorum->voter_count ||
+               env_now_ms(quorum->env) >= quorum->candidate.unanimous_until_ms) {
         quorum_become_candidate(quorum);
     } else if (denied > 0) {
         on_election_lost(quorum);
-    } else if (quorum->deadline_ms > quorum->all_until_ms) {
-        quorum->deadline_ms = quorum->all_until_ms;
+    } else if (quorum->deadline_ms > quorum->candidate.unanimous_until_ms) {
+        quorum->deadline_ms = quorum->candidate.unanimous_until_ms;
     }
 }
 
@@ -97,10 +95,9 @@ void quorum_count_votes(struct quorum *quorum)
     FOR_EACH_VOTER(quorum, i) {
         granted += quorum->peers[i].ballot == BALLOT_GRANTED;
         denied += quorum->peers[i].ballot == BALLOT_REJECTED;
-        offline +=
-            quorum->peers[i].ballot == BALLOT_PENDING && quorum->peers[i].connection_refused;
+        offline += quorum->peers[i].ballot == BALLOT_PENDING && quorum->peers[i].connection_refused;
     }
-    if (quorum->won || quorum->lost) {
+    if (quorum->candidate.state != CANDIDATE_UNDECIDED) {
         return;
     }
     /* When the leader of three voters dies, the other two may split the vote. Counting the
@@ -114,7 +111,7 @@ void quorum_count_votes(struct quorum *quorum)
         }
     } else if (granted >= majority) {
         ASSERT(quorum->role == QUORUM_CANDIDATE && quorum_state_is_durable(quorum));
-        quorum->won = true;
+        quorum->candidate.state = CANDIDATE_WON;
         quorum->deadline_ms = INT64_MAX;
         quorum->election.leader_id = quorum->config.node_id;
         quorum_state_file_write(quorum);
@@ -161,5 +158,16 @@ void quorum_on_vote_response(struct quorum *quorum, struct quorum_peer *peer, co
     if (campaigning && peer->ballot == BALLOT_PENDING && epoch == quorum->election.epoch) {
         peer->ballot = granted ? BALLOT_GRANTED : BALLOT_REJECTED;
         quorum_count_votes(quorum);
+    }
+}
+
+void quorum_check_candidate(const struct quorum *quorum)
+{
+    bool won = quorum->candidate.state == CANDIDATE_WON;
+    if (quorum->role == QUORUM_CANDIDATE) {
+        ASSERT(quorum->voting_enabled && quorum->election.voted_id == quorum->config.node_id);
+        ASSERT(quorum->election.leader_id == (won ? quorum->config.node_id : -1));
+    } else {
+        ASSERT(quorum->candidate.state == CANDIDATE_UNDECIDED);
     }
 }

@@ -1,8 +1,6 @@
 /* Builds the DescribeQuorum response from the leader's replica state (KIP-595, KIP-836,
  * KIP-853). */
 #include "broker/quorum/quorum_internal.h"
-#include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
 
 typedef __typeof__(((struct describe_quorum_response *)0)->topics.items[0]) described_topic;
 typedef __typeof__(((described_topic *)0)->partitions.items[0]) described_partition;
@@ -48,13 +46,13 @@ static void fill_voters(const struct quorum *quorum, int16_t version,
 static void fill_observers(const struct quorum *quorum, int16_t version,
                            described_partition *partition, struct arena *arena)
 {
-    int32_t count = quorum->observer_count;
+    int32_t count = quorum->leader.observer_count;
     partition->observers.items =
         arena_array(arena, (size_t)count, sizeof *partition->observers.items);
     partition->observers.count = count;
     for (int32_t i = 0; i < count; i++) {
-        fill_replica(&partition->observers.items[i], version, quorum->observers[i].id,
-                     &quorum->observers[i].progress);
+        fill_replica(&partition->observers.items[i], version, quorum->leader.observers[i].id,
+                     &quorum->leader.observers[i].progress);
     }
 }
 
@@ -95,10 +93,8 @@ void quorum_describe(struct quorum *quorum, int16_t version,
 {
     ASSERT(version >= 0 && version <= wire_message_max(&wire_describe_quorum_response));
     wire_defaults(&wire_describe_quorum_response, response);
-    described_topic *topic = arena_alloc(arena, sizeof *topic);
+    described_topic *topic = QUORUM_NEW_SINGLETON(response->topics, arena);
     described_partition *partition = arena_alloc(arena, sizeof *partition);
-    response->topics.items = topic;
-    response->topics.count = 1;
     topic->topic_name = wire_str(QUORUM_TOPIC);
     topic->partitions.items = partition;
     topic->partitions.count = 1;

@@ -1,7 +1,6 @@
 /* Dispatches inbound requests to their handlers, and delivers each response in a deferred
  * callback. */
 #include "broker/quorum/quorum_internal.h"
-#include "common/wire/messages.h"
 
 bool quorum_cluster_id_matches(const struct quorum *quorum, struct wire_str cluster_id)
 {
@@ -18,10 +17,10 @@ static void free_request(struct quorum_pending *pending)
 
 static void deliver_next_response(struct env_post *post)
 {
-    struct quorum *quorum = CONTAINER_OF(post, struct quorum, answers);
-    if (!list_empty(&quorum->answered)) {
+    struct quorum *quorum = CONTAINER_OF(post, struct quorum, requests.deliver);
+    if (!list_empty(&quorum->requests.completed)) {
         struct quorum_pending *pending =
-            CONTAINER_OF(quorum->answered.next, struct quorum_pending, node);
+            CONTAINER_OF(quorum->requests.completed.next, struct quorum_pending, node);
         struct api_call *call = pending->call;
         ASSERT(call != NULL);
         call->records = pending->records;
@@ -30,8 +29,8 @@ static void deliver_next_response(struct env_post *post)
         free_request(pending);
         call->done(call);
     }
-    if (!list_empty(&quorum->answered)) {
-        env_post(quorum->env, &quorum->answers);
+    if (!list_empty(&quorum->requests.completed)) {
+        env_post(quorum->env, &quorum->requests.deliver);
     } else if (quorum->closing) {
         quorum_try_finish_close(quorum);
     }
@@ -39,18 +38,19 @@ static void deliver_next_response(struct env_post *post)
 
 void quorum_requests_init(struct quorum *quorum)
 {
-    list_init(&quorum->parked);
-    list_init(&quorum->serving);
-    list_init(&quorum->unsynced);
-    list_init(&quorum->changing);
-    list_init(&quorum->answered);
-    env_post_init(&quorum->answers, deliver_next_response);
+    list_init(&quorum->requests.delayed_fetches);
+    list_init(&quorum->requests.snapshot_reads);
+    list_init(&quorum->requests.unsynced_votes);
+    list_init(&quorum->requests.voter_changes);
+    list_init(&quorum->requests.completed);
+    env_post_init(&quorum->requests.deliver, deliver_next_response);
 }
 
 void quorum_requests_free(struct quorum *quorum)
 {
-    struct list *lists[] = {&quorum->parked, &quorum->serving, &quorum->unsynced, &quorum->changing,
-                            &quorum->answered};
+    struct list *lists[] = {&quorum->requests.delayed_fetches, &quorum->requests.snapshot_reads,
+                            &quorum->requests.unsynced_votes, &quorum->requests.voter_changes,
+                            &quorum->requests.completed};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         LIST_FOREACH(node, lists[i]) {
             struct quorum_pending *pending = CONTAINER_OF(node, struct quorum_pending, node);
@@ -58,22 +58,23 @@ void quorum_requests_free(struct quorum *quorum)
             free_request(pending);
         }
     }
-    env_post_cancel(quorum->env, &quorum->answers);
+    env_post_cancel(quorum->env, &quorum->requests.deliver);
 }
 
 bool quorum_requests_busy(const struct quorum *quorum)
 {
-    return !list_empty(&quorum->parked) || !list_empty(&quorum->serving) ||
-           !list_empty(&quorum->unsynced) || !list_empty(&quorum->changing) ||
-           !list_empty(&quorum->answered);
+    return !list_empty(&quorum->requests.delayed_fetches) ||
+           !list_empty(&quorum->requests.snapshot_reads) ||
+           !list_empty(&quorum->requests.unsynced_votes) ||
+           !list_empty(&quorum->requests.voter_changes) || !list_empty(&quorum->requests.completed);
 }
 
 void quorum_respond(struct quorum_pending *pending)
 {
     struct quorum *quorum = pending->quorum;
     list_remove(&pending->node);
-    list_push(&quorum->answered, &pending->node);
-    env_post(quorum->env, &quorum->answers);
+    list_push(&quorum->requests.completed, &pending->node);
+    env_post(quorum->env, &quorum->requests.deliver);
 }
 
 void quorum_respond_when_durable(struct quorum_pending *pending)
@@ -83,16 +84,16 @@ void quorum_respond_when_durable(struct quorum_pending *pending)
         quorum_respond(pending);
         return;
     }
-    pending->state_sequence = quorum->now_number;
+    pending->state_sequence = quorum->state_file.latest_sequence;
     list_remove(&pending->node);
-    list_push(&quorum->unsynced, &pending->node);
+    list_push(&quorum->requests.unsynced_votes, &pending->node);
 }
 
 void quorum_send_durable_votes(struct quorum *quorum)
 {
-    LIST_FOREACH(node, &quorum->unsynced) {
+    LIST_FOREACH(node, &quorum->requests.unsynced_votes) {
         struct quorum_pending *pending = CONTAINER_OF(node, struct quorum_pending, node);
-        if (pending->state_sequence <= quorum->durable_number) {
+        if (pending->state_sequence <= quorum->state_file.durable_sequence) {
             quorum_respond(pending);
         }
     }
@@ -100,9 +101,9 @@ void quorum_send_durable_votes(struct quorum *quorum)
 
 void quorum_reject_pending_votes(struct quorum *quorum)
 {
-    LIST_FOREACH(node, &quorum->unsynced) {
+    LIST_FOREACH(node, &quorum->requests.unsynced_votes) {
         struct quorum_pending *pending = CONTAINER_OF(node, struct quorum_pending, node);
-        ASSERT(pending->call->api_key == API_VOTE);
+        ASSERT(pending->call->api_key == WIRE_VOTE);
         struct vote_response *response = pending->call->response;
         response->topics.items[0].partitions.items[0].vote_granted = false;
         quorum_respond(pending);
@@ -111,9 +112,9 @@ void quorum_reject_pending_votes(struct quorum *quorum)
 
 bool quorum_handles(int16_t api_key)
 {
-    return api_key == API_FETCH || api_key == API_FETCH_SNAPSHOT ||
-           (api_key >= API_VOTE && api_key <= API_END_QUORUM_EPOCH) ||
-           (api_key >= API_ADD_RAFT_VOTER && api_key <= API_UPDATE_RAFT_VOTER);
+    return api_key == WIRE_FETCH || api_key == WIRE_FETCH_SNAPSHOT ||
+           (api_key >= WIRE_VOTE && api_key <= WIRE_END_QUORUM_EPOCH) ||
+           (api_key >= WIRE_ADD_RAFT_VOTER && api_key <= WIRE_UPDATE_RAFT_VOTER);
 }
 
 void quorum_submit(struct quorum *quorum, struct api_call *call)
@@ -126,29 +127,29 @@ void quorum_submit(struct quorum *quorum, struct api_call *call)
     call->waiting = pending;
     call->records = NULL;
     switch (call->api_key) {
-    case API_FETCH:
+    case WIRE_FETCH:
         quorum_handle_fetch(quorum, pending);
         break;
-    case API_FETCH_SNAPSHOT:
+    case WIRE_FETCH_SNAPSHOT:
         quorum_handle_fetch_snapshot(quorum, pending);
         break;
-    case API_ADD_RAFT_VOTER:
+    case WIRE_ADD_RAFT_VOTER:
         quorum_handle_add_voter(quorum, pending);
         break;
-    case API_REMOVE_RAFT_VOTER:
+    case WIRE_REMOVE_RAFT_VOTER:
         quorum_handle_remove_voter(quorum, pending);
         break;
-    case API_UPDATE_RAFT_VOTER:
+    case WIRE_UPDATE_RAFT_VOTER:
         quorum_handle_update_voter(quorum, pending);
         break;
-    case API_VOTE:
+    case WIRE_VOTE:
         quorum_handle_vote(quorum, pending);
         break;
-    case API_BEGIN_QUORUM_EPOCH:
+    case WIRE_BEGIN_QUORUM_EPOCH:
         quorum_handle_begin_epoch(quorum, pending);
         break;
     default:
-        ASSERT(call->api_key == API_END_QUORUM_EPOCH);
+        ASSERT(call->api_key == WIRE_END_QUORUM_EPOCH);
         quorum_handle_end_epoch(quorum, pending);
     }
     quorum_poll(quorum);
@@ -163,14 +164,23 @@ void quorum_cancel(struct quorum *quorum, struct api_call *call)
     ASSERT(pending->call == call);
     call->waiting = NULL;
     quorum_cancel_fetch_snapshot(pending);
-    if (quorum->change.pending == pending) {
-        quorum->change.pending = NULL; /* the voter change itself continues */
+    if (quorum->leader.change.pending == pending) {
+        quorum->leader.change.pending = NULL; /* the voter change itself continues */
     }
     if (pending->reading && log_read_cancel(&pending->read)) {
         pending->reading = false;
     }
     free_request(pending);
     if (quorum->closing && !quorum_requests_busy(quorum)) {
-        env_post(quorum->env, &quorum->answers);
+        env_post(quorum->env, &quorum->requests.deliver);
     }
+}
+
+int16_t quorum_validate_target(const struct quorum *quorum, struct wire_str cluster_id,
+                               bool is_metadata_partition)
+{
+    if (!quorum_cluster_id_matches(quorum, cluster_id)) {
+        return KAFKA_INCONSISTENT_CLUSTER_ID;
+    }
+    return is_metadata_partition ? KAFKA_NONE : KAFKA_INVALID_REQUEST;
 }

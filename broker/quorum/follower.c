@@ -9,10 +9,6 @@
 #include <inttypes.h>
 
 #include "broker/quorum/quorum_internal.h"
-#include "common/wire/batch.h"
-#include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
-#include "common/wire/wire.h"
 
 void quorum_send_fetch(struct quorum *quorum, struct quorum_peer *peer)
 {
@@ -27,9 +23,8 @@ void quorum_send_fetch(struct quorum *quorum, struct quorum_peer *peer)
     partition.replica_directory_id = quorum->config.directory_id;
     partition.high_watermark = quorum->high_watermark;
     struct fetch_request_topic topic = {.topic = wire_str(QUORUM_TOPIC),
-                                        .topic_id = quorum_topic_id()};
-    topic.partitions.items = &partition;
-    topic.partitions.count = 1;
+                                        .topic_id = quorum_topic_id(),
+                                        .partitions = {.items = &partition, .count = 1}};
     struct fetch_request request;
     wire_defaults(&wire_fetch_request, &request);
     request.cluster_id = wire_str(quorum->config.cluster_id);
@@ -44,7 +39,7 @@ void quorum_send_fetch(struct quorum *quorum, struct quorum_peer *peer)
     request.topics.count = 1;
     /* Dynamic voters must send their directory ID, which requires version 17 (KIP-853). */
     bool needs_directory_id = quorum_kraft_version(quorum) > 0;
-    quorum_send(quorum, peer, API_FETCH, needs_directory_id ? 17 : 15, 18, &request);
+    quorum_send(quorum, peer, WIRE_FETCH, needs_directory_id ? 17 : 15, 18, &request);
 }
 
 /* Returns the truncation offset for a diverging epoch (Kafka's truncateToEndOffset). */
@@ -91,12 +86,11 @@ static void truncate_diverged_log(struct quorum *quorum, int32_t epoch, int64_t 
 static bool batch_epochs_are_valid(const struct quorum *quorum, const struct buf *buf)
 {
     struct wire_in in = wire_in_of(buf->data, buf->size);
-    while (wire_in_left(&in) >= QUORUM_BATCH_HEADER_BYTES) {
+    while (wire_in_left(&in) >= BATCH_HEADER_BYTES) {
         (void)wire_get_i64(&in);
         int32_t length = wire_get_i32(&in);
         int32_t epoch = wire_get_i32(&in);
-        if (epoch < 0 || epoch > quorum->election.epoch ||
-            length < QUORUM_BATCH_HEADER_BYTES - 12) {
+        if (epoch < 0 || epoch > quorum->election.epoch || length < BATCH_HEADER_BYTES - 12) {
             return false;
         }
         size_t rest = (size_t)length - 4;
@@ -178,15 +172,16 @@ static bool all_epochs_known(const struct quorum *quorum)
 
 void quorum_follower_update_watermark(struct quorum *quorum)
 {
-    if (quorum->role != QUORUM_FOLLOWER || quorum->leader_watermark < 0) {
+    if (quorum->role != QUORUM_FOLLOWER || quorum->follower.leader_watermark < 0) {
         return;
     }
     int64_t durable = log_durable_end(quorum->log);
-    if (!quorum->voting_enabled && durable >= quorum->leader_watermark &&
+    if (!quorum->voting_enabled && durable >= quorum->follower.leader_watermark &&
         all_epochs_known(quorum)) {
         quorum_enable_voting(quorum, "it has replicated all committed records");
     }
-    int64_t end = quorum->leader_watermark < durable ? quorum->leader_watermark : durable;
+    int64_t end =
+        quorum->follower.leader_watermark < durable ? quorum->follower.leader_watermark : durable;
     if (end > quorum->high_watermark) {
         quorum->high_watermark = end;
         log_note_high_watermark(quorum->log, end);
@@ -199,11 +194,11 @@ static void apply_fetch_response(struct quorum *quorum, struct quorum_peer *peer
 {
     ASSERT(quorum->role == QUORUM_FOLLOWER);
     /* A response that arrives after EndQuorumEpoch must not delay the election. */
-    if (!quorum->let_go) {
+    if (!quorum->follower.leader_resigned) {
         quorum->deadline_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
-        quorum->fetched = true;
+        quorum->follower.leader_alive = true;
     }
-    quorum->hurried = false;
+    quorum->follower.tried_fast_election = false;
     if (partition->diverging_epoch.epoch >= 0) {
         int64_t before = log_assigned_end(quorum->log);
         truncate_diverged_log(quorum, partition->diverging_epoch.epoch,
@@ -223,8 +218,8 @@ static void apply_fetch_response(struct quorum *quorum, struct quorum_peer *peer
         return; /* retried after the backoff */
     }
     peer->retry_at_ms = 0;
-    if (partition->high_watermark > quorum->leader_watermark) {
-        quorum->leader_watermark = partition->high_watermark;
+    if (partition->high_watermark > quorum->follower.leader_watermark) {
+        quorum->follower.leader_watermark = partition->high_watermark;
     }
     quorum_follower_update_watermark(quorum);
 }
@@ -293,15 +288,28 @@ void quorum_on_fetch_failed(struct quorum *quorum, struct quorum_peer *peer, enu
 {
     bool leader_refused = error == ERR_REFUSED && quorum->role == QUORUM_FOLLOWER &&
                           quorum->election.leader_id == peer->voter.id;
-    if (leader_refused && quorum_can_be_candidate(quorum) && !quorum->hurried) {
+    if (leader_refused && quorum_can_be_candidate(quorum) &&
+        !quorum->follower.tried_fast_election) {
         trace_info(env_trace(quorum->env),
                    "quorum: node %" PRId32 " requests pre-votes: leader %" PRId32
                    " refused the connection",
                    quorum->config.node_id, peer->voter.id);
-        quorum->hurried = true; /* further attempts wait for the fetch timeout */
+        quorum->follower.tried_fast_election =
+            true; /* further attempts wait for the fetch timeout */
         quorum_become_prospective(quorum);
     } else if (error != ERR_NONE && quorum->role == QUORUM_FOLLOWER) {
-        quorum->fetched = quorum->fetched && !leader_refused;
+        quorum->follower.leader_alive = quorum->follower.leader_alive && !leader_refused;
     }
     back_off_non_leader(quorum, peer);
+}
+
+void quorum_check_follower(const struct quorum *quorum)
+{
+    int32_t leader_id = quorum->election.leader_id;
+    if (quorum->role == QUORUM_FOLLOWER) {
+        ASSERT(leader_id >= 0 && leader_id != quorum->config.node_id);
+    } else {
+        ASSERT(!quorum->follower.leader_alive && !quorum->follower.leader_resigned);
+        ASSERT(quorum->follower.leader_watermark == -1 && !quorum->download.active);
+    }
 }

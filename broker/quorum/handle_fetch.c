@@ -12,13 +12,11 @@
 #include <inttypes.h>
 
 #include "broker/quorum/quorum_internal.h"
-#include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
 
 int64_t quorum_leader_watermark(const struct quorum *quorum)
 {
-    bool own = quorum->role == QUORUM_LEADER && quorum->epoch_start_offset >= 0 &&
-               quorum->high_watermark > quorum->epoch_start_offset;
+    bool own = quorum->role == QUORUM_LEADER && quorum->leader.epoch_start_offset >= 0 &&
+               quorum->high_watermark > quorum->leader.epoch_start_offset;
     return own ? quorum->high_watermark : -1;
 }
 
@@ -129,7 +127,7 @@ static void try_complete(struct quorum_pending *pending)
 
 void quorum_poll_delayed_fetches(struct quorum *quorum)
 {
-    LIST_FOREACH(node, &quorum->parked) {
+    LIST_FOREACH(node, &quorum->requests.delayed_fetches) {
         try_complete(CONTAINER_OF(node, struct quorum_pending, node));
     }
 }
@@ -143,13 +141,12 @@ void quorum_fail_delayed_fetches(struct quorum *quorum)
 static void init_response(struct quorum_pending *pending)
 {
     struct fetch_response *response = pending->call->response;
-    struct fetch_response_response *topic = arena_alloc(pending->call->arena, sizeof *topic);
+    struct fetch_response_response *topic =
+        QUORUM_NEW_SINGLETON(response->responses, pending->call->arena);
     struct fetch_response_partition *partition =
         arena_alloc(pending->call->arena, sizeof *partition);
     wire_struct_defaults(&wire_struct_fetch_response_response, topic);
     wire_struct_defaults(&wire_struct_fetch_response_partition, partition);
-    response->responses.items = topic;
-    response->responses.count = 1;
     topic->topic = wire_str(QUORUM_TOPIC);
     topic->topic_id = quorum_topic_id();
     topic->partitions.items = partition;
@@ -247,11 +244,9 @@ void quorum_handle_fetch(struct quorum *quorum, struct quorum_pending *pending)
     const struct fetch_request *request = pending->call->request;
     struct fetch_response *response = pending->call->response;
     wire_defaults(&wire_fetch_response, response);
-    if (!quorum_cluster_id_matches(quorum, request->cluster_id) ||
-        !is_metadata_partition(request, pending->call->version)) {
-        response->error_code = quorum_cluster_id_matches(quorum, request->cluster_id)
-                                   ? KAFKA_INVALID_REQUEST
-                                   : KAFKA_INCONSISTENT_CLUSTER_ID;
+    response->error_code = quorum_validate_target(
+        quorum, request->cluster_id, is_metadata_partition(request, pending->call->version));
+    if (response->error_code != KAFKA_NONE) {
         quorum_respond(pending);
         return;
     }
@@ -271,7 +266,7 @@ void quorum_handle_fetch(struct quorum *quorum, struct quorum_pending *pending)
     }
     int32_t replica_id =
         pending->call->version >= 15 ? request->replica_state.replica_id : request->replica_id;
-    list_push(&quorum->parked, &pending->node);
+    list_push(&quorum->requests.delayed_fetches, &pending->node);
     struct quorum_peer *peer =
         quorum_find_voter_by_key(quorum, replica_id, &requested->replica_directory_id);
     if (peer == NULL) {

@@ -1,8 +1,6 @@
 /* Handles FetchSnapshot (KIP-630): the leader returns one byte range of a snapshot file. */
 
 #include "broker/quorum/snapshot.h"
-#include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
 
 struct read_job {
     struct quorum_task task;
@@ -99,13 +97,12 @@ void quorum_cancel_fetch_snapshot(struct quorum_pending *pending)
 static void init_response(struct quorum_pending *pending)
 {
     struct fetch_snapshot_response *response = pending->call->response;
-    struct fetch_snapshot_response_topic *topic = arena_alloc(pending->call->arena, sizeof *topic);
+    struct fetch_snapshot_response_topic *topic =
+        QUORUM_NEW_SINGLETON(response->topics, pending->call->arena);
     struct fetch_snapshot_response_partition *partition =
         arena_alloc(pending->call->arena, sizeof *partition);
     wire_struct_defaults(&wire_struct_fetch_snapshot_response_topic, topic);
     wire_struct_defaults(&wire_struct_fetch_snapshot_response_partition, partition);
-    response->topics.items = topic;
-    response->topics.count = 1;
     topic->name = wire_str(QUORUM_TOPIC);
     topic->partitions.items = partition;
     topic->partitions.count = 1;
@@ -129,7 +126,7 @@ static void begin_read(struct quorum_pending *pending, const struct quorum_snaps
     job->task.finished = serve_finished;
     job->task.release = serve_release;
     pending->task = &job->task;
-    list_push(&pending->quorum->serving, &pending->node);
+    list_push(&pending->quorum->requests.snapshot_reads, &pending->node);
     quorum_task_submit(&job->task, ENV_WORKER_READ);
 }
 
@@ -145,11 +142,9 @@ void quorum_handle_fetch_snapshot(struct quorum *quorum, struct quorum_pending *
     const struct fetch_snapshot_request *request = pending->call->request;
     struct fetch_snapshot_response *response = pending->call->response;
     wire_defaults(&wire_fetch_snapshot_response, response);
-    if (!quorum_cluster_id_matches(quorum, request->cluster_id) ||
-        !is_metadata_partition(request)) {
-        response->error_code = quorum_cluster_id_matches(quorum, request->cluster_id)
-                                   ? KAFKA_INVALID_REQUEST
-                                   : KAFKA_INCONSISTENT_CLUSTER_ID;
+    response->error_code =
+        quorum_validate_target(quorum, request->cluster_id, is_metadata_partition(request));
+    if (response->error_code != KAFKA_NONE) {
         quorum_respond(pending);
         return;
     }

@@ -3,8 +3,6 @@
 #include <string.h>
 
 #include "broker/quorum/quorum_internal.h"
-#include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
 
 /* True if the request names __cluster_metadata-0 and no other partition. */
 #define IS_METADATA_PARTITION(request)                                                             \
@@ -12,6 +10,23 @@
      wire_str_is((request)->topics.items[0].topic_name, QUORUM_TOPIC) &&                           \
      (request)->topics.items[0].partitions.count == 1 &&                                           \
      (request)->topics.items[0].partitions.items[0].partition_index == 0)
+
+/* Fills in the partition's error code and the current leader. This is a macro because the three
+ * responses are distinct types with the same fields. */
+#define FILL_RESPONSE(quorum, call, response, error)                                               \
+    do {                                                                                           \
+        __typeof__((response)->topics.items) topic_ =                                              \
+            QUORUM_NEW_SINGLETON((response)->topics, (call)->arena);                               \
+        __typeof__(topic_->partitions.items) partition_ =                                          \
+            QUORUM_NEW_SINGLETON(topic_->partitions, (call)->arena);                               \
+        topic_->topic_name = wire_str(QUORUM_TOPIC);                                               \
+        partition_->error_code = (error);                                                          \
+        partition_->leader_id = (quorum)->election.leader_id;                                      \
+        partition_->leader_epoch = (quorum)->election.epoch;                                       \
+        if ((call)->version >= 1) {                                                                \
+            QUORUM_PUT_LEADER_ENDPOINT(quorum, (response)->node_endpoints, (call)->arena);         \
+        }                                                                                          \
+    } while (0)
 
 static bool is_local_voter_key(const struct quorum *quorum, int32_t voter_id,
                                struct uuid directory_id)
@@ -61,7 +76,8 @@ static void detect_new_cluster(struct quorum *quorum, int32_t id, int64_t end_of
         }
     }
     quorum_enable_voting(quorum, "all voters have empty logs, so the cluster is new");
-    quorum->all_until_ms = env_now_ms(quorum->env) + quorum->config.election_timeout_ms;
+    quorum->candidate.unanimous_until_ms =
+        env_now_ms(quorum->env) + quorum->config.election_timeout_ms;
 }
 
 static bool voted_for(const struct quorum *quorum, const struct vote_request_partition *candidate)
@@ -99,7 +115,7 @@ static bool may_grant(const struct quorum *quorum, const struct vote_request_par
     case QUORUM_LEADER:
         return candidate->pre_vote && quorum_leader_watermark(quorum) < 0;
     case QUORUM_FOLLOWER:
-        return candidate->pre_vote && !quorum->fetched;
+        return candidate->pre_vote && !quorum->follower.leader_alive;
     case QUORUM_CANDIDATE:
     case QUORUM_RESIGNED:
         return candidate->pre_vote;
@@ -144,30 +160,18 @@ void quorum_handle_vote(struct quorum *quorum, struct quorum_pending *pending)
     const struct vote_request *request = pending->call->request;
     struct vote_response *response = pending->call->response;
     wire_defaults(&wire_vote_response, response);
-    if (!quorum_cluster_id_matches(quorum, request->cluster_id) ||
-        !IS_METADATA_PARTITION(request)) {
-        response->error_code = quorum_cluster_id_matches(quorum, request->cluster_id)
-                                   ? KAFKA_INVALID_REQUEST
-                                   : KAFKA_INCONSISTENT_CLUSTER_ID;
+    response->error_code =
+        quorum_validate_target(quorum, request->cluster_id, IS_METADATA_PARTITION(request));
+    if (response->error_code != KAFKA_NONE) {
         quorum_respond(pending);
         return;
     }
-    struct vote_response_topic *topic = arena_alloc(pending->call->arena, sizeof *topic);
-    struct vote_response_partition *partition =
-        arena_alloc(pending->call->arena, sizeof *partition);
-    response->topics.items = topic;
-    response->topics.count = 1;
-    topic->topic_name = wire_str(QUORUM_TOPIC);
-    topic->partitions.items = partition;
-    topic->partitions.count = 1;
-    partition->error_code = process_vote(
-        quorum, request, &request->topics.items[0].partitions.items[0], &partition->vote_granted);
-    partition->leader_id = quorum->election.leader_id;
-    partition->leader_epoch = quorum->election.epoch;
-    if (pending->call->version >= 1) {
-        QUORUM_PUT_LEADER_ENDPOINT(quorum, response->node_endpoints, pending->call->arena);
-    }
-    if (partition->vote_granted) {
+    bool granted = false;
+    int16_t error =
+        process_vote(quorum, request, request->topics.items[0].partitions.items, &granted);
+    FILL_RESPONSE(quorum, pending->call, response, error);
+    response->topics.items[0].partitions.items[0].vote_granted = granted;
+    if (granted) {
         quorum_respond_when_durable(pending);
     } else {
         quorum_respond(pending);
@@ -215,27 +219,12 @@ void quorum_handle_begin_epoch(struct quorum *quorum, struct quorum_pending *pen
     const struct begin_quorum_epoch_request *request = pending->call->request;
     struct begin_quorum_epoch_response *response = pending->call->response;
     wire_defaults(&wire_begin_quorum_epoch_response, response);
-    if (!quorum_cluster_id_matches(quorum, request->cluster_id)) {
-        response->error_code = KAFKA_INCONSISTENT_CLUSTER_ID;
-    } else if (!IS_METADATA_PARTITION(request)) {
-        response->error_code = KAFKA_INVALID_REQUEST;
-    } else {
-        struct begin_quorum_epoch_response_topic *topic =
-            arena_alloc(pending->call->arena, sizeof *topic);
-        struct begin_quorum_epoch_response_partition *partition =
-            arena_alloc(pending->call->arena, sizeof *partition);
-        response->topics.items = topic;
-        response->topics.count = 1;
-        topic->topic_name = wire_str(QUORUM_TOPIC);
-        topic->partitions.items = partition;
-        topic->partitions.count = 1;
-        partition->error_code =
+    response->error_code =
+        quorum_validate_target(quorum, request->cluster_id, IS_METADATA_PARTITION(request));
+    if (response->error_code == KAFKA_NONE) {
+        int16_t error =
             process_begin_epoch(quorum, request, &request->topics.items[0].partitions.items[0]);
-        partition->leader_id = quorum->election.leader_id;
-        partition->leader_epoch = quorum->election.epoch;
-        if (pending->call->version >= 1) {
-            QUORUM_PUT_LEADER_ENDPOINT(quorum, response->node_endpoints, pending->call->arena);
-        }
+        FILL_RESPONSE(quorum, pending->call, response, error);
     }
     quorum_respond(pending);
 }
@@ -275,8 +264,8 @@ static int16_t process_end_epoch(struct quorum *quorum, int16_t version,
             backoff_ms = quorum->config.election_backoff_max_ms;
         }
         quorum->deadline_ms = env_now_ms(quorum->env) + backoff_ms;
-        quorum->fetched = false; /* allows this node to grant pre-votes */
-        quorum->let_go = true;
+        quorum->follower.leader_alive = false; /* allows this node to grant pre-votes */
+        quorum->follower.leader_resigned = true;
     }
     return KAFKA_NONE;
 }
@@ -286,27 +275,12 @@ void quorum_handle_end_epoch(struct quorum *quorum, struct quorum_pending *pendi
     const struct end_quorum_epoch_request *request = pending->call->request;
     struct end_quorum_epoch_response *response = pending->call->response;
     wire_defaults(&wire_end_quorum_epoch_response, response);
-    if (!quorum_cluster_id_matches(quorum, request->cluster_id)) {
-        response->error_code = KAFKA_INCONSISTENT_CLUSTER_ID;
-    } else if (!IS_METADATA_PARTITION(request)) {
-        response->error_code = KAFKA_INVALID_REQUEST;
-    } else {
-        struct end_quorum_epoch_response_topic *topic =
-            arena_alloc(pending->call->arena, sizeof *topic);
-        struct end_quorum_epoch_response_partition *partition =
-            arena_alloc(pending->call->arena, sizeof *partition);
-        response->topics.items = topic;
-        response->topics.count = 1;
-        topic->topic_name = wire_str(QUORUM_TOPIC);
-        topic->partitions.items = partition;
-        topic->partitions.count = 1;
-        partition->error_code = process_end_epoch(quorum, pending->call->version,
-                                                  &request->topics.items[0].partitions.items[0]);
-        partition->leader_id = quorum->election.leader_id;
-        partition->leader_epoch = quorum->election.epoch;
-        if (pending->call->version >= 1) {
-            QUORUM_PUT_LEADER_ENDPOINT(quorum, response->node_endpoints, pending->call->arena);
-        }
+    response->error_code =
+        quorum_validate_target(quorum, request->cluster_id, IS_METADATA_PARTITION(request));
+    if (response->error_code == KAFKA_NONE) {
+        int16_t error = process_end_epoch(quorum, pending->call->version,
+                                          &request->topics.items[0].partitions.items[0]);
+        FILL_RESPONSE(quorum, pending->call, response, error);
     }
     quorum_respond(pending);
 }

@@ -14,8 +14,6 @@
 #include <string.h>
 
 #include "broker/quorum/quorum_internal.h"
-#include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
 
 enum { CAUGHT_UP_MS = 3600000 };
 static const char feature_name[] = "kraft.version";
@@ -26,13 +24,13 @@ static void fill_response(struct api_call *call, int16_t error, const char *why)
     if (error != KAFKA_NONE && why != NULL) {
         message = wire_str(arena_strdup(call->arena, why));
     }
-    if (call->api_key == API_ADD_RAFT_VOTER) {
+    if (call->api_key == WIRE_ADD_RAFT_VOTER) {
         struct add_raft_voter_response *response = call->response;
         wire_defaults(&wire_add_raft_voter_response, response);
         response->error_code = error;
         response->error_message = message;
     } else {
-        ASSERT(call->api_key == API_REMOVE_RAFT_VOTER);
+        ASSERT(call->api_key == WIRE_REMOVE_RAFT_VOTER);
         struct remove_raft_voter_response *response = call->response;
         wire_defaults(&wire_remove_raft_voter_response, response);
         response->error_code = error;
@@ -48,24 +46,24 @@ static void respond(struct quorum_pending *pending, int16_t error, const char *w
 
 static void respond_to_change(struct quorum *quorum, int16_t error, const char *why)
 {
-    struct quorum_pending *pending = quorum->change.pending;
+    struct quorum_pending *pending = quorum->leader.change.pending;
     if (pending != NULL) {
-        quorum->change.pending = NULL;
+        quorum->leader.change.pending = NULL;
         respond(pending, error, why);
     }
 }
 
 void quorum_change_end(struct quorum *quorum, int16_t error, const char *why)
 {
-    if (quorum->change.api_key == 0) {
+    if (quorum->leader.change.api_key == 0) {
         return;
     }
     respond_to_change(quorum, error, why);
     if (error != KAFKA_NONE) {
-        trace_info(env_trace(quorum->env), "quorum: voter change failed with %s: %s",
+        trace_warn(env_trace(quorum->env), "quorum: voter change failed with %s: %s",
                    kafka_error_name(error), why);
     }
-    quorum->change = (struct quorum_change){0};
+    quorum->leader.change = (struct quorum_change){0};
 }
 
 static int16_t check_leader(const struct quorum *quorum, struct wire_str cluster_id,
@@ -91,7 +89,7 @@ static bool voter_set_is_committed(const struct quorum *quorum)
 
 static int16_t check_change_allowed(const struct quorum *quorum, struct err_text *why)
 {
-    if (quorum->change.api_key != 0) {
+    if (quorum->leader.change.api_key != 0) {
         err_set(why, "another voter change is in progress; retry later");
         return KAFKA_REQUEST_TIMED_OUT;
     }
@@ -113,13 +111,13 @@ static int16_t check_change_allowed(const struct quorum *quorum, struct err_text
 
 static void begin_change(struct quorum *quorum, struct quorum_pending *pending)
 {
-    ASSERT(quorum->change.api_key == 0);
-    quorum->change = (struct quorum_change){.api_key = pending->call->api_key,
-                                            .pending = pending,
-                                            .offset = -1,
-                                            .deadline_ms = env_now_ms(quorum->env) +
-                                                           quorum->config.request_timeout_ms};
-    list_push(&quorum->changing, &pending->node);
+    ASSERT(quorum->leader.change.api_key == 0);
+    quorum->leader.change = (struct quorum_change){
+        .api_key = pending->call->api_key,
+        .pending = pending,
+        .offset = -1,
+        .deadline_ms = env_now_ms(quorum->env) + quorum->config.request_timeout_ms};
+    list_push(&quorum->requests.voter_changes, &pending->node);
 }
 
 /* Returns false if the append failed, which also ends the pending change. */
@@ -129,14 +127,14 @@ static bool append_voter_set(struct quorum *quorum, const struct quorum_voter_se
     if (!quorum_append_voters(quorum, 0, set, &offset)) {
         return false;
     }
-    quorum->change.offset = offset;
+    quorum->leader.change.offset = offset;
     quorum_change_committed(quorum);
     return true;
 }
 
 void quorum_change_committed(struct quorum *quorum)
 {
-    const struct quorum_change *change = &quorum->change;
+    const struct quorum_change *change = &quorum->leader.change;
     if (change->api_key != 0 && change->offset >= 0 &&
         quorum_leader_watermark(quorum) > change->offset) {
         quorum_change_end(quorum, KAFKA_NONE, NULL);
@@ -190,9 +188,10 @@ void quorum_handle_add_voter(struct quorum *quorum, struct quorum_pending *pendi
         return;
     }
     begin_change(quorum, pending);
-    quorum->change.voter = voter;
-    quorum->change.awaiting_versions = true;
-    quorum->change.ack_on_append = pending->call->version >= 1 && !request->ack_when_committed;
+    quorum->leader.change.voter = voter;
+    quorum->leader.change.awaiting_versions = true;
+    quorum->leader.change.ack_on_append =
+        pending->call->version >= 1 && !request->ack_when_committed;
     struct quorum_endpoint at = {.port = voter.port};
     memcpy(at.host, voter.host, sizeof at.host);
     (void)quorum_add_peer(quorum, voter.id, &at);
@@ -203,7 +202,7 @@ void quorum_handle_add_voter(struct quorum *quorum, struct quorum_pending *pendi
 
 static void send_api_versions(struct quorum *quorum)
 {
-    struct quorum_peer *peer = quorum_find_peer(quorum, quorum->change.voter.id);
+    struct quorum_peer *peer = quorum_find_peer(quorum, quorum->leader.change.voter.id);
     ASSERT(peer != NULL);
     if (!quorum_may_send(quorum, peer)) {
         return;
@@ -212,12 +211,13 @@ static void send_api_versions(struct quorum *quorum)
     wire_defaults(&wire_api_versions_request, &request);
     request.client_software_name = wire_str("barnabas");
     request.client_software_version = wire_str("1");
-    quorum_send(quorum, peer, API_API_VERSIONS, 3, 4, &request);
+    quorum_send(quorum, peer, WIRE_API_VERSIONS, 3, 4, &request);
 }
 
 void quorum_on_api_versions_failed(struct quorum *quorum, struct quorum_peer *peer, enum err error)
 {
-    if (quorum->change.awaiting_versions && quorum->change.voter.id == peer->voter.id) {
+    if (quorum->leader.change.awaiting_versions &&
+        quorum->leader.change.voter.id == peer->voter.id) {
         quorum_change_end(quorum, KAFKA_REQUEST_TIMED_OUT,
                           error == ERR_REFUSED
                               ? "the new voter refused the connection; check that it "
@@ -253,7 +253,7 @@ static bool read_supported_versions(const struct quorum *quorum,
 void quorum_on_api_versions(struct quorum *quorum, struct quorum_peer *peer, const void *response)
 {
     const struct api_versions_response *versions = response;
-    struct quorum_change *change = &quorum->change;
+    struct quorum_change *change = &quorum->leader.change;
     if (!change->awaiting_versions || change->voter.id != peer->voter.id ||
         quorum->role != QUORUM_LEADER) {
         return;
@@ -289,14 +289,14 @@ void quorum_on_api_versions(struct quorum *quorum, struct quorum_peer *peer, con
  * down would leave a quorum that can never commit again. */
 static bool has_live_majority(const struct quorum *quorum, int32_t removed_id)
 {
-    int64_t since_ms = env_now_ms(quorum->env) - (int64_t)quorum->config.fetch_timeout_ms * 3 / 2;
+    int64_t since_ms = env_now_ms(quorum->env) - quorum_majority_timeout_ms(quorum);
     int32_t left = 0;
     int32_t up = 0;
     FOR_EACH_VOTER(quorum, i) {
         const struct quorum_peer *peer = &quorum->peers[i];
         bool self = peer->voter.id == quorum->config.node_id;
         bool is_live = peer->last_contact_ms >= 0 && peer->last_contact_ms >= since_ms &&
-                       peer->progress.end_offset > quorum->epoch_start_offset;
+                       peer->progress.end_offset > quorum->leader.epoch_start_offset;
         left += peer->voter.id != removed_id;
         up += peer->voter.id != removed_id && (self || is_live);
     }
@@ -362,8 +362,9 @@ static int16_t validate_update(const struct quorum *quorum,
         return KAFKA_INVALID_REQUEST;
     }
     int16_t version = quorum_kraft_version(quorum);
-    bool ready = quorum->change.api_key == 0 && quorum_leader_watermark(quorum) >= 0 &&
-                 (version > 0 ? voter_set_is_committed(quorum) : quorum->told_voters != NULL);
+    bool ready =
+        quorum->leader.change.api_key == 0 && quorum_leader_watermark(quorum) >= 0 &&
+        (version > 0 ? voter_set_is_committed(quorum) : quorum->leader.reported_voters != NULL);
     if (!ready) {
         return KAFKA_REQUEST_TIMED_OUT;
     }
@@ -380,12 +381,12 @@ static void update_voter(struct quorum *quorum, const struct quorum_voter *voter
 {
     struct quorum_voter_set *set = mem_zalloc(sizeof *set);
     bool logged = quorum_kraft_version(quorum) > 0;
-    *set = logged ? *quorum_voters(quorum) : *quorum->told_voters;
+    *set = logged ? *quorum_voters(quorum) : *quorum->leader.reported_voters;
     quorum_set_remove(set, voter->id);
     bool added = quorum_set_add(set, voter);
     ASSERT(added);
     if (!logged) {
-        *quorum->told_voters = *set;
+        *quorum->leader.reported_voters = *set;
     } else if (!quorum_voter_equal(quorum_set_find(quorum_voters(quorum), voter->id), voter)) {
         int64_t offset = -1;
         (void)quorum_append_voters(quorum, 0, set, &offset);
@@ -425,7 +426,7 @@ void quorum_handle_update_voter(struct quorum *quorum, struct quorum_pending *pe
 
 void quorum_change_poll(struct quorum *quorum)
 {
-    struct quorum_change *change = &quorum->change;
+    struct quorum_change *change = &quorum->leader.change;
     if (quorum->role != QUORUM_LEADER) {
         return;
     }

@@ -3,7 +3,6 @@
 #include <inttypes.h>
 
 #include "broker/quorum/quorum_internal.h"
-#include "common/wire/kafka_error.h"
 
 void quorum_upgrade_begin(struct quorum *quorum)
 {
@@ -14,16 +13,16 @@ void quorum_upgrade_begin(struct quorum *quorum)
     }
     struct quorum_voter self;
     quorum_voter_self(quorum, &self);
-    quorum->told_voters = mem_zalloc(sizeof *quorum->told_voters);
-    *quorum->told_voters = *quorum_voters(quorum);
-    quorum_set_remove(quorum->told_voters, self.id);
-    (void)quorum_set_add(quorum->told_voters, &self);
+    quorum->leader.reported_voters = mem_zalloc(sizeof *quorum->leader.reported_voters);
+    *quorum->leader.reported_voters = *quorum_voters(quorum);
+    quorum_set_remove(quorum->leader.reported_voters, self.id);
+    (void)quorum_set_add(quorum->leader.reported_voters, &self);
 }
 
 void quorum_upgrade_end(struct quorum *quorum)
 {
-    mem_free(quorum->told_voters);
-    quorum->told_voters = NULL;
+    mem_free(quorum->leader.reported_voters);
+    quorum->leader.reported_voters = NULL;
 }
 
 static int16_t validate_upgrade(const struct quorum *quorum, int16_t level, struct err_text *text)
@@ -37,8 +36,8 @@ static int16_t validate_upgrade(const struct quorum *quorum, int16_t level, stru
         err_set(text, "kraft.version cannot be downgraded");
         return KAFKA_INVALID_UPDATE_VERSION;
     }
-    for (int32_t i = 0; i < quorum->told_voters->count; i++) {
-        const struct quorum_voter *voter = &quorum->told_voters->voters[i];
+    for (int32_t i = 0; i < quorum->leader.reported_voters->count; i++) {
+        const struct quorum_voter *voter = &quorum->leader.reported_voters->voters[i];
         if (uuid_is_zero(&voter->directory_id) || voter->endpoint_count == 0) {
             err_set(text,
                     "voter %" PRId32 " has not reported its directory ID and listeners; check that "
@@ -66,14 +65,14 @@ int16_t quorum_upgrade(struct quorum *quorum, int32_t epoch, int16_t level, bool
     if (level == quorum_kraft_version(quorum)) {
         return KAFKA_NONE;
     }
-    ASSERT(quorum->told_voters != NULL || quorum_kraft_version(quorum) > 0);
+    ASSERT(quorum->leader.reported_voters != NULL || quorum_kraft_version(quorum) > 0);
     int16_t error = validate_upgrade(quorum, level, text);
     if (error != KAFKA_NONE || validate_only) {
         return error;
     }
     int64_t offset = -1;
     trace_info(env_trace(quorum->env), "quorum: upgrading kraft.version from 0 to %d", level);
-    return quorum_append_voters(quorum, level, quorum->told_voters, &offset)
+    return quorum_append_voters(quorum, level, quorum->leader.reported_voters, &offset)
                ? KAFKA_NONE
                : KAFKA_UNKNOWN_SERVER_ERROR;
 }

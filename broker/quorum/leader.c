@@ -4,12 +4,18 @@
 #include <stdlib.h>
 
 #include "broker/quorum/quorum_internal.h"
-#include "common/wire/messages.h"
 
-/* Appends the batch and caches it until it is delivered. Takes over the reference to `buf`. */
-static enum err append_batch(struct quorum *quorum, struct buf *buf, int64_t *last_offset,
-                             struct err_text *text)
+/* Appends the batch and caches it until it is delivered. Frees the builder. */
+static enum err append_batch(struct quorum *quorum, struct batch_builder *batch,
+                             int64_t *last_offset, struct err_text *text)
 {
+    struct bytes encoded = {0};
+    enum err error = batch_build(batch, &encoded, text);
+    ASSERT(error == ERR_NONE && encoded.size > BATCH_HEADER_BYTES);
+    struct buf *buf = buf_copy(encoded.data, encoded.size);
+    bytes_free(&encoded);
+    batch_builder_free(batch);
+
     struct log_append_result result = {0};
     log_append_as_leader(quorum->log, buf, 0, buf->size, quorum->election.epoch, &result);
     if (result.error != 0) {
@@ -24,7 +30,7 @@ static enum err append_batch(struct quorum *quorum, struct buf *buf, int64_t *la
     cached->buf = buf;
     cached->base_offset = result.base_offset;
     cached->last_offset = result.last_offset;
-    list_push(&quorum->own, &cached->node);
+    list_push(&quorum->listener.cache, &cached->node);
     *last_offset = result.last_offset;
     return ERR_NONE;
 }
@@ -59,16 +65,23 @@ bool quorum_append_leader_change(struct quorum *quorum)
     int64_t offset = -1;
     struct quorum_voter_set *voters = voters_at_start(quorum);
     int16_t version = quorum_kraft_version(quorum);
-    struct buf *buf = quorum_leader_change_batch(quorum, version, voters, env_wall_ms(quorum->env));
-    enum err error = append_batch(quorum, buf, &offset, &text);
+    struct batch_builder batch;
+    batch_builder_init(&batch);
+    batch.flags = BATCH_CONTROL;
+    quorum_batch_add_leader_change(&batch, env_wall_ms(quorum->env), quorum);
+    if (voters != NULL) {
+        ASSERT(version > 0);
+        quorum_batch_add_voters(&batch, env_wall_ms(quorum->env), version, voters);
+    }
+    enum err error = append_batch(quorum, &batch, &offset, &text);
     if (error != ERR_NONE) {
         mem_free(voters);
         quorum_fail(quorum, error, &text);
         return false;
     }
-    quorum->epoch_start_offset = offset;
+    quorum->leader.epoch_start_offset = offset;
     if (voters != NULL) {
-        quorum->epoch_start_offset = offset - 2;
+        quorum->leader.epoch_start_offset = offset - 2;
         quorum_history_add_version(&quorum->history, offset - 1, version);
         quorum_history_add(&quorum->history, offset, voters);
         mem_free(voters);
@@ -82,8 +95,11 @@ bool quorum_append_voters(struct quorum *quorum, int16_t version,
 {
     ASSERT(quorum->role == QUORUM_LEADER && set->count > 0);
     struct err_text text = {{0}};
-    struct buf *buf = quorum_voters_batch(version, set, env_wall_ms(quorum->env));
-    enum err error = append_batch(quorum, buf, offset, &text);
+    struct batch_builder batch;
+    batch_builder_init(&batch);
+    batch.flags = BATCH_CONTROL;
+    quorum_batch_add_voters(&batch, env_wall_ms(quorum->env), version, set);
+    enum err error = append_batch(quorum, &batch, offset, &text);
     if (error != ERR_NONE) {
         quorum_fail(quorum, error, &text);
         return false;
@@ -100,20 +116,28 @@ bool quorum_append_voters(struct quorum *quorum, int16_t version,
 enum err quorum_append(struct quorum *quorum, int32_t epoch, const struct quorum_record *records,
                        size_t count, int64_t *last_offset, struct err_text *text)
 {
-    ASSERT(count > 0);
+    ASSERT(count > 0 && count <= INT32_MAX);
     if (quorum->role != QUORUM_LEADER || quorum->election.epoch != epoch) {
         err_set(text, "node %" PRId32 " is not the leader of epoch %" PRId32,
                 quorum->config.node_id, epoch);
         return ERR_STALE;
     }
-    struct buf *buf = quorum_data_batch(records, count, env_wall_ms(quorum->env));
-    if (buf->size > QUORUM_BATCH_BYTES_MAX) {
-        err_set(text, "a metadata batch of %zu bytes exceeds the limit of %d bytes", buf->size,
+    struct batch_builder batch;
+    batch_builder_init(&batch);
+    for (size_t i = 0; i < count; i++) {
+        ASSERT(records[i].data != NULL || records[i].size_bytes == 0);
+        struct wire_bytes value = {records[i].data, (int32_t)records[i].size_bytes};
+        batch_builder_add(&batch, env_wall_ms(quorum->env), (struct wire_bytes){NULL, -1}, value,
+                          NULL, 0);
+    }
+    size_t size = batch_builder_size(&batch);
+    if (size > QUORUM_BATCH_BYTES_MAX) {
+        err_set(text, "a metadata batch of %zu bytes exceeds the limit of %d bytes", size,
                 QUORUM_BATCH_BYTES_MAX);
-        buf_unref(buf);
+        batch_builder_free(&batch);
         return ERR_TOO_LARGE;
     }
-    return append_batch(quorum, buf, last_offset, text);
+    return append_batch(quorum, &batch, last_offset, text);
 }
 
 int64_t quorum_next_offset(const struct quorum *quorum)
@@ -131,8 +155,8 @@ static int descending(const void *a, const void *b)
 
 bool quorum_lead_recorded(const struct quorum *quorum)
 {
-    return quorum->durable.epoch == quorum->election.epoch &&
-           quorum->durable.leader_id == quorum->config.node_id;
+    return quorum->state_file.durable.epoch == quorum->election.epoch &&
+           quorum->state_file.durable.leader_id == quorum->config.node_id;
 }
 
 /* The leader counts only its fsynced records, and none until its leadership is persisted. */
@@ -145,7 +169,7 @@ static int64_t local_durable_end(const struct quorum *quorum)
  * fetches from the middle of it. */
 static int64_t round_down_to_batch(const struct quorum *quorum, int64_t end)
 {
-    LIST_FOREACH(node, &quorum->own) {
+    LIST_FOREACH(node, &quorum->listener.cache) {
         const struct quorum_cached_batch *cached =
             CONTAINER_OF(node, struct quorum_cached_batch, node);
         if (cached->last_offset >= end) {
@@ -157,7 +181,7 @@ static int64_t round_down_to_batch(const struct quorum *quorum, int64_t end)
 
 void quorum_leader_update_watermark(struct quorum *quorum)
 {
-    if (quorum->role != QUORUM_LEADER || quorum->epoch_start_offset < 0) {
+    if (quorum->role != QUORUM_LEADER || quorum->leader.epoch_start_offset < 0) {
         return;
     }
     int64_t ends[QUORUM_VOTERS_MAX];
@@ -172,7 +196,7 @@ void quorum_leader_update_watermark(struct quorum *quorum)
     int64_t written = log_end(quorum->log);
     end = round_down_to_batch(quorum, end < written ? end : written);
     /* Records of earlier epochs commit only with a record of this epoch (Raft paper, figure 8). */
-    if (end <= quorum->epoch_start_offset || end <= quorum->high_watermark) {
+    if (end <= quorum->leader.epoch_start_offset || end <= quorum->high_watermark) {
         return;
     }
     quorum->high_watermark = end;
@@ -205,8 +229,7 @@ static void update_check_quorum(struct quorum *quorum)
     FOR_EACH_VOTER(quorum, i) {
         quorum->peers[i].fetched = false;
     }
-    quorum->deadline_ms =
-        env_now_ms(quorum->env) + (int64_t)quorum->config.fetch_timeout_ms * 3 / 2;
+    quorum->deadline_ms = env_now_ms(quorum->env) + quorum_majority_timeout_ms(quorum);
 }
 
 void quorum_mark_voter_alive(struct quorum *quorum, struct quorum_peer *peer)
@@ -233,9 +256,8 @@ static void send_begin_epoch(struct quorum *quorum, struct quorum_peer *peer)
         .leader_id = quorum->config.node_id,
         .leader_epoch = quorum->election.epoch,
     };
-    struct begin_quorum_epoch_request_topic topic = {.topic_name = wire_str(QUORUM_TOPIC)};
-    topic.partitions.items = &partition;
-    topic.partitions.count = 1;
+    struct begin_quorum_epoch_request_topic topic = {
+        .topic_name = wire_str(QUORUM_TOPIC), .partitions = {.items = &partition, .count = 1}};
     struct begin_quorum_epoch_request_leader_endpoint endpoints[QUORUM_ENDPOINTS_MAX];
     int32_t endpoint_count = quorum->config.endpoint_count;
     for (int32_t i = 0; i < endpoint_count; i++) {
@@ -252,7 +274,7 @@ static void send_begin_epoch(struct quorum *quorum, struct quorum_peer *peer)
     request.topics.count = 1;
     request.leader_endpoints.items = endpoints;
     request.leader_endpoints.count = endpoint_count;
-    quorum_send(quorum, peer, API_BEGIN_QUORUM_EPOCH, 0, 1, &request);
+    quorum_send(quorum, peer, WIRE_BEGIN_QUORUM_EPOCH, 0, 1, &request);
 }
 
 void quorum_send_begin_epoch(struct quorum *quorum)
@@ -315,15 +337,14 @@ static void send_end_epoch(struct quorum *quorum, struct quorum_peer *peer)
     partition.preferred_successors.count = count;
     partition.preferred_candidates.items = candidates;
     partition.preferred_candidates.count = count;
-    struct end_quorum_epoch_request_topic topic = {.topic_name = wire_str(QUORUM_TOPIC)};
-    topic.partitions.items = &partition;
-    topic.partitions.count = 1;
+    struct end_quorum_epoch_request_topic topic = {.topic_name = wire_str(QUORUM_TOPIC),
+                                                   .partitions = {.items = &partition, .count = 1}};
     struct end_quorum_epoch_request request;
     wire_defaults(&wire_end_quorum_epoch_request, &request);
     request.cluster_id = wire_str(quorum->config.cluster_id);
     request.topics.items = &topic;
     request.topics.count = 1;
-    quorum_send(quorum, peer, API_END_QUORUM_EPOCH, 0, 1, &request);
+    quorum_send(quorum, peer, WIRE_END_QUORUM_EPOCH, 0, 1, &request);
 }
 
 void quorum_send_end_epoch(struct quorum *quorum)
@@ -369,4 +390,21 @@ void quorum_on_end_epoch_response(struct quorum *quorum, struct quorum_peer *pee
                                   * the new leader. */
                                  quorum->election.epoch);
     }
+}
+
+void quorum_check_leader(const struct quorum *quorum)
+{
+    const struct quorum_leader *leader = &quorum->leader;
+    if (quorum->role == QUORUM_LEADER) {
+        ASSERT(quorum->election.leader_id == quorum->config.node_id);
+        ASSERT(leader->epoch_start_offset >= 0);
+    } else {
+        ASSERT(leader->epoch_start_offset == -1);
+        ASSERT(leader->change.api_key == 0 && leader->reported_voters == NULL);
+    }
+}
+
+int64_t quorum_majority_timeout_ms(const struct quorum *quorum)
+{
+    return (int64_t)quorum->config.fetch_timeout_ms * 3 / 2;
 }

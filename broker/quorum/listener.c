@@ -15,14 +15,14 @@ static bool is_running(const struct quorum *quorum)
 void quorum_wake_listener(struct quorum *quorum)
 {
     if (!quorum->closing) {
-        env_post(quorum->env, &quorum->pump);
+        env_post(quorum->env, &quorum->listener.notify);
     }
 }
 
 void quorum_clear_batch_cache(struct quorum *quorum)
 {
     struct list *node;
-    while ((node = list_pop(&quorum->own)) != NULL) {
+    while ((node = list_pop(&quorum->listener.cache)) != NULL) {
         struct quorum_cached_batch *cached = CONTAINER_OF(node, struct quorum_cached_batch, node);
         buf_unref(cached->buf);
         mem_free(cached);
@@ -31,11 +31,11 @@ void quorum_clear_batch_cache(struct quorum *quorum)
 
 static void complete_read(struct quorum *quorum)
 {
-    struct log_read *read = &quorum->read;
-    ASSERT(quorum->reading && quorum->chunk == NULL);
-    quorum->reading = false;
-    if (!is_running(quorum) || quorum->read_is_stale) {
-        quorum->read_is_stale = false;
+    struct log_read *read = &quorum->listener.read;
+    ASSERT(quorum->listener.reading && quorum->listener.chunk == NULL);
+    quorum->listener.reading = false;
+    if (!is_running(quorum) || quorum->listener.read_is_stale) {
+        quorum->listener.read_is_stale = false;
         buf_unref(read->bytes);
         read->bytes = NULL;
         quorum_wake_listener(quorum);
@@ -48,8 +48,8 @@ static void complete_read(struct quorum *quorum)
         quorum_fail(quorum, read->error == ERR_NONE ? ERR_CORRUPT : read->error, &read->text);
         return;
     }
-    quorum->chunk = read->bytes;
-    quorum->chunk_next = read->next_offset;
+    quorum->listener.chunk = read->bytes;
+    quorum->listener.chunk_end_offset = read->next_offset;
     read->bytes = NULL;
     quorum_wake_listener(quorum);
 }
@@ -67,10 +67,10 @@ static void read_done(struct log_read *read)
 
 static void read_more(struct quorum *quorum)
 {
-    ASSERT(quorum->delivered < quorum->high_watermark && !quorum->reading);
+    ASSERT(quorum->listener.next_offset < quorum->high_watermark && !quorum->listener.reading);
     uint32_t chunk_bytes = quorum->config.replay_chunk_bytes;
-    quorum->read = (struct log_read){
-        .offset = quorum->delivered,
+    quorum->listener.read = (struct log_read){
+        .offset = quorum->listener.next_offset,
         .limit_offset = quorum->high_watermark,
         .max_bytes = chunk_bytes == 0 ? (uint32_t)QUORUM_REPLAY_CHUNK_BYTES : chunk_bytes,
         .whole_first = true,
@@ -78,8 +78,8 @@ static void read_more(struct quorum *quorum)
         .done = read_done,
         .ctx = quorum,
     };
-    quorum->reading = true;
-    if (log_read(quorum->log, &quorum->read)) {
+    quorum->listener.reading = true;
+    if (log_read(quorum->log, &quorum->listener.read)) {
         complete_read(quorum);
     }
 }
@@ -89,12 +89,12 @@ static void deliver_batches(struct quorum *quorum, struct buf *buf, int64_t next
     struct quorum_committed committed = {
         .batches = buf->data,
         .size_bytes = buf->size,
-        .base_offset = quorum->delivered,
+        .base_offset = quorum->listener.next_offset,
         .last_offset = next_offset - 1,
     };
-    ASSERT(next_offset > quorum->delivered && next_offset <= quorum->high_watermark);
-    quorum->delivered = next_offset;
-    quorum->since_bytes += (int64_t)buf->size;
+    ASSERT(next_offset > quorum->listener.next_offset && next_offset <= quorum->high_watermark);
+    quorum->listener.next_offset = next_offset;
+    quorum->generator.new_bytes += (int64_t)buf->size;
     quorum->events->committed(quorum->ctx, &committed);
     buf_unref(buf);
 }
@@ -102,11 +102,11 @@ static void deliver_batches(struct quorum *quorum, struct buf *buf, int64_t next
 /* Returns the next batch to deliver if it is cached and committed. Evicts delivered batches. */
 static struct quorum_cached_batch *next_cached_batch(struct quorum *quorum)
 {
-    while (!list_empty(&quorum->own)) {
+    while (!list_empty(&quorum->listener.cache)) {
         struct quorum_cached_batch *cached =
-            CONTAINER_OF(quorum->own.next, struct quorum_cached_batch, node);
-        if (cached->base_offset >= quorum->delivered) {
-            bool due = cached->base_offset == quorum->delivered &&
+            CONTAINER_OF(quorum->listener.cache.next, struct quorum_cached_batch, node);
+        if (cached->base_offset >= quorum->listener.next_offset) {
+            bool due = cached->base_offset == quorum->listener.next_offset &&
                        cached->last_offset < quorum->high_watermark;
             return due ? cached : NULL;
         }
@@ -120,13 +120,13 @@ static struct quorum_cached_batch *next_cached_batch(struct quorum *quorum)
 /* Like the other notify functions, returns true if it invoked a callback. */
 static bool notify_committed(struct quorum *quorum)
 {
-    if (quorum->chunk != NULL) {
-        struct buf *chunk = quorum->chunk;
-        quorum->chunk = NULL;
-        deliver_batches(quorum, chunk, quorum->chunk_next);
+    if (quorum->listener.chunk != NULL) {
+        struct buf *chunk = quorum->listener.chunk;
+        quorum->listener.chunk = NULL;
+        deliver_batches(quorum, chunk, quorum->listener.chunk_end_offset);
         return true;
     }
-    if (quorum->reading || quorum->delivered >= quorum->high_watermark) {
+    if (quorum->listener.reading || quorum->listener.next_offset >= quorum->high_watermark) {
         return false;
     }
     struct quorum_cached_batch *cached = next_cached_batch(quorum);
@@ -147,33 +147,34 @@ static bool notify_snapshot_due(struct quorum *quorum)
     if (!quorum_snapshot_due(quorum)) {
         return false;
     }
-    quorum->asked_at = quorum->delivered;
+    quorum->generator.requested_offset = quorum->listener.next_offset;
     quorum->events->snapshot_due(quorum->ctx);
     return true;
 }
 
 static bool notify_failed(struct quorum *quorum)
 {
-    if (!quorum->tell_failed) {
+    if (!quorum->listener.failure_due) {
         return false;
     }
-    quorum->tell_failed = false;
-    if (quorum->opened) {
-        quorum->events->failed(quorum->ctx, quorum->failure, &quorum->failure_text);
+    quorum->listener.failure_due = false;
+    if (quorum->listener.state == LISTENER_OPENED) {
+        quorum->events->failed(quorum->ctx, quorum->listener.failure,
+                               &quorum->listener.failure_text);
     } else {
-        quorum->opened = true;
-        quorum->events->opened(quorum->ctx, quorum->failure, &quorum->failure_text);
+        quorum->listener.state = LISTENER_OPENED;
+        quorum->events->opened(quorum->ctx, quorum->listener.failure,
+                               &quorum->listener.failure_text);
     }
     return true;
 }
 
 static bool notify_opened(struct quorum *quorum)
 {
-    if (!quorum->tell_opened) {
+    if (quorum->listener.state != LISTENER_OPEN_DUE) {
         return false;
     }
-    quorum->tell_opened = false;
-    quorum->opened = true;
+    quorum->listener.state = LISTENER_OPENED;
     struct err_text text = {{0}};
     quorum->events->opened(quorum->ctx, ERR_NONE, &text);
     return true;
@@ -186,47 +187,49 @@ static bool is_leader_of(const struct quorum *quorum, int32_t epoch)
 
 static bool notify_deactivated(struct quorum *quorum)
 {
-    int32_t epoch = quorum->active_epoch;
+    int32_t epoch = quorum->listener.active_epoch;
     if (epoch < 0 || is_leader_of(quorum, epoch)) {
         return false;
     }
-    quorum->active_epoch = -1;
+    quorum->listener.active_epoch = -1;
     quorum->events->deactivated(quorum->ctx, epoch);
     return true;
 }
 
 static bool notify_leader_changed(struct quorum *quorum)
 {
-    if (quorum->role == QUORUM_OPENING || (quorum->told_leader == quorum->election.leader_id &&
-                                           quorum->told_epoch == quorum->election.epoch)) {
+    if (quorum->role == QUORUM_OPENING ||
+        (quorum->listener.leader_id == quorum->election.leader_id &&
+         quorum->listener.epoch == quorum->election.epoch)) {
         return false;
     }
-    quorum->told_leader = quorum->election.leader_id;
-    quorum->told_epoch = quorum->election.epoch;
-    quorum->events->leader_changed(quorum->ctx, quorum->told_leader, quorum->told_epoch);
+    quorum->listener.leader_id = quorum->election.leader_id;
+    quorum->listener.epoch = quorum->election.epoch;
+    quorum->events->leader_changed(quorum->ctx, quorum->listener.leader_id, quorum->listener.epoch);
     return true;
 }
 
 static bool notify_activated(struct quorum *quorum)
 {
-    if (quorum->role != QUORUM_LEADER || quorum->active_epoch == quorum->election.epoch ||
-        quorum->epoch_start_offset < 0 || quorum->delivered <= quorum->epoch_start_offset) {
+    if (quorum->role != QUORUM_LEADER || quorum->listener.active_epoch == quorum->election.epoch ||
+        quorum->leader.epoch_start_offset < 0 ||
+        quorum->listener.next_offset <= quorum->leader.epoch_start_offset) {
         return false;
     }
-    ASSERT(quorum->active_epoch == -1);
-    quorum->active_epoch = quorum->election.epoch;
-    quorum->events->activated(quorum->ctx, quorum->active_epoch);
+    ASSERT(quorum->listener.active_epoch == -1);
+    quorum->listener.active_epoch = quorum->election.epoch;
+    quorum->events->activated(quorum->ctx, quorum->listener.active_epoch);
     return true;
 }
 
 static void notify_next(struct env_post *post)
 {
-    struct quorum *quorum = CONTAINER_OF(post, struct quorum, pump);
+    struct quorum *quorum = CONTAINER_OF(post, struct quorum, listener.notify);
     ASSERT(!quorum->closing);
     bool notified = false;
     if (quorum->broken) {
         notified = notify_deactivated(quorum) || notify_failed(quorum);
-    } else if (quorum->opened || quorum->tell_opened) {
+    } else if (quorum->listener.state != LISTENER_WAITING) {
         notified =
             notify_opened(quorum) || notify_deactivated(quorum) || notify_leader_changed(quorum) ||
             (quorum->load.active ? quorum_deliver_snapshot(quorum) : notify_committed(quorum)) ||
@@ -239,6 +242,6 @@ static void notify_next(struct env_post *post)
 
 void quorum_listener_init(struct quorum *quorum)
 {
-    list_init(&quorum->own);
-    env_post_init(&quorum->pump, notify_next);
+    list_init(&quorum->listener.cache);
+    env_post_init(&quorum->listener.notify, notify_next);
 }

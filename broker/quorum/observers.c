@@ -29,16 +29,17 @@ void quorum_update_progress(const struct quorum *quorum, struct quorum_progress 
 
 void quorum_remove_observer(struct quorum *quorum, const struct quorum_observer *observer)
 {
-    ptrdiff_t at = observer - quorum->observers;
-    ASSERT(at >= 0 && at < quorum->observer_count);
-    quorum->observers[at] = quorum->observers[--quorum->observer_count];
+    ptrdiff_t at = observer - quorum->leader.observers;
+    ASSERT(at >= 0 && at < quorum->leader.observer_count);
+    quorum->leader.observers[at] = quorum->leader.observers[--quorum->leader.observer_count];
 }
 
 void quorum_expire_observers(struct quorum *quorum)
 {
-    for (int32_t i = quorum->observer_count - 1; i >= 0; i--) {
-        if (env_now_ms(quorum->env) - quorum->observers[i].fetched_at_ms > OBSERVER_TIMEOUT_MS) {
-            quorum_remove_observer(quorum, &quorum->observers[i]);
+    for (int32_t i = quorum->leader.observer_count - 1; i >= 0; i--) {
+        if (env_now_ms(quorum->env) - quorum->leader.observers[i].fetched_at_ms >
+            OBSERVER_TIMEOUT_MS) {
+            quorum_remove_observer(quorum, &quorum->leader.observers[i]);
         }
     }
 }
@@ -46,8 +47,8 @@ void quorum_expire_observers(struct quorum *quorum)
 const struct quorum_observer *quorum_find_observer(const struct quorum *quorum, int32_t id,
                                                    const struct uuid *directory_id)
 {
-    for (int32_t i = 0; i < quorum->observer_count; i++) {
-        const struct quorum_observer *observer = &quorum->observers[i];
+    for (int32_t i = 0; i < quorum->leader.observer_count; i++) {
+        const struct quorum_observer *observer = &quorum->leader.observers[i];
         if (observer->id == id && uuid_equal(&observer->progress.directory_id, directory_id)) {
             return observer;
         }
@@ -58,13 +59,13 @@ const struct quorum_observer *quorum_find_observer(const struct quorum *quorum, 
 /* Returns a free slot, or the slot of the observer that fetched least recently. */
 static struct quorum_observer *allocate_observer(struct quorum *quorum)
 {
-    if (quorum->observer_count < QUORUM_OBSERVERS_MAX) {
-        return &quorum->observers[quorum->observer_count++];
+    if (quorum->leader.observer_count < QUORUM_OBSERVERS_MAX) {
+        return &quorum->leader.observers[quorum->leader.observer_count++];
     }
-    struct quorum_observer *oldest = &quorum->observers[0];
-    for (int32_t i = 1; i < quorum->observer_count; i++) {
-        if (quorum->observers[i].fetched_at_ms < oldest->fetched_at_ms) {
-            oldest = &quorum->observers[i];
+    struct quorum_observer *oldest = &quorum->leader.observers[0];
+    for (int32_t i = 1; i < quorum->leader.observer_count; i++) {
+        if (quorum->leader.observers[i].fetched_at_ms < oldest->fetched_at_ms) {
+            oldest = &quorum->leader.observers[i];
         }
     }
     return oldest;
@@ -79,10 +80,10 @@ void quorum_on_observer_fetch(struct quorum *quorum, int32_t id, int64_t offset,
     }
     quorum_expire_observers(quorum);
     struct quorum_observer *observer = NULL;
-    for (int32_t i = 0; i < quorum->observer_count && observer == NULL; i++) {
-        bool matches = quorum->observers[i].id == id &&
-                       uuid_equal(&quorum->observers[i].progress.directory_id, directory_id);
-        observer = matches ? &quorum->observers[i] : NULL;
+    for (int32_t i = 0; i < quorum->leader.observer_count && observer == NULL; i++) {
+        bool matches = quorum->leader.observers[i].id == id &&
+                       uuid_equal(&quorum->leader.observers[i].progress.directory_id, directory_id);
+        observer = matches ? &quorum->leader.observers[i] : NULL;
     }
     if (observer == NULL) {
         observer = allocate_observer(quorum);

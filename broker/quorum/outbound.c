@@ -2,7 +2,6 @@
 #include <inttypes.h>
 
 #include "broker/quorum/quorum_internal.h"
-#include "common/wire/kafka_error.h"
 
 bool quorum_may_send(const struct quorum *quorum, const struct quorum_peer *peer)
 {
@@ -61,16 +60,16 @@ bool quorum_handle_leader_info(struct quorum *quorum, int16_t kafka_error, int32
 
 static void on_request_failed(struct quorum *quorum, struct quorum_peer *peer, enum err error)
 {
-    if (peer->api_key == API_API_VERSIONS) {
+    if (peer->api_key == WIRE_API_VERSIONS) {
         quorum_on_api_versions_failed(quorum, peer, error);
-    } else if (peer->api_key >= API_ADD_RAFT_VOTER) {
+    } else if (peer->api_key >= WIRE_ADD_RAFT_VOTER) {
         quorum_on_join_failed(quorum, peer, error);
-    } else if (peer->api_key == API_FETCH || peer->api_key == API_FETCH_SNAPSHOT) {
+    } else if (peer->api_key == WIRE_FETCH || peer->api_key == WIRE_FETCH_SNAPSHOT) {
         quorum_on_fetch_failed(quorum, peer, error);
-    } else if (peer->api_key == API_VOTE && peer->pre_vote && error == ERR_UNSUPPORTED) {
+    } else if (peer->api_key == WIRE_VOTE && peer->pre_vote && error == ERR_UNSUPPORTED) {
         peer->ballot = BALLOT_GRANTED; /* a voter without KIP-996 support counts as granting */
         quorum_count_votes(quorum);
-    } else if (peer->api_key == API_VOTE && error == ERR_REFUSED) {
+    } else if (peer->api_key == WIRE_VOTE && error == ERR_REFUSED) {
         peer->connection_refused = true;
         quorum_count_votes(quorum);
     }
@@ -95,20 +94,20 @@ void quorum_answered(struct quorum *quorum, uint64_t token, enum err error, cons
     }
     if (error != ERR_NONE) {
         on_request_failed(quorum, peer, error);
-    } else if (peer->api_key == API_FETCH) {
+    } else if (peer->api_key == WIRE_FETCH) {
         quorum_on_fetch_response(quorum, peer, response);
-    } else if (peer->api_key == API_FETCH_SNAPSHOT) {
+    } else if (peer->api_key == WIRE_FETCH_SNAPSHOT) {
         quorum_on_fetch_snapshot_response(quorum, peer, response);
-    } else if (peer->api_key == API_VOTE) {
+    } else if (peer->api_key == WIRE_VOTE) {
         quorum_on_vote_response(quorum, peer, response);
-    } else if (peer->api_key == API_BEGIN_QUORUM_EPOCH) {
+    } else if (peer->api_key == WIRE_BEGIN_QUORUM_EPOCH) {
         quorum_on_begin_epoch_response(quorum, peer, response);
-    } else if (peer->api_key == API_API_VERSIONS) {
+    } else if (peer->api_key == WIRE_API_VERSIONS) {
         quorum_on_api_versions(quorum, peer, response);
-    } else if (peer->api_key >= API_ADD_RAFT_VOTER) {
+    } else if (peer->api_key >= WIRE_ADD_RAFT_VOTER) {
         quorum_on_join_response(quorum, peer, response);
     } else {
-        ASSERT(peer->api_key == API_END_QUORUM_EPOCH);
+        ASSERT(peer->api_key == WIRE_END_QUORUM_EPOCH);
         quorum_on_end_epoch_response(quorum, peer, response);
     }
     quorum_poll(quorum);

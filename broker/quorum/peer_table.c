@@ -114,8 +114,8 @@ static void remove_unused_peers(struct quorum *quorum)
 {
     FOR_EACH_PEER(quorum, i) {
         struct quorum_peer *peer = &quorum->peers[i];
-        bool joins = quorum->change.api_key == API_ADD_RAFT_VOTER &&
-                     quorum->change.voter.id == peer->voter.id;
+        bool joins = quorum->leader.change.api_key == WIRE_ADD_RAFT_VOTER &&
+                     quorum->leader.change.voter.id == peer->voter.id;
         if (!peer->is_voter && !peer->bootstrap && !joins &&
             peer->voter.id != quorum->election.leader_id) {
             peer->used = false;

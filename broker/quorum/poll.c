@@ -6,15 +6,11 @@
 
 static void follower_timed_out(struct quorum *quorum)
 {
-    trace_info(env_trace(quorum->env),
-               "quorum: node %" PRId32 " lost its leader, node %" PRId32 ": %s",
-               quorum->config.node_id, quorum->election.leader_id,
-               quorum->let_go ? "the leader resigned" : "the fetch timeout expired");
-    if (quorum_can_be_candidate(quorum)) {
-        quorum_become_prospective(quorum);
-    } else {
-        quorum_become_unattached(quorum, quorum->election.epoch);
-    }
+    trace_info(
+        env_trace(quorum->env), "quorum: node %" PRId32 " lost its leader, node %" PRId32 ": %s",
+        quorum->config.node_id, quorum->election.leader_id,
+        quorum->follower.leader_resigned ? "the leader resigned" : "the fetch timeout expired");
+    quorum_become_prospective(quorum); /* an observer becomes unattached instead */
 }
 
 /* The pre-vote timed out. Follow the last known leader again, or back off if there is none. */
@@ -41,7 +37,7 @@ static void majority_lost(struct quorum *quorum)
         return;
     }
     err_set(&why, "no majority of the voters has fetched for %" PRId64 " ms",
-            (int64_t)quorum->config.fetch_timeout_ms * 3 / 2);
+            quorum_majority_timeout_ms(quorum));
     quorum_step_down(quorum, why.text);
 }
 
@@ -119,10 +115,11 @@ static void poll_role(struct quorum *quorum)
         }
         break;
     case QUORUM_CANDIDATE:
-        if (quorum->won && quorum_state_is_durable(quorum)) {
+        if (quorum->candidate.state == CANDIDATE_WON && quorum_state_is_durable(quorum)) {
             quorum_become_leader(quorum);
             quorum_send_begin_epoch(quorum);
-        } else if (!quorum->won && !quorum->lost && quorum_state_is_durable(quorum)) {
+        } else if (quorum->candidate.state == CANDIDATE_UNDECIDED &&
+                   quorum_state_is_durable(quorum)) {
             quorum_request_votes(quorum);
         }
         break;
@@ -157,8 +154,8 @@ static int64_t next_due_ms(const struct quorum *quorum)
 {
     int64_t now_ms = env_now_ms(quorum->env);
     int64_t due_ms = quorum->deadline_ms;
-    if (quorum->change.api_key != 0 && quorum->change.deadline_ms < due_ms) {
-        due_ms = quorum->change.deadline_ms;
+    if (quorum->leader.change.api_key != 0 && quorum->leader.change.deadline_ms < due_ms) {
+        due_ms = quorum->leader.change.deadline_ms;
     }
     FOR_EACH_PEER(quorum, i) {
         int64_t retry_ms = quorum->peers[i].retry_at_ms;
@@ -166,7 +163,7 @@ static int64_t next_due_ms(const struct quorum *quorum)
             due_ms = retry_ms;
         }
     }
-    LIST_FOREACH(node, &quorum->parked) {
+    LIST_FOREACH(node, &quorum->requests.delayed_fetches) {
         const struct quorum_pending *pending = CONTAINER_OF(node, struct quorum_pending, node);
         if (!pending->reading && pending->deadline_ms < due_ms) {
             due_ms = pending->deadline_ms;
@@ -197,6 +194,11 @@ void quorum_poll(struct quorum *quorum)
     if (quorum->broken) {
         return;
     }
+    quorum_check_candidate(quorum);
+    quorum_check_leader(quorum);
+    quorum_check_follower(quorum);
+    quorum_check_snapshots(quorum);
+    quorum_check_state_file(&quorum->state_file);
     int64_t due_ms = next_due_ms(quorum);
     if (due_ms == INT64_MAX) {
         env_timer_cancel(quorum->env, &quorum->timer);

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "broker/quorum/quorum_internal.h"
-#include "common/wire/kafka_error.h"
 
 struct uuid quorum_topic_id(void)
 {
@@ -95,14 +94,14 @@ struct quorum *quorum_open(struct env *env, struct log_dir *dir, const struct qu
     quorum->ctx = ctx;
     quorum->role = QUORUM_OPENING;
     quorum->election = (struct quorum_election){.leader_id = -1, .voted_id = -1};
-    quorum->durable = quorum->election;
+    quorum->state_file.durable = quorum->election;
     quorum->high_watermark = -1;
-    quorum->leader_watermark = -1;
+    quorum->follower.leader_watermark = -1;
     quorum->deadline_ms = INT64_MAX;
-    quorum->epoch_start_offset = -1;
-    quorum->told_leader = -1;
-    quorum->told_epoch = -1;
-    quorum->active_epoch = -1;
+    quorum->leader.epoch_start_offset = -1;
+    quorum->listener.leader_id = -1;
+    quorum->listener.epoch = -1;
+    quorum->listener.active_epoch = -1;
     quorum_peers_init(quorum);
     if (quorum->config.request_timeout_ms <= 0) {
         quorum->config.request_timeout_ms = 2000;
@@ -117,8 +116,8 @@ struct quorum *quorum_open(struct env *env, struct log_dir *dir, const struct qu
         quorum->config.fetch_snapshot_bytes = QUORUM_FETCH_BYTES;
     }
     list_init(&quorum->tasks);
-    quorum->asked_at = -1;
-    quorum->since_ms = env_now_ms(env);
+    quorum->generator.requested_offset = -1;
+    quorum->generator.last_snapshot_ms = env_now_ms(env);
     quorum_requests_init(quorum);
     quorum_listener_init(quorum);
     struct log_config log_config = metadata_log_config(config);
@@ -129,11 +128,6 @@ struct quorum *quorum_open(struct env *env, struct log_dir *dir, const struct qu
     return quorum;
 }
 
-static void close_finished(struct quorum *quorum)
-{
-    quorum->closed(quorum->closed_ctx);
-}
-
 static void log_closed(void *ctx, enum err error, const struct err_text *text)
 {
     struct quorum *quorum = ctx;
@@ -141,19 +135,21 @@ static void log_closed(void *ctx, enum err error, const struct err_text *text)
         trace_error(env_trace(quorum->env), "quorum: cannot close the metadata log: %s",
                     text->text);
     }
-    close_finished(quorum);
+    quorum->closed(quorum->closed_ctx);
 }
 
 static void close_posted(struct env_post *post)
 {
-    close_finished(CONTAINER_OF(post, struct quorum, pump));
+    struct quorum *quorum = CONTAINER_OF(post, struct quorum, listener.notify);
+    quorum->closed(quorum->closed_ctx);
 }
 
 void quorum_try_finish_close(struct quorum *quorum)
 {
     ASSERT(quorum->closing);
-    if (quorum->log_opening || quorum->reading || quorum->scanning || quorum->state_file.busy ||
-        quorum_requests_busy(quorum) || !list_empty(&quorum->tasks) || quorum->close_begun) {
+    if (quorum->log_opening || quorum->listener.reading || quorum->scanning ||
+        quorum->state_file.io != STATE_FILE_IDLE || quorum_requests_busy(quorum) ||
+        !list_empty(&quorum->tasks) || quorum->close_begun) {
         return;
     }
     quorum->close_begun = true;
@@ -167,8 +163,8 @@ void quorum_try_finish_close(struct quorum *quorum)
             log_free(quorum->log);
             quorum->log = NULL;
         }
-        env_post_init(&quorum->pump, close_posted);
-        env_post(quorum->env, &quorum->pump);
+        env_post_init(&quorum->listener.notify, close_posted);
+        env_post(quorum->env, &quorum->listener.notify);
     }
 }
 
@@ -188,13 +184,13 @@ void quorum_close(struct quorum *quorum, void (*done)(void *ctx), void *ctx)
     quorum_fail_delayed_fetches(quorum);
     quorum_reject_pending_votes(quorum);
     env_timer_cancel(quorum->env, &quorum->timer);
-    env_timer_cancel(quorum->env, &quorum->tend);
-    env_post_cancel(quorum->env, &quorum->pump);
+    env_timer_cancel(quorum->env, &quorum->snapshots.retention_timer);
+    env_post_cancel(quorum->env, &quorum->listener.notify);
     quorum_clear_batch_cache(quorum);
     quorum_load_cancel(quorum);
     quorum_download_cancel(quorum);
-    if (quorum->reading && log_read_cancel(&quorum->read)) {
-        quorum->reading = false;
+    if (quorum->listener.reading && log_read_cancel(&quorum->listener.read)) {
+        quorum->listener.reading = false;
     }
     quorum_try_finish_close(quorum);
 }
@@ -205,16 +201,16 @@ void quorum_free(struct quorum *quorum)
         return;
     }
     env_timer_cancel(quorum->env, &quorum->timer);
-    env_timer_cancel(quorum->env, &quorum->tend);
+    env_timer_cancel(quorum->env, &quorum->snapshots.retention_timer);
     env_timer_cancel(quorum->env, &quorum->state_file.retry);
-    env_post_cancel(quorum->env, &quorum->pump);
+    env_post_cancel(quorum->env, &quorum->listener.notify);
     quorum_clear_batch_cache(quorum);
-    buf_unref(quorum->chunk);
+    buf_unref(quorum->listener.chunk);
     env_tasks_free(&quorum->tasks);
     quorum_load_cancel(quorum);
-    mem_free(quorum->snapshots);
+    mem_free(quorum->snapshots.items);
     quorum_history_free(&quorum->history);
-    mem_free(quorum->told_voters);
+    mem_free(quorum->leader.reported_voters);
     bytes_free(&quorum->state_file.content);
     if (quorum->log != NULL) {
         log_free(quorum->log);
@@ -257,14 +253,14 @@ int64_t quorum_high_watermark(const struct quorum *quorum)
 
 int64_t quorum_delivered(const struct quorum *quorum)
 {
-    return quorum->delivered;
+    return quorum->listener.next_offset;
 }
 
 bool quorum_caught_up(const struct quorum *quorum)
 {
     bool leads = quorum->role == QUORUM_LEADER;
-    return quorum->delivered ==
-           (leads ? quorum_leader_watermark(quorum) : quorum->leader_watermark);
+    return quorum->listener.next_offset ==
+           (leads ? quorum_leader_watermark(quorum) : quorum->follower.leader_watermark);
 }
 
 struct log *quorum_log(const struct quorum *quorum)

@@ -16,7 +16,6 @@
 #include <inttypes.h>
 
 #include "broker/quorum/quorum_internal.h"
-#include "common/wire/kafka_error.h"
 
 bool quorum_has_remote_voters(const struct quorum *quorum)
 {
@@ -25,8 +24,8 @@ bool quorum_has_remote_voters(const struct quorum *quorum)
 
 bool quorum_state_is_durable(const struct quorum *quorum)
 {
-    ASSERT(quorum->durable_number <= quorum->now_number);
-    return quorum->durable_number == quorum->now_number;
+    ASSERT(quorum->state_file.durable_sequence <= quorum->state_file.latest_sequence);
+    return quorum->state_file.durable_sequence == quorum->state_file.latest_sequence;
 }
 
 int64_t quorum_random_ms(struct quorum *quorum, int64_t at_least, int64_t below)
@@ -56,12 +55,12 @@ void quorum_fail(struct quorum *quorum, enum err error, const struct err_text *t
     quorum->broken = true;
     quorum->role = QUORUM_RESIGNED;
     quorum->election.leader_id = -1;
-    quorum->tell_failed = true;
-    quorum->failure = error;
-    quorum->failure_text = *text;
-    quorum->epoch_start_offset = -1;
+    quorum->listener.failure_due = true;
+    quorum->listener.failure = error;
+    quorum->listener.failure_text = *text;
+    quorum->leader.epoch_start_offset = -1;
     env_timer_cancel(quorum->env, &quorum->timer);
-    env_timer_cancel(quorum->env, &quorum->tend);
+    env_timer_cancel(quorum->env, &quorum->snapshots.retention_timer);
     quorum_abandon_outbound(quorum);
     quorum_clear_batch_cache(quorum);
     quorum_load_cancel(quorum);
@@ -79,16 +78,15 @@ static void enter_role(struct quorum *quorum, enum quorum_role role)
 {
     bool was_leader = quorum->role == QUORUM_LEADER;
     quorum->role = role;
-    quorum->won = false;
-    quorum->lost = false;
-    quorum->fetched = false;
-    quorum->let_go = false;
-    quorum->leader_watermark = -1;
+    quorum->candidate.state = CANDIDATE_UNDECIDED;
+    quorum->follower.leader_alive = false;
+    quorum->follower.leader_resigned = false;
+    quorum->follower.leader_watermark = -1;
     quorum->deadline_ms = INT64_MAX;
     quorum_abandon_outbound(quorum);
     quorum_download_cancel(quorum);
     if (was_leader) {
-        quorum->epoch_start_offset = -1;
+        quorum->leader.epoch_start_offset = -1;
         quorum_clear_batch_cache(quorum);
         quorum_fail_delayed_fetches(quorum);
     }
@@ -108,10 +106,9 @@ void quorum_on_voters_changed(struct quorum *quorum, bool was_voter)
     switch (quorum->role) {
     case QUORUM_LEADER:
         /* The majority has changed, so restart the check-quorum timer. */
-        quorum->deadline_ms =
-            quorum_has_remote_voters(quorum)
-                ? env_now_ms(quorum->env) + (int64_t)quorum->config.fetch_timeout_ms * 3 / 2
-                : INT64_MAX;
+        quorum->deadline_ms = quorum_has_remote_voters(quorum)
+                                  ? env_now_ms(quorum->env) + quorum_majority_timeout_ms(quorum)
+                                  : INT64_MAX;
         break;
     case QUORUM_OPENING:
     case QUORUM_FOLLOWER:
@@ -177,13 +174,13 @@ void quorum_become_follower(struct quorum *quorum, int32_t epoch, int32_t leader
         quorum_state_file_write(quorum);
     }
     enter_role(quorum, QUORUM_FOLLOWER);
-    quorum->elections = 0;
+    quorum->candidate.attempts = 0;
     FOR_EACH_VOTER(quorum, i) {
         quorum->peers[i].has_empty_log = false; /* a leader exists, so the cluster is not new */
     }
     quorum->deadline_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
-    quorum->update_at_ms = quorum->deadline_ms;
-    quorum->updated = false;
+    quorum->follower.voter_update_at_ms = quorum->deadline_ms;
+    quorum->follower.voter_update_acked = false;
 }
 
 void quorum_become_prospective(struct quorum *quorum)
@@ -226,7 +223,7 @@ void quorum_become_candidate(struct quorum *quorum)
     quorum_state_file_write(quorum);
     enter_role(quorum, QUORUM_CANDIDATE);
     quorum_reset_ballots(quorum);
-    quorum->elections++;
+    quorum->candidate.attempts++;
     quorum->deadline_ms = election_due_ms(quorum);
     trace_info(env_trace(quorum->env), "quorum: node %" PRId32 " is a candidate in epoch %" PRId32,
                quorum->config.node_id, quorum->election.epoch);
@@ -234,19 +231,19 @@ void quorum_become_candidate(struct quorum *quorum)
 
 void quorum_become_leader(struct quorum *quorum)
 {
-    ASSERT(quorum->role == QUORUM_CANDIDATE && quorum->won && quorum_state_is_durable(quorum));
-    ASSERT(quorum->durable.leader_id == quorum->config.node_id);
+    ASSERT(quorum->role == QUORUM_CANDIDATE && quorum->candidate.state == CANDIDATE_WON &&
+           quorum_state_is_durable(quorum));
+    ASSERT(quorum->state_file.durable.leader_id == quorum->config.node_id);
     enter_role(quorum, QUORUM_LEADER);
-    quorum->elections = 0;
+    quorum->candidate.attempts = 0;
     FOR_EACH_VOTER(quorum, i) {
         struct quorum_peer *peer = &quorum->peers[i];
         peer->progress = quorum_unknown_progress;
         peer->fetched = false;
         peer->last_contact_ms = -1;
     }
-    quorum->observer_count = 0;
-    quorum->deadline_ms =
-        env_now_ms(quorum->env) + (int64_t)quorum->config.fetch_timeout_ms * 3 / 2;
+    quorum->leader.observer_count = 0;
+    quorum->deadline_ms = env_now_ms(quorum->env) + quorum_majority_timeout_ms(quorum);
     trace_info(env_trace(quorum->env), "quorum: node %" PRId32 " leads epoch %" PRId32,
                quorum->config.node_id, quorum->election.epoch);
     quorum_upgrade_begin(quorum);
@@ -269,8 +266,8 @@ void quorum_become_sole_leader(struct quorum *quorum)
                                                 .voted_id = id,
                                                 .voted_directory_id = quorum->config.directory_id};
     enter_role(quorum, QUORUM_LEADER);
-    quorum->elections = 0;
-    quorum->observer_count = 0;
+    quorum->candidate.attempts = 0;
+    quorum->leader.observer_count = 0;
     quorum_find_voter(quorum, id)->ballot = BALLOT_GRANTED;
     trace_info(env_trace(quorum->env),
                "quorum: node %" PRId32 " leads epoch %" PRId32 ": it is the only voter", id,
@@ -312,12 +309,12 @@ static void enter_initial_role(struct quorum *quorum)
 
 void quorum_on_state_loaded(struct quorum *quorum)
 {
-    if (!quorum->log_ready || !quorum->state_ready || quorum->broken) {
+    if (!quorum->log_ready || !quorum->state_file.loaded || quorum->broken) {
         return;
     }
     ASSERT(quorum->role == QUORUM_OPENING);
     quorum->voting_enabled =
-        quorum->was_stored || !quorum_self_is_voter(quorum) || quorum->voter_count == 1;
+        quorum->state_file.existed || !quorum_self_is_voter(quorum) || quorum->voter_count == 1;
     int32_t log_epoch = quorum_last_epoch(quorum);
     if (log_epoch > quorum->election.epoch) {
         quorum->election =
@@ -333,8 +330,9 @@ void quorum_on_state_loaded(struct quorum *quorum)
                ", epoch %" PRId32,
                quorum->config.node_id, log_start(quorum->log), log_end(quorum->log),
                quorum->election.epoch);
-    ASSERT(quorum->delivered == 0 && (quorum->load.active || log_start(quorum->log) == 0));
-    quorum->tell_opened = true;
+    ASSERT(quorum->listener.next_offset == 0 &&
+           (quorum->load.active || log_start(quorum->log) == 0));
+    quorum->listener.state = LISTENER_OPEN_DUE;
     quorum_wake_listener(quorum);
     enter_initial_role(quorum);
 }

@@ -10,8 +10,6 @@
 #include <inttypes.h>
 
 #include "broker/quorum/snapshot.h"
-#include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
 
 enum { DROPPED_RETRY_MS = 1000 };
 
@@ -177,9 +175,8 @@ void quorum_send_fetch_snapshot(struct quorum *quorum, struct quorum_peer *peer)
     partition.snapshot_id.epoch = download->id.epoch;
     partition.position = download->position;
     partition.replica_directory_id = quorum->config.directory_id;
-    struct fetch_snapshot_request_topic topic = {.name = wire_str(QUORUM_TOPIC)};
-    topic.partitions.items = &partition;
-    topic.partitions.count = 1;
+    struct fetch_snapshot_request_topic topic = {.name = wire_str(QUORUM_TOPIC),
+                                                 .partitions = {.items = &partition, .count = 1}};
     struct fetch_snapshot_request request;
     wire_defaults(&wire_fetch_snapshot_request, &request);
     request.cluster_id = wire_str(quorum->config.cluster_id);
@@ -188,7 +185,7 @@ void quorum_send_fetch_snapshot(struct quorum *quorum, struct quorum_peer *peer)
     request.topics.items = &topic;
     request.topics.count = 1;
     bool needs_directory_id = quorum_kraft_version(quorum) > 0;
-    quorum_send(quorum, peer, API_FETCH_SNAPSHOT, needs_directory_id ? 1 : 0, 1, &request);
+    quorum_send(quorum, peer, WIRE_FETCH_SNAPSHOT, needs_directory_id ? 1 : 0, 1, &request);
 }
 
 /* Checks that the response contains the requested byte range, then writes it. */
@@ -241,11 +238,11 @@ void quorum_on_fetch_snapshot_response(struct quorum *quorum, struct quorum_peer
     }
     if (partition->error_code == KAFKA_NONE || partition->error_code == KAFKA_SNAPSHOT_NOT_FOUND) {
         quorum->deadline_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
-        quorum->fetched = true;
+        quorum->follower.leader_alive = true;
         peer->retry_at_ms = 0;
     }
     if (partition->error_code != KAFKA_NONE) {
-        trace_info(env_trace(quorum->env),
+        trace_warn(env_trace(quorum->env),
                    "quorum: node %" PRId32
                    " returned %s for FetchSnapshot; restarting the download",
                    peer->voter.id, kafka_error_name(partition->error_code));

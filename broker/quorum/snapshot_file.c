@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "broker/quorum/snapshot.h"
-#include "common/wire/batch.h"
 
 enum { HEADER_READ_BYTES = 1024 };
 
@@ -295,19 +294,6 @@ static enum err flush(struct snapshot_writer *w, uint16_t flags)
     return e;
 }
 
-/* Adds a control record to the current batch and resets `value`. */
-static void put_control(struct snapshot_writer *w, enum control_type type, struct wire_out *value)
-{
-    struct wire_out key = {0};
-    wire_put_i16(&key, 0);
-    wire_put_i16(&key, (int16_t)type);
-    batch_builder_add(&w->builder, w->timestamp_ms,
-                      (struct wire_bytes){key.bytes.data, (int32_t)key.bytes.size},
-                      (struct wire_bytes){value->bytes.data, (int32_t)value->bytes.size}, NULL, 0);
-    wire_out_free(&key);
-    wire_out_free(value);
-}
-
 enum err snapshot_writer_header(struct snapshot_writer *w, int64_t contained_timestamp_ms,
                                 int16_t version, const struct quorum_voter_set *voters)
 {
@@ -315,13 +301,10 @@ enum err snapshot_writer_header(struct snapshot_writer *w, int64_t contained_tim
     wire_put_i16(&value, 0);
     wire_put_i64(&value, contained_timestamp_ms);
     wire_put_uvarint(&value, 0);
-    put_control(w, CONTROL_SNAPSHOT_HEADER, &value);
+    quorum_batch_add_control(&w->builder, w->timestamp_ms, CONTROL_SNAPSHOT_HEADER, &value);
     if (version > 0) {
         ASSERT(voters != NULL);
-        quorum_put_version(&value, version);
-        put_control(w, CONTROL_KRAFT_VERSION, &value);
-        quorum_put_voters(&value, voters);
-        put_control(w, CONTROL_KRAFT_VOTERS, &value);
+        quorum_batch_add_voters(&w->builder, w->timestamp_ms, version, voters);
     }
     return flush(w, BATCH_CONTROL);
 }
@@ -348,7 +331,7 @@ enum err snapshot_writer_finish(struct snapshot_writer *w)
     enum err e = flush(w, 0);
     wire_put_i16(&value, 0);
     wire_put_uvarint(&value, 0);
-    put_control(w, CONTROL_SNAPSHOT_FOOTER, &value);
+    quorum_batch_add_control(&w->builder, w->timestamp_ms, CONTROL_SNAPSHOT_FOOTER, &value);
     if (e == ERR_NONE) {
         e = flush(w, BATCH_CONTROL);
     }

@@ -116,10 +116,10 @@ bool quorum_deliver_snapshot(struct quorum *quorum)
     };
     load->at += (int64_t)chunk->size;
     if (part.last) {
-        ASSERT(quorum->delivered < load->snapshot.id.end_offset);
-        quorum->delivered = load->snapshot.id.end_offset;
-        quorum->since_bytes = 0;
-        quorum->since_ms = env_now_ms(quorum->env);
+        ASSERT(quorum->listener.next_offset < load->snapshot.id.end_offset);
+        quorum->listener.next_offset = load->snapshot.id.end_offset;
+        quorum->generator.new_bytes = 0;
+        quorum->generator.last_snapshot_ms = env_now_ms(quorum->env);
         quorum_load_cancel(quorum);
     }
     quorum->events->snapshot(quorum->ctx, &part);

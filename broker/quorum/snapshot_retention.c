@@ -18,19 +18,20 @@ enum { RETENTION_CHECK_MS = 60000 };
 
 const struct quorum_snapshot *quorum_snapshot_newest(const struct quorum *quorum)
 {
-    return quorum->snapshot_count == 0 ? NULL : &quorum->snapshots[quorum->snapshot_count - 1];
+    return quorum->snapshots.count == 0 ? NULL
+                                        : &quorum->snapshots.items[quorum->snapshots.count - 1];
 }
 
 const struct quorum_snapshot *quorum_snapshot_oldest(const struct quorum *quorum)
 {
-    return quorum->snapshot_count == 0 ? NULL : &quorum->snapshots[0];
+    return quorum->snapshots.count == 0 ? NULL : &quorum->snapshots.items[0];
 }
 
 const struct quorum_snapshot *quorum_snapshot_find(const struct quorum *quorum,
                                                    struct quorum_snapshot_id id)
 {
-    for (size_t i = 0; i < quorum->snapshot_count; i++) {
-        const struct quorum_snapshot *snapshot = &quorum->snapshots[i];
+    for (size_t i = 0; i < quorum->snapshots.count; i++) {
+        const struct quorum_snapshot *snapshot = &quorum->snapshots.items[i];
         if (snapshot->id.end_offset == id.end_offset && snapshot->id.epoch == id.epoch) {
             return snapshot;
         }
@@ -41,21 +42,22 @@ const struct quorum_snapshot *quorum_snapshot_find(const struct quorum *quorum,
 /* Keeps the array sorted by end offset. */
 static void insert_snapshot(struct quorum *quorum, const struct quorum_snapshot *snapshot)
 {
-    (void)MEM_PUSH(quorum->snapshots, quorum->snapshot_count, quorum->snapshot_capacity);
-    size_t at = quorum->snapshot_count - 1;
-    for (; at > 0 && quorum->snapshots[at - 1].id.end_offset > snapshot->id.end_offset; at--) {
-        quorum->snapshots[at] = quorum->snapshots[at - 1];
+    (void)MEM_PUSH(quorum->snapshots.items, quorum->snapshots.count, quorum->snapshots.capacity);
+    size_t at = quorum->snapshots.count - 1;
+    for (; at > 0 && quorum->snapshots.items[at - 1].id.end_offset > snapshot->id.end_offset;
+         at--) {
+        quorum->snapshots.items[at] = quorum->snapshots.items[at - 1];
     }
-    quorum->snapshots[at] = *snapshot;
+    quorum->snapshots.items[at] = *snapshot;
 }
 
 /* Returns the epoch of the snapshot that ends at the log start offset, or 0 if there is none. */
 static int32_t epoch_below_start(const struct quorum *quorum)
 {
     int64_t start = log_start(quorum->log);
-    for (size_t i = 0; i < quorum->snapshot_count; i++) {
-        if (quorum->snapshots[i].id.end_offset == start) {
-            return quorum->snapshots[i].id.epoch;
+    for (size_t i = 0; i < quorum->snapshots.count; i++) {
+        if (quorum->snapshots.items[i].id.end_offset == start) {
+            return quorum->snapshots.items[i].id.epoch;
         }
     }
     return 0;
@@ -133,18 +135,18 @@ static void remove_release(struct quorum_task *task)
 /* Removes the `count` oldest snapshots from the list and deletes their files. */
 static void remove_oldest(struct quorum *quorum, size_t count)
 {
-    ASSERT(count <= quorum->snapshot_count);
+    ASSERT(count <= quorum->snapshots.count);
     if (count == 0) {
         return;
     }
     struct removal *removal = quorum_task_new(quorum, sizeof *removal);
     for (size_t i = 0; i < count; i++) {
         struct snapshot_path *path = MEM_PUSH(removal->paths, removal->count, removal->capacity);
-        snapshot_path(quorum, quorum->snapshots[i].id, false, path);
+        snapshot_path(quorum, quorum->snapshots.items[i].id, false, path);
     }
-    quorum->snapshot_count -= count;
-    memmove(quorum->snapshots, quorum->snapshots + count,
-            quorum->snapshot_count * sizeof *quorum->snapshots);
+    quorum->snapshots.count -= count;
+    memmove(quorum->snapshots.items, quorum->snapshots.items + count,
+            quorum->snapshots.count * sizeof *quorum->snapshots.items);
     removal->task.run = remove_run;
     removal->task.finished = remove_finished;
     removal->task.release = remove_release;
@@ -154,7 +156,8 @@ static void remove_oldest(struct quorum *quorum, size_t count)
 static size_t count_snapshots_below(const struct quorum *quorum, int64_t offset)
 {
     size_t count = 0;
-    while (count < quorum->snapshot_count && quorum->snapshots[count].id.end_offset < offset) {
+    while (count < quorum->snapshots.count &&
+           quorum->snapshots.items[count].id.end_offset < offset) {
         count++;
     }
     return count;
@@ -170,8 +173,8 @@ static bool exceeds_retention_ms(const struct quorum *quorum,
 static bool exceeds_retention_bytes(const struct quorum *quorum)
 {
     int64_t bytes = log_bytes(quorum->log);
-    for (size_t i = 0; i < quorum->snapshot_count; i++) {
-        bytes += quorum->snapshots[i].size_bytes;
+    for (size_t i = 0; i < quorum->snapshots.count; i++) {
+        bytes += quorum->snapshots.items[i].size_bytes;
     }
     return quorum->config.retention_bytes >= 0 && bytes > quorum->config.retention_bytes;
 }
@@ -179,7 +182,7 @@ static bool exceeds_retention_bytes(const struct quorum *quorum)
 /* Deletes the oldest snapshot and advances the log start offset to the end of the next one. */
 static void expire_oldest(struct quorum *quorum)
 {
-    struct quorum_snapshot_id next = quorum->snapshots[1].id;
+    struct quorum_snapshot_id next = quorum->snapshots.items[1].id;
     ASSERT(next.end_offset <= log_end(quorum->log));
     trace_info(env_trace(quorum->env),
                "quorum: the metadata log of node %" PRId32 " now starts at offset %" PRId64
@@ -195,11 +198,12 @@ static void apply_retention(struct quorum *quorum)
     if (quorum->broken || quorum->closing || quorum->load.active) {
         return;
     }
-    while (quorum->snapshot_count > 1 && (exceeds_retention_ms(quorum, &quorum->snapshots[0]) ||
-                                          exceeds_retention_bytes(quorum))) {
-        int64_t pinned_until_ms = quorum->snapshots[0].pinned_until_ms;
+    while (quorum->snapshots.count > 1 &&
+           (exceeds_retention_ms(quorum, &quorum->snapshots.items[0]) ||
+            exceeds_retention_bytes(quorum))) {
+        int64_t pinned_until_ms = quorum->snapshots.items[0].pinned_until_ms;
         if (pinned_until_ms > env_now_ms(quorum->env)) {
-            env_timer_set(quorum->env, &quorum->tend, pinned_until_ms);
+            env_timer_set(quorum->env, &quorum->snapshots.retention_timer, pinned_until_ms);
             return;
         }
         expire_oldest(quorum);
@@ -208,8 +212,8 @@ static void apply_retention(struct quorum *quorum)
 
 void quorum_snapshot_pin(struct quorum *quorum, struct quorum_snapshot_id id)
 {
-    for (size_t i = 0; i < quorum->snapshot_count; i++) {
-        struct quorum_snapshot *snapshot = &quorum->snapshots[i];
+    for (size_t i = 0; i < quorum->snapshots.count; i++) {
+        struct quorum_snapshot *snapshot = &quorum->snapshots.items[i];
         if (snapshot->id.end_offset == id.end_offset && snapshot->id.epoch == id.epoch) {
             snapshot->pinned_until_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
         }
@@ -218,7 +222,7 @@ void quorum_snapshot_pin(struct quorum *quorum, struct quorum_snapshot_id id)
 
 static void on_retention_timer(struct env_timer *timer)
 {
-    struct quorum *quorum = CONTAINER_OF(timer, struct quorum, tend);
+    struct quorum *quorum = CONTAINER_OF(timer, struct quorum, snapshots.retention_timer);
     if (quorum->broken || quorum->closing) {
         return;
     }
@@ -234,8 +238,8 @@ void quorum_schedule_retention(struct quorum *quorum)
     int64_t due_ms =
         env_now_ms(quorum->env) +
         (interval_ms > 0 && interval_ms < RETENTION_CHECK_MS ? interval_ms : RETENTION_CHECK_MS);
-    quorum->tend.fire = on_retention_timer;
-    env_timer_set(quorum->env, &quorum->tend, due_ms);
+    quorum->snapshots.retention_timer.fire = on_retention_timer;
+    env_timer_set(quorum->env, &quorum->snapshots.retention_timer, due_ms);
 }
 
 static bool ahead_of_log(const struct quorum *quorum, struct quorum_snapshot_id id)
@@ -258,9 +262,9 @@ static void truncate_to_snapshot(struct quorum *quorum, struct quorum_snapshot_i
                "-%" PRId32 " ends",
                quorum->config.node_id, id.end_offset, id.end_offset, id.epoch);
     log_truncate_fully(quorum->log, id.end_offset);
-    quorum->read_is_stale = quorum->reading;
-    buf_unref(quorum->chunk);
-    quorum->chunk = NULL;
+    quorum->listener.read_is_stale = quorum->listener.reading;
+    buf_unref(quorum->listener.chunk);
+    quorum->listener.chunk = NULL;
     quorum_clear_batch_cache(quorum);
 }
 
@@ -294,7 +298,8 @@ void quorum_snapshot_install(struct quorum *quorum, const struct quorum_snapshot
     if (quorum_snapshot_find(quorum, snapshot->id) == NULL) {
         insert_snapshot(quorum, snapshot);
     }
-    if (!ahead_of_log(quorum, snapshot->id) || quorum->delivered >= snapshot->id.end_offset) {
+    if (!ahead_of_log(quorum, snapshot->id) ||
+        quorum->listener.next_offset >= snapshot->id.end_offset) {
         return;
     }
     truncate_to_snapshot(quorum, snapshot->id);
@@ -389,7 +394,7 @@ static bool reconcile_log(struct quorum *quorum)
     int64_t start = log_start(quorum->log);
     if (newest != NULL && ahead_of_log(quorum, newest->id)) {
         truncate_to_snapshot(quorum, newest->id);
-        remove_oldest(quorum, quorum->snapshot_count - 1);
+        remove_oldest(quorum, quorum->snapshots.count - 1);
         return true;
     }
     remove_oldest(quorum, count_snapshots_below(quorum, start));
@@ -448,4 +453,13 @@ void quorum_snapshots_open(struct quorum *quorum)
     job->task.finished = open_finished;
     job->task.release = open_release;
     quorum_task_submit(&job->task, ENV_WORKER_META);
+}
+
+void quorum_check_snapshots(const struct quorum *quorum)
+{
+    const struct quorum_snapshot *oldest = quorum_snapshot_oldest(quorum);
+    const struct quorum_snapshot *newest = quorum_snapshot_newest(quorum);
+    ASSERT(oldest == NULL || oldest->id.end_offset <= newest->id.end_offset);
+    ASSERT(quorum->load.active || (quorum->load.task == NULL && quorum->load.chunk == NULL));
+    ASSERT(quorum->download.active || quorum->download.task == NULL);
 }

@@ -83,7 +83,7 @@ static void write_finished(struct quorum_task *task)
     struct write_job *job = CONTAINER_OF(task, struct write_job, task);
     struct quorum *quorum = task->quorum;
     const struct quorum_snapshot *snapshot = &job->snapshot;
-    quorum->writing = false;
+    quorum->generator.writing = false;
     if (quorum->broken) {
         return;
     }
@@ -97,15 +97,15 @@ static void write_finished(struct quorum_task *task)
         return;
     }
     if (task->error == ERR_NO_SPACE) {
-        if (!quorum->said_no_room) {
+        if (!quorum->generator.disk_full) {
             trace_error(
                 env_trace(quorum->env),
                 "the disk is full: no metadata snapshot is written until space is freed: %s",
                 task->text.text);
         }
-        quorum->said_no_room = true;
-        quorum->since_bytes += job->since_bytes;
-        quorum->write_after_ms = env_now_ms(quorum->env) + FULL_RETRY_MS;
+        quorum->generator.disk_full = true;
+        quorum->generator.new_bytes += job->since_bytes;
+        quorum->generator.retry_at_ms = env_now_ms(quorum->env) + FULL_RETRY_MS;
         return;
     }
     if (task->error != ERR_NONE) {
@@ -113,7 +113,7 @@ static void write_finished(struct quorum_task *task)
         quorum_fail(quorum, task->error, &task->text);
         return;
     }
-    quorum->said_no_room = false;
+    quorum->generator.disk_full = false;
     trace_info(env_trace(quorum->env),
                "quorum: node %" PRId32 " wrote snapshot %" PRId64 "-%" PRId32 ", %" PRId64 " bytes",
                quorum->config.node_id, snapshot->id.end_offset, snapshot->id.epoch,
@@ -131,43 +131,45 @@ static void write_release(struct quorum_task *task)
 static bool may_write(const struct quorum *quorum)
 {
     const struct quorum_snapshot *newest = quorum_snapshot_newest(quorum);
-    return quorum->config.snapshot_bytes > 0 && !quorum->writing && !quorum->load.active &&
-           quorum->asked_at != quorum->delivered &&
-           env_now_ms(quorum->env) >= quorum->write_after_ms &&
-           quorum->delivered > (newest == NULL ? 0 : newest->id.end_offset);
+    return quorum->config.snapshot_bytes > 0 && !quorum->generator.writing &&
+           !quorum->load.active &&
+           quorum->generator.requested_offset != quorum->listener.next_offset &&
+           env_now_ms(quorum->env) >= quorum->generator.retry_at_ms &&
+           quorum->listener.next_offset > (newest == NULL ? 0 : newest->id.end_offset);
 }
 
 bool quorum_snapshot_due(const struct quorum *quorum)
 {
     int64_t interval_ms = quorum->config.snapshot_interval_ms;
     return may_write(quorum) &&
-           (quorum->since_bytes >= quorum->config.snapshot_bytes ||
-            (interval_ms > 0 && env_now_ms(quorum->env) - quorum->since_ms >= interval_ms));
+           (quorum->generator.new_bytes >= quorum->config.snapshot_bytes ||
+            (interval_ms > 0 &&
+             env_now_ms(quorum->env) - quorum->generator.last_snapshot_ms >= interval_ms));
 }
 
 void quorum_snapshot_on_close(struct quorum *quorum)
 {
     if (!quorum->broken && may_write(quorum) &&
-        quorum->since_bytes >= quorum->config.snapshot_bytes / SHUTDOWN_THRESHOLD_DIVISOR) {
+        quorum->generator.new_bytes >= quorum->config.snapshot_bytes / SHUTDOWN_THRESHOLD_DIVISOR) {
         quorum->events->snapshot_due(quorum->ctx);
     }
 }
 
 void quorum_snapshot(struct quorum *quorum, const struct quorum_snapshot_source *source)
 {
-    ASSERT(!quorum->writing && !quorum->load.active && quorum->delivered > 0);
+    ASSERT(!quorum->generator.writing && !quorum->load.active && quorum->listener.next_offset > 0);
     ASSERT(source->write != NULL && source->release != NULL);
     struct write_job *job = quorum_task_new(quorum, sizeof *job);
     job->source = *source;
-    job->snapshot.id.end_offset = quorum->delivered;
-    job->snapshot.id.epoch = log_epoch_at(quorum->log, quorum->delivered - 1);
+    job->snapshot.id.end_offset = quorum->listener.next_offset;
+    job->snapshot.id.epoch = log_epoch_at(quorum->log, quorum->listener.next_offset - 1);
     job->snapshot.timestamp_ms = source->timestamp_ms;
     ASSERT(job->snapshot.id.epoch >= 0);
     job->now_ms = env_wall_ms(quorum->env);
-    job->since_bytes = quorum->since_bytes;
+    job->since_bytes = quorum->generator.new_bytes;
     const struct quorum_voters_entry *voters =
-        quorum_history_at(&quorum->history, quorum->delivered - 1);
-    job->version = quorum_history_version_at(&quorum->history, quorum->delivered - 1);
+        quorum_history_at(&quorum->history, quorum->listener.next_offset - 1);
+    job->version = quorum_history_version_at(&quorum->history, quorum->listener.next_offset - 1);
     ASSERT(job->version == 0 || voters != NULL);
     if (job->version > 0) {
         job->voters = voters->set;
@@ -178,8 +180,8 @@ void quorum_snapshot(struct quorum *quorum, const struct quorum_snapshot_source 
     job->task.run = write_run;
     job->task.finished = write_finished;
     job->task.release = write_release;
-    quorum->writing = true;
-    quorum->since_bytes = 0;
-    quorum->since_ms = env_now_ms(quorum->env);
+    quorum->generator.writing = true;
+    quorum->generator.new_bytes = 0;
+    quorum->generator.last_snapshot_ms = env_now_ms(quorum->env);
     quorum_task_submit(&job->task, ENV_WORKER_BULK);
 }

@@ -92,7 +92,7 @@ static enum err parse_state(const char *json, size_t size, struct quorum_electio
 static void run_job(struct env_job *job, struct env_fs *fs)
 {
     struct quorum_state_file *file = CONTAINER_OF(job, struct quorum_state_file, job);
-    if (file->reading) {
+    if (file->io == STATE_FILE_READING) {
         file->error =
             env_fs_slurp(fs, file->path, QUORUM_STATE_BYTES_MAX, &file->content, &file->text);
     } else {
@@ -116,21 +116,22 @@ static void on_read_done(struct quorum *quorum)
         quorum_fail(quorum, file->error, &file->text);
         return;
     }
-    ASSERT(found.epoch >= 0 && !quorum->state_ready);
-    quorum->was_stored = file->content.size > 0;
-    quorum->durable = found;
+    ASSERT(found.epoch >= 0 && !file->loaded);
+    file->existed = file->content.size > 0;
+    file->durable = found;
     quorum->election = found;
-    quorum->state_ready = true;
+    file->loaded = true;
     quorum_on_state_loaded(quorum);
 }
 
-static void submit_job(struct quorum_state_file *file)
+static void submit_job(struct quorum *quorum, enum state_file_io io)
 {
-    ASSERT(!file->busy);
-    file->busy = true;
+    struct quorum_state_file *file = &quorum->state_file;
+    ASSERT(file->io == STATE_FILE_IDLE);
+    file->io = io;
     file->error = ERR_NONE;
     file->text.text[0] = '\0';
-    env_job_submit(file->quorum->env, file->lane, &file->job);
+    env_job_submit(quorum->env, file->lane, &file->job);
 }
 
 static void begin_write(struct quorum *quorum)
@@ -138,24 +139,24 @@ static void begin_write(struct quorum *quorum)
     struct quorum_state_file *file = &quorum->state_file;
     file->dirty = false;
     file->writing = quorum->election;
-    file->writing_sequence = quorum->now_number;
+    file->writing_sequence = file->latest_sequence;
     file->content.size = 0;
     format_state(quorum, &file->writing, &file->content);
-    submit_job(file);
+    submit_job(quorum, STATE_FILE_WRITING);
 }
 
 static void on_job_done(struct env_job *job)
 {
     struct quorum_state_file *file = CONTAINER_OF(job, struct quorum_state_file, job);
-    struct quorum *quorum = file->quorum;
-    ASSERT(file->busy);
-    file->busy = false;
+    struct quorum *quorum = CONTAINER_OF(file, struct quorum, state_file);
+    ASSERT(file->io != STATE_FILE_IDLE);
+    bool was_read = file->io == STATE_FILE_READING;
+    file->io = STATE_FILE_IDLE;
     if (quorum->closing) {
         quorum_try_finish_close(quorum);
         return;
     }
-    if (file->reading) {
-        file->reading = false;
+    if (was_read) {
         on_read_done(quorum);
         return;
     }
@@ -177,9 +178,9 @@ static void on_job_done(struct env_job *job)
         return;
     }
     file->disk_full = false;
-    ASSERT(file->writing.epoch >= quorum->durable.epoch);
-    quorum->durable = file->writing;
-    quorum->durable_number = file->writing_sequence;
+    ASSERT(file->writing.epoch >= file->durable.epoch);
+    file->durable = file->writing;
+    file->durable_sequence = file->writing_sequence;
     if (file->dirty) {
         begin_write(quorum);
     }
@@ -189,15 +190,14 @@ static void on_job_done(struct env_job *job)
 static void retry_write(struct env_timer *timer)
 {
     struct quorum_state_file *file = CONTAINER_OF(timer, struct quorum_state_file, retry);
-    if (!file->busy) {
-        begin_write(file->quorum);
+    if (file->io == STATE_FILE_IDLE) {
+        begin_write(CONTAINER_OF(file, struct quorum, state_file));
     }
 }
 
 void quorum_state_file_open(struct quorum *quorum)
 {
     struct quorum_state_file *file = &quorum->state_file;
-    file->quorum = quorum;
     file->job.run = run_job;
     file->job.done = on_job_done;
     file->lane = env_lane_open(quorum->env, ENV_WORKER_META);
@@ -205,21 +205,20 @@ void quorum_state_file_open(struct quorum *quorum)
                         log_dir_path(quorum->dir), QUORUM_TOPIC);
     ASSERT(size > 0 && (size_t)size < sizeof file->path);
     file->retry.fire = retry_write;
-    file->reading = true;
-    submit_job(file);
+    submit_job(quorum, STATE_FILE_READING);
 }
 
 void quorum_state_file_write(struct quorum *quorum)
 {
     struct quorum_state_file *file = &quorum->state_file;
-    quorum->now_number++;
+    file->latest_sequence++;
     if (!quorum->voting_enabled) {
         /* Do not create the file yet. Its absence keeps voting disabled after a restart. */
-        quorum->durable = quorum->election;
-        quorum->durable_number = quorum->now_number;
+        file->durable = quorum->election;
+        file->durable_sequence = file->latest_sequence;
         return;
     }
-    if (file->busy) {
+    if (file->io != STATE_FILE_IDLE) {
         file->dirty = true;
         return;
     }
@@ -230,8 +229,14 @@ void quorum_state_file_close(struct quorum *quorum)
 {
     struct quorum_state_file *file = &quorum->state_file;
     env_timer_cancel(quorum->env, &file->retry);
-    if (!file->busy && file->lane != NULL) {
+    if (file->io == STATE_FILE_IDLE && file->lane != NULL) {
         env_lane_close(quorum->env, file->lane);
         file->lane = NULL;
     }
+}
+
+void quorum_check_state_file(const struct quorum_state_file *file)
+{
+    ASSERT(file->loaded && file->durable_sequence <= file->latest_sequence);
+    ASSERT(!file->dirty || file->io == STATE_FILE_WRITING);
 }

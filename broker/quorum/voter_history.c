@@ -10,8 +10,6 @@
 #include <string.h>
 
 #include "broker/quorum/quorum_internal.h"
-#include "common/wire/batch.h"
-#include "common/wire/messages.h"
 
 void quorum_history_clear(struct quorum_history *history)
 {

@@ -4,7 +4,6 @@
 #include <strings.h>
 
 #include "broker/quorum/quorum_internal.h"
-#include "common/wire/messages.h"
 #include "common/base/utf8.h"
 
 bool quorum_key_fits(const struct quorum_voter *voter, int32_t id, const struct uuid *directory_id)

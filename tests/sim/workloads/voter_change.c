@@ -157,7 +157,7 @@ static void submit(struct universe *u, struct server *leader, int16_t key, void 
     v->life = leader->life;
     v->out = true;
     v->call = (struct quorum_call){.api_key = key,
-                                   .version = key == API_ADD_RAFT_VOTER,
+                                   .version = key == WIRE_ADD_RAFT_VOTER,
                                    .request = request,
                                    .response = response,
                                    .arena = &v->arena,
@@ -173,7 +173,7 @@ static void ask_remove(struct universe *u, struct server *leader, const struct q
     v->remove.voter_id = voter->id;
     v->remove.voter_directory_id = voter->directory_id;
     v->remove.cluster_id = WIRE_STR_NULL;
-    submit(u, leader, API_REMOVE_RAFT_VOTER, &v->remove, &v->removed);
+    submit(u, leader, WIRE_REMOVE_RAFT_VOTER, &v->remove, &v->removed);
 }
 
 static void ask_add(struct universe *u, struct server *leader, const struct server *who)
@@ -188,7 +188,7 @@ static void ask_add(struct universe *u, struct server *leader, const struct serv
     v->listener.name = wire_str("CONTROLLER");
     v->listener.host = wire_str(who->host);
     v->listener.port = 9093;
-    submit(u, leader, API_ADD_RAFT_VOTER, &v->add, &v->added);
+    submit(u, leader, WIRE_ADD_RAFT_VOTER, &v->add, &v->added);
 }
 
 static const struct quorum_voter *dead_of(const struct universe *u,

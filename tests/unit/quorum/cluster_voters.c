@@ -69,8 +69,8 @@ static void on_response(struct api_call *call)
 
 void voter_change_reset(struct voter_change *change)
 {
-    if (change->in_flight && change->target->up && change->target->incarnation == change->incarnation &&
-        !change->target->closing) {
+    if (change->in_flight && change->target->up &&
+        change->target->incarnation == change->incarnation && !change->target->closing) {
         quorum_cancel(change->target->quorum, &change->call);
     }
     arena_free(&change->arena);
@@ -83,11 +83,11 @@ static void submit(struct voter_change *change, struct member *leader, int16_t k
     change->incarnation = leader->incarnation;
     change->in_flight = true;
     change->call = (struct api_call){.api_key = key,
-                                        .version = key == 80 ? 1 : 0,
-                                        .request = &change->request,
-                                        .response = &change->response,
-                                        .arena = &change->arena,
-                                        .done = on_response};
+                                     .version = key == 80 ? 1 : 0,
+                                     .request = &change->request,
+                                     .response = &change->response,
+                                     .arena = &change->arena,
+                                     .done = on_response};
     quorum_submit(leader->quorum, &change->call);
 }
 

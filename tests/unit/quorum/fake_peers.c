@@ -123,10 +123,10 @@ void fake_start(struct fake_peers *fake)
     request.topics.items = &topic;
     request.topics.count = 1;
     struct api_call call = {.api_key = BEGIN,
-                               .request = &request,
-                               .response = &response,
-                               .arena = &arena,
-                               .done = on_begun};
+                            .request = &request,
+                            .response = &response,
+                            .arena = &arena,
+                            .done = on_begun};
     quorum_submit(fake->quorum, &call);
     fake->fetch = 0;
     assert_true(sim_run_until(fake->sim, has_sent_fetch, fake, 10000, 0));

@@ -452,11 +452,11 @@ static struct fetch_snapshot_response_partition fetch(struct fetch_params params
     request.topics.items = &topic;
     request.topics.count = 1;
     struct api_call call = {.api_key = 59,
-                               .version = 1,
-                               .request = &request,
-                               .response = &response,
-                               .arena = &arena,
-                               .done = call_done};
+                            .version = 1,
+                            .request = &request,
+                            .response = &response,
+                            .arena = &arena,
+                            .done = call_done};
     responded = false;
     quorum_submit(params.target->quorum, &call);
     assert_false(responded); /* the response is never synchronous */

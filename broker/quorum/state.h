@@ -1,0 +1,284 @@
+/* The state of each part of the quorum: roles, peers, inbound requests, snapshots and the
+ * quorum-state file. struct quorum in quorum_internal.h combines them. */
+#ifndef BROKER_QUORUM_STATE_H
+#define BROKER_QUORUM_STATE_H
+
+#include "broker/env/task.h"
+#include "broker/quorum/quorum.h"
+
+enum {
+    QUORUM_BATCH_BYTES_MAX = 8 << 20,
+    QUORUM_REPLAY_CHUNK_BYTES = 64 << 10,
+    QUORUM_STATE_BYTES_MAX = 64 << 10,
+    QUORUM_FETCH_BYTES = 1 << 20,
+    QUORUM_FETCH_WAIT_MS = 500,
+    QUORUM_BACKOFF_BASE_MS = 50,
+    QUORUM_OBSERVERS_MAX = 64,
+    /* Voters and bootstrap servers, plus spare slots for a non-voting leader or a joining voter. */
+    QUORUM_PEERS_MAX = 2 * QUORUM_VOTERS_MAX + 8,
+    /* Bootstrap servers get the IDs -2, -3 and so on, as in KafkaRaftClient. */
+    QUORUM_BOOTSTRAP_ID = -2
+};
+
+/* A snapshot file operation. Each kind of job embeds this as its first member. */
+struct quorum_task {
+    struct env_task base;
+    struct quorum *quorum;
+    enum err (*run)(struct quorum_task *task, struct env_fs *fs);
+    void (*finished)(struct quorum_task *task); /* also called during shutdown */
+    void (*release)(struct quorum_task *task);  /* may be NULL */
+    enum err error;
+    struct err_text text;
+};
+
+/* Identifies a snapshot by its exclusive end offset and the epoch of its last record. */
+struct quorum_snapshot_id {
+    int64_t end_offset;
+    int32_t epoch;
+};
+
+struct quorum_snapshot {
+    struct quorum_snapshot_id id;
+    int64_t size_bytes;
+    int64_t timestamp_ms;    /* timestamp of the last record included */
+    int64_t pinned_until_ms; /* retention keeps the snapshot until then, for a download */
+};
+
+/* Progress of delivering a snapshot to the owner. */
+struct quorum_load {
+    bool active;
+    struct quorum_snapshot snapshot;
+    int64_t at; /* bytes delivered so far */
+    struct env_file *file;
+    struct quorum_task *task; /* the read in progress, or NULL */
+    struct buf *chunk;        /* read but not yet delivered */
+};
+
+/* Progress of downloading a snapshot from the leader. */
+struct quorum_download {
+    bool active;
+    struct quorum_snapshot_id id;
+    int64_t size_bytes;       /* -1 until the first response */
+    int64_t position;         /* bytes received so far */
+    struct quorum_task *task; /* the write in progress, or NULL */
+    int64_t not_before_ms;    /* earliest retry after a failed download */
+};
+
+/* The content of the quorum-state file (Kafka's ElectionState). */
+struct quorum_election {
+    int32_t epoch;
+    int32_t leader_id;              /* -1 if none */
+    int32_t voted_id;               /* -1 if none */
+    struct uuid voted_directory_id; /* zero if unknown */
+};
+
+/* A voter set and the offset at which it takes effect. The bootstrap snapshot's set has offset
+ * -1. */
+struct quorum_voters_entry {
+    int64_t offset;
+    struct quorum_voter_set set;
+};
+
+struct quorum_version_entry {
+    int64_t offset;
+    int16_t version;
+};
+
+/* The voter sets and kraft.version levels in the log, committed or not, sorted by offset. If there
+ * are none, the static voters and version 0 apply (KRaftControlRecordStateMachine). */
+struct quorum_history {
+    struct quorum_voters_entry **voters;
+    size_t voters_count;
+    size_t voters_capacity;
+    struct quorum_version_entry *versions;
+    size_t versions_count;
+    size_t versions_capacity;
+};
+
+/* The leader's pending AddRaftVoter or RemoveRaftVoter operation. At most one exists at a time. */
+struct quorum_change {
+    int16_t api_key;                /* 0 if no change is pending */
+    struct quorum_pending *pending; /* NULL once the request is completed or cancelled */
+    struct quorum_voter voter;      /* the voter being added */
+    bool awaiting_versions;         /* the new voter has not responded to ApiVersions yet */
+    bool ack_on_append;             /* respond without waiting for the commit */
+    int64_t offset;                 /* offset of the VotersRecord; -1 until appended */
+    int64_t deadline_ms;
+};
+
+/* A batch appended by this leader, cached until delivery to avoid reading it back. */
+struct quorum_cached_batch {
+    struct list node;
+    struct buf *buf;
+    int64_t base_offset;
+    int64_t last_offset;
+};
+
+enum quorum_ballot { BALLOT_PENDING, BALLOT_GRANTED, BALLOT_REJECTED };
+
+/* A replica's fetch progress, tracked by the leader. Offsets and times are -1 if unknown. */
+struct quorum_progress {
+    int64_t end_offset;        /* the replica's latest fetch offset */
+    int64_t leader_end_offset; /* the leader's log end offset at that fetch */
+    int64_t last_fetch_ms;     /* Unix time */
+    int64_t last_caught_up_ms; /* Unix time */
+    struct uuid directory_id;  /* zero if the Fetch request had none */
+};
+
+struct quorum_observer {
+    int32_t id;            /* node ID; unique only together with the directory ID */
+    int64_t fetched_at_ms; /* monotonic time */
+    struct quorum_progress progress;
+};
+
+/* A known node: a voter (possibly this node), a bootstrap server, a leader outside the local voter
+ * set, or a node that is being added as a voter. */
+struct quorum_peer {
+    bool used;
+    bool is_voter;
+    bool bootstrap;
+    struct quorum_voter voter;       /* a non-voter has only id, host and port */
+    struct quorum_progress progress; /* maintained by the leader */
+    bool fetched;                    /* has fetched in the current check-quorum period */
+    int64_t last_contact_ms;         /* its last request to this leader (monotonic), or -1 */
+    int64_t last_response_ms;        /* its last response to this node (monotonic), or -1 */
+    bool acked_end_epoch;            /* has responded to EndQuorumEpoch */
+    /* The peer's vote in this node's current election. */
+    enum quorum_ballot ballot;
+    bool connection_refused; /* the Vote request found no listener */
+    bool has_empty_log;      /* its last Vote request showed an empty log */
+    bool epoch_known;        /* has reported its epoch; see "Wiped disks" in quorum.h */
+    /* Token of the request in flight to this peer, or 0. */
+    uint64_t token;
+    int16_t api_key;
+    bool pre_vote;
+    int64_t retry_at_ms;
+};
+
+/* An inbound request whose response has not been delivered yet. */
+struct quorum_pending {
+    struct list node; /* in one of the lists of struct quorum_requests */
+    struct quorum *quorum;
+    struct api_call *call;
+    struct buf *records;     /* the response's records, or NULL */
+    uint64_t state_sequence; /* a granted vote waits until this state is durable */
+    /* The remaining fields are used by Fetch and FetchSnapshot. */
+    int32_t epoch;
+    int64_t fetch_offset;
+    int64_t known_high_watermark; /* the replica's; INT64_MAX before Fetch version 18 */
+    uint32_t max_bytes;
+    int64_t deadline_ms;
+    bool reading;
+    struct log_read read;
+    struct quorum_task *task; /* the snapshot read in progress, or NULL */
+};
+
+/* Inbound requests (struct quorum_pending), listed by what they are waiting for. */
+struct quorum_requests {
+    struct list delayed_fetches;
+    struct list snapshot_reads;
+    struct list unsynced_votes;
+    struct list voter_changes;
+    struct list completed;
+    struct env_post deliver; /* delivers the next completed response */
+};
+
+enum candidate_state {
+    CANDIDATE_UNDECIDED, /* also the value in every other role */
+    CANDIDATE_WON,       /* becomes leader once quorum-state is fsynced */
+    CANDIDATE_LOST       /* backs off before the next election */
+};
+
+/* State of the prospective and candidate roles. The ballots are in the peer table. */
+struct quorum_candidate {
+    enum candidate_state state;
+    uint32_t attempts;          /* elections started since a leader was last known */
+    int64_t unanimous_until_ms; /* a new cluster waits until then for all voters' pre-votes */
+};
+
+/* State of the leader role. The voters' progress is in the peer table. */
+struct quorum_leader {
+    int64_t epoch_start_offset; /* offset of the LeaderChange record; -1 in other roles */
+    struct quorum_change change;
+    /* At kraft.version 0, the voters as reported through UpdateRaftVoter (KRaftVersionUpgrade). */
+    struct quorum_voter_set *reported_voters;
+    struct quorum_observer observers[QUORUM_OBSERVERS_MAX];
+    int32_t observer_count;
+};
+
+struct quorum_follower {
+    int64_t leader_watermark; /* the leader's latest high watermark, or -1 */
+    bool leader_alive;        /* a fetch succeeded, so this node rejects pre-votes */
+    bool leader_resigned;     /* the leader has sent EndQuorumEpoch */
+    /* A refused connection has already triggered an election. Cleared by a successful fetch. */
+    bool tried_fast_election;
+    bool voter_update_acked;    /* the leader needs no further UpdateRaftVoter */
+    int64_t voter_update_at_ms; /* when to check this node's entry in the voter set */
+};
+
+enum state_file_io { STATE_FILE_IDLE, STATE_FILE_READING, STATE_FILE_WRITING };
+
+/* The quorum-state file. One write runs at a time. Each change gets a sequence number, so that a
+ * vote can wait until its own change is durable. */
+struct quorum_state_file {
+    enum state_file_io io;
+    bool loaded;
+    bool existed;   /* the file was present at startup */
+    bool dirty;     /* the election state changed during the current write */
+    bool disk_full; /* the last write failed for lack of space */
+    uint64_t latest_sequence;
+    uint64_t writing_sequence;
+    uint64_t durable_sequence;
+    struct quorum_election writing;
+    struct quorum_election durable;
+    struct env_timer retry;
+    struct env_lane *lane;
+    /* The worker thread uses the fields below while `io` is not idle. */
+    struct env_job job;
+    char path[1024];
+    struct bytes content;
+    enum err error;
+    struct err_text text;
+};
+
+/* Whether events->opened is not yet due, due, or already called. */
+enum listener_state { LISTENER_WAITING, LISTENER_OPEN_DUE, LISTENER_OPENED };
+
+/* What has been reported to the owner through quorum_events, and what is due. */
+struct quorum_listener {
+    enum listener_state state;
+    struct env_post notify;
+    bool failure_due;
+    enum err failure;
+    struct err_text failure_text;
+    int32_t leader_id; /* as last passed to leader_changed */
+    int32_t epoch;
+    int32_t active_epoch; /* the epoch passed to `activated`; -1 while inactive */
+    int64_t next_offset;  /* the next offset to deliver */
+    struct list cache;    /* struct quorum_cached_batch, in offset order */
+    struct log_read read;
+    bool reading;
+    bool read_is_stale; /* a snapshot replaced the log during the read */
+    struct buf *chunk;  /* batches read but not yet delivered */
+    int64_t chunk_end_offset;
+};
+
+/* The complete snapshots on disk, sorted by end offset. */
+struct quorum_snapshots {
+    struct quorum_snapshot *items;
+    size_t count;
+    size_t capacity;
+    struct env_timer retention_timer;
+};
+
+/* Decides when to write the next snapshot (Kafka's SnapshotGenerator). */
+struct quorum_generator {
+    bool writing;
+    bool disk_full;           /* the last write failed for lack of space */
+    int64_t requested_offset; /* end offset of the last snapshot requested from the owner */
+    int64_t new_bytes;        /* bytes delivered since the last snapshot */
+    int64_t last_snapshot_ms;
+    int64_t retry_at_ms;
+};
+
+#endif
