@@ -157,7 +157,7 @@ enum err env_fs_sync_dir(struct env_fs *fs, const char *path, struct err_text *t
 /* Makes all earlier writes and names on the file system of `file` durable (syncfs), including those
  * of closed files and other processes. Requires env_can_sync_all(). `file` must have been opened
  * before those writes; jobs may share it. After one failure, concurrent and later calls for the
- * same file system fail for the life of the process. */
+ * same file system fail until the process exits. */
 enum err env_fs_sync_all(struct env_fs *fs, struct env_file *file, struct err_text *text);
 /* Calls `each` for every entry but . and .. in byte order of names. */
 enum err env_fs_list(struct env_fs *fs, const char *path,

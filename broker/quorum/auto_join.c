@@ -16,17 +16,11 @@ static void send_update_voter(struct quorum *quorum, struct quorum_peer *leader)
     struct update_raft_voter_request request;
     struct update_raft_voter_request_listener listeners[QUORUM_ENDPOINTS_MAX];
     wire_defaults(&wire_update_raft_voter_request, &request);
-    for (int32_t i = 0; i < config->endpoint_count; i++) {
-        listeners[i].name = wire_str(config->endpoints[i].name);
-        listeners[i].host = wire_str(config->endpoints[i].host);
-        listeners[i].port = config->endpoints[i].port;
-    }
     request.cluster_id = wire_str(config->cluster_id);
     request.current_leader_epoch = quorum->election.epoch;
     request.voter_id = config->node_id;
     request.voter_directory_id = config->directory_id;
-    request.listeners.items = listeners;
-    request.listeners.count = config->endpoint_count;
+    QUORUM_PUT_LISTENERS(config, request.listeners, listeners);
     request.k_raft_version_feature.min_supported_version = QUORUM_KRAFT_VERSION_MIN;
     request.k_raft_version_feature.max_supported_version = QUORUM_KRAFT_VERSION_MAX;
     quorum_send(quorum, leader, WIRE_UPDATE_RAFT_VOTER, 0, 0, &request);
@@ -38,17 +32,11 @@ static void send_add_voter(struct quorum *quorum, struct quorum_peer *leader)
     struct add_raft_voter_request request;
     struct add_raft_voter_request_listener listeners[QUORUM_ENDPOINTS_MAX];
     wire_defaults(&wire_add_raft_voter_request, &request);
-    for (int32_t i = 0; i < config->endpoint_count; i++) {
-        listeners[i].name = wire_str(config->endpoints[i].name);
-        listeners[i].host = wire_str(config->endpoints[i].host);
-        listeners[i].port = config->endpoints[i].port;
-    }
     request.cluster_id = wire_str(config->cluster_id);
     request.timeout_ms = config->request_timeout_ms;
     request.voter_id = config->node_id;
     request.voter_directory_id = config->directory_id;
-    request.listeners.items = listeners;
-    request.listeners.count = config->endpoint_count;
+    QUORUM_PUT_LISTENERS(config, request.listeners, listeners);
     request.ack_when_committed = false; /* the commit may need this node's next Fetch */
     quorum_send(quorum, leader, WIRE_ADD_RAFT_VOTER, 1, 1, &request);
 }

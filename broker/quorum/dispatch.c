@@ -110,11 +110,20 @@ void quorum_reject_pending_votes(struct quorum *quorum)
     }
 }
 
+static void (*const handlers[])(struct quorum *quorum, struct quorum_pending *pending) = {
+    [WIRE_FETCH] = quorum_handle_fetch,
+    [WIRE_FETCH_SNAPSHOT] = quorum_handle_fetch_snapshot,
+    [WIRE_ADD_RAFT_VOTER] = quorum_handle_add_voter,
+    [WIRE_REMOVE_RAFT_VOTER] = quorum_handle_remove_voter,
+    [WIRE_UPDATE_RAFT_VOTER] = quorum_handle_update_voter,
+    [WIRE_VOTE] = quorum_handle_vote,
+    [WIRE_BEGIN_QUORUM_EPOCH] = quorum_handle_begin_epoch,
+    [WIRE_END_QUORUM_EPOCH] = quorum_handle_end_epoch,
+};
+
 bool quorum_handles(int16_t api_key)
 {
-    return api_key == WIRE_FETCH || api_key == WIRE_FETCH_SNAPSHOT ||
-           (api_key >= WIRE_VOTE && api_key <= WIRE_END_QUORUM_EPOCH) ||
-           (api_key >= WIRE_ADD_RAFT_VOTER && api_key <= WIRE_UPDATE_RAFT_VOTER);
+    return (size_t)api_key < sizeof handlers / sizeof handlers[0] && handlers[api_key] != NULL;
 }
 
 void quorum_submit(struct quorum *quorum, struct api_call *call)
@@ -126,32 +135,8 @@ void quorum_submit(struct quorum *quorum, struct api_call *call)
     list_init(&pending->node);
     call->waiting = pending;
     call->records = NULL;
-    switch (call->api_key) {
-    case WIRE_FETCH:
-        quorum_handle_fetch(quorum, pending);
-        break;
-    case WIRE_FETCH_SNAPSHOT:
-        quorum_handle_fetch_snapshot(quorum, pending);
-        break;
-    case WIRE_ADD_RAFT_VOTER:
-        quorum_handle_add_voter(quorum, pending);
-        break;
-    case WIRE_REMOVE_RAFT_VOTER:
-        quorum_handle_remove_voter(quorum, pending);
-        break;
-    case WIRE_UPDATE_RAFT_VOTER:
-        quorum_handle_update_voter(quorum, pending);
-        break;
-    case WIRE_VOTE:
-        quorum_handle_vote(quorum, pending);
-        break;
-    case WIRE_BEGIN_QUORUM_EPOCH:
-        quorum_handle_begin_epoch(quorum, pending);
-        break;
-    default:
-        ASSERT(call->api_key == WIRE_END_QUORUM_EPOCH);
-        quorum_handle_end_epoch(quorum, pending);
-    }
+    ASSERT(quorum_handles(call->api_key));
+    handlers[call->api_key](quorum, pending);
     quorum_poll(quorum);
 }
 

@@ -4,22 +4,6 @@
 
 #include "broker/quorum/snapshot.h"
 
-static enum err write_file(struct env_fs *fs, const char *path,
-                           const struct quorum_voter_set *voters, int64_t now_ms,
-                           struct err_text *text)
-{
-    struct snapshot_writer w = {.text = text};
-    enum err e = snapshot_writer_open(&w, fs, path, 0, now_ms);
-    if (e == ERR_NONE) {
-        e = snapshot_writer_header(&w, now_ms, QUORUM_KRAFT_VERSION_MAX, voters);
-    }
-    if (e == ERR_NONE) {
-        e = snapshot_writer_finish(&w);
-    }
-    snapshot_writer_close(&w);
-    return e;
-}
-
 enum err quorum_format(struct env_fs *fs, const char *dir, const struct quorum_voter_set *voters,
                        int64_t now_ms, struct err_text *text)
 {
@@ -32,7 +16,12 @@ enum err quorum_format(struct env_fs *fs, const char *dir, const struct quorum_v
     snprintf(part.path, sizeof part.path, "%.1080s.part", path.path);
     enum err e = env_fs_mkdir(fs, log_dir.path, text);
     if (e == ERR_EXISTS || e == ERR_NONE) {
-        e = write_file(fs, part.path, voters, now_ms, text);
+        struct snapshot_content content = {.now_ms = now_ms,
+                                           .version = QUORUM_KRAFT_VERSION_MAX,
+                                           .voters = *voters,
+                                           .source.timestamp_ms = now_ms};
+        int64_t size_bytes = 0;
+        e = snapshot_write(fs, part.path, &content, &size_bytes, text);
     }
     if (e == ERR_NONE) {
         e = snapshot_publish(fs, part.path, path.path, log_dir.path, text);

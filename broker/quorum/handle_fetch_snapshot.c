@@ -155,7 +155,7 @@ void quorum_handle_fetch_snapshot(struct quorum *quorum, struct quorum_pending *
                                     requested->snapshot_id.epoch};
     pending->epoch = requested->current_leader_epoch;
     int16_t error = quorum_validate_leader_epoch(quorum, requested->current_leader_epoch);
-    const struct quorum_snapshot *snapshot = quorum_snapshot_find(quorum, id);
+    struct quorum_snapshot *snapshot = quorum_snapshot_find(quorum, id);
     if (error == KAFKA_NONE && snapshot == NULL) {
         error = KAFKA_SNAPSHOT_NOT_FOUND;
     } else if (error == KAFKA_NONE &&
@@ -176,6 +176,6 @@ void quorum_handle_fetch_snapshot(struct quorum *quorum, struct quorum_pending *
     partition->snapshot_id.epoch = id.epoch;
     partition->size = snapshot->size_bytes;
     partition->position = requested->position;
-    quorum_snapshot_pin(quorum, id);
+    snapshot->pinned_until_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
     begin_read(pending, snapshot, requested->position, request->max_bytes);
 }

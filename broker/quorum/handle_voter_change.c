@@ -226,7 +226,7 @@ void quorum_on_api_versions_failed(struct quorum *quorum, struct quorum_peer *pe
     }
 }
 
-static bool caught_up(const struct quorum *quorum, const struct quorum_voter *voter)
+static bool caught_up(struct quorum *quorum, const struct quorum_voter *voter)
 {
     const struct quorum_observer *observer =
         quorum_find_observer(quorum, voter->id, &voter->directory_id);

@@ -259,21 +259,13 @@ static void send_begin_epoch(struct quorum *quorum, struct quorum_peer *peer)
     struct begin_quorum_epoch_request_topic topic = {
         .topic_name = wire_str(QUORUM_TOPIC), .partitions = {.items = &partition, .count = 1}};
     struct begin_quorum_epoch_request_leader_endpoint endpoints[QUORUM_ENDPOINTS_MAX];
-    int32_t endpoint_count = quorum->config.endpoint_count;
-    for (int32_t i = 0; i < endpoint_count; i++) {
-        const struct quorum_endpoint *own = &quorum->config.endpoints[i];
-        endpoints[i].name = wire_str(own->name);
-        endpoints[i].host = wire_str(own->host);
-        endpoints[i].port = own->port;
-    }
     struct begin_quorum_epoch_request request;
     wire_defaults(&wire_begin_quorum_epoch_request, &request);
     request.cluster_id = wire_str(quorum->config.cluster_id);
     request.voter_id = peer->voter.id;
     request.topics.items = &topic;
     request.topics.count = 1;
-    request.leader_endpoints.items = endpoints;
-    request.leader_endpoints.count = endpoint_count;
+    QUORUM_PUT_LISTENERS(&quorum->config, request.leader_endpoints, endpoints);
     quorum_send(quorum, peer, WIRE_BEGIN_QUORUM_EPOCH, 0, 1, &request);
 }
 

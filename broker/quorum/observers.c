@@ -44,11 +44,11 @@ void quorum_expire_observers(struct quorum *quorum)
     }
 }
 
-const struct quorum_observer *quorum_find_observer(const struct quorum *quorum, int32_t id,
-                                                   const struct uuid *directory_id)
+struct quorum_observer *quorum_find_observer(struct quorum *quorum, int32_t id,
+                                             const struct uuid *directory_id)
 {
     for (int32_t i = 0; i < quorum->leader.observer_count; i++) {
-        const struct quorum_observer *observer = &quorum->leader.observers[i];
+        struct quorum_observer *observer = &quorum->leader.observers[i];
         if (observer->id == id && uuid_equal(&observer->progress.directory_id, directory_id)) {
             return observer;
         }
@@ -79,12 +79,7 @@ void quorum_on_observer_fetch(struct quorum *quorum, int32_t id, int64_t offset,
         return; /* anonymous fetchers are not tracked */
     }
     quorum_expire_observers(quorum);
-    struct quorum_observer *observer = NULL;
-    for (int32_t i = 0; i < quorum->leader.observer_count && observer == NULL; i++) {
-        bool matches = quorum->leader.observers[i].id == id &&
-                       uuid_equal(&quorum->leader.observers[i].progress.directory_id, directory_id);
-        observer = matches ? &quorum->leader.observers[i] : NULL;
-    }
+    struct quorum_observer *observer = quorum_find_observer(quorum, id, directory_id);
     if (observer == NULL) {
         observer = allocate_observer(quorum);
         *observer = (struct quorum_observer){.id = id, .progress = quorum_unknown_progress};

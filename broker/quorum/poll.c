@@ -48,14 +48,8 @@ static void deadline_passed(struct quorum *quorum)
     case QUORUM_UNATTACHED:
     case QUORUM_VOTED:
     case QUORUM_CANDIDATE:
-        quorum_become_prospective(quorum);
-        break;
     case QUORUM_RESIGNED:
-        if (quorum_has_remote_voters(quorum)) {
-            quorum_become_prospective(quorum);
-        } else {
-            quorum_become_sole_leader(quorum);
-        }
+        quorum_become_prospective(quorum); /* a single voter becomes leader instead */
         break;
     case QUORUM_PROSPECTIVE:
         prospective_timed_out(quorum);

@@ -224,18 +224,6 @@ enum quorum_role quorum_role(const struct quorum *quorum)
     return quorum->role;
 }
 
-const char *quorum_role_name(enum quorum_role role)
-{
-    static const char *const names[] = {
-        [QUORUM_OPENING] = "opening",     [QUORUM_UNATTACHED] = "unattached",
-        [QUORUM_VOTED] = "voted",         [QUORUM_PROSPECTIVE] = "prospective",
-        [QUORUM_CANDIDATE] = "candidate", [QUORUM_LEADER] = "leader",
-        [QUORUM_FOLLOWER] = "follower",   [QUORUM_RESIGNED] = "resigned",
-    };
-    ASSERT((size_t)role < sizeof names / sizeof names[0]);
-    return names[role];
-}
-
 int32_t quorum_epoch(const struct quorum *quorum)
 {
     return quorum->election.epoch;

@@ -280,7 +280,6 @@ enum err quorum_format(struct env_fs *fs, const char *dir, const struct quorum_v
                        int64_t now_ms, struct err_text *text);
 
 enum quorum_role quorum_role(const struct quorum *quorum);
-const char *quorum_role_name(enum quorum_role role);
 int32_t quorum_epoch(const struct quorum *quorum);
 int32_t quorum_leader(const struct quorum *quorum);         /* -1 if unknown */
 int64_t quorum_high_watermark(const struct quorum *quorum); /* -1 if unknown */

@@ -219,8 +219,8 @@ void quorum_on_observer_fetch(struct quorum *quorum, int32_t id, int64_t offset,
 void quorum_expire_observers(struct quorum *quorum);
 void quorum_remove_observer(struct quorum *quorum, const struct quorum_observer *observer);
 /* Returns NULL if the replica is not a known observer. */
-const struct quorum_observer *quorum_find_observer(const struct quorum *quorum, int32_t id,
-                                                   const struct uuid *directory_id);
+struct quorum_observer *quorum_find_observer(struct quorum *quorum, int32_t id,
+                                             const struct uuid *directory_id);
 
 /* Allocates a zeroed job of `size` bytes that begins with a struct quorum_task. It is freed
  * automatically after `finished`. */
@@ -234,10 +234,8 @@ void quorum_schedule_retention(struct quorum *quorum);
 /* NULL if none */
 const struct quorum_snapshot *quorum_snapshot_newest(const struct quorum *quorum);
 const struct quorum_snapshot *quorum_snapshot_oldest(const struct quorum *quorum);
-const struct quorum_snapshot *quorum_snapshot_find(const struct quorum *quorum,
-                                                   struct quorum_snapshot_id id);
-/* Protects a snapshot from retention for one fetch timeout, because a replica is downloading it. */
-void quorum_snapshot_pin(struct quorum *quorum, struct quorum_snapshot_id id);
+struct quorum_snapshot *quorum_snapshot_find(const struct quorum *quorum,
+                                             struct quorum_snapshot_id id);
 void quorum_snapshot_add(struct quorum *quorum, const struct quorum_snapshot *snapshot);
 /* Registers a downloaded snapshot. If it is ahead of the log, it replaces the log. */
 void quorum_snapshot_install(struct quorum *quorum, const struct quorum_snapshot *snapshot,

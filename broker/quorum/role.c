@@ -190,7 +190,7 @@ void quorum_become_prospective(struct quorum *quorum)
         return;
     }
     if (!quorum_has_remote_voters(quorum)) {
-        quorum_become_sole_leader(quorum); /* all other voters have been removed */
+        quorum_become_sole_leader(quorum);
         return;
     }
     enter_role(quorum, QUORUM_PROSPECTIVE);

@@ -39,27 +39,16 @@ enum err snapshot_read_header(struct env_fs *fs, const char *path, struct quorum
 enum err snapshot_publish(struct env_fs *fs, const char *part, const char *path, const char *dir,
                           struct err_text *text);
 
-/* Zero-initialize the writer and set `text`. Then call open, header, put (once per record) and
- * finish. Always call close, even after an error. */
-struct snapshot_writer {
-    struct err_text *text;
-    struct env_fs *fs;
-    struct env_file *file;
-    int32_t epoch;        /* leader epoch of the written batches */
-    int64_t timestamp_ms; /* timestamp of the written records */
-    int64_t next_offset;
-    int64_t at; /* bytes written */
-    struct batch_builder builder;
-    struct bytes out;
+struct snapshot_content {
+    int32_t epoch;   /* leader epoch of the written batches */
+    int64_t now_ms;  /* Unix time, used as the records' timestamp */
+    int16_t version; /* kraft.version; at 0 the voters are omitted */
+    struct quorum_voter_set voters;
+    struct quorum_snapshot_source source; /* without `write`, there are no metadata records */
 };
 
-enum err snapshot_writer_open(struct snapshot_writer *w, struct env_fs *fs, const char *path,
-                              int32_t epoch, int64_t timestamp_ms);
-/* Writes the header batch. `version` is the kraft.version; at 0 the voters are omitted. */
-enum err snapshot_writer_header(struct snapshot_writer *w, int64_t contained_timestamp_ms,
-                                int16_t version, const struct quorum_voter_set *voters);
-enum err snapshot_writer_put(void *ctx, const void *record, size_t size_bytes);
-enum err snapshot_writer_finish(struct snapshot_writer *w); /* writes the footer and fsyncs */
-void snapshot_writer_close(struct snapshot_writer *w);
+/* Writes and fsyncs a snapshot file, and outputs its size. An error can leave a partial file. */
+enum err snapshot_write(struct env_fs *fs, const char *path, const struct snapshot_content *content,
+                        int64_t *size_bytes, struct err_text *text);
 
 #endif

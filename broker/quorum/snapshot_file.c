@@ -263,16 +263,17 @@ enum err snapshot_read_header(struct env_fs *fs, const char *path, struct quorum
     return e;
 }
 
-enum err snapshot_writer_open(struct snapshot_writer *w, struct env_fs *fs, const char *path,
-                              int32_t epoch, int64_t timestamp_ms)
-{
-    w->fs = fs;
-    w->epoch = epoch;
-    w->timestamp_ms = timestamp_ms;
-    batch_builder_init(&w->builder);
-    return env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &w->file,
-                       w->text);
-}
+struct snapshot_writer {
+    struct err_text *text;
+    struct env_fs *fs;
+    struct env_file *file;
+    int32_t epoch;        /* leader epoch of the written batches */
+    int64_t timestamp_ms; /* timestamp of the written records */
+    int64_t next_offset;
+    int64_t at; /* bytes written */
+    struct batch_builder builder;
+    struct bytes out;
+};
 
 static enum err flush(struct snapshot_writer *w, uint16_t flags)
 {
@@ -294,22 +295,21 @@ static enum err flush(struct snapshot_writer *w, uint16_t flags)
     return e;
 }
 
-enum err snapshot_writer_header(struct snapshot_writer *w, int64_t contained_timestamp_ms,
-                                int16_t version, const struct quorum_voter_set *voters)
+static enum err write_header(struct snapshot_writer *w, const struct snapshot_content *content)
 {
     struct wire_out value = {0};
     wire_put_i16(&value, 0);
-    wire_put_i64(&value, contained_timestamp_ms);
+    wire_put_i64(&value, content->source.timestamp_ms);
     wire_put_uvarint(&value, 0);
     quorum_batch_add_control(&w->builder, w->timestamp_ms, CONTROL_SNAPSHOT_HEADER, &value);
-    if (version > 0) {
-        ASSERT(voters != NULL);
-        quorum_batch_add_voters(&w->builder, w->timestamp_ms, version, voters);
+    if (content->version > 0) {
+        ASSERT(content->voters.count > 0);
+        quorum_batch_add_voters(&w->builder, w->timestamp_ms, content->version, &content->voters);
     }
     return flush(w, BATCH_CONTROL);
 }
 
-enum err snapshot_writer_put(void *ctx, const void *record, size_t size_bytes)
+static enum err write_record(void *ctx, const void *record, size_t size_bytes)
 {
     struct snapshot_writer *w = ctx;
     enum err e = ERR_NONE;
@@ -325,7 +325,7 @@ enum err snapshot_writer_put(void *ctx, const void *record, size_t size_bytes)
     return e;
 }
 
-enum err snapshot_writer_finish(struct snapshot_writer *w)
+static enum err write_footer_and_sync(struct snapshot_writer *w)
 {
     struct wire_out value = {0};
     enum err e = flush(w, 0);
@@ -338,12 +338,28 @@ enum err snapshot_writer_finish(struct snapshot_writer *w)
     return e == ERR_NONE ? env_fs_sync_data(w->fs, w->file, w->text) : e;
 }
 
-void snapshot_writer_close(struct snapshot_writer *w)
+enum err snapshot_write(struct env_fs *fs, const char *path, const struct snapshot_content *content,
+                        int64_t *size_bytes, struct err_text *text)
 {
-    env_file_unref(w->file);
-    w->file = NULL;
-    batch_builder_free(&w->builder);
-    bytes_free(&w->out);
+    struct snapshot_writer w = {
+        .text = text, .fs = fs, .epoch = content->epoch, .timestamp_ms = content->now_ms};
+    batch_builder_init(&w.builder);
+    enum err e =
+        env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &w.file, text);
+    if (e == ERR_NONE) {
+        e = write_header(&w, content);
+    }
+    if (e == ERR_NONE && content->source.write != NULL) {
+        e = content->source.write(content->source.state, write_record, &w);
+    }
+    if (e == ERR_NONE) {
+        e = write_footer_and_sync(&w);
+    }
+    *size_bytes = w.at;
+    env_file_unref(w.file);
+    batch_builder_free(&w.builder);
+    bytes_free(&w.out);
+    return e;
 }
 
 enum err snapshot_publish(struct env_fs *fs, const char *part, const char *path, const char *dir,

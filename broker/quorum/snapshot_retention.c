@@ -27,11 +27,11 @@ const struct quorum_snapshot *quorum_snapshot_oldest(const struct quorum *quorum
     return quorum->snapshots.count == 0 ? NULL : &quorum->snapshots.items[0];
 }
 
-const struct quorum_snapshot *quorum_snapshot_find(const struct quorum *quorum,
-                                                   struct quorum_snapshot_id id)
+struct quorum_snapshot *quorum_snapshot_find(const struct quorum *quorum,
+                                             struct quorum_snapshot_id id)
 {
     for (size_t i = 0; i < quorum->snapshots.count; i++) {
-        const struct quorum_snapshot *snapshot = &quorum->snapshots.items[i];
+        struct quorum_snapshot *snapshot = &quorum->snapshots.items[i];
         if (snapshot->id.end_offset == id.end_offset && snapshot->id.epoch == id.epoch) {
             return snapshot;
         }
@@ -39,9 +39,12 @@ const struct quorum_snapshot *quorum_snapshot_find(const struct quorum *quorum,
     return NULL;
 }
 
-/* Keeps the array sorted by end offset. */
+/* Keeps the array sorted by end offset. Ignores a snapshot that is already listed. */
 static void insert_snapshot(struct quorum *quorum, const struct quorum_snapshot *snapshot)
 {
+    if (quorum_snapshot_find(quorum, snapshot->id) != NULL) {
+        return;
+    }
     (void)MEM_PUSH(quorum->snapshots.items, quorum->snapshots.count, quorum->snapshots.capacity);
     size_t at = quorum->snapshots.count - 1;
     for (; at > 0 && quorum->snapshots.items[at - 1].id.end_offset > snapshot->id.end_offset;
@@ -210,16 +213,6 @@ static void apply_retention(struct quorum *quorum)
     }
 }
 
-void quorum_snapshot_pin(struct quorum *quorum, struct quorum_snapshot_id id)
-{
-    for (size_t i = 0; i < quorum->snapshots.count; i++) {
-        struct quorum_snapshot *snapshot = &quorum->snapshots.items[i];
-        if (snapshot->id.end_offset == id.end_offset && snapshot->id.epoch == id.epoch) {
-            snapshot->pinned_until_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
-        }
-    }
-}
-
 static void on_retention_timer(struct env_timer *timer)
 {
     struct quorum *quorum = CONTAINER_OF(timer, struct quorum, snapshots.retention_timer);
@@ -270,9 +263,7 @@ static void truncate_to_snapshot(struct quorum *quorum, struct quorum_snapshot_i
 
 void quorum_snapshot_add(struct quorum *quorum, const struct quorum_snapshot *snapshot)
 {
-    if (quorum_snapshot_find(quorum, snapshot->id) == NULL) {
-        insert_snapshot(quorum, snapshot);
-    }
+    insert_snapshot(quorum, snapshot);
     /* The log start offset may have passed the snapshot while it was being written. */
     remove_oldest(quorum, count_snapshots_below(quorum, log_start(quorum->log)));
     apply_retention(quorum);
@@ -295,9 +286,7 @@ static bool load_snapshot_voters(struct quorum *quorum, int64_t end_offset, cons
 void quorum_snapshot_install(struct quorum *quorum, const struct quorum_snapshot *snapshot,
                              const struct buf *head)
 {
-    if (quorum_snapshot_find(quorum, snapshot->id) == NULL) {
-        insert_snapshot(quorum, snapshot);
-    }
+    insert_snapshot(quorum, snapshot);
     if (!ahead_of_log(quorum, snapshot->id) ||
         quorum->listener.next_offset >= snapshot->id.end_offset) {
         return;

@@ -19,34 +19,13 @@ enum {
 
 struct write_job {
     struct quorum_task task;
-    struct quorum_snapshot_source source;
+    struct snapshot_content content;
     struct quorum_snapshot snapshot;
-    int64_t now_ms; /* Unix time */
-    int64_t since_bytes;
-    int16_t version; /* kraft.version at the snapshot's end offset */
-    struct quorum_voter_set voters;
+    int64_t new_bytes; /* restored to the generator if the disk is full */
     struct snapshot_path path;
     struct snapshot_path part;
     struct snapshot_path dir;
 };
-
-static enum err write_file(struct write_job *job, struct env_fs *fs)
-{
-    struct snapshot_writer w = {.text = &job->task.text};
-    enum err e = snapshot_writer_open(&w, fs, job->part.path, job->snapshot.id.epoch, job->now_ms);
-    if (e == ERR_NONE) {
-        e = snapshot_writer_header(&w, job->source.timestamp_ms, job->version, &job->voters);
-    }
-    if (e == ERR_NONE) {
-        e = job->source.write(job->source.state, snapshot_writer_put, &w);
-    }
-    if (e == ERR_NONE) {
-        e = snapshot_writer_finish(&w);
-    }
-    job->snapshot.size_bytes = w.at;
-    snapshot_writer_close(&w);
-    return e;
-}
 
 /* Keeps snapshots from using up the disk space that is reserved for the metadata log. */
 static enum err check_free_space(struct write_job *job, struct env_fs *fs)
@@ -70,7 +49,7 @@ static enum err write_run(struct quorum_task *task, struct env_fs *fs)
     if (e != ERR_NONE) {
         return e;
     }
-    e = write_file(job, fs);
+    e = snapshot_write(fs, job->part.path, &job->content, &job->snapshot.size_bytes, &task->text);
     if (e == ERR_NONE) {
         return snapshot_publish(fs, job->part.path, job->path.path, job->dir.path, &task->text);
     }
@@ -104,7 +83,7 @@ static void write_finished(struct quorum_task *task)
                 task->text.text);
         }
         quorum->generator.disk_full = true;
-        quorum->generator.new_bytes += job->since_bytes;
+        quorum->generator.new_bytes += job->new_bytes;
         quorum->generator.retry_at_ms = env_now_ms(quorum->env) + FULL_RETRY_MS;
         return;
     }
@@ -125,7 +104,7 @@ static void write_finished(struct quorum_task *task)
 static void write_release(struct quorum_task *task)
 {
     struct write_job *job = CONTAINER_OF(task, struct write_job, task);
-    job->source.release(job->source.state);
+    job->content.source.release(job->content.source.state);
 }
 
 static bool may_write(const struct quorum *quorum)
@@ -160,19 +139,21 @@ void quorum_snapshot(struct quorum *quorum, const struct quorum_snapshot_source 
     ASSERT(!quorum->generator.writing && !quorum->load.active && quorum->listener.next_offset > 0);
     ASSERT(source->write != NULL && source->release != NULL);
     struct write_job *job = quorum_task_new(quorum, sizeof *job);
-    job->source = *source;
+    job->content.source = *source;
     job->snapshot.id.end_offset = quorum->listener.next_offset;
     job->snapshot.id.epoch = log_epoch_at(quorum->log, quorum->listener.next_offset - 1);
     job->snapshot.timestamp_ms = source->timestamp_ms;
     ASSERT(job->snapshot.id.epoch >= 0);
-    job->now_ms = env_wall_ms(quorum->env);
-    job->since_bytes = quorum->generator.new_bytes;
+    job->content.epoch = job->snapshot.id.epoch;
+    job->content.now_ms = env_wall_ms(quorum->env);
+    job->new_bytes = quorum->generator.new_bytes;
     const struct quorum_voters_entry *voters =
         quorum_history_at(&quorum->history, quorum->listener.next_offset - 1);
-    job->version = quorum_history_version_at(&quorum->history, quorum->listener.next_offset - 1);
-    ASSERT(job->version == 0 || voters != NULL);
-    if (job->version > 0) {
-        job->voters = voters->set;
+    job->content.version =
+        quorum_history_version_at(&quorum->history, quorum->listener.next_offset - 1);
+    ASSERT(job->content.version == 0 || voters != NULL);
+    if (job->content.version > 0) {
+        job->content.voters = voters->set;
     }
     snapshot_path(quorum, job->snapshot.id, false, &job->path);
     snapshot_path(quorum, job->snapshot.id, true, &job->part);

@@ -29,6 +29,17 @@ void quorum_put_version(struct wire_out *value, int16_t version);
         }                                                                                          \
         good_;                                                                                     \
     })
+/* Sets a request's listener array to this node's listeners, using `storage` for the elements. */
+#define QUORUM_PUT_LISTENERS(config, array, storage)                                               \
+    do {                                                                                           \
+        (array).items = (storage);                                                                 \
+        (array).count = (config)->endpoint_count;                                                  \
+        for (int32_t i_ = 0; i_ < (array).count; i_++) {                                           \
+            (array).items[i_].name = wire_str((config)->endpoints[i_].name);                       \
+            (array).items[i_].host = wire_str((config)->endpoints[i_].host);                       \
+            (array).items[i_].port = (config)->endpoints[i_].port;                                 \
+        }                                                                                          \
+    } while (0)
 bool quorum_voter_add_listener(struct quorum_voter *voter, const char *listener,
                                struct wire_str name, struct wire_str host, int32_t port);
 enum err quorum_parse_voters(const char *listener, struct wire_bytes value,

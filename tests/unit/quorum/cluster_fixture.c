@@ -523,6 +523,18 @@ static bool reached_end(struct cluster *cluster)
     return cluster->committed_end >= wanted_end && cluster_is_caught_up(cluster);
 }
 
+static const char *role_name(enum quorum_role role)
+{
+    static const char *const names[] = {
+        [QUORUM_OPENING] = "opening",     [QUORUM_UNATTACHED] = "unattached",
+        [QUORUM_VOTED] = "voted",         [QUORUM_PROSPECTIVE] = "prospective",
+        [QUORUM_CANDIDATE] = "candidate", [QUORUM_LEADER] = "leader",
+        [QUORUM_FOLLOWER] = "follower",   [QUORUM_RESIGNED] = "resigned",
+    };
+    ASSERT((size_t)role < sizeof names / sizeof names[0]);
+    return names[role];
+}
+
 void cluster_expect_progress(struct cluster *cluster, int64_t for_ms)
 {
     int64_t until_us = sim_now_us(cluster->sim) + for_ms * 1000;
@@ -540,7 +552,7 @@ void cluster_expect_progress(struct cluster *cluster, int64_t for_ms)
         const struct member *member = &cluster->members[i];
         print_message("node %d: up %d role %s epoch %d leader %d hw %lld delivered %lld\n",
                       member->id, member->up,
-                      member->quorum ? quorum_role_name(quorum_role(member->quorum)) : "-",
+                      member->quorum ? role_name(quorum_role(member->quorum)) : "-",
                       member->quorum ? quorum_epoch(member->quorum) : -1,
                       member->quorum ? quorum_leader(member->quorum) : -1,
                       (long long)member->high_watermark, (long long)member->expected_offset);

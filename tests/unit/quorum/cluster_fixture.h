@@ -73,7 +73,7 @@ struct member {
     struct uuid lost_directory; /* directory ID before the wipe */
     int64_t lost_durable;
     struct env_job format_job;
-    struct env_lane *format_lane;
+    struct env_lane *format_queue;
 };
 
 struct cluster {

@@ -39,7 +39,7 @@ static void on_formatted(void *ctx, enum err error, const struct err_text *text)
 static void written(struct env_job *job)
 {
     struct member *member = CONTAINER_OF(job, struct member, format_job);
-    env_lane_close(member->env, member->format_lane);
+    env_lane_close(member->env, member->format_queue);
     log_dir_format(member->dir, &member->meta, on_formatted, member);
 }
 
@@ -54,8 +54,8 @@ void member_format(struct member *member, const struct log_dir_meta *meta)
     }
     member->meta.directory_id = uuid_from_number((uint64_t)(1000 + member->id));
     member->format_job = (struct env_job){.run = write_voters, .done = written};
-    member->format_lane = env_lane_open(member->env, ENV_WORKER_META);
-    env_job_submit(member->env, member->format_lane, &member->format_job);
+    member->format_queue = env_lane_open(member->env, ENV_WORKER_META);
+    env_job_submit(member->env, member->format_queue, &member->format_job);
 }
 
 static void on_response(struct api_call *call)
