@@ -1,9 +1,9 @@
-/* Appending as the leader: before, at and after the log. */
+/* Leader appends, and the list of appends that wait for their acknowledgement. */
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
 
-static bool refuse(struct replica_append *append, int16_t error, const char *message)
+static bool reject_append(struct replica_append *append, int16_t error, const char *message)
 {
     append->error = error;
     append->message = message;
@@ -11,9 +11,9 @@ static bool refuse(struct replica_append *append, int16_t error, const char *mes
     return true;
 }
 
-/* The list is kept by wait_offset so that completion looks only at its head; a duplicate of an
- * older batch is the rare one that does not belong at the end. */
-static void park(struct replica *replica, struct replica_append *append)
+/* Inserts the append in wait_offset order. The search starts at the tail, because only a duplicate
+ * of an older batch belongs anywhere else. */
+static void delay_append(struct replica *replica, struct replica_append *append)
 {
     struct list *before = &replica->appends;
     while (before->prev != &replica->appends) {
@@ -26,8 +26,8 @@ static void park(struct replica *replica, struct replica_append *append)
     list_push(before, &append->node);
 }
 
-/* KAFKA_NONE, or why this broker takes no appends. */
-static int16_t begin(struct replica *replica, struct replica_append *append)
+/* Initializes the result. Returns KAFKA_NONE if this broker can accept appends. */
+static int16_t init_append(struct replica *replica, struct replica_append *append)
 {
     ASSERT(append->done != NULL);
     list_init(&append->node);
@@ -43,15 +43,15 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
                     int16_t acks, struct replica_append *append)
 {
     ASSERT(acks >= -1 && acks <= 1);
-    int16_t error = begin(replica, append);
+    int16_t error = init_append(replica, append);
     if (error != KAFKA_NONE) {
-        return refuse(append, error, NULL);
+        return reject_append(append, error, NULL);
     }
     if (acks == -1 && standing_doubtful(replica)) {
-        return refuse(append, KAFKA_NOT_LEADER_OR_FOLLOWER, NULL);
+        return reject_append(append, KAFKA_NOT_LEADER_OR_FOLLOWER, NULL);
     }
     if (acks == -1 && replica->isr.count < replica_min_isr(replica)) {
-        return refuse(append, KAFKA_NOT_ENOUGH_REPLICAS, NULL);
+        return reject_append(append, KAFKA_NOT_ENOUGH_REPLICAS, NULL);
     }
     struct log_append_result result = {0};
     log_append_as_leader(replica->log, buf, offset, size, replica->leader_epoch, &result);
@@ -59,7 +59,7 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
         if (log_dir_full(replica->dir)) {
             heirs_want(replica);
         }
-        return refuse(append, result.error, result.message);
+        return reject_append(append, result.error, result.message);
     }
     append->base_offset = result.base_offset;
     append->log_append_time_ms = result.append_time_ms;
@@ -70,9 +70,9 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
     }
     append->wait_offset = result.last_offset + 1;
     append->wait_high_watermark = acks == -1;
-    park(replica, append);
+    delay_append(replica, append);
     if (result.duplicate) {
-        /* Perhaps long since on disk: look on the next turn, no log event may come for it. */
+        /* The original batch may already be on disk, so no log event would complete this append. */
         env_post(replica->all->env, &replica->news);
     }
     return false;
@@ -80,9 +80,9 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
 
 bool replica_append_nothing(struct replica *replica, struct replica_append *append)
 {
-    int16_t error = begin(replica, append);
+    int16_t error = init_append(replica, append);
     if (error != KAFKA_NONE) {
-        return refuse(append, error, NULL);
+        return reject_append(append, error, NULL);
     }
     append->base_offset = -1;
     append->leader_epoch = replica->leader_epoch;
@@ -91,7 +91,7 @@ bool replica_append_nothing(struct replica *replica, struct replica_append *appe
     if (replica_high_watermark(replica) >= append->wait_offset) {
         return true;
     }
-    park(replica, append);
+    delay_append(replica, append);
     return false;
 }
 
@@ -112,36 +112,37 @@ static bool is_unwritten(const struct replica_append *append)
     return append->wait_offset > log_end(append->replica->log);
 }
 
-static bool is_replicated(const struct replica_append *append)
+static bool awaits_replication(const struct replica_append *append)
 {
     return append->wait_high_watermark;
 }
 
-static void refuse_parked(struct replica *replica, bool (*which)(const struct replica_append *),
-                          int16_t error, const char *message)
+static void reject_delayed(struct replica *replica, bool (*matches)(const struct replica_append *),
+                           int16_t error, const char *message)
 {
-    struct list refused; /* first all, then the calls: a call may withdraw another */
-    list_init(&refused);
+    /* Collect the appends first, because one callback may cancel another append. */
+    struct list rejected;
+    list_init(&rejected);
     LIST_FOREACH(node, &replica->appends) {
-        if (which(CONTAINER_OF(node, struct replica_append, node))) {
+        if (matches(CONTAINER_OF(node, struct replica_append, node))) {
             list_remove(node);
-            list_push(&refused, node);
+            list_push(&rejected, node);
         }
     }
     struct list *node;
-    while ((node = list_pop(&refused)) != NULL) {
+    while ((node = list_pop(&rejected)) != NULL) {
         struct replica_append *append = CONTAINER_OF(node, struct replica_append, node);
-        (void)refuse(append, error, message);
+        (void)reject_append(append, error, message);
         append->done(append);
     }
 }
 
 void replica_refuse_unwritten(struct replica *replica)
 {
-    refuse_parked(replica, is_unwritten, KAFKA_KAFKA_STORAGE_ERROR, log_full_message);
+    reject_delayed(replica, is_unwritten, KAFKA_KAFKA_STORAGE_ERROR, log_full_message);
 }
 
 void replica_refuse_replicated(struct replica *replica)
 {
-    refuse_parked(replica, is_replicated, KAFKA_NOT_LEADER_OR_FOLLOWER, NULL);
+    reject_delayed(replica, awaits_replication, KAFKA_NOT_LEADER_OR_FOLLOWER, NULL);
 }

@@ -1,4 +1,4 @@
-/* What replicas are told to do: each topic's settings, ours where an operator says nothing. */
+/* Applies topic configs to replicas and supplies the default replication configs. */
 #include <string.h>
 
 #include "broker/replica/replica_internal.h"
@@ -14,13 +14,13 @@ void settings_take(struct replica *replica, const char *topic, struct shared_set
     throttle_take_settings(replica);
 }
 
-static void renew(struct replica *replica, struct shared_settings *shared)
+static void reload_config(struct replica *replica, struct shared_settings *shared)
 {
     settings_take(replica, replica->topic, shared);
     if (replica->state == REPLICA_ONLINE) {
         log_configure(replica->log, &replica->settings.log);
         if (replica->following.fetcher != NULL) {
-            follower_stop(replica); /* which end counts, and whose fetcher it is */
+            follower_stop(replica); /* A change of flush.messages selects another fetcher. */
             follower_start(replica);
         }
     }
@@ -33,7 +33,7 @@ void settings_renew(struct replicas *all, const struct image_topic *topic)
     for (int32_t i = 0; i < topic->partition_count; i++) {
         struct replica *replica = replicas_find(all, &topic->id, i);
         if (replica != NULL) {
-            renew(replica, &shared);
+            reload_config(replica, &shared);
         }
     }
 }
@@ -45,7 +45,7 @@ void replicas_reconfigure(struct replicas *all)
     struct replica *next;
     HASH_ITER(hh, all->by_key, replica, next)
     {
-        renew(replica, &shared);
+        reload_config(replica, &shared);
     }
 }
 

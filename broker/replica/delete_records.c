@@ -1,8 +1,8 @@
-/* Deleting a partition's oldest records on a client's word (KIP-107).
+/* DeleteRecords (KIP-107).
  *
- * The leader moves its log's start and tells its followers with the next answers to their fetches;
- * they move theirs and say so in the fetches after. Done is what every replica that is alive has
- * done: one that is not will hear of it when it is back, before it can lead. */
+ * The leader advances its log start offset and sends it in its Fetch responses. Followers advance
+ * their own and report it in their next fetch. The deletion is complete when all live replicas have
+ * done so. An offline replica receives the offset when it fetches again. */
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
@@ -16,7 +16,7 @@ int16_t replica_delete_records(struct replica *replica, int64_t *offset)
     if (replica->settings.log.compacted && !replica->settings.log.cleanup_delete) {
         return KAFKA_POLICY_VIOLATION;
     }
-    replica_clamp_mark(replica); /* a cut may have ended in this very moment */
+    replica_clamp_mark(replica); /* A truncation may just have completed. */
     if (*offset == REPLICA_HIGH_WATERMARK) {
         *offset = replica->high_watermark;
     }
@@ -25,7 +25,8 @@ int16_t replica_delete_records(struct replica *replica, int64_t *offset)
     }
     ASSERT(replica->leading && *offset <= log_end(replica->log));
     if (*offset > log_start(replica->log)) {
-        trace_info(env_trace(replica->all->env), "a client deletes the records of %s-%d below %lld",
+        trace_info(env_trace(replica->all->env),
+                   "%s-%d: deleting records below offset %lld for a DeleteRecords request",
                    replica->topic, replica->key.partition, (long long)*offset);
         log_advance_start(replica->log, *offset);
         env_post(replica->all->env, &replica->news);
@@ -33,7 +34,7 @@ int16_t replica_delete_records(struct replica *replica, int64_t *offset)
     return KAFKA_NONE;
 }
 
-static bool alive(const struct replica *replica, int32_t id)
+static bool is_broker_alive(const struct replica *replica, int32_t id)
 {
     const struct image *image = replica->all->image;
     const struct image_broker *broker = image != NULL ? image_broker(image, id) : NULL;
@@ -46,7 +47,7 @@ int64_t replica_low_watermark(const struct replica *replica)
     int64_t low = log_start(replica->log);
     for (int32_t i = 0; i < replica->followers.count; i++) {
         const struct follower *follower = &replica->followers.items[i];
-        if (follower->log_start < low && alive(replica, follower->id)) {
+        if (follower->log_start < low && is_broker_alive(replica, follower->id)) {
             low = follower->log_start;
         }
     }

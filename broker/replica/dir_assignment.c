@@ -1,35 +1,31 @@
-/* Where this broker's copy of a partition lies, and what metadata should say of that (KIP-858).
+/* Assigns replicas to log directories and keeps the metadata up to date with them (KIP-858).
  *
- * Happy path: metadata names one of our directories, or none yet -> the copy is opened there, or
- * where it already is, or in the least filled one -> what metadata does not say is listed as
- * misplaced, for the owner to tell the controller.
+ * Happy path: the log opens in the directory that already holds it, otherwise in the preferred or
+ * assigned one, otherwise in the one with the fewest partitions. If that differs from the metadata,
+ * the assignment is queued for the server to report to the controller.
  *
- * A COPY THAT CANNOT BE READ, while its directory is fine, is answered for with KAFKA_STORAGE_ERROR
- * and should be named "lost": the controller then takes this broker out of the ISR and lets another
- * lead. When another does, the damaged directory is set aside, and the copy begins anew, empty, as
- * a follower. The last one of an ISR stays as it is, for nobody else has what it has: opened again
- * (with every batch checked) and found whole, it is named again; or an operator lets the partition
- * begin anew by an unclean election.
- *
- * A COPY THAT MAY LIE IN A DIRECTORY THAT IS OFFLINE is never begun elsewhere: it would be an empty
- * one that is taken for the one that metadata means. */
+ * Failure modes:
+ * - An unreadable replica in a healthy directory returns KAFKA_STORAGE_ERROR and is reported as
+ *   DIRECTORY_LOST, so the controller removes it from the ISR. Once another broker leads, the
+ *   damaged files are renamed to "-stray" and the replica restarts as an empty follower.
+ * - The last ISR member is left untouched, because no other replica has all its data. It returns if
+ *   a later open verifies every batch, or restarts empty after an unclean election.
+ * - A replica that may be in an offline directory is not recreated elsewhere, because the
+ *   controller would mistake the empty log for the original. */
 #include <string.h>
 
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-static bool is_number(const struct uuid *directory, uint64_t number)
+static bool is_reserved_id(const struct uuid *directory, uint64_t number)
 {
     struct uuid id = uuid_from_number(number);
     return uuid_equal(directory, &id);
 }
 
-/* ---- choosing ----------------------------------------------------------------------------------
- */
-
-/* The directory with the fewest partitions takes the next one. NULL: all have failed. */
-static struct log_dir *least_filled(const struct replicas *all)
+/* Returns the online log directory with the fewest partitions, or NULL if all have failed. */
+static struct log_dir *least_loaded_dir(const struct replicas *all)
 {
     struct log_dir *best = NULL;
     for (int i = 0; i < all->dir_count; i++) {
@@ -51,7 +47,7 @@ static bool any_offline(const struct replicas *all)
     return false;
 }
 
-static struct wish *wish_for(const struct replicas *all, const struct replica_key *key)
+static struct wish *find_preference(const struct replicas *all, const struct replica_key *key)
 {
     struct wish *wish = NULL;
     HASH_FIND(hh, all->wishes, key, sizeof *key, wish);
@@ -71,7 +67,7 @@ void replicas_wish(struct replicas *all, const struct uuid *topic_id, int32_t pa
                    struct log_dir *dir)
 {
     struct replica_key key = key_of(topic_id, partition);
-    struct wish *wish = wish_for(all, &key);
+    struct wish *wish = find_preference(all, &key);
     if (wish == NULL) {
         wish = mem_zalloc(sizeof *wish);
         wish->key = key;
@@ -80,7 +76,7 @@ void replicas_wish(struct replicas *all, const struct uuid *topic_id, int32_t pa
     wish->dir = dir;
 }
 
-static void forget(struct replicas *all, struct wish *wish)
+static void remove_preference(struct replicas *all, struct wish *wish)
 {
     HASH_DEL(all->wishes, wish);
     mem_free(wish);
@@ -89,9 +85,9 @@ static void forget(struct replicas *all, struct wish *wish)
 void place_forget(struct replicas *all, const struct uuid *topic_id, int32_t partition)
 {
     struct replica_key key = key_of(topic_id, partition);
-    struct wish *wish = wish_for(all, &key);
+    struct wish *wish = find_preference(all, &key);
     if (wish != NULL) {
-        forget(all, wish);
+        remove_preference(all, wish);
     }
 }
 
@@ -101,14 +97,14 @@ void places_forget(struct replicas *all)
     struct wish *next = NULL;
     HASH_ITER(hh, all->wishes, wish, next)
     {
-        forget(all, wish);
+        remove_preference(all, wish);
     }
 }
 
-/* Where an operator wants it, else `other`. */
-static struct log_dir *wished_or(const struct replica *replica, struct log_dir *other)
+/* Returns the operator's preferred log directory if it is online, and `fallback` otherwise. */
+static struct log_dir *preferred_dir_or(const struct replica *replica, struct log_dir *other)
 {
-    const struct wish *wish = wish_for(replica->all, &replica->key);
+    const struct wish *wish = find_preference(replica->all, &replica->key);
     return wish != NULL && !log_dir_failed(wish->dir) ? wish->dir : other;
 }
 
@@ -122,14 +118,14 @@ static struct log_dir *online_by_id(const struct replicas *all, const struct uui
     return NULL;
 }
 
-/* The directory that holds it already, whatever metadata says: `named` if it does. */
-static struct log_dir *holder(const struct replica *replica, struct log_dir *named)
+/* Returns a log directory that already holds the partition, preferring `assigned`, or NULL. */
+static struct log_dir *find_existing_dir(const struct replica *replica, struct log_dir *assigned)
 {
     const struct replicas *all = replica->all;
     struct log_dir *found = NULL;
     for (int i = 0; i < all->dir_count; i++) {
         struct log_dir *dir = all->dirs[i];
-        if (!log_dir_failed(dir) && (found == NULL || dir == named) &&
+        if (!log_dir_failed(dir) && (found == NULL || dir == assigned) &&
             log_dir_holds(dir, replica->topic, replica->key.partition, &replica->key.topic_id)) {
             found = dir;
         }
@@ -137,48 +133,48 @@ static struct log_dir *holder(const struct replica *replica, struct log_dir *nam
     return found;
 }
 
-static bool is_unplaced(const struct uuid *named)
+static bool is_unassigned(const struct uuid *assigned)
 {
-    return is_number(named, DIRECTORY_UNASSIGNED) || is_number(named, DIRECTORY_MIGRATING);
+    return is_reserved_id(assigned, DIRECTORY_UNASSIGNED) ||
+           is_reserved_id(assigned, DIRECTORY_MIGRATING);
 }
 
-/* Metadata takes this broker to have what was acknowledged (in the ISR, eligible: KIP-966), or to
- * lack the least. */
-static bool relied_upon(const struct replica *replica, const struct image_partition *partition)
+/* Returns true if the controller relies on this replica's data: it is in the ISR or the ELR
+ * (KIP-966), or in the last known ELR of a leaderless partition. */
+static bool is_relied_upon(const struct replica *replica, const struct image_partition *partition)
 {
-    int32_t us = replica->all->config.broker_id;
+    int32_t local_id = replica->all->config.broker_id;
     bool new = partition->leader_epoch == 0 && partition->partition_epoch == 0;
-    return !new && (ids_hold(partition->isr, us) || ids_hold(partition->elr, us) ||
-                    (partition->leader < 0 && ids_hold(partition->last_known_elr, us)));
+    return !new && (ids_hold(partition->isr, local_id) || ids_hold(partition->elr, local_id) ||
+                    (partition->leader < 0 && ids_hold(partition->last_known_elr, local_id)));
 }
 
-/* NULL, with words: nowhere for now. `anew`: it may begin with nothing. */
-static struct log_dir *find_place(const struct replica *replica,
+/* Chooses the log directory. Returns NULL and sets *reason if the replica must stay offline. */
+static struct log_dir *choose_dir(const struct replica *replica,
                                   const struct image_partition *partition, bool anew,
                                   const char **why)
 {
     const struct replicas *all = replica->all;
-    const struct uuid *named = &replica->named;
-    struct log_dir *by_name = online_by_id(all, named);
-    struct log_dir *held = holder(replica, by_name);
-    if (held != NULL || by_name != NULL) {
-        return held != NULL ? held : wished_or(replica, by_name);
+    const struct uuid *assigned = &replica->named;
+    struct log_dir *assigned_dir = online_by_id(all, assigned);
+    struct log_dir *existing = find_existing_dir(replica, assigned_dir);
+    if (existing != NULL || assigned_dir != NULL) {
+        return existing != NULL ? existing : preferred_dir_or(replica, assigned_dir);
     }
-    bool lost = is_number(named, DIRECTORY_LOST);
-    bool relied = !anew && relied_upon(replica, partition);
-    if (any_offline(all) && (lost || is_unplaced(named) ? relied : !anew)) {
-        *why = "it may lie in a log directory that is offline: repair that and restart, or move "
-               "the partition to other brokers";
+    bool lost = is_reserved_id(assigned, DIRECTORY_LOST);
+    bool relied = !anew && is_relied_upon(replica, partition);
+    if (any_offline(all) && (lost || is_unassigned(assigned) ? relied : !anew)) {
+        *why = "its data may be in an offline log directory; repair the directory and restart, or "
+               "reassign the partition to other brokers";
         return NULL;
     }
     if (lost && relied && partition->replicas.count > 1) {
-        *why = "its directory is gone, and no other replica is known to have all that it had: put "
-               "its files back and restart, or let another begin without them by an unclean "
-               "election";
+        *why = "its directory is missing and no other replica is known to have all its records; "
+               "restore the files and restart, or accept data loss with an unclean leader election";
         return NULL;
     }
     *why = "every log directory is offline";
-    return wished_or(replica, least_filled(all));
+    return preferred_dir_or(replica, least_loaded_dir(all));
 }
 
 static void stay_offline(struct replica *replica, const char *why)
@@ -192,8 +188,8 @@ static void stay_offline(struct replica *replica, const char *why)
     replica->dir = NULL;
 }
 
-/* Once nobody else's log has its name there. */
-static void open_there(struct replica *replica)
+/* Opens the log as soon as no deleted partition uses its directory name. */
+static void open_when_name_free(struct replica *replica)
 {
     if (replica_name_taken(replica)) {
         replica_await_name(replica);
@@ -206,7 +202,7 @@ void replica_place(struct replica *replica, const struct image_partition *partit
 {
     const char *why = NULL;
     ASSERT(replica->log == NULL);
-    struct log_dir *dir = find_place(replica, partition, anew, &why);
+    struct log_dir *dir = choose_dir(replica, partition, anew, &why);
     if (dir == NULL) {
         stay_offline(replica, why);
         place_changed(replica);
@@ -216,17 +212,14 @@ void replica_place(struct replica *replica, const struct image_partition *partit
     replica->dir = dir;
     replica->state = REPLICA_OPENING;
     place_changed(replica);
-    replica->settings.log.verify = is_number(&replica->named, DIRECTORY_LOST);
+    replica->settings.log.verify = is_reserved_id(&replica->named, DIRECTORY_LOST);
     replica->all->opening++;
-    open_there(replica);
+    open_when_name_free(replica);
 }
 
-/* ---- what metadata should say -------------------------------------------------------------------
- */
-
-/* The only one that is offline: what may be there can be read once it is repaired, and what was
- * never written is found to be empty then. Of several nobody knows which it was. */
-static struct uuid out_of_reach(const struct replicas *all)
+/* Returns the ID of the only offline log directory, so that the replica is looked for there after a
+ * repair. Returns DIRECTORY_LOST if that directory cannot be identified. */
+static struct uuid offline_dir_id(const struct replicas *all)
 {
     const struct uuid *only = NULL;
     int offline = 0;
@@ -239,25 +232,26 @@ static struct uuid out_of_reach(const struct replicas *all)
     return offline == 1 && !uuid_is_zero(only) ? *only : uuid_from_number(DIRECTORY_LOST);
 }
 
-/* False while there is nothing to say. */
-static bool own_directory(const struct replica *replica, struct uuid *directory)
+/* Computes the directory ID that the metadata should hold. Returns false if there is nothing to
+ * report. */
+static bool actual_dir_id(const struct replica *replica, struct uuid *directory)
 {
     if (replica->state == REPLICA_ONLINE) {
         *directory = *log_dir_id(replica->dir);
         return true;
     }
-    /* Where metadata names no directory, nobody but us knows that it is out of reach. */
-    bool hidden = replica->trouble == TROUBLE_NOWHERE && is_unplaced(&replica->named);
-    *directory = hidden ? out_of_reach(replica->all) : uuid_from_number(DIRECTORY_LOST);
+    /* Without an assigned directory, the controller cannot tell that the replica is offline. */
+    bool hidden = replica->trouble == TROUBLE_NOWHERE && is_unassigned(&replica->named);
+    *directory = hidden ? offline_dir_id(replica->all) : uuid_from_number(DIRECTORY_LOST);
     return replica->state == REPLICA_FAILED && (hidden || replica->trouble == TROUBLE_UNREAD);
 }
 
 void place_changed(struct replica *replica)
 {
     struct replicas *all = replica->all;
-    struct uuid own;
-    bool misplaced = own_directory(replica, &own) && !uuid_equal(&own, &replica->named) &&
-                     !uuid_equal(&own, &replica->told);
+    struct uuid actual;
+    bool misplaced = actual_dir_id(replica, &actual) && !uuid_equal(&actual, &replica->named) &&
+                     !uuid_equal(&actual, &replica->told);
     if (!misplaced) {
         list_remove(&replica->misplaced);
     } else if (list_empty(&replica->misplaced)) {
@@ -269,16 +263,16 @@ void place_changed(struct replica *replica)
 bool place_take(struct replica *replica, const struct image_partition *partition, int32_t place)
 {
     ASSERT(place >= 0 && place < partition->replicas.count);
-    const struct uuid *named = &partition->directories[place];
-    bool other = !uuid_equal(named, &replica->named);
-    bool lacked = replica->state == REPLICA_FAILED && !is_unplaced(&replica->named) &&
-                  online_by_id(replica->all, &replica->named) == NULL;
+    const struct uuid *assigned = &partition->directories[place];
+    bool other = !uuid_equal(assigned, &replica->named);
+    bool data_lost = replica->state == REPLICA_FAILED && !is_unassigned(&replica->named) &&
+                     online_by_id(replica->all, &replica->named) == NULL;
     if (other || partition->leader_epoch != replica->leader_epoch) {
-        replica->named = *named;
-        replica->told = uuid_from_number(DIRECTORY_MIGRATING); /* nobody's */
+        replica->named = *assigned;
+        replica->told = uuid_from_number(DIRECTORY_MIGRATING); /* Nothing reported yet. */
     }
     place_changed(replica);
-    return other && lacked && partition->leader == replica->all->config.broker_id;
+    return other && data_lost && partition->leader == replica->all->config.broker_id;
 }
 
 static void on_misplaced(struct env_post *post)
@@ -302,7 +296,7 @@ size_t replicas_misplaced(struct replicas *all, size_t max,
     LIST_FOREACH(node, &all->misplaced) {
         struct replica *replica = CONTAINER_OF(node, struct replica, misplaced);
         struct replica_place place = {replica->key.topic_id, replica->key.partition, {{0}}};
-        bool known = own_directory(replica, &place.directory);
+        bool known = actual_dir_id(replica, &place.directory);
         ASSERT(known);
         if (count++ == max) {
             return max;
@@ -312,23 +306,20 @@ size_t replicas_misplaced(struct replicas *all, size_t max,
     return count;
 }
 
-void replicas_told(struct replicas *all, const struct replica_place *place, bool taken)
+void replicas_told(struct replicas *all, const struct replica_place *place, bool accepted)
 {
     struct replica *replica = replicas_find(all, &place->topic_id, place->partition);
     if (replica == NULL) {
         return;
     }
-    if (taken) {
+    if (accepted) {
         replica->told = place->directory;
     } else if (!list_empty(&replica->misplaced)) {
-        list_remove(&replica->misplaced); /* others first */
+        list_remove(&replica->misplaced); /* Retry after the other pending assignments. */
         list_push(&all->misplaced, &replica->misplaced);
     }
     place_changed(replica);
 }
-
-/* ---- beginning anew -----------------------------------------------------------------------------
- */
 
 enum replica_trouble trouble_of(const struct replica *replica, enum err error)
 {
@@ -339,16 +330,17 @@ enum replica_trouble trouble_of(const struct replica *replica, enum err error)
     return error == ERR_NO_SPACE || error == ERR_BUSY ? TROUBLE_ROOM : TROUBLE_UNREAD;
 }
 
-/* Nobody needs what the damaged copy may still hold. */
-static bool replaceable(const struct replica *replica, const struct image_partition *partition)
+/* Returns true if the damaged replica can be discarded: another broker leads, and this one is in
+ * neither the ISR nor the ELR. */
+static bool is_replaceable(const struct replica *replica, const struct image_partition *partition)
 {
-    int32_t us = replica->all->config.broker_id;
-    return is_number(&replica->named, DIRECTORY_LOST) && partition->leader >= 0 &&
-           partition->leader != us && !ids_hold(partition->isr, us) &&
-           !ids_hold(partition->elr, us);
+    int32_t local_id = replica->all->config.broker_id;
+    return is_reserved_id(&replica->named, DIRECTORY_LOST) && partition->leader >= 0 &&
+           partition->leader != local_id && !ids_hold(partition->isr, local_id) &&
+           !ids_hold(partition->elr, local_id);
 }
 
-static void on_aside(void *ctx, enum err error, const struct err_text *text)
+static void on_stray_renamed(void *ctx, enum err error, const struct err_text *text)
 {
     struct replica *replica = ctx;
     struct replicas *all = replica->all;
@@ -357,7 +349,8 @@ static void on_aside(void *ctx, enum err error, const struct err_text *text)
         replica_gone(replica);
     } else if (error != ERR_NONE || all->closed != NULL) {
         trace_error(env_trace(all->env), "partition %s-%d stays offline: %s", replica->topic,
-                    replica->key.partition, error != ERR_NONE ? text->text : "the broker stops");
+                    replica->key.partition,
+                    error != ERR_NONE ? text->text : "the broker is shutting down");
         replica->state = REPLICA_FAILED;
         replica->trouble = error == ERR_NO_SPACE ? TROUBLE_ROOM : TROUBLE_DIRECTORY;
         replicas_opening_ended(all);
@@ -371,25 +364,26 @@ void replica_set_aside(struct replica *replica, const char *why)
 {
     ASSERT(replica->log == NULL);
     replica->aside = why;
-    log_dir_set_aside(replica->dir, replica->topic, replica->key.partition, why, on_aside, replica);
+    log_dir_set_aside(replica->dir, replica->topic, replica->key.partition, why, on_stray_renamed,
+                      replica);
 }
 
-static const char damaged[] = "it is damaged, and the partition goes on without it";
+static const char corrupt_reason[] = "the log is corrupt and will be replaced by an empty one";
 
-static void on_unread_closed(void *ctx, enum err error, const struct err_text *text)
+static void on_unreadable_closed(void *ctx, enum err error, const struct err_text *text)
 {
     struct replica *replica = ctx;
-    (void)error; /* why it failed is known */
+    (void)error; /* The log's failure has already been reported. */
     log_free(replica->log);
     replica->log = NULL;
     if (replica->all->closed != NULL) {
-        on_aside(replica, error, text);
+        on_stray_renamed(replica, error, text);
     } else {
-        replica_set_aside(replica, damaged);
+        replica_set_aside(replica, corrupt_reason);
     }
 }
 
-static void begin_anew(struct replica *replica)
+static void recreate_empty(struct replica *replica)
 {
     ASSERT(replica->state == REPLICA_FAILED && replica->trouble == TROUBLE_UNREAD);
     replica->state = REPLICA_OPENING;
@@ -398,9 +392,9 @@ static void begin_anew(struct replica *replica)
     replica->begun_anew++;
     place_changed(replica);
     if (replica->log != NULL) {
-        log_close(replica->log, on_unread_closed, replica);
+        log_close(replica->log, on_unreadable_closed, replica);
     } else {
-        replica_set_aside(replica, damaged);
+        replica_set_aside(replica, corrupt_reason);
     }
 }
 
@@ -408,24 +402,26 @@ static void on_lost_closed(void *ctx, enum err error, const struct err_text *tex
 {
     struct replica *replica = ctx;
     struct replicas *all = replica->all;
-    struct log_dir *dir = least_filled(all);
-    (void)error; /* why it failed is known */
+    struct log_dir *dir = least_loaded_dir(all);
+    (void)error; /* The log's failure has already been reported. */
     log_free(replica->log);
     replica->log = NULL;
     if (replica->deleting || all->closed != NULL || dir == NULL) {
-        on_aside(replica, ERR_IO, text);
+        on_stray_renamed(replica, ERR_IO, text);
         return;
     }
     replica->dir = dir;
     replica->settings.log.verify = false;
-    open_there(replica);
+    open_when_name_free(replica);
 }
 
-/* What it had is in a directory that has failed, and it is to lead all the same. */
-static void begin_elsewhere(struct replica *replica)
+/* Recreates a replica empty in another log directory, after its own directory failed and an unclean
+ * election made it the leader. */
+static void recreate_in_other_dir(struct replica *replica)
 {
     trace_warn(env_trace(replica->all->env),
-               "partition %s-%d begins anew in another log directory, by an unclean election",
+               "partition %s-%d is recreated empty in another log directory after an unclean "
+               "leader election",
                replica->topic, replica->key.partition);
     replica->state = REPLICA_OPENING;
     replica->all->opening++;
@@ -440,33 +436,31 @@ void replica_reconsider(struct replica *replica, const struct image_partition *p
     if (replica->state != REPLICA_FAILED) {
         return;
     }
-    /* Whatever was wrong with it before, its directory may have failed since. */
+    /* The log directory may have failed after the replica went offline for another reason. */
     bool elsewhere = anew && replica->dir != NULL && log_dir_failed(replica->dir);
     if (replica->trouble == TROUBLE_NOWHERE || (elsewhere && replica->log == NULL)) {
         replica_place(replica, partition, anew);
     } else if (elsewhere) {
-        begin_elsewhere(replica);
-    } else if (replica->trouble == TROUBLE_UNREAD && (anew || replaceable(replica, partition))) {
-        begin_anew(replica);
+        recreate_in_other_dir(replica);
+    } else if (replica->trouble == TROUBLE_UNREAD && (anew || is_replaceable(replica, partition))) {
+        recreate_empty(replica);
     }
 }
 
 void place_give_up(struct replica *replica, const struct image_partition *partition)
 {
-    bool once = replica->begun_anew == 0; /* what is new and cannot be read is no damage */
-    if (once && replica->trouble == TROUBLE_UNREAD && partition != NULL) {
+    /* Recreate only once; a second attempt would fail the same way. */
+    bool first_failure = replica->begun_anew == 0;
+    if (first_failure && replica->trouble == TROUBLE_UNREAD && partition != NULL) {
         replica_reconsider(replica, partition, false);
     }
 }
 
-/* ---- strays -------------------------------------------------------------------------------------
- */
-
 static void on_stray(void *ctx, const char *topic, int32_t partition, const struct uuid *topic_id)
 {
     struct log_dir *dir = ctx;
-    const char *why = uuid_is_zero(topic_id) ? "nothing tells which topic it is of"
-                                             : "metadata does not list it for this broker";
+    const char *why = uuid_is_zero(topic_id) ? "it has no topic ID"
+                                             : "the metadata does not assign it to this broker";
     if (strcmp(topic, "__cluster_metadata") != 0) {
         log_dir_set_aside(dir, topic, partition, why, NULL, NULL);
     }

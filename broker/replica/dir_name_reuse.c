@@ -1,10 +1,10 @@
-/* Names on disk: a directory is TOPIC-PARTITION, whatever the topic's id. A partition made again
- * under the name of one that is going waits until it has gone. Thousands may do so at once: nobody
- * is looked for among all of them. */
+/* Partition directories are named TOPIC-PARTITION, without the topic ID, so a recreated topic must
+ * wait until the old directory is deleted. Thousands of partitions can wait at once, so they are
+ * kept in a hash table. */
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 
-static struct bytes name_of(const struct replica *replica)
+static struct bytes format_dir_name(const struct replica *replica)
 {
     struct bytes name = {0};
     bytes_printf(&name, "%s-%d", replica->topic, replica->key.partition);
@@ -20,7 +20,7 @@ void replica_await_name(struct replica *replica)
 {
     struct bytes *name = &replica->name_awaited;
     ASSERT(name->size == 0);
-    *name = name_of(replica);
+    *name = format_dir_name(replica);
     HASH_ADD_KEYPTR(hh_name, replica->all->names_awaited, name->data, (unsigned)name->size,
                     replica);
 }
@@ -36,7 +36,7 @@ void replica_await_no_name(struct replica *replica)
 void replica_name_freed(const struct replica *gone)
 {
     struct replica *next = NULL;
-    struct bytes name = name_of(gone);
+    struct bytes name = format_dir_name(gone);
     HASH_FIND(hh_name, gone->all->names_awaited, name.data, (unsigned)name.size, next);
     bytes_free(&name);
     if (next != NULL && !replica_name_taken(next)) {

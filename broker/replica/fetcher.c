@@ -1,105 +1,97 @@
-/* Fetchers: three per source broker, each with one Fetch under way, in a fetch session (KIP-227):
- * for durable topics, for others, and for those who have much to catch up.
+/* Replica fetchers. Each has its own connection and fetch session (KIP-227), and at most one Fetch
+ * in flight. There are up to three per leader: for topics with flush.messages=1, for other topics,
+ * and for partitions that are far behind. Thus fsyncs and bulk catch-up do not delay unrelated
+ * producers.
  *
- * Happy path: when everything that came with the last answer is on its way no more (written, and
- * synced where the topic is durable), one request names every partition whose end has moved; the
- * leader parks it until it has news of any of the session's; the answer is handed to the partitions
- * it speaks of. So a round costs what changed, and the end that a fetch names is a promise the disk
- * has made already, and what arrives during a sync is the next round's (group commit). Durable
- * topics and others have fetchers, connections and sessions of their own: neither waits for the
- * other's disk. Nor does a round that producers wait for carry the megabytes of partitions that are
- * far behind: a broker that comes back would slow down whatever it is in sync with already.
+ * Happy path: once the previous response is written (and fsynced, if required), the fetcher sends
+ * the partitions whose offsets changed. A fetch offset therefore covers only stored records, and
+ * records produced during an fsync form the next round (group commit).
  *
- * Failure modes: no answer, or one that refuses the whole request, puts the fetcher off, longer
- * after each failure in a row, and ends the session: the next request is a full one, which names
- * every partition that is ready and begins another; where it was but the session that the leader
- * did not know (any more), that request is sent at once. A leader without room for a session
- * answers with none, and every request is full. A partition in trouble is taken out of the session
- * until its time comes, and a parked fetch does not outlast that. Partitions come and go while a
- * fetch is under way: an answer counts only for those that are in the session, in the epoch they
- * were named in. A partition that becomes ready while the others' fetch is parked does not wait for
- * its end (its first records would, and with them who waits for acks=all): the parked fetch is
- * given up after a moment, in which more may come or the answer arrive, and a full one is sent;
- * each time in a row the moment is longer, so that a stream of newcomers does not starve the rest.
- */
+ * Failure modes:
+ * - A failed request ends the session, and a full fetch follows after exponential backoff. An
+ *   unknown session ID or invalid session epoch is retried at once.
+ * - If the leader creates no session, every request is a full fetch.
+ * - A failing partition leaves the session until its backoff ends.
+ * - Response data is ignored for partitions that left or rejoined after the request was sent.
+ * - If a partition becomes ready while the leader is delaying a fetch, that fetch is soon cancelled
+ *   and replaced by a full one, so acks=all producers do not wait for it. The wait before
+ *   cancelling doubles each time, so that new partitions cannot starve the others. */
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 
-/* Topic ids, and who fetches in which incarnation (KIP-903); to the one that names our mark
+/* Fetch v15 has topic IDs and the broker epoch (KIP-903). v18 adds the follower's high watermark
  * (KIP-1166). */
 enum { FETCH_MIN_VERSION = 15, FETCH_MAX_VERSION = 18 };
 enum { FIRST_BACKOFF_MS = 10 };
-enum { NEWCOMER_WAIT_MS = 10, NEWCOMER_DOUBLINGS_MAX = 4 };
+enum { RESTART_DELAY_MS = 10, RESTART_DOUBLINGS_MAX = 4 };
 
 struct fetcher {
     struct replicas *all;
-    struct list node; /* in replicas.fetchers */
+    struct list node; /* Entry in replicas.fetchers. */
     int32_t source;
     enum replica_channel channel;
-    struct list members; /* following.node, whose turn is next first */
+    struct list members; /* The partitions, in fetch order (following.node). */
     int32_t member_count;
-    int32_t settling; /* members that wait for the disk */
-    /* the session */
+    int32_t settling; /* The number of partitions with unfinished disk writes. */
+    /* Fetch session state. */
     int32_t session_id;
-    int32_t session_epoch;  /* of the next request; 0: a full one */
-    int32_t session_count;  /* members in it */
-    struct list pending;    /* following.pending */
-    struct bytes forgotten; /* struct replica_key of those the leader still has in it */
+    int32_t session_epoch;  /* The epoch of the next request; 0 means a full fetch. */
+    int32_t session_count;  /* The number of partitions in the session. */
+    struct list pending;    /* Partitions that the next request must re-examine. */
+    struct bytes forgotten; /* Array of replica_key to remove from the leader's session. */
     bool sent;
     struct replica_call call;
-    struct arena arena; /* of the request */
+    struct arena arena; /* Holds the in-flight request. */
     int32_t failures;
     int64_t retry_at_ms;
     struct env_timer timer;
-    struct env_timer newcomer; /* somebody waits whom the fetch under way does not name */
-    int32_t given_up;          /* fetches in a row */
+    /* Cancels the in-flight fetch when it lacks a partition that is now ready. */
+    struct env_timer newcomer;
+    int32_t given_up; /* Consecutive fetches cancelled by restart_timer. */
     struct env_post go;
 };
 
 int64_t fetcher_backoff_ms(const struct replicas *all, int32_t failures)
 {
-    int64_t most = all->config.replication.fetch_backoff_ms;
+    int64_t limit = all->config.replication.fetch_backoff_ms;
     int64_t wait = FIRST_BACKOFF_MS;
-    for (int32_t i = 1; i < failures && wait < most; i++) {
+    for (int32_t i = 1; i < failures && wait < limit; i++) {
         wait *= 2;
     }
-    return wait < most ? wait : most;
+    return wait < limit ? wait : limit;
 }
 
-/* ---- the answer -------------------------------------------------------------------------------
- */
-
-static void take_partition(struct fetcher *fetcher, const struct uuid *topic_id,
-                           const struct fetch_response_partition *part, struct buf *frame)
+static void handle_partition(struct fetcher *fetcher, const struct uuid *topic_id,
+                             const struct fetch_response_partition *part, struct buf *frame)
 {
     struct replica *replica = replicas_find(fetcher->all, topic_id, part->partition_index);
     if (replica == NULL || replica->following.fetcher != fetcher ||
         !replica->following.in_session) {
-        return; /* gone, or came (again) since */
+        return; /* The partition left or rejoined after the request was sent. */
     }
     fetcher_changed(replica);
     if (follower_take(replica, part, frame) && replica->following.fetcher == fetcher) {
-        /* Who got bytes goes to the end, so that a full answer does not starve the rest. */
+        /* Move the partition to the back, so that it cannot use up every response's size limit. */
         list_remove(&replica->following.node);
         list_push(&fetcher->members, &replica->following.node);
     }
 }
 
-static void put_off(struct fetcher *fetcher, const char *why)
+static void back_off(struct fetcher *fetcher, const char *why)
 {
     fetcher->failures++;
     int64_t wait_ms = fetcher_backoff_ms(fetcher->all, fetcher->failures);
     fetcher->retry_at_ms = env_now_ms(fetcher->all->env) + wait_ms;
-    /* Said once, and again when it is over. */
+    /* Only the first of consecutive failures is a warning, to avoid flooding the log. */
     trace_line(env_trace(fetcher->all->env), fetcher->failures == 1 ? TRACE_INFO : TRACE_DEBUG,
-               "fetch from broker %d: %s; again in %lld ms", fetcher->source, why,
+               "fetch from broker %d failed: %s; retrying in %lld ms", fetcher->source, why,
                (long long)wait_ms);
 }
 
-/* The request as a whole was refused (Kafka: FetchSessionHandler.handleResponse). */
-static void take_refusal(struct fetcher *fetcher, int16_t error)
+/* Handles a top-level Fetch error (Kafka's FetchSessionHandler.handleResponse). */
+static void handle_request_error(struct fetcher *fetcher, int16_t error)
 {
     bool full = fetcher->session_epoch == 0;
     bool unknown = error == KAFKA_FETCH_SESSION_ID_NOT_FOUND;
@@ -108,12 +100,12 @@ static void take_refusal(struct fetcher *fetcher, int16_t error)
         fetcher->session_id = 0;
     }
     if (full || (!unknown && error != KAFKA_INVALID_FETCH_SESSION_EPOCH)) {
-        put_off(fetcher, kafka_error_name(error));
+        back_off(fetcher, kafka_error_name(error));
     }
 }
 
-/* The request was answered: the session goes on, begins, or is none. */
-static void take_session(struct fetcher *fetcher, const struct fetch_response *response)
+/* Advances the session epoch. Session ID 0 means that the leader keeps no session. */
+static void update_session(struct fetcher *fetcher, const struct fetch_response *response)
 {
     if (response->session_id == 0) {
         fetcher->session_epoch = 0;
@@ -134,35 +126,32 @@ static void on_answer(struct replica_call *call, const struct replica_answer *an
     env_timer_cancel(fetcher->all->env, &fetcher->newcomer);
     if (answer->error != ERR_NONE) {
         fetcher->session_epoch = 0;
-        put_off(fetcher, answer->why);
+        back_off(fetcher, answer->why);
         fetcher_poke(fetcher);
         return;
     }
     if (response->error_code != KAFKA_NONE) {
-        take_refusal(fetcher, response->error_code);
+        handle_request_error(fetcher, response->error_code);
         fetcher_poke(fetcher);
         return;
     }
     if (fetcher->failures > 0) {
         trace_info(env_trace(fetcher->all->env),
-                   "fetch from broker %d: answered, after %d failures", fetcher->source,
+                   "fetch from broker %d succeeded again (failed attempts: %d)", fetcher->source,
                    fetcher->failures);
     }
     fetcher->failures = 0;
-    take_session(fetcher, response);
+    update_session(fetcher, response);
     for (int32_t i = 0; i < response->responses.count; i++) {
         const struct fetch_response_response *topic = &response->responses.items[i];
         for (int32_t k = 0; k < topic->partitions.count; k++) {
-            take_partition(fetcher, &topic->topic_id, &topic->partitions.items[k], answer->frame);
+            handle_partition(fetcher, &topic->topic_id, &topic->partitions.items[k], answer->frame);
         }
     }
     fetcher_poke(fetcher);
 }
 
-/* ---- the request ------------------------------------------------------------------------------
- */
-
-static bool named_so(const struct replica *replica)
+static bool is_unchanged_in_session(const struct replica *replica)
 {
     const struct following *following = &replica->following;
     return following->in_session && following->named.offset == replica_own_end(replica) &&
@@ -171,7 +160,7 @@ static bool named_so(const struct replica *replica)
            following->named.last_epoch == log_last_epoch(replica->log);
 }
 
-static void name_partition(struct fetcher *fetcher, struct replica *replica,
+static void fill_partition(struct fetcher *fetcher, struct replica *replica,
                            struct fetch_request_partition *part)
 {
     struct following *following = &replica->following;
@@ -192,7 +181,7 @@ static void name_partition(struct fetcher *fetcher, struct replica *replica,
     part->high_watermark = replica->high_watermark;
 }
 
-/* Not to be heard of any more. The leader is told by the next request, if there is a session. */
+/* Removes the partition from the session. The next request lists it as forgotten. */
 static void leave_session(struct fetcher *fetcher, struct replica *replica)
 {
     if (replica->following.in_session) {
@@ -203,8 +192,9 @@ static void leave_session(struct fetcher *fetcher, struct replica *replica)
     }
 }
 
-/* Named (again), it must not be forgotten in the same breath: forgetting comes last. */
-static void unforget(struct fetcher *fetcher, const struct replica_key *key)
+/* Takes a re-added partition off the forgotten list, because the leader applies removals after
+ * additions. */
+static void remove_from_forgotten(struct fetcher *fetcher, const struct replica_key *key)
 {
     struct replica_key *keys = (struct replica_key *)(void *)fetcher->forgotten.data;
     size_t count = fetcher->forgotten.size / sizeof *keys;
@@ -217,7 +207,7 @@ static void unforget(struct fetcher *fetcher, const struct replica_key *key)
     }
 }
 
-/* A full request: every member is looked at, and nobody is in the session that was. */
+/* Prepares a full fetch by marking every partition as pending and outside the session. */
 static void begin_session(struct fetcher *fetcher)
 {
     list_init(&fetcher->pending);
@@ -230,19 +220,19 @@ static void begin_session(struct fetcher *fetcher)
     fetcher->forgotten.size = 0;
 }
 
-/* Names every pending member that is ready and not named so already; partitions of a topic that
- * stand next to each other share its entry. *wake_ms becomes the time when another is ready. */
-static void name_members(struct fetcher *fetcher, struct fetch_request *request, int64_t *wake_ms)
+/* Adds the pending partitions that are ready and have changed. Adjacent partitions of a topic share
+ * one entry. Lowers *wake_ms to the time when the next backoff ends. */
+static void add_partitions(struct fetcher *fetcher, struct fetch_request *request, int64_t *wake_ms)
 {
     int64_t now = env_now_ms(fetcher->all->env);
-    int32_t most = 0;
+    int32_t limit = 0;
     LIST_FOREACH(node, &fetcher->pending) {
-        most++;
+        limit++;
     }
     struct fetch_request_partition *parts =
-        arena_array(&fetcher->arena, (size_t)most, sizeof *parts);
+        arena_array(&fetcher->arena, (size_t)limit, sizeof *parts);
     request->topics.items =
-        arena_array(&fetcher->arena, (size_t)most, sizeof *request->topics.items);
+        arena_array(&fetcher->arena, (size_t)limit, sizeof *request->topics.items);
     request->topics.count = 0;
     LIST_FOREACH(node, &fetcher->pending) {
         struct replica *replica = CONTAINER_OF(node, struct replica, following.pending);
@@ -255,7 +245,7 @@ static void name_members(struct fetcher *fetcher, struct fetch_request *request,
             continue;
         }
         list_remove(&replica->following.pending);
-        if (named_so(replica)) {
+        if (is_unchanged_in_session(replica)) {
             continue;
         }
         if (request->topics.count > 0) {
@@ -268,14 +258,14 @@ static void name_members(struct fetcher *fetcher, struct fetch_request *request,
             topic->partitions.items = parts;
             topic->partitions.count = 0;
         }
-        unforget(fetcher, &replica->key);
-        name_partition(fetcher, replica, parts++);
+        remove_from_forgotten(fetcher, &replica->key);
+        fill_partition(fetcher, replica, parts++);
         topic->partitions.count++;
     }
 }
 
-/* Said once: were the request not to arrive, the next would be a full one. */
-static void name_forgotten(struct fetcher *fetcher, struct fetch_request *request)
+/* Removals are sent only once; if the request is lost, the next one is a full fetch. */
+static void add_forgotten(struct fetcher *fetcher, struct fetch_request *request)
 {
     const struct replica_key *keys = (const void *)fetcher->forgotten.data;
     size_t count = fetcher->forgotten.size / sizeof *keys;
@@ -293,7 +283,7 @@ static void name_forgotten(struct fetcher *fetcher, struct fetch_request *reques
     fetcher->forgotten.size = 0;
 }
 
-static int32_t wait_of(const struct fetcher *fetcher, int64_t wake_ms)
+static int32_t max_wait_ms(const struct fetcher *fetcher, int64_t wake_ms)
 {
     int64_t wait = fetcher->all->config.replication.fetch_wait_max_ms;
     int64_t until = wake_ms == INT64_MAX ? wait : wake_ms - env_now_ms(fetcher->all->env);
@@ -310,8 +300,8 @@ static void send_fetch(struct fetcher *fetcher)
     if (fetcher->session_epoch == 0) {
         begin_session(fetcher);
     }
-    name_members(fetcher, request, &wake_ms);
-    if (fetcher->session_count == 0) { /* nothing to ask for: the session, if any, is left behind */
+    add_partitions(fetcher, request, &wake_ms);
+    if (fetcher->session_count == 0) { /* No partition is ready, so abandon the session. */
         fetcher->session_epoch = 0;
         if (wake_ms != INT64_MAX) {
             env_timer_set(all->env, &fetcher->timer, wake_ms);
@@ -322,8 +312,8 @@ static void send_fetch(struct fetcher *fetcher)
     request->replica_state.replica_epoch = replicas_broker_epoch(all);
     request->session_id = fetcher->session_id;
     request->session_epoch = fetcher->session_epoch;
-    name_forgotten(fetcher, request);
-    request->max_wait_ms = wait_of(fetcher, wake_ms);
+    add_forgotten(fetcher, request);
+    request->max_wait_ms = max_wait_ms(fetcher, wake_ms);
     request->min_bytes = all->config.replication.fetch_min_bytes;
     request->max_bytes = all->config.replication.fetch_response_max_bytes;
     fetcher->sent = true;
@@ -338,28 +328,28 @@ static void send_fetch(struct fetcher *fetcher)
     all->config.links->send(all->config.links->ctx, &fetcher->call);
 }
 
-static void give_up(struct fetcher *fetcher)
+static void cancel_fetch(struct fetcher *fetcher)
 {
     const struct replica_links *links = fetcher->all->config.links;
     ASSERT(fetcher->sent);
     fetcher->sent = false;
-    fetcher->session_epoch = 0; /* whether the leader has seen this one is not known */
+    fetcher->session_epoch = 0; /* The leader may or may not have seen the cancelled request. */
     links->cancel(links->ctx, &fetcher->call);
     env_timer_cancel(fetcher->all->env, &fetcher->newcomer);
 }
 
-static void on_newcomer(struct env_timer *timer)
+static void on_restart_timer(struct env_timer *timer)
 {
     struct fetcher *fetcher = CONTAINER_OF(timer, struct fetcher, newcomer);
     if (fetcher->sent) {
         fetcher->given_up++;
-        give_up(fetcher);
+        cancel_fetch(fetcher);
         fetcher_poke(fetcher);
     }
 }
 
-/* A member is ready of which the leader does not know. */
-static bool newcomer_waits(const struct fetcher *fetcher)
+/* Returns true if a partition is ready to fetch but is not in the session. */
+static bool has_new_partition(const struct fetcher *fetcher)
 {
     int64_t now = env_now_ms(fetcher->all->env);
     LIST_FOREACH(node, &fetcher->pending) {
@@ -371,14 +361,14 @@ static bool newcomer_waits(const struct fetcher *fetcher)
     return false;
 }
 
-static void on_go(struct env_post *post)
+static void maybe_send_fetch(struct env_post *post)
 {
     struct fetcher *fetcher = CONTAINER_OF(post, struct fetcher, go);
     struct env *env = fetcher->all->env;
-    if (fetcher->sent && !env_timer_armed(&fetcher->newcomer) && newcomer_waits(fetcher)) {
+    if (fetcher->sent && !env_timer_armed(&fetcher->newcomer) && has_new_partition(fetcher)) {
         int32_t doublings =
-            fetcher->given_up < NEWCOMER_DOUBLINGS_MAX ? fetcher->given_up : NEWCOMER_DOUBLINGS_MAX;
-        env_timer_after(env, &fetcher->newcomer, (int64_t)NEWCOMER_WAIT_MS << doublings);
+            fetcher->given_up < RESTART_DOUBLINGS_MAX ? fetcher->given_up : RESTART_DOUBLINGS_MAX;
+        env_timer_after(env, &fetcher->newcomer, (int64_t)RESTART_DELAY_MS << doublings);
     }
     if (fetcher->sent || fetcher->settling > 0 || fetcher->member_count == 0) {
         return;
@@ -411,17 +401,14 @@ void fetcher_changed(struct replica *replica)
     }
 }
 
-void fetcher_settling(struct fetcher *fetcher, bool more)
+void fetcher_settling(struct fetcher *fetcher, bool increment)
 {
-    fetcher->settling += more ? 1 : -1;
+    fetcher->settling += increment ? 1 : -1;
     ASSERT(fetcher->settling >= 0 && fetcher->settling <= fetcher->member_count);
     if (fetcher->settling == 0) {
         fetcher_poke(fetcher);
     }
 }
-
-/* ---- members ----------------------------------------------------------------------------------
- */
 
 static enum replica_channel channel_of(const struct replica *replica)
 {
@@ -430,8 +417,8 @@ static enum replica_channel channel_of(const struct replica *replica)
                                       : REPLICA_CHANNEL_OTHERS;
 }
 
-static struct fetcher *fetcher_of(struct replicas *all, int32_t source,
-                                  enum replica_channel channel)
+static struct fetcher *find_or_create_fetcher(struct replicas *all, int32_t source,
+                                              enum replica_channel channel)
 {
     LIST_FOREACH(node, &all->fetchers) {
         struct fetcher *fetcher = CONTAINER_OF(node, struct fetcher, node);
@@ -445,10 +432,10 @@ static struct fetcher *fetcher_of(struct replicas *all, int32_t source,
     fetcher->channel = channel;
     fetcher->retry_at_ms = INT64_MIN;
     fetcher->timer.fire = on_timer;
-    fetcher->newcomer.fire = on_newcomer;
+    fetcher->newcomer.fire = on_restart_timer;
     list_init(&fetcher->members);
     list_init(&fetcher->pending);
-    env_post_init(&fetcher->go, on_go);
+    env_post_init(&fetcher->go, maybe_send_fetch);
     list_push(&all->fetchers, &fetcher->node);
     return fetcher;
 }
@@ -458,7 +445,7 @@ static void fetcher_free(struct fetcher *fetcher)
     struct replicas *all = fetcher->all;
     ASSERT(list_empty(&fetcher->members));
     if (fetcher->sent) {
-        give_up(fetcher);
+        cancel_fetch(fetcher);
     }
     env_timer_cancel(all->env, &fetcher->timer);
     env_post_cancel(all->env, &fetcher->go);
@@ -471,9 +458,10 @@ static void fetcher_free(struct fetcher *fetcher)
 void fetcher_join(struct replica *replica)
 {
     ASSERT(replica->following.fetcher == NULL);
-    struct fetcher *fetcher = fetcher_of(replica->all, replica->leader_id, channel_of(replica));
+    struct fetcher *fetcher =
+        find_or_create_fetcher(replica->all, replica->leader_id, channel_of(replica));
     replica->following.fetcher = fetcher;
-    /* First: whoever came last has waited for nothing yet. */
+    /* A new partition goes to the front of the fetch order. */
     list_push(fetcher->members.next, &replica->following.node);
     fetcher->member_count++;
     fetcher_changed(replica);
@@ -489,7 +477,7 @@ void fetcher_leave(struct replica *replica)
     list_remove(&replica->following.pending);
     replica->following.fetcher = NULL;
     fetcher->member_count--;
-    if (fetcher->member_count == 0) { /* whoever comes next does not wait for a fetch under way */
+    if (fetcher->member_count == 0) { /* An empty fetcher has nothing to send. */
         env_post_cancel(fetcher->all->env, &fetcher->go);
         env_timer_cancel(fetcher->all->env, &fetcher->timer);
     }

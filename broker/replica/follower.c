@@ -1,107 +1,104 @@
-/* Following one partition.
+/* The follower side of one partition.
  *
- * Happy path: the fetch named our end and our last epoch -> the leader found them to be a prefix of
- * its log -> its batches are appended as they are -> written (and synced, where the topic is
- * durable) they become our end, which the next fetch names -> the high watermark is the leader's,
- * as far as our own end reaches.
+ * Happy path: the follower sends its end offset and last leader epoch, and appends the returned
+ * batches unchanged. Once they are written (and fsynced, if required), it fetches from the new end
+ * offset and adopts the leader's high watermark up to that offset.
  *
- * Failure modes: the logs part (the leader names the epoch and the offset where they do: we cut
- * there, and never to the high watermark, which a follower may know too low: KIP-101; when our own
- * epochs say otherwise we cut to what they say and ask again: KIP-279); the leader's log does not
- * reach our end, or begins beyond it (OFFSET_OUT_OF_RANGE: it is asked where it ends and begins);
- * any other error puts the partition off for a while. An answer to a question of another epoch, or
- * about another end than ours, is dropped. */
+ * Failure modes:
+ * - If the logs diverge, the follower truncates to the divergence point, in several rounds if
+ *   needed (KIP-279). It does not truncate to its high watermark, which may be stale (KIP-101).
+ * - After OFFSET_OUT_OF_RANGE, it looks up the leader's offsets with ListOffsets.
+ * - Any other error causes a backoff.
+ * - A response for an outdated leader epoch or fetch offset is ignored. */
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
 
-enum { LATEST = -1, EARLIEST = -2 }; /* ListOffsets' timestamps */
-enum { HOLD_MS = 500 };              /* beyond the quota, or full: until it is looked at again */
-enum { PROBE_MIN_VERSION = 4 /* the leader epoch */, PROBE_MAX_VERSION = 9 };
+enum { LATEST = -1, EARLIEST = -2 }; /* Special ListOffsets timestamps. */
+enum { PAUSE_MS = 500 };             /* The fetch delay while throttled or out of disk space. */
+enum { PROBE_MIN_VERSION = 4 /* adds the leader epoch */, PROBE_MAX_VERSION = 9 };
 
-/* Where does the leader's log end, and where does it begin? */
+/* A ListOffsets lookup of the leader's log end offset and then its log start offset. */
 struct probe {
     struct replica *replica;
     struct replica_call call;
     struct list_offsets_request request;
     struct list_offsets_request_topic topic;
     struct list_offsets_request_partition partition;
-    int64_t leader_end; /* -1: being asked for */
+    int64_t leader_end; /* -1 until the first response arrives. */
 };
 
-static bool settled(const struct replica *replica)
+static bool writes_finished(const struct replica *replica)
 {
     return log_assigned_end(replica->log) == replica_own_end(replica);
 }
 
-/* Who waits for room on the disk may wait for long: the others do not wait with it. */
-static void note_settling(struct replica *replica)
+/* Updates whether the fetcher waits for this partition's writes. It does not wait on a full disk,
+ * which could block its other partitions indefinitely. */
+static void update_writing(struct replica *replica)
 {
     struct following *following = &replica->following;
-    bool settling = !settled(replica) && !log_dir_full(replica->dir);
+    bool settling = !writes_finished(replica) && !log_dir_full(replica->dir);
     if (following->fetcher != NULL && settling != following->settling) {
         following->settling = settling;
         fetcher_settling(following->fetcher, settling);
     }
 }
 
-/* ---- cutting ----------------------------------------------------------------------------------
- */
-
-static void cut(struct replica *replica, int64_t offset)
+static void truncate_log(struct replica *replica, int64_t offset)
 {
     if (offset < log_assigned_end(replica->log) && offset < replica->high_watermark) {
         trace_warn(env_trace(replica->all->env),
-                   "%s-%d: broker %d leads with a log that parts from ours at offset %lld, below "
+                   "%s-%d: log diverges from leader %d; truncating to offset %lld, which is below "
                    "the high watermark %lld",
                    replica->topic, replica->key.partition, replica->leader_id, (long long)offset,
                    (long long)replica->high_watermark);
     }
     log_truncate(replica->log, offset);
     replica_clamp_mark(replica);
-    note_settling(replica);
+    update_writing(replica);
 }
 
-/* Kafka: AbstractFetcherThread.getOffsetTruncationState. */
-static int64_t parting_offset(const struct replica *replica, int32_t epoch, int64_t end_offset)
+/* Returns the offset to truncate to, given the leader's end offset for `epoch` (Kafka's
+ * AbstractFetcherThread.getOffsetTruncationState). */
+static int64_t truncation_offset(const struct replica *replica, int32_t epoch, int64_t end_offset)
 {
     const struct log *log = replica->log;
     int64_t assigned = log_assigned_end(log);
     int32_t ours = -1;
-    int64_t our_end = -1;
-    log_end_of_epoch(log, epoch, &ours, &our_end);
+    int64_t local_end = -1;
+    log_end_of_epoch(log, epoch, &ours, &local_end);
     if (ours >= 0 && ours == log_last_epoch(log)) {
-        our_end = assigned;
+        local_end = assigned;
     }
     int64_t to = assigned;
     if (ours < 0 || ours == epoch) {
         to = end_offset < to ? end_offset : to;
     }
     if (ours >= 0) {
-        to = our_end < to ? our_end : to;
+        to = local_end < to ? local_end : to;
     }
     ASSERT(to <= assigned);
     return to;
 }
 
-static void take_diverging(struct replica *replica, int32_t epoch, int64_t end_offset)
+static void handle_divergence(struct replica *replica, int32_t epoch, int64_t end_offset)
 {
     int64_t before = log_assigned_end(replica->log);
     int32_t last_before = log_last_epoch(replica->log);
     if (epoch < 0 || end_offset < 0) {
-        follower_put_off(replica, "the leader's answer names no place to cut at");
+        follower_put_off(replica,
+                         "the leader reported a divergence without a valid epoch and end offset");
         return;
     }
-    cut(replica, parting_offset(replica, epoch, end_offset));
+    truncate_log(replica, truncation_offset(replica, epoch, end_offset));
     if (log_assigned_end(replica->log) == before && log_last_epoch(replica->log) == last_before) {
-        follower_put_off(replica, "the logs part, but nowhere that we could cut");
+        follower_put_off(replica,
+                         "the leader reported a diverging epoch, but there is nothing to truncate");
     }
 }
-
-/* ---- the leader's log is elsewhere: OFFSET_OUT_OF_RANGE ----------------------------------------
- */
 
 static void on_probe(struct replica_call *call, const struct replica_answer *answer);
 
@@ -159,7 +156,7 @@ static int64_t probed_offset(const struct replica *replica, const struct replica
     if (answer->error != ERR_NONE) {
         return -1;
     }
-    *why = "the answer to ListOffsets does not name the partition";
+    *why = "the partition is missing from the ListOffsets response";
     for (int32_t i = 0; i < response->topics.count; i++) {
         for (int32_t k = 0; k < response->topics.items[i].partitions.count; k++) {
             const struct list_offsets_response_partition *part =
@@ -173,16 +170,16 @@ static int64_t probed_offset(const struct replica *replica, const struct replica
     return -1;
 }
 
-static void start_anew(struct replica *replica, int64_t offset)
+static void restart_log_at(struct replica *replica, int64_t offset)
 {
     trace_warn(env_trace(replica->all->env),
-               "%s-%d: the leader's log begins at offset %lld, beyond our end %lld: starting anew "
-               "there",
+               "%s-%d: the leader's log start offset %lld is above the local log end offset %lld; "
+               "discarding the local log and fetching from the leader's start",
                replica->topic, replica->key.partition, (long long)offset,
                (long long)log_assigned_end(replica->log));
     log_truncate_fully(replica->log, offset);
     replica->high_watermark = offset;
-    note_settling(replica);
+    update_writing(replica);
 }
 
 static void on_probe(struct replica_call *call, const struct replica_answer *answer)
@@ -203,19 +200,19 @@ static void on_probe(struct replica_call *call, const struct replica_answer *ans
         return;
     }
     if (probe->leader_end < 0) {
-        cut(replica, offset); /* an unclean leader: it has less */
+        truncate_log(replica, offset); /* The leader's log is shorter after an unclean election. */
     } else if (offset > log_assigned_end(replica->log)) {
-        start_anew(replica, offset);
+        restart_log_at(replica, offset);
     } else {
-        follower_put_off(replica, "the leader has our end, though it said not");
+        follower_put_off(
+            replica,
+            "the leader returned OFFSET_OUT_OF_RANGE, but its log contains the fetch offset");
     }
     probe_end(replica);
 }
 
-/* ---- taking what was fetched ------------------------------------------------------------------
- */
-
-static struct buf *bytes_of(const struct wire_records *records, struct buf *frame, size_t *offset)
+static struct buf *records_buffer(const struct wire_records *records, struct buf *frame,
+                                  size_t *offset)
 {
     *offset = 0;
     if (frame != NULL && records->data >= frame->data &&
@@ -226,8 +223,9 @@ static struct buf *bytes_of(const struct wire_records *records, struct buf *fram
     return buf_copy(records->data, (size_t)records->size);
 }
 
-/* A batch of an epoch above the leader's own was not written by it (KAFKA-18723). */
-static size_t of_known_epochs(const struct wire_records *records, int32_t leader_epoch)
+/* Returns the size of the leading batches whose epoch is at most `leader_epoch`. Later batches were
+ * written by another leader and must not be appended (KAFKA-18723). */
+static size_t size_up_to_epoch(const struct wire_records *records, int32_t leader_epoch)
 {
     size_t at = 0;
     struct batch batch;
@@ -239,9 +237,10 @@ static size_t of_known_epochs(const struct wire_records *records, int32_t leader
     return at;
 }
 
-/* A leader's log may begin within a batch, and an empty log that was told to begin there gets that
- * batch whole: it begins where the batch does (Kafka: UnexpectedAppendOffsetException). */
-static void begin_with_batch(struct replica *replica, const struct wire_records *records)
+/* The leader's log start offset can fall inside a batch. An empty follower log receives the whole
+ * batch, so it must restart at the batch's base offset (Kafka's
+ * UnexpectedAppendOffsetException). */
+static void align_start_with_batch(struct replica *replica, const struct wire_records *records)
 {
     struct batch batch;
     int64_t end = log_assigned_end(replica->log);
@@ -253,27 +252,30 @@ static void begin_with_batch(struct replica *replica, const struct wire_records 
     }
 }
 
-/* True when something was appended. */
-static bool append(struct replica *replica, const struct wire_records *records, struct buf *frame)
+/* Returns true if at least one batch was appended. */
+static bool append_records(struct replica *replica, const struct wire_records *records,
+                           struct buf *frame)
 {
     struct err_text text = {""};
     size_t offset = 0;
-    begin_with_batch(replica, records);
+    align_start_with_batch(replica, records);
     int64_t before = log_assigned_end(replica->log);
     int64_t next = before;
-    size_t size = of_known_epochs(records, replica->leader_epoch);
-    struct buf *buf = bytes_of(records, frame, &offset);
+    size_t size = size_up_to_epoch(records, replica->leader_epoch);
+    struct buf *buf = records_buffer(records, frame, &offset);
     enum err error = log_append_as_follower(replica->log, buf, offset, size, &next, &text);
     buf_unref(buf);
     if (error != ERR_NONE || next == before) {
-        follower_put_off(replica, error != ERR_NONE
-                                      ? text.text
-                                      : "the leader's answer holds no whole batch of its epochs");
+        follower_put_off(
+            replica,
+            error != ERR_NONE
+                ? text.text
+                : "the response has no complete batch from the current or an earlier leader epoch");
     }
     return next > before;
 }
 
-static void take_error(struct replica *replica, int16_t error)
+static void handle_error(struct replica *replica, int16_t error)
 {
     if (error == KAFKA_OFFSET_OUT_OF_RANGE) {
         if (replica->following.probe == NULL) {
@@ -284,13 +286,13 @@ static void take_error(struct replica *replica, int16_t error)
     follower_put_off(replica, kafka_error_name(error));
 }
 
-/* One that got as much as it may at a time, and lacks more still, is behind until it lacks nothing.
- * Who is in sync never is: the high watermark waits for it. */
-static void mind_distance(struct replica *replica, int32_t received)
+/* A partition that is still below the leader's high watermark after a large response uses the
+ * catch-up fetcher until it reaches that offset. ISR members are never below it. */
+static void update_catch_up(struct replica *replica, int32_t received)
 {
     struct following *following = &replica->following;
-    bool much = received >= replica->all->config.replication.fetch_max_bytes / 2;
-    bool behind = (much || following->behind) &&
+    bool large_response = received >= replica->all->config.replication.fetch_max_bytes / 2;
+    bool behind = (large_response || following->behind) &&
                   following->leader_high_watermark > log_assigned_end(replica->log);
     if (behind != following->behind) {
         following->behind = behind;
@@ -310,23 +312,23 @@ bool follower_take(struct replica *replica, const struct fetch_response_partitio
         return false;
     }
     if (part->error_code != KAFKA_NONE) {
-        take_error(replica, part->error_code);
+        handle_error(replica, part->error_code);
         return false;
     }
     if (part->diverging_epoch.epoch >= 0 || part->diverging_epoch.end_offset >= 0) {
-        take_diverging(replica, part->diverging_epoch.epoch, part->diverging_epoch.end_offset);
+        handle_divergence(replica, part->diverging_epoch.epoch, part->diverging_epoch.end_offset);
         return false;
     }
     following->failures = 0;
     following->leader_high_watermark = part->high_watermark;
     following->leader_log_start = part->log_start_offset;
-    bool appended = part->records.size > 0 && append(replica, &part->records, frame);
+    bool appended = part->records.size > 0 && append_records(replica, &part->records, frame);
     if (replica->throttled_follower && part->records.size > 0) {
         throttle_count(&replica->all->follower_throttle, env_now_ms(replica->all->env),
                        part->records.size);
     }
     replica_advance(replica);
-    mind_distance(replica, part->records.size);
+    update_catch_up(replica, part->records.size);
     return appended;
 }
 
@@ -348,14 +350,11 @@ void follower_advance(struct replica *replica)
     if (start > log_start(replica->log)) {
         log_advance_start(replica->log, start);
     }
-    note_settling(replica);
-    if (!following->in_session && settled(replica)) {
-        fetcher_poke(following->fetcher); /* there was room at last */
+    update_writing(replica);
+    if (!following->in_session && writes_finished(replica)) {
+        fetcher_poke(following->fetcher); /* A write blocked by a full disk may have finished. */
     }
 }
-
-/* ---- beginning and ending ----------------------------------------------------------------------
- */
 
 void follower_put_off(struct replica *replica, const char *why)
 {
@@ -365,7 +364,7 @@ void follower_put_off(struct replica *replica, const char *why)
     int64_t wait_ms = fetcher_backoff_ms(replica->all, following->failures);
     following->retry_at_ms = env_now_ms(replica->all->env) + wait_ms;
     trace_debug(env_trace(replica->all->env),
-                "%s-%d: fetching from broker %d: %s; again in %lld ms", replica->topic,
+                "%s-%d: fetch from broker %d failed: %s; retrying in %lld ms", replica->topic,
                 replica->key.partition, replica->leader_id, why, (long long)wait_ms);
     fetcher_changed(replica);
     fetcher_poke(following->fetcher);
@@ -379,15 +378,16 @@ void follower_hold(struct replica *replica, int64_t now_ms)
     bool throttled = replica->throttled_follower && !in_sync &&
                      throttle_exceeded(&replica->all->follower_throttle, now_ms);
     if (following->retry_at_ms <= now_ms && (throttled || heirs_keep_away(replica))) {
-        following->retry_at_ms = now_ms + HOLD_MS;
+        following->retry_at_ms = now_ms + PAUSE_MS;
     }
 }
 
 bool follower_ready(const struct replica *replica, int64_t now_ms)
 {
     const struct following *following = &replica->following;
-    return following->probe == NULL && settled(replica) && following->retry_at_ms <= now_ms &&
-           !log_failed(replica->log) && !heirs_keep_away(replica);
+    return following->probe == NULL && writes_finished(replica) &&
+           following->retry_at_ms <= now_ms && !log_failed(replica->log) &&
+           !heirs_keep_away(replica);
 }
 
 void follower_start(struct replica *replica)
@@ -397,8 +397,8 @@ void follower_start(struct replica *replica)
         return;
     }
     if (log_last_epoch(replica->log) < 0) {
-        /* Without epochs nothing tells where logs part but the mark. */
-        cut(replica, replica->high_watermark);
+        /* Without leader epochs, the high watermark is the only safe truncation point. */
+        truncate_log(replica, replica->high_watermark);
     }
     struct following *following = &replica->following;
     following->retry_at_ms = INT64_MIN;
@@ -408,7 +408,7 @@ void follower_start(struct replica *replica)
     following->leader_high_watermark = -1;
     following->leader_log_start = -1;
     fetcher_join(replica);
-    note_settling(replica);
+    update_writing(replica);
     trace_info(env_trace(replica->all->env),
                "%s-%d: following broker %d in epoch %d from offset %lld (last epoch %d)",
                replica->topic, replica->key.partition, replica->leader_id, replica->leader_epoch,
@@ -433,7 +433,7 @@ void follower_stop(struct replica *replica)
         fetcher_settling(following->fetcher, false);
     }
     fetcher_leave(replica);
-    if (following->behind && replica->log != NULL) { /* NULL: it is dropped with us */
+    if (following->behind && replica->log != NULL) { /* The log is NULL during replicas_free. */
         log_sync_apart(replica->log, false);
     }
     following->behind = false;

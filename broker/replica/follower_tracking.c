@@ -1,14 +1,15 @@
-/* What a leader knows of its followers, and their fetches.
+/* The leader's handling of follower fetches, and its view of each follower's progress.
  *
- * Happy path: a follower asks for what comes after its end. Its offset says what is on its disk,
- * so the high watermark may move; being at our end makes it caught up, and fit for the in-sync set;
- * then it is told how far it may read, which is our log end. Failure modes: another epoch's fetch
- * (FENCED_ or UNKNOWN_LEADER_EPOCH), an earlier incarnation's (NOT_LEADER_OR_FOLLOWER), a log that
- * is no prefix of ours (the answer names where they part, KIP-595), an offset we do not have. None
- * of those changes what is known of the follower.
+ * Happy path: the fetch offset shows what the follower has stored, which may advance the high
+ * watermark and add the follower to the ISR. The follower may read up to the log end offset.
  *
- * The rules of time are Kafka's (Replica.updateFetchStateOrThrow): a follower under load is never
- * at our very end; it is caught up as of its last fetch when it now has what we had then. */
+ * Failure modes: a wrong leader epoch (FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH), a stale broker
+ * epoch (NOT_LEADER_OR_FOLLOWER), a diverging log (KIP-595), or an offset out of range. None of
+ * them updates the follower's state.
+ *
+ * Under load a follower never reaches the log end offset. It counts as caught up at the time of its
+ * previous fetch once it has all that the leader had then (Kafka's
+ * Replica.updateFetchStateOrThrow). */
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -16,7 +17,7 @@
 
 static const int64_t long_ago_ms = INT64_MIN / 2;
 
-static struct follower fresh(const struct replica *replica, int32_t id)
+static struct follower initial_state(const struct replica *replica, int32_t id)
 {
     int64_t now = env_now_ms(replica->all->env);
     return (struct follower){.id = id,
@@ -27,9 +28,6 @@ static struct follower fresh(const struct replica *replica, int32_t id)
                              .last_caught_up_ms = isr_has(replica, id) ? now : long_ago_ms,
                              .broker_epoch = EPOCH_UNSEEN};
 }
-
-/* ---- sessions ---------------------------------------------------------------------------------
- */
 
 struct replica_pulse *replica_pulse_new(void)
 {
@@ -51,20 +49,20 @@ static int64_t later(int64_t a, int64_t b)
     return a > b ? a : b;
 }
 
-static void end_pulse(struct follower *follower)
+static void detach_clock(struct follower *follower)
 {
     if (follower->pulse != NULL) {
-        int64_t beat_ms = follower->pulse->last_fetch_ms;
-        follower->last_caught_up_ms = later(follower->last_caught_up_ms, beat_ms);
-        follower->last_fetch_ms = later(follower->last_fetch_ms, beat_ms);
+        int64_t fetch_ms = follower->pulse->last_fetch_ms;
+        follower->last_caught_up_ms = later(follower->last_caught_up_ms, fetch_ms);
+        follower->last_fetch_ms = later(follower->last_fetch_ms, fetch_ms);
         replica_pulse_unref(follower->pulse);
         follower->pulse = NULL;
     }
 }
 
-static void take_pulse(struct follower *follower, struct replica_pulse *pulse)
+static void attach_clock(struct follower *follower, struct replica_pulse *pulse)
 {
-    end_pulse(follower);
+    detach_clock(follower);
     if (pulse != NULL) {
         follower->pulse = pulse;
         pulse->refs++;
@@ -76,7 +74,7 @@ void replica_pulse_leave(struct replica *replica, const struct replica_pulse *pu
     ASSERT(pulse != NULL);
     for (int32_t i = 0; i < replica->followers.count; i++) {
         if (replica->followers.items[i].pulse == pulse) {
-            end_pulse(&replica->followers.items[i]);
+            detach_clock(&replica->followers.items[i]);
         }
     }
 }
@@ -86,15 +84,12 @@ void followers_note_growth(struct replica *replica)
     for (int32_t i = 0; i < replica->followers.count; i++) {
         struct follower *follower = &replica->followers.items[i];
         if (follower->end < log_end(replica->log)) {
-            end_pulse(follower);
+            detach_clock(follower);
         }
     }
 }
 
-/* ---- who they are -----------------------------------------------------------------------------
- */
-
-static void drop_pulses(struct followers *followers)
+static void release_clocks(struct followers *followers)
 {
     for (int32_t i = 0; i < followers->count; i++) {
         replica_pulse_unref(followers->items[i].pulse);
@@ -102,7 +97,7 @@ static void drop_pulses(struct followers *followers)
     }
 }
 
-static void rebuild(struct replica *replica, bool keep)
+static void rebuild_followers(struct replica *replica, bool keep)
 {
     struct followers old = replica->followers;
     struct followers *now = &replica->followers;
@@ -114,7 +109,7 @@ static void rebuild(struct replica *replica, bool keep)
             continue;
         }
         struct follower *follower = &now->items[now->count++];
-        *follower = fresh(replica, id);
+        *follower = initial_state(replica, id);
         for (int32_t k = 0; keep && k < old.count; k++) {
             if (old.items[k].id == id) {
                 *follower = old.items[k];
@@ -122,24 +117,24 @@ static void rebuild(struct replica *replica, bool keep)
             }
         }
     }
-    drop_pulses(&old);
+    release_clocks(&old);
     ASSERT(now->count <= replica->replica_count);
     mem_free(old.items);
 }
 
 void followers_reset(struct replica *replica)
 {
-    rebuild(replica, false);
+    rebuild_followers(replica, false);
 }
 
 void followers_keep(struct replica *replica)
 {
-    rebuild(replica, true);
+    rebuild_followers(replica, true);
 }
 
 void followers_free(struct replica *replica)
 {
-    drop_pulses(&replica->followers);
+    release_clocks(&replica->followers);
     mem_free(replica->followers.items);
     replica->followers = (struct followers){0};
 }
@@ -202,8 +197,8 @@ int64_t followers_common_end(const struct replica *replica)
     int64_t end = replica_own_end(replica);
     for (int32_t i = 0; i < replica->followers.count; i++) {
         const struct follower *follower = &replica->followers.items[i];
-        /* One that is caught up but not in yet is waited for: otherwise a busy leader's watermark
-         * would run ahead of it for ever, and it could never join. */
+        /* Also wait for a caught-up follower outside the ISR. Otherwise a busy leader's high
+         * watermark would always be ahead of it, and it could never join. */
         bool counts = isr_may_have(replica, follower->id) ||
                       (follower_caught_up(replica, follower) && isr_eligible(replica, follower));
         if (counts && follower->end < end) {
@@ -213,18 +208,15 @@ int64_t followers_common_end(const struct replica *replica)
     return end;
 }
 
-/* ---- a fetch ----------------------------------------------------------------------------------
- */
-
-static bool refuse(struct replica_fetch *fetch, int16_t error)
+static bool reject_fetch(struct replica_fetch *fetch, int16_t error)
 {
     fetch->error = error;
     return false;
 }
 
-/* KIP-320, KIP-595: what the follower holds must be a prefix of what is here. The last epoch's end
- * is the assigned one: what is queued counts as ours. */
-static bool validate(const struct replica *replica, struct replica_fetch *fetch)
+/* Checks that the follower's log is a prefix of the leader's (KIP-320, KIP-595). The leader's log
+ * includes batches that are still queued for writing. */
+static bool validate_fetch(const struct replica *replica, struct replica_fetch *fetch)
 {
     const struct log *log = replica->log;
     int32_t epoch = -1;
@@ -232,14 +224,14 @@ static bool validate(const struct replica *replica, struct replica_fetch *fetch)
     if (fetch->last_fetched_epoch >= 0) {
         log_end_of_epoch(log, fetch->last_fetched_epoch, &epoch, &end);
         if (epoch < 0 || end < 0) {
-            return refuse(fetch, KAFKA_OFFSET_OUT_OF_RANGE);
+            return reject_fetch(fetch, KAFKA_OFFSET_OUT_OF_RANGE);
         }
         if (epoch == log_last_epoch(log)) {
             end = log_assigned_end(log);
         }
     }
     if (fetch->fetch_offset < log_start(log)) {
-        return refuse(fetch, KAFKA_OFFSET_OUT_OF_RANGE);
+        return reject_fetch(fetch, KAFKA_OFFSET_OUT_OF_RANGE);
     }
     if (fetch->last_fetched_epoch >= 0 &&
         (epoch < fetch->last_fetched_epoch || end < fetch->fetch_offset)) {
@@ -247,11 +239,12 @@ static bool validate(const struct replica *replica, struct replica_fetch *fetch)
         fetch->diverging_end_offset = end;
         return false;
     }
-    return fetch->fetch_offset <= log_assigned_end(log) || refuse(fetch, KAFKA_OFFSET_OUT_OF_RANGE);
+    return fetch->fetch_offset <= log_assigned_end(log) ||
+           reject_fetch(fetch, KAFKA_OFFSET_OUT_OF_RANGE);
 }
 
-/* An incarnation that is gone may still have a fetch on its way. */
-static bool stale_incarnation(const struct replica *replica, const struct replica_fetch *fetch)
+/* Detects a fetch that the follower sent before it restarted. */
+static bool has_stale_broker_epoch(const struct replica *replica, const struct replica_fetch *fetch)
 {
     const struct image *image = replica->all->image;
     const struct image_broker *broker =
@@ -259,12 +252,12 @@ static bool stale_incarnation(const struct replica *replica, const struct replic
     return fetch->broker_epoch >= 0 && broker != NULL && broker->epoch > fetch->broker_epoch;
 }
 
-static void note_fetch(struct replica *replica, struct follower *follower,
-                       const struct replica_fetch *fetch)
+static void record_fetch(struct replica *replica, struct follower *follower,
+                         const struct replica_fetch *fetch)
 {
     int64_t now = env_now_ms(replica->all->env);
     int64_t leader_end = log_end(replica->log);
-    take_pulse(follower, fetch->fetch_offset >= leader_end ? fetch->pulse : NULL);
+    attach_clock(follower, fetch->fetch_offset >= leader_end ? fetch->pulse : NULL);
     if (fetch->fetch_offset >= leader_end) {
         follower->last_caught_up_ms = now;
     } else if (fetch->fetch_offset >= follower->last_fetch_leader_end &&
@@ -278,13 +271,13 @@ static void note_fetch(struct replica *replica, struct follower *follower,
     follower->broker_epoch = fetch->broker_epoch;
 }
 
-static void fill(const struct replica *replica, struct replica_fetch *fetch)
+static void fill_offsets(const struct replica *replica, struct replica_fetch *fetch)
 {
     int64_t mark = replica->high_watermark;
     fetch->high_watermark = mark;
     fetch->log_start_offset_here = log_start(replica->log);
     fetch->limit_offset = log_end(replica->log);
-    /* News of the mark rides with the next records when such are on their way. */
+    /* If records are about to be written, the new high watermark is sent along with them. */
     fetch->news = mark > fetch->known_high_watermark &&
                   fetch->fetch_offset > fetch->known_high_watermark &&
                   fetch->fetch_offset >= log_assigned_end(replica->log);
@@ -300,7 +293,7 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
     fetch->log_start_offset_here = -1;
     fetch->news = false;
     fetch->restless = false;
-    /* Not as clients are answered: its fetch is what tells a leader in doubt that it leads. */
+    /* Skip the isolation check that clients get: a follower's fetch is what ends the isolation. */
     fetch->error = replica_check(replica, fetch->current_leader_epoch, false);
     if (fetch->error == KAFKA_NONE && !replica->leading) {
         fetch->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
@@ -310,26 +303,26 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
     }
     struct follower *follower = followers_find(replica, fetch->replica_id);
     if (follower == NULL) {
-        /* Assigned in metadata that we have not seen yet. */
-        return refuse(fetch, KAFKA_UNKNOWN_LEADER_EPOCH);
+        /* The follower may have been added in metadata that this broker has not seen yet. */
+        return reject_fetch(fetch, KAFKA_UNKNOWN_LEADER_EPOCH);
     }
-    if (stale_incarnation(replica, fetch)) {
-        return refuse(fetch, KAFKA_NOT_LEADER_OR_FOLLOWER);
+    if (has_stale_broker_epoch(replica, fetch)) {
+        return reject_fetch(fetch, KAFKA_NOT_LEADER_OR_FOLLOWER);
     }
-    if (!validate(replica, fetch)) {
-        fill(replica, fetch);
+    if (!validate_fetch(replica, fetch)) {
+        fill_offsets(replica, fetch);
         return false;
     }
     if (!fetch->noted) {
         fetch->noted = true;
-        bool trimmed = follower->log_start != fetch->log_start_offset;
-        note_fetch(replica, follower, fetch);
+        bool start_changed = follower->log_start != fetch->log_start_offset;
+        record_fetch(replica, follower, fetch);
         isr_maybe_expand(replica, follower);
-        if (replica_advance_mark(replica) || trimmed) {
+        if (replica_advance_mark(replica) || start_changed) {
             env_post(replica->all->env, &replica->news);
         }
     }
-    fill(replica, fetch);
+    fill_offsets(replica, fetch);
     fetch->restless = !isr_may_have(replica, follower->id);
     fetch->throttled = replica->throttled_leader;
     if (fetch->throttled && !isr_has(replica, follower->id) &&

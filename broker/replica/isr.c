@@ -1,17 +1,17 @@
-/* The in-sync set: who is in, and what the controller is asked to change.
+/* ISR maintenance on the leader.
  *
- * Happy path: a follower catches up (or falls behind for replica.lag.time.max.ms) -> the change is
- * proposed and queued -> one AlterPartition carries all that is queued -> the controller's answer,
- * or the metadata it wrote, whichever comes first, is taken by its partition epoch. A smaller set
- * is taken from the metadata only: in the log before it may stand a larger min.insync.replicas, and
- * a high watermark that moved on by the old one would pass whom the controller holds eligible to
- * lead (KIP-966). While a change is under way the high watermark waits for the maximal set: for the
- * one being added already, for the one being removed still (KIP-497).
+ * Happy path: when a follower catches up, or lags for replica.lag.time.max.ms, the leader queues an
+ * ISR change for the next AlterPartition request. While the change is pending, the high watermark
+ * waits for the maximal ISR (KIP-497). An expansion takes effect with the response or the metadata
+ * update, whichever comes first.
  *
- * Failure modes, per partition: the controller will not have the member (back to the committed
- * set; the next fetch or the timer may propose anew); it knows more than we do (wait for metadata);
- * anything else, or no answer at all, is asked again: asking twice is harmless, since a change that
- * was made is refused the second time by its partition epoch. */
+ * A shrink takes effect only with the metadata update. An earlier metadata record may have raised
+ * min.insync.replicas, and advancing the high watermark under the old value could leave an eligible
+ * leader replica without committed records (KIP-966).
+ *
+ * Failure modes: if a member is ineligible, the leader returns to the committed ISR. If the
+ * leader's epochs are stale, it waits for metadata. Other failures are retried, which is safe
+ * because the partition epoch prevents a change from being applied twice. */
 #include <string.h>
 
 #include "broker/replica/replica_internal.h"
@@ -19,7 +19,7 @@
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 
-enum { ALTER_VERSION = 3 /* members' epochs: KIP-903 */ };
+enum { ALTER_VERSION = 3 /* adds broker epochs (KIP-903) */ };
 
 static bool has(const int32_t *ids, int32_t count, int32_t id)
 {
@@ -81,9 +81,9 @@ void isr_free(struct replica *replica)
     replica->isr.count = 0;
 }
 
-/* KIP-858. Kafka's leader waits for one whose directory has failed as long as for one that is slow.
- */
-static bool has_its_directory(const struct replica *replica, const struct image_broker *broker)
+/* Returns true if the follower's log directory is online (KIP-858). Kafka's leader has no such
+ * check and treats a follower with a failed directory as a slow one. */
+static bool has_online_dir(const struct replica *replica, const struct image_broker *broker)
 {
     const struct image_partition *partition =
         image_partition_of(replica->all->image, &replica->key.topic_id, replica->key.partition);
@@ -92,7 +92,7 @@ static bool has_its_directory(const struct replica *replica, const struct image_
             return image_has_directory(broker, &partition->directories[i]);
         }
     }
-    return true; /* the controller knows better */
+    return true; /* The assignment is unknown, so the controller decides. */
 }
 
 bool isr_eligible(const struct replica *replica, const struct follower *follower)
@@ -101,13 +101,11 @@ bool isr_eligible(const struct replica *replica, const struct follower *follower
     const struct image_broker *broker = image != NULL ? image_broker(image, follower->id) : NULL;
     return broker != NULL && !broker->fenced && !broker->in_controlled_shutdown &&
            (follower->broker_epoch == -1 || follower->broker_epoch == broker->epoch) &&
-           has_its_directory(replica, broker);
+           has_online_dir(replica, broker);
 }
 
-/* ---- proposing --------------------------------------------------------------------------------
- */
-
-static void propose(struct replica *replica, enum isr_change change, int32_t *ids, int32_t count)
+static void propose_change(struct replica *replica, enum isr_change change, int32_t *ids,
+                           int32_t count)
 {
     struct replicas *all = replica->all;
     struct isr *isr = &replica->isr;
@@ -128,17 +126,17 @@ void isr_maybe_expand(struct replica *replica, const struct follower *follower)
         follower->end < replica->epoch_start || !isr_eligible(replica, follower)) {
         return;
     }
-    trace_info(env_trace(replica->all->env),
-               "%s-%d: broker %d has caught up at offset %lld (high watermark %lld): asking to add "
-               "it to the in-sync set",
-               replica->topic, replica->key.partition, follower->id, (long long)follower->end,
-               (long long)replica->high_watermark);
+    trace_info(
+        env_trace(replica->all->env),
+        "%s-%d: expanding the ISR: broker %d has caught up at offset %lld (high watermark %lld)",
+        replica->topic, replica->key.partition, follower->id, (long long)follower->end,
+        (long long)replica->high_watermark);
     int32_t *ids = mem_array((size_t)isr->count + 1, sizeof *ids);
     for (int32_t i = 0; i < isr->count; i++) {
         ids[i] = isr->ids[i];
     }
     ids[isr->count] = follower->id;
-    propose(replica, ISR_EXPANDING, ids, isr->count + 1);
+    propose_change(replica, ISR_EXPANDING, ids, isr->count + 1);
 }
 
 void isr_hand_over(struct replica *replica, int32_t heir)
@@ -153,7 +151,7 @@ void isr_hand_over(struct replica *replica, int32_t heir)
             ids[count++] = follower->id;
         }
     }
-    propose(replica, ISR_SHRINKING, ids, count);
+    propose_change(replica, ISR_SHRINKING, ids, count);
 }
 
 static void maybe_shrink(struct replica *replica)
@@ -167,12 +165,12 @@ static void maybe_shrink(struct replica *replica)
     for (int32_t i = 0; i < isr->count; i++) {
         const struct follower *follower = followers_find(replica, isr->ids[i]);
         if (follower == NULL || follower_caught_up(replica, follower)) {
-            ids[count++] = isr->ids[i]; /* NULL: this broker itself */
+            ids[count++] = isr->ids[i]; /* `follower` is NULL for the leader itself. */
             continue;
         }
         trace_info(env_trace(replica->all->env),
-                   "%s-%d: broker %d is behind (at offset %lld, log end %lld): asking to take it "
-                   "out of the in-sync set",
+                   "%s-%d: shrinking the ISR: broker %d has lagged for longer than "
+                   "replica.lag.time.max.ms (fetch offset %lld, log end offset %lld)",
                    replica->topic, replica->key.partition, follower->id, (long long)follower->end,
                    (long long)log_end(replica->log));
     }
@@ -180,7 +178,7 @@ static void maybe_shrink(struct replica *replica)
         mem_free(ids);
         return;
     }
-    propose(replica, ISR_SHRINKING, ids, count);
+    propose_change(replica, ISR_SHRINKING, ids, count);
 }
 
 static void on_shrink(struct env_timer *timer)
@@ -197,10 +195,7 @@ static void on_shrink(struct env_timer *timer)
     env_timer_after(all->env, timer, all->config.replication.lag_time_max_ms / 2);
 }
 
-/* ---- answers ----------------------------------------------------------------------------------
- */
-
-static void ask_again(struct replica *replica)
+static void requeue_change(struct replica *replica)
 {
     struct isr_sender *sender = &replica->all->isr_sender;
     replica->isr.round = 0;
@@ -208,16 +203,16 @@ static void ask_again(struct replica *replica)
     list_push(&sender->waiting, &replica->isr.queue);
 }
 
-static void take_success(struct replica *replica,
-                         const struct alter_partition_response_partition *part)
+static void handle_success(struct replica *replica,
+                           const struct alter_partition_response_partition *part)
 {
     if (part->leader_epoch != replica->leader_epoch || part->isr.count < 1 ||
         part->partition_epoch < replica->partition_epoch || replica->isr.change == ISR_SHRINKING) {
-        replica->isr.refused = true; /* metadata on its way says more */
+        replica->isr.refused = true; /* The next metadata update will set the ISR. */
         return;
     }
     trace_info(env_trace(replica->all->env),
-               "%s-%d: the in-sync set has %d of %d replicas (partition epoch %d)", replica->topic,
+               "%s-%d: the ISR now has %d of %d replicas (partition epoch %d)", replica->topic,
                replica->key.partition, part->isr.count, replica->replica_count,
                part->partition_epoch);
     replica->partition_epoch = part->partition_epoch;
@@ -225,19 +220,19 @@ static void take_success(struct replica *replica,
     env_post(replica->all->env, &replica->news);
 }
 
-/* True when it is to be asked again. */
-static bool take_partition(struct replicas *all, const struct uuid *topic_id,
-                           const struct alter_partition_response_partition *part)
+/* Handles one partition of the response. Returns true if the change must be retried. */
+static bool handle_partition(struct replicas *all, const struct uuid *topic_id,
+                             const struct alter_partition_response_partition *part)
 {
     struct replica *replica = replicas_find(all, topic_id, part->partition_index);
     if (replica == NULL || replica->isr.round != all->isr_sender.round) {
-        return false; /* metadata was quicker */
+        return false; /* A metadata update has already resolved the change. */
     }
     replica->isr.round = 0;
     list_remove(&replica->isr.queue);
     switch (part->error_code) {
     case KAFKA_NONE:
-        take_success(replica, part);
+        handle_success(replica, part);
         return false;
     case KAFKA_INELIGIBLE_REPLICA:
     case KAFKA_OPERATION_NOT_ATTEMPTED:
@@ -248,7 +243,7 @@ static bool take_partition(struct replicas *all, const struct uuid *topic_id,
         if (has(replica->isr.proposed, replica->isr.proposed_count, all->config.broker_id)) {
             replica->isr.refused = true;
         } else {
-            drop_change(&replica->isr); /* Apache Kafka's controller lets no leader leave */
+            drop_change(&replica->isr); /* Kafka's controller rejects an ISR without the leader. */
         }
         return false;
     case KAFKA_FENCED_LEADER_EPOCH:
@@ -257,21 +252,21 @@ static bool take_partition(struct replicas *all, const struct uuid *topic_id,
     case KAFKA_UNKNOWN_TOPIC_ID:
         replica->isr.refused = true;
         return false;
-    case KAFKA_NEW_LEADER_ELECTED: /* the change was made, and elected another (KIP-966) */
+    case KAFKA_NEW_LEADER_ELECTED: /* The change succeeded and moved leadership. */
         replica_lead_no_more(replica);
         return false;
     default:
-        ask_again(replica);
+        requeue_change(replica);
         return true;
     }
 }
 
-/* Whatever the answer did not speak of is asked again. */
-static bool ask_rest_again(struct replicas *all)
+/* Requeues the changes that the response did not cover. Returns true if there were any. */
+static bool requeue_remaining(struct replicas *all)
 {
     bool any = !list_empty(&all->isr_sender.asked);
     LIST_FOREACH(node, &all->isr_sender.asked) {
-        ask_again(CONTAINER_OF(node, struct replica, isr.queue));
+        requeue_change(CONTAINER_OF(node, struct replica, isr.queue));
     }
     return any;
 }
@@ -281,31 +276,28 @@ static void on_answer(struct replica_call *call, const struct replica_answer *an
     struct replicas *all = CONTAINER_OF(call, struct replicas, isr_sender.call);
     struct isr_sender *sender = &all->isr_sender;
     const struct alter_partition_response *response = answer->response;
-    bool again = false;
+    bool retry = false;
     ASSERT(sender->sent);
     sender->sent = false;
-    bool refused = answer->error == ERR_NONE && response->error_code != KAFKA_NONE;
-    if (answer->error != ERR_NONE || refused) {
-        trace_info(env_trace(all->env), "AlterPartition failed, trying again: %s",
-                   refused ? kafka_error_name(response->error_code) : answer->why);
+    bool rejected = answer->error == ERR_NONE && response->error_code != KAFKA_NONE;
+    if (answer->error != ERR_NONE || rejected) {
+        trace_info(env_trace(all->env), "AlterPartition request failed: %s; retrying",
+                   rejected ? kafka_error_name(response->error_code) : answer->why);
     }
-    for (int32_t i = 0; answer->error == ERR_NONE && !refused && i < response->topics.count; i++) {
+    for (int32_t i = 0; answer->error == ERR_NONE && !rejected && i < response->topics.count; i++) {
         const struct alter_partition_response_topic *topic = &response->topics.items[i];
         for (int32_t k = 0; k < topic->partitions.count; k++) {
-            again = take_partition(all, &topic->topic_id, &topic->partitions.items[k]) || again;
+            retry = handle_partition(all, &topic->topic_id, &topic->partitions.items[k]) || retry;
         }
     }
-    again = ask_rest_again(all) || again;
-    sender->failures = again ? sender->failures + 1 : 0;
-    if (again) {
+    retry = requeue_remaining(all) || retry;
+    sender->failures = retry ? sender->failures + 1 : 0;
+    if (retry) {
         env_timer_after(all->env, &sender->retry, fetcher_backoff_ms(all, sender->failures));
     } else {
         env_post(all->env, &sender->go);
     }
 }
-
-/* ---- asking -----------------------------------------------------------------------------------
- */
 
 int64_t replicas_broker_epoch(const struct replicas *all)
 {
@@ -334,7 +326,7 @@ static void fill_partition(struct replica *replica, struct arena *arena,
     }
 }
 
-static void on_go(struct env_post *post)
+static void maybe_send_request(struct env_post *post)
 {
     struct replicas *all = CONTAINER_OF(post, struct replicas, isr_sender.go);
     struct isr_sender *sender = &all->isr_sender;
@@ -389,7 +381,7 @@ void isr_sender_init(struct replicas *all)
     struct isr_sender *sender = &all->isr_sender;
     list_init(&sender->waiting);
     list_init(&sender->asked);
-    env_post_init(&sender->go, on_go);
+    env_post_init(&sender->go, maybe_send_request);
     sender->retry.fire = on_retry;
     sender->shrink.fire = on_shrink;
     if (all->config.links != NULL) {

@@ -1,17 +1,19 @@
-/* replica: the partitions this broker holds: their role, high watermark and those who wait on it.
+/* The replica manager: the partitions hosted on this broker, their leader or follower roles, their
+ * high watermarks and the requests that wait on them. Replicas follow the committed metadata image
+ * (replicas_apply). A replica is the only writer of its log.
  *
- * A replica follows the committed metadata image (replicas_apply). It is the only writer of its
- * log. What clients and followers see of a log, they see through here.
+ * The "local end offset" of a replica is its fsynced end offset if the topic has flush.messages=1,
+ * and its log end offset otherwise. A follower fetches from its local end offset.
  *
- * HIGH WATERMARK. min over this leader's own end and the in-sync followers' ends; moves forward
- * only, and not at all while the ISR is smaller than the effective min.insync.replicas (KIP-966).
- * "Own end" is the durable end when the topic has flush.messages=1, else the log end; a follower's
- * is the offset it fetches from, which follows the same rule there. A follower's mark is its
- * leader's, as far as its own end reaches.
+ * A leader's high watermark is the smallest local end offset in the ISR. It only moves forward, and
+ * it stops while the ISR is smaller than min.insync.replicas (KIP-966). A follower's high watermark
+ * is the leader's, capped at the follower's local end offset.
  *
- * Waits are structs in their owner, linked until they fire or are cancelled; a firing wait is
- * already unlinked. All callbacks come in a later turn than the call that caused them, except where
- * said. */
+ * Event-loop thread only. Callers own the replica_append and replica_watch structs, which are
+ * unlinked before their callbacks run. A callback never runs inside the call that registers it, but
+ * calls that end leadership, such as replicas_apply, fail waiting appends before returning.
+ *
+ * Source: Kafka's ReplicaManager and Partition. */
 #ifndef BROKER_REPLICA_REPLICA_H
 #define BROKER_REPLICA_REPLICA_H
 
@@ -24,257 +26,281 @@
 #include "broker/replica/transport.h"
 #include "common/base/uuid.h"
 
-struct replicas; /* every partition held by this broker */
-struct replica;  /* one of them */
+struct replicas; /* The replica manager, which owns all of this broker's replicas. */
+struct replica;  /* This broker's replica of one partition. */
 
 struct replica_settings {
     struct log_config log;
     int32_t min_insync_replicas;
-    /* leader. and follower.replication.throttled.replicas, good during the call; NULL: none */
+    /* The {leader,follower}.replication.throttled.replicas lists, or NULL. The replica manager
+     * parses the strings at once and does not keep them. */
     const char *leader_throttled;
     const char *follower_throttled;
 };
 
 struct replicas_config {
     int32_t broker_id;
-    /* Effective settings of a topic; called when a replica is made and when its configuration
-     * changed. */
+    /* Fills in a topic's effective config. Called when a replica is created and when the config
+     * changes. */
     void (*topic_settings)(void *ctx, const char *topic, struct replica_settings *out);
-    /* leader. and follower.replication.throttled.rate, bytes a second (KIP-73); called at the start
-     * and when a broker's configuration changed. NULL: no limit. */
+    /* Fills in {leader,follower}.replication.throttled.rate in bytes per second (KIP-73). Called at
+     * startup and when a broker config changes. NULL disables throttling. */
     void (*throttle_rates)(void *ctx, int64_t *leader, int64_t *follower);
-    /* News upward. `became_leader` comes, in a turn of its own, when the log is open and the epoch
-     * has begun; `lost_leadership` when the epoch ends, also when this broker leads the next one
-     * (another may have led in between), when the partition is deleted and when its log fails. */
+    /* Leadership notifications; both may be NULL. `became_leader` is a deferred callback that runs
+     * once the log is open and the leader epoch has begun. `lost_leadership` runs when the
+     * partition is deleted, its log fails or the epoch ends. It runs even if this broker also leads
+     * the next epoch, because another broker may have led in between. */
     void (*became_leader)(void *ctx, struct replica *replica);
     void (*lost_leadership)(void *ctx, const char *topic, int32_t partition);
-    /* Every log that was being opened is open (or failed); called once per batch of openings. */
+    /* Called whenever the last pending log open succeeds or fails. May be NULL. */
     void (*settled)(void *ctx);
     void *ctx;
-    /* Some replica lies elsewhere than metadata says (see replicas_misplaced), or has become
-     * offline. May be NULL. */
+    /* Called when a replica goes offline or is not in the log directory that the metadata assigns
+     * (see replicas_misplaced). May be NULL. */
     void (*misplaced)(void *ctx);
-    /* NULL for a broker that is alone: it follows nobody and changes no in-sync set. Stays the
-     * caller's, and in place. */
+    /* Sends requests to other nodes. Owned by the caller, and must outlive the replica manager. If
+     * NULL, the broker neither fetches from leaders nor changes ISRs. */
     const struct replica_links *links;
     struct replication_settings replication;
-    int64_t retention_check_ms; /* between two looks for old segments; 0: half a minute */
+    int64_t retention_check_ms; /* Interval between retention checks; 0 means 30 seconds. */
 };
 
-/* `dirs` are open and formatted and stay the caller's. */
+/* Creates a replica manager with no replicas. `config` is copied. The log directories must be open
+ * and formatted; the caller keeps them and the `dirs` array alive until replicas_free. */
 struct replicas *replicas_new(struct env *env, struct log_dir **dirs, int dir_count,
                               const struct replicas_config *config);
-/* Asks for every topic's settings anew (replicas_config.topic_settings). */
+/* Reloads every topic's config through replicas_config.topic_settings. */
 void replicas_reconfigure(struct replicas *all);
-/* Brings local partitions in line with `image`; looks only at what `delta` names. */
+/* Creates, updates and deletes replicas to match `image`. Only the topics and configs in `delta`
+ * are examined. The caller keeps ownership of both arguments. Logs open asynchronously. */
 void replicas_apply(struct replicas *all, const struct image *image,
                     const struct image_delta *delta);
-/* Closes every log; waits are failed with NOT_LEADER_OR_FOLLOWER first. `done` in a later turn. */
+/* Fails waiting appends with NOT_LEADER_OR_FOLLOWER and closes every log. `done` runs later, when
+ * all logs are closed. */
 void replicas_close(struct replicas *all, void (*done)(void *ctx), void *ctx);
-/* Memory only. */
+/* Frees memory without any disk I/O. For a clean shutdown, call replicas_close first. */
 void replicas_free(struct replicas *all);
-/* True when no log is being opened. */
+/* Returns true if no log is still being opened. */
 bool replicas_settled(const struct replicas *all);
 
-/* NULL when this broker holds no such partition. */
+/* Returns the partition's replica, or NULL if this broker does not host it. The pointer is valid
+ * until replicas_apply removes the partition. */
 struct replica *replicas_find(struct replicas *all, const struct uuid *topic_id, int32_t partition);
-/* Calls `each` for every partition held, by topic name and partition. */
+/* Calls `each` for every replica, sorted by topic name and partition. */
 void replicas_each(struct replicas *all, void (*each)(void *ctx, struct replica *replica),
                    void *ctx);
 
-/* ---- directories (KIP-858) ---------------------------------------------------------------------
- */
-
-/* Where a replica is, or "lost" when it cannot be read. */
+/* The log directory of one replica (KIP-858). `directory` is DIRECTORY_LOST if the replica is
+ * unreadable. */
 struct replica_place {
     struct uuid topic_id;
     int32_t partition;
     struct uuid directory;
 };
 
-/* Calls `each` for those, at most `max`, of which metadata does not say where they are, and the
- * controller has not been told; returns how many. */
+/* Calls `each` for up to `max` replicas whose log directory differs from the metadata and still has
+ * to be reported with AssignReplicasToDirs. Returns the number of calls. */
 size_t replicas_misplaced(struct replicas *all, size_t max,
                           void (*each)(void *ctx, const struct replica_place *place), void *ctx);
-/* The controller was told, and has taken it or not. */
-void replicas_told(struct replicas *all, const struct replica_place *place, bool taken);
-/* Where a copy is to begin that this broker does not hold yet. Good until it does, or for as long
- * as the topic is there. */
+/* Records whether the controller accepted a directory assignment. A rejected assignment stays
+ * pending and moves to the back of the queue. */
+void replicas_told(struct replicas *all, const struct replica_place *place, bool accepted);
+/* Sets the log directory in which a future replica will be created (AlterReplicaLogDirs). The
+ * preference lasts until the replica is created or the topic is deleted. */
 void replicas_wish(struct replicas *all, const struct uuid *topic_id, int32_t partition,
                    struct log_dir *dir);
-/* Renames what lies in the directories and is no replica of this broker's. To be called once, after
- * the first replicas_apply, which must have told of all that is. */
+/* Renames partition directories that belong to none of this broker's replicas to "-stray". Call it
+ * once, after a first replicas_apply whose delta covered the whole image. */
 void replicas_set_strays_aside(struct replicas *all);
-
-/* ---- what it is -------------------------------------------------------------------------------
- */
 
 const char *replica_topic(const struct replica *replica);
 int32_t replica_partition(const struct replica *replica);
 const struct uuid *replica_topic_id(const struct replica *replica);
-/* NULL while opening or when its directory failed. */
+/* Returns the log, or NULL while the replica is opening, offline or closing. */
 struct log *replica_log(const struct replica *replica);
-struct log_dir *replica_dir(const struct replica *replica); /* NULL: in none */
-/* How often it has begun anew, with nothing, since it could not be read: whatever it had before,
- * high watermark included, is no more. */
+struct log_dir *replica_dir(const struct replica *replica); /* NULL if no directory is assigned. */
+/* Returns how often the replica was recreated empty because it was unreadable. Each time, it loses
+ * its records and its high watermark. */
 int32_t replica_begun_anew(const struct replica *replica);
 int32_t replica_leader_epoch(const struct replica *replica);
 int32_t replica_leader_id(const struct replica *replica);
 int64_t replica_high_watermark(const struct replica *replica);
-/* How many are in sync, as the controller has it; the leader's own word when it leads. */
+/* Returns the size of the last ISR that the controller confirmed. */
 int32_t replica_isr_count(const struct replica *replica);
-/* How many records a follower's own end is behind the last high watermark its leader told it of
- * (the one it knows itself, before the leader told any); 0 for a leader and without a log. */
+/* Returns how many offsets a follower's local end offset is behind the last known high watermark of
+ * its leader. Returns 0 for a leader and for a replica that is not online. */
 int64_t replica_lag(const struct replica *replica);
-/* KIP-207: false after a leader change until the high watermark reaches the epoch's start. */
+/* Returns false on a new leader until the high watermark reaches the start offset of its leader
+ * epoch (KIP-207). */
 bool replica_high_watermark_known(const struct replica *replica);
 
-/* Kafka's code for a request that needs the leader (or, when !need_leader, any replica) and names
- * `current_leader_epoch` (-1: none): 0, NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH,
- * UNKNOWN_LEADER_EPOCH (KIP-320) or KAFKA_STORAGE_ERROR. */
+/* Checks whether this replica can serve a request. `current_leader_epoch` comes from the request;
+ * -1 skips the epoch check. If `need_leader` is false, a follower also qualifies.
+ *
+ * Returns KAFKA_NONE, NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH (KIP-320)
+ * or KAFKA_STORAGE_ERROR. */
 int16_t replica_check(const struct replica *replica, int32_t current_leader_epoch,
                       bool need_leader);
 
-/* A controller has said that this broker lives, in answer to what was asked at `since_ms`: it says
- * so for `session_ms` from then on. Never called: for ever. */
+/* Records that the controller acknowledged a heartbeat sent at `since_ms` (env_now_ms clock), so
+ * the broker's session lasts for `session_ms` from then. Leader isolation is not detected before
+ * the first call. */
 void replicas_stand(struct replicas *all, int64_t since_ms, int64_t session_ms);
-/* The controller has fenced this broker, which metadata will not tell it soon: others lead what it
- * led, until a new epoch says otherwise. */
+/* Resigns every leadership until the partition's next leader epoch. Used when the controller has
+ * fenced this broker but a full disk prevents the broker from receiving that metadata. */
 void replicas_lead_no_more(struct replicas *all);
-/* This broker leads the partition as far as its metadata tells, but another may by now, or does:
- * acks=all is refused (leader_isolation.c). */
+/* Returns true if the local metadata names this broker as leader but another broker may have taken
+ * over. Such a partition rejects acks=all (see leader_isolation.c). */
 bool replicas_doubt(struct replicas *all, const struct uuid *topic_id, int32_t partition);
-/* That was noticed just now, or is certain, and clients are sent away. */
+/* Returns true if clients should look for another leader: this broker has resigned, or it detected
+ * its isolation within the last few seconds. */
 bool replicas_send_away(struct replicas *all, const struct uuid *topic_id, int32_t partition);
 
-/* ---- appending --------------------------------------------------------------------------------
- */
-
-/* In the caller's struct, in place until `done` or replica_append_cancel. */
+/* One append and its result. See replica_append for the fields and their ownership. */
 struct replica_append {
     void (*done)(struct replica_append *append);
     void *ctx;
-    /* the answer */
-    int16_t error; /* Kafka's code */
+    /* The result of the append. */
+    int16_t error; /* Kafka error code. */
     const char *message;
     int64_t base_offset;
     int64_t log_append_time_ms;
     int64_t log_start_offset;
-    /* replica's own */
+    /* Private to the replica module. */
     struct list node;
     struct replica *replica;
-    int64_t wait_offset; /* fires when the end it waits for reaches this */
+    int64_t wait_offset; /* The offset after the last appended record. */
     bool wait_high_watermark;
     int32_t leader_epoch;
 };
 
-/* Appends batches in bytes [offset, offset + size) of `buf` as the leader. acks as the protocol has
- * them: 0 nothing to wait for, 1 this broker's own end, -1 the high watermark. Returns true when
- * the answer is there already (errors, acks 0) and `done` will not come. NOT_ENOUGH_REPLICAS is
- * decided before the append, NOT_ENOUGH_REPLICAS_AFTER_APPEND after it (KIP-966 strict min ISR).
- * Timeouts are the caller's. */
+/* Appends record batches to a partition that this broker leads. The records are not validated here:
+ * a client's batches must first pass validate_batch (log/validator.h).
+ *
+ * Bytes [offset, offset + size) of `buf` hold whole v2 record batches. Their base offset and leader
+ * epoch are overwritten in place.
+ *
+ * acks=0 does not wait. acks=1 waits for the local write, and for its fsync if flush.messages=1.
+ * acks=-1 waits for the high watermark.
+ *
+ * The caller sets `done` and `ctx` in `append`. The outputs are error, message (static or NULL),
+ * base_offset (-1 if rejected), log_start_offset and log_append_time_ms (Unix time; -1 unless the
+ * topic uses LogAppendTime).
+ *
+ * Returns true if the result is final; `done` is not called. Otherwise `done` runs once, later,
+ * unless the caller cancels with replica_append_cancel. There is no timeout.
+ *
+ * Ownership: the log takes its own reference to `buf`. The caller owns `append` and keeps it at the
+ * same address until `done` runs or the append is cancelled.
+ *
+ * Errors, as Kafka codes in append->error:
+ * - On return, with nothing appended: NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS,
+ *   KAFKA_STORAGE_ERROR and the errors of log_append_as_leader.
+ * - In `done`, when the records may remain in the log: NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+ *   NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR, UNKNOWN_TOPIC_OR_PARTITION (topic deleted).
+ *
+ * Source: KIP-98, KIP-966; Kafka's Partition.appendRecordsToLeader. */
 bool replica_append(struct replica *replica, struct buf *buf, size_t offset, size_t size,
                     int16_t acks, struct replica_append *append);
-/* Appends nothing: waits as acks -1 does for all that has been appended so far, and is true when
- * that is below the high watermark already. */
+/* Waits until the high watermark covers everything appended so far. The return value and the
+ * ownership of `append` are the same as for replica_append with acks=-1. */
 bool replica_append_nothing(struct replica *replica, struct replica_append *append);
-void replica_append_cancel(struct replica_append *append); /* harmless when it is not waiting */
-/* Of one that waits: this broker's own end has reached it, it waits for other replicas only. */
+/* Stops waiting for an append; the write itself is not undone. Does nothing if the append has
+ * already completed. */
+void replica_append_cancel(struct replica_append *append);
+/* Returns true if a pending append is complete locally and waits only for followers. */
 bool replica_append_is_here(const struct replica_append *append);
 
-/* ---- deleting records -------------------------------------------------------------------------
- */
-
 #define REPLICA_HIGH_WATERMARK INT64_C(-1)
-/* As the leader, all below *offset; REPLICA_HIGH_WATERMARK is replaced by where that is. 0,
- * OFFSET_OUT_OF_RANGE beyond the high watermark, POLICY_VIOLATION unless cleanup.policy has
- * "delete", or what replica_check says. */
+/* Deletes the records below *offset on the leader (KIP-107). If *offset is REPLICA_HIGH_WATERMARK,
+ * it is replaced by the current high watermark.
+ *
+ * Errors: OFFSET_OUT_OF_RANGE if *offset is negative or above the high watermark, POLICY_VIOLATION
+ * for a compact-only topic, and the errors of replica_check. */
 int16_t replica_delete_records(struct replica *replica, int64_t *offset);
-/* Below it no replica that is alive has anything; -1 while one of them has not said. For a leader
- * (replica_check). A replica_watch fires when it may have moved. */
+/* Returns the smallest log start offset among the live replicas, or -1 if one has not fetched yet.
+ * Leader only. A replica_watch fires when the value may have changed. */
 int64_t replica_low_watermark(const struct replica *replica);
 
-/* ---- a follower's fetch (Fetch with a replica id) ----------------------------------------------
- */
-
-/* When a follower's fetch session (KIP-227) last asked for more. A request of a session names only
- * partitions that have changed; a follower that was at the end of the log when the session began to
- * be silent about it counts as caught up at every beat until the log grows. Refcounted: the session
- * has one, and every partition whose follower relies on it. */
+/* The time of the latest request in a follower's fetch session (KIP-227). Incremental fetches omit
+ * unchanged partitions, so a follower at the log end offset counts as caught up on every request of
+ * its session until the log grows. The session holds one reference, and so does each partition that
+ * relies on the timestamp. */
 struct replica_pulse {
     int32_t refs;
     int64_t last_fetch_ms;
 };
 
 struct replica_pulse *replica_pulse_new(void);
-void replica_pulse_unref(struct replica_pulse *pulse); /* NULL is allowed */
-/* The session goes on without this partition. */
+void replica_pulse_unref(struct replica_pulse *pulse); /* Accepts NULL. */
+/* Detaches a partition that was removed from the fetch session. */
 void replica_pulse_leave(struct replica *replica, const struct replica_pulse *pulse);
 
-/* One partition of it. In the caller's memory as long as the request is parked; zero-initialise. */
+/* One partition of a follower's Fetch request. The caller zero-initializes it and keeps it for as
+ * long as the request is delayed. */
 struct replica_fetch {
-    /* asked */
+    /* Inputs, from the Fetch request. */
     int32_t replica_id;
-    int64_t broker_epoch; /* ReplicaState.ReplicaEpoch; -1 not named */
+    int64_t broker_epoch; /* ReplicaState.ReplicaEpoch, or -1 if absent. */
     int32_t current_leader_epoch;
-    int64_t fetch_offset; /* all below it is on the follower's disk */
+    int64_t fetch_offset; /* The follower has stored every record below this offset. */
     int32_t last_fetched_epoch;
     int64_t log_start_offset;
-    int64_t known_high_watermark; /* v18's HighWatermark; INT64_MAX where it is not named */
-    int64_t known_log_start;      /* told before in this session; INT64_MAX: not known */
-    struct replica_pulse *pulse;  /* of the session, or NULL */
-    /* answered; marks and starts are -1 with an error */
+    int64_t known_high_watermark; /* HighWatermark of Fetch v18, or INT64_MAX if absent. */
+    int64_t known_log_start;      /* Last log start offset sent in this session, or INT64_MAX. */
+    struct replica_pulse *pulse;  /* NULL if there is no fetch session. */
+    /* Outputs. The high watermark and log start offset are -1 after a leadership or epoch error. */
     int16_t error;
-    int32_t diverging_epoch; /* both -1, or where the logs part: then no records are sent */
+    int32_t diverging_epoch; /* Where the logs diverge; both fields are -1 if they do not. */
     int64_t diverging_end_offset;
     int64_t high_watermark;
     int64_t log_start_offset_here;
-    int64_t limit_offset; /* records in [fetch_offset, limit_offset) may be sent */
-    bool news; /* the mark or the start has moved: answer now, though there may be no records */
-    bool throttled; /* what is sent counts against the leader's quota: replicas_note_sent */
-    bool restless;  /* out of sync: the session's next request looks at it again, to let it in */
-    /* replica's own */
+    int64_t limit_offset; /* Records in [fetch_offset, limit_offset) may be sent. */
+    bool news; /* The high watermark or log start offset moved, so respond even without records. */
+    bool throttled; /* The caller must report the bytes sent to replicas_note_sent. */
+    /* The follower is outside the ISR, so the session's next request must check it again. */
+    bool restless;
+    /* Private to the replica module. */
     bool noted;
 };
 
-/* Judges the fetch and, the first time it is called for it, takes note of where the follower is:
- * never for a request that is not a broker's (CVE-2018-1288). True when there are records to send.
- * A parked request is looked at again, by the same struct, whenever its replica_watch fires; it is
- * to be answered at once on an error, a diverging epoch, or news. With an error of 0 and nothing of
- * these it waits. */
+/* Validates a follower's fetch and fills in the outputs. The first successful call also records the
+ * follower's position, so the request must come from a broker (CVE-2018-1288). Returns true if
+ * there are records to send.
+ *
+ * The caller responds at once on an error, a diverging epoch or `offsets_changed`. Otherwise it may
+ * delay the request, and calls again with the same struct when its replica_watch fires.
+ *
+ * Errors, in fetch->error: OFFSET_OUT_OF_RANGE and the errors of replica_check.
+ *
+ * Source: KIP-320, KIP-595; Kafka's Partition.fetchRecords. */
 bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch);
 
-/* So many bytes of throttled partitions are on their way to followers. */
+/* Charges bytes sent for throttled partitions to the leader replication quota (KIP-73). */
 void replicas_note_sent(struct replicas *all, int64_t bytes);
 
-/* ---- the nearest replica (KIP-392) -------------------------------------------------------------
- */
-
-/* A follower whom a leader may send a consumer to: in sync, with records from `offset` on as far as
- * its last fetches told. */
+/* An in-sync follower that could be a consumer's preferred read replica (KIP-392). */
 struct replica_reader {
     int32_t broker_id;
     int64_t end;
-    int64_t caught_up_ms; /* when it last was, as env_now_ms has it */
+    int64_t caught_up_ms; /* When the follower was last caught up (env_now_ms clock). */
 };
 
-/* The room for as many as the partition has replicas is the caller's; returns how many. None where
- * this broker does not lead. */
+/* Fills `readers`, which must have replica_count() elements, with the in-sync followers whose logs
+ * span `offset`. Returns their number, or 0 if this broker is not the leader. */
 int32_t replica_readers(const struct replica *replica, int64_t offset,
                         struct replica_reader *readers);
 int32_t replica_count(const struct replica *replica);
 
-/* ---- watching ---------------------------------------------------------------------------------
- */
-
-/* Fires once when anything a reader could care about moved: high watermark, log end, start, epoch,
- * role, low watermark. */
+/* A one-shot notification that the high or low watermark, log start or end offset, leader epoch or
+ * role may have changed. The caller owns the struct and sets `fire`. */
 struct replica_watch {
     struct list node;
     void (*fire)(struct replica_watch *watch);
 };
 
 void replica_watch(struct replica *replica, struct replica_watch *watch);
-void replica_watch_cancel(struct replica_watch *watch); /* `node` must be linked or list_init'ed */
+/* Cancels a watch. If it was never registered, `node` must have been set up with list_init. */
+void replica_watch_cancel(struct replica_watch *watch);
 
 #endif

@@ -1,4 +1,4 @@
-/* Shared by the room's files only. */
+/* Private declarations of the replica module. */
 #ifndef BROKER_REPLICA_REPLICA_INTERNAL_H
 #define BROKER_REPLICA_REPLICA_INTERNAL_H
 
@@ -14,30 +14,30 @@ struct replica_key {
     int32_t partition;
 };
 
-/* Why a replica is FAILED. */
+/* The reason why a replica is in state REPLICA_FAILED. */
 enum replica_trouble {
     TROUBLE_NONE,
-    TROUBLE_DIRECTORY, /* its directory has failed */
-    TROUBLE_UNREAD,    /* its own files cannot be read: damaged, or the medium is */
-    TROUBLE_NOWHERE,   /* it may lie in a directory that is offline, or is gone */
-    TROUBLE_ROOM       /* there was no room, or no file descriptor: tried again */
+    TROUBLE_DIRECTORY, /* The log directory has failed. */
+    TROUBLE_UNREAD,    /* The partition's files are corrupt or unreadable. */
+    TROUBLE_NOWHERE,   /* The replica may be in an offline or missing log directory. */
+    TROUBLE_ROOM       /* Out of disk space or file descriptors; the open is retried. */
 };
 
 enum { THROTTLE_SAMPLES = 11 };
 
 struct replica_throttle {
-    int64_t rate; /* bytes a second; INT64_MAX none */
+    int64_t rate; /* Bytes per second; INT64_MAX means unlimited. */
     int64_t second;
     int64_t bytes[THROTTLE_SAMPLES];
 };
 
-/* What the controller has last said of this broker: leader_isolation.c */
+/* The state of this broker's session with the controller (see leader_isolation.c). */
 struct standing {
-    int64_t until_ms; /* it counts us among the living at least so long */
+    int64_t until_ms; /* The session does not expire before this time. */
     int64_t session_ms;
-    int64_t trust_ms;   /* what followers sent before may be old; -1: not known yet */
-    int64_t noticed_ms; /* since then we know that we may have been replaced; -1 */
-    int32_t deposed;    /* replicas that are: without any, none is looked up */
+    int64_t trust_ms;   /* Earlier fetches and heartbeats may be stale; -1 until expiry. */
+    int64_t noticed_ms; /* When the isolation was detected, or -1. */
+    int32_t deposed;    /* The number of replicas that have resigned leadership. */
     struct env_timer timer;
 };
 
@@ -45,48 +45,51 @@ struct replica {
     struct replica_key key;
     char *topic;
     struct replicas *all;
-    struct log_dir *dir; /* NULL: in none */
-    struct log *log;     /* also while opening */
-    bool stray_removed;  /* an older topic's directory was in the way, and has been seen to */
-    const char *aside;   /* why its directory is to have another name before it is opened; NULL */
-    /* Opening, but its directory's name is still another's: `log` is NULL. Empty: it is not. */
+    struct log_dir *dir; /* NULL if no directory is assigned. */
+    struct log *log;     /* Already set while the log is opening. */
+    bool stray_removed;  /* A deleted topic's directory with the same name has been renamed. */
+    /* Why the directory must be renamed to "-stray" before the log opens, or NULL. */
+    const char *aside;
+    /* The directory name that this replica waits for while a deleted partition still uses it. Empty
+     * otherwise. */
     struct bytes name_awaited;
-    UT_hash_handle hh_name; /* in replicas.names_awaited meanwhile */
+    UT_hash_handle hh_name; /* Entry in replicas.names_awaited. */
     enum replica_state state;
     enum replica_trouble trouble;
-    int32_t begun_anew;    /* how often, since its copy could not be read */
-    struct uuid named;     /* the directory that metadata names */
-    struct uuid told;      /* what the controller has taken for it since; "migrating": nothing */
-    struct list misplaced; /* in replicas.misplaced while `named` is to be another */
-    bool deleting;         /* metadata dropped it while its log was opening or closing */
+    int32_t begun_anew; /* How often the replica was recreated empty after a failure. */
+    struct uuid named;  /* The log directory ID according to the metadata. */
+    /* A newer directory ID that the controller has accepted, or DIRECTORY_MIGRATING if none. */
+    struct uuid told;
+    struct list misplaced; /* In replicas.misplaced while an assignment must be reported. */
+    bool deleting;         /* The metadata no longer assigns the partition to this broker. */
     struct replica_settings settings;
     bool throttled_leader;
     bool throttled_follower;
-    /* from the image */
+    /* Partition state from the metadata image. */
     int32_t leader_id;
     int32_t leader_epoch;
     int32_t partition_epoch;
     int32_t *replica_ids;
     int32_t replica_count;
     struct isr isr;
-    /* as leader */
-    bool leading;    /* the epoch has begun in the log */
-    bool deposed;    /* another leads: who, is in metadata that has yet to come */
-    bool wants_heir; /* records were refused for want of room: disk_full_handoff.c */
+    /* Leader state. */
+    bool leading;    /* This broker has begun its leader epoch in the log. */
+    bool deposed;    /* Leadership was lost, but the metadata does not show it yet. */
+    bool wants_heir; /* An append was rejected because the disk is full. */
     int64_t epoch_start;
     struct followers followers;
-    /* as follower */
+    /* Follower state. */
     struct following following;
     int64_t high_watermark;
-    struct list appends; /* replica_append.node, by wait_offset */
+    struct list appends; /* Waiting replica_append structs, sorted by wait_offset. */
     struct list watches;
-    struct env_post news; /* ends moved: advance and fire */
+    struct env_post news; /* Deferred call of replica_advance. */
     bool announce_leader;
-    struct list gone; /* in replicas.gone once dropped */
+    struct list gone; /* Entry in replicas.removed during deletion. */
     UT_hash_handle hh;
 };
 
-/* An operator's wish for a copy that is not there yet. */
+/* The log directory that an operator chose for a replica that does not exist yet. */
 struct wish {
     struct replica_key key;
     struct log_dir *dir;
@@ -98,9 +101,9 @@ struct replicas {
     struct log_dir **dirs;
     int dir_count;
     struct replicas_config config;
-    struct replica *by_key; /* uthash */
-    struct list gone;       /* replicas no longer in by_key, waiting for their log */
-    struct image *image;    /* who is fenced, who has which epoch; NULL without links */
+    struct replica *by_key; /* Hash table by topic ID and partition. */
+    struct list gone;       /* Replicas removed from by_key whose logs are still being deleted. */
+    struct image *image;    /* The latest metadata image; NULL if there is no transport. */
     struct list fetchers;
     struct isr_sender isr_sender;
     struct heirs heirs;
@@ -108,116 +111,112 @@ struct replicas {
     struct replica_throttle follower_throttle;
     struct standing standing;
     int opening;
-    struct replica *names_awaited; /* uthash, by name_awaited */
+    struct replica *names_awaited; /* Hash table by replica.name_awaited. */
     int closing;
     void (*closed)(void *ctx);
     void *closed_ctx;
     struct env_timer tend;
-    int64_t checked_ms; /* when retention was looked at; 0: not yet */
+    int64_t checked_ms; /* Time of the last retention check, or 0. */
     struct list misplaced;
-    struct wish *wishes; /* uthash */
+    struct wish *wishes; /* Hash table by topic ID and partition. */
     struct env_post misplaced_post;
     struct env_post settled_post;
     struct env_post closed_post;
 };
 
-/* replica_manager.c */
-/* Its directory must be known and its name free. */
+/* Starts opening the log. The log directory must be chosen and the directory name unused. */
 void replica_open_log(struct replica *replica);
-/* An opening has come to its end, whatever that was. */
+/* Records that one log open has finished, successfully or not. */
 void replicas_opening_ended(struct replicas *all);
-/* The same, of one that was dropped meanwhile and has no log: frees it. */
+/* Frees a replica that was deleted while opening and has no log, and counts its open as
+ * finished. */
 void replica_gone(struct replica *replica);
-/* Tells who is above that this broker no longer leads it, or not in that epoch. */
+/* Calls the lost_leadership callback. */
 void replica_tell_lost(const struct replica *replica);
 
-/* config.c */
-/* Partitions of one topic, which come one after the other, have the same settings. */
+/* Caches the last topic's config, so that consecutive partitions of a topic need one lookup. */
 struct shared_settings {
-    const char *topic; /* NULL: none yet */
+    const char *topic; /* NULL while the cache is empty. */
     struct replica_settings settings;
 };
 void settings_take(struct replica *replica, const char *topic, struct shared_settings *shared);
-/* After a change of the topic's. */
+/* Applies a changed topic config to the topic's local replicas. */
 void settings_renew(struct replicas *all, const struct image_topic *topic);
 void settings_set_defaults(struct replication_settings *settings);
 
-/* dir_assignment.c */
 void places_init(struct replicas *all);
-/* Finds its directory and opens it there, or leaves it FAILED. `anew`: it may begin with nothing.
- */
+/* Chooses the log directory and opens the log there, or marks the replica as failed. `allow_empty`
+ * permits an empty log even if the metadata expects this replica to have data. */
 void replica_place(struct replica *replica, const struct image_partition *partition, bool anew);
-/* Forgets the wish for a copy, if there is one; or all wishes. */
+/* Drops the preferred log directory of one partition, if it has one. */
 void place_forget(struct replicas *all, const struct uuid *topic_id, int32_t partition);
 void places_forget(struct replicas *all);
-/* What metadata says of its directory; `place` is ours in the assignment. True when the controller
- * has chosen us to lead though it knew that we lacked what metadata had named: to begin anew. */
-bool place_take(struct replica *replica, const struct image_partition *partition, int32_t place);
-/* Its state has changed. */
+/* Applies the directory assignment in the metadata; `index` is this broker's position in the
+ * replica list. Returns true if the controller elected this broker leader although its data is
+ * lost, in which case the replica may restart empty. */
+bool place_take(struct replica *replica, const struct image_partition *partition, int32_t index);
+/* Re-evaluates whether the replica's log directory must be reported to the controller. */
 void place_changed(struct replica *replica);
 enum replica_trouble trouble_of(const struct replica *replica, enum err error);
-/* Metadata has changed: one that is FAILED may begin again. `anew`: as place_take said. */
+/* Reopens or recreates a failed replica if the new metadata allows it. `allow_empty` is the result
+ * of place_take. */
 void replica_reconsider(struct replica *replica, const struct image_partition *partition,
                         bool anew);
-/* Its log could not be opened. `partition` may be NULL. */
+/* Recreates a replica whose log failed to open, if that is safe. `partition` may be NULL. */
 void place_give_up(struct replica *replica, const struct image_partition *partition);
-/* Its directory, which no log has open, goes out of the way, and it is opened anew. OPENING. `why`
- * is a literal, kept for the next try where there is no room for another name. */
+/* Renames the partition directory to "-stray" and opens an empty log. The replica must be in state
+ * REPLICA_OPENING, without a log. `reason` must be static, because it is kept for a retry if the
+ * disk is full. */
 void replica_set_aside(struct replica *replica, const char *why);
 
-/* throttle.c */
 void throttle_count(struct replica_throttle *throttle, int64_t now_ms, int64_t bytes);
-/* The mean over the window is above the rate. */
+/* Returns true if the average rate over the sample window exceeds the quota. */
 bool throttle_exceeded(struct replica_throttle *throttle, int64_t now_ms);
-/* The topic's or the broker's settings are new. */
+/* Sets the replica's throttle flags from its topic's throttled-replicas lists. */
 void throttle_take_settings(struct replica *replica);
 void throttle_take_rates(struct replicas *all);
 
-/* leader_isolation.c */
 void standing_init(struct replicas *all);
-/* Others may lead it by now, and we would not know. */
+/* Returns true if this leader has lost contact with the controller and all in-sync followers, so it
+ * may have been replaced without knowing. */
 bool standing_doubtful(const struct replica *replica);
-/* Clients are to look for them. */
+/* Returns true during the first seconds of isolation, when all client requests are rejected. */
 bool standing_declines(const struct replica *replica);
 
-/* dir_name_reuse.c */
-/* Whether one that is going still has the directory of that name. */
+/* Returns true if a partition that is being deleted still uses this replica's directory name. */
 bool replica_name_taken(const struct replica *replica);
 void replica_await_name(struct replica *replica);
 void replica_await_no_name(struct replica *replica);
-/* Its log is gone: whoever waited for the name goes on. */
+/* Opens the replica, if any, that was waiting for the deleted replica's directory name. */
 void replica_name_freed(const struct replica *gone);
-/* role.c */
-/* Takes leader, epoch and ISR from the image's partition. */
+/* Applies the leader, epochs, replica list and ISR from the metadata image. */
 void replica_take_role(struct replica *replica, const struct image_partition *partition);
-/* With an open log: begins the epoch when this broker leads, else follows who does. */
+/* Starts leading or following in the current leader epoch. The log must be open. */
 void replica_begin_role(struct replica *replica);
-/* Stops following, and forgets followers and the in-sync change under way. */
+/* Stops leading or following, and discards the follower states and any pending ISR change. */
 void replica_end_role(struct replica *replica);
-/* The controller has elected another: clients hear of it at once, though the metadata that says who
- * has yet to come. */
+/* Resigns leadership before the metadata names the new leader, and fails waiting requests. */
 void replica_lead_no_more(struct replica *replica);
-/* Recomputes the high watermark and fires what it satisfies. */
+/* Updates the high watermark, completes satisfied appends and fires the watches. */
 void replica_advance(struct replica *replica);
-/* Fails every parked append and fires every watch. */
+/* Fails every waiting append with `error`. */
 void replica_fail_waits(struct replica *replica, int16_t error);
-/* append.c: the disk is full, who waits for what is not written is told so; it may be written
- * yet. */
+/* Fails the appends that a full disk has blocked. Their records may still be written later. */
 void replica_refuse_unwritten(struct replica *replica);
-/* append.c: those who wait for followers are told that this may be no leader. */
+/* Fails the waiting acks=all appends with NOT_LEADER_OR_FOLLOWER. */
 void replica_refuse_replicated(struct replica *replica);
 void replica_fire_watches(struct replica *replica);
-/* Moves a leader's high watermark as far as it may go; true when it moved. */
+/* Advances a leader's high watermark as far as possible. Returns true if it moved. */
 bool replica_advance_mark(struct replica *replica);
-/* After a cut. */
+/* Moves the high watermark back into the log's offset range after a truncation. */
 void replica_clamp_mark(struct replica *replica);
-/* min.insync.replicas, but never more than there are replicas. */
+/* Returns min.insync.replicas, capped at the replication factor. */
 int32_t replica_min_isr(const struct replica *replica);
-/* flush.messages=1: ends count when they are synced. */
+/* Returns true if the topic has flush.messages=1, so records count only once fsynced. */
 bool replica_durable(const struct replica *replica);
-/* This broker's own, of its registration; -1 not known. */
+/* Returns this broker's registration epoch, or -1 if it is unknown. */
 int64_t replicas_broker_epoch(const struct replicas *all);
-/* The end that acks=1 waits for and that counts for the high watermark. */
+/* Returns the fsynced end offset if flush.messages=1, and the log end offset otherwise. */
 int64_t replica_own_end(const struct replica *replica);
 
 #endif

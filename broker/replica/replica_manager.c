@@ -1,12 +1,13 @@
-/* The set of partitions held by this broker: made, opened, closed and deleted as the image says.
+/* Creates, opens, closes and deletes this broker's replicas to match the metadata image.
  *
- * Happy path: delta names a topic -> for each partition of it that lists us, find or make the
- * replica, open its log by a job, take the role; partitions that no longer list us or whose topic
- * is gone are deleted. Failure modes: a log that does not open leaves the replica FAILED
- * (KAFKA_STORAGE_ERROR to clients), named in a trace line (and see dir_assignment.c); a partition deleted
- * while its log opens is deleted when it has opened; one made again under the name of one that is
- * being deleted waits for the name; a directory that an older topic of that name has left is set
- * aside first. */
+ * Happy path: for each changed partition assigned to this broker, the manager finds or creates the
+ * replica, opens its log in the background and applies its role. It deletes the replicas that were
+ * reassigned or whose topic was deleted.
+ *
+ * Failure modes: a log that fails to open takes the replica offline (see dir_assignment.c). A
+ * partition deleted while its log is opening is removed once the open finishes. A recreated
+ * partition waits until the old directory is deleted. A directory left by an older topic with the
+ * same name is renamed to "-stray". */
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,11 +16,11 @@
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 
-/* How often a log that found no room is tried again; retention and time-based rolls are looked at
- * no more often, unless the settings say so. */
-enum { REPLICAS_TEND_MS = 30000 };
+/* The longest interval between retries of logs that failed to open for lack of resources. It is
+ * also the default interval for retention and time-based segment rolls. */
+enum { MAINTENANCE_INTERVAL_MS = 30000 };
 
-static void on_news(struct env_post *post)
+static void on_advance_post(struct env_post *post)
 {
     struct replica *replica = CONTAINER_OF(post, struct replica, news);
     if (replica->announce_leader && replica->leading) {
@@ -41,7 +42,7 @@ void replica_tell_lost(const struct replica *replica)
     }
 }
 
-static void on_ends_moved(void *ctx, struct log *log)
+static void on_log_progress(void *ctx, struct log *log)
 {
     struct replica *replica = ctx;
     ASSERT(replica->log == log);
@@ -60,11 +61,11 @@ static void on_log_failed(void *ctx, struct log *log, enum err error, const stru
         place_changed(replica);
         env_post(replica->all->env, &replica->all->misplaced_post);
     }
-    bool led = replica->leading;
+    bool was_leader = replica->leading;
     replica_end_role(replica);
     replica_fail_waits(replica, KAFKA_KAFKA_STORAGE_ERROR);
     replica_fire_watches(replica);
-    if (led) {
+    if (was_leader) {
         replica_tell_lost(replica);
     }
 }
@@ -80,9 +81,9 @@ static void on_log_full(void *ctx, struct log *log)
     }
 }
 
-/* Retention is everyone's own: who fetches from us hears where the log begins now, and the leader
- * by our next fetch. */
-static void tend(struct replica *replica)
+/* Each replica applies retention independently. A new log start offset reaches the other replicas
+ * through the next Fetch request or response. */
+static void apply_retention(struct replica *replica)
 {
     int64_t start = log_start(replica->log);
     log_tend(replica->log, replica->high_watermark);
@@ -95,15 +96,17 @@ static void tend(struct replica *replica)
     env_post(replica->all->env, &replica->news);
 }
 
-static void arm_tend(struct replicas *all)
+static void schedule_maintenance(struct replicas *all)
 {
     int64_t check_ms = all->config.retention_check_ms;
     env_timer_after(all->env, &all->tend,
-                    check_ms > 0 && check_ms < REPLICAS_TEND_MS ? check_ms : REPLICAS_TEND_MS);
+                    check_ms > 0 && check_ms < MAINTENANCE_INTERVAL_MS ? check_ms
+                                                                       : MAINTENANCE_INTERVAL_MS);
 }
 
-/* What was to be set aside is not opened instead: new records would come behind the damage. */
-static void try_again(struct replica *replica)
+/* A pending rename to "-stray" is retried first, so that records are never appended to a corrupt
+ * log. */
+static void retry_open(struct replica *replica)
 {
     replica->state = REPLICA_OPENING;
     replica->all->opening++;
@@ -114,7 +117,7 @@ static void try_again(struct replica *replica)
     }
 }
 
-static void on_tend(struct env_timer *timer)
+static void on_maintenance(struct env_timer *timer)
 {
     struct replicas *all = CONTAINER_OF(timer, struct replicas, tend);
     int64_t now_ms = env_now_ms(all->env);
@@ -125,19 +128,19 @@ static void on_tend(struct env_timer *timer)
     HASH_ITER(hh, all->by_key, replica, next)
     {
         if (check && replica->state == REPLICA_ONLINE) {
-            tend(replica);
+            apply_retention(replica);
         } else if (replica->state == REPLICA_FAILED && replica->trouble == TROUBLE_ROOM &&
                    replica->log == NULL && all->closed == NULL) {
-            try_again(replica);
+            retry_open(replica);
         }
     }
-    arm_tend(all);
+    schedule_maintenance(all);
 }
 
-static const struct log_events log_news = {.written = on_ends_moved,
-                                           .durable = on_ends_moved,
-                                           .failed = on_log_failed,
-                                           .full = on_log_full};
+static const struct log_events log_callbacks = {.written = on_log_progress,
+                                                .durable = on_log_progress,
+                                                .failed = on_log_failed,
+                                                .full = on_log_full};
 
 static struct replica *replica_new(struct replicas *all, const char *topic,
                                    const struct replica_key *key, struct shared_settings *shared)
@@ -155,7 +158,7 @@ static struct replica *replica_new(struct replicas *all, const char *topic,
     list_init(&replica->isr.queue);
     list_init(&replica->following.node);
     list_init(&replica->following.pending);
-    env_post_init(&replica->news, on_news);
+    env_post_init(&replica->news, on_advance_post);
     settings_take(replica, topic, shared);
     HASH_ADD(hh, all->by_key, key, sizeof replica->key, replica);
     return replica;
@@ -191,7 +194,7 @@ static void on_closed_post(struct env_post *post)
     }
 }
 
-static void on_settled_post(struct env_post *post)
+static void on_opened_post(struct env_post *post)
 {
     struct replicas *all = CONTAINER_OF(post, struct replicas, settled_post);
     if (all->opening == 0 && all->config.settled != NULL) {
@@ -218,14 +221,12 @@ void replica_gone(struct replica *replica)
     replicas_opening_ended(all);
 }
 
-/* ---- going away ---- */
-
 static void on_deleted(void *ctx, enum err error)
 {
     struct replica *replica = ctx;
     struct replicas *all = replica->all;
     if (error != ERR_NONE) {
-        trace_error(env_trace(all->env), "delete partition %s-%d: %s", replica->topic,
+        trace_error(env_trace(all->env), "cannot delete partition %s-%d: %s", replica->topic,
                     replica->key.partition, err_name(error));
     }
     all->closing--;
@@ -242,21 +243,22 @@ static void start_delete(struct replica *replica)
     log_delete(replica->log, on_deleted, replica);
 }
 
-/* Takes the replica out of sight; its memory goes when the log has. Who waits gets `error`. */
+/* Removes the replica and fails its waiting appends with `error`. The struct is freed once the log
+ * has been deleted. */
 static void replica_drop(struct replica *replica, int16_t error)
 {
     struct replicas *all = replica->all;
     HASH_DEL(all->by_key, replica);
     list_push(&all->gone, &replica->gone);
     list_remove(&replica->misplaced);
-    bool led = replica->leading;
-    enum replica_state was = replica->state;
+    bool was_leader = replica->leading;
+    enum replica_state old_state = replica->state;
     replica->state = REPLICA_GOING;
     replica_end_role(replica);
     replica->deleting = true;
     replica_fail_waits(replica, error);
     replica_fire_watches(replica);
-    if (led) {
+    if (was_leader) {
         replica_tell_lost(replica);
     }
     if (replica->name_awaited.size > 0) {
@@ -264,8 +266,8 @@ static void replica_drop(struct replica *replica, int16_t error)
         replicas_opening_ended(all);
         return;
     }
-    if (was == REPLICA_OPENING) {
-        return; /* on_opened deletes it */
+    if (old_state == REPLICA_OPENING) {
+        return; /* on_opened will delete the log. */
     }
     if (replica->log != NULL) {
         start_delete(replica);
@@ -274,14 +276,12 @@ static void replica_drop(struct replica *replica, int16_t error)
     }
 }
 
-/* ---- opening ---- */
-
 static void on_log_closed(void *ctx, enum err error, const struct err_text *text)
 {
     struct replica *replica = ctx;
     struct replicas *all = replica->all;
     if (error != ERR_NONE) {
-        trace_error(env_trace(all->env), "close partition %s-%d: %s", replica->topic,
+        trace_error(env_trace(all->env), "cannot close partition %s-%d: %s", replica->topic,
                     replica->key.partition, text->text);
     }
     log_free(replica->log);
@@ -312,12 +312,12 @@ static void on_opened(void *ctx, struct log *log, const struct log_opened *opene
         return;
     }
     if (opened->error == ERR_STALE && !replica->stray_removed && all->closed == NULL) {
-        replica->stray_removed = true; /* once: whatever comes back is not a crash's leavings */
-        replica_set_aside(replica, "it is of a topic of that name that was deleted");
+        replica->stray_removed = true; /* Rename only once, to avoid an endless loop. */
+        replica_set_aside(replica, "it belongs to a deleted topic with the same name");
         return;
     }
     if (opened->error != ERR_NONE) {
-        if (opened->error != ERR_CANCELLED) { /* else the broker stops */
+        if (opened->error != ERR_CANCELLED) { /* An open is cancelled only at shutdown. */
             trace_error(env_trace(all->env), "partition %s-%d is offline: %s", replica->topic,
                         replica->key.partition, opened->text.text);
         }
@@ -329,14 +329,16 @@ static void on_opened(void *ctx, struct log *log, const struct log_opened *opene
         replica_close(replica);
     } else {
         replica->state = REPLICA_ONLINE;
-        log_configure(log, &replica->settings.log); /* they may have changed meanwhile */
+        /* The config may have changed during the open. */
+        log_configure(log, &replica->settings.log);
         replica->high_watermark = log_recovered_high_watermark(log);
         replica_begin_role(replica);
         env_post(all->env, &replica->news);
     }
     place_changed(replica);
     if (replica->state == REPLICA_FAILED && all->image != NULL && all->closed == NULL) {
-        /* The controller may have been told in an earlier life: then no more news would come. */
+        /* The loss may have been reported before a restart, so do not wait for a metadata
+         * update. */
         place_give_up(replica, image_partition_of(all->image, &replica->key.topic_id,
                                                   replica->key.partition));
     }
@@ -349,11 +351,12 @@ void replica_open_log(struct replica *replica)
     replica->aside = NULL;
     replica->log = log_open(replica->dir, replica->topic, replica->key.partition,
                             &replica->key.topic_id, &replica->settings.log, ENV_WORKER_APPEND,
-                            ENV_WORKER_COMMIT, &log_news, on_opened, replica);
+                            ENV_WORKER_COMMIT, &log_callbacks, on_opened, replica);
 }
 
-/* Where this broker's copy stands in the assignment; -1 when it holds none. */
-static int32_t our_place(const struct replicas *all, const struct image_partition *partition)
+/* Returns this broker's index in the partition's replica list, or -1. */
+static int32_t local_replica_index(const struct replicas *all,
+                                   const struct image_partition *partition)
 {
     for (int32_t i = 0; i < partition->replicas.count; i++) {
         if (partition->replicas.ids[i] == all->config.broker_id) {
@@ -364,7 +367,7 @@ static int32_t our_place(const struct replicas *all, const struct image_partitio
 }
 
 static void open_replica(struct replicas *all, const struct image_topic *topic,
-                         const struct image_partition *partition, int32_t place,
+                         const struct image_partition *partition, int32_t index,
                          struct shared_settings *shared)
 {
     struct replica_key key;
@@ -373,24 +376,24 @@ static void open_replica(struct replicas *all, const struct image_topic *topic,
     key.partition = partition->partition;
     struct replica *replica = replica_new(all, topic->name, &key, shared);
     replica->state = REPLICA_OPENING;
-    (void)place_take(replica, partition, place);
+    (void)place_take(replica, partition, index);
     replica_place(replica, partition, false);
     replica_take_role(replica, partition);
 }
 
-static void bring_in_line(struct replicas *all, const struct image_topic *topic,
-                          const struct image_partition *partition, struct shared_settings *shared)
+static void apply_partition(struct replicas *all, const struct image_topic *topic,
+                            const struct image_partition *partition, struct shared_settings *shared)
 {
     struct replica *replica = replicas_find(all, &topic->id, partition->partition);
-    int32_t place = our_place(all, partition);
-    if (place < 0) {
+    int32_t index = local_replica_index(all, partition);
+    if (index < 0) {
         if (replica != NULL) {
-            replica_drop(replica, KAFKA_NOT_LEADER_OR_FOLLOWER); /* others hold it */
+            replica_drop(replica, KAFKA_NOT_LEADER_OR_FOLLOWER); /* Reassigned to other brokers. */
         }
     } else if (replica == NULL) {
-        open_replica(all, topic, partition, place, shared);
+        open_replica(all, topic, partition, index, shared);
     } else {
-        bool anew = place_take(replica, partition, place);
+        bool anew = place_take(replica, partition, index);
         replica_take_role(replica, partition);
         replica_reconsider(replica, partition, anew);
     }
@@ -407,8 +410,8 @@ static void drop_topic(struct replicas *all, const struct image_delta_topic *gon
     }
 }
 
-static void renew_settings(struct replicas *all, const struct image *image,
-                           const struct image_delta *delta)
+static void apply_config_changes(struct replicas *all, const struct image *image,
+                                 const struct image_delta *delta)
 {
     for (size_t i = 0; i < delta->configs_count; i++) {
         if (delta->configs[i]->type == IMAGE_RESOURCE_TOPIC) {
@@ -418,7 +421,7 @@ static void renew_settings(struct replicas *all, const struct image *image,
             }
         } else if (delta->configs[i]->type == IMAGE_RESOURCE_BROKER) {
             throttle_take_rates(all);
-            replicas_reconfigure(all); /* topics without an override follow the broker's defaults */
+            replicas_reconfigure(all); /* Topics inherit the broker's defaults. */
         }
     }
 }
@@ -430,14 +433,15 @@ void replicas_apply(struct replicas *all, const struct image *image,
         image_free(all->image);
         all->image = image_clone(image);
     }
-    /* Deletions first: a topic deleted and made again under its name needs the name free. */
+    /* Apply deletions first, because a recreated topic reuses the directory names. */
     for (size_t i = 0; i < delta->topic_count; i++) {
         if (delta->topics[i]->deleted) {
             drop_topic(all, delta->topics[i]);
         }
     }
-    /* Before any role: who leads alone by an older min.insync.replicas would move its mark. */
-    renew_settings(all, image, delta);
+    /* Apply configs before roles, so that a new leader does not advance its high watermark under an
+     * outdated min.insync.replicas. */
+    apply_config_changes(all, image, delta);
     for (size_t i = 0; i < delta->topic_count; i++) {
         const struct image_delta_topic *changed = delta->topics[i];
         const struct image_topic *topic =
@@ -445,12 +449,10 @@ void replicas_apply(struct replicas *all, const struct image *image,
         struct shared_settings shared = {0};
         for (int32_t j = 0; topic != NULL && j < changed->partition_count; j++) {
             ASSERT(changed->partitions[j] < topic->partition_count);
-            bring_in_line(all, topic, topic->partitions[changed->partitions[j]], &shared);
+            apply_partition(all, topic, topic->partitions[changed->partitions[j]], &shared);
         }
     }
 }
-
-/* ---- the set ---- */
 
 struct replicas *replicas_new(struct env *env, struct log_dir **dirs, int dir_count,
                               const struct replicas_config *config)
@@ -469,10 +471,10 @@ struct replicas *replicas_new(struct env *env, struct log_dir **dirs, int dir_co
     heirs_init(all);
     standing_init(all);
     places_init(all);
-    env_post_init(&all->settled_post, on_settled_post);
+    env_post_init(&all->settled_post, on_opened_post);
     env_post_init(&all->closed_post, on_closed_post);
-    all->tend.fire = on_tend;
-    arm_tend(all);
+    all->tend.fire = on_maintenance;
+    schedule_maintenance(all);
     return all;
 }
 
@@ -487,7 +489,7 @@ struct replica *replicas_find(struct replicas *all, const struct uuid *topic_id,
     return replica;
 }
 
-static int by_name(const void *a, const void *b)
+static int compare_by_name(const void *a, const void *b)
 {
     const struct replica *const *x = a;
     const struct replica *const *y = b;
@@ -509,7 +511,7 @@ void replicas_each(struct replicas *all, void (*each)(void *ctx, struct replica 
     {
         sorted[n++] = replica;
     }
-    qsort(sorted, n, sizeof(struct replica *), by_name);
+    qsort(sorted, n, sizeof(struct replica *), compare_by_name);
     for (size_t i = 0; i < n; i++) {
         each(ctx, sorted[i]);
     }
@@ -548,12 +550,12 @@ void replicas_close(struct replicas *all, void (*done)(void *ctx), void *ctx)
             replica_end_role(replica);
         }
     }
-    fetchers_stop(all); /* nobody follows any more: no call is under way after this */
+    fetchers_stop(all); /* Cancels the in-flight fetches. */
     check_closed(all);
 }
 
-/* Memory only: nothing more is asked of the log. */
-static void drop(struct replica *replica)
+/* Frees the replica and its log without disk I/O. */
+static void free_with_log(struct replica *replica)
 {
     struct log *log = replica->log;
     replica->log = NULL;
@@ -570,11 +572,11 @@ void replicas_free(struct replicas *all)
     HASH_ITER(hh, all->by_key, replica, next)
     {
         HASH_DEL(all->by_key, replica);
-        drop(replica);
+        free_with_log(replica);
     }
     struct list *node;
     while ((node = list_pop(&all->gone)) != NULL) {
-        drop(CONTAINER_OF(node, struct replica, gone));
+        free_with_log(CONTAINER_OF(node, struct replica, gone));
     }
     places_forget(all);
     fetchers_stop(all);

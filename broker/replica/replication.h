@@ -1,8 +1,8 @@
-/* Shared by the room's files only: leading with followers, and following.
+/* Private declarations for replication.
  *
- * As leader (follower_tracking.c, isr.c): what each follower has, and the in-sync set with the one change
- * under way. As follower (follower.c): one partition's truncation, appends and marks. fetcher.c
- * groups the followed partitions by source broker and speaks for them. */
+ * On the leader, follower_tracking.c tracks each follower's progress and isr.c maintains the ISR.
+ * On a follower, follower.c truncates and appends to one partition, and fetcher.c batches the
+ * partitions of each leader into Fetch requests. */
 #ifndef BROKER_REPLICA_REPLICATION_H
 #define BROKER_REPLICA_REPLICATION_H
 
@@ -20,22 +20,20 @@ struct replica;
 struct replicas;
 struct fetcher;
 
-/* ---- leader: follower_tracking.c ----------------------------------------------------------------------
- */
+/* The broker epoch of a follower that has not fetched yet. -1 means that its fetch had no epoch. */
+enum { EPOCH_UNSEEN = -2 };
 
-enum { EPOCH_UNSEEN = -2 }; /* no fetch yet; -1: a fetch that did not name one */
-
-/* A follower as its leader knows it, from the fetches of this leader epoch (Kafka: ReplicaState).
- */
+/* The leader's view of a follower in the current leader epoch (Kafka's ReplicaState). */
 struct follower {
     int32_t id;
-    int64_t end;       /* FetchOffset: all below it is on the follower's disk; -1 not known */
-    int64_t log_start; /* -1 not known */
+    int64_t end;       /* The follower's last fetch offset, or -1 if unknown. */
+    int64_t log_start; /* The follower's log start offset, or -1 if unknown. */
     int64_t last_fetch_ms;
     int64_t last_fetch_leader_end;
     int64_t last_caught_up_ms;
     int64_t broker_epoch;
-    struct replica_pulse *pulse; /* was at our end when it was last looked at; or NULL */
+    /* The fetch session's clock while the follower is at the log end offset, otherwise NULL. */
+    struct replica_pulse *pulse;
 };
 
 struct followers {
@@ -43,44 +41,40 @@ struct followers {
     int32_t count;
 };
 
-/* A new leader epoch: nothing is known of anyone; the in-sync ones have the benefit of the doubt.
- */
+/* Resets the follower states for a new leader epoch. ISR members start out as caught up. */
 void followers_reset(struct replica *replica);
-/* The assignment changed within the epoch: keeps what is known of those that stay. */
+/* Applies a new replica list within a leader epoch, keeping the state of remaining followers. */
 void followers_keep(struct replica *replica);
 void followers_free(struct replica *replica);
-/* NULL when broker `id` holds no copy, or this broker's own id. */
+/* Returns NULL if `id` is this broker or is not in the replica list. */
 struct follower *followers_find(const struct replica *replica, int32_t id);
-/* The end all of which the in-sync set has, and those about to join it: where the high watermark
- * may go. */
+/* Returns the upper bound for the high watermark: the smallest end offset among the ISR and the
+ * followers that are about to join it. */
 int64_t followers_common_end(const struct replica *replica);
 bool follower_caught_up(const struct replica *replica, const struct follower *follower);
-/* When it last gave a sign of life. */
+/* Returns the time of the follower's last fetch, including incremental fetches of its session. */
 int64_t follower_heard_ms(const struct follower *follower);
-/* The log has grown: whoever relied on its session's pulse was caught up until its last beat. */
+/* Detaches followers from their session clocks once the log has grown past their end offsets. */
 void followers_note_growth(struct replica *replica);
-
-/* ---- leader: isr.c ----------------------------------------------------------------------------
- */
 
 enum isr_change { ISR_STEADY, ISR_EXPANDING, ISR_SHRINKING };
 
 struct isr {
-    int32_t *ids; /* as the controller has it */
+    int32_t *ids; /* The ISR that the controller has committed. */
     int32_t count;
-    /* the change asked of the controller; one at a time */
+    /* The change proposed to the controller. At most one is pending. */
     enum isr_change change;
     int32_t *proposed;
     int32_t proposed_count;
-    bool refused;      /* the controller's metadata is ahead of ours: wait for it */
-    uint64_t round;    /* of the request it travels in; 0: in none */
-    struct list queue; /* in isr_sender.waiting or .asked */
+    bool refused;      /* The proposal is not retried; a metadata update will resolve it. */
+    uint64_t round;    /* Identifies the in-flight AlterPartition request; 0 if none. */
+    struct list queue; /* Entry in isr_sender.waiting or isr_sender.sent_changes. */
 };
 
-/* AlterPartition of all partitions: one request at a time (Kafka: AlterPartitionManager). */
+/* Batches ISR changes into one AlterPartition request at a time (Kafka's AlterPartitionManager). */
 struct isr_sender {
-    struct list waiting; /* isr.queue */
-    struct list asked;   /* the same, of those in the request */
+    struct list waiting; /* ISR changes for the next request. */
+    struct list asked;   /* ISR changes in the in-flight request. */
     struct replica_call call;
     bool sent;
     uint64_t round;
@@ -92,99 +86,91 @@ struct isr_sender {
 };
 
 bool isr_has(const struct replica *replica, int32_t id);
-/* In the maximal ISR: the committed one, and who is being added; who is being removed still is. */
+/* Returns true if `id` is in the maximal ISR: the committed ISR plus a pending addition. */
 bool isr_may_have(const struct replica *replica, int32_t id);
 int32_t isr_maximal_count(const struct replica *replica);
-/* The controller's word: ends the change under way. */
+/* Sets the committed ISR and discards any pending change. */
 void isr_take(struct replica *replica, const int32_t *ids, int32_t count);
 void isr_free(struct replica *replica);
-/* Unfenced, not shutting down, the incarnation that fetched (KIP-841, KIP-903), and with the
- * directory that is to hold the replica. */
+/* Returns true if the follower may join the ISR: it is unfenced, is not shutting down, fetched with
+ * its current broker epoch (KIP-841, KIP-903), and its log directory is online. */
 bool isr_eligible(const struct replica *replica, const struct follower *follower);
 void isr_maybe_expand(struct replica *replica, const struct follower *follower);
-/* Asks for an in-sync set without this broker, and that `heir`, who is in sync, leads. No change
- * may be under way. */
+/* Proposes an ISR without this broker, with the in-sync follower `successor` as the new leader. No
+ * other ISR change may be pending. */
 void isr_hand_over(struct replica *replica, int32_t heir);
 void isr_sender_init(struct replicas *all);
 void isr_sender_stop(struct replicas *all);
 
-/* ---- leader: disk_full_handoff.c --------------------------------------------------------------------------
- */
-
-/* Who else could lead what a full disk takes no records for. */
+/* The search for brokers that can take over leadership while a local disk is full. */
 struct heirs {
     struct env_timer timer;
     struct replica_call call;
     struct arena arena;
     bool sent;
-    int32_t asked; /* the broker whose turn it is, or was last; -1: the next is the first */
+    int32_t asked; /* The broker queried last in this round, or -1. */
     int32_t rounds;
 };
 
 void heirs_init(struct replicas *all);
 void heirs_stop(struct replicas *all);
-/* As its leader this broker has refused records for want of room. */
+/* Schedules a leadership handoff after a full disk caused an append to be rejected. */
 void heirs_want(struct replica *replica);
-/* As a follower it does not fetch: once at the leader's end it would be taken into the in-sync set,
- * and the next records would wait for it until it is taken out again. */
+/* Returns true if a former leader must not fetch because its disk is still full. It would rejoin
+ * the ISR and then stall acks=all producers until it was removed again. */
 bool heirs_keep_away(const struct replica *replica);
-
-/* ---- follower: follower.c ---------------------------------------------------------------------
- */
 
 struct probe;
 
 struct following {
-    struct fetcher *fetcher; /* NULL: follows nobody */
-    bool behind;             /* has much to catch up, which it does apart */
-    struct list node;        /* in fetcher.members */
-    struct list pending;     /* in fetcher.pending: the next request must look at it */
-    bool in_session;         /* the leader has it, as `named` says */
+    struct fetcher *fetcher; /* NULL if the replica is not following a leader. */
+    bool behind;             /* The replica is far behind and uses the catch-up fetcher. */
+    struct list node;        /* Entry in fetcher.members. */
+    struct list pending;     /* In fetcher.pending if the next fetch must re-examine it. */
+    bool in_session;         /* The leader's fetch session holds the values in `last_sent`. */
     struct {
         int64_t offset;
         int64_t log_start;
         int32_t leader_epoch;
         int32_t last_epoch;
     } named;
-    int64_t retry_at_ms;           /* not before */
-    int32_t failures;              /* in a row */
-    bool settling;                 /* what came is on its way to the disk */
-    int64_t leader_high_watermark; /* last said by this epoch's leader; -1 */
-    int64_t leader_log_start;      /* -1 */
-    struct probe *probe;           /* the leader is asked where its log begins and ends */
+    int64_t retry_at_ms;           /* The earliest time of the next fetch. */
+    int32_t failures;              /* Consecutive fetch failures. */
+    bool settling;                 /* Fetched records are still being written or fsynced. */
+    int64_t leader_high_watermark; /* Last value received in this leader epoch, or -1. */
+    int64_t leader_log_start;      /* Last value received in this leader epoch, or -1. */
+    struct probe *probe;           /* The in-flight ListOffsets lookup, or NULL. */
 };
 
-/* Starts to follow replica->leader_id in this epoch: online, with a log. */
+/* Starts fetching from replica->leader_id. The replica must be online. */
 void follower_start(struct replica *replica);
-/* Harmless when it follows nobody. */
+/* Stops fetching. Does nothing if the replica is not following a leader. */
 void follower_stop(struct replica *replica);
-/* Ends moved: the high watermark, the log start, and the fetcher that waits for the disk. */
+/* Advances the high watermark and log start offset, and wakes the fetcher once writes finish. */
 void follower_advance(struct replica *replica);
-/* Puts it off while it is catching up beyond the quota (KIP-73), or is to keep away. */
+/* Delays the next fetch if the replication quota is exceeded (KIP-73) or the disk is still full
+ * after a leadership handoff. */
 void follower_hold(struct replica *replica, int64_t now_ms);
-/* True when the next fetch may name it: nothing is being written, nothing put off. */
+/* Returns true if the partition can be fetched: no write, offset lookup or backoff is pending. */
 bool follower_ready(const struct replica *replica, int64_t now_ms);
-/* One partition of a Fetch response; `frame` as in replica_answer. True when records came. */
+/* Applies one partition of a Fetch response. `frame` is the response buffer, or NULL. Returns true
+ * if records were appended. */
 bool follower_take(struct replica *replica, const struct fetch_response_partition *part,
                    struct buf *frame);
-/* Not to be fetched for a while, longer after each failure in a row. */
+/* Logs a fetch failure and delays the partition's next fetch with exponential backoff. */
 void follower_put_off(struct replica *replica, const char *why);
-
-/* ---- follower: fetcher.c ----------------------------------------------------------------------
- */
 
 void fetcher_join(struct replica *replica);
 void fetcher_leave(struct replica *replica);
-/* Whether it is behind has changed: another fetcher takes it. */
+/* Moves the partition to or from the catch-up fetcher after following.behind has changed. */
 void fetcher_move(struct replica *replica);
-/* What the next fetch should say of a member is not what the last one said: it has other ends, is
- * put off, or no more. */
+/* Marks the partition's offsets or readiness as changed, so the next fetch re-examines it. */
 void fetcher_changed(struct replica *replica);
-/* A member became ready, or settled. */
+/* Schedules an attempt to send the next Fetch request. */
 void fetcher_poke(struct fetcher *fetcher);
-/* Counts a member that waits for the disk in and out. */
-void fetcher_settling(struct fetcher *fetcher, bool more);
-/* Milliseconds to wait before the next try after so many failures in a row. */
+/* Increments or decrements the number of partitions whose disk writes the fetcher waits for. */
+void fetcher_settling(struct fetcher *fetcher, bool increment);
+/* Returns the retry delay after `failures` consecutive failures. */
 int64_t fetcher_backoff_ms(const struct replicas *all, int32_t failures);
 void fetchers_stop(struct replicas *all);
 

@@ -1,9 +1,10 @@
-/* A replica's role, its high watermark, and the waits that depend on it.
+/* A replica's leader or follower role, its high watermark, and the requests that wait on it.
  *
- * Happy path: the image names this broker leader -> the epoch begins in the log -> appends raise
- * the log's ends -> the high watermark follows -> parked produces and fetches fire. Failure modes:
- * the epoch changes or leadership goes (parked produces get NOT_LEADER_OR_FOLLOWER, watches fire so
- * that fetches look again); the log fails (KAFKA_STORAGE_ERROR). */
+ * Happy path: the metadata makes this broker the leader and the epoch begins in the log. Appends
+ * and follower fetches advance the high watermark, which completes delayed requests.
+ *
+ * Failure modes: when the leader epoch changes, delayed produces fail with NOT_LEADER_OR_FOLLOWER
+ * and delayed fetches are re-evaluated. A log failure gives KAFKA_STORAGE_ERROR. */
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -55,26 +56,27 @@ void replica_fire_watches(struct replica *replica)
 static void complete_appends(struct replica *replica)
 {
     int64_t own_end = replica_own_end(replica);
-    struct list reached_all; /* first all, then the calls: a call may withdraw another */
-    list_init(&reached_all);
+    /* Collect the appends first, because one callback may cancel another append. */
+    struct list completed;
+    list_init(&completed);
     LIST_FOREACH(node, &replica->appends) {
         struct replica_append *append = CONTAINER_OF(node, struct replica_append, node);
         int64_t reached = append->wait_high_watermark ? replica->high_watermark : own_end;
         if (append->wait_offset > own_end) {
-            break; /* offsets ascend along the list and no end passes our own */
+            break; /* The list is sorted, so no later append can be complete. */
         }
         if (append->wait_offset > reached) {
             continue;
         }
         list_remove(node);
-        list_push(&reached_all, node);
+        list_push(&completed, node);
         append->log_start_offset = log_start(replica->log);
         if (append->wait_high_watermark && isr_maximal_count(replica) < replica_min_isr(replica)) {
             append->error = KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND;
         }
     }
     struct list *node;
-    while ((node = list_pop(&reached_all)) != NULL) {
+    while ((node = list_pop(&completed)) != NULL) {
         struct replica_append *append = CONTAINER_OF(node, struct replica_append, node);
         append->done(append);
     }
@@ -105,8 +107,9 @@ void replica_clamp_mark(struct replica *replica)
     }
 }
 
-/* What was being cut when our epoch began has ended lower, and so the epoch begins there. */
-static void mind_late_cut(struct replica *replica)
+/* A truncation that was in progress when the leader epoch began can end below the epoch's start
+ * offset. The epoch then starts at the new log end offset. */
+static void adjust_epoch_start(struct replica *replica)
 {
     int64_t end = log_assigned_end(replica->log);
     if (end < replica->epoch_start) {
@@ -122,34 +125,34 @@ void replica_advance(struct replica *replica)
         return;
     }
     if (replica->leading) {
-        mind_late_cut(replica);
+        adjust_epoch_start(replica);
         ASSERT(replica->high_watermark <= log_end(replica->log));
         followers_note_growth(replica);
         (void)replica_advance_mark(replica);
     } else {
-        replica_clamp_mark(replica); /* a cut may end lower than it was asked to */
+        replica_clamp_mark(replica); /* A truncation can end below the requested offset. */
         follower_advance(replica);
     }
     complete_appends(replica);
     replica_fire_watches(replica);
 }
 
-static void note_deposed(struct replica *replica, bool deposed)
+static void set_resigned(struct replica *replica, bool resigned)
 {
-    replica->all->standing.deposed += (int32_t)deposed - (int32_t)replica->deposed;
-    replica->deposed = deposed;
+    replica->all->standing.deposed += (int32_t)resigned - (int32_t)replica->deposed;
+    replica->deposed = resigned;
 }
 
 static void begin_leading(struct replica *replica)
 {
     ASSERT(!replica->leading && replica->following.fetcher == NULL);
-    note_deposed(replica, false);
+    set_resigned(replica, false);
     log_begin_epoch(replica->log, replica->leader_epoch);
     replica->leading = true;
     replica->epoch_start = log_assigned_end(replica->log);
     replica->announce_leader = true;
     followers_reset(replica);
-    /* Whoever leads alone knows its mark, and tells nobody of the older one that was stored. */
+    /* A sole ISR member advances at once, so clients never see the older checkpointed value. */
     (void)replica_advance_mark(replica);
     env_post(replica->all->env, &replica->news);
 }
@@ -158,7 +161,7 @@ void replica_begin_role(struct replica *replica)
 {
     ASSERT(replica->state == REPLICA_ONLINE && replica->log != NULL);
     if (replica->leading || replica->following.fetcher != NULL) {
-        return; /* the epoch has begun */
+        return; /* The role for this leader epoch has already started. */
     }
     if (replica->leader_id == replica->all->config.broker_id) {
         begin_leading(replica);
@@ -169,7 +172,7 @@ void replica_begin_role(struct replica *replica)
 
 void replica_end_role(struct replica *replica)
 {
-    note_deposed(replica, false);
+    set_resigned(replica, false);
     replica->leading = false;
     follower_stop(replica);
     followers_free(replica);
@@ -180,13 +183,13 @@ void replica_lead_no_more(struct replica *replica)
 {
     ASSERT(replica->leading);
     replica_end_role(replica);
-    note_deposed(replica, true);
+    set_resigned(replica, true);
     replica_fail_waits(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
     replica_fire_watches(replica);
     replica_tell_lost(replica);
 }
 
-static void take_assignment(struct replica *replica, const struct image_partition *partition)
+static void apply_assignment(struct replica *replica, const struct image_partition *partition)
 {
     size_t bytes = (size_t)partition->replicas.count * sizeof *replica->replica_ids;
     mem_free(replica->replica_ids);
@@ -201,9 +204,9 @@ static void take_assignment(struct replica *replica, const struct image_partitio
 void replica_take_role(struct replica *replica, const struct image_partition *partition)
 {
     bool new_epoch = partition->leader_epoch != replica->leader_epoch;
-    bool led = replica->leading;
+    bool was_leader = replica->leading;
     if (!new_epoch && partition->partition_epoch <= replica->partition_epoch) {
-        return; /* the controller's answer to AlterPartition was quicker */
+        return; /* The AlterPartition response has already delivered this state. */
     }
     if (new_epoch) {
         replica_end_role(replica);
@@ -211,14 +214,15 @@ void replica_take_role(struct replica *replica, const struct image_partition *pa
     replica->leader_id = partition->leader;
     replica->leader_epoch = partition->leader_epoch;
     replica->partition_epoch = partition->partition_epoch;
-    take_assignment(replica, partition);
+    apply_assignment(replica, partition);
     if (new_epoch) {
         replica_fail_waits(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
     }
-    if (led && new_epoch) {
+    if (was_leader && new_epoch) {
         replica_tell_lost(replica);
     }
-    if (replica->state == REPLICA_ONLINE && !replica->deposed) { /* not its old epoch again */
+    /* A leader that resigned must not resume the same epoch. */
+    if (replica->state == REPLICA_ONLINE && !replica->deposed) {
         replica_begin_role(replica);
         env_post(replica->all->env, &replica->news);
     }
@@ -301,8 +305,9 @@ int64_t replica_lag(const struct replica *replica)
     if (replica->state != REPLICA_ONLINE || replica->leading) {
         return 0;
     }
-    int64_t told = replica->following.leader_high_watermark;
-    int64_t mark = replica->following.fetcher != NULL && told >= 0 ? told : replica->high_watermark;
+    int64_t reported = replica->following.leader_high_watermark;
+    int64_t mark =
+        replica->following.fetcher != NULL && reported >= 0 ? reported : replica->high_watermark;
     int64_t own_end = replica_own_end(replica);
     return mark > own_end ? mark - own_end : 0;
 }

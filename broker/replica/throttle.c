@@ -1,12 +1,10 @@
-/* Replication quotas (KIP-73): bytes a second that a leader sends, and a follower fetches, of
- * partitions whose topic names them, so that moving replicas leaves room for clients.
+/* Replication quotas (KIP-73), which keep reassignments from starving clients of bandwidth.
  *
- * Happy path: what is sent or taken of a throttled partition is counted, by seconds, over the last
- * ten and the one that runs (Kafka: replication.quota.window.num and .size.seconds); while the mean
- * is above the rate, such partitions wait, and no others. The mean is over the time since the first
- * of these seconds with anything in it, at least one (Kafka's SimpleRate): what begins to move does
- * not take at once what ten quiet seconds left. Replicas in sync are counted, but never
- * wait: they are not who is catching up, and clients with acks=all wait for them. */
+ * Bytes sent or fetched for throttled replicas are counted in eleven one-second samples (Kafka's
+ * default replication.quota.window.num). Throttled replicas pause while the average exceeds the
+ * quota. The average runs from the oldest non-empty sample, over at least one second (Kafka's
+ * SimpleRate), so idle time does not allow a burst. In-sync replicas are counted but never paused,
+ * because acks=all producers wait for them. */
 #include <stdio.h>
 #include <string.h>
 
@@ -15,8 +13,8 @@
 
 enum { SAMPLE_MS = 1000 };
 
-/* Forgets the samples that are too old. */
-static void turn(struct replica_throttle *throttle, int64_t now_ms)
+/* Clears the samples that have left the window. */
+static void expire_samples(struct replica_throttle *throttle, int64_t now_ms)
 {
     int64_t second = now_ms / SAMPLE_MS;
     if (second - throttle->second > THROTTLE_SAMPLES) {
@@ -31,40 +29,40 @@ static void turn(struct replica_throttle *throttle, int64_t now_ms)
 void throttle_count(struct replica_throttle *throttle, int64_t now_ms, int64_t bytes)
 {
     ASSERT(bytes >= 0);
-    turn(throttle, now_ms);
+    expire_samples(throttle, now_ms);
     throttle->bytes[throttle->second % THROTTLE_SAMPLES] += bytes;
 }
 
 bool throttle_exceeded(struct replica_throttle *throttle, int64_t now_ms)
 {
-    turn(throttle, now_ms);
+    expire_samples(throttle, now_ms);
     int64_t sum = 0;
-    int64_t over_ms = now_ms % SAMPLE_MS;
+    int64_t window_ms = now_ms % SAMPLE_MS;
     for (int64_t back = 0; back < THROTTLE_SAMPLES; back++) {
         int64_t bytes =
             throttle->bytes[(throttle->second + THROTTLE_SAMPLES - back) % THROTTLE_SAMPLES];
         sum += bytes;
         if (bytes > 0) {
-            over_ms = back * SAMPLE_MS + now_ms % SAMPLE_MS;
+            window_ms = back * SAMPLE_MS + now_ms % SAMPLE_MS;
         }
     }
-    double mean = (double)sum * 1000.0 / (double)(over_ms > SAMPLE_MS ? over_ms : SAMPLE_MS);
+    double mean = (double)sum * 1000.0 / (double)(window_ms > SAMPLE_MS ? window_ms : SAMPLE_MS);
     return mean > (double)throttle->rate;
 }
 
-/* "0:1,0:2,1:2" or "*": PARTITION:BROKER. Where a large topic moves each of its partitions looks
- * through thousands: one search for the text, and no number is read. */
-static bool named(const char *list, int32_t partition, int32_t broker_id)
+/* Matches a PARTITION:BROKER list such as "0:1,0:2,1:2", or "*". Every partition scans a list that
+ * can have thousands of entries, so this uses a substring search instead of parsing. */
+static bool list_has_replica(const char *list, int32_t partition, int32_t broker_id)
 {
-    char own[32];
-    size_t size = (size_t)snprintf(own, sizeof own, "%d:%d", partition, broker_id);
-    const char *at = list != NULL ? strstr(list, own) : NULL;
+    char entry[32];
+    size_t size = (size_t)snprintf(entry, sizeof entry, "%d:%d", partition, broker_id);
+    const char *at = list != NULL ? strstr(list, entry) : NULL;
     while (at != NULL) {
         bool begins = at == list || at[-1] == ',' || at[-1] == ' ';
-        if (begins && strchr(", ", at[size]) != NULL) { /* which finds the end, too */
+        if (begins && strchr(", ", at[size]) != NULL) { /* strchr also matches the terminator. */
             return true;
         }
-        at = strstr(at + 1, own);
+        at = strstr(at + 1, entry);
     }
     return list != NULL && strchr(list, '*') != NULL;
 }
@@ -73,9 +71,11 @@ void throttle_take_settings(struct replica *replica)
 {
     const struct replica_settings *settings = &replica->settings;
     int32_t id = replica->all->config.broker_id;
-    replica->throttled_leader = named(settings->leader_throttled, replica->key.partition, id);
-    replica->throttled_follower = named(settings->follower_throttled, replica->key.partition, id);
-    replica->settings.leader_throttled = NULL; /* good during the call only */
+    replica->throttled_leader =
+        list_has_replica(settings->leader_throttled, replica->key.partition, id);
+    replica->throttled_follower =
+        list_has_replica(settings->follower_throttled, replica->key.partition, id);
+    replica->settings.leader_throttled = NULL; /* The strings are only borrowed. */
     replica->settings.follower_throttled = NULL;
 }
 

@@ -233,7 +233,7 @@ class Alone(unittest.TestCase):
         wait('it is set aside', lambda: not os.path.exists(stray), b.log)
         self.assertEqual(len(b.aside('unheard-of-0')), 1)
         self.assertEqual(sorted(os.listdir(b.aside('unheard-of-0')[0])), ['%020d.log' % 0, 'partition.metadata'])
-        wait('it says why', lambda: 'unheard-of-0: metadata does not list it' in b.log(), b.log)
+        wait('it says why', lambda: 'unheard-of-0: the metadata does not assign it' in b.log(), b.log)
         self.assertEqual(b.stop(), 0)
         b.start()
         self.assertEqual(len(b.aside('unheard-of-0')), 1)

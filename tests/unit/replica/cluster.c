@@ -15,8 +15,6 @@ bool cluster_open(const struct node *a, const struct node *b)
     return !sim_path_of(a->sim, b->sim).blocked && !sim_path_of(b->sim, a->sim).blocked;
 }
 
-/* ---- a broker's life ---- */
-
 void cluster_settings(void *ctx, const char *topic, struct replica_settings *out)
 {
     (void)ctx;
@@ -30,19 +28,19 @@ void cluster_settings(void *ctx, const char *topic, struct replica_settings *out
     out->min_insync_replicas = 2;
 }
 
-static void rates(void *ctx, int64_t *leader, int64_t *follower)
+static void throttle_rates(void *ctx, int64_t *leader, int64_t *follower)
 {
     const struct node *node = ctx;
     *leader = INT64_MAX;
     *follower = node->cluster->follower_rate > 0 ? node->cluster->follower_rate : INT64_MAX;
 }
 
-static void start_rooms(struct node *node)
+static void start_replica_manager(struct node *node)
 {
     node->links_vtable = cluster_links(node);
     struct replicas_config config = {.broker_id = node->id,
                                      .topic_settings = cluster_settings,
-                                     .throttle_rates = rates,
+                                     .throttle_rates = throttle_rates,
                                      .ctx = node,
                                      .links = node->links_vtable,
                                      .replication = {.lag_time_max_ms = LAG_MS,
@@ -61,7 +59,7 @@ static void on_formatted(void *ctx, enum err error, const struct err_text *text)
 {
     (void)text;
     assert_int_equal(error, ERR_NONE);
-    start_rooms(ctx);
+    start_replica_manager(ctx);
 }
 
 static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *found)
@@ -69,7 +67,7 @@ static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *f
     struct node *node = ctx;
     assert_int_equal(found->error, ERR_NONE);
     if (found->formatted) {
-        start_rooms(node);
+        start_replica_manager(node);
         return;
     }
     struct log_dir_meta meta = {.cluster_id = "c", .node_id = node->id};
@@ -87,7 +85,7 @@ static void node_start(struct node *node)
     node->dir = log_dir_open(node->env, "/data/logs", on_dir, node);
 }
 
-/* The memory of a life that crashed. */
+/* Frees the memory of a crashed broker. */
 static void node_drop(struct node *node)
 {
     cluster_wire_drop_served(node);
@@ -140,8 +138,6 @@ void cluster_heal(struct cluster *c)
     c->refuse_alters = false;
     c->hold_alters = false;
 }
-
-/* ---- the universe ---- */
 
 static void restart_due(struct cluster *c)
 {
@@ -248,8 +244,6 @@ void cluster_free(struct cluster *c)
     mem_free(c->acked);
     mem_free(c);
 }
-
-/* ---- looking ---- */
 
 struct replica *cluster_replica(struct node *node, int part)
 {

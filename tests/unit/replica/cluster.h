@@ -1,9 +1,8 @@
-/* Three brokers' replica rooms on the simulated world, a scripted controller, producers that ask
- * for acks=all, and what must hold throughout.
+/* A simulated cluster of three replica managers, a fake controller, acks=all producers and
+ * invariant checks.
  *
- * Requests travel the simulated network, encoded by common/wire. The controller is a node of its
- * own for AlterPartition; its metadata reaches a broker whenever the way there is open. It fences
- * whom it does not hear, as a real one does. */
+ * Requests are encoded and sent over the simulated network. The controller is a separate node that
+ * serves AlterPartition, delivers metadata to reachable brokers and fences the others. */
 #ifndef TESTS_UNIT_REPLICA_CLUSTER_H
 #define TESTS_UNIT_REPLICA_CLUSTER_H
 
@@ -30,10 +29,10 @@ enum { SESSION_MS = 400, LAG_MS = 250, BROKER_PORT = 9092 };
 
 struct cluster;
 
-/* One connection a broker holds to a peer, for one channel. */
+/* A broker's connection to one peer on one channel. */
 struct link {
     struct node *node;
-    int32_t peer; /* 0: the controller */
+    int32_t peer; /* A broker ID, or 0 for the controller. */
     env_conn conn;
     bool dialled;
     bool connected;
@@ -52,20 +51,20 @@ struct node {
     struct image *image;
     struct replicas *replicas;
     struct env_listener listener;
-    struct list served; /* connections */
+    struct list served; /* Accepted connections. */
     struct link links[BROKERS + 1][REPLICA_CHANNELS];
     int32_t next_correlation;
-    size_t image_at; /* batches applied */
+    size_t image_at; /* The number of metadata batches applied. */
     size_t publish_at;
     int64_t stalled_until_us;
     int64_t restart_at_us;
-    int64_t unheard_since_us; /* by the controller; -1 */
-    struct list produces;     /* not answered yet */
-    int64_t marks[PARTS_MAX]; /* high watermarks seen in this life */
+    int64_t unheard_since_us; /* When the controller lost contact, or -1. */
+    struct list produces;     /* Appends that wait for an acknowledgement. */
+    int64_t marks[PARTS_MAX]; /* The last high watermarks seen since the broker started. */
     struct replica_links *links_vtable;
 };
 
-struct part { /* as the controller has it, and what is known of it */
+struct part { /* The controller's state of a partition, and the offsets that the checks track. */
     struct uuid topic_id;
     const char *topic;
     bool durable;
@@ -75,8 +74,8 @@ struct part { /* as the controller has it, and what is known of it */
     int32_t partition_epoch;
     int32_t isr[BROKERS];
     int32_t isr_count;
-    int64_t mark;  /* the highest high watermark a leader ever had */
-    int64_t start; /* below it records were deleted: a copy may hold others there */
+    int64_t mark;  /* The largest high watermark of any leader so far. */
+    int64_t start; /* Records below this offset were deleted and are not compared. */
 };
 
 struct acked {
@@ -91,7 +90,7 @@ struct counts {
     uint64_t faults;
     uint64_t expansions;
     uint64_t shrinks;
-    uint64_t refusals; /* AlterPartition */
+    uint64_t refusals; /* ISR changes that the controller rejected. */
     uint64_t diverging;
     uint64_t out_of_range;
     uint64_t elections;
@@ -111,54 +110,50 @@ struct cluster {
     size_t batch_capacity;
     int64_t next_offset;
     uint64_t next_number;
-    bool refuse_alters;       /* AlterPartition is answered with NOT_CONTROLLER */
-    bool hold_alters;         /* ... not answered */
-    int64_t follower_rate;    /* of brokers that start from now on, for "hard"; 0: no limit */
-    uint64_t metadata_one_in; /* how rarely a broker hears of the next change */
+    bool refuse_alters; /* AlterPartition fails with NOT_CONTROLLER. */
+    bool hold_alters;   /* AlterPartition gets no response. */
+    /* The follower quota in bytes per second for brokers started later; 0 means unlimited. */
+    int64_t follower_rate;
+    uint64_t metadata_one_in; /* Each tick delivers metadata with probability 1/N. */
     bool producing;
-    int16_t last_error; /* of the last append that was refused */
+    int16_t last_error; /* The error of the last failed append. */
     struct acked *acked;
     size_t acked_count;
     size_t acked_capacity;
     struct counts counts;
 };
 
-/* ---- life: cluster.c ---- */
-
-/* Every broker up, the topics open, all in sync. `soft`: a topic with flush.messages at its largest
- * too. */
+/* Starts a cluster and waits until all replicas are in sync. Topic "hard" has flush.messages=1. If
+ * `soft` is set, there is also a topic "soft" that does not fsync. */
 struct cluster *cluster_new(uint64_t seed, bool soft);
 void cluster_free(struct cluster *c);
-void cluster_run(struct cluster *c, int64_t for_ms); /* with the checks */
+void cluster_run(struct cluster *c, int64_t for_ms); /* Also checks the invariants. */
 bool cluster_until(struct cluster *c, bool (*reached)(struct cluster *c), int64_t for_ms);
 void cluster_crash(struct node *node, enum sim_crash how, int64_t restart_after_ms);
 void cluster_stall(struct node *node, int64_t for_ms);
 void cluster_heal(struct cluster *c);
-struct replica *cluster_replica(struct node *node, int part);  /* NULL when not open */
-struct node *cluster_leader(struct cluster *c, int part);      /* that knows it is; NULL */
-bool cluster_open(const struct node *a, const struct node *b); /* both ways */
+/* Returns the node's replica, or NULL if it is not online. */
+struct replica *cluster_replica(struct node *node, int part);
+/* Returns the leader, or NULL if it has not started leading yet. */
+struct node *cluster_leader(struct cluster *c, int part);
+/* Returns true if the network path is open in both directions. */
+bool cluster_open(const struct node *a, const struct node *b);
 void cluster_settings(void *ctx, const char *topic, struct replica_settings *out);
-
-/* ---- wires: cluster_wire.c ---- */
 
 struct replica_links *cluster_links(struct node *node);
 void cluster_wire_init(struct node *node);
-void cluster_wire_drop(struct node *node);        /* after the rooms */
-void cluster_wire_drop_served(struct node *node); /* before them */
+void cluster_wire_drop(struct node *node);        /* Call after replicas_free. */
+void cluster_wire_drop_served(struct node *node); /* Call before replicas_free. */
 void cluster_serve(struct node *node);
-/* A connection's request: answers by cluster_answer. */
+/* An accepted connection. Responses are sent with cluster_answer. */
 struct served;
 void cluster_answer(struct served *served, int32_t correlation, int16_t api_key, int16_t version,
                     const void *response);
 struct node *cluster_served_node(struct served *served);
 
-/* ---- what brokers serve: cluster_serve.c ---- */
-
 void cluster_request(struct served *served, int16_t api_key, int16_t version, int32_t correlation,
                      struct buf *frame, size_t at, struct list *parked);
 void cluster_parked_drop(struct list *parked);
-
-/* ---- the controller: cluster_control.c ---- */
 
 void control_start(struct cluster *c, bool soft);
 void control_pump(struct cluster *c);
@@ -167,16 +162,14 @@ void control_lead(struct cluster *c, int part, int32_t leader);
 void control_alter(struct cluster *c, const struct alter_partition_request *request,
                    struct alter_partition_response *response, struct arena *arena);
 
-/* ---- producing and checking: cluster_check.c ---- */
-
-/* One batch to a broker that believes it leads the partition. False when none does. */
+/* Produces one batch to a broker that considers itself the leader. Returns false if none does. */
 bool cluster_produce(struct cluster *c, int part);
 void cluster_produces_drop(struct node *node);
 void cluster_check(struct cluster *c);
-void cluster_check_node(struct node *node); /* after each answer it got */
-/* Everyone in sync, every log the same bytes, everything acknowledged in its place. */
+void cluster_check_node(struct node *node); /* Runs after every response that the node receives. */
+/* Checks that all logs are identical and hold every acknowledged record at its offset. */
 void cluster_check_settled(struct cluster *c);
 bool cluster_settled(struct cluster *c);
-void cluster_describe(struct cluster *c); /* for a test that failed */
+void cluster_describe(struct cluster *c); /* Prints the cluster state after a failure. */
 
 #endif

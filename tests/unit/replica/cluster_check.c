@@ -1,4 +1,4 @@
-/* Producers, and what must hold: at every look, and when all is quiet. */
+/* The producers and invariant checks of the simulated cluster. */
 #include <stdlib.h>
 
 #include "tests/unit/replica/cluster.h"
@@ -12,7 +12,7 @@ struct produce {
     int32_t count;
 };
 
-static const char *where(const struct cluster *c, int part)
+static const char *describe_partition(const struct cluster *c, int part)
 {
     static char text[80];
     snprintf(text, sizeof text, "%s-%d at %lld us", c->parts[part].topic, c->parts[part].partition,
@@ -23,19 +23,19 @@ static const char *where(const struct cluster *c, int part)
 #define CHECK(c, part, cond, ...)                                                                  \
     do {                                                                                           \
         if (!(cond)) {                                                                             \
-            print_message("%s: ", where((c), (part)));                                             \
+            print_message("%s: ", describe_partition((c), (part)));                                \
             print_message(__VA_ARGS__);                                                            \
             fail();                                                                                \
         }                                                                                          \
     } while (0)
 
-/* What of its log a crash of the kind that this run has cannot take. */
+/* Returns the end offset that survives the kinds of crash used with this topic. */
 static int64_t safe_end(const struct part *part, const struct replica *replica)
 {
     return part->durable ? log_durable_end(replica_log(replica)) : log_end(replica_log(replica));
 }
 
-/* Whatever was acknowledged, or below a high watermark, is on every in-sync member's disk. */
+/* Checks that every ISR member has stored all records below `end`. */
 static void check_members(struct cluster *c, int index, int64_t end, const char *what)
 {
     const struct part *part = &c->parts[index];
@@ -43,14 +43,15 @@ static void check_members(struct cluster *c, int index, int64_t end, const char 
         struct replica *replica = cluster_replica(&c->nodes[part->isr[i]], index);
         if (replica != NULL) {
             CHECK(c, index, safe_end(part, replica) >= end,
-                  "broker %d is in sync and has %lld (durable %lld), but %lld was %s\n",
+                  "broker %d is in the ISR with log end offset %lld (durable %lld), but offsets up "
+                  "to %lld were %s\n",
                   part->isr[i], (long long)log_end(replica_log(replica)),
                   (long long)log_durable_end(replica_log(replica)), (long long)end, what);
         }
     }
 }
 
-/* A cut that goes too far is made good within milliseconds: looked for at once. */
+/* Detects excessive truncation at once, before the next fetch repairs the log and hides it. */
 void cluster_check_node(struct node *node)
 {
     struct cluster *c = node->cluster;
@@ -59,13 +60,12 @@ void cluster_check_node(struct node *node)
         struct replica *replica = cluster_replica(node, index);
         for (int32_t i = 0; replica != NULL && i < part->isr_count; i++) {
             CHECK(c, index, part->isr[i] != node->id || safe_end(part, replica) >= part->mark,
-                  "broker %d is in sync and cut its log to %lld below %lld\n", node->id,
-                  (long long)safe_end(part, replica), (long long)part->mark);
+                  "broker %d is in the ISR but truncated its log to %lld, below the high watermark "
+                  "%lld\n",
+                  node->id, (long long)safe_end(part, replica), (long long)part->mark);
         }
     }
 }
-
-/* ---- producing ---- */
 
 static void on_produced(struct replica_append *append)
 {
@@ -148,9 +148,7 @@ void cluster_produces_drop(struct node *node)
     }
 }
 
-/* ---- at every look ---- */
-
-static void check_marks(struct cluster *c, int index)
+static void check_high_watermarks(struct cluster *c, int index)
 {
     struct part *part = &c->parts[index];
     for (int32_t id = 1; id <= BROKERS; id++) {
@@ -161,10 +159,10 @@ static void check_marks(struct cluster *c, int index)
         }
         int64_t mark = replica_high_watermark(replica);
         CHECK(c, index, mark <= safe_end(part, replica),
-              "broker %d has a high watermark %lld past its end\n", id, (long long)mark);
-        /* One that starts anew takes the batch that its start lies within. */
-        bool anew = log_end(replica_log(replica)) <= node->marks[index];
-        CHECK(c, index, mark >= node->marks[index] || anew,
+              "broker %d has high watermark %lld, above its log end offset\n", id, (long long)mark);
+        /* A fully truncated log can restart at a lower offset, the base of its first batch. */
+        bool restarted = log_end(replica_log(replica)) <= node->marks[index];
+        CHECK(c, index, mark >= node->marks[index] || restarted,
               "broker %d's high watermark went from %lld back to %lld\n", id,
               (long long)node->marks[index], (long long)mark);
         node->marks[index] = mark;
@@ -174,15 +172,15 @@ static void check_marks(struct cluster *c, int index)
         if (replica_leader_epoch(replica) == part->leader_epoch &&
             replica_high_watermark_known(replica)) {
             CHECK(c, index, mark >= part->mark,
-                  "leader %d of epoch %d shows a high watermark of %lld after one of %lld\n", id,
+                  "leader %d in epoch %d exposes high watermark %lld, below the earlier %lld\n", id,
                   part->leader_epoch, (long long)mark, (long long)part->mark);
         }
         part->mark = mark > part->mark ? mark : part->mark;
     }
 }
 
-/* Same epoch at the same offset is the same record, as an epoch has one leader. */
-static void check_same(struct cluster *c, int index, struct replica *a, struct replica *b)
+/* Compares two logs by leader epoch: the same epoch at the same offset implies the same record. */
+static void check_logs_agree(struct cluster *c, int index, struct replica *a, struct replica *b)
 {
     const struct log *la = replica_log(a);
     const struct log *lb = replica_log(b);
@@ -194,30 +192,29 @@ static void check_same(struct cluster *c, int index, struct replica *a, struct r
     for (int64_t offset = end - 1; offset >= start; offset -= step) {
         int32_t here = log_epoch_at(la, offset);
         int32_t there = log_epoch_at(lb, offset);
-        /* Unknown below where the start once was: a crash may forget that it had moved. */
+        /* Epochs can be unknown if a crash moved the log start offset back. */
         CHECK(c, index, here == there || here < 0 || there < 0,
-              "offset %lld is of epoch %d here and of %d there\n", (long long)offset, here, there);
+              "offset %lld has leader epoch %d on one replica and %d on another\n",
+              (long long)offset, here, there);
     }
 }
 
 void cluster_check(struct cluster *c)
 {
     for (int index = 0; index < c->part_count; index++) {
-        check_marks(c, index);
+        check_high_watermarks(c, index);
         check_members(c, index, c->parts[index].mark, "below a high watermark");
         for (int32_t a = 1; a <= BROKERS; a++) {
             for (int32_t b = 1; b < a; b++) {
                 struct replica *ra = cluster_replica(&c->nodes[a], index);
                 struct replica *rb = cluster_replica(&c->nodes[b], index);
                 if (ra != NULL && rb != NULL) {
-                    check_same(c, index, ra, rb);
+                    check_logs_agree(c, index, ra, rb);
                 }
             }
         }
     }
 }
-
-/* ---- when all is quiet ---- */
 
 bool cluster_settled(struct cluster *c)
 {
@@ -240,7 +237,7 @@ bool cluster_settled(struct cluster *c)
     return true;
 }
 
-static void note_read(struct log_read *read)
+static void on_read(struct log_read *read)
 {
     *(bool *)read->ctx = true;
 }
@@ -262,13 +259,13 @@ static struct bytes read_log(struct cluster *c, int index, struct replica *repli
                                 .max_bytes = 1 << 20,
                                 .whole_first = true,
                                 .want_bytes = true,
-                                .done = note_read,
+                                .done = on_read,
                                 .ctx = &done};
         if (!log_read(log, &read)) {
             assert_true(sim_run_until(c->sim, is_set, &done, 60000, 0));
         }
-        CHECK(c, index, read.error == ERR_NONE && read.bytes != NULL, "read at %lld: %s\n",
-              (long long)at, read.text.text);
+        CHECK(c, index, read.error == ERR_NONE && read.bytes != NULL,
+              "read at offset %lld failed: %s\n", (long long)at, read.text.text);
         bytes_append(&all, read.bytes->data, read.bytes->size);
         buf_unref(read.bytes);
         env_file_unref(read.file);
@@ -277,7 +274,7 @@ static struct bytes read_log(struct cluster *c, int index, struct replica *repli
     return all;
 }
 
-/* numbers[offset] is the number of the record there. */
+/* Returns an array that maps each offset to the serial number in its record's value. */
 static uint64_t *numbers_of(struct cluster *c, int index, const struct bytes *log, int64_t end)
 {
     uint64_t *numbers = mem_array((size_t)end + 1, sizeof *numbers);
@@ -305,7 +302,7 @@ static uint64_t *numbers_of(struct cluster *c, int index, const struct bytes *lo
 static void check_part(struct cluster *c, int index)
 {
     struct replica *first = cluster_replica(&c->nodes[1], index);
-    int64_t from = c->parts[index].start; /* which a crash may make a copy forget */
+    int64_t from = c->parts[index].start; /* A replica can lose its log start offset in a crash. */
     for (int32_t id = 1; id <= BROKERS; id++) {
         int64_t start = log_start(replica_log(cluster_replica(&c->nodes[id], index)));
         from = start > from ? start : from;
@@ -325,7 +322,7 @@ static void check_part(struct cluster *c, int index)
         const struct acked *acked = &c->acked[i];
         if (acked->part == index && acked->offset >= from) {
             CHECK(c, index, acked->offset < end && numbers[acked->offset] == acked->number,
-                  "number %llu was acknowledged at offset %lld and is not there\n",
+                  "record %llu was acknowledged at offset %lld but is missing from the log\n",
                   (unsigned long long)acked->number, (long long)acked->offset);
         }
     }
@@ -344,9 +341,10 @@ void cluster_describe(struct cluster *c)
 {
     for (int index = 0; index < c->part_count; index++) {
         const struct part *part = &c->parts[index];
-        print_message("%s-%d: leader %d, epoch %d, partition epoch %d, in sync %d, mark %lld\n",
-                      part->topic, part->partition, part->leader, part->leader_epoch,
-                      part->partition_epoch, part->isr_count, (long long)part->mark);
+        print_message(
+            "%s-%d: leader %d, epoch %d, partition epoch %d, ISR size %d, high watermark %lld\n",
+            part->topic, part->partition, part->leader, part->leader_epoch, part->partition_epoch,
+            part->isr_count, (long long)part->mark);
         for (int32_t id = 1; id <= BROKERS; id++) {
             struct replica *replica = cluster_replica(&c->nodes[id], index);
             if (replica == NULL) {
@@ -355,13 +353,14 @@ void cluster_describe(struct cluster *c)
                 continue;
             }
             const struct log *log = replica_log(replica);
-            print_message("  broker %d: leader %d of epoch %d, [%lld, %lld) assigned %lld durable "
-                          "%lld, mark %lld, in sync %d, fenced %d, image at %zu of %zu\n",
-                          id, replica_leader_id(replica), replica_leader_epoch(replica),
-                          (long long)log_start(log), (long long)log_end(log),
-                          (long long)log_assigned_end(log), (long long)log_durable_end(log),
-                          (long long)replica_high_watermark(replica), replica_isr_count(replica),
-                          c->fenced[id], c->nodes[id].image_at, c->batch_count);
+            print_message(
+                "  broker %d: leader %d, epoch %d, log [%lld, %lld), assigned %lld, durable %lld, "
+                "high watermark %lld, ISR size %d, fenced %d, metadata batch %zu of %zu\n",
+                id, replica_leader_id(replica), replica_leader_epoch(replica),
+                (long long)log_start(log), (long long)log_end(log),
+                (long long)log_assigned_end(log), (long long)log_durable_end(log),
+                (long long)replica_high_watermark(replica), replica_isr_count(replica),
+                c->fenced[id], c->nodes[id].image_at, c->batch_count);
         }
     }
 }

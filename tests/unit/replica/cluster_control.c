@@ -1,5 +1,5 @@
-/* A controller by the rules that matter here: who is fenced, who leads, who is in sync. Its
- * decisions are Kafka's metadata records, which every broker applies when they reach it. */
+/* A fake controller that handles fencing, leader election and ISR changes. It writes real metadata
+ * records, which the brokers apply after a random delay. */
 #include "tests/unit/metadata/records.h"
 #include "tests/unit/replica/cluster.h"
 
@@ -23,9 +23,9 @@ static bool in_isr(const struct part *part, int32_t id)
     return false;
 }
 
-/* A leader of -2 stays; one that is named begins an epoch. */
-static void change(struct cluster *c, struct part *part, struct record_list *list, int32_t leader,
-                   const int32_t *isr, int32_t isr_count)
+/* Adds a PartitionChangeRecord. Leader -2 means no change; any other value bumps the epoch. */
+static void change_partition(struct cluster *c, struct part *part, struct record_list *list,
+                             int32_t leader, const int32_t *isr, int32_t isr_count)
 {
     struct partition_change_record record;
     int32_t copy[BROKERS];
@@ -49,17 +49,18 @@ static void change(struct cluster *c, struct part *part, struct record_list *lis
     }
 }
 
-static int32_t choose(const struct cluster *c, const struct part *part, int32_t but)
+static int32_t choose_leader(const struct cluster *c, const struct part *part, int32_t excluded)
 {
     for (int32_t i = 0; i < part->isr_count; i++) {
-        if (part->isr[i] != but && !c->fenced[part->isr[i]]) {
+        if (part->isr[i] != excluded && !c->fenced[part->isr[i]]) {
             return part->isr[i];
         }
     }
     return -1;
 }
 
-static void take_out(struct cluster *c, struct part *part, struct record_list *list, int32_t id)
+static void remove_from_isr(struct cluster *c, struct part *part, struct record_list *list,
+                            int32_t id)
 {
     int32_t left[BROKERS];
     int32_t count = 0;
@@ -70,9 +71,9 @@ static void take_out(struct cluster *c, struct part *part, struct record_list *l
     }
     bool shrinks = count > 0 && count < part->isr_count;
     if (part->leader == id) {
-        change(c, part, list, choose(c, part, id), shrinks ? left : NULL, count);
+        change_partition(c, part, list, choose_leader(c, part, id), shrinks ? left : NULL, count);
     } else if (shrinks) {
-        change(c, part, list, -2, left, count);
+        change_partition(c, part, list, -2, left, count);
     }
 }
 
@@ -81,7 +82,7 @@ static void fence_into(struct cluster *c, struct record_list *list, int32_t id)
     c->fenced[id] = true;
     put_fencing(list, id, c->broker_epochs[id], 1);
     for (int i = 0; i < c->part_count; i++) {
-        take_out(c, &c->parts[i], list, id);
+        remove_from_isr(c, &c->parts[i], list, id);
     }
 }
 
@@ -101,14 +102,14 @@ static void unfence(struct cluster *c, int32_t id)
     put_fencing(&list, id, c->broker_epochs[id], -1);
     for (int i = 0; i < c->part_count; i++) {
         if (c->parts[i].leader < 0 && in_isr(&c->parts[i], id)) {
-            change(c, &c->parts[i], &list, id, NULL, 0);
+            change_partition(c, &c->parts[i], &list, id, NULL, 0);
         }
     }
     commit(c, &list);
 }
 
-/* A new incarnation: the old one is fenced first, so that none keeps its leadership. */
-static void enroll(struct node *node)
+/* Registers a broker. Its previous incarnation is fenced first and loses all leaderships. */
+static void register_broker(struct node *node)
 {
     struct cluster *c = node->cluster;
     struct record_list list = {0};
@@ -128,15 +129,13 @@ void control_lead(struct cluster *c, int index, int32_t leader)
     struct part *part = &c->parts[index];
     struct record_list list = {0};
     if (in_isr(part, leader) && !c->fenced[leader]) {
-        change(c, part, &list, leader, NULL, 0);
+        change_partition(c, part, &list, leader, NULL, 0);
     }
     commit(c, &list);
 }
 
-/* ---- AlterPartition ---- */
-
-static int16_t judge(struct cluster *c, int32_t sender, const struct part *part,
-                     const struct alter_partition_request_partition *asked)
+static int16_t validate_change(struct cluster *c, int32_t sender, const struct part *part,
+                               const struct alter_partition_request_partition *asked)
 {
     bool leads = false;
     if (asked->leader_epoch != part->leader_epoch) {
@@ -174,11 +173,11 @@ static void alter(struct cluster *c, int32_t sender, const struct uuid *topic_id
         }
     }
     if (part == NULL) {
-        fail_msg("AlterPartition of a partition that does not exist");
+        fail_msg("AlterPartition request for an unknown partition");
         return;
     }
     out->partition_index = asked->partition_index;
-    out->error_code = judge(c, sender, part, asked);
+    out->error_code = validate_change(c, sender, part, asked);
     if (out->error_code != KAFKA_NONE) {
         c->counts.refusals++;
         return;
@@ -190,7 +189,7 @@ static void alter(struct cluster *c, int32_t sender, const struct uuid *topic_id
     struct record_list list = {0};
     c->counts.expansions += asked->new_isr_with_epochs.count > part->isr_count;
     c->counts.shrinks += asked->new_isr_with_epochs.count < part->isr_count;
-    change(c, part, &list, -2, isr, asked->new_isr_with_epochs.count);
+    change_partition(c, part, &list, -2, isr, asked->new_isr_with_epochs.count);
     commit(c, &list);
     out->leader_id = part->leader;
     out->leader_epoch = part->leader_epoch;
@@ -225,9 +224,7 @@ void control_alter(struct cluster *c, const struct alter_partition_request *requ
     }
 }
 
-/* ---- metadata on its way ---- */
-
-/* The next batch, or with a new incarnation all up to its registration, published at once. */
+/* Delivers the next metadata batch, or all batches up to a restarted broker's registration. */
 static void deliver(struct node *node)
 {
     struct cluster *c = node->cluster;
@@ -239,7 +236,7 @@ static void deliver(struct node *node)
         const struct bytes *batch = &c->batches[node->image_at++];
         enum err error = image_apply_batches(node->image, &delta, batch->data, batch->size, &text);
         if (error != ERR_NONE) {
-            print_message("metadata: %s\n", text.text);
+            print_message("cannot apply metadata: %s\n", text.text);
         }
         assert_int_equal(error, ERR_NONE);
     }
@@ -255,9 +252,9 @@ static void deliver(struct node *node)
 static void pump_node(struct cluster *c, struct node *node)
 {
     int64_t now = sim_now_us(c->sim);
-    bool heard = node->phase >= NODE_UNREGISTERED && now >= node->stalled_until_us &&
-                 cluster_open(node, &c->nodes[0]);
-    if (!heard) {
+    bool reachable = node->phase >= NODE_UNREGISTERED && now >= node->stalled_until_us &&
+                     cluster_open(node, &c->nodes[0]);
+    if (!reachable) {
         if (node->unheard_since_us < 0) {
             node->unheard_since_us = now;
         } else if (now - node->unheard_since_us > SESSION_MS * 1000) {
@@ -267,7 +264,7 @@ static void pump_node(struct cluster *c, struct node *node)
     }
     node->unheard_since_us = -1;
     if (node->phase == NODE_UNREGISTERED) {
-        enroll(node);
+        register_broker(node);
     }
     if (node->phase == NODE_REPLAYING ||
         (node->image_at < c->batch_count && rng_below(&c->rng, c->metadata_one_in) == 0)) {

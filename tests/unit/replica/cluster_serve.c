@@ -1,5 +1,5 @@
-/* What a broker serves its peers: Fetch, parked as broker/api parks it, and ListOffsets; and what
- * the controller serves: AlterPartition. */
+/* Request handlers of the simulated cluster: Fetch (delayed as in broker/api) and ListOffsets on
+ * the brokers, and AlterPartition on the controller. */
 #include "common/base/arena.h"
 #include "tests/unit/replica/cluster.h"
 
@@ -31,13 +31,13 @@ struct parked {
     bool passing;
     bool reading;
     bool out_of_time;
-    bool answer; /* something to tell */
+    bool answer; /* The response has records, an error or new offsets. */
     struct log_read read;
     struct env_timer timer;
     struct env_post again;
 };
 
-static void parked_free(struct parked *p)
+static void delayed_fetch_free(struct parked *p)
 {
     for (int32_t i = 0; i < p->count; i++) {
         replica_watch_cancel(&p->parts[i].watch);
@@ -58,7 +58,7 @@ void cluster_parked_drop(struct list *parked)
         if (p->reading) {
             assert_true(log_read_cancel(&p->read));
         }
-        parked_free(p);
+        delayed_fetch_free(p);
     }
 }
 
@@ -73,12 +73,12 @@ static void respond(struct parked *p)
         part->out->records.size = part->bytes != NULL ? (int32_t)part->bytes->size : 0;
     }
     cluster_answer(p->served, p->correlation, WIRE_FETCH, p->version, &p->response);
-    parked_free(p);
+    delayed_fetch_free(p);
 }
 
-static void go_on(struct parked *p);
+static void continue_pass(struct parked *p);
 
-static void take_read(struct parked *p)
+static void apply_read(struct parked *p)
 {
     struct parked_part *part = &p->parts[p->next];
     if (p->read.error == ERR_NONE && p->read.bytes != NULL) {
@@ -98,13 +98,13 @@ static void on_read(struct log_read *read)
 {
     struct parked *p = CONTAINER_OF(read, struct parked, read);
     p->reading = false;
-    take_read(p);
+    apply_read(p);
     p->next++;
-    go_on(p);
+    continue_pass(p);
 }
 
-/* True when there is something to read. */
-static bool judge(struct parked *p, struct parked_part *part, struct replica *replica)
+/* Returns true if the partition has records to read. */
+static bool evaluate_partition(struct parked *p, struct parked_part *part, struct replica *replica)
 {
     struct fetch_response_partition *out = part->out;
     struct replica_fetch *fetch = &part->fetch;
@@ -155,14 +155,14 @@ static void end_pass(struct parked *p)
     }
 }
 
-static void go_on(struct parked *p)
+static void continue_pass(struct parked *p)
 {
     struct node *node = cluster_served_node(p->served);
     for (; p->next < p->count; p->next++) {
         struct parked_part *part = &p->parts[p->next];
         struct replica *replica =
             replicas_find(node->replicas, &part->topic_id, part->asked->partition);
-        if (!judge(p, part, replica)) {
+        if (!evaluate_partition(p, part, replica)) {
             continue;
         }
         p->read = (struct log_read){.offset = part->fetch.fetch_offset,
@@ -175,7 +175,7 @@ static void go_on(struct parked *p)
             p->reading = true;
             return;
         }
-        take_read(p);
+        apply_read(p);
     }
     end_pass(p);
 }
@@ -188,7 +188,7 @@ static void run_pass(struct parked *p)
     p->passing = true;
     p->answer = false;
     p->next = 0;
-    go_on(p);
+    continue_pass(p);
 }
 
 static void on_watch(struct replica_watch *watch)
@@ -197,7 +197,7 @@ static void on_watch(struct replica_watch *watch)
     env_post(p->env, &p->again);
 }
 
-static void on_again(struct env_post *post)
+static void on_recheck(struct env_post *post)
 {
     struct parked *p = CONTAINER_OF(post, struct parked, again);
     if (!p->passing) {
@@ -205,7 +205,7 @@ static void on_again(struct env_post *post)
     }
 }
 
-static void on_time(struct env_timer *timer)
+static void on_timeout(struct env_timer *timer)
 {
     struct parked *p = CONTAINER_OF(timer, struct parked, timer);
     p->out_of_time = true;
@@ -214,7 +214,7 @@ static void on_time(struct env_timer *timer)
     }
 }
 
-static void lay_out(struct parked *p)
+static void init_response(struct parked *p)
 {
     for (int32_t i = 0; i < p->request.topics.count; i++) {
         p->count += p->request.topics.items[i].partitions.count;
@@ -252,13 +252,13 @@ static void serve_fetch(struct served *served, int16_t version, int32_t correlat
     p->version = version;
     p->correlation = correlation;
     p->frame = frame;
-    p->timer.fire = on_time;
-    env_post_init(&p->again, on_again);
+    p->timer.fire = on_timeout;
+    env_post_init(&p->again, on_recheck);
     list_push(parked, &p->node);
     assert_int_equal(wire_decode(&wire_fetch_request, version, &in, &p->request, &p->arena),
                      ERR_NONE);
     wire_defaults(&wire_fetch_response, &p->response);
-    lay_out(p);
+    init_response(p);
     if (p->request.max_wait_ms > 0) {
         env_timer_after(p->env, &p->timer, p->request.max_wait_ms);
     } else {
@@ -331,7 +331,7 @@ void cluster_request(struct served *served, int16_t api_key, int16_t version, in
     struct wire_in body = wire_in_of(frame->data + at, frame->size - at);
     if (api_key == WIRE_FETCH) {
         serve_fetch(served, version, correlation, frame, at, parked);
-        return; /* keeps the frame */
+        return; /* The delayed fetch now owns the frame. */
     }
     if (api_key == WIRE_LIST_OFFSETS) {
         serve_list_offsets(served, version, correlation, &body);

@@ -1,5 +1,5 @@
-/* The wires between the rooms: calls out, connections in. A frame is key, version, correlation id
- * and body one way, correlation id and body the other. */
+/* The transport of the simulated cluster. A request frame holds the API key, version, correlation
+ * ID and body. A response frame holds the correlation ID and body. */
 #include "common/base/arena.h"
 #include "tests/unit/replica/cluster.h"
 
@@ -33,8 +33,6 @@ static void send_frame(struct env *env, env_conn conn, struct wire_out *out)
     env_send(env, conn, &piece, 1);
 }
 
-/* ---- calls out ---- */
-
 static void sent_free(struct sent *sent)
 {
     env_timer_cancel(sent->link->node->env, &sent->timer);
@@ -66,7 +64,7 @@ static void fail_all(struct link *link, enum err error, const char *why)
     }
 }
 
-static void push_out(struct link *link)
+static void send_queued(struct link *link)
 {
     LIST_FOREACH(node, &link->calls) {
         struct sent *sent = CONTAINER_OF(node, struct sent, node);
@@ -84,7 +82,7 @@ static void on_connected(void *ctx, env_conn conn)
     struct link *link = ctx;
     (void)conn;
     link->connected = true;
-    push_out(link);
+    send_queued(link);
 }
 
 static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why)
@@ -123,13 +121,13 @@ static void on_timeout(struct env_timer *timer)
 {
     struct link *link = CONTAINER_OF(timer, struct sent, timer)->link;
     env_close(link->node->env, link->conn, false);
-    fail_all(link, ERR_TIMEOUT, "no answer in time");
+    fail_all(link, ERR_TIMEOUT, "request timed out");
 }
 
 static const struct env_conn_events out_events = {
     .connected = on_connected, .frame = on_answer, .closed = on_closed};
 
-/* Nobody waits behind a call that was cancelled: the connection goes. */
+/* Closes a connection that has only cancelled calls, so that they cannot delay the next one. */
 static void unblock(struct link *link)
 {
     bool blocked = !list_empty(&link->calls);
@@ -142,7 +140,7 @@ static void unblock(struct link *link)
     }
 }
 
-static void links_send(void *ctx, struct replica_call *call)
+static void transport_send(void *ctx, struct replica_call *call)
 {
     struct node *node = ctx;
     int32_t peer = call->broker_id == REPLICA_CONTROLLER ? 0 : call->broker_id;
@@ -175,11 +173,11 @@ static void links_send(void *ctx, struct replica_call *call)
         link->conn = env_dial(node->env, sim_node_name(node->cluster->nodes[peer].sim), BROKER_PORT,
                               FRAME_MAX, &out_events, link);
     } else if (link->connected) {
-        push_out(link);
+        send_queued(link);
     }
 }
 
-static void links_cancel(void *ctx, struct replica_call *call)
+static void transport_cancel(void *ctx, struct replica_call *call)
 {
     struct sent *sent = call->link;
     (void)ctx;
@@ -191,7 +189,8 @@ static void links_cancel(void *ctx, struct replica_call *call)
 struct replica_links *cluster_links(struct node *node)
 {
     struct replica_links *links = mem_zalloc(sizeof *links);
-    *links = (struct replica_links){.send = links_send, .cancel = links_cancel, .ctx = node};
+    *links =
+        (struct replica_links){.send = transport_send, .cancel = transport_cancel, .ctx = node};
     return links;
 }
 
@@ -206,8 +205,6 @@ void cluster_wire_init(struct node *node)
     }
     list_init(&node->served);
 }
-
-/* ---- connections in ---- */
 
 static void on_request(void *ctx, env_conn conn, struct buf *frame)
 {
@@ -227,7 +224,7 @@ static void served_free(struct served *served)
     mem_free(served);
 }
 
-static void on_gone(void *ctx, env_conn conn, enum err reason, const char *why)
+static void on_inbound_closed(void *ctx, env_conn conn, enum err reason, const char *why)
 {
     (void)conn;
     (void)reason;
@@ -247,7 +244,7 @@ static void *on_accepted(void *ctx, env_conn conn, const struct env_peer *peer)
     return served;
 }
 
-static const struct env_conn_events in_events = {.frame = on_request, .closed = on_gone};
+static const struct env_conn_events in_events = {.frame = on_request, .closed = on_inbound_closed};
 
 void cluster_serve(struct node *node)
 {

@@ -1,4 +1,4 @@
-/* A follower whose leader is the test, and what befalls it at the wrong moment. */
+/* Follower edge cases and races. The test acts as the leader. */
 #include "tests/unit/replica/world.h"
 
 enum { LEADER = 2, RECORDS = 10 };
@@ -9,10 +9,10 @@ struct peer {
     struct replica_links links;
     struct replica_call *fetch;
     struct replica_call *lookup;
-    int32_t session; /* of the fetches that are answered */
+    int32_t session; /* The session ID to put in Fetch responses. */
 };
 
-static struct replica_call **place_of(struct peer *peer, const struct replica_call *call)
+static struct replica_call **slot_for(struct peer *peer, const struct replica_call *call)
 {
     return call->api_key == WIRE_LIST_OFFSETS ? &peer->lookup : &peer->fetch;
 }
@@ -20,19 +20,19 @@ static struct replica_call **place_of(struct peer *peer, const struct replica_ca
 static void on_send(void *ctx, struct replica_call *call)
 {
     if (call->broker_id == LEADER) {
-        assert_null(*place_of(ctx, call));
-        *place_of(ctx, call) = call;
+        assert_null(*slot_for(ctx, call));
+        *slot_for(ctx, call) = call;
     }
 }
 
 static void on_cancel(void *ctx, struct replica_call *call)
 {
     if (call->broker_id == LEADER) {
-        *place_of(ctx, call) = NULL;
+        *slot_for(ctx, call) = NULL;
     }
 }
 
-static bool is_asked(void *ctx)
+static bool has_pending_fetch(void *ctx)
 {
     const struct peer *peer = ctx;
     return peer->fetch != NULL;
@@ -47,9 +47,9 @@ static void reply(struct replica_call **place, const void *response)
     call->done(call, &answer);
 }
 
-/* NULL: there is no news. */
-static void answer_with(struct peer *peer, struct uuid id,
-                        struct fetch_response_partition *partition)
+/* Responds to the pending fetch. A NULL `partition` gives an empty response. */
+static void respond_with(struct peer *peer, struct uuid id,
+                         struct fetch_response_partition *partition)
 {
     struct fetch_response response;
     struct fetch_response_response topic;
@@ -64,15 +64,15 @@ static void answer_with(struct peer *peer, struct uuid id,
     reply(&peer->fetch, &response);
 }
 
-static void answer_fetch(struct peer *peer, struct uuid id, int16_t error)
+static void fail_fetch(struct peer *peer, struct uuid id, int16_t error)
 {
     struct fetch_response_partition partition;
     wire_struct_defaults(&wire_struct_fetch_response_partition, &partition);
     partition.error_code = error;
-    answer_with(peer, id, &partition);
+    respond_with(peer, id, &partition);
 }
 
-static void answer_lookup(struct peer *peer, int64_t offset)
+static void respond_to_lookup(struct peer *peer, int64_t offset)
 {
     struct list_offsets_response response;
     struct list_offsets_response_topic topic = {0};
@@ -113,7 +113,7 @@ static void append_batch(struct world *w, struct replica *replica, int records)
     world_wait(w, &done);
 }
 
-static void lead(struct world *w, struct uuid id, int32_t leader)
+static void set_leader(struct world *w, struct uuid id, int32_t leader)
 {
     struct record_list list = {0};
     put_leader(&list, id, 0, leader);
@@ -121,9 +121,9 @@ static void lead(struct world *w, struct uuid id, int32_t leader)
     world_apply(w, &list);
 }
 
-/* The new leader's log ends within one of our batches, which so goes as a whole. Where that is, the
- * disk has to tell; and just then this broker is to lead. */
-static void leading_while_a_cut_is_under_way(void **state)
+/* The leader's log ends inside a local batch, so the follower must truncate the whole batch. It
+ * becomes leader while it is still reading the batch boundary from disk. */
+static void test_become_leader_during_truncation(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -135,19 +135,19 @@ static void leading_while_a_cut_is_under_way(void **state)
     world_close(w);
     w->links = &peer.links;
     world_open(w);
-    lead(w, id, LEADER);
+    set_leader(w, id, LEADER);
     world_apply_all(w);
-    assert_true(sim_run_until(w->sim, is_asked, &peer, 10000, 0));
-    answer_fetch(&peer, id, KAFKA_OFFSET_OUT_OF_RANGE);
-    answer_lookup(&peer, 5);
-    lead(w, id, 1);
+    assert_true(sim_run_until(w->sim, has_pending_fetch, &peer, 10000, 0));
+    fail_fetch(&peer, id, KAFKA_OFFSET_OUT_OF_RANGE);
+    respond_to_lookup(&peer, 5);
+    set_leader(w, id, 1);
     struct replica *replica = world_replica(w, id, 0);
-    int64_t all = REPLICA_HIGH_WATERMARK;
+    int64_t offset = REPLICA_HIGH_WATERMARK;
     while (log_end(replica_log(replica)) > 1) {
         assert_true(sim_step(w->sim));
     }
-    assert_int_equal(replica_delete_records(replica, &all), 0);
-    assert_int_equal(all, 1);
+    assert_int_equal(replica_delete_records(replica, &offset), 0);
+    assert_int_equal(offset, 1);
     world_run(w, 1000);
     assert_int_equal(replica_check(replica, -1, true), 0);
     assert_int_equal(log_end(replica_log(replica)), 1);
@@ -159,9 +159,8 @@ static void leading_while_a_cut_is_under_way(void **state)
     world_free(w);
 }
 
-/* KAFKA-18723: what was written after its epoch is none of this leader's, though it comes with it.
- */
-static void batches_of_a_later_epoch_are_not_taken(void **state)
+/* A follower must not append batches from an epoch above its current leader epoch (KAFKA-18723). */
+static void test_later_epoch_batches_are_ignored(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -171,9 +170,9 @@ static void batches_of_a_later_epoch_are_not_taken(void **state)
     world_close(w);
     w->links = &peer.links;
     world_open(w);
-    lead(w, id, LEADER);
+    set_leader(w, id, LEADER);
     world_apply_all(w);
-    assert_true(sim_run_until(w->sim, is_asked, &peer, 10000, 0));
+    assert_true(sim_run_until(w->sim, has_pending_fetch, &peer, 10000, 0));
     struct replica *replica = world_replica(w, id, 0);
     struct bytes sent = {0};
     for (int i = 0; i < 2; i++) {
@@ -187,7 +186,7 @@ static void batches_of_a_later_epoch_are_not_taken(void **state)
     wire_struct_defaults(&wire_struct_fetch_response_partition, &partition);
     partition.records.data = sent.data;
     partition.records.size = (int32_t)sent.size;
-    answer_with(&peer, id, &partition);
+    respond_with(&peer, id, &partition);
     bytes_free(&sent);
     assert_int_equal(log_assigned_end(replica_log(replica)), 1);
     world_run(w, 1000);
@@ -195,9 +194,9 @@ static void batches_of_a_later_epoch_are_not_taken(void **state)
     world_free(w);
 }
 
-/* The same leader in another epoch: what follows it anew is not taken out of the session with what
- * followed it before, or nothing would be heard of it any more. */
-static void one_that_comes_again_is_not_forgotten(void **state)
+/* After an epoch bump with the same leader, the partition leaves and rejoins the fetch session. The
+ * next request must not list it as forgotten, or replication would stop. */
+static void test_rejoined_partition_stays_in_session(void **state)
 {
     (void)state;
     struct world *w = world_new(4);
@@ -207,14 +206,14 @@ static void one_that_comes_again_is_not_forgotten(void **state)
     world_close(w);
     w->links = &peer.links;
     world_open(w);
-    lead(w, id, LEADER);
+    set_leader(w, id, LEADER);
     world_apply_all(w);
-    assert_true(sim_run_until(w->sim, is_asked, &peer, 10000, 0));
-    answer_with(&peer, id, NULL);
-    assert_true(sim_run_until(w->sim, is_asked, &peer, 10000, 0));
-    lead(w, id, LEADER);
-    answer_with(&peer, id, NULL);
-    assert_true(sim_run_until(w->sim, is_asked, &peer, 10000, 0));
+    assert_true(sim_run_until(w->sim, has_pending_fetch, &peer, 10000, 0));
+    respond_with(&peer, id, NULL);
+    assert_true(sim_run_until(w->sim, has_pending_fetch, &peer, 10000, 0));
+    set_leader(w, id, LEADER);
+    respond_with(&peer, id, NULL);
+    assert_true(sim_run_until(w->sim, has_pending_fetch, &peer, 10000, 0));
     const struct fetch_request *request = peer.fetch->request;
     assert_int_equal(request->session_id, 5);
     assert_int_equal(request->session_epoch, 2);
@@ -223,9 +222,7 @@ static void one_that_comes_again_is_not_forgotten(void **state)
     world_free(w);
 }
 
-/* ---- two directories, one of them offline ---- */
-
-struct two {
+struct two_dirs {
     struct world *w;
     struct log_dir *dirs[2];
     int opened;
@@ -234,7 +231,7 @@ struct two {
 
 static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *found)
 {
-    struct two *two = ctx;
+    struct two_dirs *two = ctx;
     assert_int_equal(found->error != ERR_NONE, dir == two->dirs[1]);
     two->opened++;
 }
@@ -243,12 +240,12 @@ static void on_formatted(void *ctx, enum err error, const struct err_text *text)
 {
     (void)text;
     assert_int_equal(error, ERR_NONE);
-    ((struct two *)ctx)->formatted = true;
+    ((struct two_dirs *)ctx)->formatted = true;
 }
 
 static bool are_opened(void *ctx)
 {
-    return ((struct two *)ctx)->opened == 2;
+    return ((struct two_dirs *)ctx)->opened == 2;
 }
 
 static void settings(void *ctx, const char *topic, struct replica_settings *out)
@@ -267,19 +264,19 @@ static void on_misplaced(void *ctx, const struct replica_place *place)
 
 static int misplaced(struct world *w)
 {
-    int told = 0;
-    size_t count = replicas_misplaced(w->replicas, 10, on_misplaced, &told);
-    assert_int_equal(count, told);
-    return told;
+    int reported = 0;
+    size_t count = replicas_misplaced(w->replicas, 10, on_misplaced, &reported);
+    assert_int_equal(count, reported);
+    return reported;
 }
 
-/* A copy that may lie in the directory that is offline is told of; then others have all that it
- * had, and it begins anew elsewhere: of that nothing is told before it has. */
-static void one_that_begins_elsewhere_is_nowhere_as_yet(void **state)
+/* A replica that may be in an offline log directory is reported to the controller. After leaving
+ * the ISR it is recreated in another directory, which is reported only once the log is open. */
+static void test_new_dir_is_reported_after_open(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
-    struct two two = {.w = w};
+    struct two_dirs two = {.w = w};
     struct log_dir_meta meta = {.cluster_id = "a-cluster", .node_id = WORLD_BROKER};
     meta.directory_id = uuid_from_number(43);
     world_close(w);
@@ -305,7 +302,7 @@ static void one_that_begins_elsewhere_is_nowhere_as_yet(void **state)
     world_apply(w, &list);
     assert_int_equal(misplaced(w), 0);
     world_run(w, 1000);
-    assert_int_equal(misplaced(w), 1); /* it is in "/data/a" */
+    assert_int_equal(misplaced(w), 1); /* The replica is now in /data/a. */
     assert_int_equal(replica_check(world_replica(w, id, 0), -1, false), 0);
     log_dir_free(two.dirs[1]);
     w->dir = two.dirs[0];
@@ -315,10 +312,10 @@ static void one_that_begins_elsewhere_is_nowhere_as_yet(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(leading_while_a_cut_is_under_way),
-        cmocka_unit_test(batches_of_a_later_epoch_are_not_taken),
-        cmocka_unit_test(one_that_comes_again_is_not_forgotten),
-        cmocka_unit_test(one_that_begins_elsewhere_is_nowhere_as_yet),
+        cmocka_unit_test(test_become_leader_during_truncation),
+        cmocka_unit_test(test_later_epoch_batches_are_ignored),
+        cmocka_unit_test(test_rejoined_partition_stays_in_session),
+        cmocka_unit_test(test_new_dir_is_reported_after_open),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

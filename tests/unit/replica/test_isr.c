@@ -1,14 +1,14 @@
-/* Whom a leader asks the controller to take into the in-sync set, which answers it believes, and to
- * whom it sends readers. The controller and the follower, broker 2, are the test. */
+/* ISR changes, read replica selection and leader isolation. The test acts as the controller and as
+ * the follower, broker 2. */
 #include "tests/unit/replica/world.h"
 
 enum { EPOCH = 7 };
 static const int32_t alone[] = {1};
 static const int32_t pair[] = {1, 2};
-static const int32_t trio[] = {1, 2, 3};
+static const int32_t three_brokers[] = {1, 2, 3};
 static const int32_t with_another[] = {1, 3};
 
-struct desk {
+struct isr_test {
     struct replica_links links;
     struct replica_call *alter;
     struct world *w;
@@ -17,49 +17,49 @@ struct desk {
 
 static void on_send(void *ctx, struct replica_call *call)
 {
-    struct desk *desk = ctx;
+    struct isr_test *test = ctx;
     assert_int_equal(call->api_key, WIRE_ALTER_PARTITION);
-    assert_null(desk->alter);
-    desk->alter = call;
+    assert_null(test->alter);
+    test->alter = call;
 }
 
 static void on_cancel(void *ctx, struct replica_call *call)
 {
-    struct desk *desk = ctx;
-    assert_ptr_equal(desk->alter, call);
-    desk->alter = NULL;
+    struct isr_test *test = ctx;
+    assert_ptr_equal(test->alter, call);
+    test->alter = NULL;
 }
 
-/* Broker 1 leads and is alone in sync; broker 2 lives. */
-static void desk_begin(struct desk *desk, uint64_t seed)
+/* Sets up broker 1 as the leader and only ISR member, and broker 2 as unfenced. */
+static void set_up(struct isr_test *test, uint64_t seed)
 {
-    *desk = (struct desk){.links = {on_send, on_cancel, desk}, .w = world_new(seed)};
+    *test = (struct isr_test){.links = {on_send, on_cancel, test}, .w = world_new(seed)};
     struct record_list list = {0};
-    desk->id = world_topic(desk->w, "orders", 1, trio, 3);
-    world_close(desk->w);
-    desk->w->links = &desk->links;
-    world_open(desk->w);
-    put_isr(&list, desk->id, 0, alone, 1);
+    test->id = world_topic(test->w, "orders", 1, three_brokers, 3);
+    world_close(test->w);
+    test->w->links = &test->links;
+    world_open(test->w);
+    put_isr(&list, test->id, 0, alone, 1);
     put_broker(&list, 2, EPOCH);
     put_fencing(&list, 2, EPOCH, -1);
-    world_apply(desk->w, &list);
-    world_apply_all(desk->w);
-    world_run(desk->w, 1000);
+    world_apply(test->w, &list);
+    world_apply_all(test->w);
+    world_run(test->w, 1000);
 }
 
-static void desk_end(struct desk *desk)
+static void tear_down(struct isr_test *test)
 {
-    world_free(desk->w);
+    world_free(test->w);
 }
 
-static struct replica *orders(const struct desk *desk)
+static struct replica *orders(const struct isr_test *test)
 {
-    return world_replica(desk->w, desk->id, 0);
+    return world_replica(test->w, test->id, 0);
 }
 
-static void fetch_at(struct desk *desk, int64_t broker_epoch, int64_t offset)
+static void fetch_at(struct isr_test *test, int64_t broker_epoch, int64_t offset)
 {
-    struct replica *replica = orders(desk);
+    struct replica *replica = orders(test);
     struct replica_fetch fetch = {.replica_id = 2,
                                   .broker_epoch = broker_epoch,
                                   .current_leader_epoch = replica_leader_epoch(replica),
@@ -69,56 +69,58 @@ static void fetch_at(struct desk *desk, int64_t broker_epoch, int64_t offset)
     bool more = replica_follower_fetch(replica, &fetch);
     assert_int_equal(more, offset < log_end(replica_log(replica)));
     assert_int_equal(fetch.error, KAFKA_NONE);
-    world_run(desk->w, 10);
+    world_run(test->w, 10);
 }
 
-/* Broker 2 has all there is. */
-static void fetch(struct desk *desk, int64_t broker_epoch)
+/* Fetches as broker 2 from the log end offset. */
+static void fetch(struct isr_test *test, int64_t broker_epoch)
 {
-    fetch_at(desk, broker_epoch, log_end(replica_log(orders(desk))));
+    fetch_at(test, broker_epoch, log_end(replica_log(orders(test))));
 }
 
-static void set_leaving(struct desk *desk, int8_t leaves)
+static void set_controlled_shutdown(struct isr_test *test, int8_t shutting_down)
 {
     struct record_list list = {0};
     struct broker_registration_change_record record;
     wire_defaults(&wire_broker_registration_change_record, &record);
     record.broker_id = 2;
     record.broker_epoch = EPOCH;
-    record.in_controlled_shutdown = leaves;
+    record.in_controlled_shutdown = shutting_down;
     record_list_add(&list, RECORD_BROKER_REGISTRATION_CHANGE, 1, &record);
-    world_apply(desk->w, &list);
+    world_apply(test->w, &list);
 }
 
-/* Who leaves is not waited for, nor one of whose registration we have not heard yet (KIP-903). */
-static void test_who_is_asked_for(void **state)
+/* A follower cannot join the ISR during controlled shutdown or with an unknown broker epoch
+ * (KIP-903). */
+static void test_isr_eligibility(void **state)
 {
     (void)state;
-    struct desk desk;
-    desk_begin(&desk, 1);
-    fetch(&desk, EPOCH + 1);
-    assert_null(desk.alter);
-    set_leaving(&desk, 1);
-    fetch(&desk, EPOCH);
-    assert_null(desk.alter);
-    desk_end(&desk);
-    desk_begin(&desk, 2);
-    fetch(&desk, EPOCH);
-    assert_non_null(desk.alter);
-    const struct alter_partition_request *request = desk.alter->request;
+    struct isr_test test;
+    set_up(&test, 1);
+    fetch(&test, EPOCH + 1);
+    assert_null(test.alter);
+    set_controlled_shutdown(&test, 1);
+    fetch(&test, EPOCH);
+    assert_null(test.alter);
+    tear_down(&test);
+    set_up(&test, 2);
+    fetch(&test, EPOCH);
+    assert_non_null(test.alter);
+    const struct alter_partition_request *request = test.alter->request;
     const struct alter_partition_request_partition *asked =
         request->topics.items[0].partitions.items;
     assert_int_equal(asked->new_isr_with_epochs.count, 2);
     assert_int_equal(asked->new_isr_with_epochs.items[1].broker_id, 2);
     assert_int_equal(asked->new_isr_with_epochs.items[1].broker_epoch, EPOCH);
-    desk_end(&desk);
+    tear_down(&test);
 }
 
-/* Both are in sync, at those epochs. */
-static void answer(struct desk *desk, int16_t error, int32_t leader_epoch, int32_t partition_epoch)
+/* Responds to the pending AlterPartition request with ISR {1, 2} and the given epochs. */
+static void respond(struct isr_test *test, int16_t error, int32_t leader_epoch,
+                    int32_t partition_epoch)
 {
     struct alter_partition_response response;
-    struct alter_partition_response_topic topic = {.topic_id = desk->id};
+    struct alter_partition_response_topic topic = {.topic_id = test->id};
     struct alter_partition_response_partition part;
     int32_t isr[] = {1, 2};
     wire_defaults(&wire_alter_partition_response, &response);
@@ -133,32 +135,32 @@ static void answer(struct desk *desk, int16_t error, int32_t leader_epoch, int32
     topic.partitions.count = 1;
     response.topics.items = &topic;
     response.topics.count = 1;
-    struct replica_answer answered = {.why = "", .response = &response};
-    struct replica_call *call = desk->alter;
+    struct replica_answer result = {.why = "", .response = &response};
+    struct replica_call *call = test->alter;
     assert_non_null(call);
-    desk->alter = NULL;
-    call->done(call, &answered);
-    world_run(desk->w, 10);
+    test->alter = NULL;
+    call->done(call, &result);
+    world_run(test->w, 10);
 }
 
-/* An answer may be older than what metadata has said meanwhile. */
-static void test_which_answer_is_believed(void **state)
+/* The leader ignores an AlterPartition response that is older than its metadata. */
+static void test_stale_response_is_ignored(void **state)
 {
     (void)state;
-    struct desk desk;
+    struct isr_test test;
     for (int i = 0; i < 4; i++) {
-        desk_begin(&desk, 3);
+        set_up(&test, 3);
         struct record_list list = {0};
-        struct replica *replica = orders(&desk);
+        struct replica *replica = orders(&test);
         int32_t epoch = replica_leader_epoch(replica);
-        fetch(&desk, EPOCH);
-        if (i == 3) { /* which is what makes it old */
-            put_isr(&list, desk.id, 0, alone, 1);
-            world_apply(desk.w, &list);
+        fetch(&test, EPOCH);
+        if (i == 3) { /* A metadata update overtakes the response. */
+            put_isr(&list, test.id, 0, alone, 1);
+            world_apply(test.w, &list);
         }
-        answer(&desk, KAFKA_NONE, i == 1 ? epoch - 1 : epoch, i == 2 ? 0 : 2);
+        respond(&test, KAFKA_NONE, i == 1 ? epoch - 1 : epoch, i == 2 ? 0 : 2);
         assert_int_equal(replica_isr_count(replica), i == 0 ? 2 : 1);
-        desk_end(&desk);
+        tear_down(&test);
     }
 }
 
@@ -167,26 +169,27 @@ static void on_appended(struct replica_append *append)
     *(bool *)append->ctx = true;
 }
 
-static void append(struct desk *desk)
+static void append(struct isr_test *test)
 {
     bool done = false;
     struct replica_append one = {.done = on_appended, .ctx = &done};
     struct buf *buf = world_batch(-1, -1, "a value");
-    assert_false(replica_append(orders(desk), buf, 0, buf->size, 1, &one));
+    assert_false(replica_append(orders(test), buf, 0, buf->size, 1, &one));
     buf_unref(buf);
-    world_wait(desk->w, &done);
+    world_wait(test->w, &done);
 }
 
-/* KIP-392: a reader that were sent to one who lacks its offset, at either end, would begin anew. */
-static void test_who_may_be_read(void **state)
+/* A read replica must have the consumer's offset, or the consumer would reset its position
+ * (KIP-392). */
+static void test_read_replica_candidates(void **state)
 {
     (void)state;
-    struct desk desk;
+    struct isr_test test;
     struct replica_reader readers[2];
-    desk_begin(&desk, 4);
-    struct replica *replica = orders(&desk);
+    set_up(&test, 4);
+    struct replica *replica = orders(&test);
     for (int i = 0; i < 3; i++) {
-        append(&desk);
+        append(&test);
     }
     struct replica_fetch fetch = {.replica_id = 2,
                                   .broker_epoch = EPOCH,
@@ -196,112 +199,114 @@ static void test_who_may_be_read(void **state)
                                   .last_fetched_epoch = -1,
                                   .known_high_watermark = INT64_MAX};
     assert_true(replica_follower_fetch(replica, &fetch));
-    assert_int_equal(replica_readers(replica, 1, readers), 0); /* not in sync */
+    assert_int_equal(replica_readers(replica, 1, readers), 0); /* Broker 2 is not in the ISR. */
     struct record_list list = {0};
-    put_isr(&list, desk.id, 0, pair, 2);
-    world_apply(desk.w, &list);
+    put_isr(&list, test.id, 0, pair, 2);
+    world_apply(test.w, &list);
     for (int64_t offset = 0; offset <= 3; offset++) {
         assert_int_equal(replica_readers(replica, offset, readers), offset == 1 || offset == 2);
     }
-    desk_end(&desk);
+    tear_down(&test);
 }
 
-/* A busy leader's mark would run ahead of it for ever, and it could never join. */
-static void test_one_that_is_level_is_waited_for(void **state)
+/* The high watermark waits for a caught-up follower outside the ISR, which could otherwise never
+ * join under load. */
+static void test_high_watermark_waits_for_joining_follower(void **state)
 {
     (void)state;
-    struct desk desk;
-    desk_begin(&desk, 5);
-    fetch(&desk, EPOCH);
-    answer(&desk, KAFKA_INELIGIBLE_REPLICA, 0, 0);
-    assert_int_equal(replica_isr_count(orders(&desk)), 1);
-    append(&desk);
-    assert_int_equal(replica_high_watermark(orders(&desk)), 0);
-    fetch(&desk, EPOCH);
-    assert_int_equal(replica_high_watermark(orders(&desk)), 1);
-    desk_end(&desk);
+    struct isr_test test;
+    set_up(&test, 5);
+    fetch(&test, EPOCH);
+    respond(&test, KAFKA_INELIGIBLE_REPLICA, 0, 0);
+    assert_int_equal(replica_isr_count(orders(&test)), 1);
+    append(&test);
+    assert_int_equal(replica_high_watermark(orders(&test)), 0);
+    fetch(&test, EPOCH);
+    assert_int_equal(replica_high_watermark(orders(&test)), 1);
+    tear_down(&test);
 }
 
-/* Replica.updateFetchStateOrThrow: who always has what there was at its last fetch is not behind,
- * though it is never at the end. */
-static void test_under_load_nobody_is_behind(void **state)
+/* A follower stays in the ISR if each fetch reaches the log end offset as of its previous fetch
+ * (Kafka's Replica.updateFetchStateOrThrow). */
+static void test_follower_stays_in_isr_under_load(void **state)
 {
     (void)state;
-    struct desk desk;
+    struct isr_test test;
     struct record_list list = {0};
-    desk_begin(&desk, 6);
-    put_isr(&list, desk.id, 0, pair, 2);
-    world_apply(desk.w, &list);
-    append(&desk);
+    set_up(&test, 6);
+    put_isr(&list, test.id, 0, pair, 2);
+    world_apply(test.w, &list);
+    append(&test);
     for (int i = 0; i < 100; i++) {
-        append(&desk);
-        fetch_at(&desk, EPOCH, log_end(replica_log(orders(&desk))) - 1);
-        world_run(desk.w, 1000);
-        assert_null(desk.alter);
+        append(&test);
+        fetch_at(&test, EPOCH, log_end(replica_log(orders(&test))) - 1);
+        world_run(test.w, 1000);
+        assert_null(test.alter);
     }
-    desk_end(&desk);
+    tear_down(&test);
 }
 
-/* Nobody has to fetch before readers are served what was committed in the life before. */
-static void test_mark_survives(void **state)
+/* A restarted leader restores its high watermark before any follower has fetched. */
+static void test_high_watermark_survives_restart(void **state)
 {
     (void)state;
-    struct desk desk;
+    struct isr_test test;
     struct record_list list = {0};
-    desk_begin(&desk, 7);
-    put_isr(&list, desk.id, 0, pair, 2);
-    world_apply(desk.w, &list);
-    append(&desk);
-    fetch(&desk, EPOCH);
-    append(&desk);
-    assert_int_equal(replica_high_watermark(orders(&desk)), 1);
-    world_close(desk.w);
-    world_open(desk.w);
-    world_apply_all(desk.w);
-    world_run(desk.w, 1000);
-    assert_int_equal(replica_high_watermark(orders(&desk)), 1);
-    desk_end(&desk);
+    set_up(&test, 7);
+    put_isr(&list, test.id, 0, pair, 2);
+    world_apply(test.w, &list);
+    append(&test);
+    fetch(&test, EPOCH);
+    append(&test);
+    assert_int_equal(replica_high_watermark(orders(&test)), 1);
+    world_close(test.w);
+    world_open(test.w);
+    world_apply_all(test.w);
+    world_run(test.w, 1000);
+    assert_int_equal(replica_high_watermark(orders(&test)), 1);
+    tear_down(&test);
 }
 
-/* standing.c: no controller has answered for a session. Others may lead then, unless this broker is
- * alone in sync, or one that is in sync with it fetches. */
-static void test_who_is_in_doubt(void **state)
+/* After its controller session expires, a leader is isolated unless it is the only ISR member or an
+ * in-sync follower is fetching. */
+static void test_leader_isolation(void **state)
 {
     (void)state;
-    struct desk desk;
+    struct isr_test test;
     struct record_list list = {0};
-    desk_begin(&desk, 8);
-    struct replicas *all = desk.w->replicas;
-    replicas_stand(all, env_now_ms(desk.w->env), 2000);
+    set_up(&test, 8);
+    struct replicas *all = test.w->replicas;
+    replicas_stand(all, env_now_ms(test.w->env), 2000);
     for (int i = 0; i < 5; i++) {
-        fetch_at(&desk, EPOCH + 1, 0);
-        world_run(desk.w, 1000);
-        assert_false(replicas_doubt(all, &desk.id, 0)); /* alone */
+        fetch_at(&test, EPOCH + 1, 0);
+        world_run(test.w, 1000);
+        assert_false(replicas_doubt(all, &test.id, 0)); /* Broker 1 is the only ISR member. */
     }
-    put_isr(&list, desk.id, 0, with_another, 2);
-    world_apply(desk.w, &list);
+    put_isr(&list, test.id, 0, with_another, 2);
+    world_apply(test.w, &list);
     for (int i = 0; i < 3; i++) {
-        fetch_at(&desk, EPOCH + 1, 0);
-        world_run(desk.w, 1000);
+        fetch_at(&test, EPOCH + 1, 0);
+        world_run(test.w, 1000);
     }
-    assert_true(replicas_doubt(all, &desk.id, 0)); /* 3 is silent, 2 is nobody */
-    put_isr(&list, desk.id, 0, pair, 2);
-    world_apply(desk.w, &list);
-    fetch_at(&desk, EPOCH, 0);
-    assert_false(replicas_doubt(all, &desk.id, 0));
-    desk_end(&desk);
+    /* Broker 3 does not fetch, and broker 2 is not in the ISR. */
+    assert_true(replicas_doubt(all, &test.id, 0));
+    put_isr(&list, test.id, 0, pair, 2);
+    world_apply(test.w, &list);
+    fetch_at(&test, EPOCH, 0);
+    assert_false(replicas_doubt(all, &test.id, 0));
+    tear_down(&test);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_who_is_asked_for),
-        cmocka_unit_test(test_which_answer_is_believed),
-        cmocka_unit_test(test_who_may_be_read),
-        cmocka_unit_test(test_one_that_is_level_is_waited_for),
-        cmocka_unit_test(test_under_load_nobody_is_behind),
-        cmocka_unit_test(test_mark_survives),
-        cmocka_unit_test(test_who_is_in_doubt),
+        cmocka_unit_test(test_isr_eligibility),
+        cmocka_unit_test(test_stale_response_is_ignored),
+        cmocka_unit_test(test_read_replica_candidates),
+        cmocka_unit_test(test_high_watermark_waits_for_joining_follower),
+        cmocka_unit_test(test_follower_stays_in_isr_under_load),
+        cmocka_unit_test(test_high_watermark_survives_restart),
+        cmocka_unit_test(test_leader_isolation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

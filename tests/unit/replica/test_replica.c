@@ -1,4 +1,4 @@
-/* Partitions of one broker: who waits for what, and what becomes of the waits. */
+/* Appends, acknowledgements and the replica lifecycle on a single broker. */
 #include "common/base/mem.h"
 #include "tests/unit/replica/world.h"
 
@@ -8,9 +8,9 @@ static const int32_t pair[] = {1, 2};
 struct wait {
     struct replica_append append;
     bool done;
-    int order; /* the how manieth answer it was */
+    int order; /* The position of this append in completion order. */
     int *counter;
-    struct wait *withdraws; /* taken back from within our answer */
+    struct wait *cancels; /* An append to cancel from this append's callback. */
 };
 
 static void on_done(struct replica_append *append)
@@ -19,14 +19,14 @@ static void on_done(struct replica_append *append)
     assert_false(wait->done);
     wait->done = true;
     wait->order = ++*wait->counter;
-    if (wait->withdraws != NULL) {
-        replica_append_cancel(&wait->withdraws->append);
+    if (wait->cancels != NULL) {
+        replica_append_cancel(&wait->cancels->append);
     }
 }
 
 static int counter;
 
-/* True when answered at once. */
+/* Returns true if the append completed immediately. */
 static bool append(struct replica *replica, struct wait *wait, int16_t acks, int64_t producer,
                    int32_t sequence)
 {
@@ -37,14 +37,14 @@ static bool append(struct replica *replica, struct wait *wait, int16_t acks, int
     return now;
 }
 
-struct look {
+struct watcher {
     struct replica_watch watch;
     int fired;
 };
 
 static void on_watch(struct replica_watch *watch)
 {
-    CONTAINER_OF(watch, struct look, watch)->fired++;
+    CONTAINER_OF(watch, struct watcher, watch)->fired++;
 }
 
 static void set_leader(struct world *w, struct uuid id, int32_t leader)
@@ -69,28 +69,28 @@ static void test_acks(void **state)
     struct replica *replica = world_replica(w, id, 0);
     struct wait none;
     struct wait one;
-    struct wait all;
+    struct wait acks_all;
     assert_true(append(replica, &none, 0, -1, -1));
     assert_int_equal(none.append.error, 0);
     assert_int_equal(none.append.base_offset, 0);
     assert_false(append(replica, &one, 1, -1, -1));
-    assert_false(append(replica, &all, -1, -1, -1));
+    assert_false(append(replica, &acks_all, -1, -1, -1));
     assert_false(one.done);
     assert_int_equal(replica_high_watermark(replica), 0);
-    world_wait(w, &all.done);
+    world_wait(w, &acks_all.done);
     assert_true(one.done);
-    assert_true(one.order < all.order);
+    assert_true(one.order < acks_all.order);
     assert_int_equal(one.append.base_offset, 1);
-    assert_int_equal(all.append.base_offset, 2);
-    assert_int_equal(all.append.log_start_offset, 0);
-    assert_int_equal(all.append.log_append_time_ms, -1);
+    assert_int_equal(acks_all.append.base_offset, 2);
+    assert_int_equal(acks_all.append.log_start_offset, 0);
+    assert_int_equal(acks_all.append.log_append_time_ms, -1);
     assert_int_equal(log_durable_end(replica_log(replica)), 3);
     assert_int_equal(replica_high_watermark(replica), 3);
-    replica_append_cancel(&all.append); /* harmless after the answer */
+    replica_append_cancel(&acks_all.append); /* Cancelling a completed append does nothing. */
     world_free(w);
 }
 
-/* A durable topic waits for the sync, another one for the write only. */
+/* With flush.messages=1 an append waits for the fsync; otherwise it waits only for the write. */
 static void test_durability(void **state)
 {
     (void)state;
@@ -99,7 +99,7 @@ static void test_durability(void **state)
     struct replica *soft = world_replica(w, world_topic(w, "soft", 1, alone, 1), 0);
     struct wait a;
     struct wait b;
-    assert_false(append(hard, &a, -1, -1, -1)); /* with the first their directories are made */
+    assert_false(append(hard, &a, -1, -1, -1)); /* The first append creates the directory. */
     assert_false(append(soft, &b, -1, -1, -1));
     world_wait(w, &a.done);
     world_wait(w, &b.done);
@@ -126,9 +126,9 @@ static void set_flush_messages(struct world *w, int64_t flush_messages)
     world_apply(w, &list);
 }
 
-/* flush.messages changes under way. Made durable: the high watermark stays where it was, above what
- * is synced, no more is acknowledged until it is, and what was written is synced without another
- * append. Made lax: what waits for a sync is answered. */
+/* Changes flush.messages at run time. Setting it to 1 keeps the high watermark, fsyncs the existing
+ * records and makes new appends wait for an fsync. Raising it completes the appends that were
+ * waiting. */
 static void test_durability_changed(void **state)
 {
     (void)state;
@@ -168,14 +168,14 @@ static void test_durability_changed(void **state)
     assert_true(a.done);
     assert_int_equal(replica_high_watermark(any), 4);
     world_run(w, 5000);
-    set_flush_messages(w, 1); /* nothing is appended any more: it is synced all the same */
+    set_flush_messages(w, 1); /* The log is fsynced even without another append. */
     world_run(w, 5000);
     assert_int_equal(log_durable_end(replica_log(any)), 4);
     assert_int_equal(replica_high_watermark(any), 4);
     world_free(w);
 }
 
-/* An opening may take long, and its settings change meanwhile. */
+/* A config change takes effect even if it arrives while the log is opening. */
 static void test_durability_changed_while_opening(void **state)
 {
     (void)state;
@@ -196,7 +196,7 @@ static void test_durability_changed_while_opening(void **state)
     world_free(w);
 }
 
-/* A retry that finds its original still on the way to the disk is answered with it, not before. */
+/* A duplicate batch is not acknowledged before the original is on disk. */
 static void test_duplicate(void **state)
 {
     (void)state;
@@ -208,7 +208,7 @@ static void test_duplicate(void **state)
     assert_false(append(replica, &first, -1, 7, 0));
     assert_false(append(replica, &again, -1, 7, 0));
     assert_false(again.done);
-    replica_append_cancel(&first.append); /* its client has gone, the record has not */
+    replica_append_cancel(&first.append); /* The client disconnects, but its record remains. */
     world_wait(w, &again.done);
     assert_false(first.done);
     assert_int_equal(again.append.error, 0);
@@ -216,7 +216,7 @@ static void test_duplicate(void **state)
     assert_int_equal(log_end(replica_log(replica)), 1);
     sim_disk_stall(w->node, 100000);
     assert_false(append(replica, &first, -1, -1, -1));
-    assert_false(append(replica, &late, -1, 7, 0)); /* long on disk: answered at once */
+    assert_false(append(replica, &late, -1, 7, 0)); /* The original is already on disk. */
     world_run(w, 10);
     assert_true(late.done && !first.done);
     assert_int_equal(late.append.base_offset, 0);
@@ -224,8 +224,8 @@ static void test_duplicate(void **state)
     world_free(w);
 }
 
-/* An answer may take back the wait that was to be answered next. */
-static void test_withdraw_within_answer(void **state)
+/* An append's callback may cancel the append that would complete next. */
+static void test_cancel_from_callback(void **state)
 {
     (void)state;
     struct world *w = world_new(4);
@@ -236,7 +236,7 @@ static void test_withdraw_within_answer(void **state)
     assert_false(append(replica, &a, -1, -1, -1));
     assert_false(append(replica, &b, -1, -1, -1));
     assert_false(append(replica, &c, -1, -1, -1));
-    a.withdraws = &b;
+    a.cancels = &b;
     world_wait(w, &c.done);
     assert_true(a.done);
     assert_false(b.done);
@@ -250,20 +250,20 @@ static void test_epoch_change(void **state)
     struct uuid id = world_topic(w, "orders", 1, pair, 2);
     struct replica *replica = world_replica(w, id, 0);
     struct wait wait;
-    struct look look = {.watch.fire = on_watch};
+    struct watcher watcher = {.watch.fire = on_watch};
     set_isr(w, id, alone, 1);
     world_run(w, 10);
     int led = w->led;
     int32_t epoch = replica_leader_epoch(replica);
     assert_false(append(replica, &wait, -1, -1, -1));
-    replica_watch(replica, &look.watch);
+    replica_watch(replica, &watcher.watch);
     set_leader(w, id, 2);
     assert_true(wait.done);
     assert_int_equal(wait.append.error, KAFKA_NOT_LEADER_OR_FOLLOWER);
     assert_int_equal(wait.append.base_offset, -1);
     assert_int_equal(w->lost, 1);
     world_run(w, 100);
-    assert_int_equal(look.fired, 1);
+    assert_int_equal(watcher.fired, 1);
     assert_int_equal(replica_check(replica, -1, true), KAFKA_NOT_LEADER_OR_FOLLOWER);
     assert_int_equal(replica_check(replica, -1, false), 0);
     assert_int_equal(replica_check(replica, epoch, false), KAFKA_FENCED_LEADER_EPOCH);
@@ -274,7 +274,7 @@ static void test_epoch_change(void **state)
     world_run(w, 100);
     assert_int_equal(w->led, led + 1);
     assert_int_equal(log_last_epoch(replica_log(replica)), replica_leader_epoch(replica));
-    /* Our own next epoch ends the last one as well. */
+    /* An epoch bump fails waiting appends even if the leader stays the same. */
     assert_false(append(replica, &wait, -1, -1, -1));
     set_leader(w, id, 1);
     assert_true(wait.done);
@@ -298,11 +298,12 @@ static void test_min_isr(void **state)
     world_run(w, 10);
     assert_true(append(replica, &wait, -1, -1, -1));
     assert_int_equal(wait.append.error, KAFKA_NOT_ENOUGH_REPLICAS);
-    assert_int_equal(log_assigned_end(replica_log(replica)), 0); /* before, not after */
+    assert_int_equal(log_assigned_end(replica_log(replica)), 0); /* Nothing was appended. */
     assert_false(append(replica, &leader_only, 1, -1, -1));
     world_wait(w, &leader_only.done);
-    assert_int_equal(replica_high_watermark(replica), 0); /* KIP-966 */
-    /* More than there are replicas is as many as there are. */
+    /* The high watermark does not advance below min.insync.replicas (KIP-966). */
+    assert_int_equal(replica_high_watermark(replica), 0);
+    /* min.insync.replicas is capped at the replication factor. */
     struct replica *lone = world_replica(w, world_topic(w, "lone", 1, alone, 1), 0);
     assert_false(append(lone, &wait, -1, -1, -1));
     world_wait(w, &wait.done);
@@ -310,8 +311,8 @@ static void test_min_isr(void **state)
     world_free(w);
 }
 
-/* More is asked for, and then the others are gone: who hears of both at once and leads alone does
- * not take for common to all what only it has. */
+/* One metadata update raises min.insync.replicas and makes this broker the only ISR member. The
+ * high watermark must not advance under the old config. */
 static void test_min_isr_before_leading(void **state)
 {
     (void)state;
@@ -335,8 +336,8 @@ static void test_min_isr_before_leading(void **state)
     world_free(w);
 }
 
-/* Too few in sync before the append is another thing than too few after it: then the record is in
- * the log, and a retry would write it twice. */
+/* If the ISR shrinks after the append, the error is NOT_ENOUGH_REPLICAS_AFTER_APPEND, because the
+ * record is in the log and a retry could duplicate it. */
 static void test_min_isr_after_append(void **state)
 {
     (void)state;
@@ -357,7 +358,7 @@ static void test_min_isr_after_append(void **state)
                                   .known_high_watermark = INT64_MAX};
     assert_false(replica_follower_fetch(replica, &fetch));
     assert_int_equal(replica_high_watermark(replica), 1);
-    set_isr(w, id, alone, 1); /* in the same moment */
+    set_isr(w, id, alone, 1); /* The ISR shrinks before the append's callback runs. */
     world_wait(w, &after.done);
     assert_int_equal(after.append.error, KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND);
     assert_true(append(replica, &before, -1, -1, -1));
@@ -373,24 +374,24 @@ static void test_deletion(void **state)
     struct uuid id = world_topic(w, "orders", 1, alone, 1);
     struct replica *replica = world_replica(w, id, 0);
     struct wait wait;
-    struct look look = {.watch.fire = on_watch};
+    struct watcher watcher = {.watch.fire = on_watch};
     struct record_list list = {0};
     assert_false(append(replica, &wait, -1, -1, -1));
-    replica_watch(replica, &look.watch);
+    replica_watch(replica, &watcher.watch);
     put_remove(&list, id);
     world_apply(w, &list);
     assert_true(wait.done);
     assert_int_equal(wait.append.error, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
-    assert_int_equal(look.fired, 1);
+    assert_int_equal(watcher.fired, 1);
     assert_int_equal(w->lost, 1);
     assert_null(replicas_find(w->replicas, &id, 0));
-    replica_watch_cancel(&look.watch);
+    replica_watch_cancel(&watcher.watch);
     world_run(w, 1000);
     assert_false(sim_disk_exists(w->node, "/data/logs/orders-0"));
     world_free(w);
 }
 
-/* Deleted while its log opens; then made again under its name, at once. */
+/* A topic is deleted while its log is opening, and recreated at once with the same name. */
 static void test_delete_and_recreate(void **state)
 {
     (void)state;
@@ -420,20 +421,19 @@ static void test_delete_and_recreate(void **state)
     }
 }
 
-/* The same of thousands in one breath: were each looked for among all that wait, or all that are
- * going, it would take longer than ctest waits. */
+/* Recreates thousands of topics in one metadata update. A quadratic lookup would time out. */
 static void test_delete_and_recreate_many(void **state)
 {
     (void)state;
     enum { MANY = 10000 };
     struct world *w = world_new(31);
     struct record_list list = {0};
-    for (uint64_t life = 0; life < 2; life++) {
+    for (uint64_t generation = 0; generation < 2; generation++) {
         for (uint64_t i = 0; i < MANY; i++) {
             char name[32];
-            struct uuid id = uuid_from_number(1000 + life * MANY + i);
+            struct uuid id = uuid_from_number(1000 + generation * MANY + i);
             snprintf(name, sizeof name, "orders-%d", (int)i);
-            if (life > 0) {
+            if (generation > 0) {
                 put_remove(&list, uuid_from_number(1000 + i));
             }
             put_topic(&list, name, id);
@@ -448,7 +448,8 @@ static void test_delete_and_recreate_many(void **state)
     world_free(w);
 }
 
-/* A crash between the deletion of one and the making of the other: the disk has the old one. */
+/* A topic is deleted and recreated while the broker is down, so the old directory is still
+ * there. */
 static void test_stray(void **state)
 {
     (void)state;
@@ -472,7 +473,7 @@ static void test_stray(void **state)
         world_run(w, 3000);
         assert_true(replicas_settled(w->replicas));
         struct replica *replica = world_replica(w, id, 0);
-        if (stuck) { /* said once, not tried for ever */
+        if (stuck) { /* A failed rename takes the replica offline and is not retried. */
             assert_int_equal(replica_check(replica, -1, true), KAFKA_KAFKA_STORAGE_ERROR);
         } else {
             assert_int_equal(replica_check(replica, -1, true), 0);
@@ -490,21 +491,21 @@ static void test_failed_log(void **state)
     struct uuid id = world_topic(w, "orders", 1, alone, 1);
     struct replica *replica = world_replica(w, id, 0);
     struct wait wait;
-    struct look look = {.watch.fire = on_watch};
+    struct watcher watcher = {.watch.fire = on_watch};
     sim_disk_fail(w->node, 1U << SIM_WRITE, "orders-0", 1, ERR_IO, true);
     assert_false(append(replica, &wait, -1, -1, -1));
-    replica_watch(replica, &look.watch);
+    replica_watch(replica, &watcher.watch);
     world_wait(w, &wait.done);
     assert_int_equal(wait.append.error, KAFKA_KAFKA_STORAGE_ERROR);
-    assert_int_equal(look.fired, 1); /* a parked fetch must hear of it */
-    assert_int_equal(w->lost, 1);    /* and so must a coordinator */
+    assert_int_equal(watcher.fired, 1); /* Delayed fetches are notified. */
+    assert_int_equal(w->lost, 1);       /* The lost_leadership callback runs. */
     assert_int_equal(replica_check(replica, -1, false), KAFKA_KAFKA_STORAGE_ERROR);
     assert_true(append(replica, &wait, 1, -1, -1));
     assert_int_equal(wait.append.error, KAFKA_KAFKA_STORAGE_ERROR);
     world_free(w);
 }
 
-/* A log that cannot be opened is that partition's trouble only. */
+/* A partition whose log cannot be opened returns KAFKA_STORAGE_ERROR. */
 static void test_unopenable(void **state)
 {
     (void)state;
@@ -540,7 +541,7 @@ static void test_high_watermark_survives(void **state)
     struct replica *replica = world_replica(w, id, 0);
     assert_int_equal(replica_high_watermark(replica), 5);
     assert_true(replica_high_watermark_known(replica));
-    /* The set says goodbye to its leaders, and to those who wait. */
+    /* Shutdown fails waiting appends and reports the lost leadership. */
     append(replica, &wait, -1, -1, -1);
     int lost = w->lost;
     w->answered = false;
@@ -551,8 +552,8 @@ static void test_high_watermark_survives(void **state)
     world_free(w);
 }
 
-/* From the first moment at which it answers, whatever mark was stored. */
-static void test_lone_leader_knows_its_mark(void **state)
+/* A sole replica exposes the correct high watermark at once, even without a checkpoint file. */
+static void test_sole_replica_restores_high_watermark(void **state)
 {
     (void)state;
     struct world *w = world_new(32);
@@ -582,7 +583,7 @@ int main(void)
         cmocka_unit_test(test_durability_changed),
         cmocka_unit_test(test_durability_changed_while_opening),
         cmocka_unit_test(test_duplicate),
-        cmocka_unit_test(test_withdraw_within_answer),
+        cmocka_unit_test(test_cancel_from_callback),
         cmocka_unit_test(test_epoch_change),
         cmocka_unit_test(test_min_isr),
         cmocka_unit_test(test_min_isr_before_leading),
@@ -594,7 +595,7 @@ int main(void)
         cmocka_unit_test(test_failed_log),
         cmocka_unit_test(test_unopenable),
         cmocka_unit_test(test_high_watermark_survives),
-        cmocka_unit_test(test_lone_leader_knows_its_mark),
+        cmocka_unit_test(test_sole_replica_restores_high_watermark),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

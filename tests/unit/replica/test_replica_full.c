@@ -1,4 +1,4 @@
-/* A broker that is stopped while its disk is full: nothing waits for room any more. */
+/* Replica deletion, creation and shutdown on a full disk. */
 #include "tests/unit/replica/world.h"
 
 static const int32_t alone[] = {1};
@@ -31,8 +31,8 @@ static void stop(struct world *w)
     world_wait(w, &closed);
 }
 
-/* Where even removing a name wants room (btrfs). */
-static void test_deletion_finds_no_room(void **state)
+/* Shutdown completes even if deleting a file needs free space, as it can on btrfs. */
+static void test_deletion_on_full_disk(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
@@ -49,12 +49,12 @@ static void test_deletion_finds_no_room(void **state)
     world_free(w);
 }
 
-/* No partition is made before the lines of one that is gone are off the checkpoints, and those find
- * no room. */
+/* A new partition waits until a deleted one is removed from the checkpoint files. Shutdown
+ * completes even if a full disk blocks that write. */
 static void test_opening_waits_for_a_checkpoint(void **state)
 {
     (void)state;
-    for (int late = 0; late < 2; late++) { /* full before the stop, or noticed after it */
+    for (int late = 0; late < 2; late++) { /* The disk fills before or during shutdown. */
         struct world *w = world_new(2);
         struct uuid id = world_topic(w, "orders", 1, alone, 1);
         struct record_list list = {0};
@@ -74,8 +74,8 @@ static void test_opening_waits_for_a_checkpoint(void **state)
     }
 }
 
-/* What an older topic has left under the name stays in the way until there is room for another. */
-static void test_stray_finds_no_room(void **state)
+/* A recreated partition stays offline until there is space to rename the old topic's directory. */
+static void test_stray_rename_on_full_disk(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
@@ -101,9 +101,9 @@ static void test_stray_finds_no_room(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_deletion_finds_no_room),
+        cmocka_unit_test(test_deletion_on_full_disk),
         cmocka_unit_test(test_opening_waits_for_a_checkpoint),
-        cmocka_unit_test(test_stray_finds_no_room),
+        cmocka_unit_test(test_stray_rename_on_full_disk),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,23 +1,24 @@
-/* One rule of replication at a time: three brokers, a scripted controller. */
+/* Replication rules, tested one at a time on three brokers with a fake controller. */
 #include "tests/unit/replica/cluster.h"
 
-/* Partition 0 is led by broker 1, with 2 and 3 in sync. */
+/* Indexes of partition 0 of topics "hard" (flush.messages=1) and "soft" (no fsync). Broker 1
+ * initially leads HARD, with brokers 2 and 3 in the ISR. */
 enum { HARD = 0, SOFT = 2 };
 
-static int64_t fed; /* what `acked` must reach */
+static int64_t expected_acks; /* The number of acknowledged records that all_acked waits for. */
 
 static bool all_acked(struct cluster *c)
 {
-    return (int64_t)c->acked_count >= fed;
+    return (int64_t)c->acked_count >= expected_acks;
 }
 
 /* Produces one batch and waits for its acknowledgement. */
 static bool produce_within(struct cluster *c, int part, int64_t within_ms)
 {
     uint64_t before = c->next_number;
-    fed = (int64_t)c->acked_count;
+    expected_acks = (int64_t)c->acked_count;
     assert_true(cluster_produce(c, part));
-    fed += (int64_t)(c->next_number - before);
+    expected_acks += (int64_t)(c->next_number - before);
     return cluster_until(c, all_acked, within_ms);
 }
 
@@ -39,13 +40,13 @@ static struct replica_fetch fetch_of(struct cluster *c, int32_t id, struct repli
                                   .known_high_watermark = INT64_MAX};
 }
 
-static void test_fetch_is_judged(void **state)
+static void test_fetch_validation(void **state)
 {
     (void)state;
     struct cluster *c = cluster_new(1, false);
     assert_true(produce_within(c, HARD, 1000));
     assert_true(cluster_until(c, cluster_settled, 1000));
-    control_lead(c, HARD, 1); /* epoch 1 */
+    control_lead(c, HARD, 1); /* Starts leader epoch 1. */
     cluster_run(c, 300);
     assert_true(produce_within(c, HARD, 1000));
     assert_true(cluster_until(c, cluster_settled, 1000));
@@ -90,12 +91,12 @@ static void test_fetch_is_judged(void **state)
     assert_int_equal(fetch.error, KAFKA_OFFSET_OUT_OF_RANGE);
 
     fetch = fetch_of(c, 2, replica);
-    fetch.last_fetched_epoch = 5; /* of an epoch that never was here */
+    fetch.last_fetched_epoch = 5; /* The leader has never seen this epoch. */
     assert_false(replica_follower_fetch(replica, &fetch));
     assert_int_equal(fetch.error, KAFKA_OFFSET_OUT_OF_RANGE);
 
     fetch = fetch_of(c, 2, replica);
-    fetch.last_fetched_epoch = 0; /* all of it in epoch 0: parts where epoch 1 began */
+    fetch.last_fetched_epoch = 0; /* The logs diverge at the start of epoch 1. */
     assert_false(replica_follower_fetch(replica, &fetch));
     assert_int_equal(fetch.error, KAFKA_NONE);
     assert_int_equal(fetch.diverging_epoch, 0);
@@ -111,7 +112,7 @@ static void test_min_isr_is_strict(void **state)
     int64_t mark = c->parts[HARD].mark;
     cluster_crash(&c->nodes[2], SIM_POWER, 3000);
     cluster_crash(&c->nodes[3], SIM_POWER, 3000);
-    /* In the log of the leader, but nowhere else; then the in-sync set falls to one. */
+    /* The batch reaches only the leader's log, and then the ISR shrinks to the leader. */
     assert_false(produce_within(c, HARD, 1500));
     assert_int_equal(c->parts[HARD].isr_count, 1);
     struct replica *replica = leader_of(c, HARD);
@@ -127,8 +128,9 @@ static void test_min_isr_is_strict(void **state)
     cluster_free(c);
 }
 
-/* What stands before it in the metadata log may bind the high watermark. */
-static void test_a_smaller_set_waits_for_metadata(void **state)
+/* An ISR shrink takes effect only through the metadata log, because an earlier record there may
+ * raise min.insync.replicas. */
+static void test_isr_shrink_waits_for_metadata(void **state)
 {
     (void)state;
     struct cluster *c = cluster_new(2, false);
@@ -138,9 +140,9 @@ static void test_a_smaller_set_waits_for_metadata(void **state)
     c->metadata_one_in = UINT32_MAX;
     cluster_crash(&c->nodes[2], SIM_POWER, 6000);
     assert_false(produce_within(c, HARD, 1500));
-    assert_int_equal(c->parts[HARD].isr_count, 2); /* decided, and answered */
+    assert_int_equal(c->parts[HARD].isr_count, 2); /* The controller has committed the shrink. */
     cluster_run(c, 500);
-    assert_int_equal(c->counts.refusals, 0); /* nor is it asked for again */
+    assert_int_equal(c->counts.refusals, 0); /* The leader does not resend the change. */
     assert_int_equal(replica_isr_count(replica), 3);
     assert_false(produce_within(c, HARD, 100));
     c->metadata_one_in = pace;
@@ -151,14 +153,14 @@ static void test_a_smaller_set_waits_for_metadata(void **state)
     cluster_free(c);
 }
 
-static void test_mark_of_the_idle_travels(void **state)
+static void test_high_watermark_propagates_when_idle(void **state)
 {
     (void)state;
     struct cluster *c = cluster_new(3, false);
     for (int i = 0; i < 10; i++) {
         cluster_run(c, 37);
         assert_true(produce_within(c, HARD, 1000));
-        /* Far below the 100 ms that a fetch may be parked. */
+        /* Followers learn the high watermark well before the 100 ms fetch wait ends. */
         assert_true(cluster_until(c, cluster_settled, 40));
     }
     cluster_free(c);
@@ -181,13 +183,13 @@ static void test_fenced_are_not_proposed(void **state)
     cluster_free(c);
 }
 
-static void test_one_being_added_counts(void **state)
+static void test_acks_wait_for_maximal_isr(void **state)
 {
     (void)state;
     struct cluster *c = cluster_new(5, false);
     c->refuse_alters = true;
     control_fence(c, 3);
-    cluster_run(c, 500); /* unfenced again and at the end, but the controller does not answer */
+    cluster_run(c, 500); /* Broker 3 is unfenced and caught up, but AlterPartition keeps failing. */
     assert_false(c->fenced[3]);
     assert_int_equal(c->parts[HARD].isr_count, 2);
     cluster_stall(&c->nodes[3], SESSION_MS - 50);
@@ -204,11 +206,11 @@ static void test_hung_follower_leaves_and_returns(void **state)
     struct cluster *c = cluster_new(6, false);
     c->producing = true;
     cluster_run(c, 200);
-    cluster_stall(&c->nodes[3], SESSION_MS); /* too short to be fenced */
+    cluster_stall(&c->nodes[3], SESSION_MS); /* The pause is too short to cause fencing. */
     cluster_run(c, SESSION_MS + 10);
     assert_true(c->counts.shrinks > 0);
     cluster_run(c, 500);
-    assert_int_equal(c->parts[HARD].isr_count, 3); /* under load */
+    assert_int_equal(c->parts[HARD].isr_count, 3); /* The follower catches up under load. */
     c->producing = false;
     assert_true(cluster_until(c, cluster_settled, 5000));
     cluster_check_settled(c);
@@ -221,7 +223,7 @@ static void slow_syncs(struct cluster *c, int32_t id, int64_t ms)
     sim_disk_latency(c->nodes[id].sim, SIM_SYNC, latency);
 }
 
-/* With the first record of a partition its directory is made, which takes syncs of its own. */
+/* Produces to every partition once, because creating its directory costs extra fsyncs. */
 static void warm_up(struct cluster *c)
 {
     for (int part = 0; part < c->part_count; part++) {
@@ -239,7 +241,7 @@ static void test_syncs_overlap(void **state)
         slow_syncs(c, id, 60);
     }
     for (int i = 0; i < 5; i++) {
-        assert_true(produce_within(c, HARD, 95)); /* one after the other would be 120 */
+        assert_true(produce_within(c, HARD, 95)); /* Sequential fsyncs would take 120 ms. */
         cluster_run(c, 300);
     }
     cluster_free(c);
@@ -277,7 +279,7 @@ static void test_late_follower_begins_where_the_leader_does(void **state)
     log_advance_start(replica_log(replica), start);
     assert_true(cluster_until(c, cluster_settled, 10000));
     assert_true(c->counts.out_of_range > 0);
-    /* The start reaches those that had more, too. */
+    /* The other follower also adopts the new log start offset. */
     cluster_run(c, 300);
     for (int32_t id = 1; id <= BROKERS; id++) {
         replica = cluster_replica(&c->nodes[id], HARD);
@@ -302,8 +304,8 @@ static void count_fire(struct replica_watch *watch)
     fires++;
 }
 
-/* Records are deleted once every replica that is alive has deleted them. */
-static void test_deleted_at_all_who_live(void **state)
+/* DeleteRecords completes once every live replica has advanced its log start offset. */
+static void test_delete_records_waits_for_live_replicas(void **state)
 {
     (void)state;
     struct cluster *c = cluster_new(19, false);
@@ -320,12 +322,12 @@ static void test_deleted_at_all_who_live(void **state)
     fires = 0;
     replica_watch(replica, &watch);
     assert_int_equal(replica_delete_records(replica, &offset), 0);
-    cluster_run(c, 1); /* parked fetches look again */
+    cluster_run(c, 1); /* The watch fires, which wakes delayed fetches. */
     assert_int_equal(fires, 1);
     replica_watch(replica, &watch);
     assert_int_equal(log_start(replica_log(replica)), offset);
     assert_int_equal(replica_low_watermark(replica), 0);
-    /* Their fetches are parked for 100 ms at most. */
+    /* Follower fetches are delayed for at most 100 ms. */
     assert_true(cluster_until(c, all_trimmed, 150));
     cluster_run(c, 1);
     assert_int_equal(fires, 2);
@@ -334,7 +336,7 @@ static void test_deleted_at_all_who_live(void **state)
     int64_t from_follower = offset;
     assert_int_equal(replica_delete_records(follower, &from_follower),
                      KAFKA_NOT_LEADER_OR_FOLLOWER);
-    /* One that is cut off is waited for as long as it may come back, fenced it is not. */
+    /* The low watermark waits for a crashed follower until that follower is fenced. */
     c->parts[HARD].start = offset;
     cluster_crash(&c->nodes[3], SIM_POWER, 1500);
     offset = REPLICA_HIGH_WATERMARK;
@@ -351,7 +353,7 @@ static void test_deleted_at_all_who_live(void **state)
     cluster_free(c);
 }
 
-static bool all_heard(struct cluster *c)
+static bool all_have_metadata(struct cluster *c)
 {
     for (int32_t id = 1; id <= BROKERS; id++) {
         if (c->nodes[id].image_at < c->batch_count) {
@@ -361,19 +363,19 @@ static bool all_heard(struct cluster *c)
     return true;
 }
 
-/* A partition that comes to a fetcher whose fetch is parked (for 100 ms) is asked for at once. */
-static void test_newcomer_does_not_wait(void **state)
+/* A partition that joins a fetcher does not wait 100 ms for the delayed fetch to return. */
+static void test_new_partition_restarts_fetch(void **state)
 {
     (void)state;
     struct cluster *c = cluster_new(10, false);
     warm_up(c);
     for (int i = 0; i < 20; i++) {
-        /* Partition 0 is followed from broker 1 by both others all the time. */
+        /* Brokers 2 and 3 always have a fetch for partition 0 in flight to broker 1. */
         control_lead(c, HARD + 1, i % 2 == 0 ? 1 : 2);
-        assert_true(cluster_until(c, all_heard, 1000));
+        assert_true(cluster_until(c, all_have_metadata, 1000));
         cluster_run(c, 5);
         assert_true(produce_within(c, HARD + 1, 60));
-        cluster_run(c, 150); /* parked again */
+        cluster_run(c, 150); /* Lets the fetches become idle again. */
     }
     assert_true(cluster_until(c, cluster_settled, 1000));
     cluster_free(c);
@@ -384,8 +386,8 @@ static bool all_in_sync(struct cluster *c)
     return c->parts[HARD].isr_count == BROKERS;
 }
 
-/* A fetch parked at a leader that went without a word is not waited for when nobody follows from
- * there any more: the leader may be back before it times out (500 ms). */
+/* A leader loses power and returns before the follower's old fetch times out (500 ms). Replication
+ * must resume without waiting for that timeout. */
 static void test_dead_fetch_is_not_waited_for(void **state)
 {
     (void)state;
@@ -396,7 +398,7 @@ static void test_dead_fetch_is_not_waited_for(void **state)
     control_fence(c, 1);
     assert_true(cluster_until(c, all_in_sync, 300));
     control_lead(c, HARD, 1);
-    assert_true(cluster_until(c, all_heard, 1000));
+    assert_true(cluster_until(c, all_have_metadata, 1000));
     assert_true(produce_within(c, HARD, 50));
     assert_true(sim_now_us(c->sim) - start_us < 450000);
     cluster_free(c);
@@ -408,7 +410,7 @@ static int64_t end_at(struct cluster *c, int32_t id, int part)
     return replica != NULL ? log_durable_end(replica_log(replica)) : -1;
 }
 
-static int64_t wanted_end; /* what end_at of wanted_at must reach */
+static int64_t wanted_end; /* has_end waits for broker `wanted_at` to reach this offset. */
 static int32_t wanted_at;
 
 static bool has_end(struct cluster *c)
@@ -423,12 +425,11 @@ static void wait_end(struct cluster *c, int32_t id, int64_t end)
     assert_true(cluster_until(c, has_end, 100));
 }
 
-/* A follower that has more than its next leader cuts where their logs part, not at its own mark:
- * that may be too low (KIP-101). Broker 2 has records that were acknowledged, has not heard so, and
- * has more that were not; broker 3, which has only the former, leads. Broker 2 is in sync all the
- * time: what was acknowledged may not leave its disk, not even until it is fetched again (checked
- * after every answer a broker gets, cluster_check_node). */
-static void test_cut_where_logs_part(void **state)
+/* A follower truncates at the divergence point, not at its possibly stale high watermark (KIP-101).
+ * Broker 2 has acknowledged records above its high watermark, followed by unacknowledged ones.
+ * Broker 3 has only the former and becomes leader. Broker 2 stays in the ISR, so it must never drop
+ * the acknowledged records, even briefly (cluster_check_node). */
+static void test_truncate_at_divergence(void **state)
 {
     (void)state;
     struct cluster *c = cluster_new(11, false);
@@ -437,24 +438,24 @@ static void test_cut_where_logs_part(void **state)
     assert_true(cluster_until(c, cluster_settled, 1000));
     int64_t mark = c->parts[HARD].mark;
     struct replica *leader = leader_of(c, HARD);
-    sim_block(c->nodes[3].sim, one, true); /* its parked fetch is answered, its next one held */
+    sim_block(c->nodes[3].sim, one, true); /* Broker 3 gets one more response but cannot fetch. */
     assert_true(cluster_produce(c, HARD));
     int64_t shared = log_assigned_end(replica_log(leader));
     wait_end(c, 2, shared);
     wait_end(c, 3, shared);
     assert_true(cluster_produce(c, HARD));
     wait_end(c, 2, log_assigned_end(replica_log(leader)));
-    cluster_run(c, 10); /* and has said so */
+    cluster_run(c, 10); /* Broker 2 reports its new end offset. */
     assert_int_equal(end_at(c, 3, HARD), shared);
     sim_partition(one, c->nodes[2].sim, true);
     sim_partition(one, c->nodes[3].sim, true);
-    /* What broker 3 would have said. */
+    /* Inject the fetch that broker 3 could not send. */
     struct replica_fetch fetch = fetch_of(c, 3, leader);
     fetch.fetch_offset = shared;
     replica_follower_fetch(leader, &fetch);
     cluster_run(c, 2);
     assert_int_equal(replica_high_watermark(leader), shared);
-    assert_int_equal(c->parts[HARD].mark, shared); /* acknowledged */
+    assert_int_equal(c->parts[HARD].mark, shared); /* The first batch is acknowledged. */
     cluster_crash(&c->nodes[1], SIM_POWER_CUT, 2000);
     control_fence(c, 1);
     control_lead(c, HARD, 3);
@@ -471,7 +472,7 @@ static void test_cut_where_logs_part(void **state)
     cluster_free(c);
 }
 
-/* What broker 1 says that it lacks, while it catches up; the largest seen within `for_ms`. */
+/* Returns the largest lag that broker 1 reports during the next `for_ms`. */
 static int64_t largest_lag(struct cluster *c, int64_t for_ms)
 {
     int64_t largest = 0;
@@ -488,19 +489,20 @@ static int64_t largest_lag(struct cluster *c, int64_t for_ms)
     return largest;
 }
 
-/* A broker that was away while much was written is in sync again soon after it is back. */
+/* A broker that missed many records rejoins the ISR soon after it restarts. */
 static void test_returning_broker_catches_up(void **state)
 {
     (void)state;
-    static const enum sim_crash hows[] = {SIM_KILL, SIM_POWER, SIM_POWER_CUT};
+    static const enum sim_crash crash_kinds[] = {SIM_KILL, SIM_POWER, SIM_POWER_CUT};
     for (uint64_t i = 0; i < 3; i++) {
         struct cluster *c = cluster_new(12 + i, false);
         warm_up(c);
-        cluster_crash(&c->nodes[1], hows[i], 1500); /* a leader, and a follower elsewhere */
+        cluster_crash(&c->nodes[1], crash_kinds[i],
+                      1500); /* Broker 1 is both a leader and a follower. */
         c->producing = true;
         cluster_run(c, 1400);
         assert_int_equal(c->parts[HARD].isr_count, 2);
-        assert_true(largest_lag(c, 1600) > 0); /* under load */
+        assert_true(largest_lag(c, 1600) > 0); /* The follower catches up under load. */
         assert_int_equal(c->parts[HARD].isr_count, BROKERS);
         assert_int_equal(c->parts[HARD + 1].isr_count, BROKERS);
         c->producing = false;
@@ -513,9 +515,9 @@ static void test_returning_broker_catches_up(void **state)
     }
 }
 
-/* Broker 3 comes back; it lacks much of one partition and nothing of another, of the same leader.
- * Producers of the other do not wait for the first one's bytes, be the way slow or the disk. */
-static void catching_up_slows_nobody(int64_t bytes_per_ms, int64_t sync_ms, int64_t within_ms)
+/* Broker 3 restarts far behind on one partition and up to date on another with the same leader. The
+ * catch-up must not delay producers of the second partition, on a slow network or disk. */
+static void check_latency_during_catch_up(int64_t bytes_per_ms, int64_t sync_ms, int64_t within_ms)
 {
     struct cluster *c = cluster_new(17, false);
     warm_up(c);
@@ -542,15 +544,15 @@ static void catching_up_slows_nobody(int64_t bytes_per_ms, int64_t sync_ms, int6
     cluster_free(c);
 }
 
-static void test_catching_up_slows_nobody(void **state)
+static void test_catch_up_does_not_delay_producers(void **state)
 {
     (void)state;
-    catching_up_slows_nobody(20, 0, 100); /* 3000 bytes take 150 ms */
-    catching_up_slows_nobody(0, 30, 45);
+    check_latency_during_catch_up(20, 0, 100); /* 3000 bytes take 150 ms */
+    check_latency_during_catch_up(0, 30, 45);
 }
 
-/* Broker 3 comes back to 40 kB that it lacks, and may fetch 2 kB a second. In sync again, it is
- * not held. */
+/* Broker 3 restarts 40 kB behind with a quota of 2 kB/s. The throttle stops applying once the
+ * broker is in sync. */
 static void test_follower_throttle(void **state)
 {
     (void)state;
@@ -578,22 +580,22 @@ static void test_follower_throttle(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_fetch_is_judged),
+        cmocka_unit_test(test_fetch_validation),
         cmocka_unit_test(test_min_isr_is_strict),
-        cmocka_unit_test(test_a_smaller_set_waits_for_metadata),
-        cmocka_unit_test(test_mark_of_the_idle_travels),
+        cmocka_unit_test(test_isr_shrink_waits_for_metadata),
+        cmocka_unit_test(test_high_watermark_propagates_when_idle),
         cmocka_unit_test(test_fenced_are_not_proposed),
-        cmocka_unit_test(test_one_being_added_counts),
+        cmocka_unit_test(test_acks_wait_for_maximal_isr),
         cmocka_unit_test(test_hung_follower_leaves_and_returns),
         cmocka_unit_test(test_syncs_overlap),
         cmocka_unit_test(test_soft_topics_do_not_wait_for_syncs),
         cmocka_unit_test(test_late_follower_begins_where_the_leader_does),
-        cmocka_unit_test(test_deleted_at_all_who_live),
-        cmocka_unit_test(test_newcomer_does_not_wait),
+        cmocka_unit_test(test_delete_records_waits_for_live_replicas),
+        cmocka_unit_test(test_new_partition_restarts_fetch),
         cmocka_unit_test(test_dead_fetch_is_not_waited_for),
-        cmocka_unit_test(test_cut_where_logs_part),
+        cmocka_unit_test(test_truncate_at_divergence),
         cmocka_unit_test(test_returning_broker_catches_up),
-        cmocka_unit_test(test_catching_up_slows_nobody),
+        cmocka_unit_test(test_catch_up_does_not_delay_producers),
         cmocka_unit_test(test_follower_throttle),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

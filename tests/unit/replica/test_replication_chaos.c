@@ -1,5 +1,5 @@
-/* Random faults, seed by seed: brokers crash, hang and are cut off, leaders move, disks stall,
- * connections break. REPLICATION_SEEDS and REPLICATION_FIRST choose the seeds. */
+/* Replication under random faults: crashes, pauses, network partitions, leader changes, disk stalls
+ * and connection resets. REPLICATION_FIRST and REPLICATION_SEEDS select the seeds. */
 #include <stdlib.h>
 
 #include "tests/unit/replica/cluster.h"
@@ -13,9 +13,9 @@ static struct node *any_node(struct cluster *c, int32_t from)
     return &c->nodes[from + (int32_t)rng_below(&c->rng, (uint64_t)(BROKERS + 1 - from))];
 }
 
-static int64_t some_ms(struct cluster *c, int64_t most)
+static int64_t random_ms(struct cluster *c, int64_t max_ms)
 {
-    return 5 + (int64_t)rng_below(&c->rng, (uint64_t)most);
+    return 5 + (int64_t)rng_below(&c->rng, (uint64_t)max_ms);
 }
 
 static void crash_one(struct cluster *c, struct node *node, bool power)
@@ -24,10 +24,10 @@ static void crash_one(struct cluster *c, struct node *node, bool power)
     if (power) {
         how = rng_below(&c->rng, 2) == 0 ? SIM_POWER : SIM_POWER_CUT;
     }
-    cluster_crash(node, how, some_ms(c, 1200));
+    cluster_crash(node, how, random_ms(c, 1200));
 }
 
-static void disturb_wires(struct cluster *c)
+static void inject_network_fault(struct cluster *c)
 {
     struct node *a = any_node(c, 0);
     struct node *b = any_node(c, 1);
@@ -48,19 +48,19 @@ static void disturb_wires(struct cluster *c)
         sim_isolate(b->sim, true);
         break;
     default: {
-        struct sim_path path = {.delay_min_us = 100, .delay_max_us = 100 + some_ms(c, 40) * 1000};
+        struct sim_path path = {.delay_min_us = 100, .delay_max_us = 100 + random_ms(c, 40) * 1000};
         sim_path_set(a->sim, b->sim, path);
         break;
     }
     }
 }
 
-static void disturb_control(struct cluster *c, struct node *node)
+static void inject_controller_fault(struct cluster *c, struct node *node)
 {
     int part = (int)rng_below(&c->rng, (uint64_t)c->part_count);
     switch (rng_below(&c->rng, 6)) {
     case 0:
-        c->fenced_until_us[node->id] = sim_now_us(c->sim) + some_ms(c, 500) * 1000;
+        c->fenced_until_us[node->id] = sim_now_us(c->sim) + random_ms(c, 500) * 1000;
         control_fence(c, node->id);
         break;
     case 1:
@@ -72,7 +72,7 @@ static void disturb_control(struct cluster *c, struct node *node)
     case 4:
         c->metadata_one_in = 1 + rng_below(&c->rng, 100);
         break;
-    case 3: /* the same leader, a new epoch */
+    case 3: /* Bump the leader epoch without changing the leader. */
         if (c->parts[part].leader > 0) {
             control_lead(c, part, c->parts[part].leader);
         }
@@ -83,16 +83,16 @@ static void disturb_control(struct cluster *c, struct node *node)
     }
 }
 
-/* As DeleteRecords does. */
+/* Advances the leader's log start offset, as DeleteRecords does. */
 static void advance_start(struct cluster *c, int part)
 {
     struct node *leader = cluster_leader(c, part);
     if (leader != NULL) {
         struct replica *replica = cluster_replica(leader, part);
         struct log *log = replica_log(replica);
-        int64_t room = replica_high_watermark(replica) - log_start(log);
-        if (room > 0) {
-            int64_t start = log_start(log) + (int64_t)rng_below(&c->rng, (uint64_t)room + 1);
+        int64_t deletable = replica_high_watermark(replica) - log_start(log);
+        if (deletable > 0) {
+            int64_t start = log_start(log) + (int64_t)rng_below(&c->rng, (uint64_t)deletable + 1);
             log_advance_start(log, start);
             if (start > c->parts[part].start) {
                 c->parts[part].start = start;
@@ -101,7 +101,7 @@ static void advance_start(struct cluster *c, int part)
     }
 }
 
-static void disturb(struct cluster *c, bool power)
+static void inject_fault(struct cluster *c, bool power)
 {
     struct node *node = any_node(c, 1);
     c->counts.faults++;
@@ -111,10 +111,10 @@ static void disturb(struct cluster *c, bool power)
         crash_one(c, node, power);
         break;
     case 2:
-        cluster_stall(node, some_ms(c, 1500));
+        cluster_stall(node, random_ms(c, 1500));
         break;
     case 3:
-        sim_disk_stall(node->sim, some_ms(c, 400) * 1000);
+        sim_disk_stall(node->sim, random_ms(c, 400) * 1000);
         break;
     case 4:
         sim_reset(node->sim, any_node(c, 0)->sim);
@@ -122,7 +122,7 @@ static void disturb(struct cluster *c, bool power)
     case 5:
     case 6:
     case 7:
-        disturb_wires(c);
+        inject_network_fault(c);
         break;
     case 8:
         for (int32_t id = 1; rng_below(&c->rng, 4) == 0 && id <= BROKERS; id++) {
@@ -133,7 +133,7 @@ static void disturb(struct cluster *c, bool power)
         advance_start(c, (int)rng_below(&c->rng, (uint64_t)c->part_count));
         break;
     default:
-        disturb_control(c, node);
+        inject_controller_fault(c, node);
         break;
     }
 }
@@ -147,17 +147,18 @@ static void add_counts(const struct counts *counts)
     }
 }
 
-static void settle(struct cluster *c, uint64_t seed)
+static void await_convergence(struct cluster *c, uint64_t seed)
 {
     if (!cluster_until(c, cluster_settled, HEAL_MS)) {
-        print_message("seed %llu: not everyone is in sync and at the end %d ms after healing\n",
-                      (unsigned long long)seed, HEAL_MS);
+        print_message(
+            "seed %llu: some replicas are still out of sync %d ms after the faults ended\n",
+            (unsigned long long)seed, HEAL_MS);
         cluster_describe(c);
         fail();
     }
 }
 
-static void one_life(uint64_t seed)
+static void run_seed(uint64_t seed)
 {
     bool power = seed % 2 == 0;
     struct cluster *c = cluster_new(seed * 6151, !power);
@@ -165,21 +166,21 @@ static void one_life(uint64_t seed)
     c->producing = true;
     int64_t end = sim_now_us(c->sim) + FAULTS_MS * 1000;
     while (sim_now_us(c->sim) < end) {
-        disturb(c, power);
-        cluster_run(c, some_ms(c, 250));
+        inject_fault(c, power);
+        cluster_run(c, random_ms(c, 250));
         if (rng_below(&c->rng, 4) == 0) {
             cluster_heal(c);
         }
     }
     cluster_heal(c);
-    cluster_run(c, LAST_MS); /* coming back must not need silence */
+    cluster_run(c, LAST_MS); /* Recovery must also work under load. */
     c->producing = false;
-    settle(c, seed);
+    await_convergence(c, seed);
     uint64_t before = c->counts.acked;
     c->producing = true;
     cluster_run(c, 200);
     c->producing = false;
-    settle(c, seed);
+    await_convergence(c, seed);
     assert_true(c->counts.acked > before);
     cluster_check(c);
     cluster_check_settled(c);
@@ -187,26 +188,26 @@ static void one_life(uint64_t seed)
     cluster_free(c);
 }
 
-static uint64_t setting(const char *name, uint64_t otherwise)
+static uint64_t getenv_number(const char *name, uint64_t otherwise)
 {
     const char *text = getenv(name);
     return text == NULL ? otherwise : strtoull(text, NULL, 10);
 }
 
-static void test_random_lives(void **state)
+static void test_random_faults(void **state)
 {
     (void)state;
-    uint64_t first = setting("REPLICATION_FIRST", 1);
-    uint64_t count = setting("REPLICATION_SEEDS", 200);
+    uint64_t first = getenv_number("REPLICATION_FIRST", 1);
+    uint64_t count = getenv_number("REPLICATION_SEEDS", 200);
     for (uint64_t seed = first; seed < first + count; seed++) {
         if (getenv("REPLICATION_VERBOSE") != NULL) {
             print_message("seed %llu\n", (unsigned long long)seed);
         }
-        one_life(seed);
+        run_seed(seed);
     }
     print_message("%llu seeds: %llu faults, %llu elections, %llu records acknowledged, %llu "
-                  "refused, in-sync sets grew %llu and shrank %llu times (%llu refusals), %llu "
-                  "diverging answers, %llu out of range\n",
+                  "appends failed, %llu ISR expansions, %llu ISR shrinks, %llu ISR changes "
+                  "rejected, %llu diverging fetches, %llu fetches out of range\n",
                   (unsigned long long)count, (unsigned long long)total.faults,
                   (unsigned long long)total.elections, (unsigned long long)total.acked,
                   (unsigned long long)total.refused, (unsigned long long)total.expansions,
@@ -219,6 +220,6 @@ static void test_random_lives(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_random_lives)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_random_faults)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* How much a throttle lets through, and when. */
+/* Tests of the replication throttle's rate and of its replica lists. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,22 +8,22 @@
 
 #include "broker/replica/replica_internal.h"
 
-enum { RATE = 1000, PIECE = 100, STEP_MS = 10 };
+enum { RATE = 1000, CHUNK_BYTES = 100, STEP_MS = 10 };
 
-/* What goes through within `for_ms` when there is always more to send. */
+/* Returns the bytes that the throttle admits in `for_ms` from a sender that always has data. */
 static int64_t sent(struct replica_throttle *throttle, int64_t *now_ms, int64_t for_ms)
 {
     int64_t sum = 0;
     for (int64_t end_ms = *now_ms + for_ms; *now_ms < end_ms; *now_ms += STEP_MS) {
         if (!throttle_exceeded(throttle, *now_ms)) {
-            throttle_count(throttle, *now_ms, PIECE);
-            sum += PIECE;
+            throttle_count(throttle, *now_ms, CHUNK_BYTES);
+            sum += CHUNK_BYTES;
         }
     }
     return sum;
 }
 
-static void what_begins_gets_a_second_at_once(void **state)
+static void test_initial_burst_is_one_second(void **state)
 {
     (void)state;
     for (int64_t start_ms = 0; start_ms < 100000; start_ms += 12345) {
@@ -31,19 +31,19 @@ static void what_begins_gets_a_second_at_once(void **state)
         int64_t now_ms = start_ms;
         assert_false(throttle_exceeded(&throttle, now_ms));
         int64_t first = sent(&throttle, &now_ms, 500);
-        assert_in_range(first, RATE, 3 * RATE / 2 + PIECE);
+        assert_in_range(first, RATE, 3 * RATE / 2 + CHUNK_BYTES);
         int64_t more = sent(&throttle, &now_ms, 4500);
-        assert_in_range(first + more, 4 * RATE, 6 * RATE + PIECE);
-        /* on and on it is the rate */
+        assert_in_range(first + more, 4 * RATE, 6 * RATE + CHUNK_BYTES);
+        /* The long-term average matches the quota. */
         more = sent(&throttle, &now_ms, 60000);
         assert_in_range(more, 58 * RATE, 62 * RATE);
-        /* ten quiet seconds are not saved up */
+        /* Idle time does not allow a larger burst. */
         now_ms += 20000;
-        assert_in_range(sent(&throttle, &now_ms, 500), RATE, 3 * RATE / 2 + PIECE);
+        assert_in_range(sent(&throttle, &now_ms, 500), RATE, 3 * RATE / 2 + CHUNK_BYTES);
     }
 }
 
-static void another_rate_holds_at_once(void **state)
+static void test_rate_change_applies_immediately(void **state)
 {
     (void)state;
     struct replica_throttle throttle = {.rate = RATE};
@@ -52,12 +52,12 @@ static void another_rate_holds_at_once(void **state)
     throttle.rate = 10 * RATE;
     assert_in_range(sent(&throttle, &now_ms, 20000), 150 * RATE, 250 * RATE);
     throttle.rate = RATE;
-    assert_int_equal(sent(&throttle, &now_ms, 5000), 0); /* it has had more than its share */
+    assert_int_equal(sent(&throttle, &now_ms, 5000), 0); /* The window exceeds the lower quota. */
     throttle.rate = INT64_MAX;
-    assert_int_equal(sent(&throttle, &now_ms, 1000), 1000 / STEP_MS * PIECE);
+    assert_int_equal(sent(&throttle, &now_ms, 1000), 1000 / STEP_MS * CHUNK_BYTES);
 }
 
-static void one_large_piece_is_made_up_for(void **state)
+static void test_large_send_delays_later_sends(void **state)
 {
     (void)state;
     struct replica_throttle throttle = {.rate = RATE};
@@ -68,7 +68,7 @@ static void one_large_piece_is_made_up_for(void **state)
     assert_false(throttle_exceeded(&throttle, 5600));
 }
 
-static bool is_named(const char *list, int32_t partition)
+static bool is_throttled(const char *list, int32_t partition)
 {
     struct replicas all = {.config = {.broker_id = 1}};
     struct replica replica = {.all = &all, .key = {.partition = partition}};
@@ -78,25 +78,25 @@ static bool is_named(const char *list, int32_t partition)
     return replica.throttled_leader;
 }
 
-static void a_list_names_replicas(void **state)
+static void test_throttled_replicas_list(void **state)
 {
     (void)state;
-    assert_true(is_named("2:1", 2));
-    assert_true(is_named("12:1,2:12,2:1", 2));
-    assert_true(is_named("2:12, 2:1, 3:1", 2));
-    assert_false(is_named("12:1,2:12,2:2,1:2", 2));
-    assert_false(is_named("", 2));
-    assert_false(is_named(NULL, 2));
-    assert_true(is_named("*", 2));
+    assert_true(is_throttled("2:1", 2));
+    assert_true(is_throttled("12:1,2:12,2:1", 2));
+    assert_true(is_throttled("2:12, 2:1, 3:1", 2));
+    assert_false(is_throttled("12:1,2:12,2:2,1:2", 2));
+    assert_false(is_throttled("", 2));
+    assert_false(is_throttled(NULL, 2));
+    assert_true(is_throttled("*", 2));
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_begins_gets_a_second_at_once),
-        cmocka_unit_test(another_rate_holds_at_once),
-        cmocka_unit_test(one_large_piece_is_made_up_for),
-        cmocka_unit_test(a_list_names_replicas),
+        cmocka_unit_test(test_initial_burst_is_one_second),
+        cmocka_unit_test(test_rate_change_applies_immediately),
+        cmocka_unit_test(test_large_send_delays_later_sends),
+        cmocka_unit_test(test_throttled_replicas_list),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

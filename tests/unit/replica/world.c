@@ -19,8 +19,6 @@ void world_wait(struct world *w, const bool *flag)
     assert_true(*flag || sim_run_until(w->sim, is_set, watched, 60000, 0));
 }
 
-/* ---- what the rooms ask and tell ---- */
-
 static void topic_settings(void *ctx, const char *topic, struct replica_settings *out)
 {
     struct world *w = ctx;
@@ -51,12 +49,10 @@ static void lost_leadership(void *ctx, const char *topic, int32_t partition)
     }
 }
 
-static void settled(void *ctx)
+static void on_logs_opened(void *ctx)
 {
     ((struct world *)ctx)->settled++;
 }
-
-/* ---- life ---- */
 
 static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_found *found)
 {
@@ -84,7 +80,7 @@ void world_open(struct world *w)
                                      .topic_settings = topic_settings,
                                      .became_leader = became_leader,
                                      .lost_leadership = lost_leadership,
-                                     .settled = settled,
+                                     .settled = on_logs_opened,
                                      .links = w->links,
                                      .ctx = w};
     w->answered = false;
@@ -144,9 +140,7 @@ void world_free(struct world *w)
     mem_free(w);
 }
 
-/* ---- metadata ---- */
-
-static void tell(struct world *w, const struct image_delta *delta)
+static void publish_metadata(struct world *w, const struct image_delta *delta)
 {
     if (w->groups != NULL) {
         const struct image_topic *offsets = image_topic_by_name(w->image, "__consumer_offsets");
@@ -170,7 +164,7 @@ void world_apply(struct world *w, struct record_list *list)
     assert_int_equal(image_apply_batches(w->image, &delta, batch.data, batch.size, &text),
                      ERR_NONE);
     w->next_record += (int64_t)list->count;
-    tell(w, &delta);
+    publish_metadata(w, &delta);
     image_delta_clear(&delta);
     bytes_free(&batch);
     record_list_free(list);
@@ -181,7 +175,7 @@ void world_apply_all(struct world *w)
 {
     struct image_delta delta = {0};
     image_delta_all(&delta, w->image);
-    tell(w, &delta);
+    publish_metadata(w, &delta);
     image_delta_clear(&delta);
 }
 

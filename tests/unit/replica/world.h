@@ -1,4 +1,5 @@
-/* The partitions of one broker on the simulated disk, told of metadata by records. */
+/* A test fixture with one broker's replica manager on a simulated disk, driven by metadata
+ * records. */
 #ifndef TESTS_UNIT_REPLICA_WORLD_H
 #define TESTS_UNIT_REPLICA_WORLD_H
 
@@ -25,13 +26,13 @@ struct world {
     struct log_dir *dir;
     struct image *image;
     struct replicas *replicas;
-    struct groups *groups; /* hears of __consumer_offsets when set */
+    struct groups *groups; /* If set, receives leadership changes of __consumer_offsets. */
     int64_t next_record;
-    const struct replica_links *links; /* of lives that begin from now on */
+    const struct replica_links *links; /* Used by the next world_open. */
     int32_t min_isr;
-    int64_t flush_messages; /* of topics whose name begins with "any" */
+    int64_t flush_messages; /* Applies to topics whose names start with "any". */
     bool answered;
-    /* news */
+    /* Counts of the replica manager's callbacks. */
     int led;
     int lost;
     int settled;
@@ -42,23 +43,23 @@ enum { WORLD_BROKER = 1 };
 struct world *world_new(uint64_t seed);
 void world_free(struct world *w);
 void world_run(struct world *w, int64_t for_ms);
-/* Steps until `*flag`; fails after a minute of virtual time. */
+/* Runs the simulation until *flag is set. Fails after a minute of simulated time. */
 void world_wait(struct world *w, const bool *flag);
-/* Opens the directory and the (empty) set of replicas; after world_close: on the same disk. */
+/* Opens the log directory and an empty replica manager. The disk persists across world_close. */
 void world_open(struct world *w);
-/* Closes cleanly; the image is kept. */
+/* Shuts down cleanly and keeps the metadata image. */
 void world_close(struct world *w);
-/* Applies the records and tells the rooms; empties the list. */
+/* Applies and publishes the metadata records, then empties the list. */
 void world_apply(struct world *w, struct record_list *list);
-/* Tells the rooms the whole image, as after a start. */
+/* Publishes the whole metadata image, as at startup. */
 void world_apply_all(struct world *w);
-/* A topic of `partitions`, each with these replicas, led by the first. Waits until it is open.
- * A name that begins with "soft" has flush.messages at its largest. */
+/* Creates a topic led by replicas[0] and waits until its logs are open. Topics whose names start
+ * with "soft" do not fsync on append. */
 struct uuid world_topic(struct world *w, const char *name, int32_t partitions,
                         const int32_t *replicas, int32_t replica_count);
 struct replica *world_replica(struct world *w, struct uuid id, int32_t partition);
 
-/* One batch of one record; with a producer id when >= 0. */
+/* Builds a batch with one record. A negative `producer_id` makes it non-idempotent. */
 struct buf *world_batch(int64_t producer_id, int32_t sequence, const char *value);
 
 #endif
