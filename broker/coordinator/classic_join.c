@@ -1,13 +1,15 @@
-/* JoinGroup and the rebalance it takes part in.
+/* JoinGroup and the join phase of a classic rebalance.
  *
- * Happy path: first member -> the group waits initial_rebalance_delay_ms for others -> everyone has
- * joined -> generation + 1, a protocol is chosen, the leader gets all subscriptions (its SyncGroup
- * brings the assignment). Later joins of changed members, departures and new members start the next
- * rebalance, in which each member must rejoin within the longest rebalance timeout or is removed.
- * Failure modes: a member unknown, a protocol nobody shares, a full group, a fenced static member:
- * an error in the answer, the group unharmed. A member whose connection drops while it waits keeps
- * its place until its session ends. Rules: Kafka's GroupMetadataManager (classic groups), KIP-345,
- * KIP-394. */
+ * Happy path: a new group waits group.initial.rebalance.delay.ms for more members. When all have
+ * joined, the coordinator bumps the generation, selects a protocol and sends the subscriptions to
+ * the group leader. A new, changed or departed member starts another rebalance, and dynamic members
+ * that miss the longest rebalance timeout are removed.
+ *
+ * Failure modes: an unknown member, an incompatible protocol, a full group or a fenced static
+ * member gives an error response. A member that disconnects while waiting stays in the group until
+ * its session expires.
+ *
+ * Source: Kafka's GroupMetadataManager; KIP-345, KIP-394. */
 #include <stdio.h>
 #include <string.h>
 
@@ -16,7 +18,7 @@
 #include "common/base/mem.h"
 #include "common/base/utf8.h"
 
-enum { PROTOCOLS_MAX = 64, ALL_AWAY_MIN_MS = 1000 };
+enum { PROTOCOLS_MAX = 64, ALL_ABSENT_MIN_MS = 1000 };
 
 static void set_text(char **slot, const char *text)
 {
@@ -31,8 +33,6 @@ void group_set_state(struct group *group, enum group_state state)
     group->state_timestamp_ms = env_wall_ms(group->at->all->env);
 }
 
-/* ---- answers ---- */
-
 static void fill_join_error(struct group_call *call, int16_t error, const char *member_id)
 {
     struct join_group_response *response = call->response;
@@ -45,7 +45,7 @@ static void fill_join_error(struct group_call *call, int16_t error, const char *
     response->members.count = 0;
 }
 
-static void refuse_join(struct group_call *call, int16_t error)
+static void reject_join(struct group_call *call, int16_t error)
 {
     const struct join_group_request *request = call->request;
     fill_join_error(call, error, wire_str_dup(call->arena, request->member_id));
@@ -105,8 +105,6 @@ void group_answer_join(struct member *member, int16_t error)
     group_call_done(call);
 }
 
-/* ---- the rebalance ---- */
-
 static void on_rebalance_timer(struct env_timer *timer);
 static void complete_join(struct group *group);
 
@@ -141,11 +139,11 @@ void group_rebalance(struct group *group, const char *why)
     LIST_FOREACH(node, &group->members) {
         struct member *member = CONTAINER_OF(node, struct member, node);
         if (group->state == GROUP_COMPLETING_REBALANCE) {
-            member_set_assignment(member, NULL, 0); /* It may never have been stored. */
+            member_set_assignment(member, NULL, 0); /* The assignment may not be in the log. */
         }
         group_answer_sync(member, KAFKA_REBALANCE_IN_PROGRESS);
     }
-    trace_info(env_trace(all->env), "group %s: rebalance of generation %d: %s", group->id,
+    trace_info(env_trace(all->env), "group %s: preparing to rebalance generation %d: %s", group->id,
                group->generation, why);
     group_set_state(group, GROUP_PREPARING_REBALANCE);
     if (was_empty && all->config.initial_rebalance_delay_ms > 0) {
@@ -165,7 +163,7 @@ void group_rebalance(struct group *group, const char *why)
     group_try_complete_join(group);
 }
 
-static bool everyone_joined(const struct group *group)
+static bool all_members_joined(const struct group *group)
 {
     LIST_FOREACH(node, &group->members) {
         const struct member *member = CONTAINER_OF(node, struct member, node);
@@ -176,8 +174,9 @@ static bool everyone_joined(const struct group *group)
     return list_empty(&group->pending_members);
 }
 
-/* The leader stays if it has rejoined, else the longest member that has: one that is away (static
- * members may be) would never send the assignment. NULL when nobody has. */
+/* Keeps the current leader if it has rejoined, and otherwise picks the oldest member that has. An
+ * absent static member cannot lead, as it would send no assignment. Returns NULL if no member has
+ * rejoined. */
 static const struct member *choose_leader(const struct group *group)
 {
     const struct member *first = NULL;
@@ -194,13 +193,15 @@ static const struct member *choose_leader(const struct group *group)
     return first;
 }
 
-static void drop_absent(struct group *group)
+static void remove_absent_members(struct group *group)
 {
     LIST_FOREACH(node, &group->members) {
         struct member *member = CONTAINER_OF(node, struct member, node);
         if (!member->joining && member->instance_id == NULL) {
-            trace_info(env_trace(group->at->all->env), "group %s: member %s did not rejoin in time",
-                       group->id, member->id);
+            trace_info(
+                env_trace(group->at->all->env),
+                "group %s: removing member %s, which did not rejoin within the rebalance timeout",
+                group->id, member->id);
             group_answer_join(member, KAFKA_UNKNOWN_MEMBER_ID);
             member_free(member);
         }
@@ -212,13 +213,13 @@ static void complete_join(struct group *group)
     struct groups *all = group->at->all;
     group->delaying_first_join = false;
     env_timer_cancel(all->env, &group->rebalance);
-    drop_absent(group);
+    remove_absent_members(group);
     const struct member *leader = choose_leader(group);
     if (leader == NULL && group->member_count > 0) {
         /* Only absent static members remain. The minimum delay prevents a busy loop when their
          * rebalance timeouts are very short. */
         int32_t longest_ms = longest_rebalance_ms(group);
-        arm_rebalance(group, longest_ms > ALL_AWAY_MIN_MS ? longest_ms : ALL_AWAY_MIN_MS);
+        arm_rebalance(group, longest_ms > ALL_ABSENT_MIN_MS ? longest_ms : ALL_ABSENT_MIN_MS);
         return;
     }
     group->generation++;
@@ -232,8 +233,8 @@ static void complete_join(struct group *group)
     set_text(&group->leader_id, leader->id);
     set_text(&group->protocol_name, group_choose_protocol(group));
     group_set_state(group, GROUP_COMPLETING_REBALANCE);
-    trace_info(env_trace(all->env), "group %s: generation %d, %d members, protocol %s", group->id,
-               group->generation, group->member_count, group->protocol_name);
+    trace_info(env_trace(all->env), "group %s: formed generation %d (members: %d, protocol: %s)",
+               group->id, group->generation, group->member_count, group->protocol_name);
     LIST_FOREACH(node, &group->members) {
         struct member *member = CONTAINER_OF(node, struct member, node);
         member->joining = false;
@@ -248,12 +249,12 @@ static void complete_join(struct group *group)
 void group_try_complete_join(struct group *group)
 {
     if (group->state == GROUP_PREPARING_REBALANCE && !group->delaying_first_join &&
-        everyone_joined(group)) {
+        all_members_joined(group)) {
         complete_join(group);
     }
 }
 
-/* The members that never sent SyncGroup are removed, and the rest rebalances without them. */
+/* Removes the members that did not send SyncGroup, and rebalances without them. */
 static void expire_pending_syncs(struct group *group)
 {
     bool removed = false;
@@ -266,7 +267,7 @@ static void expire_pending_syncs(struct group *group)
         }
     }
     if (removed) {
-        group_rebalance(group, "members sent no SyncGroup in time");
+        group_rebalance(group, "a member did not send SyncGroup within the rebalance timeout");
     }
 }
 
@@ -275,7 +276,8 @@ static void on_rebalance_timer(struct env_timer *timer)
     struct group *group = CONTAINER_OF(timer, struct group, rebalance);
     struct groups *all = group->at->all;
     if (group->storing_assignment) {
-        arm_rebalance(group, all->config.commit_timeout_ms); /* members must not go meanwhile */
+        /* Do not expire members while the assignment is being written. */
+        arm_rebalance(group, all->config.commit_timeout_ms);
         return;
     }
     if (group->state == GROUP_COMPLETING_REBALANCE || group->state == GROUP_STABLE) {
@@ -295,9 +297,7 @@ static void on_rebalance_timer(struct env_timer *timer)
     complete_join(group);
 }
 
-/* ---- members coming in ---- */
-
-static void take_request(struct member *member, struct group_call *call)
+static void update_member(struct member *member, struct group_call *call)
 {
     const struct join_group_request *request = call->request;
     member->unheard = false;
@@ -311,17 +311,17 @@ static void take_request(struct member *member, struct group_call *call)
     set_text(&member->client_host, arena_printf(call->arena, "/%s", call->client_host));
 }
 
-/* Takes the member (back) into the rebalance and parks its call. */
+/* Adds the member to the rebalance and delays its JoinGroup response. */
 static void join_and_wait(struct member *member, struct group_call *call, const char *why)
 {
     struct group *group = member->group;
-    take_request(member, call);
-    group_answer_join(member, KAFKA_UNKNOWN_MEMBER_ID); /* an older call of the same member */
+    update_member(member, call);
+    group_answer_join(member, KAFKA_UNKNOWN_MEMBER_ID); /* Fail any earlier JoinGroup. */
     member->joining = true;
     group_call_park(call, &member->join);
     if (member->is_new) {
-        /* KIP-394 and Kafka's new-member limit: until the rebalance ends, five minutes, not its
-         * session. */
+        /* As in Kafka, a new member has five minutes to complete its first rebalance, whatever its
+         * session timeout. */
         struct env *env = group->at->all->env;
         env_timer_after(env, &member->session, 300000);
     } else {
@@ -359,8 +359,9 @@ static void add_member(struct group *group, struct group_call *call, const char 
     join_and_wait(member, call, "a member joined");
 }
 
-/* The answer has waited for its member id to be stored: the next coordinator would fence who calls
- * himself so, which is the end of a client. A join that waits for a rebalance is another one. */
+/* Responds to a static member once its new member ID is committed; otherwise the next coordinator
+ * could fence it, which is fatal to the client. A member that has since joined a rebalance gets its
+ * response from that rebalance. */
 static void on_static_stored(struct group_write *write, int16_t error)
 {
     struct group *group = group_find(write->at, write->group_id, strlen(write->group_id));
@@ -375,30 +376,30 @@ static void on_static_stored(struct group_write *write, int16_t error)
     }
 }
 
-/* A static member came back under a new member id (KIP-345): it takes over its old self's place. */
+/* Gives a restarted static member a new member ID and fences the old one (KIP-345). */
 static void replace_static(struct group *group, struct member *member, struct group_call *call,
                            const char *new_id)
 {
     group_answer_join(member, KAFKA_FENCED_INSTANCE_ID);
     group_answer_sync(member, KAFKA_FENCED_INSTANCE_ID);
-    bool led = group->leader_id != NULL && strcmp(group->leader_id, member->id) == 0;
+    bool was_leader = group->leader_id != NULL && strcmp(group->leader_id, member->id) == 0;
     struct wire_str old_leader = wire_str(wire_str_dup(call->arena, wire_str(group->leader_id)));
     member_rename(member, new_id);
-    if (led) {
+    if (was_leader) {
         set_text(&group->leader_id, new_id);
     }
-    take_request(member, call);
+    update_member(member, call);
     if (group->state != GROUP_STABLE ||
         strcmp(group_choose_protocol(group), group->protocol_name) != 0) {
-        join_and_wait(member, call, "a static member came back");
+        join_and_wait(member, call, "a static member rejoined");
         return;
     }
     member_heard(member);
     group_call_park(call, &member->join);
-    /* The assignment stands: whoever leads is told not to make one (KIP-814). */
+    /* The assignment is unchanged, so a returning leader must not compute a new one (KIP-814). */
     struct join_group_response *response = call->response;
     fill_join(member, call);
-    response->skip_assignment = led && call->api_version >= 9;
+    response->skip_assignment = was_leader && call->api_version >= 9;
     if (call->api_version < 9) {
         response->leader = old_leader;
         response->members.count = 0;
@@ -447,21 +448,21 @@ static void join_known(struct group *group, struct group_call *call)
     int16_t error = group_check_member(group, request->member_id, request->group_instance_id,
                                        group->generation, &member);
     if (error != KAFKA_NONE) {
-        refuse_join(call, error);
+        reject_join(call, error);
         return;
     }
-    bool leads = group->leader_id != NULL && strcmp(group->leader_id, member->id) == 0;
+    bool is_leader = group->leader_id != NULL && strcmp(group->leader_id, member->id) == 0;
     bool unchanged = member_protocols_equal(member, request);
     if ((group->state == GROUP_COMPLETING_REBALANCE && unchanged) ||
-        (group->state == GROUP_STABLE && unchanged && !leads)) {
-        take_request(member, call);
+        (group->state == GROUP_STABLE && unchanged && !is_leader)) {
+        update_member(member, call);
         member_heard(member);
         group_answer_join(member, KAFKA_UNKNOWN_MEMBER_ID);
         group_call_park(call, &member->join);
-        group_answer_join(member, KAFKA_NONE); /* it only missed the last answer */
+        group_answer_join(member, KAFKA_NONE); /* Resend the response that the member missed. */
         return;
     }
-    join_and_wait(member, call, leads ? "the leader rejoined" : "a member rejoined");
+    join_and_wait(member, call, is_leader ? "the leader rejoined" : "a member rejoined");
 }
 
 static int16_t check_join(struct groups *all, const struct join_group_request *request)
@@ -480,8 +481,7 @@ static int16_t check_join(struct groups *all, const struct join_group_request *r
     return KAFKA_NONE;
 }
 
-/* Withdraws the member id that the client may have been given, so that no rebalance waits for it.
- */
+/* Revokes any pending member ID of the client, so that no rebalance waits for it. */
 static void reject_from_full_group(struct group *group, struct group_call *call)
 {
     const struct join_group_request *request = call->request;
@@ -501,13 +501,13 @@ void group_join(struct groups *all, struct group_call *call)
     struct coordinator *at =
         error == KAFKA_NONE ? groups_coordinator(all, request->group_id, &error) : NULL;
     if (at == NULL) {
-        refuse_join(call, error);
+        reject_join(call, error);
         return;
     }
     struct group *group = group_find(at, request->group_id.data, (size_t)request->group_id.size);
     bool unknown = request->member_id.size <= 0;
     if (group == NULL && !unknown) {
-        refuse_join(call, KAFKA_UNKNOWN_MEMBER_ID);
+        reject_join(call, KAFKA_UNKNOWN_MEMBER_ID);
         return;
     }
     if (group != NULL && group->member_count >= all->config.max_size &&
@@ -517,7 +517,7 @@ void group_join(struct groups *all, struct group_call *call)
     }
     if (request->protocol_type.size <= 0 || request->protocols.count <= 0 ||
         (group != NULL && !group_protocols_fit(group, request))) {
-        refuse_join(call, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
+        reject_join(call, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         return;
     }
     if (group == NULL) {

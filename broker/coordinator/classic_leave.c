@@ -1,16 +1,17 @@
-/* LeaveGroup (KIP-345 batches from version 3) and what a departure means for the group. */
+/* LeaveGroup and member removal. From version 3, a request can remove several members (KIP-345). */
 #include <string.h>
 
 #include "broker/coordinator/group_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-enum { LEAVING_SPARE = 1000 };
+enum { EXTRA_MEMBERS_MAX = 1000 };
 
 static void on_metadata_stored(struct group_write *write, int16_t error)
 {
     if (error != KAFKA_NONE) {
-        trace_warn(env_trace(write->at->all->env), "group %s: metadata not stored: %s",
+        trace_warn(env_trace(write->at->all->env),
+                   "group %s: cannot write the group metadata to __consumer_offsets: %s",
                    write->group_id, kafka_error_name(error));
     }
 }
@@ -75,7 +76,8 @@ static int16_t leave_one(struct group *group, struct wire_str member_id,
     if (member == NULL) {
         return KAFKA_UNKNOWN_MEMBER_ID;
     }
-    trace_info(env_trace(group->at->all->env), "group %s: member %s leaves", group->id, member->id);
+    trace_info(env_trace(group->at->all->env), "group %s: member %s left the group", group->id,
+               member->id);
     drop_member(group, member);
     return KAFKA_NONE;
 }
@@ -100,7 +102,7 @@ void group_leave(struct groups *all, struct group_call *call)
         return;
     }
     int32_t count = request->members.count > 0 ? request->members.count : 0;
-    if (count > LEAVING_SPARE + (group != NULL ? group->member_count : 0)) {
+    if (count > EXTRA_MEMBERS_MAX + (group != NULL ? group->member_count : 0)) {
         response->error_code = KAFKA_INVALID_REQUEST; /* Bounds the work per request. */
         group_call_done(call);
         return;

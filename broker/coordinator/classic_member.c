@@ -1,4 +1,4 @@
-/* Members of a group: what they said of themselves, and who is who. */
+/* Members of classic groups: lookup, session timeouts and protocol selection. */
 #include <string.h>
 
 #include "broker/coordinator/group_internal.h"
@@ -64,17 +64,19 @@ struct member *member_find_instance(struct group *group, struct wire_str instanc
     return member;
 }
 
-static void on_session_end(struct env_timer *timer)
+static void on_session_expired(struct env_timer *timer)
 {
     struct member *member = CONTAINER_OF(timer, struct member, session);
     struct group *group = member->group;
     if ((member->join != NULL && !member->is_new) || member->sync != NULL) {
-        member_heard(member); /* it waits for us, not we for it */
+        member_heard(member); /* A member cannot heartbeat while its request is delayed. */
         return;
     }
-    trace_info(env_trace(group->at->all->env), "group %s: member %s sent no heartbeat for %d ms",
-               group->id, member->id, member->session_timeout_ms);
-    group_remove_member(group, member, "a member's session ended");
+    trace_info(
+        env_trace(group->at->all->env),
+        "group %s: removing member %s, which sent no heartbeat within its session timeout of %d ms",
+        group->id, member->id, member->session_timeout_ms);
+    group_remove_member(group, member, "a member's session expired");
 }
 
 struct member *member_add(struct group *group, const char *id, const char *instance_id)
@@ -90,14 +92,14 @@ struct member *member_add(struct group *group, const char *id, const char *insta
     member->client_id = mem_strdup("");
     member->client_host = mem_strdup("");
     member->is_new = true;
-    member->session.fire = on_session_end;
+    member->session.fire = on_session_expired;
     list_push(&group->members, &member->node);
     group->member_count++;
     return member;
 }
 
-/* A protocol that members of the group have, and how many: asking each member for each name would
- * hold everybody up in a group of thousands. */
+/* Counts the members that support a protocol, so that protocol selection in a large group does not
+ * take quadratic time. */
 struct protocol_count {
     char *name;
     int32_t members;
@@ -105,15 +107,16 @@ struct protocol_count {
     UT_hash_handle hh;
 };
 
-static struct protocol_count *count_of(const struct group *group, const char *name, size_t size)
+static struct protocol_count *find_protocol_count(const struct group *group, const char *name,
+                                                  size_t size)
 {
     struct protocol_count *count = NULL;
     HASH_FIND(hh, group->protocols, name, (unsigned)size, count);
     return count;
 }
 
-/* False for a name that the member's list has had before. */
-static bool first_of_name(const struct member *member, int32_t i)
+/* Returns false if the protocol's name also appears earlier in the member's list. */
+static bool is_first_occurrence(const struct member *member, int32_t i)
 {
     return member_protocol(member, member->protocols[i].name) == &member->protocols[i];
 }
@@ -123,8 +126,8 @@ static void count_protocols(struct member *member)
     struct group *group = member->group;
     for (int32_t i = 0; i < member->protocol_count; i++) {
         const char *name = member->protocols[i].name;
-        struct protocol_count *count = count_of(group, name, strlen(name));
-        if (!first_of_name(member, i)) {
+        struct protocol_count *count = find_protocol_count(group, name, strlen(name));
+        if (!is_first_occurrence(member, i)) {
             continue;
         }
         if (count == NULL) {
@@ -141,8 +144,8 @@ static void discount_protocols(const struct member *member)
     struct group *group = member->group;
     for (int32_t i = 0; i < member->protocol_count; i++) {
         const char *name = member->protocols[i].name;
-        struct protocol_count *count = count_of(group, name, strlen(name));
-        if (first_of_name(member, i) && --count->members == 0) {
+        struct protocol_count *count = find_protocol_count(group, name, strlen(name));
+        if (is_first_occurrence(member, i) && --count->members == 0) {
             HASH_DEL(group->protocols, count);
             mem_free(count->name);
             mem_free(count);
@@ -214,11 +217,12 @@ bool member_protocols_equal(const struct member *member, const struct join_group
         return false;
     }
     for (int32_t i = 0; i < member->protocol_count; i++) {
-        const struct member_protocol *mine = &member->protocols[i];
-        struct wire_bytes theirs = request->protocols.items[i].metadata;
-        if (!same(mine->name, request->protocols.items[i].name) ||
-            theirs.size != mine->metadata_size ||
-            (theirs.size > 0 && memcmp(theirs.data, mine->metadata, (size_t)theirs.size) != 0)) {
+        const struct member_protocol *current = &member->protocols[i];
+        struct wire_bytes requested = request->protocols.items[i].metadata;
+        if (!same(current->name, request->protocols.items[i].name) ||
+            requested.size != current->metadata_size ||
+            (requested.size > 0 &&
+             memcmp(requested.data, current->metadata, (size_t)requested.size) != 0)) {
             return false;
         }
     }
@@ -247,8 +251,6 @@ void member_heard(struct member *member)
     struct env *env = member->group->at->all->env;
     env_timer_after(env, &member->session, member->session_timeout_ms);
 }
-
-/* ---- ids handed out, not joined yet ---- */
 
 struct pending_member *pending_find(struct group *group, struct wire_str id)
 {
@@ -289,8 +291,6 @@ void pending_free(struct pending_member *pending)
     mem_free(pending);
 }
 
-/* ---- protocols ---- */
-
 bool group_protocols_fit(const struct group *group, const struct join_group_request *request)
 {
     if (group->state == GROUP_EMPTY) {
@@ -301,33 +301,33 @@ bool group_protocols_fit(const struct group *group, const struct join_group_requ
     }
     for (int32_t i = 0; i < request->protocols.count; i++) {
         char *name = copy_str(request->protocols.items[i].name);
-        const struct protocol_count *count = count_of(group, name, strlen(name));
-        int32_t have = count != NULL ? count->members : 0;
+        const struct protocol_count *count = find_protocol_count(group, name, strlen(name));
+        int32_t supporters = count != NULL ? count->members : 0;
         mem_free(name);
-        if (have == group->member_count) {
+        if (supporters == group->member_count) {
             return true;
         }
     }
     return false;
 }
 
-/* The first of the member's protocols that everyone has. */
+/* Returns the member's first protocol that all members support. */
 static struct protocol_count *vote_of(const struct group *group, const struct member *member)
 {
     for (int32_t i = 0; i < member->protocol_count; i++) {
         const char *name = member->protocols[i].name;
-        struct protocol_count *count = count_of(group, name, strlen(name));
+        struct protocol_count *count = find_protocol_count(group, name, strlen(name));
         if (count->members == group->member_count) {
             return count;
         }
     }
-    UNREACHABLE("joining refused what would leave none");
+    UNREACHABLE("JoinGroup guarantees that all members share a protocol");
 }
 
 const char *group_choose_protocol(const struct group *group)
 {
     ASSERT(group->member_count > 0);
-    /* Most votes win, what the first member has earliest on a tie. */
+    /* The protocol with the most votes wins. The first member's preference breaks ties. */
     const struct member *first = CONTAINER_OF(group->members.next, struct member, node);
     struct protocol_count *best = NULL;
     struct protocol_count *count;
@@ -341,7 +341,7 @@ const char *group_choose_protocol(const struct group *group)
     }
     for (int32_t i = 0; i < first->protocol_count; i++) {
         const char *name = first->protocols[i].name;
-        count = count_of(group, name, strlen(name));
+        count = find_protocol_count(group, name, strlen(name));
         best = best == NULL || count->votes > best->votes ? count : best;
     }
     ASSERT(best != NULL && best->votes > 0);
@@ -358,8 +358,8 @@ int16_t group_check_member(struct group *group, struct wire_str member_id,
             return KAFKA_UNKNOWN_MEMBER_ID;
         }
         if (!same(member->id, member_id)) {
-            /* Which is the newer is not known of one that was loaded: an id that was given in a
-             * rebalance is not in the log before its end. It joins anew, and is the newer then. */
+            /* A loaded member ID may be outdated, because IDs issued in a rebalance are written
+             * only when it completes. Make the sender rejoin instead of fencing it. */
             return member->unheard ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_FENCED_INSTANCE_ID;
         }
     } else {

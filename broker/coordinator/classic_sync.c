@@ -1,16 +1,16 @@
 /* SyncGroup and Heartbeat.
  *
- * Happy path: members sync and wait; the leader's sync brings the assignments, which are stored in
- * the log; when they are below the high watermark the group is stable and every waiting member gets
- * its part. Failure modes: the store fails -> assignments are forgotten, everyone gets the error
- * and rebalances. */
+ * Happy path: SyncGroup requests wait until the group leader's assignment is committed to the log.
+ * The group then becomes Stable and each member receives its assignment.
+ *
+ * Failure modes: if the write fails, all waiting members get the error and the group rebalances. */
 #include <string.h>
 
 #include "broker/coordinator/group_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-enum { ASSIGNMENTS_SPARE = 1000 };
+enum { EXTRA_ASSIGNMENTS_MAX = 1000 };
 
 static void fill_sync_error(struct group_call *call, int16_t error)
 {
@@ -20,7 +20,7 @@ static void fill_sync_error(struct group_call *call, int16_t error)
     response->assignment.size = 0;
 }
 
-static void refuse_sync(struct group_call *call, int16_t error)
+static void reject_sync(struct group_call *call, int16_t error)
 {
     fill_sync_error(call, error);
     group_call_done(call);
@@ -33,9 +33,9 @@ void group_answer_sync(struct member *member, int16_t error)
     if (call == NULL) {
         return;
     }
-    member_heard(member); /* it could not send heartbeats of its own while it waited */
+    member_heard(member); /* The member could not heartbeat while it was waiting. */
     if (error != KAFKA_NONE) {
-        refuse_sync(call, error);
+        reject_sync(call, error);
         return;
     }
     struct sync_group_response *response = call->response;
@@ -48,7 +48,7 @@ void group_answer_sync(struct member *member, int16_t error)
     group_call_done(call);
 }
 
-/* What a store of assignments was for; compared when it completes. */
+/* The generation whose assignment is being written. */
 struct sync_round {
     int32_t generation;
 };
@@ -62,17 +62,19 @@ static void on_assignment_stored(struct group_write *write, int16_t error)
         return;
     }
     if (group->generation != round->generation || group->state != GROUP_COMPLETING_REBALANCE) {
-        return; /* a newer rebalance has taken over, and clears the flag itself when it stores */
+        return; /* A newer rebalance has superseded this assignment. */
     }
     group->storing_assignment = false;
     if (error == KAFKA_NONE) {
-        group_set_state(group, GROUP_STABLE); /* the timer runs on, for members yet to sync */
+        /* The rebalance timer keeps running for members that have not synced yet. */
+        group_set_state(group, GROUP_STABLE);
         LIST_FOREACH(node, &group->members) {
             group_answer_sync(CONTAINER_OF(node, struct member, node), KAFKA_NONE);
         }
         return;
     }
-    trace_warn(env_trace(at->all->env), "group %s: assignment not stored: %s", group->id,
+    trace_warn(env_trace(at->all->env),
+               "group %s: cannot write the assignment to __consumer_offsets: %s", group->id,
                kafka_error_name(error));
     LIST_FOREACH(node, &group->members) {
         struct member *member = CONTAINER_OF(node, struct member, node);
@@ -88,7 +90,7 @@ static void store_assignment(struct group *group, const struct sync_group_reques
     }
     for (int32_t i = 0; i < request->assignments.count; i++) {
         struct member *member = member_find(group, request->assignments.items[i].member_id);
-        if (member != NULL) { /* one that has left is named still */
+        if (member != NULL) { /* The assignment may include members that have left. */
             member_set_assignment(member, request->assignments.items[i].assignment.data,
                                   request->assignments.items[i].assignment.size);
         }
@@ -117,9 +119,9 @@ static int16_t check_sync(struct group *group, const struct sync_group_request *
     if (type_differs || name_differs) {
         return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     }
-    /* One for each member is what a leader sends; some may have left since. */
-    int64_t most = 2 * (int64_t)group->member_count + ASSIGNMENTS_SPARE;
-    return request->assignments.count > most ? KAFKA_INVALID_REQUEST : KAFKA_NONE;
+    /* Bound the work per request, with a margin for members that have left since the join. */
+    int64_t limit = 2 * (int64_t)group->member_count + EXTRA_ASSIGNMENTS_MAX;
+    return request->assignments.count > limit ? KAFKA_INVALID_REQUEST : KAFKA_NONE;
 }
 
 void group_sync(struct groups *all, struct group_call *call)
@@ -127,15 +129,14 @@ void group_sync(struct groups *all, struct group_call *call)
     const struct sync_group_request *request = call->request;
     if (call->api_version >= 5 &&
         (request->protocol_type.size < 0 || request->protocol_name.size < 0)) {
-        refuse_sync(call, KAFKA_INCONSISTENT_GROUP_PROTOCOL); /* KIP-559 requires both. */
+        reject_sync(call, KAFKA_INCONSISTENT_GROUP_PROTOCOL); /* KIP-559 requires both. */
         return;
     }
     int16_t error = KAFKA_NONE;
     struct coordinator *at = groups_coordinator_strict(all, request->group_id, &error);
     if (at == NULL) {
-        /* Kafka answers a loading coordinator with REBALANCE_IN_PROGRESS: the member joins again.
-         */
-        refuse_sync(call, error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS ? KAFKA_REBALANCE_IN_PROGRESS
+        /* While loading, Kafka returns REBALANCE_IN_PROGRESS so that the member rejoins. */
+        reject_sync(call, error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS ? KAFKA_REBALANCE_IN_PROGRESS
                                                                       : error);
         return;
     }
@@ -149,12 +150,12 @@ void group_sync(struct groups *all, struct group_call *call)
         error = KAFKA_UNKNOWN_MEMBER_ID;
     }
     if (error != KAFKA_NONE) {
-        refuse_sync(call, error);
+        reject_sync(call, error);
         return;
     }
     member_heard(member);
     member->synced = true;
-    group_answer_sync(member, KAFKA_REBALANCE_IN_PROGRESS); /* an older call of the same member */
+    group_answer_sync(member, KAFKA_REBALANCE_IN_PROGRESS); /* Fail any earlier SyncGroup. */
     group_call_park(call, &member->sync);
     if (group->state == GROUP_STABLE) {
         group_answer_sync(member, KAFKA_NONE);

@@ -1,12 +1,12 @@
-/* group: the group coordinator, a replicated state machine over __consumer_offsets.
+/* The group coordinator: a state machine replicated through __consumer_offsets.
  *
- * For every partition of __consumer_offsets that this broker leads, the groups hashed to it live
- * here: loaded from the log when leadership begins, changed by appending Kafka's own records (group
- * metadata, offset commits) with acks=all, forgotten when leadership goes. An answer leaves when
- * its record is below the high watermark. Classic protocol: JoinGroup, SyncGroup, Heartbeat,
- * LeaveGroup (KIP-62, 345, 394, 429, 559, 800, 814), offsets (KIP-211 expiry, KIP-447
- * RequireStable), listing and deleting (KIP-222, 229, 518, 848 types).
- */
+ * This broker coordinates the groups that hash to the __consumer_offsets partitions it leads. It
+ * loads them from the log when it becomes leader and drops them when it loses leadership. Changes
+ * are appended in Kafka's record format with acks=all, and the response is sent once the high
+ * watermark has passed the record. Event-loop thread only.
+ *
+ * Source: the classic rebalance protocol (KIP-62, 345, 394, 429, 559, 800, 814), offset expiry
+ * (KIP-211), RequireStable (KIP-447), listing and deleting groups (KIP-222, 229, 518, 848). */
 #ifndef BROKER_COORDINATOR_GROUP_H
 #define BROKER_COORDINATOR_GROUP_H
 
@@ -35,34 +35,31 @@ struct groups_config {
 
 struct groups_config groups_config_default(void);
 
+/* Creates a coordinator that leads no partitions. `config` is copied. */
 struct groups *groups_new(struct env *env, const struct groups_config *config);
-/* Calls under way are answered COORDINATOR_NOT_AVAILABLE first. */
+/* Fails pending requests with COORDINATOR_NOT_AVAILABLE and frees the coordinator. */
 void groups_free(struct groups *groups);
 
-/* ---- what the node tells ----------------------------------------------------------------------
- */
-
-/* __consumer_offsets has this many partitions (0: not there yet). */
+/* Sets the partition count of __consumer_offsets; 0 means that the topic does not exist yet. */
 void groups_set_partition_count(struct groups *groups, int32_t count);
-/* This broker leads `replica`, a partition of __consumer_offsets, from its present epoch on: loads
- * it. */
+/* Starts loading a __consumer_offsets partition that this broker now leads. `replica` must stay
+ * valid until groups_resign. */
 void groups_lead(struct groups *groups, struct replica *replica);
-/* No longer: members and waiting calls get NOT_COORDINATOR. */
+/* Unloads a __consumer_offsets partition. Its pending requests fail with NOT_COORDINATOR. */
 void groups_resign(struct groups *groups, int32_t partition);
-/* Topics that are gone: their committed offsets are removed with tombstones. `image` resolves names
- * to ids during the call. */
+/* Writes tombstones for the committed offsets of deleted topics. `topics` holds `count` names,
+ * which are not kept. */
 void groups_topics_deleted(struct groups *groups, const char *const *topics, int count);
-/* The committed image, for topic ids in OffsetCommit/OffsetFetch v10; stays valid until set again.
- */
+/* Sets the metadata image used to resolve topic names and IDs. The caller keeps it alive until the
+ * next call. */
 void groups_set_image(struct groups *groups, const struct image *image);
 
-/* ---- calls ------------------------------------------------------------------------------------
- */
-
-/* One request to the coordinator, in the caller's memory until `done` or groups_cancel. api_key is
- * one of JoinGroup, SyncGroup, Heartbeat, LeaveGroup, OffsetCommit, OffsetFetch, ListGroups,
- * DescribeGroups, DeleteGroups, OffsetDelete; request and response are those messages' structs;
- * what the response points at comes from `arena`. */
+/* One request to the coordinator. The caller owns the struct and keeps it at the same address until
+ * `done` runs or the call is cancelled.
+ *
+ * `api_key` is JoinGroup, SyncGroup, Heartbeat, LeaveGroup, OffsetCommit, OffsetFetch, ListGroups,
+ * DescribeGroups, DeleteGroups or OffsetDelete. `request` and `response` point to that API's
+ * structs. The response refers to memory in `arena` and in the request. */
 struct group_call {
     int16_t api_key;
     int16_t api_version;
@@ -70,22 +67,23 @@ struct group_call {
     void *response;
     struct arena *arena;
     struct wire_str client_id;
-    const char *client_host; /* "127.0.0.1": shown as "/127.0.0.1", as Kafka does */
+    const char *client_host; /* An IP address. DescribeGroups adds a leading "/", as Kafka does. */
     void (*done)(struct group_call *call);
     void *ctx;
-    /* group's own */
+    /* Private to the coordinator. */
     struct list node;
     void *state;
 };
 
-/* `done` comes before this returns only when the answer needs no waiting; callers must allow both.
- */
+/* Handles a request. `done` runs once, possibly before this function returns. All errors are
+ * reported as Kafka error codes in the response. */
 void groups_submit(struct groups *groups, struct group_call *call);
-/* `done` will not come. Harmless after `done`. */
+/* Cancels a call so that `done` never runs; its effects are not undone. Does nothing if `done` has
+ * already run. */
 void groups_cancel(struct groups *groups, struct group_call *call);
 
-/* The partition of __consumer_offsets that `group_id` belongs to: Java's String.hashCode, made
- * non-negative as Kafka's Utils.abs does, modulo count. count > 0. */
+/* Returns the __consumer_offsets partition of a group, computed as in Kafka:
+ * Utils.abs(groupId.hashCode()) % count. `count` must be positive. */
 int32_t groups_partition_for(struct wire_str group_id, int32_t count);
 
 #endif

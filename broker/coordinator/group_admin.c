@@ -1,5 +1,4 @@
-/* ListGroups, DescribeGroups, DeleteGroups: what an operator asks of the groups coordinated here.
- */
+/* The group admin APIs: ListGroups, DescribeGroups and DeleteGroups. */
 #include <string.h>
 
 #include "broker/coordinator/group_internal.h"
@@ -7,7 +6,7 @@
 #include "common/base/mem.h"
 #include "common/wire/acl_operations.h"
 
-/* Of an id in a sentence: the two together must fit a string of the protocol. */
+/* Limits a group ID in an error message, so that the message fits in a protocol string. */
 enum { GROUP_ID_SHOWN_MAX = 1024 };
 
 static struct wire_str trim(struct wire_str text)
@@ -23,10 +22,10 @@ static struct wire_str trim(struct wire_str text)
 }
 
 /* A filter ignores case and surrounding white space. An empty filter matches every value. */
-static bool passes(const struct wire_str *wanted, int32_t count, const char *value)
+static bool matches_filter(const struct wire_str *filter, int32_t count, const char *value)
 {
     for (int32_t i = 0; i < count; i++) {
-        struct wire_str entry = trim(wanted[i]);
+        struct wire_str entry = trim(filter[i]);
         if (entry.size == (int32_t)strlen(value) &&
             strncasecmp(entry.data, value, (size_t)entry.size) == 0) {
             return true;
@@ -60,8 +59,10 @@ void group_list(struct groups *all, struct group_call *call)
         {
             const char *state = group_state_name(group->state);
             if (at->state != COORDINATOR_ACTIVE ||
-                !passes(request->states_filter.items, request->states_filter.count, state) ||
-                !passes(request->types_filter.items, request->types_filter.count, "classic")) {
+                !matches_filter(request->states_filter.items, request->states_filter.count,
+                                state) ||
+                !matches_filter(request->types_filter.items, request->types_filter.count,
+                                "classic")) {
                 continue;
             }
             int32_t i = response->groups.count++;
@@ -170,8 +171,6 @@ void group_describe(struct groups *all, struct group_call *call)
     group_call_done(call);
 }
 
-/* ---- DeleteGroups ---- */
-
 static void delete_group(struct group *group, struct group_removals *removals, int16_t *error)
 {
     struct coordinator *at = group->at;
@@ -186,8 +185,9 @@ static void delete_group(struct group *group, struct group_removals *removals, i
     }
     group_record_tombstone(group->id, &records[n++]);
     ASSERT(n == count);
-    trace_info(env_trace(at->all->env), "group %s: deleted on request, %zu offsets", group->id,
-               count - 1);
+    trace_info(env_trace(at->all->env),
+               "group %s: deleting the group for a DeleteGroups request (committed offsets: %zu)",
+               group->id, count - 1);
     if (group_store_removal(at, group->id, records, count, removals, error)) {
         group_free(group);
     }

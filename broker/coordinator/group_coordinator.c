@@ -1,10 +1,11 @@
-/* The set of coordinators: who answers for which group, and the way of a call.
+/* Routes group requests to shards, and loads and unloads shards as leadership changes.
  *
- * Happy path: the group's partition of __consumer_offsets is led here and loaded -> the handler of
- * the API answers at once, or parks the call and answers when a rebalance or a store completes.
- * Failure modes: another broker leads (NOT_COORDINATOR), loading (COORDINATOR_LOAD_IN_PROGRESS),
- * the topic is not there yet (COORDINATOR_NOT_AVAILABLE); resigning answers everything parked with
- * NOT_COORDINATOR. */
+ * Happy path: this broker leads and has loaded the group's __consumer_offsets partition. The API
+ * handler responds at once, or when a rebalance or a write completes.
+ *
+ * Failure modes: NOT_COORDINATOR if another broker leads the partition, also for requests pending
+ * when leadership is lost; COORDINATOR_LOAD_IN_PROGRESS while loading; COORDINATOR_NOT_AVAILABLE if
+ * the topic does not exist yet. */
 #include <string.h>
 
 #include "broker/coordinator/group_internal.h"
@@ -59,8 +60,6 @@ const char *group_state_name(enum group_state state)
     ASSERT((unsigned)state < sizeof names / sizeof names[0]);
     return names[state];
 }
-
-/* ---- groups in a coordinator ---- */
 
 struct group *group_find(struct coordinator *at, const char *id, size_t size)
 {
@@ -128,8 +127,6 @@ void group_forget_if_void(struct group *group)
     }
 }
 
-/* ---- calls ---- */
-
 void group_call_park(struct group_call *call, struct group_call **slot)
 {
     ASSERT(call->state == NULL && *slot == NULL);
@@ -137,7 +134,7 @@ void group_call_park(struct group_call *call, struct group_call **slot)
     call->state = slot;
 }
 
-static void unpark(struct group_call *call)
+static void clear_slot(struct group_call *call)
 {
     struct group_call **slot = call->state;
     if (slot != NULL) {
@@ -149,20 +146,20 @@ static void unpark(struct group_call *call)
 
 void group_call_done(struct group_call *call)
 {
-    unpark(call);
+    clear_slot(call);
     call->done(call);
 }
 
 void groups_cancel(struct groups *groups, struct group_call *call)
 {
     (void)groups;
-    unpark(call);
+    clear_slot(call);
 }
 
 int32_t groups_partition_for(struct wire_str group_id, int32_t count)
 {
     ASSERT(count > 0);
-    /* Java hashes UTF-16 units; group ids outside ASCII are decoded for that. */
+    /* Java hashes UTF-16 code units, so the UTF-8 group ID must be decoded. */
     uint32_t hash = 0;
     for (int32_t i = 0; i < group_id.size;) {
         uint32_t c;
@@ -234,12 +231,10 @@ void groups_submit(struct groups *groups, struct group_call *call)
             return;
         }
     }
-    UNREACHABLE("an API that is not the group coordinator's");
+    UNREACHABLE("the group coordinator does not handle this API key");
 }
 
-/* ---- leading and resigning ---- */
-
-/* Members and timers of every group; parked calls are answered with `error`. */
+/* Frees the shard and its groups, and fails pending requests with `error`. */
 static void coordinator_empty(struct coordinator *at, int16_t error)
 {
     group_load_cancel(at);
@@ -258,7 +253,7 @@ static void coordinator_empty(struct coordinator *at, int16_t error)
     }
 }
 
-static void coordinator_free(struct coordinator *at, int16_t error)
+static void shard_free(struct coordinator *at, int16_t error)
 {
     coordinator_empty(at, error);
     HASH_DEL(at->all->coordinators, at);
@@ -270,9 +265,9 @@ void groups_resign(struct groups *groups, int32_t partition)
     struct coordinator *at = NULL;
     HASH_FIND(hh, groups->coordinators, &partition, sizeof partition, at);
     if (at != NULL) {
-        trace_debug(env_trace(groups->env), "resign as coordinator of __consumer_offsets-%d",
-                    partition);
-        coordinator_free(at, KAFKA_NOT_COORDINATOR);
+        trace_debug(env_trace(groups->env),
+                    "resigning as the group coordinator for __consumer_offsets-%d", partition);
+        shard_free(at, KAFKA_NOT_COORDINATOR);
     }
 }
 
@@ -281,8 +276,8 @@ void groups_lead(struct groups *groups, struct replica *replica)
     int32_t partition = replica_partition(replica);
     struct coordinator *at = NULL;
     HASH_FIND(hh, groups->coordinators, &partition, sizeof partition, at);
-    if (at != NULL) { /* a new epoch of ours: another leader may have been in between */
-        coordinator_free(at, KAFKA_NOT_COORDINATOR);
+    if (at != NULL) { /* Reload in a new epoch, because another broker may have led in between. */
+        shard_free(at, KAFKA_NOT_COORDINATOR);
     }
     at = mem_zalloc(sizeof *at);
     at->all = groups;
@@ -301,7 +296,7 @@ void groups_free(struct groups *groups)
     struct coordinator *next;
     HASH_ITER(hh, groups->coordinators, at, next)
     {
-        coordinator_free(at, KAFKA_COORDINATOR_NOT_AVAILABLE);
+        shard_free(at, KAFKA_COORDINATOR_NOT_AVAILABLE);
     }
     env_timer_cancel(groups->env, &groups->expiry);
     mem_free(groups);

@@ -1,8 +1,7 @@
-/* Shared by the room's files only.
+/* Private declarations of the group coordinator.
  *
- * coordinator = one led partition of __consumer_offsets; it holds groups; a group holds members and
- * committed offsets. What clients are told about stored things is told after the record is below
- * the high watermark. */
+ * A shard holds the groups of one __consumer_offsets partition that this broker leads (Kafka's
+ * GroupCoordinatorShard). A group holds members and committed offsets. */
 #ifndef BROKER_COORDINATOR_GROUP_INTERNAL_H
 #define BROKER_COORDINATOR_GROUP_INTERNAL_H
 
@@ -27,10 +26,10 @@ struct member_protocol {
 };
 
 struct member {
-    struct list node; /* group->members, in order of joining */
+    struct list node; /* Entry in group->members, in join order. */
     struct group *group;
     char *id;
-    char *instance_id; /* NULL: dynamic (KIP-345) */
+    char *instance_id; /* NULL for a dynamic member (KIP-345). */
     char *client_id;
     char *client_host;
     int32_t session_timeout_ms;
@@ -39,20 +38,19 @@ struct member {
     int32_t protocol_count;
     uint8_t *assignment;
     int32_t assignment_size;
-    bool joining; /* has rejoined in the rebalance under way (its call may be gone with its
-                     connection) */
-    bool synced;  /* has sent SyncGroup in this generation */
-    bool is_new; /* has never completed a rebalance: its first join may wait longer than its session
-                  */
-    bool unheard;            /* loaded from the log, no call of its own since */
-    struct group_call *join; /* parked until the rebalance's members are known */
-    struct group_call *sync; /* parked until the leader's assignment is stored */
+    /* The member has joined the current rebalance, even if it has disconnected since. */
+    bool joining;
+    bool synced;  /* The member has sent SyncGroup in this generation. */
+    bool is_new;  /* The member has not completed a rebalance yet, so a longer timeout applies. */
+    bool unheard; /* The member was loaded from the log and has sent no request since. */
+    struct group_call *join; /* The JoinGroup request that waits for the other members. */
+    struct group_call *sync; /* The SyncGroup request that waits for the assignment. */
     struct env_timer session;
     UT_hash_handle hh;
-    UT_hash_handle hh_instance; /* with an instance_id */
+    UT_hash_handle hh_instance; /* Used for static members only. */
 };
 
-/* A member id handed out with MEMBER_ID_REQUIRED that has not joined yet (KIP-394). */
+/* A member ID that was issued with MEMBER_ID_REQUIRED but has not joined yet (KIP-394). */
 struct pending_member {
     struct list node;
     struct group *group;
@@ -64,24 +62,27 @@ struct pending_member {
 struct offset_value {
     int64_t offset;
     int32_t leader_epoch;
-    struct uuid topic_id; /* zero if the record has none */
+    struct uuid topic_id; /* Zero if the record has no topic ID. */
     char *metadata;
     int64_t commit_timestamp_ms;
-    int64_t expires_ms; /* Unix time set by the client (up to version 4); 0: broker retention */
+    /* The Unix expiry time requested with OffsetCommit v2 to v4, or 0 for the broker's
+     * retention. */
+    int64_t expires_ms;
 };
 
 struct committed_offset {
-    char *key; /* "topic\0" + 4 bytes of partition, owned; key_size bytes */
+    char *key; /* The hash key: the topic name, a NUL and the 4-byte partition. */
     unsigned key_size;
-    const char *topic; /* in key */
+    const char *topic; /* Points into `key`. */
     int32_t partition;
-    struct offset_value value; /* offset -1 unless has_value */
+    struct offset_value value; /* value.offset is -1 unless has_value is set. */
     bool has_value;
-    struct list txn_commits; /* commits of open transactions, newer than `value`, in log order */
-    int32_t pending;         /* commits on their way to the log */
-    bool in_doubt;           /* one has failed that the log may have: to be deleted there */
-    uint64_t serial;  /* tells it from one made for the same partition after it was removed */
-    uint64_t seen_in; /* as group.seen_in */
+    /* Commits of open transactions that are newer than `value`, in log order. */
+    struct list txn_commits;
+    int32_t pending;  /* The number of commits that are still being replicated. */
+    bool in_doubt;    /* A failed commit may be in the log, so a deletion needs a tombstone. */
+    uint64_t serial;  /* Distinguishes this entry from a later one for the same partition. */
+    uint64_t seen_in; /* The serial number of the last request that visited this entry. */
     UT_hash_handle hh;
 };
 
@@ -92,23 +93,23 @@ struct group {
     struct coordinator *at;
     enum group_state state;
     int32_t generation;
-    char *protocol_type; /* NULL until a member joined; "consumer" */
+    char *protocol_type; /* Usually "consumer"; NULL until a member joins. */
     char *protocol_name;
     char *leader_id;
     int64_t state_timestamp_ms;
     struct list members;
-    struct member *members_by_id; /* uthash: thousands may ask, and each be named by the leader */
-    struct member *members_by_instance; /* uthash, through hh_instance */
+    struct member *members_by_id;       /* Hash table by member ID. */
+    struct member *members_by_instance; /* Hash table by group.instance.id. */
     int32_t member_count;
-    struct protocol_count *protocols; /* uthash by name: the members' */
+    struct protocol_count *protocols; /* The members' protocols, hashed by name. */
     struct list pending_members;
-    struct env_timer rebalance; /* delayed join, then those who do not sync */
+    struct env_timer rebalance; /* The JoinGroup deadline, then the SyncGroup deadline. */
     bool delaying_first_join;
     int64_t first_join_deadline_ms;
     bool joined_during_delay;
     bool storing_assignment;
-    uint64_t seen_in; /* the last call that asked for all of it: once per call is enough */
-    struct committed_offset *offsets; /* uthash */
+    uint64_t seen_in; /* The serial number of the last request that returned the whole group. */
+    struct committed_offset *offsets; /* Hash table by topic and partition. */
     UT_hash_handle hh;
 };
 
@@ -120,10 +121,10 @@ struct coordinator {
     int32_t epoch;
     struct replica *replica;
     enum coordinator_state state;
-    struct group *groups; /* uthash by id */
-    struct list writes;   /* group_write.node */
+    struct group *groups; /* Hash table by group ID. */
+    struct list writes;   /* In-flight group_write structs. */
     struct group_load *load;
-    struct open_txn *open_txns; /* uthash by producer id */
+    struct open_txn *open_txns; /* Hash table by producer ID. */
     UT_hash_handle hh;
 };
 
@@ -132,15 +133,12 @@ struct groups {
     struct groups_config config;
     int32_t partition_count;
     const struct image *image;
-    struct coordinator *coordinators; /* uthash by partition */
+    struct coordinator *coordinators; /* Hash table by partition. */
     struct env_timer expiry;
-    uint64_t last_serial; /* of committed_offset, and of calls that mark groups as seen */
+    uint64_t last_serial; /* The counter that numbers offset entries and requests. */
 };
 
-/* ---- records.c: Kafka's records of __consumer_offsets -----------------------------------------
- */
-
-/* Key and value, each with its leading int16; value.size 0 is a tombstone. */
+/* An encoded __consumer_offsets record. An empty value is a tombstone. */
 struct group_record {
     struct bytes key;
     struct bytes value;
@@ -158,9 +156,6 @@ void group_record_offset_tombstone(const char *group_id, const char *topic, int3
 bool group_record_apply(struct coordinator *at, int64_t txn_producer_id, const uint8_t *key,
                         int32_t key_size, const uint8_t *value, int32_t value_size);
 
-/* ---- writer.c ----------------------------------------------------------------------------------
- */
-
 struct group_write {
     struct replica_append append;
     struct list node;
@@ -168,47 +163,41 @@ struct group_write {
     struct env_timer timeout;
     void (*done)(struct group_write *write, int16_t error);
     void *ctx;
-    char *group_id; /* the group may be gone by the time it is stored */
-    bool refused;   /* failed, and the log has nothing of it */
+    char *group_id; /* A copy, because the group may be deleted during the write. */
+    bool refused;   /* The append was rejected, so nothing reached the log. */
     void *extra;
     void (*free_extra)(void *extra);
 };
 
-/* Appends the records in one batch (none: only waits for those before); `done` with Kafka's code
- * for the client, in a later turn or, when the append is refused, before this returns: then the log
- * has nothing of it, and this is false. The write is freed after `done`. */
+/* Appends the records as one batch with acks=all. With no records, it waits for all earlier writes.
+ * `done` receives the append's Kafka error code; the write and `extra` are then freed. Returns
+ * false if nothing was appended and `done` has already run. */
 bool group_store(struct coordinator *at, const char *group_id, struct group_record *records,
                  int count, void (*done)(struct group_write *write, int16_t error), void *ctx,
                  void *extra, void (*free_extra)(void *extra));
-/* A call that waits for removals, which may be of many groups: it is answered when all of them are
- * stored and `end` has been said. */
+/* Tracks the tombstone writes of one request, which may span several groups. The response is sent
+ * once all writes have finished and group_removals_end has been called. */
 struct group_removals;
 struct group_removals *group_removals_begin(struct group_call *call);
 void group_removals_end(struct group_removals *removals);
-/* Appends tombstones, which need not be atomic, in as many batches as they take. False when one was
- * refused: what is still in the log is not to be forgotten. With a call that waits (else NULL),
- * *error, which is in its response, becomes what went wrong. */
+/* Appends tombstones in as many batches as needed, not atomically. Returns false if a batch was
+ * rejected, in which case the log still has some of the state. If `removals` is not NULL, a failure
+ * is stored in *error, which points into the response. */
 bool group_store_removal(struct coordinator *at, const char *group_id, struct group_record *records,
                          size_t count, struct group_removals *removals, int16_t *error);
-/* What is told of as gone may have been removed a moment ago: the call waits, as one that removes
- * does, until all that was stored before it is committed. */
+/* Delays the response until all earlier writes are committed. A "not found" result needs this,
+ * because it may be due to a deletion that is not committed yet. */
 void group_store_settled(struct coordinator *at, struct group_removals *removals, int16_t *error);
-/* What a client hears when a store of the group's metadata fails, as Kafka maps append errors. */
+/* Maps an append error to the error that the client receives, as Kafka does. */
 int16_t group_store_error(int16_t error);
-/* Withdraws every write under way and ends it with `error`. */
+/* Cancels all in-flight writes and completes them with `error`. */
 void group_store_abandon(struct coordinator *at, int16_t error);
-
-/* ---- loader.c -----------------------------------------------------------------------------------
- */
 
 void group_load_start(struct coordinator *at);
 void group_load_cancel(struct coordinator *at);
 
-/* ---- group_coordinator.c ---------------------------------------------------------------------------------
- */
-
-/* The coordinator of `group_id`, or NULL with *error: INVALID_GROUP_ID, NOT_COORDINATOR,
- * COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE. */
+/* Returns the shard that owns `group_id`. Otherwise returns NULL and sets *error to
+ * INVALID_GROUP_ID, NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS or COORDINATOR_NOT_AVAILABLE. */
 struct coordinator *groups_coordinator(struct groups *all, struct wire_str group_id,
                                        int16_t *error);
 /* Like groups_coordinator, but an empty id gives INVALID_GROUP_ID. Kafka accepts the empty id only
@@ -218,35 +207,32 @@ struct coordinator *groups_coordinator_strict(struct groups *all, struct wire_st
 struct group *group_find(struct coordinator *at, const char *id, size_t size);
 struct group *group_make(struct coordinator *at, const char *id, size_t size);
 void group_free(struct group *group);
-/* Frees a group that nothing was ever stored of and that has nothing left: ids handed out and never
- * used, commits that failed. */
+/* Frees an empty group that has nothing in the log, such as one created by an unused member ID or a
+ * failed commit. */
 void group_forget_if_void(struct group *group);
-/* Answers a call: response is filled in. */
+/* Completes a call whose response has been filled in. */
 void group_call_done(struct group_call *call);
-/* Parks the call in `*slot`, which group_call_done and groups_cancel empty. */
+/* Stores a delayed call in *slot. group_call_done and groups_cancel clear the slot. */
 void group_call_park(struct group_call *call, struct group_call **slot);
 
-/* True when the call numbered `serial` has been told of the group before: naming a group a million
- * times must not make a million copies of it. */
+/* Marks the group as visited by request `serial`, and returns true if it already was. This stops a
+ * request from inflating its response by repeating a group ID. */
 bool group_seen(struct group *group, uint64_t serial);
 
 const char *group_state_name(enum group_state state);
-
-/* ---- classic_member.c --------------------------------------------------------------------------------
- */
 
 struct member *member_find(struct group *group, struct wire_str id);
 struct member *member_find_instance(struct group *group, struct wire_str instance_id);
 struct member *member_add(struct group *group, const char *id, const char *instance_id);
 void member_rename(struct member *member, const char *id);
-void member_free(struct member *member); /* unlinks; parked calls must have been answered */
+void member_free(struct member *member); /* Its delayed calls must already be complete. */
 void member_set_protocols(struct member *member, const struct join_group_request *request);
 void member_set_protocol(struct member *member, const char *name, const uint8_t *metadata,
                          int32_t size);
 bool member_protocols_equal(const struct member *member, const struct join_group_request *request);
 const struct member_protocol *member_protocol(const struct member *member, const char *name);
 void member_set_assignment(struct member *member, const uint8_t *data, int32_t size);
-void member_heard(struct member *member); /* restarts the session timer */
+void member_heard(struct member *member);
 bool member_is(const struct member *member, struct wire_str id);
 struct pending_member *pending_find(struct group *group, struct wire_str id);
 void pending_add(struct group *group, const char *id, int32_t timeout_ms);
@@ -254,42 +240,37 @@ void pending_free(struct pending_member *pending);
 /* True if the request has the group's protocol type and a protocol that every member supports,
  * including the sender as it last joined. Source: Kafka's ClassicGroup.supportsProtocols. */
 bool group_protocols_fit(const struct group *group, const struct join_group_request *request);
-/* The name most members put first among those all support. */
+/* Returns the protocol that most members prefer, among those that all members support. */
 const char *group_choose_protocol(const struct group *group);
-/* Kafka's code when `member_id`/`instance_id`/`generation` do not name a current member. */
+/* Sets *out to the member and returns KAFKA_NONE, or returns UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID
+ * or ILLEGAL_GENERATION. */
 int16_t group_check_member(struct group *group, struct wire_str member_id,
                            struct wire_str instance_id, int32_t generation, struct member **out);
-
-/* ---- classic_join.c, classic_sync.c, classic_leave.c ------------------------------------------------------------------
- */
 
 void group_join(struct groups *all, struct group_call *call);
 void group_sync(struct groups *all, struct group_call *call);
 void group_heartbeat(struct groups *all, struct group_call *call);
 void group_leave(struct groups *all, struct group_call *call);
-/* Begins a rebalance, or lets one under way look whether it is complete. `why` is for the trace. */
+/* Starts a rebalance and logs `reason`. If one is in progress, tries to complete its join phase. */
 void group_rebalance(struct group *group, const char *why);
 void group_try_complete_join(struct group *group);
 void group_answer_join(struct member *member, int16_t error);
 void group_answer_sync(struct member *member, int16_t error);
-/* A member left or its session ended. */
+/* Removes the member and rebalances the group. */
 void group_remove_member(struct group *group, struct member *member, const char *why);
 void group_set_state(struct group *group, enum group_state state);
-/* Stores the group's metadata when it became empty; the group itself goes by expiry or
- * DeleteGroups. */
+/* Writes the metadata of a group that became empty. Only expiry or DeleteGroups removes it. */
 void group_store_metadata(struct group *group);
 
-/* ---- offset_commit.c, offset_fetch.c, group_admin.c ---------------------------------------------------
- */
-
-/* subscriptions.c: begins zeroed; read when first asked, and good until the members change. */
+/* The topics that a group subscribes to. Zero-initialize it; it is filled on first use and is valid
+ * until the membership changes. */
 struct subscriptions {
     struct arena arena;
-    struct subscribed_topic *topics; /* uthash by name */
-    const uint8_t *last;             /* version and topics that were read last */
+    struct subscribed_topic *topics; /* Hash table by topic name. */
+    const uint8_t *last;             /* The previous subscription, to skip identical ones. */
     size_t last_size;
     bool read;
-    bool known; /* else a member may subscribe to any topic, for all we can tell */
+    bool known; /* If false, parsing failed and every topic counts as subscribed. */
 };
 
 bool subscriptions_may_have(struct subscriptions *all, const struct group *group, const char *topic,
@@ -300,7 +281,7 @@ struct committed_offset *offset_find(struct group *group, const char *topic, siz
                                      int32_t partition);
 struct committed_offset *offset_make(struct group *group, const char *topic, size_t topic_size,
                                      int32_t partition);
-/* As group_seen. */
+/* Marks the entry as visited by request `serial`, and returns true if it already was. */
 bool offset_seen(struct committed_offset *offset, uint64_t serial);
 void offset_free(struct group *group, struct committed_offset *offset);
 /* Frees an entry that has no value and no commit that could still give it one. */
@@ -314,8 +295,8 @@ void offset_set(struct committed_offset *offset, const struct offset_value *valu
 void group_offset_commit(struct groups *all, struct group_call *call);
 void group_offset_delete(struct groups *all, struct group_call *call);
 void group_offset_fetch(struct groups *all, struct group_call *call);
-/* Removes what was loaded of topics that are no more, or others by now: when they went nobody was
- * there to do so, or the log refused it. */
+/* Deletes loaded offsets of deleted or recreated topics. Such offsets remain if no coordinator
+ * could write their tombstones when the topic was deleted. */
 void group_offsets_loaded(struct coordinator *at);
 /* Expires offsets and empty groups that are past retention (KIP-211). */
 void groups_expire(struct groups *all);

@@ -1,15 +1,12 @@
-/* Loading a coordinator: its partition is read from the start to the end that it had when
- * leadership began, record by record, in chunks of load_buffer_bytes; when the high watermark has
- * come there too it is active and answers.
+/* Loads a shard by replaying its __consumer_offsets partition.
  *
- * That end includes what this broker was given as a follower and has not written yet, so the load
- * may have to wait for its own disk. And it may include what not every in-sync replica has: a new
- * leader waits until they do before it tells anybody, since a commit that was read could otherwise
- * be lost with the next leader.
+ * Happy path: the loader reads up to the log end offset at the time of election, in chunks of
+ * offsets.load.buffer.size, waiting for batches that are still being written. The shard becomes
+ * active once the high watermark reaches that offset. Otherwise a client could read a commit that
+ * the next leader lacks.
  *
- * Failure modes: a record that does not decode is said and passed over (Kafka does the same: one
- * bad record must not make every group of the partition unavailable); a read that fails is said and
- * tried again. */
+ * Failure modes: a malformed record is logged and skipped, so that it does not make all groups of
+ * the partition unavailable. A failed read is logged and retried. */
 #include "broker/coordinator/group_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -19,19 +16,19 @@ enum { LOAD_RETRY_MS = 100, LOAD_BATCH_MAX_BYTES = 64 << 20 };
 
 struct group_load {
     struct log_read read;
-    struct coordinator *at; /* NULL when leadership went while a read was under way */
+    struct coordinator *at; /* NULL if leadership was lost during a read. */
     struct env_timer retry;
     struct env_post again;
-    struct replica_watch watch; /* for the disk, then for the high watermark */
+    struct replica_watch watch; /* Waits for pending writes, then for the high watermark. */
     int64_t next;
     int64_t end;
     int64_t records;
     bool reading;
 };
 
-static void read_on(struct group_load *load);
+static void read_next_chunk(struct group_load *load);
 
-static void finish(struct group_load *load)
+static void finish_load(struct group_load *load)
 {
     struct coordinator *at = load->at;
     struct env *env = at->all->env;
@@ -39,8 +36,8 @@ static void finish(struct group_load *load)
     at->load = NULL;
     enum trace_level level = load->records > 0 ? TRACE_INFO : TRACE_DEBUG;
     trace_line(env_trace(env), level,
-               "coordinate __consumer_offsets-%d: %u groups from %lld records", at->partition,
-               HASH_COUNT(at->groups), (long long)load->records);
+               "loaded __consumer_offsets-%d as group coordinator (groups: %u, records: %lld)",
+               at->partition, HASH_COUNT(at->groups), (long long)load->records);
     struct group *group;
     struct group *next;
     HASH_ITER(hh, at->groups, group, next)
@@ -79,28 +76,29 @@ static void apply_batch(struct group_load *load, const uint8_t *data, size_t siz
     struct coordinator *at = load->at;
     const struct trace *trace = env_trace(at->all->env);
     struct err_text text = {""};
-    struct record_walk walk;
-    if (record_walk_init(&walk, data, size, LOAD_BATCH_MAX_BYTES, &text) != ERR_NONE) {
-        trace_error(trace, "__consumer_offsets-%d: a batch is passed over: %s", at->partition,
+    struct record_walk iterator;
+    if (record_walk_init(&iterator, data, size, LOAD_BATCH_MAX_BYTES, &text) != ERR_NONE) {
+        trace_error(trace, "__consumer_offsets-%d: skipping an unreadable batch: %s", at->partition,
                     text.text);
         return;
     }
     struct record record;
-    while (record_walk_next(&walk, &record)) {
+    while (record_walk_next(&iterator, &record)) {
         if (record.offset < load->next) {
-            continue; /* a batch may begin below the requested offset */
+            continue; /* A batch may begin below the requested offset. */
         }
         load->records++;
-        if (!apply_record(at, &walk.batch, &record)) {
-            trace_error(trace, "__consumer_offsets-%d: the record at offset %lld is passed over",
+        if (!apply_record(at, &iterator.batch, &record)) {
+            trace_error(trace, "__consumer_offsets-%d: skipping a malformed record at offset %lld",
                         at->partition, (long long)record.offset);
         }
     }
-    if (walk.in.error != ERR_NONE) {
-        trace_error(trace, "__consumer_offsets-%d: the rest of the batch at %lld is passed over",
-                    at->partition, (long long)walk.batch.base_offset);
+    if (iterator.in.error != ERR_NONE) {
+        trace_error(trace,
+                    "__consumer_offsets-%d: skipping the rest of a malformed batch at offset %lld",
+                    at->partition, (long long)iterator.batch.base_offset);
     }
-    record_walk_free(&walk);
+    record_walk_free(&iterator);
 }
 
 static void apply_chunk(struct group_load *load, const struct buf *chunk)
@@ -114,7 +112,8 @@ static void apply_chunk(struct group_load *load, const struct buf *chunk)
     }
     if (at < chunk->size) {
         trace_error(env_trace(load->at->all->env),
-                    "__consumer_offsets-%d: %zu bytes after offset %lld are passed over: no batch",
+                    "__consumer_offsets-%d: skipping %zu bytes after offset %lld that are not a "
+                    "valid batch",
                     load->at->partition, chunk->size - at, (long long)load->next);
     }
 }
@@ -123,7 +122,7 @@ static void on_read(struct log_read *read)
 {
     struct group_load *load = CONTAINER_OF(read, struct group_load, read);
     load->reading = false;
-    env_file_unref(read->file); /* the bytes are all we want */
+    env_file_unref(read->file); /* Only the in-memory bytes are needed. */
     read->file = NULL;
     if (load->at == NULL) {
         buf_unref(read->bytes);
@@ -132,9 +131,9 @@ static void on_read(struct log_read *read)
     }
     struct env *env = load->at->all->env;
     if (read->error != ERR_NONE) {
-        trace_error(env_trace(env), "load __consumer_offsets-%d at %lld: %s (%s); trying again",
-                    load->at->partition, (long long)load->next, read->text.text,
-                    err_name(read->error));
+        trace_error(
+            env_trace(env), "cannot load __consumer_offsets-%d at offset %lld: %s (%s); retrying",
+            load->at->partition, (long long)load->next, read->text.text, err_name(read->error));
         env_timer_after(env, &load->retry, LOAD_RETRY_MS);
         return;
     }
@@ -143,17 +142,16 @@ static void on_read(struct log_read *read)
     }
     buf_unref(read->bytes);
     read->bytes = NULL;
-    /* Nothing more to read below the end means that the log was cut: what is there has been loaded.
-     */
+    /* A read that makes no progress means that no records remain below the limit. */
     load->next = read->next_offset > load->next ? read->next_offset : read->limit_offset;
     env_post(env, &load->again);
 }
 
-static void read_on(struct group_load *load)
+static void read_next_chunk(struct group_load *load)
 {
     struct log *log = replica_log(load->at->replica);
     if (log == NULL) {
-        return; /* failed: groups_resign follows */
+        return; /* The log has failed; groups_resign will cancel the load. */
     }
     if (load->next < log_start(log)) {
         load->next = log_start(log);
@@ -161,7 +159,7 @@ static void read_on(struct group_load *load)
     int64_t readable = log_end(log) < load->end ? log_end(log) : load->end;
     bool loaded = load->next >= load->end;
     if (loaded && replica_high_watermark(load->at->replica) >= load->end) {
-        finish(load);
+        finish_load(load);
         return;
     }
     if (load->next >= readable) {
@@ -181,7 +179,7 @@ static void read_on(struct group_load *load)
     }
 }
 
-static void on_moved(struct replica_watch *watch)
+static void on_replica_changed(struct replica_watch *watch)
 {
     struct group_load *load = CONTAINER_OF(watch, struct group_load, watch);
     env_post(load->at->all->env, &load->again);
@@ -189,12 +187,12 @@ static void on_moved(struct replica_watch *watch)
 
 static void on_retry(struct env_timer *timer)
 {
-    read_on(CONTAINER_OF(timer, struct group_load, retry));
+    read_next_chunk(CONTAINER_OF(timer, struct group_load, retry));
 }
 
-static void on_again(struct env_post *post)
+static void on_resume(struct env_post *post)
 {
-    read_on(CONTAINER_OF(post, struct group_load, again));
+    read_next_chunk(CONTAINER_OF(post, struct group_load, again));
 }
 
 void group_load_start(struct coordinator *at)
@@ -206,11 +204,11 @@ void group_load_start(struct coordinator *at)
     load->next = log_start(log);
     load->end = log_assigned_end(log);
     load->retry.fire = on_retry;
-    load->watch.fire = on_moved;
+    load->watch.fire = on_replica_changed;
     list_init(&load->watch.node);
-    env_post_init(&load->again, on_again);
+    env_post_init(&load->again, on_resume);
     at->load = load;
-    read_on(load);
+    read_next_chunk(load);
 }
 
 void group_load_cancel(struct coordinator *at)
@@ -224,7 +222,7 @@ void group_load_cancel(struct coordinator *at)
     env_post_cancel(at->all->env, &load->again);
     replica_watch_cancel(&load->watch);
     if (load->reading && !log_read_cancel(&load->read)) {
-        load->at = NULL; /* on_read frees it */
+        load->at = NULL; /* on_read will free the load. */
     } else {
         mem_free(load);
     }

@@ -1,9 +1,12 @@
-/* Committed offsets: OffsetCommit, OffsetDelete, expiry.
+/* Committed offsets: OffsetCommit, OffsetDelete and expiry.
  *
- * Happy path: the commit is checked against the group, appended, and becomes visible to OffsetFetch
- * when its record is below the high watermark. Failure modes: per-partition errors for what is
- * refused; when the store fails the old offsets stand. Rules: Kafka's OffsetMetadataManager; expiry
- * KIP-211. */
+ * Happy path: a commit is validated against the group and appended. OffsetFetch returns it once the
+ * high watermark has passed its record.
+ *
+ * Failure modes: errors are reported per partition. If the write fails, the previous offsets stay
+ * in effect.
+ *
+ * Source: Kafka's OffsetMetadataManager; KIP-211. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -97,19 +100,17 @@ void offset_set(struct committed_offset *offset, const struct offset_value *valu
     offset->has_value = true;
 }
 
-/* ---- OffsetCommit ---- */
-
-/* One partition of a commit on its way to the log. */
+/* One partition of an in-flight offset commit. */
 struct commit_entry {
     char *topic;
     int32_t partition;
     struct offset_value value;
-    uint64_t serial; /* of the offset it is pending on */
-    int16_t *error;  /* in the response; meaningless once the call is gone */
+    uint64_t serial; /* Identifies the committed_offset entry to update. */
+    int16_t *error;  /* Points into the response; invalid once the call is cancelled. */
 };
 
 struct commit {
-    struct group_call *call; /* NULL when the client went away */
+    struct group_call *call; /* NULL once the client has disconnected. */
     struct commit_entry *entries;
     int count;
 };
@@ -125,7 +126,7 @@ static void commit_free(void *extra)
     mem_free(commit);
 }
 
-/* What the client hears when a store fails: as Kafka maps append errors for commits. */
+/* Maps an append error to the OffsetCommit error, as Kafka does. */
 static int16_t commit_error(int16_t error)
 {
     switch (error) {
@@ -148,12 +149,12 @@ static void on_commit_stored(struct group_write *write, int16_t error)
             *entry->error = commit_error(error);
         }
         if (group == NULL) {
-            continue; /* deleted meanwhile: its tombstones come after this record */
+            continue; /* The group was deleted, and its tombstones follow this record. */
         }
         struct committed_offset *offset =
             offset_find(group, entry->topic, strlen(entry->topic), entry->partition);
         if (offset == NULL || offset->serial != entry->serial) {
-            continue; /* removed meanwhile, by a record after this one, and perhaps made again */
+            continue; /* A later tombstone deleted the offset, so this commit is obsolete. */
         }
         ASSERT(offset->pending > 0);
         offset->pending--;
@@ -183,7 +184,7 @@ static int16_t check_commit(struct group *group, const struct group_call *call)
         return generation < 0 ? KAFKA_NONE : missing;
     }
     if (generation < 0 && group->state == GROUP_EMPTY) {
-        return KAFKA_NONE; /* a consumer that manages its own assignment */
+        return KAFKA_NONE; /* The consumer uses manual partition assignment. */
     }
     if (generation < 0 && request->member_id.size <= 0 && request->group_instance_id.size < 0) {
         return KAFKA_UNKNOWN_MEMBER_ID;
@@ -201,7 +202,7 @@ static int16_t check_commit(struct group *group, const struct group_call *call)
     return KAFKA_NONE;
 }
 
-/* Lays out the response with every partition's error set to `error`. */
+/* Builds the response with every partition's error set to `error`. */
 static void fill_commit_response(struct group_call *call, int16_t error)
 {
     const struct offset_commit_request *request = call->request;
@@ -232,15 +233,15 @@ static bool has_partition(const struct image_topic *topic, int32_t partition)
     return topic != NULL && partition >= 0 && partition < topic->partition_count;
 }
 
-static const struct image_topic *topic_named(const struct groups *all, struct wire_str name)
+static const struct image_topic *find_topic(const struct groups *all, struct wire_str name)
 {
     return all->image != NULL && name.size > 0
                ? image_topic_by_text(all->image, name.data, (size_t)name.size)
                : NULL;
 }
 
-/* By id from version 10 on. NULL when there is no such topic: offsets of topics that do not exist
- * would stay for ever. */
+/* Looks up the topic by name, or by ID from version 10. Returns NULL for an unknown topic, whose
+ * offsets must not be stored. */
 static const struct image_topic *commit_topic(struct groups *all, struct group_call *call,
                                               int32_t topic)
 {
@@ -248,11 +249,11 @@ static const struct image_topic *commit_topic(struct groups *all, struct group_c
     if (all->image != NULL && call->api_version >= 10) {
         return image_topic_by_id(all->image, &request->topics.items[topic].topic_id);
     }
-    return topic_named(all, request->topics.items[topic].name);
+    return find_topic(all, request->topics.items[topic].name);
 }
 
 static void add_entry(struct groups *all, struct commit *commit, const struct image_topic *topic,
-                      const struct offset_commit_request_partition *asked, int64_t keep_ms,
+                      const struct offset_commit_request_partition *asked, int64_t retention_ms,
                       int16_t *error)
 {
     int32_t metadata_size = asked->committed_metadata.size > 0 ? asked->committed_metadata.size : 0;
@@ -274,10 +275,10 @@ static void add_entry(struct groups *all, struct commit *commit, const struct im
     if (metadata_size > 0) {
         memcpy(entry->value.metadata, asked->committed_metadata.data, (size_t)metadata_size);
     }
-    int64_t most_ms = INT64_MAX - entry->value.commit_timestamp_ms;
-    if (keep_ms >= 0) {
+    int64_t max_ms = INT64_MAX - entry->value.commit_timestamp_ms;
+    if (retention_ms >= 0) {
         entry->value.expires_ms =
-            entry->value.commit_timestamp_ms + (keep_ms < most_ms ? keep_ms : most_ms);
+            entry->value.commit_timestamp_ms + (retention_ms < max_ms ? retention_ms : max_ms);
     }
     entry->value.topic_id = topic->id;
 }
@@ -354,10 +355,8 @@ void group_offset_commit(struct groups *all, struct group_call *call)
     mem_free(records);
 }
 
-/* ---- OffsetDelete and expiry ---- */
-
-/* Offsets of a group to be removed, each with its tombstone; perhaps the group's own as the last.
- */
+/* A group's offsets to delete and their tombstones, optionally followed by the group's
+ * tombstone. */
 struct removal {
     struct group_record *records;
     size_t count;
@@ -381,14 +380,14 @@ static void add_offset(struct removal *removal, const struct group *group,
     *MEM_PUSH(removal->offsets, removal->offset_count, removal->offset_capacity) = offset;
 }
 
-/* Forgets the offsets unless the log still has them; `even_so` where they must not be told of again
- * in any case. False when they were refused. */
-static bool remove_all(struct removal *removal, struct group *group, bool even_so,
-                       struct group_removals *removals, int16_t *error)
+/* Writes the tombstones and drops the offsets from memory. If the write is rejected, returns false
+ * and keeps the offsets unless `force` is set. */
+static bool apply_removal(struct removal *removal, struct group *group, bool force,
+                          struct group_removals *removals, int16_t *error)
 {
     bool stored = group_store_removal(group->at, group->id, removal->records, removal->count,
                                       removals, error);
-    for (size_t i = 0; i < removal->offset_count && (stored || even_so); i++) {
+    for (size_t i = 0; i < removal->offset_count && (stored || force); i++) {
         offset_free(group, removal->offsets[i]);
     }
     for (size_t i = 0; i < removal->count; i++) {
@@ -432,9 +431,9 @@ void group_offset_delete(struct groups *all, struct group_call *call)
         arena_array(call->arena, (size_t)topics, sizeof *response->topics.items);
     for (int32_t i = 0; i < topics; i++) {
         struct wire_str topic = request->topics.items[i].name;
-        bool kept = subscriptions_may_have(&subscribed, group, topic.data,
-                                           topic.size > 0 ? (size_t)topic.size : 0);
-        const struct image_topic *known = topic_named(all, topic);
+        bool in_use = subscriptions_may_have(&subscribed, group, topic.data,
+                                             topic.size > 0 ? (size_t)topic.size : 0);
+        const struct image_topic *known = find_topic(all, topic);
         int32_t count = request->topics.items[i].partitions.count;
         count = count > 0 ? count : 0;
         response->topics.items[i].name = topic;
@@ -445,12 +444,12 @@ void group_offset_delete(struct groups *all, struct group_call *call)
             int32_t partition = request->topics.items[i].partitions.items[j].partition_index;
             response->topics.items[i].partitions.items[j].partition_index = partition;
             struct committed_offset *offset =
-                kept ? NULL : offset_find(group, topic.data, (size_t)topic.size, partition);
-            bool is_there = offset != NULL || has_partition(known, partition);
+                in_use ? NULL : offset_find(group, topic.data, (size_t)topic.size, partition);
+            bool exists = offset != NULL || has_partition(known, partition);
             response->topics.items[i].partitions.items[j].error_code =
-                !is_there ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
-                : kept    ? KAFKA_GROUP_SUBSCRIBED_TO_TOPIC
-                          : KAFKA_NONE;
+                !exists  ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
+                : in_use ? KAFKA_GROUP_SUBSCRIBED_TO_TOPIC
+                         : KAFKA_NONE;
             if (offset != NULL && !offset_seen(offset, serial)) {
                 add_offset(&removal, group, offset);
             }
@@ -461,7 +460,7 @@ void group_offset_delete(struct groups *all, struct group_call *call)
     if (removal.count == 0) {
         group_store_settled(at, removals, &response->error_code);
     }
-    remove_all(&removal, group, false, removals, &response->error_code);
+    apply_removal(&removal, group, false, removals, &response->error_code);
     group_removals_end(removals);
 }
 
@@ -471,10 +470,10 @@ static void expire_group(struct group *group)
 {
     struct groups *all = group->at->all;
     int64_t now_ms = env_wall_ms(all->env);
-    int64_t horizon_ms = now_ms - all->config.offsets_retention_ms;
+    int64_t cutoff_ms = now_ms - all->config.offsets_retention_ms;
     bool empty = group->state == GROUP_EMPTY;
     bool had_members = group->protocol_type != NULL;
-    bool rests = !empty || !had_members || group->state_timestamp_ms <= horizon_ms;
+    bool past_retention = !empty || !had_members || group->state_timestamp_ms <= cutoff_ms;
     if (!empty && group->state != GROUP_STABLE) {
         return;
     }
@@ -486,22 +485,24 @@ static void expire_group(struct group *group)
     {
         bool expired = offset->value.expires_ms > 0
                            ? offset->value.expires_ms <= now_ms
-                           : rests && offset->value.commit_timestamp_ms <= horizon_ms;
+                           : past_retention && offset->value.commit_timestamp_ms <= cutoff_ms;
         if (expired && !offset_is_unstable(offset) &&
             !subscriptions_may_have(&subscribed, group, offset->topic, strlen(offset->topic))) {
             add_offset(&removal, group, offset);
         }
     }
     subscriptions_free(&subscribed);
-    bool gone = empty && removal.offset_count == HASH_COUNT(group->offsets) &&
-                list_empty(&group->pending_members);
-    if (gone) {
+    bool delete_group = empty && removal.offset_count == HASH_COUNT(group->offsets) &&
+                        list_empty(&group->pending_members);
+    if (delete_group) {
         group_record_tombstone(group->id, add_record(&removal));
     }
     if (removal.count > 0) {
-        trace_info(env_trace(all->env), "group %s: %zu records expired", group->id, removal.count);
+        trace_info(env_trace(all->env),
+                   "group %s: deleting expired offsets or group metadata (records: %zu)", group->id,
+                   removal.count);
     }
-    if (remove_all(&removal, group, false, NULL, NULL) && gone) {
+    if (apply_removal(&removal, group, false, NULL, NULL) && delete_group) {
         group_free(group);
     }
 }
@@ -523,12 +524,12 @@ void groups_expire(struct groups *all)
     }
 }
 
-static int by_text(const void *a, const void *b)
+static int compare_strings(const void *a, const void *b)
 {
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* `topics` are in order. */
+/* Deletes the group's offsets for `topics`, which must be sorted. */
 static void remove_topics(struct group *group, const char *const *topics, int count)
 {
     struct removal removal = {0};
@@ -537,17 +538,17 @@ static void remove_topics(struct group *group, const char *const *topics, int co
     HASH_ITER(hh, group->offsets, offset, next)
     {
         const char *topic = offset->topic;
-        if (bsearch(&topic, topics, (size_t)count, sizeof *topics, by_text) != NULL) {
+        if (bsearch(&topic, topics, (size_t)count, sizeof *topics, compare_strings) != NULL) {
             add_offset(&removal, group, offset);
         }
     }
-    remove_all(&removal, group, true, NULL, NULL);
+    apply_removal(&removal, group, true, NULL, NULL);
 }
 
 void groups_topics_deleted(struct groups *groups, const char *const *topics, int count)
 {
     const char **sorted = mem_dup(topics, (size_t)count * sizeof *sorted);
-    qsort(sorted, (size_t)count, sizeof *sorted, by_text);
+    qsort(sorted, (size_t)count, sizeof *sorted, compare_strings);
     struct coordinator *at;
     struct coordinator *next_at;
     HASH_ITER(hh, groups->coordinators, at, next_at)
@@ -581,7 +582,7 @@ static void remove_unknown(struct group *group)
             add_offset(&removal, group, offset);
         }
     }
-    remove_all(&removal, group, true, NULL, NULL);
+    apply_removal(&removal, group, true, NULL, NULL);
 }
 
 void group_offsets_loaded(struct coordinator *at)

@@ -1,21 +1,20 @@
-/* OffsetFetch: what a group has committed. One group up to version 7, many from version 8
- * (KIP-709). Member id and epoch (KIP-848) are not asked of a classic group's members, as Kafka has
- * it. An unknown group has committed nothing: offset -1, no error. Nothing is appended, so
- * every answer is at once. */
+/* OffsetFetch, for one group up to version 7 and for several from version 8 (KIP-709). As in Kafka,
+ * the member ID and epoch (KIP-848) are not checked for classic groups, and an unknown group gives
+ * offset -1 without an error. The response is always immediate. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "broker/coordinator/group_internal.h"
 
-/* One topic of one group in any version's shape. */
-struct asked_topic {
+/* A requested topic, in a form that is independent of the API version. */
+struct requested_topic {
     struct wire_str name;
     struct uuid topic_id;
     const int32_t *partitions;
     int32_t count;
 };
 
-struct one_offset {
+struct fetched_offset {
     int32_t partition;
     int64_t offset;
     int32_t leader_epoch;
@@ -25,10 +24,11 @@ struct one_offset {
 
 /* Metadata is returned once per request (`serial`), so that repeating a partition cannot inflate
  * the response. */
-static struct one_offset look_up(struct group *group, const char *topic, int32_t partition,
-                                 bool require_stable, uint64_t serial, struct arena *arena)
+static struct fetched_offset lookup_offset(struct group *group, const char *topic,
+                                           int32_t partition, bool require_stable, uint64_t serial,
+                                           struct arena *arena)
 {
-    struct one_offset found = {partition, -1, -1, wire_str(""), KAFKA_NONE};
+    struct fetched_offset found = {partition, -1, -1, wire_str(""), KAFKA_NONE};
     struct committed_offset *offset =
         group != NULL ? offset_find(group, topic, strlen(topic), partition) : NULL;
     if (offset == NULL) {
@@ -46,7 +46,7 @@ static struct one_offset look_up(struct group *group, const char *topic, int32_t
     return found;
 }
 
-static int by_topic(const void *a, const void *b)
+static int compare_by_topic(const void *a, const void *b)
 {
     const struct committed_offset *const *x = a;
     const struct committed_offset *const *y = b;
@@ -55,12 +55,12 @@ static int by_topic(const void *a, const void *b)
                       : ((*x)->partition > (*y)->partition) - ((*x)->partition < (*y)->partition);
 }
 
-/* Every topic the group has offsets for, each with its partitions, in order. */
-static int32_t all_topics(struct groups *all, struct group *group, struct arena *arena,
-                          struct asked_topic **out)
+/* Lists the topics and partitions for which the group has offsets, in sorted order. */
+static int32_t list_all_topics(struct groups *all, struct group *group, struct arena *arena,
+                               struct requested_topic **out)
 {
     int32_t total = group != NULL ? (int32_t)HASH_COUNT(group->offsets) : 0;
-    struct asked_topic *topics = arena_array(arena, (size_t)total, sizeof *topics);
+    struct requested_topic *topics = arena_array(arena, (size_t)total, sizeof *topics);
     struct committed_offset **sorted =
         arena_array(arena, (size_t)total, sizeof(struct committed_offset *));
     int32_t *partitions = arena_array(arena, (size_t)total, sizeof *partitions);
@@ -75,7 +75,7 @@ static int32_t all_topics(struct groups *all, struct group *group, struct arena 
             sorted[known_count++] = offset;
         }
     }
-    qsort(sorted, (size_t)known_count, sizeof(struct committed_offset *), by_topic);
+    qsort(sorted, (size_t)known_count, sizeof(struct committed_offset *), compare_by_topic);
     for (int32_t i = 0; i < known_count; i++) {
         if (count == 0 || !wire_str_is(topics[count - 1].name, sorted[i]->topic)) {
             const struct image_topic *known =
@@ -92,7 +92,7 @@ static int32_t all_topics(struct groups *all, struct group *group, struct arena 
     return count;
 }
 
-static void fetch_old(struct groups *all, struct group_call *call, uint64_t serial)
+static void fetch_before_v8(struct groups *all, struct group_call *call, uint64_t serial)
 {
     const struct offset_fetch_request *request = call->request;
     struct offset_fetch_response *response = call->response;
@@ -101,10 +101,10 @@ static void fetch_old(struct groups *all, struct group_call *call, uint64_t seri
     struct group *group =
         at != NULL ? group_find(at, request->group_id.data, (size_t)request->group_id.size) : NULL;
     response->error_code = error;
-    struct asked_topic *topics = NULL;
+    struct requested_topic *topics = NULL;
     int32_t count = request->topics.count;
     if (count < 0) {
-        count = all_topics(all, group, call->arena, &topics);
+        count = list_all_topics(all, group, call->arena, &topics);
     } else {
         topics = arena_array(call->arena, (size_t)count, sizeof *topics);
         for (int32_t i = 0; i < count; i++) {
@@ -114,7 +114,7 @@ static void fetch_old(struct groups *all, struct group_call *call, uint64_t seri
         }
     }
     if (error != KAFKA_NONE && call->api_version >= 2) {
-        count = 0; /* said once, at the top */
+        count = 0; /* From version 2, a group error is reported only at the top level. */
     }
     response->topics.count = count;
     response->topics.items =
@@ -127,8 +127,8 @@ static void fetch_old(struct groups *all, struct group_call *call, uint64_t seri
         topic->partitions.items = arena_array(call->arena, (size_t)topic->partitions.count,
                                               sizeof *topic->partitions.items);
         for (int32_t j = 0; j < topic->partitions.count; j++) {
-            struct one_offset found = look_up(group, name, topics[i].partitions[j],
-                                              request->require_stable, serial, call->arena);
+            struct fetched_offset found = lookup_offset(
+                group, name, topics[i].partitions[j], request->require_stable, serial, call->arena);
             topic->partitions.items[j].partition_index = found.partition;
             topic->partitions.items[j].committed_offset = found.offset;
             topic->partitions.items[j].committed_leader_epoch = found.leader_epoch;
@@ -138,16 +138,16 @@ static void fetch_old(struct groups *all, struct group_call *call, uint64_t seri
     }
 }
 
-/* The topics asked of one group, names and ids both filled where known. */
-static int32_t asked_of_group(struct groups *all, struct group_call *call, int32_t index,
-                              struct group *group, struct asked_topic **out)
+/* Lists the topics requested for one group, resolving topic IDs to names. */
+static int32_t list_requested_topics(struct groups *all, struct group_call *call, int32_t index,
+                                     struct group *group, struct requested_topic **out)
 {
     const struct offset_fetch_request *request = call->request;
     __typeof__(&request->groups.items[0]) asked = &request->groups.items[index];
     if (asked->topics.count < 0) {
-        return all_topics(all, group, call->arena, out);
+        return list_all_topics(all, group, call->arena, out);
     }
-    struct asked_topic *topics =
+    struct requested_topic *topics =
         arena_array(call->arena, (size_t)asked->topics.count, sizeof *topics);
     for (int32_t i = 0; i < asked->topics.count; i++) {
         topics[i].name = asked->topics.items[i].name;
@@ -180,8 +180,9 @@ static void fetch_one_group(struct groups *all, struct group_call *call, uint64_
     }
     out->group_id = asked->group_id;
     out->error_code = error;
-    struct asked_topic *topics = NULL;
-    int32_t count = error == KAFKA_NONE ? asked_of_group(all, call, index, group, &topics) : 0;
+    struct requested_topic *topics = NULL;
+    int32_t count =
+        error == KAFKA_NONE ? list_requested_topics(all, call, index, group, &topics) : 0;
     out->topics.count = count;
     out->topics.items = arena_array(call->arena, (size_t)count, sizeof *out->topics.items);
     for (int32_t i = 0; i < count; i++) {
@@ -193,11 +194,11 @@ static void fetch_one_group(struct groups *all, struct group_call *call, uint64_
         topic->partitions.items = arena_array(call->arena, (size_t)topic->partitions.count,
                                               sizeof *topic->partitions.items);
         for (int32_t j = 0; j < topic->partitions.count; j++) {
-            struct one_offset found = {topics[i].partitions[j], -1, -1, wire_str(""),
-                                       KAFKA_UNKNOWN_TOPIC_ID};
+            struct fetched_offset found = {topics[i].partitions[j], -1, -1, wire_str(""),
+                                           KAFKA_UNKNOWN_TOPIC_ID};
             if (name != NULL) {
-                found = look_up(group, name, topics[i].partitions[j], request->require_stable,
-                                serial, call->arena);
+                found = lookup_offset(group, name, topics[i].partitions[j], request->require_stable,
+                                      serial, call->arena);
             }
             topic->partitions.items[j].partition_index = found.partition;
             topic->partitions.items[j].committed_offset = found.offset;
@@ -215,7 +216,7 @@ void group_offset_fetch(struct groups *all, struct group_call *call)
     wire_defaults(&wire_offset_fetch_response, response);
     uint64_t serial = ++all->last_serial;
     if (call->api_version < 8) {
-        fetch_old(all, call, serial);
+        fetch_before_v8(all, call, serial);
     } else {
         int32_t count = request->groups.count > 0 ? request->groups.count : 0;
         response->groups.count = count;

@@ -1,6 +1,5 @@
-/* The records of __consumer_offsets, as Kafka's group coordinator writes and reads them: the key
- * begins with its kind (1 an offset, 2 a group's metadata), the value with its version; a null
- * value is a tombstone. */
+/* Encodes and replays __consumer_offsets records in Kafka's format. A key starts with its int16
+ * record type and a value with its int16 version. A null value is a tombstone. */
 #include <string.h>
 
 #include "broker/coordinator/group_internal.h"
@@ -8,11 +7,11 @@
 #include "common/base/mem.h"
 
 enum {
-    KIND_OFFSET_OLD = 0, /* version 0 of the key, written before Kafka 0.9: same shape */
+    KIND_OFFSET_OLD = 0, /* Written before Kafka 0.9, with the same key layout. */
     KIND_OFFSET = 1,
     KIND_GROUP = 2,
-    EXPIRING_OFFSET_VERSION = 1, /* the only one that says when */
-    OFFSET_VALUE_VERSION = 4, /* the first with the topic's id; Apache Kafka reads it since 3.5 */
+    EXPIRING_OFFSET_VERSION = 1, /* The only version with an expiry timestamp. */
+    OFFSET_VALUE_VERSION = 4,    /* Adds the topic ID; Kafka can read it since 3.5. */
     GROUP_VALUE_VERSION = 3
 };
 
@@ -111,8 +110,6 @@ void group_record_offset_tombstone(const char *group_id, const char *topic, int3
     put_offset_key(&out->key, group_id, topic, partition);
 }
 
-/* ---- reading ---- */
-
 static bool get_value(struct wire_in *in, const struct wire_message *message, void *body,
                       struct arena *arena)
 {
@@ -134,11 +131,11 @@ static bool apply_offset(struct coordinator *at, int64_t txn_producer_id, struct
     }
     if (value == NULL) {
         struct group *group = group_find(at, k.group.data, (size_t)k.group.size);
-        struct committed_offset *gone =
+        struct committed_offset *deleted =
             group != NULL ? offset_find(group, k.topic.data, (size_t)k.topic.size, k.partition)
                           : NULL;
-        if (gone != NULL) {
-            offset_free(group, gone);
+        if (deleted != NULL) {
+            offset_free(group, deleted);
         }
         return true;
     }
@@ -269,7 +266,7 @@ bool group_record_apply(struct coordinator *at, int64_t txn_producer_id, const u
     struct wire_in v = wire_in_of(value, value_size > 0 ? (size_t)value_size : 0);
     struct wire_in *v_or_null = value_size >= 0 ? &v : NULL;
     int16_t kind = wire_get_i16(&k);
-    bool ok = true; /* consumer, share and streams group records are skipped */
+    bool ok = true; /* Consumer, share and streams group records are skipped. */
     if (kind == KIND_OFFSET || kind == KIND_OFFSET_OLD) {
         ok = apply_offset(at, txn_producer_id, &k, v_or_null, &arena);
     } else if (kind == KIND_GROUP) {

@@ -1,22 +1,23 @@
-/* Which topics a group's members subscribe to. Offsets of all others may be deleted, and expire.
+/* Finds the topics that a group subscribes to. Only offsets of other topics can expire or be
+ * deleted.
  *
- * Subscriptions of the "consumer" protocol begin with int16 version, then the array of topic names.
- * Members mostly subscribe to the same: an array like the one before it is not read again. */
+ * A "consumer" subscription starts with an int16 version and an array of topic names. Members
+ * usually have the same subscription, so one that equals the previous one is not parsed again. */
 #include <string.h>
 
 #include "broker/coordinator/group_internal.h"
 #include "common/base/mem.h"
 
 struct subscribed_topic {
-    UT_hash_handle hh; /* the name is in the member's metadata */
+    UT_hash_handle hh; /* The key points into the member's metadata. */
 };
 
-/* False when it is no subscription. */
-static bool add_topics(struct subscriptions *all, const struct member_protocol *protocol)
+/* Returns false if the metadata is not a valid subscription. */
+static bool add_topics(struct subscriptions *set, const struct member_protocol *protocol)
 {
     size_t size = (size_t)protocol->metadata_size;
-    if (all->last != NULL && size >= all->last_size &&
-        memcmp(protocol->metadata, all->last, all->last_size) == 0) {
+    if (set->last != NULL && size >= set->last_size &&
+        memcmp(protocol->metadata, set->last, set->last_size) == 0) {
         return true;
     }
     struct wire_in in = wire_in_of(protocol->metadata, size);
@@ -29,18 +30,18 @@ static bool add_topics(struct subscriptions *all, const struct member_protocol *
             return false;
         }
         struct subscribed_topic *topic = NULL;
-        HASH_FIND(hh, all->topics, name, (size_t)length, topic);
+        HASH_FIND(hh, set->topics, name, (size_t)length, topic);
         if (topic == NULL) {
-            topic = arena_alloc(&all->arena, sizeof *topic);
-            HASH_ADD_KEYPTR(hh, all->topics, name, (size_t)length, topic);
+            topic = arena_alloc(&set->arena, sizeof *topic);
+            HASH_ADD_KEYPTR(hh, set->topics, name, (size_t)length, topic);
         }
     }
-    all->last = protocol->metadata;
-    all->last_size = size - wire_in_left(&in);
+    set->last = protocol->metadata;
+    set->last_size = size - wire_in_left(&in);
     return in.error == ERR_NONE;
 }
 
-static bool read_all(struct subscriptions *all, const struct group *group)
+static bool read_all(struct subscriptions *set, const struct group *group)
 {
     if (group->member_count == 0) {
         return true;
@@ -52,27 +53,27 @@ static bool read_all(struct subscriptions *all, const struct group *group)
     LIST_FOREACH(node, &group->members) {
         const struct member *member = CONTAINER_OF(node, struct member, node);
         const struct member_protocol *protocol = member_protocol(member, group->protocol_name);
-        if (protocol == NULL || !add_topics(all, protocol)) {
+        if (protocol == NULL || !add_topics(set, protocol)) {
             return false;
         }
     }
     return true;
 }
 
-bool subscriptions_may_have(struct subscriptions *all, const struct group *group, const char *topic,
+bool subscriptions_may_have(struct subscriptions *set, const struct group *group, const char *topic,
                             size_t size)
 {
-    if (!all->read) {
-        all->read = true;
-        all->known = read_all(all, group);
+    if (!set->read) {
+        set->read = true;
+        set->known = read_all(set, group);
     }
     struct subscribed_topic *found = NULL;
-    HASH_FIND(hh, all->topics, topic, (unsigned)size, found);
-    return found != NULL || !all->known;
+    HASH_FIND(hh, set->topics, topic, (unsigned)size, found);
+    return found != NULL || !set->known;
 }
 
-void subscriptions_free(struct subscriptions *all)
+void subscriptions_free(struct subscriptions *set)
 {
-    HASH_CLEAR(hh, all->topics);
-    arena_free(&all->arena);
+    HASH_CLEAR(hh, set->topics);
+    arena_free(&set->arena);
 }

@@ -9,7 +9,7 @@
 #include "broker/coordinator/group_internal.h"
 #include "common/base/mem.h"
 
-/* Exists while it has at least one commit. */
+/* A producer's open transaction. It is freed with its last commit. */
 struct open_txn {
     int64_t producer_id;
     struct list commits; /* txn_commit.txn_node, in log order */

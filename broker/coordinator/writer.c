@@ -1,9 +1,8 @@
-/* Records on their way into the coordinator's partition, and what happens when they are there.
+/* Writes coordinator records to __consumer_offsets. Each write is one batch with acks=all.
  *
- * One call is one batch, appended with acks=all. Failure modes: the append is refused or fails (the
- * caller's `done` gets Kafka's code), the high watermark does not come in time (REQUEST_TIMED_OUT;
- * the record may still survive, and a later load would show it), leadership goes (`done` with what
- * the coordinator is told). */
+ * Failure modes: `done` receives a Kafka error code if the append fails, leadership is lost or
+ * offsets.commit.timeout.ms expires. After a timeout the record may still be committed, and the
+ * next load would then apply it. */
 #include "broker/coordinator/group_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -11,7 +10,7 @@
 
 enum { STORE_BATCH_BYTES = 256 << 10 };
 
-static void write_end(struct group_write *write, int16_t error)
+static void complete_write(struct group_write *write, int16_t error)
 {
     env_timer_cancel(write->at->all->env, &write->timeout);
     list_remove(&write->node);
@@ -25,17 +24,18 @@ static void write_end(struct group_write *write, int16_t error)
 
 static void on_appended(struct replica_append *append)
 {
-    write_end(CONTAINER_OF(append, struct group_write, append), append->error);
+    complete_write(CONTAINER_OF(append, struct group_write, append), append->error);
 }
 
 static void on_timeout(struct env_timer *timer)
 {
     struct group_write *write = CONTAINER_OF(timer, struct group_write, timeout);
     replica_append_cancel(&write->append);
-    write_end(write, KAFKA_REQUEST_TIMED_OUT);
+    complete_write(write, KAFKA_REQUEST_TIMED_OUT);
 }
 
-static struct buf *build(struct coordinator *at, const struct group_record *records, int count)
+static struct buf *build_batch(struct coordinator *at, const struct group_record *records,
+                               int count)
 {
     struct batch_builder builder;
     batch_builder_init(&builder);
@@ -49,7 +49,7 @@ static struct buf *build(struct coordinator *at, const struct group_record *reco
     }
     struct bytes bytes = {0};
     enum err error = batch_build(&builder, &bytes, NULL);
-    ASSERT(error == ERR_NONE); /* no codec: nothing to fail */
+    ASSERT(error == ERR_NONE); /* Building an uncompressed batch cannot fail. */
     struct buf *buf = buf_copy(bytes.data, bytes.size);
     bytes_free(&bytes);
     batch_builder_free(&builder);
@@ -62,10 +62,10 @@ static bool append_all(struct group_write *write, const struct group_record *rec
     if (count == 0) {
         return replica_append_nothing(replica, &write->append);
     }
-    struct buf *buf = build(write->at, records, count);
-    bool answered = replica_append(replica, buf, 0, buf->size, -1, &write->append);
+    struct buf *buf = build_batch(write->at, records, count);
+    bool completed = replica_append(replica, buf, 0, buf->size, -1, &write->append);
     buf_unref(buf);
-    return answered;
+    return completed;
 }
 
 bool group_store(struct coordinator *at, const char *group_id, struct group_record *records,
@@ -85,15 +85,15 @@ bool group_store(struct coordinator *at, const char *group_id, struct group_reco
     list_push(&at->writes, &write->node);
     if (append_all(write, records, count)) {
         write->refused = true;
-        write_end(write, write->append.error);
+        complete_write(write, write->append.error);
         return false;
     }
     env_timer_after(at->all->env, &write->timeout, at->all->config.commit_timeout_ms);
     return true;
 }
 
-/* How many of the first records fit into one batch; at least 1. */
-static int fit(const struct group_record *records, size_t count)
+/* Returns how many of the leading records go into one batch; at least 1. */
+static int batch_record_count(const struct group_record *records, size_t count)
 {
     size_t bytes = 0;
     int n = 0;
@@ -104,15 +104,13 @@ static int fit(const struct group_record *records, size_t count)
     return n;
 }
 
-/* ---- removals, and who waits for them ---- */
-
 struct group_removals {
-    struct group_call *call; /* NULL when the client went away */
+    struct group_call *call; /* NULL once the client has disconnected. */
     int waiting;
 };
 
 struct removal_batch {
-    struct group_removals *removals; /* NULL: nobody waits */
+    struct group_removals *removals; /* NULL if no request waits for the batch. */
     int16_t *error;
 };
 
@@ -139,8 +137,9 @@ static void on_removed(struct group_write *write, int16_t error)
 {
     const struct removal_batch *batch = write->extra;
     if (error != KAFKA_NONE) {
-        trace_warn(env_trace(write->at->all->env), "group %s: not removed from the log: %s",
-                   write->group_id, kafka_error_name(error));
+        trace_warn(env_trace(write->at->all->env),
+                   "group %s: cannot commit tombstones to __consumer_offsets: %s", write->group_id,
+                   kafka_error_name(error));
     }
     if (batch->removals == NULL) {
         return;
@@ -161,7 +160,7 @@ bool group_store_removal(struct coordinator *at, const char *group_id, struct gr
         if (removals != NULL) {
             removals->waiting++;
         }
-        int n = fit(&records[i], count - i);
+        int n = batch_record_count(&records[i], count - i);
         if (!group_store(at, group_id, &records[i], n, on_removed, NULL, batch, mem_free)) {
             return false;
         }
@@ -204,6 +203,6 @@ void group_store_abandon(struct coordinator *at, int16_t error)
     while (!list_empty(&at->writes)) {
         struct group_write *write = CONTAINER_OF(at->writes.next, struct group_write, node);
         replica_append_cancel(&write->append);
-        write_end(write, error);
+        complete_write(write, error);
     }
 }

@@ -44,7 +44,7 @@ static void on_done(struct group_call *call)
     struct ask *a = call->ctx;
     assert_false(a->done);
     a->done = true;
-    /* What is answered must be sayable at that version. */
+    /* Every response must be encodable at the request's version. */
     struct wire_out out = {0};
     assert_int_equal(
         wire_encode(wire_api_of(call->api_key)->response, call->api_version, call->response, &out),

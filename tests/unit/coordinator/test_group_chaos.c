@@ -1,7 +1,8 @@
-/* Members that come, go and vanish at random, commits and deletions, while the coordinator moves,
- * its log refuses or delays what it is given and topics are made anew; held against a model.
+/* A randomized test of the coordinator against a model. Members join, leave, crash, commit and
+ * delete offsets while the coordinator moves, writes are rejected or delayed, and topics are
+ * recreated.
  *
- *   test_group_chaos [FIRST_SEED SEEDS]   by hand; a seed that fails is the last one named */
+ * Usage: test_group_chaos [FIRST_SEED SEEDS]. A failing seed is the last one printed. */
 #include <stdlib.h>
 
 #include "common/base/mem.h"
@@ -15,31 +16,31 @@ enum {
     WRITES_MAX = 500,
     PLANS_MAX = 4000,
     STEPS = 250,
-    CALM_STEPS = 6000,
+    RECOVERY_STEPS = 6000,
     NOBODY = -1
 };
 
 static const char *const group_names[GROUPS] = {"a", "b"};
 static const char *const topic_names[TOPICS] = {"t", "u"};
 
-enum place { OUT, JOINING, JOINED, SYNCING, MEMBER };
+enum phase { OUT, JOINING, JOINED, SYNCING, MEMBER };
 
-/* As a consumer behaves; the first ones are static members. */
+/* A simulated consumer. The first half of the clients are static members. */
 struct client {
     const char *group;
-    char instance[16]; /* "" dynamic */
+    char instance[16]; /* Empty for a dynamic member. */
     char id[200];
-    char plan[2000]; /* of the leader */
+    char plan[2000]; /* The assignment to send if this client is the group leader. */
     int32_t generation;
-    enum place place;
-    struct ask *ask;
+    enum phase phase;
+    struct ask *request;
 };
 
-/* A commit or deletion of a key's offset, in the order in which the log has them. */
+/* A commit or deletion of one group's offset for one topic. Writes are kept in log order. */
 struct write {
-    int64_t value; /* -1 deleted */
-    struct ask *ask;
-    bool known; /* has been acknowledged */
+    int64_t value; /* -1 for a deletion. */
+    struct ask *request;
+    bool acknowledged;
 };
 
 struct chaos {
@@ -49,14 +50,14 @@ struct chaos {
     struct write writes[KEYS][WRITES_MAX];
     int write_count[KEYS];
     int64_t last_value;
-    int owners[PLANS_MAX]; /* who has been given that part; -1 nobody */
+    int owners[PLANS_MAX]; /* The client that received each assignment, or -1. */
     int plans;
-    bool away;
-    bool refusing;
-    bool slow; /* broker 2 lags behind */
+    bool moved_away;
+    bool rejecting;
+    bool slow; /* The follower, broker 2, has stopped fetching. */
 };
 
-static int draw(struct chaos *c, int below)
+static int random_below(struct chaos *c, int below)
 {
     c->random ^= c->random << 13;
     c->random ^= c->random >> 7;
@@ -64,15 +65,13 @@ static int draw(struct chaos *c, int below)
     return (int)((c->random >> 11) % (uint64_t)below);
 }
 
-/* ---- the coordinator's log ---- */
-
 static const int32_t alone[] = {WORLD_BROKER};
 static const int32_t both[] = {WORLD_BROKER, 2};
 
 static void second_has_all(struct chaos *c)
 {
     struct replica *replica = world_replica(c->w, house_topic(c->w, "__consumer_offsets"), 0);
-    if (c->away || c->refusing || replica_log(replica) == NULL) {
+    if (c->moved_away || c->rejecting || replica_log(replica) == NULL) {
         return;
     }
     struct replica_fetch fetch = {.replica_id = 2,
@@ -84,62 +83,60 @@ static void second_has_all(struct chaos *c)
     replica_follower_fetch(replica, &fetch);
 }
 
-static void refuse(struct chaos *c, bool refusing)
+static void set_rejecting_writes(struct chaos *c, bool rejecting)
 {
     struct record_list list = {0};
-    if (refusing == c->refusing) {
+    if (rejecting == c->rejecting) {
         return;
     }
-    c->refusing = refusing;
-    c->w->min_isr = refusing ? 2 : 1;
+    c->rejecting = rejecting;
+    c->w->min_isr = rejecting ? 2 : 1;
     replicas_reconfigure(c->w->replicas);
-    put_isr(&list, house_topic(c->w, "__consumer_offsets"), 0, refusing ? alone : both,
-            refusing ? 1 : 2);
+    put_isr(&list, house_topic(c->w, "__consumer_offsets"), 0, rejecting ? alone : both,
+            rejecting ? 1 : 2);
     world_apply(c->w, &list);
 }
 
-static void move(struct chaos *c, int32_t leader)
+static void move_coordinator(struct chaos *c, int32_t leader)
 {
     struct record_list list = {0};
-    refuse(c, false);
+    set_rejecting_writes(c, false);
     put_leader(&list, house_topic(c->w, "__consumer_offsets"), 0, leader);
     world_apply(c->w, &list);
-    c->away = leader != WORLD_BROKER;
+    c->moved_away = leader != WORLD_BROKER;
 }
 
-/* ---- committed offsets ---- */
-
-static struct write *add_write(struct chaos *c, int key, int64_t value, struct ask *ask)
+static struct write *add_write(struct chaos *c, int key, int64_t value, struct ask *request)
 {
     assert_true(c->write_count[key] < WRITES_MAX);
     struct write *write = &c->writes[key][c->write_count[key]++];
-    *write = (struct write){.value = value, .ask = ask, .known = ask == NULL};
+    *write = (struct write){.value = value, .request = request, .acknowledged = request == NULL};
     return write;
 }
 
-static void look_at_writes(struct chaos *c, bool give_up)
+static void collect_write_results(struct chaos *c, bool require_done)
 {
     for (int key = 0; key < KEYS; key++) {
         for (int i = 0; i < c->write_count[key]; i++) {
             struct write *write = &c->writes[key][i];
-            if (write->ask == NULL || !(write->ask->done || give_up)) {
+            if (write->request == NULL || !(write->request->done || require_done)) {
                 continue;
             }
-            assert_true(write->ask->done);
-            int16_t api = write->ask->call.api_key;
-            int16_t error = api == WIRE_OFFSET_COMMIT   ? commit_error_of(write->ask)
-                            : api == WIRE_OFFSET_DELETE ? offset_deleted(write->ask)
-                                                        : group_deleted(write->ask);
-            write->ask = NULL;
-            write->known = error == KAFKA_NONE;
+            assert_true(write->request->done);
+            int16_t api = write->request->call.api_key;
+            int16_t error = api == WIRE_OFFSET_COMMIT   ? commit_error_of(write->request)
+                            : api == WIRE_OFFSET_DELETE ? offset_deleted(write->request)
+                                                        : group_deleted(write->request);
+            write->request = NULL;
+            write->acknowledged = error == KAFKA_NONE;
         }
     }
 }
 
-/* What is fetched is the last that was acknowledged, or something later. */
+/* Checks that each fetched offset comes from the last acknowledged write or a later one. */
 static void check_offsets(struct chaos *c)
 {
-    look_at_writes(c, false);
+    collect_write_results(c, false);
     for (int key = 0; key < KEYS; key++) {
         int16_t error = 0;
         int64_t value =
@@ -147,57 +144,58 @@ static void check_offsets(struct chaos *c)
         bool found = error != KAFKA_NONE;
         for (int i = c->write_count[key] - 1; i >= 0 && !found; i--) {
             found = c->writes[key][i].value == value;
-            if (c->writes[key][i].known) {
+            if (c->writes[key][i].acknowledged) {
                 break;
             }
         }
         for (int i = 0; i < c->write_count[key] && !found; i++) {
             const struct write *write = &c->writes[key][i];
             print_message("%lld%s ", (long long)write->value,
-                          write->known         ? ""
-                          : write->ask != NULL ? "..."
-                                               : "?");
+                          write->acknowledged      ? ""
+                          : write->request != NULL ? "..."
+                                                   : "?");
         }
         if (!found) {
-            fail_msg("%s of group %s: %lld was fetched", topic_names[key % TOPICS],
-                     group_names[key / TOPICS], (long long)value);
+            fail_msg("topic %s, group %s: fetched offset %lld is stale or was never committed",
+                     topic_names[key % TOPICS], group_names[key / TOPICS], (long long)value);
         }
     }
 }
 
 static void commit_some(struct chaos *c, const struct client *client)
 {
-    int topic = draw(c, TOPICS);
-    int group = draw(c, GROUPS);
+    int topic = random_below(c, TOPICS);
+    int group = random_below(c, GROUPS);
     const char *id = "";
     int32_t generation = NOBODY;
-    if (client->place == MEMBER) {
+    if (client->phase == MEMBER) {
         group = client->group == group_names[0] ? 0 : 1;
         id = client->id;
         generation = client->generation;
     }
     int64_t value = ++c->last_value;
-    struct ask *ask = commit(c->w, group_names[group], id, generation, topic_names[topic], value);
-    add_write(c, group * TOPICS + topic, value, ask);
+    struct ask *request =
+        commit(c->w, group_names[group], id, generation, topic_names[topic], value);
+    add_write(c, group * TOPICS + topic, value, request);
 }
 
 static void delete_some(struct chaos *c)
 {
-    int key = draw(c, KEYS);
+    int key = random_below(c, KEYS);
     const char *group = group_names[key / TOPICS];
     const char *topic = topic_names[key % TOPICS];
-    if (draw(c, 3) > 0) {
+    if (random_below(c, 3) > 0) {
         add_write(c, key, -1, delete_offset(c->w, group, topic));
         return;
     }
-    for (int i = 0; i < TOPICS; i++) { /* the second finds nothing, or what the first left */
+    for (int i = 0; i < TOPICS; i++) { /* The model needs one request for each topic. */
         add_write(c, key / TOPICS * TOPICS + i, -1, delete_group(c->w, group));
     }
 }
 
-static void make_topic_anew(struct chaos *c)
+static void recreate_topic(struct chaos *c)
 {
-    int topic = draw(c, TOPICS);
+    int topic = random_below(c, TOPICS);
     struct record_list list = {0};
     put_remove(&list, house_topic(c->w, topic_names[topic]));
     world_apply(c->w, &list);
@@ -207,15 +205,13 @@ static void make_topic_anew(struct chaos *c)
     world_topic(c->w, topic_names[topic], 1, alone, 1);
 }
 
-/* ---- members ---- */
-
-static void forget(struct client *client)
+static void disconnect(struct client *client)
 {
-    if (client->ask != NULL) {
-        ask_free(client->ask);
-        client->ask = NULL;
+    if (client->request != NULL) {
+        ask_free(client->request);
+        client->request = NULL;
     }
-    client->place = OUT;
+    client->phase = OUT;
 }
 
 static void on_error(struct client *client, int16_t error)
@@ -232,12 +228,12 @@ static void on_error(struct client *client, int16_t error)
     case KAFKA_MEMBER_ID_REQUIRED:
         break;
     default:
-        fail_msg("a member is told error %d", error);
+        fail_msg("a member received unexpected error code %d", error);
     }
-    client->place = OUT;
+    client->phase = OUT;
 }
 
-/* Every member of the generation is given a part of its own. */
+/* Gives every member of the generation a unique assignment. */
 static void make_plan(struct chaos *c, struct client *client,
                       const struct join_group_response *response)
 {
@@ -254,8 +250,8 @@ static void make_plan(struct chaos *c, struct client *client,
 
 static void on_joined(struct chaos *c, struct client *client)
 {
-    const struct join_group_response *response = client->ask->call.response;
-    client->place = JOINED;
+    const struct join_group_response *response = client->request->call.response;
+    client->phase = JOINED;
     if (response->error_code != KAFKA_NONE) {
         on_error(client, response->error_code);
     }
@@ -269,12 +265,12 @@ static void on_joined(struct chaos *c, struct client *client)
 
 static void on_synced(struct chaos *c, struct client *client)
 {
-    const struct sync_group_response *response = client->ask->call.response;
+    const struct sync_group_response *response = client->request->call.response;
     if (response->error_code != KAFKA_NONE) {
         on_error(client, response->error_code);
         return;
     }
-    client->place = MEMBER;
+    client->phase = MEMBER;
     char part[20];
     snprintf(part, sizeof part, "%.*s", response->assignment.size,
              (const char *)response->assignment.data);
@@ -286,29 +282,30 @@ static void on_synced(struct chaos *c, struct client *client)
     }
 }
 
-/* The client's next move. */
-static void act(struct chaos *c, struct client *client)
+/* Advances the client's state machine by one step. */
+static void step_client(struct chaos *c, struct client *client)
 {
     bool is_static = client->instance[0] != '\0';
-    if (client->ask != NULL) {
-        if (client->ask->done) {
-            client->place == JOINING ? on_joined(c, client) : on_synced(c, client);
-            ask_free(client->ask);
-            client->ask = NULL;
+    if (client->request != NULL) {
+        if (client->request->done) {
+            client->phase == JOINING ? on_joined(c, client) : on_synced(c, client);
+            ask_free(client->request);
+            client->request = NULL;
         }
-    } else if (client->place == OUT) {
-        client->place = JOINING;
-        client->ask =
-            join(c->w, (struct member_spec){
-                           .group = client->group,
-                           .member = client->id,
-                           .instance = is_static ? client->instance : NULL,
-                           .session_ms = 6000 + draw(c, 4000),
-                           .rebalance_ms = 500 + draw(c, 20000),
-                           .version = (int16_t)(is_static ? 5 + draw(c, 5) : 3 + draw(c, 7))});
-    } else if (client->place == JOINED) {
-        client->place = SYNCING;
-        client->ask = sync_group(c->w, client->group, client->id, client->generation, client->plan);
+    } else if (client->phase == OUT) {
+        client->phase = JOINING;
+        client->request = join(
+            c->w, (struct member_spec){.group = client->group,
+                                       .member = client->id,
+                                       .instance = is_static ? client->instance : NULL,
+                                       .session_ms = 6000 + random_below(c, 4000),
+                                       .rebalance_ms = 500 + random_below(c, 20000),
+                                       .version = (int16_t)(is_static ? 5 + random_below(c, 5)
+                                                                      : 3 + random_below(c, 7))});
+    } else if (client->phase == JOINED) {
+        client->phase = SYNCING;
+        client->request =
+            sync_group(c->w, client->group, client->id, client->generation, client->plan);
     } else {
         int16_t error = heartbeat(c->w, client->group, client->id, client->generation);
         if (error != KAFKA_NONE) {
@@ -317,35 +314,35 @@ static void act(struct chaos *c, struct client *client)
     }
 }
 
-static void disturb(struct chaos *c)
+static void inject_event(struct chaos *c)
 {
-    struct client *client = &c->clients[draw(c, CLIENTS)];
-    switch (draw(c, 16)) {
+    struct client *client = &c->clients[random_below(c, CLIENTS)];
+    switch (random_below(c, 16)) {
     case 0:
-        move(c, c->away ? WORLD_BROKER : 2);
+        move_coordinator(c, c->moved_away ? WORLD_BROKER : 2);
         break;
     case 1:
-        if (!c->away) {
-            refuse(c, !c->refusing);
+        if (!c->moved_away) {
+            set_rejecting_writes(c, !c->rejecting);
         }
         break;
     case 2:
         c->slow = !c->slow;
         break;
     case 3:
-        make_topic_anew(c);
+        recreate_topic(c);
         break;
     case 4:
-        forget(client); /* its connection broke */
+        disconnect(client); /* The client's connection breaks. */
         break;
     case 5:
-        forget(client); /* it died, and another begins */
+        disconnect(client); /* The client restarts and loses its member ID. */
         client->id[0] = '\0';
         break;
     case 6:
-        if (client->place == MEMBER) {
+        if (client->phase == MEMBER) {
             leave(c->w, client->group, client->id);
-            forget(client);
+            disconnect(client);
         }
         break;
     case 7:
@@ -353,7 +350,7 @@ static void disturb(struct chaos *c)
         delete_some(c);
         break;
     case 9:
-        world_run(c->w, draw(c, 12000)); /* sessions end */
+        world_run(c->w, random_below(c, 12000)); /* Long enough for some sessions to expire. */
         break;
     default:
         commit_some(c, client);
@@ -363,20 +360,20 @@ static void disturb(struct chaos *c)
 static void step(struct chaos *c)
 {
     for (int i = 0; i < CLIENTS; i++) {
-        act(c, &c->clients[i]);
+        step_client(c, &c->clients[i]);
     }
-    world_run(c->w, 1 + draw(c, 300));
+    world_run(c->w, 1 + random_below(c, 300));
     if (!c->slow) {
         second_has_all(c);
     }
     check_offsets(c);
 }
 
-/* All are members of their group's one generation. */
-static bool is_calm(const struct chaos *c)
+/* Returns true if all clients of each group are members of the same generation. */
+static bool is_stable(const struct chaos *c)
 {
     for (int i = 0; i < CLIENTS; i++) {
-        if (c->clients[i].place != MEMBER ||
+        if (c->clients[i].phase != MEMBER ||
             c->clients[i].generation != c->clients[i % GROUPS].generation) {
             return false;
         }
@@ -389,7 +386,7 @@ static void run_seed(uint64_t seed)
     struct chaos *c = mem_zalloc(sizeof *c);
     struct groups_config config = quick_config();
     c->random = seed * 0x9E3779B97F4A7C15U + 1;
-    config.initial_rebalance_delay_ms = draw(c, 2) * 1000;
+    config.initial_rebalance_delay_ms = random_below(c, 2) * 1000;
     c->w = world_new(seed);
     c->w->groups = groups_new(c->w->env, &config);
     memset(c->owners, -1, sizeof c->owners);
@@ -407,19 +404,19 @@ static void run_seed(uint64_t seed)
         }
     }
     for (int i = 0; i < STEPS; i++) {
-        disturb(c);
+        inject_event(c);
         step(c);
     }
-    move(c, WORLD_BROKER);
+    move_coordinator(c, WORLD_BROKER);
     c->slow = false;
     int steps = 0;
-    while (!is_calm(c) && steps++ < CALM_STEPS) {
+    while (!is_stable(c) && steps++ < RECOVERY_STEPS) {
         step(c);
     }
-    assert_true(is_calm(c));
-    look_at_writes(c, true);
+    assert_true(is_stable(c));
+    collect_write_results(c, true);
     for (int i = 0; i < CLIENTS; i++) {
-        forget(&c->clients[i]);
+        disconnect(&c->clients[i]);
     }
     world_free(c->w);
     mem_free(c);

@@ -1,4 +1,4 @@
-/* How long committed offsets are kept (KIP-211). */
+/* Expiry of committed offsets (KIP-211). */
 #include "broker/coordinator/group_internal.h"
 #include "tests/unit/coordinator/requests.h"
 
@@ -21,7 +21,7 @@ static void test_expiry(void **state)
     snprintf(id, sizeof id, "%s", member_of(w, (struct member_spec){.group = "busy"}));
     assert_int_equal(commit_error_of(commit(w, "busy", id, 1, "t", 5)), 0);
     assert_int_equal(commit_error_of(commit(w, "idle", "", NOBODY, "t", 6)), 0);
-    for (int i = 0; i < 16; i++) { /* 80 s: past the minute, and past a look after it */
+    for (int i = 0; i < 16; i++) { /* 80 s covers the retention and one more expiry check. */
         assert_int_equal(heartbeat(w, "busy", id, 1), 0);
         if (i < 12) {
             assert_int_equal(fetch_offset(w, "idle", "t", true, &error), 6);
@@ -33,7 +33,8 @@ static void test_expiry(void **state)
     assert_int_equal(fetch_offset(w, "busy", "t", true, &error), 5);
     leave(w, "busy", id);
     world_run(w, 30000);
-    assert_int_equal(fetch_offset(w, "busy", "t", true, &error), 5); /* counted from its leaving */
+    /* Retention counts from the time when the group became empty. */
+    assert_int_equal(fetch_offset(w, "busy", "t", true, &error), 5);
     world_run(w, 45000);
     assert_int_equal(fetch_offset(w, "busy", "t", true, &error), -1);
     house_move(w);
@@ -41,8 +42,8 @@ static void test_expiry(void **state)
     world_free(w);
 }
 
-/* It is counted from the commit or, where there were members, from when the last one left, whoever
- * has coordinated the group since. */
+/* A coordinator change does not restart the retention period, which counts from the commit or from
+ * when the last member left. */
 static void test_expiry_after_moves(void **state)
 {
     (void)state;
@@ -66,7 +67,7 @@ static void test_expiry_after_moves(void **state)
     world_free(w);
 }
 
-/* An offset that is old is committed anew, and looked at before that is stored. */
+/* An old offset does not expire while a new commit for it is in flight. */
 static void test_no_expiry_under_commit(void **state)
 {
     (void)state;
@@ -83,8 +84,8 @@ static void test_no_expiry_under_commit(void **state)
     world_free(w);
 }
 
-/* Of topics to which nobody subscribes any more, though the group lives on. */
-static void test_expiry_among_members(void **state)
+/* In an active group, the offsets of unsubscribed topics expire. */
+static void test_expiry_in_active_group(void **state)
 {
     (void)state;
     struct groups_config config = quick_config();
@@ -108,8 +109,8 @@ static void test_expiry_among_members(void **state)
     world_free(w);
 }
 
-/* Up to version 4 a commit may say how long it is to be kept. */
-static void expiry_as_asked(bool moves)
+/* Up to version 4, OffsetCommit can set its own retention time. */
+static void check_requested_retention(bool reload)
 {
     struct groups_config config = quick_config();
     config.offsets_retention_ms = 60000;
@@ -119,15 +120,15 @@ static void expiry_as_asked(bool moves)
     static const struct {
         const char *group;
         int64_t retention_ms;
-    } asked[] = {{"short", 20000}, {"long", 200000}, {"as all", -1}};
+    } cases[] = {{"short", 20000}, {"long", 200000}, {"default", -1}};
     for (size_t i = 0; i < 3; i++) {
-        struct ask *a = commit(w, asked[i].group, "", NOBODY, "t", 5);
+        struct ask *a = commit(w, cases[i].group, "", NOBODY, "t", 5);
         assert_int_equal(commit_error_of(a), 0);
         a = ask_new(w, WIRE_OFFSET_COMMIT, 2);
         struct offset_commit_request *r = request_of(a);
-        r->group_id = wire_str(asked[i].group);
+        r->group_id = wire_str(cases[i].group);
         r->generation_id_or_member_epoch = NOBODY;
-        r->retention_time_ms = asked[i].retention_ms;
+        r->retention_time_ms = cases[i].retention_ms;
         r->topics.count = 1;
         r->topics.items = arena_array(&a->arena, 1, sizeof *r->topics.items);
         r->topics.items[0].name = wire_str("t");
@@ -138,30 +139,30 @@ static void expiry_as_asked(bool moves)
         ask_submit(a);
         assert_int_equal(commit_error_of(a), 0);
     }
-    if (moves) {
-        house_move(w); /* the log has it too */
+    if (reload) {
+        house_move(w); /* The expiry time survives a reload. */
     }
     world_run(w, 40000);
     assert_int_equal(fetch_offset(w, "short", "t", true, &error), -1);
     assert_int_equal(fetch_offset(w, "long", "t", true, &error), 6);
-    assert_int_equal(fetch_offset(w, "as all", "t", true, &error), 6);
+    assert_int_equal(fetch_offset(w, "default", "t", true, &error), 6);
     world_run(w, 40000);
     assert_int_equal(fetch_offset(w, "long", "t", true, &error), 6);
-    assert_int_equal(fetch_offset(w, "as all", "t", true, &error), -1);
+    assert_int_equal(fetch_offset(w, "default", "t", true, &error), -1);
     world_run(w, 140000);
     assert_int_equal(fetch_offset(w, "long", "t", true, &error), -1);
     world_free(w);
 }
 
-static void test_expiry_as_asked(void **state)
+static void test_requested_retention(void **state)
 {
     (void)state;
-    expiry_as_asked(false);
-    expiry_as_asked(true);
+    check_requested_retention(false);
+    check_requested_retention(true);
 }
 
-/* A console's consumer, say, which has another group each time and commits nothing. */
-static void test_nothing_left(void **state)
+/* An empty group without offsets, such as a console consumer's, is deleted at the next check. */
+static void test_empty_group_without_offsets(void **state)
 {
     (void)state;
     struct groups_config config = quick_config();
@@ -185,9 +186,9 @@ int main(void)
         cmocka_unit_test(test_expiry),
         cmocka_unit_test(test_expiry_after_moves),
         cmocka_unit_test(test_no_expiry_under_commit),
-        cmocka_unit_test(test_expiry_among_members),
-        cmocka_unit_test(test_expiry_as_asked),
-        cmocka_unit_test(test_nothing_left),
+        cmocka_unit_test(test_expiry_in_active_group),
+        cmocka_unit_test(test_requested_retention),
+        cmocka_unit_test(test_empty_group_without_offsets),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* A coordinator's partition with two replicas: what is told only when both have it, and what a new
- * coordinator makes of the log it was given. Broker 2 is played. */
+/* Replication and failover of a __consumer_offsets partition with two replicas. The test acts as
+ * the follower, broker 2. */
 #include "broker/coordinator/group_internal.h"
 #include "tests/unit/coordinator/requests.h"
 
@@ -16,17 +16,17 @@ static struct world *pair_new(uint64_t seed)
     return w;
 }
 
-static struct replica *offsets_of(struct world *w)
+static struct replica *offsets_replica(struct world *w)
 {
     return world_replica(w, house_topic(w, "__consumer_offsets"), 0);
 }
 
-/* Broker 2 says that it has all there is. */
+/* Fetches as broker 2 from the log end offset, which advances the high watermark. */
 static void second_has_all(struct world *w)
 {
-    struct replica *replica = offsets_of(w);
+    struct replica *replica = offsets_replica(w);
     struct log *log = replica_log(replica);
-    world_run(w, 100); /* ours is on disk */
+    world_run(w, 100); /* Let the leader finish its own write. */
     struct replica_fetch fetch = {.replica_id = 2,
                                   .broker_epoch = -1,
                                   .current_leader_epoch = replica_leader_epoch(replica),
@@ -38,14 +38,14 @@ static void second_has_all(struct world *w)
     world_run(w, 100);
 }
 
-static void lead(struct world *w, int32_t leader)
+static void set_leader(struct world *w, int32_t leader)
 {
     struct record_list list = {0};
     put_leader(&list, house_topic(w, "__consumer_offsets"), 0, leader);
     world_apply(w, &list);
 }
 
-/* OffsetFetch's error for the group as a whole. */
+/* Returns the group-level error of OffsetFetch. */
 static int16_t group_error(struct world *w)
 {
     int16_t error = 0;
@@ -53,33 +53,33 @@ static int16_t group_error(struct world *w)
     return error;
 }
 
-/* A commit is answered, and seen, when all in sync have it. */
+/* A commit is acknowledged and visible only once all in-sync replicas have it. */
 static void test_commit_waits_for_all(void **state)
 {
     (void)state;
     struct world *w = pair_new(1);
     int16_t error = 0;
     struct ask *a = commit(w, "g", "", NOBODY, "t", 5);
-    world_run(w, 1000); /* long on our disk */
+    world_run(w, 1000); /* The leader's own write has finished by now. */
     assert_false(a->done);
     assert_int_equal(fetch_offset(w, "g", "t", false, &error), -1);
     second_has_all(w);
     assert_true(a->done);
     assert_int_equal(commit_error_of(a), KAFKA_NONE);
     assert_int_equal(fetch_offset(w, "g", "t", false, &error), 5);
-    /* It does not come in time; leadership goes while it is awaited. */
+    /* One commit times out, and leadership is lost during the next. */
     a = commit(w, "g", "", NOBODY, "t", 6);
     assert_int_equal(commit_error_of(a), KAFKA_COORDINATOR_NOT_AVAILABLE);
     a = commit(w, "g", "", NOBODY, "t", 7);
     world_run(w, 100);
-    lead(w, 2);
+    set_leader(w, 2);
     assert_int_equal(commit_error_of(a), KAFKA_NOT_COORDINATOR);
     assert_int_equal(group_error(w), KAFKA_NOT_COORDINATOR);
     world_free(w);
 }
 
-/* A new coordinator has a commit that the other in-sync replica may not have: nobody is told
- * before that one has it too, for the next leader might not know of it. */
+/* A new coordinator stays in the loading state until all in-sync replicas have its whole log, so it
+ * never serves a commit that could be lost. */
 static void test_load_waits_for_all(void **state)
 {
     (void)state;
@@ -87,10 +87,10 @@ static void test_load_waits_for_all(void **state)
     int16_t error = 0;
     struct ask *a = commit(w, "g", "", NOBODY, "t", 5);
     world_run(w, 100);
-    lead(w, 2);
+    set_leader(w, 2);
     ask_free(a);
     world_run(w, 100);
-    lead(w, 1);
+    set_leader(w, 1);
     world_run(w, 1000);
     assert_int_equal(group_error(w), KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
     a = commit(w, "g", "", NOBODY, "t", 6);
@@ -98,21 +98,21 @@ static void test_load_waits_for_all(void **state)
     second_has_all(w);
     assert_int_equal(fetch_offset(w, "g", "t", false, &error), 5);
     assert_int_equal(error, KAFKA_NONE);
-    /* Taken away in the middle of that. */
+    /* Leadership is lost during a load. */
     a = commit(w, "g", "", NOBODY, "t", 8);
     world_run(w, 100);
-    lead(w, 1);
+    set_leader(w, 1);
     world_run(w, 100);
     assert_true(a->done);
     assert_int_equal(group_error(w), KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
-    lead(w, 2);
+    set_leader(w, 2);
     world_run(w, 100);
     assert_int_equal(group_error(w), KAFKA_NOT_COORDINATOR);
     ask_free(a);
     world_free(w);
 }
 
-/* One commit record as a leader's batch. */
+/* Builds a batch with one offset commit, as a follower would receive it. */
 static struct buf *batch_of_commit(int64_t base_offset, int32_t epoch, int64_t value)
 {
     struct group_record record = {0};
@@ -137,8 +137,7 @@ static struct buf *batch_of_commit(int64_t base_offset, int32_t epoch, int64_t v
     return buf;
 }
 
-/* It was a follower a moment ago, and what it was given last is still on its way to the disk: that
- * is loaded too. */
+/* The load includes batches that the broker fetched as a follower and has not written yet. */
 static void test_load_waits_for_the_disk(void **state)
 {
     (void)state;
@@ -147,9 +146,9 @@ static void test_load_waits_for_the_disk(void **state)
     struct err_text text = {""};
     int64_t next = 0;
     second_has_all(w);
-    lead(w, 2);
+    set_leader(w, 2);
     world_run(w, 100);
-    struct replica *replica = offsets_of(w);
+    struct replica *replica = offsets_replica(w);
     int32_t epoch = replica_leader_epoch(replica);
     struct buf *first = batch_of_commit(0, epoch, 41);
     struct buf *second = batch_of_commit(1, epoch, 42);
@@ -162,7 +161,7 @@ static void test_load_waits_for_the_disk(void **state)
         log_append_as_follower(replica_log(replica), second, 0, second->size, &next, &text),
         ERR_NONE);
     assert_int_equal(next, 2);
-    lead(w, 1);
+    set_leader(w, 1);
     world_run(w, 200);
     assert_int_equal(log_end(replica_log(replica)), 1);
     assert_int_equal(group_error(w), KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
@@ -175,8 +174,8 @@ static void test_load_waits_for_the_disk(void **state)
     world_free(w);
 }
 
-/* The group goes on where it was: same members, same generation, no rebalance. */
-static void test_group_goes_on(void **state)
+/* After a failover the group keeps its members and generation, without a rebalance. */
+static void test_group_survives_failover(void **state)
 {
     (void)state;
     struct world *w = pair_new(4);
@@ -187,17 +186,17 @@ static void test_group_goes_on(void **state)
     ask_free(one);
     struct ask *sync = sync_group(w, "g", id, 1, NULL);
     world_run(w, 100);
-    assert_false(sync->done); /* the assignment is stored first */
+    assert_false(sync->done); /* SyncGroup waits for the assignment to be replicated. */
     second_has_all(w);
     assert_true(sync->done);
     ask_free(sync);
     struct ask *a = commit(w, "g", id, 1, "t", 9);
     second_has_all(w);
     assert_int_equal(commit_error_of(a), KAFKA_NONE);
-    lead(w, 2);
+    set_leader(w, 2);
     world_run(w, 100);
     assert_int_equal(heartbeat(w, "g", id, 1), KAFKA_NOT_COORDINATOR);
-    lead(w, 1);
+    set_leader(w, 1);
     world_run(w, 100);
     second_has_all(w);
     assert_string_equal(state_of(w, "g"), "Stable");
@@ -207,30 +206,30 @@ static void test_group_goes_on(void **state)
     a = commit(w, "g", id, 1, "t", 10);
     second_has_all(w);
     assert_int_equal(commit_error_of(a), KAFKA_NONE);
-    /* Not heard of for a session: gone, as ever. */
+    /* A loaded member still expires if it sends no heartbeat. */
     world_run(w, 11000);
     second_has_all(w);
     assert_string_equal(state_of(w, "g"), "Empty");
     world_free(w);
 }
 
-static const struct member_spec same_again = {.group = "g", .instance = "i"};
+static const struct member_spec static_member = {.group = "g", .instance = "i"};
 
-/* A static member that comes back is not told its new id before the next coordinator knows it too:
- * that one would fence it. */
+/* A restarted static member gets its new member ID only after the ID is replicated, because the
+ * next coordinator could otherwise fence it. */
 static void test_static_member_waits_for_all(void **state)
 {
     (void)state;
     struct world *w = pair_new(5);
     char id[200];
-    struct ask *one = join(w, same_again);
+    struct ask *one = join(w, static_member);
     snprintf(id, sizeof id, "%.*s", joined(one)->member_id.size, joined(one)->member_id.data);
     ask_free(one);
     struct ask *sync = sync_group(w, "g", id, 1, NULL);
     second_has_all(w);
     assert_true(sync->done);
     ask_free(sync);
-    one = join(w, same_again);
+    one = join(w, static_member);
     world_run(w, 1000);
     assert_false(one->done);
     second_has_all(w);
@@ -239,45 +238,46 @@ static void test_static_member_waits_for_all(void **state)
     snprintf(id, sizeof id, "%.*s", joined(one)->member_id.size, joined(one)->member_id.data);
     ask_free(one);
     assert_int_equal(heartbeat(w, "g", id, 1), KAFKA_NONE);
-    /* It is not stored in time; and the coordinator goes meanwhile. */
-    one = join(w, same_again);
+    /* One write times out, and leadership is lost during the next. */
+    one = join(w, static_member);
     assert_int_equal(joined(one)->error_code, KAFKA_COORDINATOR_NOT_AVAILABLE);
     ask_free(one);
-    one = join(w, same_again);
+    one = join(w, static_member);
     world_run(w, 100);
-    lead(w, 2);
+    set_leader(w, 2);
     assert_int_equal(joined(one)->error_code, KAFKA_NOT_COORDINATOR);
     ask_free(one);
     world_free(w);
 }
 
-/* Others join, and the rebalance ends, before that is stored: it takes part like everybody. */
+/* A static member takes part in a rebalance that starts while its new member ID is being
+ * written. */
 static void test_static_member_in_rebalance(void **state)
 {
     (void)state;
     struct world *w = pair_new(6);
     char id[200];
-    struct ask *one = join(w, same_again);
+    struct ask *one = join(w, static_member);
     snprintf(id, sizeof id, "%.*s", joined(one)->member_id.size, joined(one)->member_id.data);
     ask_free(one);
     struct ask *sync = sync_group(w, "g", id, 1, NULL);
     second_has_all(w);
     ask_free(sync);
-    one = join(w, same_again);
+    one = join(w, static_member);
     struct ask *two =
         join(w, (struct member_spec){.group = "g", .version = 3, .rebalance_ms = 500});
-    struct ask *gone = join(w, same_again);
+    struct ask *restarted = join(w, static_member);
     assert_int_equal(joined(one)->error_code, KAFKA_FENCED_INSTANCE_ID);
     assert_int_equal(joined(two)->generation_id, 2);
-    assert_int_equal(joined(gone)->generation_id, 2);
+    assert_int_equal(joined(restarted)->generation_id, 2);
     second_has_all(w);
     ask_free(one);
     ask_free(two);
-    ask_free(gone);
+    ask_free(restarted);
     world_free(w);
 }
 
-static void groups_are_in_sync_on(struct world *w, int count)
+static void set_isr_size(struct world *w, int count)
 {
     static const int32_t both[] = {WORLD_BROKER, 2};
     struct record_list list = {0};
@@ -285,8 +285,8 @@ static void groups_are_in_sync_on(struct world *w, int count)
     world_apply(w, &list);
 }
 
-/* Group g has committed 5 of t; since then the log of groups takes nothing. */
-static struct world *refusing_pair(uint64_t seed)
+/* Commits offset 5 for group "g", then shrinks the ISR so that further writes are rejected. */
+static struct world *pair_below_min_isr(uint64_t seed)
 {
     struct world *w = pair_new(seed);
     struct ask *a = commit(w, "g", "", NOBODY, "t", 5);
@@ -294,26 +294,26 @@ static struct world *refusing_pair(uint64_t seed)
     assert_int_equal(commit_error_of(a), KAFKA_NONE);
     w->min_isr = 2;
     replicas_reconfigure(w->replicas);
-    groups_are_in_sync_on(w, 1);
+    set_isr_size(w, 1);
     return w;
 }
 
-static void refuse_no_more(struct world *w)
+static void restore_isr(struct world *w)
 {
-    groups_are_in_sync_on(w, 2);
+    set_isr_size(w, 2);
 }
 
-/* What is deleted is gone for the next coordinator too, or it is there still. */
+/* A deletion succeeds only once it is replicated. A rejected deletion keeps the offset. */
 static void test_deletion_waits_for_all(void **state)
 {
     (void)state;
-    struct world *w = refusing_pair(7);
+    struct world *w = pair_below_min_isr(7);
     int16_t error = 0;
     assert_int_equal(offset_deleted(delete_offset(w, "g", "t")), KAFKA_COORDINATOR_NOT_AVAILABLE);
     assert_int_equal(fetch_offset(w, "g", "t", false, &error), 5);
     assert_int_equal(group_deleted(delete_group(w, "g")), KAFKA_COORDINATOR_NOT_AVAILABLE);
     assert_int_equal(fetch_offset(w, "g", "t", false, &error), 5);
-    refuse_no_more(w);
+    restore_isr(w);
     struct ask *a = delete_offset(w, "g", "t");
     world_run(w, 1000);
     assert_false(a->done);
@@ -323,34 +323,34 @@ static void test_deletion_waits_for_all(void **state)
     world_free(w);
 }
 
-/* A static member came back in a rebalance that the coordinator did not live to end: the log has
- * its old id. It joins anew, and who has the id that it had before is fenced then. */
+/* The coordinator fails over during a rebalance, so the log has a static member's old ID. The
+ * member is told to rejoin, and its previous ID is fenced only after that. */
 static void test_static_member_after_rebalance(void **state)
 {
     (void)state;
     struct world *w = pair_new(10);
     char id[200];
-    struct member_spec known = same_again;
-    struct ask *one = join(w, same_again);
+    struct member_spec known = static_member;
+    struct ask *one = join(w, static_member);
     snprintf(id, sizeof id, "%.*s", joined(one)->member_id.size, joined(one)->member_id.data);
     ask_free(one);
     struct ask *sync = sync_group(w, "g", id, 1, NULL);
     second_has_all(w);
     ask_free(sync);
     struct ask *two = join(w, (struct member_spec){.group = "g", .version = 3});
-    one = join(w, same_again);
+    one = join(w, static_member);
     assert_int_equal(joined(one)->generation_id, 2);
     snprintf(id, sizeof id, "%.*s", joined(one)->member_id.size, joined(one)->member_id.data);
     ask_free(one);
     ask_free(two);
-    lead(w, 2);
-    lead(w, 1);
+    set_leader(w, 2);
+    set_leader(w, 1);
     second_has_all(w);
     known.member = id;
     one = join(w, known);
     assert_int_equal(joined(one)->error_code, KAFKA_UNKNOWN_MEMBER_ID);
     ask_free(one);
-    one = join(w, same_again);
+    one = join(w, static_member);
     second_has_all(w);
     assert_int_equal(joined(one)->error_code, KAFKA_NONE);
     ask_free(one);
@@ -360,7 +360,7 @@ static void test_static_member_after_rebalance(void **state)
     world_free(w);
 }
 
-/* A commit that was not stored in time, or is it? Deleted, it does not come back. */
+/* A commit that timed out may still be in the log. It must not reappear after OffsetDelete. */
 static void test_late_commit_deleted(void **state)
 {
     (void)state;
@@ -373,44 +373,44 @@ static void test_late_commit_deleted(void **state)
     struct ask *a = delete_offset(w, "g", "t");
     second_has_all(w);
     assert_int_equal(offset_deleted(a), KAFKA_NONE);
-    lead(w, 2);
-    lead(w, 1);
+    set_leader(w, 2);
+    set_leader(w, 1);
     second_has_all(w);
     assert_int_equal(fetch_offset(w, "g", "t", true, &error), -1);
     assert_int_equal(error, KAFKA_NONE);
     world_free(w);
 }
 
-/* The log refuses to forget a topic's offsets, and another topic of that name has come by the time
- * the next coordinator loads them. */
-static void test_topic_made_anew(void **state)
+/* The tombstones for a deleted topic are rejected and the topic is recreated. The next coordinator
+ * must not serve the old topic's offsets. */
+static void test_topic_recreated(void **state)
 {
     (void)state;
-    struct world *w = refusing_pair(8);
+    struct world *w = pair_below_min_isr(8);
     struct record_list list = {0};
     int16_t error = 0;
     put_remove(&list, house_topic(w, "t"));
     world_apply(w, &list);
     world_topic(w, "t", 1, (int32_t[]){WORLD_BROKER}, 1);
     assert_int_equal(fetch_offset(w, "g", "t", false, &error), -1);
-    refuse_no_more(w);
-    lead(w, 2);
-    lead(w, 1);
+    restore_isr(w);
+    set_leader(w, 2);
+    set_leader(w, 1);
     second_has_all(w);
     assert_int_equal(fetch_offset(w, "g", "t", false, &error), -1);
     assert_int_equal(error, KAFKA_NONE);
-    /* What is committed to the new one stays. */
+    /* Offsets committed for the new topic survive a reload. */
     struct ask *a = commit(w, "g", "", NOBODY, "t", 3);
     second_has_all(w);
     assert_int_equal(commit_error_of(a), KAFKA_NONE);
-    lead(w, 2);
-    lead(w, 1);
+    set_leader(w, 2);
+    set_leader(w, 1);
     second_has_all(w);
     assert_int_equal(fetch_offset(w, "g", "t", false, &error), 3);
     world_free(w);
 }
 
-/* A member that was loaded has as long to rejoin as it asked for. */
+/* A member loaded from the log keeps its rebalance timeout. */
 static void test_time_to_rejoin(void **state)
 {
     (void)state;
@@ -437,13 +437,13 @@ int main(void)
         cmocka_unit_test(test_commit_waits_for_all),
         cmocka_unit_test(test_load_waits_for_all),
         cmocka_unit_test(test_load_waits_for_the_disk),
-        cmocka_unit_test(test_group_goes_on),
+        cmocka_unit_test(test_group_survives_failover),
         cmocka_unit_test(test_static_member_waits_for_all),
         cmocka_unit_test(test_static_member_in_rebalance),
         cmocka_unit_test(test_deletion_waits_for_all),
         cmocka_unit_test(test_static_member_after_rebalance),
         cmocka_unit_test(test_late_commit_deleted),
-        cmocka_unit_test(test_topic_made_anew),
+        cmocka_unit_test(test_topic_recreated),
         cmocka_unit_test(test_time_to_rejoin),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

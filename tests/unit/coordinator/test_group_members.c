@@ -1,24 +1,24 @@
-/* Membership: who is in, who leads, when a generation ends (Kafka's classic groups). */
+/* Membership, leader choice and rebalances of classic groups. */
 #include "common/base/mem.h"
 #include "tests/unit/coordinator/requests.h"
 
 enum { ID_MAX = 200 };
 
-static void keep(char *to, struct wire_str id)
+static void copy_id(char *to, struct wire_str id)
 {
     snprintf(to, ID_MAX, "%.*s", id.size, id.data);
 }
 
-/* Two members, stable; ids in a (leader) and b. Returns the generation. */
-static int32_t settle(struct world *w, const char *group, char *a, char *b)
+/* Forms a stable group with member IDs `a` (the leader) and `b`. Returns the generation. */
+static int32_t form_stable_group(struct world *w, const char *group, char *a, char *b)
 {
     struct ask *one = join_fully(w, (struct member_spec){.group = group});
-    keep(a, joined(one)->member_id);
+    copy_id(a, joined(one)->member_id);
     struct ask *two = join_fully(w, (struct member_spec){.group = group, .metadata = "other"});
-    assert_false(two->done); /* until the first has rejoined */
+    assert_false(two->done); /* The join waits for the first member to rejoin. */
     assert_int_equal(heartbeat(w, group, a, 1), KAFKA_REBALANCE_IN_PROGRESS);
     struct ask *again = join(w, (struct member_spec){.group = group, .member = a});
-    keep(b, joined(two)->member_id);
+    copy_id(b, joined(two)->member_id);
     struct join_group_response *lead = joined(again);
     assert_int_equal(lead->error_code, 0);
     assert_true(wire_str_is(lead->leader, a));
@@ -29,20 +29,20 @@ static int32_t settle(struct world *w, const char *group, char *a, char *b)
     int32_t generation = lead->generation_id;
     char plan[500];
     snprintf(plan, sizeof plan, "%s=for-a %s=for-b", a, b);
-    struct ask *follow = sync_group(w, group, b, generation, NULL);
-    assert_false(follow->done);
+    struct ask *follower = sync_group(w, group, b, generation, NULL);
+    assert_false(follower->done);
     struct ask *leader = sync_group(w, group, a, generation, plan);
-    assert_false(leader->done); /* not before it is stored */
-    ask_wait(follow);
+    assert_false(leader->done); /* SyncGroup waits for the assignment to be written. */
+    ask_wait(follower);
     ask_wait(leader);
-    const struct sync_group_response *part = follow->call.response;
+    const struct sync_group_response *part = follower->call.response;
     assert_int_equal(part->error_code, 0);
     assert_memory_equal(part->assignment.data, "for-b", 5);
     assert_string_equal(state_of(w, group), "Stable");
     ask_free(one);
     ask_free(two);
     ask_free(again);
-    ask_free(follow);
+    ask_free(follower);
     ask_free(leader);
     return generation;
 }
@@ -53,7 +53,7 @@ static void test_two_members(void **state)
     struct world *w = house_new(1, NULL);
     char a[ID_MAX];
     char b[ID_MAX];
-    assert_int_equal(settle(w, "g", a, b), 2);
+    assert_int_equal(form_stable_group(w, "g", a, b), 2);
     assert_int_equal(heartbeat(w, "g", a, 2), 0);
     assert_int_equal(heartbeat(w, "g", a, 1), KAFKA_ILLEGAL_GENERATION);
     assert_int_equal(heartbeat(w, "g", "nobody", 2), KAFKA_UNKNOWN_MEMBER_ID);
@@ -80,7 +80,7 @@ static void test_initial_delay(void **state)
     world_run(w, 2900);
     assert_false(one->done);
     struct ask *two = join(w, (struct member_spec){.group = "g", .version = 3});
-    world_run(w, 2900); /* a join during the delay lengthens it */
+    world_run(w, 2900); /* The second join extends the initial delay. */
     assert_false(one->done);
     world_run(w, 200);
     assert_true(one->done && two->done);
@@ -88,7 +88,7 @@ static void test_initial_delay(void **state)
     assert_int_equal(joined(one)->members.count, 2);
     ask_free(one);
     ask_free(two);
-    /* Never longer than the members' rebalance timeout. */
+    /* The initial delay is capped by the rebalance timeout. */
     one = join(w, (struct member_spec){.group = "h", .version = 3, .rebalance_ms = 500});
     world_run(w, 510);
     assert_true(one->done);
@@ -102,7 +102,7 @@ static void test_session_ends(void **state)
     struct world *w = house_new(3, NULL);
     char a[ID_MAX];
     char b[ID_MAX];
-    int32_t generation = settle(w, "g", a, b);
+    int32_t generation = form_stable_group(w, "g", a, b);
     for (int i = 0; i < 4; i++) {
         world_run(w, 3000);
         int16_t expected = i < 3 ? 0 : KAFKA_REBALANCE_IN_PROGRESS;
@@ -112,14 +112,14 @@ static void test_session_ends(void **state)
     world_free(w);
 }
 
-/* One that does not rejoin is left behind at the end of the rebalance timeout. */
+/* A member that does not rejoin is removed when the rebalance timeout expires. */
 static void test_does_not_rejoin(void **state)
 {
     (void)state;
     struct world *w = house_new(4, NULL);
     char a[ID_MAX];
     char b[ID_MAX];
-    int32_t generation = settle(w, "g", a, b);
+    int32_t generation = form_stable_group(w, "g", a, b);
     struct ask *third = join_fully(w, (struct member_spec){.group = "g"});
     struct ask *again = join(w, (struct member_spec){.group = "g", .member = b, .metadata = "x"});
     for (int i = 0; i < 6; i++) {
@@ -137,7 +137,7 @@ static void test_does_not_rejoin(void **state)
     world_free(w);
 }
 
-static void test_refusals(void **state)
+static void test_rejected_requests(void **state)
 {
     (void)state;
     struct groups_config config = quick_config();
@@ -165,7 +165,7 @@ static void test_refusals(void **state)
     struct ask *one = join(w, (struct member_spec){.group = "g", .version = 3});
     assert_int_equal(joined(one)->error_code, 0);
     char id[ID_MAX];
-    keep(id, joined(one)->member_id);
+    copy_id(id, joined(one)->member_id);
     a = ask_new(w, WIRE_SYNC_GROUP, 3);
     struct sync_group_request *plan = (void *)(uintptr_t)a->call.request;
     plan->group_id = wire_str("g");
@@ -190,7 +190,7 @@ static void test_refusals(void **state)
 }
 
 /* A client id may have the maximum length; the member id derived from it must still encode. */
-static void test_strange_names(void **state)
+static void test_maximum_length_names(void **state)
 {
     (void)state;
     struct world *w = house_new(6, NULL);
@@ -202,53 +202,53 @@ static void test_strange_names(void **state)
     char id[ID_MAX * 10];
     snprintf(id, sizeof id, "%.*s", joined(one)->member_id.size, joined(one)->member_id.data);
     struct ask *leader = sync_group(w, name, id, 1, NULL);
-    ask_wait(leader); /* its record holds client id and group */
+    ask_wait(leader); /* This writes a record with the long client ID and group ID. */
     assert_int_equal(((struct sync_group_response *)leader->call.response)->error_code, 0);
     ask_free(leader);
     ask_free(one);
     name[5] = 'x';
-    struct ask *tell = ask_new(w, WIRE_DESCRIBE_GROUPS, 6);
+    struct ask *describe = ask_new(w, WIRE_DESCRIBE_GROUPS, 6);
     struct wire_str twice[] = {wire_str(name), wire_str("g"), wire_str("g")};
-    ((struct describe_groups_request *)(uintptr_t)tell->call.request)->groups.items = twice;
-    ((struct describe_groups_request *)(uintptr_t)tell->call.request)->groups.count = 3;
-    ask_submit(tell); /* on_done encodes: "Group ... not found." must fit */
-    assert_true(tell->done);
-    ask_free(tell);
+    ((struct describe_groups_request *)(uintptr_t)describe->call.request)->groups.items = twice;
+    ((struct describe_groups_request *)(uintptr_t)describe->call.request)->groups.count = 3;
+    ask_submit(describe); /* The error message with the long group ID must be encodable. */
+    assert_true(describe->done);
+    ask_free(describe);
     mem_free(name);
     world_free(w);
 }
 
-/* Members go on with what they have until they join again, and are told of with it. */
+/* During PreparingRebalance, DescribeGroups still shows the previous assignments. */
 static void test_described_in_rebalance(void **state)
 {
     (void)state;
     struct world *w = house_new(18, NULL);
     struct ask *one = join(w, (struct member_spec){.group = "g", .version = 3});
     char id[ID_MAX];
-    keep(id, joined(one)->member_id);
+    copy_id(id, joined(one)->member_id);
     char plan[ID_MAX + 10];
     snprintf(plan, sizeof plan, "%s=all", id);
     struct ask *sync = sync_group(w, "g", id, 1, plan);
     ask_wait(sync);
     struct ask *two = join(w, (struct member_spec){.group = "g", .version = 3});
-    struct ask *tell = ask_new(w, WIRE_DESCRIBE_GROUPS, 5);
+    struct ask *describe = ask_new(w, WIRE_DESCRIBE_GROUPS, 5);
     struct wire_str group = wire_str("g");
-    ((struct describe_groups_request *)(uintptr_t)tell->call.request)->groups.items = &group;
-    ((struct describe_groups_request *)(uintptr_t)tell->call.request)->groups.count = 1;
-    ask_submit(tell);
-    const struct describe_groups_response *told = tell->call.response;
-    assert_true(wire_str_is(told->groups.items[0].group_state, "PreparingRebalance"));
-    assert_int_equal(told->groups.items[0].members.items[0].member_assignment.size, 3);
-    assert_int_equal(told->groups.items[0].members.items[0].member_metadata.size, 0);
-    assert_int_equal(told->groups.items[0].members.items[1].member_assignment.size, 0);
-    ask_free(tell);
+    ((struct describe_groups_request *)(uintptr_t)describe->call.request)->groups.items = &group;
+    ((struct describe_groups_request *)(uintptr_t)describe->call.request)->groups.count = 1;
+    ask_submit(describe);
+    const struct describe_groups_response *described = describe->call.response;
+    assert_true(wire_str_is(described->groups.items[0].group_state, "PreparingRebalance"));
+    assert_int_equal(described->groups.items[0].members.items[0].member_assignment.size, 3);
+    assert_int_equal(described->groups.items[0].members.items[0].member_metadata.size, 0);
+    assert_int_equal(described->groups.items[0].members.items[1].member_assignment.size, 0);
+    ask_free(describe);
     ask_free(two);
     ask_free(sync);
     ask_free(one);
     world_free(w);
 }
 
-/* Ids handed out and never used leave nothing behind. */
+/* A group is removed when its only pending member expires or leaves. */
 static void test_pending(void **state)
 {
     (void)state;
@@ -261,7 +261,7 @@ static void test_pending(void **state)
     assert_string_equal(state_of(w, "g"), "Dead");
     a = join(w, (struct member_spec){.group = "g"});
     char id[ID_MAX];
-    keep(id, joined(a)->member_id);
+    copy_id(id, joined(a)->member_id);
     ask_free(a);
     assert_int_equal(leave(w, "g", id), 0);
     assert_string_equal(state_of(w, "g"), "Dead");
@@ -274,17 +274,17 @@ static void test_static_members(void **state)
     struct world *w = house_new(8, NULL);
     struct ask *one = join(w, (struct member_spec){.group = "g", .instance = "i1"});
     char a[ID_MAX];
-    keep(a, joined(one)->member_id);
+    copy_id(a, joined(one)->member_id);
     ask_free(one);
     char plan[400];
     snprintf(plan, sizeof plan, "%s=mine", a);
     struct ask *leader = sync_group(w, "g", a, 1, plan);
     ask_wait(leader);
     ask_free(leader);
-    /* It restarts: another member id, what it says of itself has changed a little, no rebalance. */
+    /* A restarted static member gets a new ID without a rebalance, even if its metadata changed. */
     one = join(w, (struct member_spec){.group = "g", .instance = "i1", .metadata = "epoch -1"});
     char again[ID_MAX];
-    keep(again, joined(one)->member_id);
+    copy_id(again, joined(one)->member_id);
     assert_string_not_equal(a, again);
     assert_int_equal(joined(one)->generation_id, 1);
     assert_true(joined(one)->skip_assignment);
@@ -296,21 +296,21 @@ static void test_static_members(void **state)
     assert_memory_equal(((struct sync_group_response *)leader->call.response)->assignment.data,
                         "mine", 4);
     ask_free(leader);
-    /* An older client cannot be told to skip: it is told that another leads. */
+    /* Before v9 there is no SkipAssignment, so the response names the old member ID as leader. */
     one = join(w, (struct member_spec){.group = "g", .instance = "i1", .version = 7});
     assert_true(wire_str_is(joined(one)->leader, again));
     assert_int_equal(joined(one)->members.count, 0);
     char third[ID_MAX];
-    keep(third, joined(one)->member_id);
+    copy_id(third, joined(one)->member_id);
     ask_free(one);
-    /* The old self is fenced. */
+    /* The previous member ID is fenced. */
     one = join(w, (struct member_spec){.group = "g", .member = again, .instance = "i1"});
     assert_int_equal(joined(one)->error_code, KAFKA_FENCED_INSTANCE_ID);
     ask_free(one);
     world_free(w);
 }
 
-/* A static leader that is away when the others have rejoined keeps its place, not the lead. */
+/* A static leader that misses a rebalance stays in the group but loses the leadership. */
 static void test_static_leader_away(void **state)
 {
     (void)state;
@@ -318,7 +318,7 @@ static void test_static_leader_away(void **state)
     struct ask *one =
         join(w, (struct member_spec){.group = "g", .instance = "i1", .session_ms = 100000});
     char a[ID_MAX];
-    keep(a, joined(one)->member_id);
+    copy_id(a, joined(one)->member_id);
     struct ask *two = join_fully(w, (struct member_spec){.group = "g"});
     world_run(w, 21000);
     assert_int_equal(joined(two)->error_code, 0);
@@ -329,16 +329,16 @@ static void test_static_leader_away(void **state)
     world_free(w);
 }
 
-/* A rebalance of no time, which nobody takes part in, ends with the last session; meanwhile the
- * broker has other things to do. */
-static void test_all_away(void **state)
+/* A rebalance with only absent static members and no rebalance timeout must not busy-loop. It ends
+ * when the last session expires. */
+static void test_all_members_absent(void **state)
 {
     (void)state;
     struct world *w = house_new(17, NULL);
     struct member_spec away = {.group = "g", .instance = "i1"};
     struct ask *one = join(w, away);
     char a[ID_MAX];
-    keep(a, joined(one)->member_id);
+    copy_id(a, joined(one)->member_id);
     ask_free(one);
     struct ask *leader = sync_group(w, "g", a, 1, NULL);
     ask_wait(leader);
@@ -349,7 +349,7 @@ static void test_all_away(void **state)
     ask_free(one);
     struct ask *two = join(w, (struct member_spec){.group = "g"});
     char b[ID_MAX];
-    keep(b, joined(two)->member_id);
+    copy_id(b, joined(two)->member_id);
     ask_free(two);
     two = join(w, (struct member_spec){.group = "g", .member = b, .rebalance_ms = 500});
     assert_int_equal(leave(w, "g", b), 0);
@@ -369,62 +369,62 @@ static void test_leader_dies_in_sync(void **state)
     struct world *w = house_new(10, NULL);
     char a[ID_MAX];
     char b[ID_MAX];
-    int32_t generation = settle(w, "g", a, b);
+    int32_t generation = form_stable_group(w, "g", a, b);
     struct ask *one = join(w, (struct member_spec){.group = "g", .member = a, .metadata = "new"});
     struct ask *two = join(w, (struct member_spec){.group = "g", .member = b, .metadata = "other"});
     assert_int_equal(joined(one)->generation_id, generation + 1);
-    struct ask *follow = sync_group(w, "g", b, generation + 1, NULL);
-    /* The leader says nothing more: its session ends, and the follower hears of it although it sent
-     * no heartbeat while it waited. */
+    struct ask *follower = sync_group(w, "g", b, generation + 1, NULL);
+    /* The leader's session expires. The waiting follower gets REBALANCE_IN_PROGRESS and stays in
+     * the group, although it sent no heartbeat. */
     world_run(w, 9000);
-    assert_false(follow->done);
+    assert_false(follower->done);
     world_run(w, 1100);
-    assert_true(follow->done);
-    assert_int_equal(((struct sync_group_response *)follow->call.response)->error_code,
+    assert_true(follower->done);
+    assert_int_equal(((struct sync_group_response *)follower->call.response)->error_code,
                      KAFKA_REBALANCE_IN_PROGRESS);
     assert_int_equal(heartbeat(w, "g", b, generation + 1), KAFKA_REBALANCE_IN_PROGRESS);
     ask_free(one);
     ask_free(two);
-    ask_free(follow);
+    ask_free(follower);
     world_free(w);
 }
 
-/* Who waits in SyncGroup is not asked for heartbeats, however long the leader takes. */
+/* A member's session does not expire while its SyncGroup waits for a slow leader. */
 static void test_slow_leader(void **state)
 {
     (void)state;
     struct world *w = house_new(16, NULL);
     char a[ID_MAX];
     char b[ID_MAX];
-    int32_t generation = settle(w, "g", a, b) + 1;
+    int32_t generation = form_stable_group(w, "g", a, b) + 1;
     struct ask *one = join(w, (struct member_spec){.group = "g", .member = a, .metadata = "new"});
     struct ask *two = join(w, (struct member_spec){.group = "g", .member = b, .metadata = "other"});
     assert_int_equal(joined(one)->generation_id, generation);
-    struct ask *follow = sync_group(w, "g", b, generation, NULL);
+    struct ask *follower = sync_group(w, "g", b, generation, NULL);
     for (int i = 0; i < 3; i++) {
         world_run(w, 6000);
         assert_int_equal(heartbeat(w, "g", a, generation), 0);
     }
-    assert_false(follow->done);
+    assert_false(follower->done);
     struct ask *leader = sync_group(w, "g", a, generation, NULL);
     ask_wait(leader);
-    assert_int_equal(((struct sync_group_response *)follow->call.response)->error_code, 0);
+    assert_int_equal(((struct sync_group_response *)follower->call.response)->error_code, 0);
     assert_int_equal(heartbeat(w, "g", b, generation), 0);
     ask_free(one);
     ask_free(two);
-    ask_free(follow);
+    ask_free(follower);
     ask_free(leader);
     world_free(w);
 }
 
-/* Heartbeats alone do not keep the place of one that never syncs. */
+/* A member that sends heartbeats but no SyncGroup is removed. */
 static void test_pending_sync(void **state)
 {
     (void)state;
     struct world *w = house_new(11, NULL);
     char a[ID_MAX];
     char b[ID_MAX];
-    int32_t generation = settle(w, "g", a, b) + 1;
+    int32_t generation = form_stable_group(w, "g", a, b) + 1;
     struct ask *one = join(w, (struct member_spec){.group = "g", .member = a, .metadata = "new"});
     struct ask *two = join(w, (struct member_spec){.group = "g", .member = b, .metadata = "other"});
     assert_int_equal(joined(one)->generation_id, generation);
@@ -444,21 +444,22 @@ static void test_pending_sync(void **state)
     world_free(w);
 }
 
-/* Clients that go while they wait: the call is forgotten, the member keeps its place. */
+/* A member that disconnects while its request is delayed stays in the group. */
 static void test_cancelled(void **state)
 {
     (void)state;
     struct world *w = house_new(12, NULL);
     char a[ID_MAX];
     char b[ID_MAX];
-    int32_t generation = settle(w, "g", a, b);
+    int32_t generation = form_stable_group(w, "g", a, b);
     struct ask *again = join(w, (struct member_spec){.group = "g", .member = a, .metadata = "n"});
     assert_false(again->done);
     ask_free(again);
     struct ask *two = join(w, (struct member_spec){.group = "g", .member = b, .metadata = "other"});
     assert_int_equal(joined(two)->generation_id, generation + 1);
     again = join(w, (struct member_spec){.group = "g", .member = a, .metadata = "n"});
-    assert_int_equal(joined(again)->generation_id, generation + 1); /* it only missed the answer */
+    /* The retry gets the missed response, without another rebalance. */
+    assert_int_equal(joined(again)->generation_id, generation + 1);
     struct ask *leader = sync_group(w, "g", a, generation + 1, NULL);
     ask_free(leader);
     world_run(w, 100);
@@ -468,14 +469,14 @@ static void test_cancelled(void **state)
     world_free(w);
 }
 
-/* The assignment cannot be stored: Kafka's words for it, and a new try. */
+/* If the assignment write times out, SyncGroup fails and the group rebalances. */
 static void test_sync_not_stored(void **state)
 {
     (void)state;
     struct world *w = house_new(13, NULL);
     struct ask *one = join(w, (struct member_spec){.group = "g", .version = 3});
     char a[ID_MAX];
-    keep(a, joined(one)->member_id);
+    copy_id(a, joined(one)->member_id);
     sim_disk_latency(w->node, SIM_SYNC, (struct sim_latency){.min_us = 6000000, .max_us = 6000000});
     struct ask *leader = sync_group(w, "g", a, 1, NULL);
     world_run(w, 5100);
@@ -488,13 +489,13 @@ static void test_sync_not_stored(void **state)
     world_free(w);
 }
 
-static void test_move(void **state)
+static void test_coordinator_move(void **state)
 {
     (void)state;
     struct world *w = house_new(14, NULL);
     char a[ID_MAX];
     char b[ID_MAX];
-    int32_t generation = settle(w, "g", a, b);
+    int32_t generation = form_stable_group(w, "g", a, b);
     struct ask *waits = join(w, (struct member_spec){.group = "g", .member = a, .metadata = "n"});
     struct record_list list = {0};
     put_leader(&list, house_topic(w, "__consumer_offsets"), 0, 2);
@@ -503,14 +504,14 @@ static void test_move(void **state)
     ask_free(waits);
     assert_int_equal(heartbeat(w, "g", a, generation), KAFKA_NOT_COORDINATOR);
     house_move(w);
-    /* Loaded: the same generation, members, assignments. */
+    /* The reload restores the generation, members and assignments. */
     assert_int_equal(heartbeat(w, "g", a, generation), 0);
     assert_int_equal(heartbeat(w, "g", b, generation), 0);
     struct ask *sync = sync_group(w, "g", b, generation, NULL);
     assert_memory_equal(((struct sync_group_response *)sync->call.response)->assignment.data,
                         "for-b", 5);
     ask_free(sync);
-    world_run(w, 11000); /* and their sessions run */
+    world_run(w, 11000); /* The sessions of loaded members expire too. */
     assert_int_equal(heartbeat(w, "g", b, generation), KAFKA_UNKNOWN_MEMBER_ID);
     world_free(w);
 }
@@ -548,19 +549,19 @@ int main(void)
         cmocka_unit_test(test_initial_delay),
         cmocka_unit_test(test_session_ends),
         cmocka_unit_test(test_does_not_rejoin),
-        cmocka_unit_test(test_refusals),
-        cmocka_unit_test(test_strange_names),
+        cmocka_unit_test(test_rejected_requests),
+        cmocka_unit_test(test_maximum_length_names),
         cmocka_unit_test(test_described_in_rebalance),
         cmocka_unit_test(test_pending),
         cmocka_unit_test(test_static_members),
         cmocka_unit_test(test_static_leader_away),
-        cmocka_unit_test(test_all_away),
+        cmocka_unit_test(test_all_members_absent),
         cmocka_unit_test(test_leader_dies_in_sync),
         cmocka_unit_test(test_slow_leader),
         cmocka_unit_test(test_pending_sync),
         cmocka_unit_test(test_cancelled),
         cmocka_unit_test(test_sync_not_stored),
-        cmocka_unit_test(test_move),
+        cmocka_unit_test(test_coordinator_move),
         cmocka_unit_test(test_partition_for),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

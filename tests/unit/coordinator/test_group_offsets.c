@@ -1,4 +1,4 @@
-/* Committed offsets: who may commit, what is told of them, and what becomes of them. */
+/* Committing, fetching and deleting offsets. */
 #include "tests/unit/coordinator/requests.h"
 
 enum { NOBODY = -1 };
@@ -13,10 +13,11 @@ static void test_commit_and_fetch(void **state)
     (void)state;
     struct world *w = house_new(1, NULL);
     int16_t error = 0;
-    assert_int_equal(fetch_offset(w, "g", "t", false, &error), -1); /* never heard of: no error */
+    /* An unknown group is not an error. */
+    assert_int_equal(fetch_offset(w, "g", "t", false, &error), -1);
     assert_int_equal(error, 0);
     struct ask *a = commit(w, "g", "", NOBODY, "t", 17);
-    assert_false(a->done); /* not before it is stored */
+    assert_false(a->done); /* The response waits for the write. */
     assert_int_equal(fetch_offset(w, "g", "t", false, &error), -1);
     assert_int_equal(error, 0);
     fetch_offset(w, "g", "t", true, &error);
@@ -30,7 +31,7 @@ static void test_commit_and_fetch(void **state)
     assert_int_equal(commit_error_of(commit(w, "h", "", 5, "t", 1)), KAFKA_GROUP_ID_NOT_FOUND);
     assert_int_equal(commit_error_of(commit(w, "h", "", 5, "nowhere", 1)),
                      KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
-    /* A cancelled commit is stored all the same. */
+    /* A commit is stored even if its client disconnects. */
     a = commit(w, "g", "", NOBODY, "t", 18);
     ask_free(a);
     world_run(w, 100);
@@ -38,8 +39,7 @@ static void test_commit_and_fetch(void **state)
     world_free(w);
 }
 
-/* What is committed for a partition that is not there would be told of as long as the group lives,
- * and tools that look for its end find none. */
+/* Commits for nonexistent partitions are rejected; they would break tools that compute lag. */
 static void test_no_such_partition(void **state)
 {
     (void)state;
@@ -71,7 +71,7 @@ static void test_no_such_partition(void **state)
     world_free(w);
 }
 
-static void test_who_may_commit(void **state)
+static void test_commit_validation(void **state)
 {
     (void)state;
     struct world *w = house_new(2, NULL);
@@ -88,7 +88,7 @@ static void test_who_may_commit(void **state)
     world_free(w);
 }
 
-static void test_fetch_shapes(void **state)
+static void test_fetch_all_versions(void **state)
 {
     (void)state;
     struct world *w = house_new(3, NULL);
@@ -96,11 +96,11 @@ static void test_fetch_shapes(void **state)
     assert_int_equal(commit_error_of(commit(w, "g", "", NOBODY, "t", 3)), 0);
     for (int16_t version = 1; version <= 10; version++) {
         if (version == 9) {
-            house_move(w); /* the next coordinator tells the same */
+            house_move(w); /* The results are the same after a reload. */
         }
         for (int all = 0; all < 2; all++) {
             if (all == 1 && version == 1) {
-                continue; /* null means all from version 2 on */
+                continue; /* A null topic list means "all topics" only from version 2. */
             }
             struct ask *a = ask_new(w, WIRE_OFFSET_FETCH, version);
             struct offset_fetch_request *r = request_of(a);
@@ -121,7 +121,7 @@ static void test_fetch_shapes(void **state)
             r->topics.count = all ? -1 : 1;
             r->groups.items = &group;
             r->groups.count = 1;
-            ask_submit(a); /* on_done: the answer encodes at this version */
+            ask_submit(a); /* This also checks that the response encodes at this version. */
             assert_true(a->done);
             const struct offset_fetch_response *out = a->call.response;
             if (version < 8) {
@@ -133,13 +133,13 @@ static void test_fetch_shapes(void **state)
             } else {
                 assert_int_equal(out->groups.items[0].error_code, 0);
                 assert_int_equal(out->groups.items[0].topics.count, all ? 2 : 1);
-                const struct offset_fetch_response_group_topic *told =
+                const struct offset_fetch_response_group_topic *returned =
                     &out->groups.items[0].topics.items[0];
-                assert_int_equal(told->partitions.items[0].committed_offset, 3);
-                assert_int_equal(told->partitions.items[0].committed_leader_epoch, 3);
+                assert_int_equal(returned->partitions.items[0].committed_offset, 3);
+                assert_int_equal(returned->partitions.items[0].committed_leader_epoch, 3);
                 if (!all) {
-                    assert_int_equal(told->partitions.items[1].committed_offset, -1);
-                    assert_int_equal(told->partitions.items[1].committed_leader_epoch, -1);
+                    assert_int_equal(returned->partitions.items[1].committed_offset, -1);
+                    assert_int_equal(returned->partitions.items[1].committed_leader_epoch, -1);
                 }
             }
             ask_free(a);
@@ -148,9 +148,9 @@ static void test_fetch_shapes(void **state)
     world_free(w);
 }
 
-/* A partition named again and again takes four bytes each time; an answer that had its metadata
- * each time would be longer than a frame can be. */
-static void test_fetch_named_often(void **state)
+/* The metadata of a repeated partition is returned once, so that a small request cannot cause a
+ * huge response. */
+static void test_fetch_repeated_partition(void **state)
 {
     (void)state;
     enum { TIMES = 1000 };
@@ -173,26 +173,25 @@ static void test_fetch_named_often(void **state)
         r->topics.count = r->groups.count = 1;
         ask_submit(a);
         const struct offset_fetch_response *out = a->call.response;
-        int32_t told = 0;
+        int32_t returned = 0;
         for (int i = 0; i < TIMES; i++) {
             if (version < 8) {
                 assert_int_equal(out->topics.items[0].partitions.items[i].committed_offset, 3);
-                told += out->topics.items[0].partitions.items[i].metadata.size;
+                returned += out->topics.items[0].partitions.items[i].metadata.size;
             } else {
                 const struct offset_fetch_response_group_topic *t =
                     &out->groups.items[0].topics.items[0];
                 assert_int_equal(t->partitions.items[i].committed_offset, 3);
-                told += t->partitions.items[i].metadata.size;
+                returned += t->partitions.items[i].metadata.size;
             }
         }
-        assert_int_equal(told, strlen("note"));
+        assert_int_equal(returned, strlen("note"));
         ask_free(a);
     }
     world_free(w);
 }
 
-/* Commits under way when their offset is deleted, and committed again at once: each completes for
- * the offset it was made for. */
+/* Interleaved commits and deletions of one offset take effect in log order. */
 static void test_delete_under_commit(void **state)
 {
     (void)state;
@@ -202,16 +201,17 @@ static void test_delete_under_commit(void **state)
     struct ask *a = commit(w, "g", "", NOBODY, "t", 1);
     assert_int_equal(offset_deleted(delete_offset(w, "g", "t")), 0);
     struct ask *b = commit(w, "g", "", NOBODY, "t", 2);
-    struct ask *gone = delete_group(w, "g");
+    struct ask *deletion = delete_group(w, "g");
     struct ask *c = commit(w, "g", "", NOBODY, "t", 3);
     assert_int_equal(commit_error_of(a), 0);
     assert_int_equal(commit_error_of(b), 0);
-    assert_int_equal(group_deleted(gone), 0);
+    assert_int_equal(group_deleted(deletion), 0);
     assert_int_equal(commit_error_of(c), 0);
     assert_int_equal(fetch_offset(w, "g", "t", true, &error), 3);
     assert_int_equal(error, 0);
     house_move(w);
-    assert_int_equal(fetch_offset(w, "g", "t", true, &error), 3); /* the log says the same */
+    /* Replaying the log gives the same offset. */
+    assert_int_equal(fetch_offset(w, "g", "t", true, &error), 3);
     assert_int_equal(offset_deleted(delete_offset(w, "g", "t")), 0);
     assert_int_equal(fetch_offset(w, "g", "t", true, &error), -1);
     world_run(w, 100);
@@ -220,7 +220,7 @@ static void test_delete_under_commit(void **state)
     world_free(w);
 }
 
-/* What another is deleting is not gone before the log has it: who says so sooner may be wrong. */
+/* A repeated deletion does not respond before the first deletion is committed. */
 static void test_delete_twice(void **state)
 {
     (void)state;
@@ -250,15 +250,15 @@ static void test_delete_groups(void **state)
     assert_int_equal(group_deleted(delete_group(w, "g")), KAFKA_NON_EMPTY_GROUP);
     assert_int_equal(commit_error_of(commit(w, "g", id, 1, "t", 5)), 0);
     assert_int_equal(offset_deleted(delete_offset(w, "g", "t")),
-                     KAFKA_GROUP_SUBSCRIBED_TO_TOPIC); /* "meta" may say so */
+                     KAFKA_GROUP_SUBSCRIBED_TO_TOPIC); /* Unparsable metadata matches any topic. */
     leave(w, "g", id);
     struct ask *a = delete_group(w, "g");
-    ask_free(a); /* its client is gone */
+    ask_free(a); /* The client disconnects before the response. */
     world_run(w, 100);
     assert_string_equal(state_of(w, "g"), "Dead");
     house_move(w);
     assert_string_equal(state_of(w, "g"), "Dead");
-    /* More removals than one batch may hold. */
+    /* Delete a group whose tombstones do not fit in one batch. */
     char name[32001];
     memset(name, 'n', 32000);
     name[32000] = '\0';
@@ -312,9 +312,9 @@ static void test_topic_deleted(void **state)
     world_free(w);
 }
 
-/* A topic goes while no coordinator is there, or while one loads, and another of its name comes:
- * its readers begin where it begins. */
-static void test_topic_deleted_meanwhile(void **state)
+/* A topic is deleted while the coordinator is absent or loading. A new topic with the same name
+ * must not inherit its offsets. */
+static void test_topic_deleted_during_failover(void **state)
 {
     (void)state;
     static const int32_t alone[] = {WORLD_BROKER};
@@ -349,7 +349,7 @@ static void test_topic_deleted_meanwhile(void **state)
     world_free(w);
 }
 
-/* The store fails: the old offset stands, and a group that only this commit made goes again. */
+/* A commit that times out leaves the old offset in effect. A log failure gives NOT_COORDINATOR. */
 static void test_commit_fails(void **state)
 {
     (void)state;
@@ -366,7 +366,7 @@ static void test_commit_fails(void **state)
     struct ask *bad = commit(w, "new", "", NOBODY, "t", 7);
     assert_int_equal(commit_error_of(bad), KAFKA_NOT_COORDINATOR);
     fetch_offset(w, "g", "t", true, &error);
-    assert_int_equal(error, KAFKA_NOT_COORDINATOR); /* nothing is coordinated without a log */
+    assert_int_equal(error, KAFKA_NOT_COORDINATOR); /* The coordinator has resigned. */
     world_free(w);
 }
 
@@ -416,8 +416,8 @@ static void put_group(struct batch_builder *builder, const char *name, bool whol
     wire_out_free(&value);
 }
 
-/* What a disk or another broker left in the log must never be our end. */
-static void test_strange_log(void **state)
+/* The loader skips malformed and unknown records and still loads the valid ones. */
+static void test_malformed_log(void **state)
 {
     (void)state;
     struct world *w = house_new(9, NULL);
@@ -448,8 +448,8 @@ static void test_strange_log(void **state)
     world_free(w);
 }
 
-/* The coordinator is freed, and crashes, with everything under way. */
-static void test_stops_under_way(void **state)
+/* The coordinator can be freed, or the broker can crash, with requests in flight. */
+static void test_shutdown_with_pending_requests(void **state)
 {
     (void)state;
     for (uint64_t seed = 20; seed < 40; seed++) {
@@ -461,7 +461,7 @@ static void test_stops_under_way(void **state)
         if (seed % 2 == 0) {
             struct record_list list = {0};
             put_leader(&list, house_topic(w, "__consumer_offsets"), 0, 1);
-            world_apply(w, &list); /* a load is under way when it ends */
+            world_apply(w, &list); /* Starts a load, which the crash interrupts. */
             sim_run_until(w->sim, NULL, NULL, 1000, seed % 7);
             ask_free(a);
             ask_free(b);
@@ -483,13 +483,19 @@ static void test_stops_under_way(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_commit_and_fetch),  cmocka_unit_test(test_who_may_commit),
-        cmocka_unit_test(test_no_such_partition), cmocka_unit_test(test_fetch_shapes),
-        cmocka_unit_test(test_fetch_named_often), cmocka_unit_test(test_delete_under_commit),
-        cmocka_unit_test(test_delete_twice),      cmocka_unit_test(test_delete_groups),
-        cmocka_unit_test(test_topic_deleted),     cmocka_unit_test(test_topic_deleted_meanwhile),
-        cmocka_unit_test(test_commit_fails),      cmocka_unit_test(test_strange_log),
-        cmocka_unit_test(test_stops_under_way),
+        cmocka_unit_test(test_commit_and_fetch),
+        cmocka_unit_test(test_commit_validation),
+        cmocka_unit_test(test_no_such_partition),
+        cmocka_unit_test(test_fetch_all_versions),
+        cmocka_unit_test(test_fetch_repeated_partition),
+        cmocka_unit_test(test_delete_under_commit),
+        cmocka_unit_test(test_delete_twice),
+        cmocka_unit_test(test_delete_groups),
+        cmocka_unit_test(test_topic_deleted),
+        cmocka_unit_test(test_topic_deleted_during_failover),
+        cmocka_unit_test(test_commit_fails),
+        cmocka_unit_test(test_malformed_log),
+        cmocka_unit_test(test_shutdown_with_pending_requests),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,4 @@
-/* Rules of Kafka's classic groups, one at a time, that nothing else here would notice the lack of.
- */
+/* Edge cases of Kafka's classic group protocol, one rule per test. */
 #include "tests/unit/coordinator/requests.h"
 
 enum { ID_MAX = 200 };
@@ -9,7 +8,7 @@ static void *request_of(struct ask *a)
     return (void *)(uintptr_t)a->call.request;
 }
 
-/* Joins, which is answered at once, and syncs alone. */
+/* Joins and syncs as the only member. Stores the member ID in `id` and returns the generation. */
 static int32_t join_alone(struct world *w, struct member_spec spec, char *id)
 {
     struct ask *a = join(w, spec);
@@ -23,7 +22,7 @@ static int32_t join_alone(struct world *w, struct member_spec spec, char *id)
     return generation;
 }
 
-/* ClassicGroup: a leader joins again when it has seen topics change. Others only ask once more. */
+/* A JoinGroup from the leader always starts a rebalance, since topic metadata may have changed. */
 static void test_leader_rejoins(void **state)
 {
     (void)state;
@@ -46,32 +45,32 @@ static void test_sync_names_the_protocol(void **state)
         const char *type;
         const char *name;
         int16_t error;
-    } said[] = {{"consumer", "range", 0},
-                {"consumer", NULL, KAFKA_INCONSISTENT_GROUP_PROTOCOL},
-                {"consumer", "roundrobin", KAFKA_INCONSISTENT_GROUP_PROTOCOL},
-                {"connect", "range", KAFKA_INCONSISTENT_GROUP_PROTOCOL}};
+    } cases[] = {{"consumer", "range", 0},
+                 {"consumer", NULL, KAFKA_INCONSISTENT_GROUP_PROTOCOL},
+                 {"consumer", "roundrobin", KAFKA_INCONSISTENT_GROUP_PROTOCOL},
+                 {"connect", "range", KAFKA_INCONSISTENT_GROUP_PROTOCOL}};
     struct world *w = house_new(2, NULL);
     char id[ID_MAX];
     assert_int_equal(join_alone(w, (struct member_spec){.group = "g", .version = 3}, id), 1);
-    for (size_t i = 0; i < sizeof said / sizeof said[0]; i++) {
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct ask *a = ask_new(w, WIRE_SYNC_GROUP, 5);
         struct sync_group_request *r = request_of(a);
         r->group_id = wire_str("g");
         r->member_id = wire_str(id);
         r->generation_id = 1;
-        r->protocol_type = wire_str(said[i].type);
-        r->protocol_name = wire_str(said[i].name);
+        r->protocol_type = wire_str(cases[i].type);
+        r->protocol_name = wire_str(cases[i].name);
         ask_submit(a);
         ask_wait(a);
         const struct sync_group_response *out = a->call.response;
-        assert_int_equal(out->error_code, said[i].error);
+        assert_int_equal(out->error_code, cases[i].error);
         ask_free(a);
     }
     world_free(w);
 }
 
-/* KIP-345: the old self of a static member cannot take the new one out. */
-static void test_old_self_leaves(void **state)
+/* LeaveGroup with an outdated member ID cannot remove a static member (KIP-345). */
+static void test_leave_with_fenced_member_id(void **state)
 {
     (void)state;
     struct world *w = house_new(3, NULL);
@@ -96,8 +95,8 @@ static void test_old_self_leaves(void **state)
     world_free(w);
 }
 
-/* One that was loaded, and has been heard of since, is the newer. */
-static void test_loaded_and_heard_of(void **state)
+/* Once a loaded static member has sent a heartbeat, other IDs for its instance are fenced. */
+static void test_fencing_after_reload(void **state)
 {
     (void)state;
     struct world *w = house_new(4, NULL);
@@ -113,8 +112,8 @@ static void test_loaded_and_heard_of(void **state)
     world_free(w);
 }
 
-/* The members join again while the leader's plan is being stored: it is no longer theirs. */
-static void test_plan_is_overtaken(void **state)
+/* An assignment is discarded if a new rebalance starts while it is being written. */
+static void test_superseded_assignment(void **state)
 {
     (void)state;
     struct world *w = house_new(5, NULL);
@@ -140,7 +139,7 @@ static void test_plan_is_overtaken(void **state)
     world_free(w);
 }
 
-/* An older call of the same member is over with the next. */
+/* A second JoinGroup from a member fails its first one. */
 static void test_joins_twice(void **state)
 {
     (void)state;
@@ -148,28 +147,28 @@ static void test_joins_twice(void **state)
     char id[ID_MAX];
     struct member_spec spec = {.group = "g", .version = 3};
     assert_int_equal(join_alone(w, spec, id), 1);
-    struct ask *other = join(w, spec); /* waits for the first, who is in no hurry */
+    struct ask *other = join(w, spec); /* Waits for the first member to rejoin. */
     spec.member = id;
-    struct ask *away = join(w, (struct member_spec){.group = "g"});
-    assert_int_equal(joined(away)->error_code, KAFKA_MEMBER_ID_REQUIRED);
+    struct ask *pending = join(w, (struct member_spec){.group = "g"});
+    assert_int_equal(joined(pending)->error_code, KAFKA_MEMBER_ID_REQUIRED);
     struct ask *first = join(w, spec);
-    assert_false(first->done || other->done); /* an id was given out: it may come yet */
+    assert_false(first->done || other->done); /* The rebalance waits for the pending member. */
     struct ask *again = join(w, spec);
     assert_true(first->done);
     assert_int_equal(joined(first)->error_code, KAFKA_UNKNOWN_MEMBER_ID);
-    world_run(w, 11000); /* it does not */
+    world_run(w, 11000); /* The pending member expires. */
     assert_int_equal(joined(again)->generation_id, 2);
     assert_int_equal(joined(other)->generation_id, 2);
     ask_free(other);
-    ask_free(away);
+    ask_free(pending);
     ask_free(first);
     ask_free(again);
     world_free(w);
 }
 
-/* A rebalance ends as soon as those who are left have joined; without any the group is empty, for
- * the next coordinator too. */
-static void test_last_ones_leave(void **state)
+/* A rebalance completes when the last missing member leaves. An empty group is still Empty after a
+ * reload. */
+static void test_last_members_leave(void **state)
 {
     (void)state;
     struct world *w = house_new(7, NULL);
@@ -193,8 +192,7 @@ static void test_last_ones_leave(void **state)
     world_free(w);
 }
 
-/* A static member comes back without the protocol that was chosen: there is no answering it as if
- * nothing had changed. */
+/* A static member that rejoins without the group's selected protocol causes a rebalance. */
 static void test_static_member_drops_protocol(void **state)
 {
     (void)state;
@@ -225,20 +223,20 @@ static void test_static_member_drops_protocol(void **state)
     world_free(w);
 }
 
-/* OffsetMetadataManager.commitOffset: a commit is a sign of life; what goes with it may be as long
- * as the limit, which `commit` makes use of. */
+/* A commit counts as a heartbeat, and its metadata may be exactly offset.metadata.max.bytes long
+ * (Kafka's OffsetMetadataManager.commitOffset). */
 static void test_commits(void **state)
 {
     (void)state;
-    for (int32_t most = 3; most <= 4; most++) {
+    for (int32_t limit = 3; limit <= 4; limit++) {
         struct groups_config config = quick_config();
-        config.offset_metadata_max_bytes = most; /* "note" */
+        config.offset_metadata_max_bytes = limit; /* commit() sends 4 bytes of metadata. */
         struct world *w = house_new(9, &config);
         char id[ID_MAX];
         assert_int_equal(join_alone(w, (struct member_spec){.group = "g", .version = 3}, id), 1);
         for (int i = 0; i < 4; i++) {
             assert_int_equal(commit_error_of(commit(w, "g", id, 1, "t", i)),
-                             most == 3 ? KAFKA_OFFSET_METADATA_TOO_LARGE : 0);
+                             limit == 3 ? KAFKA_OFFSET_METADATA_TOO_LARGE : 0);
             world_run(w, 6000);
         }
         assert_int_equal(heartbeat(w, "g", id, 1), 0);
@@ -277,11 +275,11 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_leader_rejoins),
         cmocka_unit_test(test_sync_names_the_protocol),
-        cmocka_unit_test(test_old_self_leaves),
-        cmocka_unit_test(test_loaded_and_heard_of),
-        cmocka_unit_test(test_plan_is_overtaken),
+        cmocka_unit_test(test_leave_with_fenced_member_id),
+        cmocka_unit_test(test_fencing_after_reload),
+        cmocka_unit_test(test_superseded_assignment),
         cmocka_unit_test(test_joins_twice),
-        cmocka_unit_test(test_last_ones_leave),
+        cmocka_unit_test(test_last_members_leave),
         cmocka_unit_test(test_static_member_drops_protocol),
         cmocka_unit_test(test_commits),
         cmocka_unit_test(test_first_rebalance_ignores_pending_members),

@@ -1,8 +1,8 @@
-/* Groups of thousands, and requests that name thousands: nobody else waits for them. */
+/* Very large groups and requests must not block the event loop. */
 #include "common/base/mem.h"
 #include "tests/unit/coordinator/requests.h"
 
-/* One of many members, with protocols of its own before those that all have. */
+/* Joins with 32 protocols unique to this member, followed by 32 that all members share. */
 static struct ask *join_many(struct world *w, int number)
 {
     enum { OWN = 32, SHARED = 32 };
@@ -21,8 +21,7 @@ static struct ask *join_many(struct world *w, int number)
     return a;
 }
 
-/* A group of thousands chooses among many protocols while others wait for the broker: with every
- * name held against every member it would take minutes, and ctest's patience. */
+/* Protocol selection among thousands of members. A quadratic algorithm would time out. */
 static void test_many_protocols(void **state)
 {
     (void)state;
@@ -30,23 +29,22 @@ static void test_many_protocols(void **state)
     struct groups_config config = quick_config();
     config.initial_rebalance_delay_ms = 3000;
     struct world *w = house_new(18, &config);
-    struct ask **asks = mem_array(MEMBERS, sizeof *asks);
+    struct ask **calls = mem_array(MEMBERS, sizeof *calls);
     for (int i = 0; i < MEMBERS; i++) {
-        asks[i] = join_many(w, i);
+        calls[i] = join_many(w, i);
     }
-    const struct join_group_response *response = joined(asks[0]);
+    const struct join_group_response *response = joined(calls[0]);
     assert_int_equal(response->error_code, 0);
     assert_int_equal(response->members.count, MEMBERS);
     assert_true(wire_str_is(response->protocol_name, "-1-32"));
     for (int i = 0; i < MEMBERS; i++) {
-        ask_free(asks[i]);
+        ask_free(calls[i]);
     }
-    mem_free(asks);
+    mem_free(calls);
     world_free(w);
 }
 
-/* The leader names everyone, twice: held against every member it would take longer than ctest
- * waits. */
+/* The leader sends two assignments per member. A linear member lookup would time out. */
 static void test_many_assignments(void **state)
 {
     (void)state;
@@ -55,11 +53,11 @@ static void test_many_assignments(void **state)
     config.initial_rebalance_delay_ms = 3000;
     config.max_size = MEMBERS;
     struct world *w = house_new(21, &config);
-    struct ask **asks = mem_array(MEMBERS, sizeof *asks);
+    struct ask **calls = mem_array(MEMBERS, sizeof *calls);
     for (int i = 0; i < MEMBERS; i++) {
-        asks[i] = join(w, (struct member_spec){.group = "g", .version = 3});
+        calls[i] = join(w, (struct member_spec){.group = "g", .version = 3});
     }
-    const struct join_group_response *response = joined(asks[0]);
+    const struct join_group_response *response = joined(calls[0]);
     assert_int_equal(response->members.count, MEMBERS);
     struct ask *sync = ask_new(w, WIRE_SYNC_GROUP, 3);
     struct sync_group_request *r = (void *)(uintptr_t)sync->call.request;
@@ -73,14 +71,14 @@ static void test_many_assignments(void **state)
     }
     ask_submit(sync);
     for (int i = 0; i < MEMBERS; i++) {
-        ask_free(asks[i]);
+        ask_free(calls[i]);
     }
     ask_free(sync);
-    mem_free(asks);
+    mem_free(calls);
     world_free(w);
 }
 
-/* Each who leaves is looked for among the members. */
+/* A LeaveGroup request that lists far more members than the group has is rejected. */
 static void test_many_leave(void **state)
 {
     (void)state;
