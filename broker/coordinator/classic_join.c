@@ -41,7 +41,7 @@ static void fill_join_error(struct group_call *call, int16_t error, const char *
     response->generation_id = -1;
     response->leader = wire_str("");
     response->protocol_name = call->api_version >= 7 ? WIRE_STR_NULL : wire_str("");
-    response->member_id = wire_str(arena_strdup(call->arena, member_id));
+    response->member_id = group_call_str(call, member_id);
     response->members.count = 0;
 }
 
@@ -63,10 +63,8 @@ static void fill_members(const struct group *group, struct group_call *call,
         const struct member *other = CONTAINER_OF(node, struct member, node);
         const struct member_protocol *chosen = member_protocol(other, group->protocol_name);
         ASSERT(chosen != NULL);
-        response->members.items[i].member_id = wire_str(arena_strdup(call->arena, other->id));
-        response->members.items[i].group_instance_id =
-            other->instance_id != NULL ? wire_str(arena_strdup(call->arena, other->instance_id))
-                                       : WIRE_STR_NULL;
+        response->members.items[i].member_id = group_call_str(call, other->id);
+        response->members.items[i].group_instance_id = group_call_str(call, other->instance_id);
         response->members.items[i].metadata.data =
             arena_dup(call->arena, chosen->metadata, (size_t)chosen->metadata_size);
         response->members.items[i].metadata.size = chosen->metadata_size;
@@ -80,10 +78,10 @@ static void fill_join(const struct member *member, struct group_call *call)
     struct join_group_response *response = call->response;
     wire_defaults(&wire_join_group_response, response);
     response->generation_id = group->generation;
-    response->protocol_type = wire_str(arena_strdup(call->arena, group->protocol_type));
-    response->protocol_name = wire_str(arena_strdup(call->arena, group->protocol_name));
-    response->leader = wire_str(arena_strdup(call->arena, group->leader_id));
-    response->member_id = wire_str(arena_strdup(call->arena, member->id));
+    response->protocol_type = group_call_str(call, group->protocol_type);
+    response->protocol_name = group_call_str(call, group->protocol_name);
+    response->leader = group_call_str(call, group->leader_id);
+    response->member_id = group_call_str(call, member->id);
     response->members.count = 0;
     if (strcmp(member->id, group->leader_id) == 0) {
         fill_members(group, call, response);
@@ -98,10 +96,9 @@ void group_answer_join(struct member *member, int16_t error)
     }
     if (error != KAFKA_NONE) {
         fill_join_error(call, error, error == KAFKA_UNKNOWN_MEMBER_ID ? "" : member->id);
-        group_call_done(call);
-        return;
+    } else {
+        fill_join(member, call);
     }
-    fill_join(member, call);
     group_call_done(call);
 }
 
@@ -305,9 +302,8 @@ static void update_member(struct member *member, struct group_call *call)
     member->rebalance_timeout_ms =
         call->api_version >= 1 ? request->rebalance_timeout_ms : request->session_timeout_ms;
     member_set_protocols(member, request);
-    set_text(&member->client_id, wire_str_dup(call->arena, call->client_id) != NULL
-                                     ? wire_str_dup(call->arena, call->client_id)
-                                     : "");
+    mem_free(member->client_id);
+    member->client_id = group_strdup(call->client_id);
     set_text(&member->client_host, arena_printf(call->arena, "/%s", call->client_host));
 }
 
@@ -364,7 +360,7 @@ static void add_member(struct group *group, struct group_call *call, const char 
  * response from that rebalance. */
 static void on_static_stored(struct group_write *write, int16_t error)
 {
-    struct group *group = group_find(write->at, write->group_id, strlen(write->group_id));
+    struct group *group = group_find(write->at, wire_str(write->group_id));
     struct member *member = group != NULL ? member_find(group, wire_str(write->extra)) : NULL;
     if (member == NULL || member->join == NULL || member->joining) {
         return;
@@ -383,7 +379,7 @@ static void replace_static(struct group *group, struct member *member, struct gr
     group_answer_join(member, KAFKA_FENCED_INSTANCE_ID);
     group_answer_sync(member, KAFKA_FENCED_INSTANCE_ID);
     bool was_leader = group->leader_id != NULL && strcmp(group->leader_id, member->id) == 0;
-    struct wire_str old_leader = wire_str(wire_str_dup(call->arena, wire_str(group->leader_id)));
+    struct wire_str old_leader = group_call_str(call, group->leader_id);
     member_rename(member, new_id);
     if (was_leader) {
         set_text(&group->leader_id, new_id);
@@ -406,8 +402,7 @@ static void replace_static(struct group *group, struct member *member, struct gr
     }
     struct group_record record = {0};
     group_record_of_group(group, &record);
-    group_store(group->at, group->id, &record, 1, on_static_stored, NULL, mem_strdup(new_id),
-                mem_free);
+    group_store(group->at, group->id, &record, 1, on_static_stored, mem_strdup(new_id), mem_free);
     group_record_free(&record);
 }
 
@@ -504,7 +499,7 @@ void group_join(struct groups *all, struct group_call *call)
         reject_join(call, error);
         return;
     }
-    struct group *group = group_find(at, request->group_id.data, (size_t)request->group_id.size);
+    struct group *group = group_find(at, request->group_id);
     bool unknown = request->member_id.size <= 0;
     if (group == NULL && !unknown) {
         reject_join(call, KAFKA_UNKNOWN_MEMBER_ID);
@@ -520,9 +515,7 @@ void group_join(struct groups *all, struct group_call *call)
         reject_join(call, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         return;
     }
-    if (group == NULL) {
-        group = group_make(at, request->group_id.data, (size_t)request->group_id.size);
-    }
+    group = group_make(at, request->group_id);
     if (unknown) {
         join_new(all, group, call);
     } else {

@@ -20,7 +20,7 @@ void group_store_metadata(struct group *group)
 {
     struct group_record record = {0};
     group_record_of_group(group, &record);
-    group_store(group->at, group->id, &record, 1, on_metadata_stored, NULL, NULL, NULL);
+    group_store(group->at, group->id, &record, 1, on_metadata_stored, NULL, NULL);
     group_record_free(&record);
 }
 
@@ -67,7 +67,7 @@ static int16_t leave_one(struct group *group, struct wire_str member_id,
     struct member *member = NULL;
     if (instance_id.size >= 0) {
         member = member_find_instance(group, instance_id);
-        if (member != NULL && member_id.size > 0 && !member_is(member, member_id)) {
+        if (member != NULL && member_id.size > 0 && !wire_str_is(member_id, member->id)) {
             return KAFKA_FENCED_INSTANCE_ID;
         }
     } else {
@@ -94,7 +94,7 @@ void group_leave(struct groups *all, struct group_call *call)
         group_call_done(call);
         return;
     }
-    struct group *group = group_find(at, request->group_id.data, (size_t)request->group_id.size);
+    struct group *group = group_find(at, request->group_id);
     if (call->api_version <= 2) {
         response->error_code = leave_one(group, request->member_id, WIRE_STR_NULL);
         finish_leave(group, response->error_code == KAFKA_NONE);

@@ -5,27 +5,6 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-static bool same(const char *a, struct wire_str b)
-{
-    return b.size >= 0 && strlen(a) == (size_t)b.size && memcmp(a, b.data, (size_t)b.size) == 0;
-}
-
-static char *copy_str(struct wire_str s)
-{
-    size_t size = s.size > 0 ? (size_t)s.size : 0;
-    char *copy = mem_alloc(size + 1);
-    if (size > 0) {
-        memcpy(copy, s.data, size);
-    }
-    copy[size] = '\0';
-    return copy;
-}
-
-bool member_is(const struct member *member, struct wire_str id)
-{
-    return same(member->id, id);
-}
-
 struct member *member_find(struct group *group, struct wire_str id)
 {
     struct member *member = NULL;
@@ -192,7 +171,7 @@ void member_set_protocols(struct member *member, const struct join_group_request
     for (int32_t i = 0; i < count; i++) {
         struct wire_bytes metadata = request->protocols.items[i].metadata;
         int32_t size = metadata.size > 0 ? metadata.size : 0;
-        member->protocols[i].name = copy_str(request->protocols.items[i].name);
+        member->protocols[i].name = group_strdup(request->protocols.items[i].name);
         member->protocols[i].metadata = mem_dup(metadata.data, (size_t)size);
         member->protocols[i].metadata_size = size;
     }
@@ -219,7 +198,7 @@ bool member_protocols_equal(const struct member *member, const struct join_group
     for (int32_t i = 0; i < member->protocol_count; i++) {
         const struct member_protocol *current = &member->protocols[i];
         struct wire_bytes requested = request->protocols.items[i].metadata;
-        if (!same(current->name, request->protocols.items[i].name) ||
+        if (!wire_str_is(request->protocols.items[i].name, current->name) ||
             requested.size != current->metadata_size ||
             (requested.size > 0 &&
              memcmp(requested.data, current->metadata, (size_t)requested.size) != 0)) {
@@ -256,7 +235,7 @@ struct pending_member *pending_find(struct group *group, struct wire_str id)
 {
     LIST_FOREACH(node, &group->pending_members) {
         struct pending_member *pending = CONTAINER_OF(node, struct pending_member, node);
-        if (same(pending->id, id)) {
+        if (wire_str_is(id, pending->id)) {
             return pending;
         }
     }
@@ -296,11 +275,12 @@ bool group_protocols_fit(const struct group *group, const struct join_group_requ
     if (group->state == GROUP_EMPTY) {
         return true;
     }
-    if (group->protocol_type == NULL || !same(group->protocol_type, request->protocol_type)) {
+    if (group->protocol_type == NULL ||
+        !wire_str_is(request->protocol_type, group->protocol_type)) {
         return false;
     }
     for (int32_t i = 0; i < request->protocols.count; i++) {
-        char *name = copy_str(request->protocols.items[i].name);
+        char *name = group_strdup(request->protocols.items[i].name);
         const struct protocol_count *count = find_protocol_count(group, name, strlen(name));
         int32_t supporters = count != NULL ? count->members : 0;
         mem_free(name);
@@ -357,7 +337,7 @@ int16_t group_check_member(struct group *group, struct wire_str member_id,
         if (member == NULL) {
             return KAFKA_UNKNOWN_MEMBER_ID;
         }
-        if (!same(member->id, member_id)) {
+        if (!wire_str_is(member_id, member->id)) {
             /* A loaded member ID may be outdated, because IDs issued in a rebalance are written
              * only when it completes. Make the sender rejoin instead of fencing it. */
             return member->unheard ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_FENCED_INSTANCE_ID;

@@ -12,17 +12,12 @@
 
 enum { EXTRA_ASSIGNMENTS_MAX = 1000 };
 
-static void fill_sync_error(struct group_call *call, int16_t error)
+static void reject_sync(struct group_call *call, int16_t error)
 {
     struct sync_group_response *response = call->response;
     wire_defaults(&wire_sync_group_response, response);
     response->error_code = error;
     response->assignment.size = 0;
-}
-
-static void reject_sync(struct group_call *call, int16_t error)
-{
-    fill_sync_error(call, error);
     group_call_done(call);
 }
 
@@ -40,8 +35,8 @@ void group_answer_sync(struct member *member, int16_t error)
     }
     struct sync_group_response *response = call->response;
     wire_defaults(&wire_sync_group_response, response);
-    response->protocol_type = wire_str(arena_strdup(call->arena, group->protocol_type));
-    response->protocol_name = wire_str(arena_strdup(call->arena, group->protocol_name));
+    response->protocol_type = group_call_str(call, group->protocol_type);
+    response->protocol_name = group_call_str(call, group->protocol_name);
     response->assignment.data =
         arena_dup(call->arena, member->assignment, (size_t)member->assignment_size);
     response->assignment.size = member->assignment_size;
@@ -57,7 +52,7 @@ static void on_assignment_stored(struct group_write *write, int16_t error)
 {
     struct coordinator *at = write->at;
     const struct sync_round *round = write->extra;
-    struct group *group = group_find(at, write->group_id, strlen(write->group_id));
+    struct group *group = group_find(at, wire_str(write->group_id));
     if (group == NULL) {
         return;
     }
@@ -100,7 +95,7 @@ static void store_assignment(struct group *group, const struct sync_group_reques
     group->storing_assignment = true;
     struct group_record record = {0};
     group_record_of_group(group, &record);
-    group_store(group->at, group->id, &record, 1, on_assignment_stored, NULL, round, mem_free);
+    group_store(group->at, group->id, &record, 1, on_assignment_stored, round, mem_free);
     group_record_free(&record);
 }
 
@@ -140,7 +135,7 @@ void group_sync(struct groups *all, struct group_call *call)
                                                                       : error);
         return;
     }
-    struct group *group = group_find(at, request->group_id.data, (size_t)request->group_id.size);
+    struct group *group = group_find(at, request->group_id);
     struct member *member = NULL;
     error = group == NULL ? KAFKA_UNKNOWN_MEMBER_ID : check_sync(group, request, &member);
     if (error == KAFKA_NONE && group->state == GROUP_PREPARING_REBALANCE) {
@@ -180,7 +175,7 @@ void group_heartbeat(struct groups *all, struct group_call *call)
         group_call_done(call);
         return;
     }
-    struct group *group = group_find(at, request->group_id.data, (size_t)request->group_id.size);
+    struct group *group = group_find(at, request->group_id);
     struct member *member = NULL;
     error = group == NULL
                 ? KAFKA_UNKNOWN_MEMBER_ID

@@ -71,7 +71,6 @@ struct group_call {
     void (*done)(struct group_call *call);
     void *ctx;
     /* Private to the coordinator. */
-    struct list node;
     void *state;
 };
 

@@ -66,9 +66,9 @@ void group_list(struct groups *all, struct group_call *call)
                 continue;
             }
             int32_t i = response->groups.count++;
-            response->groups.items[i].group_id = wire_str(arena_strdup(call->arena, group->id));
-            response->groups.items[i].protocol_type = wire_str(
-                arena_strdup(call->arena, group->protocol_type ? group->protocol_type : ""));
+            response->groups.items[i].group_id = group_call_str(call, group->id);
+            response->groups.items[i].protocol_type =
+                group_call_str(call, group->protocol_type ? group->protocol_type : "");
             response->groups.items[i].group_state = wire_str(state);
             response->groups.items[i].group_type = wire_str("classic");
         }
@@ -93,12 +93,10 @@ static void describe_members(const struct group *group, struct group_call *call,
     LIST_FOREACH(node, &group->members) {
         const struct member *member = CONTAINER_OF(node, struct member, node);
         __typeof__(&out->members.items[0]) to = &out->members.items[i++];
-        to->member_id = wire_str(arena_strdup(call->arena, member->id));
-        to->group_instance_id = member->instance_id != NULL
-                                    ? wire_str(arena_strdup(call->arena, member->instance_id))
-                                    : WIRE_STR_NULL;
-        to->client_id = wire_str(arena_strdup(call->arena, member->client_id));
-        to->client_host = wire_str(arena_strdup(call->arena, member->client_host));
+        to->member_id = group_call_str(call, member->id);
+        to->group_instance_id = group_call_str(call, member->instance_id);
+        to->client_id = group_call_str(call, member->client_id);
+        to->client_host = group_call_str(call, member->client_host);
         const struct member_protocol *protocol =
             stable ? member_protocol(member, group->protocol_name) : NULL;
         if (protocol != NULL) {
@@ -127,7 +125,7 @@ static void describe_one(struct groups *all, struct group_call *call, uint64_t s
     if (at == NULL) {
         return;
     }
-    struct group *group = group_find(at, id.data, (size_t)id.size);
+    struct group *group = group_find(at, id);
     if (group == NULL) {
         out->group_state = wire_str("Dead");
         if (call->api_version >= 6) { /* KIP-1043 */
@@ -143,10 +141,9 @@ static void describe_one(struct groups *all, struct group_call *call, uint64_t s
         return;
     }
     out->group_state = wire_str(group_state_name(group->state));
-    out->protocol_type =
-        wire_str(arena_strdup(call->arena, group->protocol_type ? group->protocol_type : ""));
+    out->protocol_type = group_call_str(call, group->protocol_type ? group->protocol_type : "");
     if (group->state == GROUP_STABLE) {
-        out->protocol_data = wire_str(arena_strdup(call->arena, group->protocol_name));
+        out->protocol_data = group_call_str(call, group->protocol_name);
     }
     describe_members(group, call, index);
 }
@@ -191,10 +188,7 @@ static void delete_group(struct group *group, struct group_removals *removals, i
     if (group_store_removal(at, group->id, records, count, removals, error)) {
         group_free(group);
     }
-    for (size_t i = 0; i < count; i++) {
-        group_record_free(&records[i]);
-    }
-    mem_free(records);
+    group_records_free(records, count);
 }
 
 struct seen_id {
@@ -237,7 +231,7 @@ void group_delete(struct groups *all, struct group_call *call)
         int16_t *error = &response->results.items[n].error_code;
         response->results.items[n].group_id = id;
         struct coordinator *at = groups_coordinator(all, id, error);
-        struct group *group = at != NULL ? group_find(at, id.data, (size_t)id.size) : NULL;
+        struct group *group = group_find(at, id);
         if (at == NULL) {
             continue;
         }

@@ -61,40 +61,49 @@ const char *group_state_name(enum group_state state)
     return names[state];
 }
 
-struct group *group_find(struct coordinator *at, const char *id, size_t size)
+char *group_strdup(struct wire_str text)
+{
+    size_t size = text.size > 0 ? (size_t)text.size : 0;
+    char *copy = mem_zalloc(size + 1);
+    if (size > 0) {
+        memcpy(copy, text.data, size);
+    }
+    return copy;
+}
+
+struct group *group_find(struct coordinator *at, struct wire_str id)
 {
     struct group *group = NULL;
-    HASH_FIND(hh, at->groups, id, (unsigned)size, group);
+    if (at != NULL) {
+        HASH_FIND(hh, at->groups, id.data, (unsigned)id.size, group);
+    }
     return group;
 }
 
-struct group *group_make(struct coordinator *at, const char *id, size_t size)
+struct group *group_make(struct coordinator *at, struct wire_str id)
 {
-    struct group *group = group_find(at, id, size);
+    struct group *group = group_find(at, id);
     if (group != NULL) {
         return group;
     }
     group = mem_zalloc(sizeof *group);
-    group->id = mem_alloc(size + 1);
-    memcpy(group->id, id, size);
-    group->id[size] = '\0';
+    group->id = group_strdup(id);
     group->at = at;
     group->state = GROUP_EMPTY;
     group->state_timestamp_ms = env_wall_ms(at->all->env);
     list_init(&group->members);
     list_init(&group->pending_members);
-    HASH_ADD_KEYPTR(hh, at->groups, group->id, (unsigned)size, group);
+    HASH_ADD_KEYPTR(hh, at->groups, group->id, (unsigned)id.size, group);
     return group;
 }
 
 void group_free(struct group *group)
 {
-    struct list *node;
     while (!list_empty(&group->members)) {
         member_free(CONTAINER_OF(group->members.next, struct member, node));
     }
-    while ((node = group->pending_members.next) != &group->pending_members) {
-        pending_free(CONTAINER_OF(node, struct pending_member, node));
+    while (!list_empty(&group->pending_members)) {
+        pending_free(CONTAINER_OF(group->pending_members.next, struct pending_member, node));
     }
     struct committed_offset *offset;
     struct committed_offset *next;
@@ -142,6 +151,11 @@ static void clear_slot(struct group_call *call)
         *slot = NULL;
         call->state = NULL;
     }
+}
+
+struct wire_str group_call_str(struct group_call *call, const char *text)
+{
+    return text != NULL ? wire_str(arena_strdup(call->arena, text)) : WIRE_STR_NULL;
 }
 
 void group_call_done(struct group_call *call)
@@ -235,7 +249,7 @@ void groups_submit(struct groups *groups, struct group_call *call)
 }
 
 /* Frees the shard and its groups, and fails pending requests with `error`. */
-static void coordinator_empty(struct coordinator *at, int16_t error)
+static void shard_free(struct coordinator *at, int16_t error)
 {
     group_load_cancel(at);
     group_store_abandon(at, error);
@@ -251,11 +265,6 @@ static void coordinator_empty(struct coordinator *at, int16_t error)
         }
         group_free(group);
     }
-}
-
-static void shard_free(struct coordinator *at, int16_t error)
-{
-    coordinator_empty(at, error);
     HASH_DEL(at->all->coordinators, at);
     mem_free(at);
 }
@@ -282,7 +291,6 @@ void groups_lead(struct groups *groups, struct replica *replica)
     at = mem_zalloc(sizeof *at);
     at->all = groups;
     at->partition = partition;
-    at->epoch = replica_leader_epoch(replica);
     at->replica = replica;
     at->state = COORDINATOR_LOADING;
     list_init(&at->writes);

@@ -118,7 +118,6 @@ enum coordinator_state { COORDINATOR_LOADING, COORDINATOR_ACTIVE };
 struct coordinator {
     struct groups *all;
     int32_t partition;
-    int32_t epoch;
     struct replica *replica;
     enum coordinator_state state;
     struct group *groups; /* Hash table by group ID. */
@@ -145,6 +144,8 @@ struct group_record {
 };
 
 void group_record_free(struct group_record *record);
+/* Frees the records and the array. */
+void group_records_free(struct group_record *records, size_t count);
 void group_record_of_group(const struct group *group, struct group_record *out);
 void group_record_tombstone(const char *group_id, struct group_record *out);
 void group_record_of_offset(const char *group_id, const char *topic, int32_t partition,
@@ -162,7 +163,6 @@ struct group_write {
     struct coordinator *at;
     struct env_timer timeout;
     void (*done)(struct group_write *write, int16_t error);
-    void *ctx;
     char *group_id; /* A copy, because the group may be deleted during the write. */
     bool refused;   /* The append was rejected, so nothing reached the log. */
     void *extra;
@@ -173,8 +173,8 @@ struct group_write {
  * `done` receives the append's Kafka error code; the write and `extra` are then freed. Returns
  * false if nothing was appended and `done` has already run. */
 bool group_store(struct coordinator *at, const char *group_id, struct group_record *records,
-                 int count, void (*done)(struct group_write *write, int16_t error), void *ctx,
-                 void *extra, void (*free_extra)(void *extra));
+                 int count, void (*done)(struct group_write *write, int16_t error), void *extra,
+                 void (*free_extra)(void *extra));
 /* Tracks the tombstone writes of one request, which may span several groups. The response is sent
  * once all writes have finished and group_removals_end has been called. */
 struct group_removals;
@@ -204,12 +204,15 @@ struct coordinator *groups_coordinator(struct groups *all, struct wire_str group
  * to commit and fetch offsets and to describe and delete a group. */
 struct coordinator *groups_coordinator_strict(struct groups *all, struct wire_str group_id,
                                               int16_t *error);
-struct group *group_find(struct coordinator *at, const char *id, size_t size);
-struct group *group_make(struct coordinator *at, const char *id, size_t size);
+/* Returns NULL if the group does not exist or `shard` is NULL. */
+struct group *group_find(struct coordinator *at, struct wire_str id);
+struct group *group_make(struct coordinator *at, struct wire_str id);
 void group_free(struct group *group);
 /* Frees an empty group that has nothing in the log, such as one created by an unused member ID or a
  * failed commit. */
 void group_forget_if_void(struct group *group);
+/* Copies `text` into the call's arena for use in the response. NULL gives a null string. */
+struct wire_str group_call_str(struct group_call *call, const char *text);
 /* Completes a call whose response has been filled in. */
 void group_call_done(struct group_call *call);
 /* Stores a delayed call in *slot. group_call_done and groups_cancel clear the slot. */
@@ -220,6 +223,8 @@ void group_call_park(struct group_call *call, struct group_call **slot);
 bool group_seen(struct group *group, uint64_t serial);
 
 const char *group_state_name(enum group_state state);
+/* Returns a NUL-terminated copy that the caller frees. A null string gives "". */
+char *group_strdup(struct wire_str text);
 
 struct member *member_find(struct group *group, struct wire_str id);
 struct member *member_find_instance(struct group *group, struct wire_str instance_id);
@@ -233,7 +238,6 @@ bool member_protocols_equal(const struct member *member, const struct join_group
 const struct member_protocol *member_protocol(const struct member *member, const char *name);
 void member_set_assignment(struct member *member, const uint8_t *data, int32_t size);
 void member_heard(struct member *member);
-bool member_is(const struct member *member, struct wire_str id);
 struct pending_member *pending_find(struct group *group, struct wire_str id);
 void pending_add(struct group *group, const char *id, int32_t timeout_ms);
 void pending_free(struct pending_member *pending);
@@ -277,10 +281,8 @@ bool subscriptions_may_have(struct subscriptions *all, const struct group *group
                             size_t size);
 void subscriptions_free(struct subscriptions *all);
 
-struct committed_offset *offset_find(struct group *group, const char *topic, size_t topic_size,
-                                     int32_t partition);
-struct committed_offset *offset_make(struct group *group, const char *topic, size_t topic_size,
-                                     int32_t partition);
+struct committed_offset *offset_find(struct group *group, struct wire_str topic, int32_t partition);
+struct committed_offset *offset_make(struct group *group, struct wire_str topic, int32_t partition);
 /* Marks the entry as visited by request `serial`, and returns true if it already was. */
 bool offset_seen(struct committed_offset *offset, uint64_t serial);
 void offset_free(struct group *group, struct committed_offset *offset);

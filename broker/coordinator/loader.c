@@ -103,18 +103,18 @@ static void apply_batch(struct group_load *load, const uint8_t *data, size_t siz
 
 static void apply_chunk(struct group_load *load, const struct buf *chunk)
 {
-    size_t at = 0;
+    size_t position = 0;
     struct batch batch;
-    while (at < chunk->size &&
-           batch_parse(chunk->data + at, chunk->size - at, &batch, NULL) == ERR_NONE) {
-        apply_batch(load, chunk->data + at, batch.size);
-        at += batch.size;
+    while (position < chunk->size &&
+           batch_parse(chunk->data + position, chunk->size - position, &batch, NULL) == ERR_NONE) {
+        apply_batch(load, chunk->data + position, batch.size);
+        position += batch.size;
     }
-    if (at < chunk->size) {
+    if (position < chunk->size) {
         trace_error(env_trace(load->at->all->env),
                     "__consumer_offsets-%d: skipping %zu bytes after offset %lld that are not a "
                     "valid batch",
-                    load->at->partition, chunk->size - at, (long long)load->next);
+                    load->at->partition, chunk->size - position, (long long)load->next);
     }
 }
 

@@ -15,20 +15,19 @@
 #include "common/base/mem.h"
 #include "common/base/utf8.h"
 
-static unsigned make_key(char *to, const char *topic, size_t topic_size, int32_t partition)
+static unsigned make_key(char *to, struct wire_str topic, int32_t partition)
 {
-    memcpy(to, topic, topic_size);
-    to[topic_size] = '\0';
-    memcpy(to + topic_size + 1, &partition, sizeof partition);
-    return (unsigned)(topic_size + 1 + sizeof partition);
+    memcpy(to, topic.data, (size_t)topic.size);
+    to[topic.size] = '\0';
+    memcpy(to + topic.size + 1, &partition, sizeof partition);
+    return (unsigned)((size_t)topic.size + 1 + sizeof partition);
 }
 
-struct committed_offset *offset_find(struct group *group, const char *topic, size_t topic_size,
-                                     int32_t partition)
+struct committed_offset *offset_find(struct group *group, struct wire_str topic, int32_t partition)
 {
     char small[300];
-    char *key = topic_size + 8 <= sizeof small ? small : mem_alloc(topic_size + 8);
-    unsigned size = make_key(key, topic, topic_size, partition);
+    char *key = (size_t)topic.size + 8 <= sizeof small ? small : mem_alloc((size_t)topic.size + 8);
+    unsigned size = make_key(key, topic, partition);
     struct committed_offset *offset = NULL;
     HASH_FIND(hh, group->offsets, key, size, offset);
     if (key != small) {
@@ -37,16 +36,15 @@ struct committed_offset *offset_find(struct group *group, const char *topic, siz
     return offset;
 }
 
-struct committed_offset *offset_make(struct group *group, const char *topic, size_t topic_size,
-                                     int32_t partition)
+struct committed_offset *offset_make(struct group *group, struct wire_str topic, int32_t partition)
 {
-    struct committed_offset *offset = offset_find(group, topic, topic_size, partition);
+    struct committed_offset *offset = offset_find(group, topic, partition);
     if (offset != NULL) {
         return offset;
     }
     offset = mem_zalloc(sizeof *offset);
-    offset->key = mem_alloc(topic_size + 8);
-    offset->key_size = make_key(offset->key, topic, topic_size, partition);
+    offset->key = mem_alloc((size_t)topic.size + 8);
+    offset->key_size = make_key(offset->key, topic, partition);
     offset->topic = offset->key;
     offset->partition = partition;
     offset->value.offset = -1;
@@ -142,7 +140,7 @@ static int16_t commit_error(int16_t error)
 static void on_commit_stored(struct group_write *write, int16_t error)
 {
     struct commit *commit = write->extra;
-    struct group *group = group_find(write->at, write->group_id, strlen(write->group_id));
+    struct group *group = group_find(write->at, wire_str(write->group_id));
     for (int i = 0; i < commit->count; i++) {
         struct commit_entry *entry = &commit->entries[i];
         if (commit->call != NULL) {
@@ -152,7 +150,7 @@ static void on_commit_stored(struct group_write *write, int16_t error)
             continue; /* The group was deleted, and its tombstones follow this record. */
         }
         struct committed_offset *offset =
-            offset_find(group, entry->topic, strlen(entry->topic), entry->partition);
+            offset_find(group, wire_str(entry->topic), entry->partition);
         if (offset == NULL || offset->serial != entry->serial) {
             continue; /* A later tombstone deleted the offset, so this commit is obsolete. */
         }
@@ -270,11 +268,8 @@ static void add_entry(struct groups *all, struct commit *commit, const struct im
     entry->error = error;
     entry->value = (struct offset_value){.offset = asked->committed_offset,
                                          .leader_epoch = asked->committed_leader_epoch,
-                                         .metadata = mem_zalloc((size_t)metadata_size + 1),
+                                         .metadata = group_strdup(asked->committed_metadata),
                                          .commit_timestamp_ms = env_wall_ms(all->env)};
-    if (metadata_size > 0) {
-        memcpy(entry->value.metadata, asked->committed_metadata.data, (size_t)metadata_size);
-    }
     int64_t max_ms = INT64_MAX - entry->value.commit_timestamp_ms;
     if (retention_ms >= 0) {
         entry->value.expires_ms =
@@ -317,8 +312,7 @@ void group_offset_commit(struct groups *all, struct group_call *call)
     const struct offset_commit_request *request = call->request;
     int16_t error = KAFKA_NONE;
     struct coordinator *at = groups_coordinator(all, request->group_id, &error);
-    struct group *group =
-        at != NULL ? group_find(at, request->group_id.data, (size_t)request->group_id.size) : NULL;
+    struct group *group = group_find(at, request->group_id);
     if (at != NULL) {
         error = check_commit(group, call);
     }
@@ -333,14 +327,12 @@ void group_offset_commit(struct groups *all, struct group_call *call)
         group_call_done(call);
         return;
     }
-    if (group == NULL) {
-        group = group_make(at, request->group_id.data, (size_t)request->group_id.size);
-    }
+    group = group_make(at, request->group_id);
     struct group_record *records = mem_array((size_t)commit->count, sizeof *records);
     for (int i = 0; i < commit->count; i++) {
         struct commit_entry *entry = &commit->entries[i];
         struct committed_offset *offset =
-            offset_make(group, entry->topic, strlen(entry->topic), entry->partition);
+            offset_make(group, wire_str(entry->topic), entry->partition);
         offset->pending++;
         entry->serial = offset->serial;
         group_record_of_offset(group->id, entry->topic, entry->partition, &entry->value,
@@ -348,11 +340,8 @@ void group_offset_commit(struct groups *all, struct group_call *call)
     }
     int count = commit->count;
     group_call_park(call, &commit->call);
-    group_store(at, group->id, records, count, on_commit_stored, NULL, commit, commit_free);
-    for (int i = 0; i < count; i++) {
-        group_record_free(&records[i]);
-    }
-    mem_free(records);
+    group_store(at, group->id, records, count, on_commit_stored, commit, commit_free);
+    group_records_free(records, (size_t)count);
 }
 
 /* A group's offsets to delete and their tombstones, optionally followed by the group's
@@ -390,10 +379,7 @@ static bool apply_removal(struct removal *removal, struct group *group, bool for
     for (size_t i = 0; i < removal->offset_count && (stored || force); i++) {
         offset_free(group, removal->offsets[i]);
     }
-    for (size_t i = 0; i < removal->count; i++) {
-        group_record_free(&removal->records[i]);
-    }
-    mem_free(removal->records);
+    group_records_free(removal->records, removal->count);
     mem_free(removal->offsets);
     return stored;
 }
@@ -405,8 +391,7 @@ void group_offset_delete(struct groups *all, struct group_call *call)
     wire_defaults(&wire_offset_delete_response, response);
     struct coordinator *at =
         groups_coordinator_strict(all, request->group_id, &response->error_code);
-    struct group *group =
-        at != NULL ? group_find(at, request->group_id.data, (size_t)request->group_id.size) : NULL;
+    struct group *group = group_find(at, request->group_id);
     if (at != NULL && group == NULL) {
         response->error_code = KAFKA_GROUP_ID_NOT_FOUND;
         struct group_removals *removals = group_removals_begin(call);
@@ -443,8 +428,7 @@ void group_offset_delete(struct groups *all, struct group_call *call)
         for (int32_t j = 0; j < count; j++) {
             int32_t partition = request->topics.items[i].partitions.items[j].partition_index;
             response->topics.items[i].partitions.items[j].partition_index = partition;
-            struct committed_offset *offset =
-                in_use ? NULL : offset_find(group, topic.data, (size_t)topic.size, partition);
+            struct committed_offset *offset = in_use ? NULL : offset_find(group, topic, partition);
             bool exists = offset != NULL || has_partition(known, partition);
             response->topics.items[i].partitions.items[j].error_code =
                 !exists  ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION

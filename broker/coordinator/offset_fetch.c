@@ -30,7 +30,7 @@ static struct fetched_offset lookup_offset(struct group *group, const char *topi
 {
     struct fetched_offset found = {partition, -1, -1, wire_str(""), KAFKA_NONE};
     struct committed_offset *offset =
-        group != NULL ? offset_find(group, topic, strlen(topic), partition) : NULL;
+        group != NULL ? offset_find(group, wire_str(topic), partition) : NULL;
     if (offset == NULL) {
         return found;
     }
@@ -98,8 +98,7 @@ static void fetch_before_v8(struct groups *all, struct group_call *call, uint64_
     struct offset_fetch_response *response = call->response;
     int16_t error = KAFKA_NONE;
     struct coordinator *at = groups_coordinator(all, request->group_id, &error);
-    struct group *group =
-        at != NULL ? group_find(at, request->group_id.data, (size_t)request->group_id.size) : NULL;
+    struct group *group = group_find(at, request->group_id);
     response->error_code = error;
     struct requested_topic *topics = NULL;
     int32_t count = request->topics.count;
@@ -173,8 +172,7 @@ static void fetch_one_group(struct groups *all, struct group_call *call, uint64_
     __typeof__(&response->groups.items[0]) out = &response->groups.items[index];
     int16_t error = KAFKA_NONE;
     struct coordinator *at = groups_coordinator(all, asked->group_id, &error);
-    struct group *group =
-        at != NULL ? group_find(at, asked->group_id.data, (size_t)asked->group_id.size) : NULL;
+    struct group *group = group_find(at, asked->group_id);
     if (group != NULL && asked->topics.count < 0 && group_seen(group, serial)) {
         error = KAFKA_INVALID_REQUEST;
     }

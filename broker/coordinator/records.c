@@ -21,6 +21,14 @@ void group_record_free(struct group_record *record)
     bytes_free(&record->value);
 }
 
+void group_records_free(struct group_record *records, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        group_record_free(&records[i]);
+    }
+    mem_free(records);
+}
+
 static void put_message(struct bytes *to, int16_t prefix, const struct wire_message *message,
                         int16_t version, const void *body)
 {
@@ -130,10 +138,9 @@ static bool apply_offset(struct coordinator *at, int64_t txn_producer_id, struct
         return false;
     }
     if (value == NULL) {
-        struct group *group = group_find(at, k.group.data, (size_t)k.group.size);
+        struct group *group = group_find(at, k.group);
         struct committed_offset *deleted =
-            group != NULL ? offset_find(group, k.topic.data, (size_t)k.topic.size, k.partition)
-                          : NULL;
+            group != NULL ? offset_find(group, k.topic, k.partition) : NULL;
         if (deleted != NULL) {
             offset_free(group, deleted);
         }
@@ -143,9 +150,8 @@ static bool apply_offset(struct coordinator *at, int64_t txn_producer_id, struct
     if (!get_value(value, &wire_offset_commit_value, &v, arena)) {
         return false;
     }
-    struct group *group = group_make(at, k.group.data, (size_t)k.group.size);
-    struct committed_offset *offset =
-        offset_make(group, k.topic.data, (size_t)k.topic.size, k.partition);
+    struct group *group = group_make(at, k.group);
+    struct committed_offset *offset = offset_make(group, k.topic, k.partition);
     struct offset_value commit = {.offset = v.offset,
                                   .leader_epoch = v.leader_epoch,
                                   .topic_id = v.topic_id,
@@ -160,19 +166,6 @@ static bool apply_offset(struct coordinator *at, int64_t txn_producer_id, struct
     return true;
 }
 
-static char *own(struct wire_str s)
-{
-    if (s.size < 0) {
-        return NULL;
-    }
-    char *copy = mem_alloc((size_t)s.size + 1);
-    if (s.size > 0) {
-        memcpy(copy, s.data, (size_t)s.size);
-    }
-    copy[s.size] = '\0';
-    return copy;
-}
-
 static void load_member(struct group *group, const struct group_metadata_value_member *from,
                         struct arena *arena)
 {
@@ -180,8 +173,8 @@ static void load_member(struct group *group, const struct group_metadata_value_m
                                        wire_str_dup(arena, from->group_instance_id));
     mem_free(member->client_id);
     mem_free(member->client_host);
-    member->client_id = own(from->client_id);
-    member->client_host = own(from->client_host);
+    member->client_id = group_strdup(from->client_id);
+    member->client_host = group_strdup(from->client_host);
     member->is_new = false;
     member->unheard = true;
     member->rebalance_timeout_ms =
@@ -203,9 +196,9 @@ static void load_group(struct group *group, const struct group_metadata_value *f
     mem_free(group->protocol_type);
     mem_free(group->protocol_name);
     mem_free(group->leader_id);
-    group->protocol_type = from->protocol_type.size > 0 ? own(from->protocol_type) : NULL;
-    group->protocol_name = own(from->protocol);
-    group->leader_id = own(from->leader);
+    group->protocol_type = from->protocol_type.size > 0 ? group_strdup(from->protocol_type) : NULL;
+    group->protocol_name = from->protocol.size >= 0 ? group_strdup(from->protocol) : NULL;
+    group->leader_id = from->leader.size >= 0 ? group_strdup(from->leader) : NULL;
     group->generation = from->generation;
     for (int32_t i = 0; i < from->members.count; i++) {
         if (from->members.items[i].member_id.size > 0) {
@@ -236,7 +229,7 @@ static bool apply_group(struct coordinator *at, struct wire_in *key, struct wire
         return false;
     }
     if (value == NULL) {
-        struct group *group = group_find(at, k.group.data, (size_t)k.group.size);
+        struct group *group = group_find(at, k.group);
         if (group != NULL) {
             apply_group_tombstone(group, arena);
         }
@@ -251,7 +244,7 @@ static bool apply_group(struct coordinator *at, struct wire_in *key, struct wire
         (v.protocol_type.size <= 0 || v.protocol.size < 0 || v.leader.size < 0)) {
         return false;
     }
-    load_group(group_make(at, k.group.data, (size_t)k.group.size), &v, arena);
+    load_group(group_make(at, k.group), &v, arena);
     return true;
 }
 

@@ -69,15 +69,14 @@ static bool append_all(struct group_write *write, const struct group_record *rec
 }
 
 bool group_store(struct coordinator *at, const char *group_id, struct group_record *records,
-                 int count, void (*done)(struct group_write *write, int16_t error), void *ctx,
-                 void *extra, void (*free_extra)(void *extra))
+                 int count, void (*done)(struct group_write *write, int16_t error), void *extra,
+                 void (*free_extra)(void *extra))
 {
     ASSERT(count >= 0 && at->state == COORDINATOR_ACTIVE);
     struct group_write *write = mem_zalloc(sizeof *write);
     write->at = at;
     write->group_id = mem_strdup(group_id);
     write->done = done;
-    write->ctx = ctx;
     write->extra = extra;
     write->free_extra = free_extra;
     write->append.done = on_appended;
@@ -161,7 +160,7 @@ bool group_store_removal(struct coordinator *at, const char *group_id, struct gr
             removals->waiting++;
         }
         int n = batch_record_count(&records[i], count - i);
-        if (!group_store(at, group_id, &records[i], n, on_removed, NULL, batch, mem_free)) {
+        if (!group_store(at, group_id, &records[i], n, on_removed, batch, mem_free)) {
             return false;
         }
         i += (size_t)n;
@@ -175,7 +174,7 @@ void group_store_settled(struct coordinator *at, struct group_removals *removals
     batch->removals = removals;
     batch->error = error;
     removals->waiting++;
-    (void)group_store(at, "(any)", NULL, 0, on_removed, NULL, batch, mem_free);
+    (void)group_store(at, "(any)", NULL, 0, on_removed, batch, mem_free);
 }
 
 int16_t group_store_error(int16_t error)

@@ -64,7 +64,6 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
     append->base_offset = result.base_offset;
     append->log_append_time_ms = result.append_time_ms;
     append->log_start_offset = log_start(replica->log);
-    append->leader_epoch = replica->leader_epoch;
     if (acks == 0) {
         return true;
     }
@@ -85,7 +84,6 @@ bool replica_append_nothing(struct replica *replica, struct replica_append *appe
         return reject_append(append, error, NULL);
     }
     append->base_offset = -1;
-    append->leader_epoch = replica->leader_epoch;
     append->wait_offset = log_assigned_end(replica->log);
     append->wait_high_watermark = true;
     if (replica_high_watermark(replica) >= append->wait_offset) {

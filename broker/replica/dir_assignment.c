@@ -54,19 +54,10 @@ static struct wish *find_preference(const struct replicas *all, const struct rep
     return wish;
 }
 
-static struct replica_key key_of(const struct uuid *topic_id, int32_t partition)
-{
-    struct replica_key key;
-    memset(&key, 0, sizeof key);
-    key.topic_id = *topic_id;
-    key.partition = partition;
-    return key;
-}
-
 void replicas_wish(struct replicas *all, const struct uuid *topic_id, int32_t partition,
                    struct log_dir *dir)
 {
-    struct replica_key key = key_of(topic_id, partition);
+    struct replica_key key = {*topic_id, partition};
     struct wish *wish = find_preference(all, &key);
     if (wish == NULL) {
         wish = mem_zalloc(sizeof *wish);
@@ -84,7 +75,7 @@ static void remove_preference(struct replicas *all, struct wish *wish)
 
 void place_forget(struct replicas *all, const struct uuid *topic_id, int32_t partition)
 {
-    struct replica_key key = key_of(topic_id, partition);
+    struct replica_key key = {*topic_id, partition};
     struct wish *wish = find_preference(all, &key);
     if (wish != NULL) {
         remove_preference(all, wish);
@@ -102,10 +93,10 @@ void places_forget(struct replicas *all)
 }
 
 /* Returns the operator's preferred log directory if it is online, and `fallback` otherwise. */
-static struct log_dir *preferred_dir_or(const struct replica *replica, struct log_dir *other)
+static struct log_dir *preferred_dir_or(const struct replica *replica, struct log_dir *fallback)
 {
     const struct wish *wish = find_preference(replica->all, &replica->key);
-    return wish != NULL && !log_dir_failed(wish->dir) ? wish->dir : other;
+    return wish != NULL && !log_dir_failed(wish->dir) ? wish->dir : fallback;
 }
 
 static struct log_dir *online_by_id(const struct replicas *all, const struct uuid *id)
@@ -260,19 +251,19 @@ void place_changed(struct replica *replica)
     }
 }
 
-bool place_take(struct replica *replica, const struct image_partition *partition, int32_t place)
+bool place_take(struct replica *replica, const struct image_partition *partition, int32_t index)
 {
-    ASSERT(place >= 0 && place < partition->replicas.count);
-    const struct uuid *assigned = &partition->directories[place];
-    bool other = !uuid_equal(assigned, &replica->named);
+    ASSERT(index >= 0 && index < partition->replicas.count);
+    const struct uuid *assigned = &partition->directories[index];
+    bool changed = !uuid_equal(assigned, &replica->named);
     bool data_lost = replica->state == REPLICA_FAILED && !is_unassigned(&replica->named) &&
                      online_by_id(replica->all, &replica->named) == NULL;
-    if (other || partition->leader_epoch != replica->leader_epoch) {
+    if (changed || partition->leader_epoch != replica->leader_epoch) {
         replica->named = *assigned;
         replica->told = uuid_from_number(DIRECTORY_MIGRATING); /* Nothing reported yet. */
     }
     place_changed(replica);
-    return other && data_lost && partition->leader == replica->all->config.broker_id;
+    return changed && data_lost && partition->leader == replica->all->config.broker_id;
 }
 
 static void on_misplaced(struct env_post *post)
@@ -383,14 +374,19 @@ static void on_unreadable_closed(void *ctx, enum err error, const struct err_tex
     }
 }
 
-static void recreate_empty(struct replica *replica)
+static void reset_for_reopen(struct replica *replica)
 {
-    ASSERT(replica->state == REPLICA_FAILED && replica->trouble == TROUBLE_UNREAD);
     replica->state = REPLICA_OPENING;
     replica->all->opening++;
     replica->high_watermark = 0;
     replica->begun_anew++;
     place_changed(replica);
+}
+
+static void recreate_empty(struct replica *replica)
+{
+    ASSERT(replica->state == REPLICA_FAILED && replica->trouble == TROUBLE_UNREAD);
+    reset_for_reopen(replica);
     if (replica->log != NULL) {
         log_close(replica->log, on_unreadable_closed, replica);
     } else {
@@ -423,11 +419,7 @@ static void recreate_in_other_dir(struct replica *replica)
                "partition %s-%d is recreated empty in another log directory after an unclean "
                "leader election",
                replica->topic, replica->key.partition);
-    replica->state = REPLICA_OPENING;
-    replica->all->opening++;
-    replica->high_watermark = 0;
-    replica->begun_anew++;
-    place_changed(replica);
+    reset_for_reopen(replica);
     log_close(replica->log, on_lost_closed, replica);
 }
 

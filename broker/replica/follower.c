@@ -67,17 +67,17 @@ static int64_t truncation_offset(const struct replica *replica, int32_t epoch, i
 {
     const struct log *log = replica->log;
     int64_t assigned = log_assigned_end(log);
-    int32_t ours = -1;
+    int32_t local_epoch = -1;
     int64_t local_end = -1;
-    log_end_of_epoch(log, epoch, &ours, &local_end);
-    if (ours >= 0 && ours == log_last_epoch(log)) {
+    log_end_of_epoch(log, epoch, &local_epoch, &local_end);
+    if (local_epoch >= 0 && local_epoch == log_last_epoch(log)) {
         local_end = assigned;
     }
     int64_t to = assigned;
-    if (ours < 0 || ours == epoch) {
+    if (local_epoch < 0 || local_epoch == epoch) {
         to = end_offset < to ? end_offset : to;
     }
-    if (ours >= 0) {
+    if (local_epoch >= 0) {
         to = local_end < to ? local_end : to;
     }
     ASSERT(to <= assigned);
@@ -306,9 +306,9 @@ bool follower_take(struct replica *replica, const struct fetch_response_partitio
 {
     struct following *following = &replica->following;
     ASSERT(replica->state == REPLICA_ONLINE && !replica->leading);
-    bool ours =
+    bool current =
         following->probe == NULL && following->named.offset == log_assigned_end(replica->log);
-    if (!ours || log_failed(replica->log)) {
+    if (!current || log_failed(replica->log)) {
         return false;
     }
     if (part->error_code != KAFKA_NONE) {

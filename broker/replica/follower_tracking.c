@@ -97,7 +97,7 @@ static void release_clocks(struct followers *followers)
     }
 }
 
-static void rebuild_followers(struct replica *replica, bool keep)
+void followers_rebuild(struct replica *replica, bool keep_progress)
 {
     struct followers old = replica->followers;
     struct followers *now = &replica->followers;
@@ -110,7 +110,7 @@ static void rebuild_followers(struct replica *replica, bool keep)
         }
         struct follower *follower = &now->items[now->count++];
         *follower = initial_state(replica, id);
-        for (int32_t k = 0; keep && k < old.count; k++) {
+        for (int32_t k = 0; keep_progress && k < old.count; k++) {
             if (old.items[k].id == id) {
                 *follower = old.items[k];
                 old.items[k].pulse = NULL;
@@ -120,16 +120,6 @@ static void rebuild_followers(struct replica *replica, bool keep)
     release_clocks(&old);
     ASSERT(now->count <= replica->replica_count);
     mem_free(old.items);
-}
-
-void followers_reset(struct replica *replica)
-{
-    rebuild_followers(replica, false);
-}
-
-void followers_keep(struct replica *replica)
-{
-    rebuild_followers(replica, true);
 }
 
 void followers_free(struct replica *replica)

@@ -21,26 +21,17 @@
 
 enum { ALTER_VERSION = 3 /* adds broker epochs (KIP-903) */ };
 
-static bool has(const int32_t *ids, int32_t count, int32_t id)
-{
-    for (int32_t i = 0; i < count; i++) {
-        if (ids[i] == id) {
-            return true;
-        }
-    }
-    return false;
-}
-
 bool isr_has(const struct replica *replica, int32_t id)
 {
-    return has(replica->isr.ids, replica->isr.count, id);
+    return ids_hold((struct image_ids){replica->isr.ids, replica->isr.count}, id);
 }
 
 bool isr_may_have(const struct replica *replica, int32_t id)
 {
     const struct isr *isr = &replica->isr;
     return isr_has(replica, id) ||
-           (isr->change == ISR_EXPANDING && has(isr->proposed, isr->proposed_count, id));
+           (isr->change == ISR_EXPANDING &&
+            ids_hold((struct image_ids){isr->proposed, isr->proposed_count}, id));
 }
 
 int32_t isr_maximal_count(const struct replica *replica)
@@ -63,10 +54,7 @@ static void drop_change(struct isr *isr)
 void isr_take(struct replica *replica, const int32_t *ids, int32_t count)
 {
     ASSERT(count >= 0);
-    int32_t *copy = mem_array((size_t)count, sizeof *copy);
-    for (int32_t i = 0; i < count; i++) {
-        copy[i] = ids[i];
-    }
+    int32_t *copy = mem_dup(ids, (size_t)count * sizeof *copy);
     drop_change(&replica->isr);
     mem_free(replica->isr.ids);
     replica->isr.ids = copy;
@@ -240,7 +228,8 @@ static bool handle_partition(struct replicas *all, const struct uuid *topic_id,
         env_post(all->env, &replica->news);
         return false;
     case KAFKA_INVALID_REQUEST:
-        if (has(replica->isr.proposed, replica->isr.proposed_count, all->config.broker_id)) {
+        if (ids_hold((struct image_ids){replica->isr.proposed, replica->isr.proposed_count},
+                     all->config.broker_id)) {
             replica->isr.refused = true;
         } else {
             drop_change(&replica->isr); /* Kafka's controller rejects an ISR without the leader. */

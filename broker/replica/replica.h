@@ -171,7 +171,6 @@ struct replica_append {
     struct replica *replica;
     int64_t wait_offset; /* The offset after the last appended record. */
     bool wait_high_watermark;
-    int32_t leader_epoch;
 };
 
 /* Appends record batches to a partition that this broker leads. The records are not validated here:

@@ -14,6 +14,9 @@ struct replica_key {
     int32_t partition;
 };
 
+_Static_assert(sizeof(struct replica_key) == sizeof(struct uuid) + sizeof(int32_t),
+               "a hash key must have no padding");
+
 /* The reason why a replica is in state REPLICA_FAILED. */
 enum replica_trouble {
     TROUBLE_NONE,

@@ -23,15 +23,15 @@ enum { MAINTENANCE_INTERVAL_MS = 30000 };
 static void on_advance_post(struct env_post *post)
 {
     struct replica *replica = CONTAINER_OF(post, struct replica, news);
-    if (replica->announce_leader && replica->leading) {
+    const struct replicas_config *config = &replica->all->config;
+    bool announce = replica->announce_leader && replica->leading;
+    if (announce) {
         replica->announce_leader = false;
-        replica_advance(replica);
-        if (replica->all->config.became_leader != NULL) {
-            replica->all->config.became_leader(replica->all->config.ctx, replica);
-        }
-        return;
     }
     replica_advance(replica);
+    if (announce && config->became_leader != NULL) {
+        config->became_leader(config->ctx, replica);
+    }
 }
 
 void replica_tell_lost(const struct replica *replica)
@@ -370,10 +370,7 @@ static void open_replica(struct replicas *all, const struct image_topic *topic,
                          const struct image_partition *partition, int32_t index,
                          struct shared_settings *shared)
 {
-    struct replica_key key;
-    memset(&key, 0, sizeof key);
-    key.topic_id = topic->id;
-    key.partition = partition->partition;
+    struct replica_key key = {topic->id, partition->partition};
     struct replica *replica = replica_new(all, topic->name, &key, shared);
     replica->state = REPLICA_OPENING;
     (void)place_take(replica, partition, index);
@@ -480,10 +477,7 @@ struct replicas *replicas_new(struct env *env, struct log_dir **dirs, int dir_co
 
 struct replica *replicas_find(struct replicas *all, const struct uuid *topic_id, int32_t partition)
 {
-    struct replica_key key;
-    memset(&key, 0, sizeof key);
-    key.topic_id = *topic_id;
-    key.partition = partition;
+    struct replica_key key = {*topic_id, partition};
     struct replica *replica = NULL;
     HASH_FIND(hh, all->by_key, &key, sizeof key, replica);
     return replica;

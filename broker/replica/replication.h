@@ -41,10 +41,9 @@ struct followers {
     int32_t count;
 };
 
-/* Resets the follower states for a new leader epoch. ISR members start out as caught up. */
-void followers_reset(struct replica *replica);
-/* Applies a new replica list within a leader epoch, keeping the state of remaining followers. */
-void followers_keep(struct replica *replica);
+/* Matches the follower states to the replica list. `keep_progress` is false for a new leader epoch,
+ * in which all offsets are unknown and ISR members start out as caught up. */
+void followers_rebuild(struct replica *replica, bool keep_progress);
 void followers_free(struct replica *replica);
 /* Returns NULL if `id` is this broker or is not in the replica list. */
 struct follower *followers_find(const struct replica *replica, int32_t id);

@@ -151,7 +151,7 @@ static void begin_leading(struct replica *replica)
     replica->leading = true;
     replica->epoch_start = log_assigned_end(replica->log);
     replica->announce_leader = true;
-    followers_reset(replica);
+    followers_rebuild(replica, false);
     /* A sole ISR member advances at once, so clients never see the older checkpointed value. */
     (void)replica_advance_mark(replica);
     env_post(replica->all->env, &replica->news);
@@ -197,7 +197,7 @@ static void apply_assignment(struct replica *replica, const struct image_partiti
     replica->replica_count = partition->replicas.count;
     isr_take(replica, partition->isr.ids, partition->isr.count);
     if (replica->leading) {
-        followers_keep(replica);
+        followers_rebuild(replica, true);
     }
 }
 

@@ -73,7 +73,7 @@ struct ask *ask_new(struct world *w, int16_t key, int16_t version)
     return a;
 }
 
-static void *request_of(struct ask *a)
+void *request_of(struct ask *a)
 {
     return (void *)(uintptr_t)a->call.request;
 }

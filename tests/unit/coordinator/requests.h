@@ -22,6 +22,7 @@ struct uuid house_topic(struct world *w, const char *name);
 
 /* Creates a call whose request has the API's default values. Free it with ask_free. */
 struct ask *ask_new(struct world *w, int16_t key, int16_t version);
+void *request_of(struct ask *a);
 void ask_submit(struct ask *a);
 void ask_wait(struct ask *a);
 void ask_free(struct ask *a);

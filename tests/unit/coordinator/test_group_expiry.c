@@ -4,11 +4,6 @@
 
 enum { NOBODY = -1 };
 
-static void *request_of(struct ask *a)
-{
-    return (void *)(uintptr_t)a->call.request;
-}
-
 static void test_expiry(void **state)
 {
     (void)state;

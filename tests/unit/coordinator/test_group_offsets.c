@@ -3,11 +3,6 @@
 
 enum { NOBODY = -1 };
 
-static void *request_of(struct ask *a)
-{
-    return (void *)(uintptr_t)a->call.request;
-}
-
 static void test_commit_and_fetch(void **state)
 {
     (void)state;

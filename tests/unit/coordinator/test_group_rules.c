@@ -3,11 +3,6 @@
 
 enum { ID_MAX = 200 };
 
-static void *request_of(struct ask *a)
-{
-    return (void *)(uintptr_t)a->call.request;
-}
-
 /* Joins and syncs as the only member. Stores the member ID in `id` and returns the generation. */
 static int32_t join_alone(struct world *w, struct member_spec spec, char *id)
 {
