@@ -12,7 +12,7 @@
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
 
-enum { LOAD_RETRY_MS = 100, LOAD_BATCH_MAX_BYTES = 64 << 20 };
+enum { LOAD_RETRY_MS = 100, LOAD_ERROR_INTERVAL_MS = 60000, LOAD_BATCH_MAX_BYTES = 64 << 20 };
 
 struct group_load {
     struct log_read read;
@@ -23,6 +23,7 @@ struct group_load {
     int64_t next;
     int64_t end;
     int64_t records;
+    int64_t failed_reads;
     bool reading;
 };
 
@@ -131,9 +132,11 @@ static void on_read(struct log_read *read)
     }
     struct env *env = load->at->all->env;
     if (read->error != ERR_NONE) {
-        trace_error(
-            env_trace(env), "cannot load __consumer_offsets-%d at offset %lld: %s (%s); retrying",
-            load->at->partition, (long long)load->next, read->text.text, err_name(read->error));
+        bool report = load->failed_reads++ % (LOAD_ERROR_INTERVAL_MS / LOAD_RETRY_MS) == 0;
+        trace_line(env_trace(env), report ? TRACE_ERROR : TRACE_DEBUG,
+                   "cannot load __consumer_offsets-%d at offset %lld: %s (%s); retrying",
+                   load->at->partition, (long long)load->next, read->text.text,
+                   err_name(read->error));
         env_timer_after(env, &load->retry, LOAD_RETRY_MS);
         return;
     }

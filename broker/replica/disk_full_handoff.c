@@ -148,7 +148,7 @@ static void on_answer(struct replica_call *call, const struct replica_answer *an
         }
     }
     if (count > 0) {
-        trace_info(
+        trace_warn(
             env_trace(all->env),
             "disk is full; handing leadership to broker %d, which has free space (partitions: %d)",
             all->heirs.asked, count);

@@ -85,7 +85,7 @@ static void back_off(struct fetcher *fetcher, const char *why)
     int64_t wait_ms = fetcher_backoff_ms(fetcher->all, fetcher->failures);
     fetcher->retry_at_ms = env_now_ms(fetcher->all->env) + wait_ms;
     /* Only the first of consecutive failures is a warning, to avoid flooding the log. */
-    trace_line(env_trace(fetcher->all->env), fetcher->failures == 1 ? TRACE_INFO : TRACE_DEBUG,
+    trace_line(env_trace(fetcher->all->env), fetcher->failures == 1 ? TRACE_WARN : TRACE_DEBUG,
                "fetch from broker %d failed: %s; retrying in %lld ms", fetcher->source, why,
                (long long)wait_ms);
 }

@@ -47,6 +47,31 @@ static void update_writing(struct replica *replica)
     }
 }
 
+/* A few failed fetches are normal during a leader change, and thousands of partitions can fail at
+ * once. Only persistent failures are warnings, at a limited rate for the whole broker. */
+enum { WARN_AFTER_FAILURES = 8, WARN_INTERVAL_MS = 10000 };
+
+/* Logs a fetch failure and delays the partition's next fetch with exponential backoff. */
+static void follower_put_off(struct replica *replica, const char *why)
+{
+    struct following *following = &replica->following;
+    ASSERT(following->fetcher != NULL);
+    following->failures++;
+    int64_t wait_ms = fetcher_backoff_ms(replica->all, following->failures);
+    int64_t now_ms = env_now_ms(replica->all->env);
+    following->retry_at_ms = now_ms + wait_ms;
+    bool warn = ++following->stalled_fetches >= WARN_AFTER_FAILURES &&
+                now_ms >= replica->all->next_fetch_warning_ms;
+    if (warn) {
+        replica->all->next_fetch_warning_ms = now_ms + WARN_INTERVAL_MS;
+    }
+    trace_line(env_trace(replica->all->env), warn ? TRACE_WARN : TRACE_DEBUG,
+               "%s-%d: fetch from broker %d failed: %s; retrying in %lld ms", replica->topic,
+               replica->key.partition, replica->leader_id, why, (long long)wait_ms);
+    fetcher_changed(replica);
+    fetcher_poke(following->fetcher);
+}
+
 static void truncate_log(struct replica *replica, int64_t offset)
 {
     if (offset < log_assigned_end(replica->log) && offset < replica->high_watermark) {
@@ -323,6 +348,9 @@ bool follower_take(struct replica *replica, const struct fetch_response_partitio
     following->leader_high_watermark = part->high_watermark;
     following->leader_log_start = part->log_start_offset;
     bool appended = part->records.size > 0 && append_records(replica, &part->records, frame);
+    if (following->failures == 0) {
+        following->stalled_fetches = 0;
+    }
     if (replica->throttled_follower && part->records.size > 0) {
         throttle_count(&replica->all->follower_throttle, env_now_ms(replica->all->env),
                        part->records.size);
@@ -354,20 +382,6 @@ void follower_advance(struct replica *replica)
     if (!following->in_session && writes_finished(replica)) {
         fetcher_poke(following->fetcher); /* A write blocked by a full disk may have finished. */
     }
-}
-
-void follower_put_off(struct replica *replica, const char *why)
-{
-    struct following *following = &replica->following;
-    ASSERT(following->fetcher != NULL);
-    following->failures++;
-    int64_t wait_ms = fetcher_backoff_ms(replica->all, following->failures);
-    following->retry_at_ms = env_now_ms(replica->all->env) + wait_ms;
-    trace_debug(env_trace(replica->all->env),
-                "%s-%d: fetch from broker %d failed: %s; retrying in %lld ms", replica->topic,
-                replica->key.partition, replica->leader_id, why, (long long)wait_ms);
-    fetcher_changed(replica);
-    fetcher_poke(following->fetcher);
 }
 
 void follower_hold(struct replica *replica, int64_t now_ms)
@@ -402,6 +416,7 @@ void follower_start(struct replica *replica)
     }
     struct following *following = &replica->following;
     following->retry_at_ms = INT64_MIN;
+    following->stalled_fetches = 0;
     following->failures = 0;
     following->settling = false;
     following->in_session = false;

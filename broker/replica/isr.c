@@ -142,7 +142,10 @@ void isr_hand_over(struct replica *replica, int32_t heir)
     propose_change(replica, ISR_SHRINKING, ids, count);
 }
 
-static void maybe_shrink(struct replica *replica)
+/* One slow broker can leave thousands of ISRs in one check. Only the first few are warnings. */
+enum { SHRINK_WARNINGS_MAX = 10 };
+
+static void maybe_shrink(struct replica *replica, int *logged)
 {
     struct isr *isr = &replica->isr;
     if (isr->change != ISR_STEADY || isr->count <= 1) {
@@ -156,7 +159,8 @@ static void maybe_shrink(struct replica *replica)
             ids[count++] = isr->ids[i]; /* `follower` is NULL for the leader itself. */
             continue;
         }
-        trace_info(env_trace(replica->all->env),
+        trace_line(env_trace(replica->all->env),
+                   ++*logged <= SHRINK_WARNINGS_MAX ? TRACE_WARN : TRACE_INFO,
                    "%s-%d: shrinking the ISR: broker %d has lagged for longer than "
                    "replica.lag.time.max.ms (fetch offset %lld, log end offset %lld)",
                    replica->topic, replica->key.partition, follower->id, (long long)follower->end,
@@ -172,12 +176,13 @@ static void maybe_shrink(struct replica *replica)
 static void on_shrink(struct env_timer *timer)
 {
     struct replicas *all = CONTAINER_OF(timer, struct replicas, isr_sender.shrink);
+    int logged = 0;
     struct replica *replica;
     struct replica *next;
     HASH_ITER(hh, all->by_key, replica, next)
     {
         if (replica->leading && replica->state == REPLICA_ONLINE) {
-            maybe_shrink(replica);
+            maybe_shrink(replica, &logged);
         }
     }
     env_timer_after(all->env, timer, all->config.replication.lag_time_max_ms / 2);
@@ -270,7 +275,8 @@ static void on_answer(struct replica_call *call, const struct replica_answer *an
     sender->sent = false;
     bool rejected = answer->error == ERR_NONE && response->error_code != KAFKA_NONE;
     if (answer->error != ERR_NONE || rejected) {
-        trace_info(env_trace(all->env), "AlterPartition request failed: %s; retrying",
+        trace_line(env_trace(all->env), sender->failures == 0 ? TRACE_WARN : TRACE_DEBUG,
+                   "AlterPartition request failed: %s; retrying",
                    rejected ? kafka_error_name(response->error_code) : answer->why);
     }
     for (int32_t i = 0; answer->error == ERR_NONE && !rejected && i < response->topics.count; i++) {

@@ -108,6 +108,7 @@ struct replicas {
     struct list gone;       /* Replicas removed from by_key whose logs are still being deleted. */
     struct image *image;    /* The latest metadata image; NULL if there is no transport. */
     struct list fetchers;
+    int64_t next_fetch_warning_ms; /* Rate limit for per-partition fetch warnings. */
     struct isr_sender isr_sender;
     struct heirs heirs;
     struct replica_throttle leader_throttle;

@@ -135,6 +135,7 @@ struct following {
     } named;
     int64_t retry_at_ms;           /* The earliest time of the next fetch. */
     int32_t failures;              /* Consecutive fetch failures. */
+    int64_t stalled_fetches;       /* Like `failures`, but failed appends also accumulate. */
     bool settling;                 /* Fetched records are still being written or fsynced. */
     int64_t leader_high_watermark; /* Last value received in this leader epoch, or -1. */
     int64_t leader_log_start;      /* Last value received in this leader epoch, or -1. */
@@ -156,8 +157,6 @@ bool follower_ready(const struct replica *replica, int64_t now_ms);
  * if records were appended. */
 bool follower_take(struct replica *replica, const struct fetch_response_partition *part,
                    struct buf *frame);
-/* Logs a fetch failure and delays the partition's next fetch with exponential backoff. */
-void follower_put_off(struct replica *replica, const char *why);
 
 void fetcher_join(struct replica *replica);
 void fetcher_leave(struct replica *replica);
