@@ -30,7 +30,7 @@ static void set_text(char **slot, const char *text)
 void group_set_state(struct group *group, enum group_state state)
 {
     group->state = state;
-    group->state_timestamp_ms = env_wall_ms(group->at->all->env);
+    group->state_timestamp_ms = env_wall_ms(group->shard->service->env);
 }
 
 static void fill_join_error(struct group_call *call, int16_t error, const char *member_id)
@@ -88,7 +88,7 @@ static void fill_join(const struct member *member, struct group_call *call)
     }
 }
 
-void group_answer_join(struct member *member, int16_t error)
+void group_respond_join(struct member *member, int16_t error)
 {
     struct group_call *call = member->join;
     if (call == NULL) {
@@ -119,14 +119,14 @@ static int32_t longest_rebalance_ms(const struct group *group)
 
 static void arm_rebalance(struct group *group, int64_t delay_ms)
 {
-    struct env *env = group->at->all->env;
+    struct env *env = group->shard->service->env;
     group->rebalance.fire = on_rebalance_timer;
     env_timer_after(env, &group->rebalance, delay_ms);
 }
 
-void group_rebalance(struct group *group, const char *why)
+void group_rebalance(struct group *group, const char *reason)
 {
-    struct groups *all = group->at->all;
+    struct groups *service = group->shard->service;
     if (group->state == GROUP_PREPARING_REBALANCE) {
         group_try_complete_join(group);
         return;
@@ -138,17 +138,17 @@ void group_rebalance(struct group *group, const char *why)
         if (group->state == GROUP_COMPLETING_REBALANCE) {
             member_set_assignment(member, NULL, 0); /* The assignment may not be in the log. */
         }
-        group_answer_sync(member, KAFKA_REBALANCE_IN_PROGRESS);
+        group_respond_sync(member, KAFKA_REBALANCE_IN_PROGRESS);
     }
-    trace_info(env_trace(all->env), "group %s: preparing to rebalance generation %d: %s", group->id,
-               group->generation, why);
+    trace_info(env_trace(service->env), "group %s: preparing to rebalance generation %d: %s",
+               group->id, group->generation, reason);
     group_set_state(group, GROUP_PREPARING_REBALANCE);
-    if (was_empty && all->config.initial_rebalance_delay_ms > 0) {
+    if (was_empty && service->config.initial_rebalance_delay_ms > 0) {
         group->delaying_first_join = true;
         group->joined_during_delay = false;
         int32_t longest_ms = longest_rebalance_ms(group);
-        int32_t delay_ms = all->config.initial_rebalance_delay_ms;
-        group->first_join_deadline_ms = env_now_ms(all->env) + longest_ms;
+        int32_t delay_ms = service->config.initial_rebalance_delay_ms;
+        group->first_join_deadline_ms = env_now_ms(service->env) + longest_ms;
         arm_rebalance(group, delay_ms < longest_ms ? delay_ms : longest_ms);
         return;
     }
@@ -196,10 +196,10 @@ static void remove_absent_members(struct group *group)
         struct member *member = CONTAINER_OF(node, struct member, node);
         if (!member->joining && member->instance_id == NULL) {
             trace_info(
-                env_trace(group->at->all->env),
+                env_trace(group->shard->service->env),
                 "group %s: removing member %s, which did not rejoin within the rebalance timeout",
                 group->id, member->id);
-            group_answer_join(member, KAFKA_UNKNOWN_MEMBER_ID);
+            group_respond_join(member, KAFKA_UNKNOWN_MEMBER_ID);
             member_free(member);
         }
     }
@@ -207,9 +207,9 @@ static void remove_absent_members(struct group *group)
 
 static void complete_join(struct group *group)
 {
-    struct groups *all = group->at->all;
+    struct groups *service = group->shard->service;
     group->delaying_first_join = false;
-    env_timer_cancel(all->env, &group->rebalance);
+    env_timer_cancel(service->env, &group->rebalance);
     remove_absent_members(group);
     const struct member *leader = choose_leader(group);
     if (leader == NULL && group->member_count > 0) {
@@ -230,15 +230,16 @@ static void complete_join(struct group *group)
     set_text(&group->leader_id, leader->id);
     set_text(&group->protocol_name, group_choose_protocol(group));
     group_set_state(group, GROUP_COMPLETING_REBALANCE);
-    trace_info(env_trace(all->env), "group %s: formed generation %d (members: %d, protocol: %s)",
-               group->id, group->generation, group->member_count, group->protocol_name);
+    trace_info(env_trace(service->env),
+               "group %s: formed generation %d (members: %d, protocol: %s)", group->id,
+               group->generation, group->member_count, group->protocol_name);
     LIST_FOREACH(node, &group->members) {
         struct member *member = CONTAINER_OF(node, struct member, node);
         member->joining = false;
         member->synced = false;
         member->is_new = false;
-        member_heard(member);
-        group_answer_join(member, KAFKA_NONE);
+        member_renew_session(member);
+        group_respond_join(member, KAFKA_NONE);
     }
     arm_rebalance(group, longest_rebalance_ms(group)); /* the SyncGroup deadline */
 }
@@ -258,7 +259,7 @@ static void expire_pending_syncs(struct group *group)
     LIST_FOREACH(node, &group->members) {
         struct member *member = CONTAINER_OF(node, struct member, node);
         if (!member->synced) {
-            group_answer_join(member, KAFKA_UNKNOWN_MEMBER_ID);
+            group_respond_join(member, KAFKA_UNKNOWN_MEMBER_ID);
             member_free(member);
             removed = true;
         }
@@ -271,10 +272,10 @@ static void expire_pending_syncs(struct group *group)
 static void on_rebalance_timer(struct env_timer *timer)
 {
     struct group *group = CONTAINER_OF(timer, struct group, rebalance);
-    struct groups *all = group->at->all;
+    struct groups *service = group->shard->service;
     if (group->storing_assignment) {
         /* Do not expire members while the assignment is being written. */
-        arm_rebalance(group, all->config.commit_timeout_ms);
+        arm_rebalance(group, service->config.commit_timeout_ms);
         return;
     }
     if (group->state == GROUP_COMPLETING_REBALANCE || group->state == GROUP_STABLE) {
@@ -284,10 +285,10 @@ static void on_rebalance_timer(struct env_timer *timer)
     if (group->state != GROUP_PREPARING_REBALANCE) {
         return;
     }
-    int64_t left_ms = group->first_join_deadline_ms - env_now_ms(all->env);
+    int64_t left_ms = group->first_join_deadline_ms - env_now_ms(service->env);
     if (group->delaying_first_join && group->joined_during_delay && left_ms > 0) {
         group->joined_during_delay = false;
-        int64_t delay_ms = all->config.initial_rebalance_delay_ms;
+        int64_t delay_ms = service->config.initial_rebalance_delay_ms;
         arm_rebalance(group, delay_ms < left_ms ? delay_ms : left_ms);
         return;
     }
@@ -297,7 +298,7 @@ static void on_rebalance_timer(struct env_timer *timer)
 static void update_member(struct member *member, struct group_call *call)
 {
     const struct join_group_request *request = call->request;
-    member->unheard = false;
+    member->unconfirmed = false;
     member->session_timeout_ms = request->session_timeout_ms;
     member->rebalance_timeout_ms =
         call->api_version >= 1 ? request->rebalance_timeout_ms : request->session_timeout_ms;
@@ -308,32 +309,32 @@ static void update_member(struct member *member, struct group_call *call)
 }
 
 /* Adds the member to the rebalance and delays its JoinGroup response. */
-static void join_and_wait(struct member *member, struct group_call *call, const char *why)
+static void join_and_wait(struct member *member, struct group_call *call, const char *reason)
 {
     struct group *group = member->group;
     update_member(member, call);
-    group_answer_join(member, KAFKA_UNKNOWN_MEMBER_ID); /* Fail any earlier JoinGroup. */
+    group_respond_join(member, KAFKA_UNKNOWN_MEMBER_ID); /* Fail any earlier JoinGroup. */
     member->joining = true;
-    group_call_park(call, &member->join);
+    group_call_delay(call, &member->join);
     if (member->is_new) {
         /* As in Kafka, a new member has five minutes to complete its first rebalance, whatever its
          * session timeout. */
-        struct env *env = group->at->all->env;
+        struct env *env = group->shard->service->env;
         env_timer_after(env, &member->session, 300000);
     } else {
-        member_heard(member);
+        member_renew_session(member);
     }
     if (group->delaying_first_join) {
         group->joined_during_delay = true;
     }
-    group_rebalance(group, why);
+    group_rebalance(group, reason);
 }
 
-static char *new_member_id(struct groups *all, struct group_call *call, const char *instance_id)
+static char *new_member_id(struct groups *service, struct group_call *call, const char *instance_id)
 {
     /* The prefix is limited so that the member id always fits in a protocol string. */
     enum { PREFIX_MAX = 1024 };
-    struct uuid id = env_random_uuid(all->env);
+    struct uuid id = env_random_uuid(service->env);
     const uint8_t *b = id.bytes;
     const char *prefix = instance_id != NULL        ? instance_id
                          : call->client_id.size > 0 ? wire_str_dup(call->arena, call->client_id)
@@ -360,13 +361,13 @@ static void add_member(struct group *group, struct group_call *call, const char 
  * response from that rebalance. */
 static void on_static_stored(struct group_write *write, int16_t error)
 {
-    struct group *group = group_find(write->at, wire_str(write->group_id));
+    struct group *group = group_find(write->shard, wire_str(write->group_id));
     struct member *member = group != NULL ? member_find(group, wire_str(write->extra)) : NULL;
     if (member == NULL || member->join == NULL || member->joining) {
         return;
     }
     if (error != KAFKA_NONE) {
-        group_answer_join(member, group_store_error(error));
+        group_respond_join(member, group_store_error(error));
     } else {
         group_call_done(member->join);
     }
@@ -376,8 +377,8 @@ static void on_static_stored(struct group_write *write, int16_t error)
 static void replace_static(struct group *group, struct member *member, struct group_call *call,
                            const char *new_id)
 {
-    group_answer_join(member, KAFKA_FENCED_INSTANCE_ID);
-    group_answer_sync(member, KAFKA_FENCED_INSTANCE_ID);
+    group_respond_join(member, KAFKA_FENCED_INSTANCE_ID);
+    group_respond_sync(member, KAFKA_FENCED_INSTANCE_ID);
     bool was_leader = group->leader_id != NULL && strcmp(group->leader_id, member->id) == 0;
     struct wire_str old_leader = group_call_str(call, group->leader_id);
     member_rename(member, new_id);
@@ -390,8 +391,8 @@ static void replace_static(struct group *group, struct member *member, struct gr
         join_and_wait(member, call, "a static member rejoined");
         return;
     }
-    member_heard(member);
-    group_call_park(call, &member->join);
+    member_renew_session(member);
+    group_call_delay(call, &member->join);
     /* The assignment is unchanged, so a returning leader must not compute a new one (KIP-814). */
     struct join_group_response *response = call->response;
     fill_join(member, call);
@@ -402,15 +403,16 @@ static void replace_static(struct group *group, struct member *member, struct gr
     }
     struct group_record record = {0};
     group_record_of_group(group, &record);
-    group_store(group->at, group->id, &record, 1, on_static_stored, mem_strdup(new_id), mem_free);
+    group_store(group->shard, group->id, &record, 1, on_static_stored, mem_strdup(new_id),
+                mem_free);
     group_record_free(&record);
 }
 
-static void join_new(struct groups *all, struct group *group, struct group_call *call)
+static void join_new(struct groups *service, struct group *group, struct group_call *call)
 {
     const struct join_group_request *request = call->request;
     char *instance_id = wire_str_dup(call->arena, request->group_instance_id);
-    char *member_id = new_member_id(all, call, instance_id);
+    char *member_id = new_member_id(service, call, instance_id);
     if (instance_id != NULL) {
         struct member *old = member_find_instance(group, request->group_instance_id);
         if (old != NULL) {
@@ -451,16 +453,16 @@ static void join_known(struct group *group, struct group_call *call)
     if ((group->state == GROUP_COMPLETING_REBALANCE && unchanged) ||
         (group->state == GROUP_STABLE && unchanged && !is_leader)) {
         update_member(member, call);
-        member_heard(member);
-        group_answer_join(member, KAFKA_UNKNOWN_MEMBER_ID);
-        group_call_park(call, &member->join);
-        group_answer_join(member, KAFKA_NONE); /* Resend the response that the member missed. */
+        member_renew_session(member);
+        group_respond_join(member, KAFKA_UNKNOWN_MEMBER_ID);
+        group_call_delay(call, &member->join);
+        group_respond_join(member, KAFKA_NONE); /* Resend the response that the member missed. */
         return;
     }
     join_and_wait(member, call, is_leader ? "the leader rejoined" : "a member rejoined");
 }
 
-static int16_t check_join(struct groups *all, const struct join_group_request *request)
+static int16_t check_join(struct groups *service, const struct join_group_request *request)
 {
     if (request->group_id.size <= 0) {
         return KAFKA_INVALID_GROUP_ID;
@@ -469,8 +471,8 @@ static int16_t check_join(struct groups *all, const struct join_group_request *r
     if (request->protocols.count > PROTOCOLS_MAX) {
         return KAFKA_INVALID_REQUEST;
     }
-    if (request->session_timeout_ms < all->config.min_session_timeout_ms ||
-        request->session_timeout_ms > all->config.max_session_timeout_ms) {
+    if (request->session_timeout_ms < service->config.min_session_timeout_ms ||
+        request->session_timeout_ms > service->config.max_session_timeout_ms) {
         return KAFKA_INVALID_SESSION_TIMEOUT;
     }
     return KAFKA_NONE;
@@ -489,35 +491,35 @@ static void reject_from_full_group(struct group *group, struct group_call *call)
     group_call_done(call);
 }
 
-void group_join(struct groups *all, struct group_call *call)
+void group_join(struct groups *service, struct group_call *call)
 {
     const struct join_group_request *request = call->request;
-    int16_t error = check_join(all, request);
-    struct coordinator *at =
-        error == KAFKA_NONE ? groups_coordinator(all, request->group_id, &error) : NULL;
-    if (at == NULL) {
+    int16_t error = check_join(service, request);
+    struct group_shard *shard =
+        error == KAFKA_NONE ? groups_find_shard(service, request->group_id, &error) : NULL;
+    if (shard == NULL) {
         reject_join(call, error);
         return;
     }
-    struct group *group = group_find(at, request->group_id);
+    struct group *group = group_find(shard, request->group_id);
     bool unknown = request->member_id.size <= 0;
     if (group == NULL && !unknown) {
         reject_join(call, KAFKA_UNKNOWN_MEMBER_ID);
         return;
     }
-    if (group != NULL && group->member_count >= all->config.max_size &&
+    if (group != NULL && group->member_count >= service->config.max_size &&
         member_find(group, request->member_id) == NULL) {
         reject_from_full_group(group, call);
         return;
     }
     if (request->protocol_type.size <= 0 || request->protocols.count <= 0 ||
-        (group != NULL && !group_protocols_fit(group, request))) {
+        (group != NULL && !group_supports_protocols(group, request))) {
         reject_join(call, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         return;
     }
-    group = group_make(at, request->group_id);
+    group = group_get_or_create(shard, request->group_id);
     if (unknown) {
-        join_new(all, group, call);
+        join_new(service, group, call);
     } else {
         join_known(group, call);
     }

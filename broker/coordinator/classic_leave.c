@@ -10,7 +10,7 @@ enum { EXTRA_MEMBERS_MAX = 1000 };
 static void on_metadata_stored(struct group_write *write, int16_t error)
 {
     if (error != KAFKA_NONE) {
-        trace_warn(env_trace(write->at->all->env),
+        trace_warn(env_trace(write->shard->service->env),
                    "group %s: cannot write the group metadata to __consumer_offsets: %s",
                    write->group_id, kafka_error_name(error));
     }
@@ -20,15 +20,15 @@ void group_store_metadata(struct group *group)
 {
     struct group_record record = {0};
     group_record_of_group(group, &record);
-    group_store(group->at, group->id, &record, 1, on_metadata_stored, NULL, NULL);
+    group_store(group->shard, group->id, &record, 1, on_metadata_stored, NULL, NULL);
     group_record_free(&record);
 }
 
 static void drop_member(struct group *group, struct member *member)
 {
     ASSERT(member->group == group);
-    group_answer_join(member, KAFKA_UNKNOWN_MEMBER_ID);
-    group_answer_sync(member, KAFKA_UNKNOWN_MEMBER_ID);
+    group_respond_join(member, KAFKA_UNKNOWN_MEMBER_ID);
+    group_respond_sync(member, KAFKA_UNKNOWN_MEMBER_ID);
     if (group->leader_id != NULL && strcmp(group->leader_id, member->id) == 0) {
         mem_free(group->leader_id);
         group->leader_id = NULL; /* The next generation gets a new leader. */
@@ -36,10 +36,10 @@ static void drop_member(struct group *group, struct member *member)
     member_free(member);
 }
 
-void group_remove_member(struct group *group, struct member *member, const char *why)
+void group_remove_member(struct group *group, struct member *member, const char *reason)
 {
     drop_member(group, member);
-    group_rebalance(group, why);
+    group_rebalance(group, reason);
 }
 
 /* Runs once per request, so that no generation is formed with members that are about to leave. */
@@ -49,7 +49,7 @@ static void finish_leave(struct group *group, bool any_left)
         group_rebalance(group, "a member left");
     }
     if (group != NULL) {
-        group_forget_if_void(group);
+        group_free_if_unused(group);
     }
 }
 
@@ -76,25 +76,25 @@ static int16_t leave_one(struct group *group, struct wire_str member_id,
     if (member == NULL) {
         return KAFKA_UNKNOWN_MEMBER_ID;
     }
-    trace_info(env_trace(group->at->all->env), "group %s: member %s left the group", group->id,
-               member->id);
+    trace_info(env_trace(group->shard->service->env), "group %s: member %s left the group",
+               group->id, member->id);
     drop_member(group, member);
     return KAFKA_NONE;
 }
 
-void group_leave(struct groups *all, struct group_call *call)
+void group_leave(struct groups *service, struct group_call *call)
 {
     const struct leave_group_request *request = call->request;
     struct leave_group_response *response = call->response;
     wire_defaults(&wire_leave_group_response, response);
     int16_t error = KAFKA_NONE;
-    struct coordinator *at = groups_coordinator_strict(all, request->group_id, &error);
-    if (at == NULL) {
+    struct group_shard *shard = groups_find_shard_strict(service, request->group_id, &error);
+    if (shard == NULL) {
         response->error_code = error;
         group_call_done(call);
         return;
     }
-    struct group *group = group_find(at, request->group_id);
+    struct group *group = group_find(shard, request->group_id);
     if (call->api_version <= 2) {
         response->error_code = leave_one(group, request->member_id, WIRE_STR_NULL);
         finish_leave(group, response->error_code == KAFKA_NONE);

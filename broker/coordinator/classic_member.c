@@ -48,11 +48,11 @@ static void on_session_expired(struct env_timer *timer)
     struct member *member = CONTAINER_OF(timer, struct member, session);
     struct group *group = member->group;
     if ((member->join != NULL && !member->is_new) || member->sync != NULL) {
-        member_heard(member); /* A member cannot heartbeat while its request is delayed. */
+        member_renew_session(member); /* A member cannot heartbeat while its request is delayed. */
         return;
     }
     trace_info(
-        env_trace(group->at->all->env),
+        env_trace(group->shard->service->env),
         "group %s: removing member %s, which sent no heartbeat within its session timeout of %d ms",
         group->id, member->id, member->session_timeout_ms);
     group_remove_member(group, member, "a member's session expired");
@@ -149,7 +149,7 @@ void member_free(struct member *member)
     ASSERT(member->join == NULL && member->sync == NULL);
     list_remove(&member->node);
     member->group->member_count--;
-    env_timer_cancel(member->group->at->all->env, &member->session);
+    env_timer_cancel(member->group->shard->service->env, &member->session);
     free_protocols(member);
     mem_free(member->assignment);
     mem_free(member->client_host);
@@ -225,9 +225,9 @@ void member_set_assignment(struct member *member, const uint8_t *data, int32_t s
     member->assignment = mem_dup(data, (size_t)member->assignment_size);
 }
 
-void member_heard(struct member *member)
+void member_renew_session(struct member *member)
 {
-    struct env *env = member->group->at->all->env;
+    struct env *env = member->group->shard->service->env;
     env_timer_after(env, &member->session, member->session_timeout_ms);
 }
 
@@ -248,7 +248,7 @@ static void on_pending_expired(struct env_timer *timer)
     struct group *group = pending->group;
     pending_free(pending);
     group_try_complete_join(group);
-    group_forget_if_void(group);
+    group_free_if_unused(group);
 }
 
 void pending_add(struct group *group, const char *id, int32_t timeout_ms)
@@ -258,19 +258,19 @@ void pending_add(struct group *group, const char *id, int32_t timeout_ms)
     pending->id = mem_strdup(id);
     pending->expiry.fire = on_pending_expired;
     list_push(&group->pending_members, &pending->node);
-    struct env *env = group->at->all->env;
+    struct env *env = group->shard->service->env;
     env_timer_after(env, &pending->expiry, timeout_ms);
 }
 
 void pending_free(struct pending_member *pending)
 {
     list_remove(&pending->node);
-    env_timer_cancel(pending->group->at->all->env, &pending->expiry);
+    env_timer_cancel(pending->group->shard->service->env, &pending->expiry);
     mem_free(pending->id);
     mem_free(pending);
 }
 
-bool group_protocols_fit(const struct group *group, const struct join_group_request *request)
+bool group_supports_protocols(const struct group *group, const struct join_group_request *request)
 {
     if (group->state == GROUP_EMPTY) {
         return true;
@@ -340,7 +340,7 @@ int16_t group_check_member(struct group *group, struct wire_str member_id,
         if (!wire_str_is(member_id, member->id)) {
             /* A loaded member ID may be outdated, because IDs issued in a rebalance are written
              * only when it completes. Make the sender rejoin instead of fencing it. */
-            return member->unheard ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_FENCED_INSTANCE_ID;
+            return member->unconfirmed ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_FENCED_INSTANCE_ID;
         }
     } else {
         member = member_find(group, member_id);
@@ -348,7 +348,7 @@ int16_t group_check_member(struct group *group, struct wire_str member_id,
     if (member == NULL) {
         return KAFKA_UNKNOWN_MEMBER_ID;
     }
-    member->unheard = false;
+    member->unconfirmed = false;
     if (generation != group->generation) {
         return KAFKA_ILLEGAL_GENERATION;
     }

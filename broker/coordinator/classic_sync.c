@@ -21,14 +21,14 @@ static void reject_sync(struct group_call *call, int16_t error)
     group_call_done(call);
 }
 
-void group_answer_sync(struct member *member, int16_t error)
+void group_respond_sync(struct member *member, int16_t error)
 {
     struct group *group = member->group;
     struct group_call *call = member->sync;
     if (call == NULL) {
         return;
     }
-    member_heard(member); /* The member could not heartbeat while it was waiting. */
+    member_renew_session(member); /* The member could not heartbeat while it was waiting. */
     if (error != KAFKA_NONE) {
         reject_sync(call, error);
         return;
@@ -50,9 +50,9 @@ struct sync_round {
 
 static void on_assignment_stored(struct group_write *write, int16_t error)
 {
-    struct coordinator *at = write->at;
+    struct group_shard *shard = write->shard;
     const struct sync_round *round = write->extra;
-    struct group *group = group_find(at, wire_str(write->group_id));
+    struct group *group = group_find(shard, wire_str(write->group_id));
     if (group == NULL) {
         return;
     }
@@ -64,16 +64,16 @@ static void on_assignment_stored(struct group_write *write, int16_t error)
         /* The rebalance timer keeps running for members that have not synced yet. */
         group_set_state(group, GROUP_STABLE);
         LIST_FOREACH(node, &group->members) {
-            group_answer_sync(CONTAINER_OF(node, struct member, node), KAFKA_NONE);
+            group_respond_sync(CONTAINER_OF(node, struct member, node), KAFKA_NONE);
         }
         return;
     }
-    trace_warn(env_trace(at->all->env),
+    trace_warn(env_trace(shard->service->env),
                "group %s: cannot write the assignment to __consumer_offsets: %s", group->id,
                kafka_error_name(error));
     LIST_FOREACH(node, &group->members) {
         struct member *member = CONTAINER_OF(node, struct member, node);
-        group_answer_sync(member, group_store_error(error));
+        group_respond_sync(member, group_store_error(error));
     }
     group_rebalance(group, "the assignment could not be stored");
 }
@@ -95,7 +95,7 @@ static void store_assignment(struct group *group, const struct sync_group_reques
     group->storing_assignment = true;
     struct group_record record = {0};
     group_record_of_group(group, &record);
-    group_store(group->at, group->id, &record, 1, on_assignment_stored, round, mem_free);
+    group_store(group->shard, group->id, &record, 1, on_assignment_stored, round, mem_free);
     group_record_free(&record);
 }
 
@@ -119,7 +119,7 @@ static int16_t check_sync(struct group *group, const struct sync_group_request *
     return request->assignments.count > limit ? KAFKA_INVALID_REQUEST : KAFKA_NONE;
 }
 
-void group_sync(struct groups *all, struct group_call *call)
+void group_sync(struct groups *service, struct group_call *call)
 {
     const struct sync_group_request *request = call->request;
     if (call->api_version >= 5 &&
@@ -128,14 +128,14 @@ void group_sync(struct groups *all, struct group_call *call)
         return;
     }
     int16_t error = KAFKA_NONE;
-    struct coordinator *at = groups_coordinator_strict(all, request->group_id, &error);
-    if (at == NULL) {
+    struct group_shard *shard = groups_find_shard_strict(service, request->group_id, &error);
+    if (shard == NULL) {
         /* While loading, Kafka returns REBALANCE_IN_PROGRESS so that the member rejoins. */
         reject_sync(call, error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS ? KAFKA_REBALANCE_IN_PROGRESS
                                                                       : error);
         return;
     }
-    struct group *group = group_find(at, request->group_id);
+    struct group *group = group_find(shard, request->group_id);
     struct member *member = NULL;
     error = group == NULL ? KAFKA_UNKNOWN_MEMBER_ID : check_sync(group, request, &member);
     if (error == KAFKA_NONE && group->state == GROUP_PREPARING_REBALANCE) {
@@ -148,12 +148,12 @@ void group_sync(struct groups *all, struct group_call *call)
         reject_sync(call, error);
         return;
     }
-    member_heard(member);
+    member_renew_session(member);
     member->synced = true;
-    group_answer_sync(member, KAFKA_REBALANCE_IN_PROGRESS); /* Fail any earlier SyncGroup. */
-    group_call_park(call, &member->sync);
+    group_respond_sync(member, KAFKA_REBALANCE_IN_PROGRESS); /* Fail any earlier SyncGroup. */
+    group_call_delay(call, &member->sync);
     if (group->state == GROUP_STABLE) {
-        group_answer_sync(member, KAFKA_NONE);
+        group_respond_sync(member, KAFKA_NONE);
         return;
     }
     ASSERT(group->state == GROUP_COMPLETING_REBALANCE && group->leader_id != NULL);
@@ -162,27 +162,27 @@ void group_sync(struct groups *all, struct group_call *call)
     }
 }
 
-void group_heartbeat(struct groups *all, struct group_call *call)
+void group_heartbeat(struct groups *service, struct group_call *call)
 {
     const struct heartbeat_request *request = call->request;
     struct heartbeat_response *response = call->response;
     wire_defaults(&wire_heartbeat_response, response);
     int16_t error = KAFKA_NONE;
-    struct coordinator *at = groups_coordinator_strict(all, request->group_id, &error);
-    if (at == NULL) {
+    struct group_shard *shard = groups_find_shard_strict(service, request->group_id, &error);
+    if (shard == NULL) {
         /* A loading coordinator cannot check the member yet, so the heartbeat succeeds. */
         response->error_code = error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS ? KAFKA_NONE : error;
         group_call_done(call);
         return;
     }
-    struct group *group = group_find(at, request->group_id);
+    struct group *group = group_find(shard, request->group_id);
     struct member *member = NULL;
     error = group == NULL
                 ? KAFKA_UNKNOWN_MEMBER_ID
                 : group_check_member(group, request->member_id, request->group_instance_id,
                                      request->generation_id, &member);
     if (error == KAFKA_NONE) {
-        member_heard(member);
+        member_renew_session(member);
         if (group->state == GROUP_PREPARING_REBALANCE) {
             error = KAFKA_REBALANCE_IN_PROGRESS;
         } else if (group->state != GROUP_STABLE && group->state != GROUP_COMPLETING_REBALANCE) {

@@ -34,31 +34,31 @@ static bool matches_filter(const struct wire_str *filter, int32_t count, const c
     return count <= 0;
 }
 
-void group_list(struct groups *all, struct group_call *call)
+void group_list(struct groups *service, struct group_call *call)
 {
     const struct list_groups_request *request = call->request;
     struct list_groups_response *response = call->response;
     wire_defaults(&wire_list_groups_response, response);
     size_t total = 0;
-    struct coordinator *at;
-    struct coordinator *next_at;
-    HASH_ITER(hh, all->coordinators, at, next_at)
+    struct group_shard *shard;
+    struct group_shard *next_shard;
+    HASH_ITER(hh, service->shards, shard, next_shard)
     {
-        total += HASH_COUNT(at->groups);
-        if (at->state == COORDINATOR_LOADING) {
+        total += HASH_COUNT(shard->groups);
+        if (shard->state == SHARD_LOADING) {
             response->error_code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
         }
     }
     response->groups.count = 0;
     response->groups.items = arena_array(call->arena, total, sizeof *response->groups.items);
-    HASH_ITER(hh, all->coordinators, at, next_at)
+    HASH_ITER(hh, service->shards, shard, next_shard)
     {
         struct group *group;
         struct group *next;
-        HASH_ITER(hh, at->groups, group, next)
+        HASH_ITER(hh, shard->groups, group, next)
         {
             const char *state = group_state_name(group->state);
-            if (at->state != COORDINATOR_ACTIVE ||
+            if (shard->state != SHARD_ACTIVE ||
                 !matches_filter(request->states_filter.items, request->states_filter.count,
                                 state) ||
                 !matches_filter(request->types_filter.items, request->types_filter.count,
@@ -108,7 +108,7 @@ static void describe_members(const struct group *group, struct group_call *call,
     }
 }
 
-static void describe_one(struct groups *all, struct group_call *call, uint64_t serial,
+static void describe_one(struct groups *service, struct group_call *call, uint64_t serial,
                          int32_t index)
 {
     const struct describe_groups_request *request = call->request;
@@ -121,11 +121,11 @@ static void describe_one(struct groups *all, struct group_call *call, uint64_t s
     out->protocol_data = wire_str("");
     out->authorized_operations = INT32_MIN;
     out->error_message = WIRE_STR_NULL;
-    struct coordinator *at = groups_coordinator(all, id, &out->error_code);
-    if (at == NULL) {
+    struct group_shard *shard = groups_find_shard(service, id, &out->error_code);
+    if (shard == NULL) {
         return;
     }
-    struct group *group = group_find(at, id);
+    struct group *group = group_find(shard, id);
     if (group == NULL) {
         out->group_state = wire_str("Dead");
         if (call->api_version >= 6) { /* KIP-1043 */
@@ -136,7 +136,7 @@ static void describe_one(struct groups *all, struct group_call *call, uint64_t s
         }
         return;
     }
-    if (group_seen(group, serial)) {
+    if (group_mark_visited(group, serial)) {
         out->error_code = KAFKA_INVALID_REQUEST;
         return;
     }
@@ -148,18 +148,18 @@ static void describe_one(struct groups *all, struct group_call *call, uint64_t s
     describe_members(group, call, index);
 }
 
-void group_describe(struct groups *all, struct group_call *call)
+void group_describe(struct groups *service, struct group_call *call)
 {
     const struct describe_groups_request *request = call->request;
     struct describe_groups_response *response = call->response;
     wire_defaults(&wire_describe_groups_response, response);
     int32_t count = request->groups.count > 0 ? request->groups.count : 0;
-    uint64_t serial = ++all->last_serial;
+    uint64_t serial = ++service->last_serial;
     response->groups.count = count;
     response->groups.items =
         arena_array(call->arena, (size_t)count, sizeof *response->groups.items);
     for (int32_t i = 0; i < count; i++) {
-        describe_one(all, call, serial, i);
+        describe_one(service, call, serial, i);
         if (response->groups.items[i].error_code == KAFKA_NONE) {
             response->groups.items[i].authorized_operations =
                 kafka_operations(request->include_authorized_operations, KAFKA_OF_GROUP);
@@ -170,7 +170,7 @@ void group_describe(struct groups *all, struct group_call *call)
 
 static void delete_group(struct group *group, struct group_removals *removals, int16_t *error)
 {
-    struct coordinator *at = group->at;
+    struct group_shard *shard = group->shard;
     size_t count = HASH_COUNT(group->offsets) + 1;
     struct group_record *records = mem_array(count, sizeof *records);
     size_t n = 0;
@@ -182,10 +182,10 @@ static void delete_group(struct group *group, struct group_removals *removals, i
     }
     group_record_tombstone(group->id, &records[n++]);
     ASSERT(n == count);
-    trace_info(env_trace(at->all->env),
+    trace_info(env_trace(shard->service->env),
                "group %s: deleting the group for a DeleteGroups request (committed offsets: %zu)",
                group->id, count - 1);
-    if (group_store_removal(at, group->id, records, count, removals, error)) {
+    if (group_store_removal(shard, group->id, records, count, removals, error)) {
         group_free(group);
     }
     group_records_free(records, count);
@@ -211,7 +211,7 @@ static bool add_id(struct seen_id **set, struct wire_str id, struct arena *arena
 }
 
 /* A repeated group gets one result. A second one would report the deleted group as not found. */
-void group_delete(struct groups *all, struct group_call *call)
+void group_delete(struct groups *service, struct group_call *call)
 {
     const struct delete_groups_request *request = call->request;
     struct delete_groups_response *response = call->response;
@@ -230,14 +230,14 @@ void group_delete(struct groups *all, struct group_call *call)
         int32_t n = response->results.count++;
         int16_t *error = &response->results.items[n].error_code;
         response->results.items[n].group_id = id;
-        struct coordinator *at = groups_coordinator(all, id, error);
-        struct group *group = group_find(at, id);
-        if (at == NULL) {
+        struct group_shard *shard = groups_find_shard(service, id, error);
+        struct group *group = group_find(shard, id);
+        if (shard == NULL) {
             continue;
         }
         if (group == NULL) {
             *error = KAFKA_GROUP_ID_NOT_FOUND;
-            group_store_settled(at, removals, error);
+            group_await_writes(shard, removals, error);
         } else if (group->state != GROUP_EMPTY) {
             *error = KAFKA_NON_EMPTY_GROUP;
         } else {

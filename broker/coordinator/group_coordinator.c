@@ -28,19 +28,19 @@ struct groups_config groups_config_default(void)
 
 static void on_expiry(struct env_timer *timer)
 {
-    struct groups *all = CONTAINER_OF(timer, struct groups, expiry);
-    groups_expire(all);
-    env_timer_after(all->env, timer, all->config.offsets_check_interval_ms);
+    struct groups *service = CONTAINER_OF(timer, struct groups, expiry);
+    groups_expire(service);
+    env_timer_after(service->env, timer, service->config.offsets_check_interval_ms);
 }
 
 struct groups *groups_new(struct env *env, const struct groups_config *config)
 {
-    struct groups *all = mem_zalloc(sizeof *all);
-    all->env = env;
-    all->config = *config;
-    all->expiry.fire = on_expiry;
-    env_timer_after(env, &all->expiry, config->offsets_check_interval_ms);
-    return all;
+    struct groups *service = mem_zalloc(sizeof *service);
+    service->env = env;
+    service->config = *config;
+    service->expiry.fire = on_expiry;
+    env_timer_after(env, &service->expiry, config->offsets_check_interval_ms);
+    return service;
 }
 
 void groups_set_partition_count(struct groups *groups, int32_t count)
@@ -71,29 +71,29 @@ char *group_strdup(struct wire_str text)
     return copy;
 }
 
-struct group *group_find(struct coordinator *at, struct wire_str id)
+struct group *group_find(struct group_shard *shard, struct wire_str id)
 {
     struct group *group = NULL;
-    if (at != NULL) {
-        HASH_FIND(hh, at->groups, id.data, (unsigned)id.size, group);
+    if (shard != NULL) {
+        HASH_FIND(hh, shard->groups, id.data, (unsigned)id.size, group);
     }
     return group;
 }
 
-struct group *group_make(struct coordinator *at, struct wire_str id)
+struct group *group_get_or_create(struct group_shard *shard, struct wire_str id)
 {
-    struct group *group = group_find(at, id);
+    struct group *group = group_find(shard, id);
     if (group != NULL) {
         return group;
     }
     group = mem_zalloc(sizeof *group);
     group->id = group_strdup(id);
-    group->at = at;
+    group->shard = shard;
     group->state = GROUP_EMPTY;
-    group->state_timestamp_ms = env_wall_ms(at->all->env);
+    group->state_timestamp_ms = env_wall_ms(shard->service->env);
     list_init(&group->members);
     list_init(&group->pending_members);
-    HASH_ADD_KEYPTR(hh, at->groups, group->id, (unsigned)id.size, group);
+    HASH_ADD_KEYPTR(hh, shard->groups, group->id, (unsigned)id.size, group);
     return group;
 }
 
@@ -111,8 +111,8 @@ void group_free(struct group *group)
     {
         offset_free(group, offset);
     }
-    env_timer_cancel(group->at->all->env, &group->rebalance);
-    HASH_DEL(group->at->groups, group);
+    env_timer_cancel(group->shard->service->env, &group->rebalance);
+    HASH_DEL(group->shard->groups, group);
     mem_free(group->protocol_type);
     mem_free(group->protocol_name);
     mem_free(group->leader_id);
@@ -120,14 +120,14 @@ void group_free(struct group *group)
     mem_free(group);
 }
 
-bool group_seen(struct group *group, uint64_t serial)
+bool group_mark_visited(struct group *group, uint64_t serial)
 {
-    bool before = group->seen_in == serial;
-    group->seen_in = serial;
+    bool before = group->visited_by == serial;
+    group->visited_by = serial;
     return before;
 }
 
-void group_forget_if_void(struct group *group)
+void group_free_if_unused(struct group *group)
 {
     bool stored = group->generation > 0 || group->protocol_type != NULL;
     if (!stored && group->state == GROUP_EMPTY && group->offsets == NULL &&
@@ -136,7 +136,7 @@ void group_forget_if_void(struct group *group)
     }
 }
 
-void group_call_park(struct group_call *call, struct group_call **slot)
+void group_call_delay(struct group_call *call, struct group_call **slot)
 {
     ASSERT(call->state == NULL && *slot == NULL);
     *slot = call;
@@ -190,34 +190,35 @@ int32_t groups_partition_for(struct wire_str group_id, int32_t count)
     return (int32_t)(magnitude % (uint32_t)count);
 }
 
-struct coordinator *groups_coordinator(struct groups *all, struct wire_str group_id, int16_t *error)
+struct group_shard *groups_find_shard(struct groups *service, struct wire_str group_id,
+                                      int16_t *error)
 {
-    struct coordinator *at = NULL;
+    struct group_shard *shard = NULL;
     *error = KAFKA_NONE;
     if (group_id.size < 0) {
         *error = KAFKA_INVALID_GROUP_ID;
-    } else if (all->partition_count == 0) {
+    } else if (service->partition_count == 0) {
         *error = KAFKA_COORDINATOR_NOT_AVAILABLE;
     } else {
-        int32_t partition = groups_partition_for(group_id, all->partition_count);
-        HASH_FIND(hh, all->coordinators, &partition, sizeof partition, at);
-        if (at == NULL) {
+        int32_t partition = groups_partition_for(group_id, service->partition_count);
+        HASH_FIND(hh, service->shards, &partition, sizeof partition, shard);
+        if (shard == NULL) {
             *error = KAFKA_NOT_COORDINATOR;
-        } else if (at->state == COORDINATOR_LOADING) {
+        } else if (shard->state == SHARD_LOADING) {
             *error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
         }
     }
-    return *error == KAFKA_NONE ? at : NULL;
+    return *error == KAFKA_NONE ? shard : NULL;
 }
 
-struct coordinator *groups_coordinator_strict(struct groups *all, struct wire_str group_id,
-                                              int16_t *error)
+struct group_shard *groups_find_shard_strict(struct groups *service, struct wire_str group_id,
+                                             int16_t *error)
 {
     if (group_id.size == 0) {
         *error = KAFKA_INVALID_GROUP_ID;
         return NULL;
     }
-    return groups_coordinator(all, group_id, error);
+    return groups_find_shard(service, group_id, error);
 }
 
 void groups_submit(struct groups *groups, struct group_call *call)
@@ -249,62 +250,63 @@ void groups_submit(struct groups *groups, struct group_call *call)
 }
 
 /* Frees the shard and its groups, and fails pending requests with `error`. */
-static void shard_free(struct coordinator *at, int16_t error)
+static void shard_free(struct group_shard *shard, int16_t error)
 {
-    group_load_cancel(at);
-    group_store_abandon(at, error);
+    group_load_cancel(shard);
+    group_cancel_writes(shard, error);
     struct group *group;
     struct group *next;
-    HASH_ITER(hh, at->groups, group, next)
+    HASH_ITER(hh, shard->groups, group, next)
     {
         group->state = GROUP_DEAD;
         LIST_FOREACH(node, &group->members) {
             struct member *member = CONTAINER_OF(node, struct member, node);
-            group_answer_join(member, error);
-            group_answer_sync(member, error);
+            group_respond_join(member, error);
+            group_respond_sync(member, error);
         }
         group_free(group);
     }
-    HASH_DEL(at->all->coordinators, at);
-    mem_free(at);
+    HASH_DEL(shard->service->shards, shard);
+    mem_free(shard);
 }
 
 void groups_resign(struct groups *groups, int32_t partition)
 {
-    struct coordinator *at = NULL;
-    HASH_FIND(hh, groups->coordinators, &partition, sizeof partition, at);
-    if (at != NULL) {
+    struct group_shard *shard = NULL;
+    HASH_FIND(hh, groups->shards, &partition, sizeof partition, shard);
+    if (shard != NULL) {
         trace_debug(env_trace(groups->env),
                     "resigning as the group coordinator for __consumer_offsets-%d", partition);
-        shard_free(at, KAFKA_NOT_COORDINATOR);
+        shard_free(shard, KAFKA_NOT_COORDINATOR);
     }
 }
 
 void groups_lead(struct groups *groups, struct replica *replica)
 {
     int32_t partition = replica_partition(replica);
-    struct coordinator *at = NULL;
-    HASH_FIND(hh, groups->coordinators, &partition, sizeof partition, at);
-    if (at != NULL) { /* Reload in a new epoch, because another broker may have led in between. */
-        shard_free(at, KAFKA_NOT_COORDINATOR);
+    struct group_shard *shard = NULL;
+    HASH_FIND(hh, groups->shards, &partition, sizeof partition, shard);
+    if (shard !=
+        NULL) { /* Reload in a new epoch, because another broker may have led in between. */
+        shard_free(shard, KAFKA_NOT_COORDINATOR);
     }
-    at = mem_zalloc(sizeof *at);
-    at->all = groups;
-    at->partition = partition;
-    at->replica = replica;
-    at->state = COORDINATOR_LOADING;
-    list_init(&at->writes);
-    HASH_ADD(hh, groups->coordinators, partition, sizeof at->partition, at);
-    group_load_start(at);
+    shard = mem_zalloc(sizeof *shard);
+    shard->service = groups;
+    shard->partition = partition;
+    shard->replica = replica;
+    shard->state = SHARD_LOADING;
+    list_init(&shard->writes);
+    HASH_ADD(hh, groups->shards, partition, sizeof shard->partition, shard);
+    group_load_start(shard);
 }
 
 void groups_free(struct groups *groups)
 {
-    struct coordinator *at;
-    struct coordinator *next;
-    HASH_ITER(hh, groups->coordinators, at, next)
+    struct group_shard *shard;
+    struct group_shard *next;
+    HASH_ITER(hh, groups->shards, shard, next)
     {
-        shard_free(at, KAFKA_COORDINATOR_NOT_AVAILABLE);
+        shard_free(shard, KAFKA_COORDINATOR_NOT_AVAILABLE);
     }
     env_timer_cancel(groups->env, &groups->expiry);
     mem_free(groups);

@@ -40,9 +40,9 @@ struct member {
     int32_t assignment_size;
     /* The member has joined the current rebalance, even if it has disconnected since. */
     bool joining;
-    bool synced;  /* The member has sent SyncGroup in this generation. */
-    bool is_new;  /* The member has not completed a rebalance yet, so a longer timeout applies. */
-    bool unheard; /* The member was loaded from the log and has sent no request since. */
+    bool synced; /* The member has sent SyncGroup in this generation. */
+    bool is_new; /* The member has not completed a rebalance yet, so a longer timeout applies. */
+    bool unconfirmed;        /* The member was loaded from the log and has sent no request since. */
     struct group_call *join; /* The JoinGroup request that waits for the other members. */
     struct group_call *sync; /* The SyncGroup request that waits for the assignment. */
     struct env_timer session;
@@ -79,10 +79,10 @@ struct committed_offset {
     bool has_value;
     /* Commits of open transactions that are newer than `value`, in log order. */
     struct list txn_commits;
-    int32_t pending;  /* The number of commits that are still being replicated. */
-    bool in_doubt;    /* A failed commit may be in the log, so a deletion needs a tombstone. */
-    uint64_t serial;  /* Distinguishes this entry from a later one for the same partition. */
-    uint64_t seen_in; /* The serial number of the last request that visited this entry. */
+    int32_t pending;     /* The number of commits that are still being replicated. */
+    bool maybe_in_log;   /* A failed commit may be in the log, so a deletion needs a tombstone. */
+    uint64_t serial;     /* Distinguishes this entry from a later one for the same partition. */
+    uint64_t visited_by; /* The serial number of the last request that visited this entry. */
     UT_hash_handle hh;
 };
 
@@ -90,7 +90,7 @@ struct protocol_count;
 
 struct group {
     char *id;
-    struct coordinator *at;
+    struct group_shard *shard;
     enum group_state state;
     int32_t generation;
     char *protocol_type; /* Usually "consumer"; NULL until a member joins. */
@@ -108,18 +108,18 @@ struct group {
     int64_t first_join_deadline_ms;
     bool joined_during_delay;
     bool storing_assignment;
-    uint64_t seen_in; /* The serial number of the last request that returned the whole group. */
+    uint64_t visited_by; /* The serial number of the last request that returned the whole group. */
     struct committed_offset *offsets; /* Hash table by topic and partition. */
     UT_hash_handle hh;
 };
 
-enum coordinator_state { COORDINATOR_LOADING, COORDINATOR_ACTIVE };
+enum shard_state { SHARD_LOADING, SHARD_ACTIVE };
 
-struct coordinator {
-    struct groups *all;
+struct group_shard {
+    struct groups *service;
     int32_t partition;
     struct replica *replica;
-    enum coordinator_state state;
+    enum shard_state state;
     struct group *groups; /* Hash table by group ID. */
     struct list writes;   /* In-flight group_write structs. */
     struct group_load *load;
@@ -132,7 +132,7 @@ struct groups {
     struct groups_config config;
     int32_t partition_count;
     const struct image *image;
-    struct coordinator *coordinators; /* Hash table by partition. */
+    struct group_shard *shards; /* Hash table by partition. */
     struct env_timer expiry;
     uint64_t last_serial; /* The counter that numbers offset entries and requests. */
 };
@@ -154,17 +154,17 @@ void group_record_offset_tombstone(const char *group_id, const char *topic, int3
                                    struct group_record *out);
 /* Replays one record from the log. `txn_producer_id` is -1 outside a transaction. Unknown record
  * types are skipped. Returns false if the record is malformed. */
-bool group_record_apply(struct coordinator *at, int64_t txn_producer_id, const uint8_t *key,
+bool group_record_apply(struct group_shard *shard, int64_t txn_producer_id, const uint8_t *key,
                         int32_t key_size, const uint8_t *value, int32_t value_size);
 
 struct group_write {
     struct replica_append append;
     struct list node;
-    struct coordinator *at;
+    struct group_shard *shard;
     struct env_timer timeout;
     void (*done)(struct group_write *write, int16_t error);
     char *group_id; /* A copy, because the group may be deleted during the write. */
-    bool refused;   /* The append was rejected, so nothing reached the log. */
+    bool rejected;  /* The append was rejected, so nothing reached the log. */
     void *extra;
     void (*free_extra)(void *extra);
 };
@@ -172,7 +172,7 @@ struct group_write {
 /* Appends the records as one batch with acks=all. With no records, it waits for all earlier writes.
  * `done` receives the append's Kafka error code; the write and `extra` are then freed. Returns
  * false if nothing was appended and `done` has already run. */
-bool group_store(struct coordinator *at, const char *group_id, struct group_record *records,
+bool group_store(struct group_shard *shard, const char *group_id, struct group_record *records,
                  int count, void (*done)(struct group_write *write, int16_t error), void *extra,
                  void (*free_extra)(void *extra));
 /* Tracks the tombstone writes of one request, which may span several groups. The response is sent
@@ -183,44 +183,45 @@ void group_removals_end(struct group_removals *removals);
 /* Appends tombstones in as many batches as needed, not atomically. Returns false if a batch was
  * rejected, in which case the log still has some of the state. If `removals` is not NULL, a failure
  * is stored in *error, which points into the response. */
-bool group_store_removal(struct coordinator *at, const char *group_id, struct group_record *records,
-                         size_t count, struct group_removals *removals, int16_t *error);
+bool group_store_removal(struct group_shard *shard, const char *group_id,
+                         struct group_record *records, size_t count,
+                         struct group_removals *removals, int16_t *error);
 /* Delays the response until all earlier writes are committed. A "not found" result needs this,
  * because it may be due to a deletion that is not committed yet. */
-void group_store_settled(struct coordinator *at, struct group_removals *removals, int16_t *error);
+void group_await_writes(struct group_shard *shard, struct group_removals *removals, int16_t *error);
 /* Maps an append error to the error that the client receives, as Kafka does. */
 int16_t group_store_error(int16_t error);
 /* Cancels all in-flight writes and completes them with `error`. */
-void group_store_abandon(struct coordinator *at, int16_t error);
+void group_cancel_writes(struct group_shard *shard, int16_t error);
 
-void group_load_start(struct coordinator *at);
-void group_load_cancel(struct coordinator *at);
+void group_load_start(struct group_shard *shard);
+void group_load_cancel(struct group_shard *shard);
 
 /* Returns the shard that owns `group_id`. Otherwise returns NULL and sets *error to
  * INVALID_GROUP_ID, NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS or COORDINATOR_NOT_AVAILABLE. */
-struct coordinator *groups_coordinator(struct groups *all, struct wire_str group_id,
-                                       int16_t *error);
-/* Like groups_coordinator, but an empty id gives INVALID_GROUP_ID. Kafka accepts the empty id only
+struct group_shard *groups_find_shard(struct groups *service, struct wire_str group_id,
+                                      int16_t *error);
+/* Like groups_find_shard, but an empty id gives INVALID_GROUP_ID. Kafka accepts the empty id only
  * to commit and fetch offsets and to describe and delete a group. */
-struct coordinator *groups_coordinator_strict(struct groups *all, struct wire_str group_id,
-                                              int16_t *error);
+struct group_shard *groups_find_shard_strict(struct groups *service, struct wire_str group_id,
+                                             int16_t *error);
 /* Returns NULL if the group does not exist or `shard` is NULL. */
-struct group *group_find(struct coordinator *at, struct wire_str id);
-struct group *group_make(struct coordinator *at, struct wire_str id);
+struct group *group_find(struct group_shard *shard, struct wire_str id);
+struct group *group_get_or_create(struct group_shard *shard, struct wire_str id);
 void group_free(struct group *group);
 /* Frees an empty group that has nothing in the log, such as one created by an unused member ID or a
  * failed commit. */
-void group_forget_if_void(struct group *group);
+void group_free_if_unused(struct group *group);
 /* Copies `text` into the call's arena for use in the response. NULL gives a null string. */
 struct wire_str group_call_str(struct group_call *call, const char *text);
 /* Completes a call whose response has been filled in. */
 void group_call_done(struct group_call *call);
 /* Stores a delayed call in *slot. group_call_done and groups_cancel clear the slot. */
-void group_call_park(struct group_call *call, struct group_call **slot);
+void group_call_delay(struct group_call *call, struct group_call **slot);
 
 /* Marks the group as visited by request `serial`, and returns true if it already was. This stops a
  * request from inflating its response by repeating a group ID. */
-bool group_seen(struct group *group, uint64_t serial);
+bool group_mark_visited(struct group *group, uint64_t serial);
 
 const char *group_state_name(enum group_state state);
 /* Returns a NUL-terminated copy that the caller frees. A null string gives "". */
@@ -237,13 +238,13 @@ void member_set_protocol(struct member *member, const char *name, const uint8_t 
 bool member_protocols_equal(const struct member *member, const struct join_group_request *request);
 const struct member_protocol *member_protocol(const struct member *member, const char *name);
 void member_set_assignment(struct member *member, const uint8_t *data, int32_t size);
-void member_heard(struct member *member);
+void member_renew_session(struct member *member);
 struct pending_member *pending_find(struct group *group, struct wire_str id);
 void pending_add(struct group *group, const char *id, int32_t timeout_ms);
 void pending_free(struct pending_member *pending);
 /* True if the request has the group's protocol type and a protocol that every member supports,
  * including the sender as it last joined. Source: Kafka's ClassicGroup.supportsProtocols. */
-bool group_protocols_fit(const struct group *group, const struct join_group_request *request);
+bool group_supports_protocols(const struct group *group, const struct join_group_request *request);
 /* Returns the protocol that most members prefer, among those that all members support. */
 const char *group_choose_protocol(const struct group *group);
 /* Sets *out to the member and returns KAFKA_NONE, or returns UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID
@@ -251,17 +252,17 @@ const char *group_choose_protocol(const struct group *group);
 int16_t group_check_member(struct group *group, struct wire_str member_id,
                            struct wire_str instance_id, int32_t generation, struct member **out);
 
-void group_join(struct groups *all, struct group_call *call);
-void group_sync(struct groups *all, struct group_call *call);
-void group_heartbeat(struct groups *all, struct group_call *call);
-void group_leave(struct groups *all, struct group_call *call);
+void group_join(struct groups *service, struct group_call *call);
+void group_sync(struct groups *service, struct group_call *call);
+void group_heartbeat(struct groups *service, struct group_call *call);
+void group_leave(struct groups *service, struct group_call *call);
 /* Starts a rebalance and logs `reason`. If one is in progress, tries to complete its join phase. */
-void group_rebalance(struct group *group, const char *why);
+void group_rebalance(struct group *group, const char *reason);
 void group_try_complete_join(struct group *group);
-void group_answer_join(struct member *member, int16_t error);
-void group_answer_sync(struct member *member, int16_t error);
+void group_respond_join(struct member *member, int16_t error);
+void group_respond_sync(struct member *member, int16_t error);
 /* Removes the member and rebalances the group. */
-void group_remove_member(struct group *group, struct member *member, const char *why);
+void group_remove_member(struct group *group, struct member *member, const char *reason);
 void group_set_state(struct group *group, enum group_state state);
 /* Writes the metadata of a group that became empty. Only expiry or DeleteGroups removes it. */
 void group_store_metadata(struct group *group);
@@ -277,14 +278,15 @@ struct subscriptions {
     bool known; /* If false, parsing failed and every topic counts as subscribed. */
 };
 
-bool subscriptions_may_have(struct subscriptions *all, const struct group *group, const char *topic,
-                            size_t size);
-void subscriptions_free(struct subscriptions *all);
+bool subscriptions_may_have(struct subscriptions *service, const struct group *group,
+                            const char *topic, size_t size);
+void subscriptions_free(struct subscriptions *service);
 
 struct committed_offset *offset_find(struct group *group, struct wire_str topic, int32_t partition);
-struct committed_offset *offset_make(struct group *group, struct wire_str topic, int32_t partition);
+struct committed_offset *offset_get_or_create(struct group *group, struct wire_str topic,
+                                              int32_t partition);
 /* Marks the entry as visited by request `serial`, and returns true if it already was. */
-bool offset_seen(struct committed_offset *offset, uint64_t serial);
+bool offset_mark_visited(struct committed_offset *offset, uint64_t serial);
 void offset_free(struct group *group, struct committed_offset *offset);
 /* Frees an entry that has no value and no commit that could still give it one. */
 void offset_free_if_unused(struct group *group, struct committed_offset *offset);
@@ -294,26 +296,26 @@ bool offset_is_unstable(const struct committed_offset *offset);
 void offset_value_copy(struct offset_value *to, const struct offset_value *from);
 /* Applies a copy of a non-transactional commit, which supersedes all earlier commits. */
 void offset_set(struct committed_offset *offset, const struct offset_value *value);
-void group_offset_commit(struct groups *all, struct group_call *call);
-void group_offset_delete(struct groups *all, struct group_call *call);
-void group_offset_fetch(struct groups *all, struct group_call *call);
+void group_offset_commit(struct groups *service, struct group_call *call);
+void group_offset_delete(struct groups *service, struct group_call *call);
+void group_offset_fetch(struct groups *service, struct group_call *call);
 /* Deletes loaded offsets of deleted or recreated topics. Such offsets remain if no coordinator
  * could write their tombstones when the topic was deleted. */
-void group_offsets_loaded(struct coordinator *at);
+void group_remove_stale_offsets(struct group_shard *shard);
 /* Expires offsets and empty groups that are past retention (KIP-211). */
-void groups_expire(struct groups *all);
-void group_list(struct groups *all, struct group_call *call);
-void group_describe(struct groups *all, struct group_call *call);
-void group_delete(struct groups *all, struct group_call *call);
+void groups_expire(struct groups *service);
+void group_list(struct groups *service, struct group_call *call);
+void group_describe(struct groups *service, struct group_call *call);
+void group_delete(struct groups *service, struct group_call *call);
 
 /* Holds a copy of `value` until the producer's transaction marker. */
 void txn_offsets_add(struct group *group, struct committed_offset *offset, int64_t producer_id,
                      const struct offset_value *value);
 /* Replays a marker. Does nothing if the producer has no commits. */
-void txn_offsets_complete(struct coordinator *at, int64_t producer_id, bool committed);
+void txn_offsets_complete(struct group_shard *shard, int64_t producer_id, bool committed);
 /* Discards the partition's commits in all open transactions. */
 void txn_offsets_discard(struct committed_offset *offset);
 /* Logs a warning for each transaction that is still open after loading. */
-void txn_offsets_warn_open(const struct coordinator *at);
+void txn_offsets_warn_open(const struct group_shard *shard);
 
 #endif

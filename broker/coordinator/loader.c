@@ -16,9 +16,9 @@ enum { LOAD_RETRY_MS = 100, LOAD_ERROR_INTERVAL_MS = 60000, LOAD_BATCH_MAX_BYTES
 
 struct group_load {
     struct log_read read;
-    struct coordinator *at; /* NULL if leadership was lost during a read. */
+    struct group_shard *shard; /* NULL if leadership was lost during a read. */
     struct env_timer retry;
-    struct env_post again;
+    struct env_post resume;
     struct replica_watch watch; /* Waits for pending writes, then for the high watermark. */
     int64_t next;
     int64_t end;
@@ -31,56 +31,56 @@ static void read_next_chunk(struct group_load *load);
 
 static void finish_load(struct group_load *load)
 {
-    struct coordinator *at = load->at;
-    struct env *env = at->all->env;
-    at->state = COORDINATOR_ACTIVE;
-    at->load = NULL;
+    struct group_shard *shard = load->shard;
+    struct env *env = shard->service->env;
+    shard->state = SHARD_ACTIVE;
+    shard->load = NULL;
     enum trace_level level = load->records > 0 ? TRACE_INFO : TRACE_DEBUG;
     trace_line(env_trace(env), level,
                "loaded __consumer_offsets-%d as group coordinator (groups: %u, records: %lld)",
-               at->partition, HASH_COUNT(at->groups), (long long)load->records);
+               shard->partition, HASH_COUNT(shard->groups), (long long)load->records);
     struct group *group;
     struct group *next;
-    HASH_ITER(hh, at->groups, group, next)
+    HASH_ITER(hh, shard->groups, group, next)
     {
         LIST_FOREACH(node, &group->members) {
             /* Each member gets a full session timeout to find the new coordinator. */
-            member_heard(CONTAINER_OF(node, struct member, node));
+            member_renew_session(CONTAINER_OF(node, struct member, node));
         }
     }
     env_timer_cancel(env, &load->retry);
-    env_post_cancel(env, &load->again);
+    env_post_cancel(env, &load->resume);
     replica_watch_cancel(&load->watch);
     mem_free(load);
-    group_offsets_loaded(at);
-    txn_offsets_warn_open(at);
+    group_remove_stale_offsets(shard);
+    txn_offsets_warn_open(shard);
 }
 
 /* Returns false if the record is malformed. */
-static bool apply_record(struct coordinator *at, const struct batch *batch,
+static bool apply_record(struct group_shard *shard, const struct batch *batch,
                          const struct record *record)
 {
     if (batch->attributes & BATCH_CONTROL) {
         int16_t type = record_control_type(record->key);
         if (type == CONTROL_COMMIT || type == CONTROL_ABORT) {
-            txn_offsets_complete(at, batch->producer_id, type == CONTROL_COMMIT);
+            txn_offsets_complete(shard, batch->producer_id, type == CONTROL_COMMIT);
         }
         return type >= 0;
     }
     int64_t txn_producer_id = (batch->attributes & BATCH_TRANSACTIONAL) ? batch->producer_id : -1;
-    return group_record_apply(at, txn_producer_id, record->key.data, record->key.size,
+    return group_record_apply(shard, txn_producer_id, record->key.data, record->key.size,
                               record->value.data, record->value.size);
 }
 
 static void apply_batch(struct group_load *load, const uint8_t *data, size_t size)
 {
-    struct coordinator *at = load->at;
-    const struct trace *trace = env_trace(at->all->env);
+    struct group_shard *shard = load->shard;
+    const struct trace *trace = env_trace(shard->service->env);
     struct err_text text = {""};
     struct record_walk iterator;
     if (record_walk_init(&iterator, data, size, LOAD_BATCH_MAX_BYTES, &text) != ERR_NONE) {
-        trace_error(trace, "__consumer_offsets-%d: skipping an unreadable batch: %s", at->partition,
-                    text.text);
+        trace_error(trace, "__consumer_offsets-%d: skipping an unreadable batch: %s",
+                    shard->partition, text.text);
         return;
     }
     struct record record;
@@ -89,15 +89,15 @@ static void apply_batch(struct group_load *load, const uint8_t *data, size_t siz
             continue; /* A batch may begin below the requested offset. */
         }
         load->records++;
-        if (!apply_record(at, &iterator.batch, &record)) {
+        if (!apply_record(shard, &iterator.batch, &record)) {
             trace_error(trace, "__consumer_offsets-%d: skipping a malformed record at offset %lld",
-                        at->partition, (long long)record.offset);
+                        shard->partition, (long long)record.offset);
         }
     }
     if (iterator.in.error != ERR_NONE) {
         trace_error(trace,
                     "__consumer_offsets-%d: skipping the rest of a malformed batch at offset %lld",
-                    at->partition, (long long)iterator.batch.base_offset);
+                    shard->partition, (long long)iterator.batch.base_offset);
     }
     record_walk_free(&iterator);
 }
@@ -112,10 +112,10 @@ static void apply_chunk(struct group_load *load, const struct buf *chunk)
         position += batch.size;
     }
     if (position < chunk->size) {
-        trace_error(env_trace(load->at->all->env),
+        trace_error(env_trace(load->shard->service->env),
                     "__consumer_offsets-%d: skipping %zu bytes after offset %lld that are not a "
                     "valid batch",
-                    load->at->partition, chunk->size - position, (long long)load->next);
+                    load->shard->partition, chunk->size - position, (long long)load->next);
     }
 }
 
@@ -125,17 +125,17 @@ static void on_read(struct log_read *read)
     load->reading = false;
     env_file_unref(read->file); /* Only the in-memory bytes are needed. */
     read->file = NULL;
-    if (load->at == NULL) {
+    if (load->shard == NULL) {
         buf_unref(read->bytes);
         mem_free(load);
         return;
     }
-    struct env *env = load->at->all->env;
+    struct env *env = load->shard->service->env;
     if (read->error != ERR_NONE) {
         bool report = load->failed_reads++ % (LOAD_ERROR_INTERVAL_MS / LOAD_RETRY_MS) == 0;
         trace_line(env_trace(env), report ? TRACE_ERROR : TRACE_DEBUG,
                    "cannot load __consumer_offsets-%d at offset %lld: %s (%s); retrying",
-                   load->at->partition, (long long)load->next, read->text.text,
+                   load->shard->partition, (long long)load->next, read->text.text,
                    err_name(read->error));
         env_timer_after(env, &load->retry, LOAD_RETRY_MS);
         return;
@@ -147,12 +147,12 @@ static void on_read(struct log_read *read)
     read->bytes = NULL;
     /* A read that makes no progress means that no records remain below the limit. */
     load->next = read->next_offset > load->next ? read->next_offset : read->limit_offset;
-    env_post(env, &load->again);
+    env_post(env, &load->resume);
 }
 
 static void read_next_chunk(struct group_load *load)
 {
-    struct log *log = replica_log(load->at->replica);
+    struct log *log = replica_log(load->shard->replica);
     if (log == NULL) {
         return; /* The log has failed; groups_resign will cancel the load. */
     }
@@ -161,21 +161,22 @@ static void read_next_chunk(struct group_load *load)
     }
     int64_t readable = log_end(log) < load->end ? log_end(log) : load->end;
     bool loaded = load->next >= load->end;
-    if (loaded && replica_high_watermark(load->at->replica) >= load->end) {
+    if (loaded && replica_high_watermark(load->shard->replica) >= load->end) {
         finish_load(load);
         return;
     }
     if (load->next >= readable) {
         replica_watch_cancel(&load->watch);
-        replica_watch(load->at->replica, &load->watch);
+        replica_watch(load->shard->replica, &load->watch);
         return;
     }
-    load->read = (struct log_read){.offset = load->next,
-                                   .limit_offset = readable,
-                                   .max_bytes = (uint32_t)load->at->all->config.load_buffer_bytes,
-                                   .whole_first = true,
-                                   .want_bytes = true,
-                                   .done = on_read};
+    load->read =
+        (struct log_read){.offset = load->next,
+                          .limit_offset = readable,
+                          .max_bytes = (uint32_t)load->shard->service->config.load_buffer_bytes,
+                          .whole_first = true,
+                          .want_bytes = true,
+                          .done = on_read};
     load->reading = true;
     if (log_read(log, &load->read)) {
         on_read(&load->read);
@@ -185,7 +186,7 @@ static void read_next_chunk(struct group_load *load)
 static void on_replica_changed(struct replica_watch *watch)
 {
     struct group_load *load = CONTAINER_OF(watch, struct group_load, watch);
-    env_post(load->at->all->env, &load->again);
+    env_post(load->shard->service->env, &load->resume);
 }
 
 static void on_retry(struct env_timer *timer)
@@ -195,37 +196,37 @@ static void on_retry(struct env_timer *timer)
 
 static void on_resume(struct env_post *post)
 {
-    read_next_chunk(CONTAINER_OF(post, struct group_load, again));
+    read_next_chunk(CONTAINER_OF(post, struct group_load, resume));
 }
 
-void group_load_start(struct coordinator *at)
+void group_load_start(struct group_shard *shard)
 {
-    struct log *log = replica_log(at->replica);
-    ASSERT(at->load == NULL && log != NULL);
+    struct log *log = replica_log(shard->replica);
+    ASSERT(shard->load == NULL && log != NULL);
     struct group_load *load = mem_zalloc(sizeof *load);
-    load->at = at;
+    load->shard = shard;
     load->next = log_start(log);
     load->end = log_assigned_end(log);
     load->retry.fire = on_retry;
     load->watch.fire = on_replica_changed;
     list_init(&load->watch.node);
-    env_post_init(&load->again, on_resume);
-    at->load = load;
+    env_post_init(&load->resume, on_resume);
+    shard->load = load;
     read_next_chunk(load);
 }
 
-void group_load_cancel(struct coordinator *at)
+void group_load_cancel(struct group_shard *shard)
 {
-    struct group_load *load = at->load;
+    struct group_load *load = shard->load;
     if (load == NULL) {
         return;
     }
-    at->load = NULL;
-    env_timer_cancel(at->all->env, &load->retry);
-    env_post_cancel(at->all->env, &load->again);
+    shard->load = NULL;
+    env_timer_cancel(shard->service->env, &load->retry);
+    env_post_cancel(shard->service->env, &load->resume);
     replica_watch_cancel(&load->watch);
     if (load->reading && !log_read_cancel(&load->read)) {
-        load->at = NULL; /* on_read will free the load. */
+        load->shard = NULL; /* on_read will free the load. */
     } else {
         mem_free(load);
     }

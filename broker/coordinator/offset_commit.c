@@ -36,7 +36,8 @@ struct committed_offset *offset_find(struct group *group, struct wire_str topic,
     return offset;
 }
 
-struct committed_offset *offset_make(struct group *group, struct wire_str topic, int32_t partition)
+struct committed_offset *offset_get_or_create(struct group *group, struct wire_str topic,
+                                              int32_t partition)
 {
     struct committed_offset *offset = offset_find(group, topic, partition);
     if (offset != NULL) {
@@ -51,15 +52,15 @@ struct committed_offset *offset_make(struct group *group, struct wire_str topic,
     offset->value.leader_epoch = -1;
     offset->value.metadata = mem_strdup("");
     list_init(&offset->txn_commits);
-    offset->serial = ++group->at->all->last_serial;
+    offset->serial = ++group->shard->service->last_serial;
     HASH_ADD_KEYPTR(hh, group->offsets, offset->key, offset->key_size, offset);
     return offset;
 }
 
-bool offset_seen(struct committed_offset *offset, uint64_t serial)
+bool offset_mark_visited(struct committed_offset *offset, uint64_t serial)
 {
-    bool before = offset->seen_in == serial;
-    offset->seen_in = serial;
+    bool before = offset->visited_by == serial;
+    offset->visited_by = serial;
     return before;
 }
 
@@ -79,7 +80,7 @@ bool offset_is_unstable(const struct committed_offset *offset)
 
 void offset_free_if_unused(struct group *group, struct committed_offset *offset)
 {
-    if (!offset->has_value && !offset->in_doubt && !offset_is_unstable(offset)) {
+    if (!offset->has_value && !offset->maybe_in_log && !offset_is_unstable(offset)) {
         offset_free(group, offset);
     }
 }
@@ -140,7 +141,7 @@ static int16_t commit_error(int16_t error)
 static void on_commit_stored(struct group_write *write, int16_t error)
 {
     struct commit *commit = write->extra;
-    struct group *group = group_find(write->at, wire_str(write->group_id));
+    struct group *group = group_find(write->shard, wire_str(write->group_id));
     for (int i = 0; i < commit->count; i++) {
         struct commit_entry *entry = &commit->entries[i];
         if (commit->call != NULL) {
@@ -160,11 +161,11 @@ static void on_commit_stored(struct group_write *write, int16_t error)
             offset_set(offset, &entry->value);
             continue;
         }
-        offset->in_doubt = offset->in_doubt || !write->refused;
+        offset->maybe_in_log = offset->maybe_in_log || !write->rejected;
         offset_free_if_unused(group, offset);
     }
     if (group != NULL) {
-        group_forget_if_void(group);
+        group_free_if_unused(group);
     }
     if (commit->call != NULL) {
         group_call_done(commit->call);
@@ -196,7 +197,7 @@ static int16_t check_commit(struct group *group, const struct group_call *call)
     if (group->state == GROUP_COMPLETING_REBALANCE) {
         return KAFKA_REBALANCE_IN_PROGRESS;
     }
-    member_heard(member);
+    member_renew_session(member);
     return KAFKA_NONE;
 }
 
@@ -231,45 +232,47 @@ static bool has_partition(const struct image_topic *topic, int32_t partition)
     return topic != NULL && partition >= 0 && partition < topic->partition_count;
 }
 
-static const struct image_topic *find_topic(const struct groups *all, struct wire_str name)
+static const struct image_topic *find_topic(const struct groups *service, struct wire_str name)
 {
-    return all->image != NULL && name.size > 0
-               ? image_topic_by_text(all->image, name.data, (size_t)name.size)
+    return service->image != NULL && name.size > 0
+               ? image_topic_by_text(service->image, name.data, (size_t)name.size)
                : NULL;
 }
 
 /* Looks up the topic by name, or by ID from version 10. Returns NULL for an unknown topic, whose
  * offsets must not be stored. */
-static const struct image_topic *commit_topic(struct groups *all, struct group_call *call,
+static const struct image_topic *commit_topic(struct groups *service, struct group_call *call,
                                               int32_t topic)
 {
     const struct offset_commit_request *request = call->request;
-    if (all->image != NULL && call->api_version >= 10) {
-        return image_topic_by_id(all->image, &request->topics.items[topic].topic_id);
+    if (service->image != NULL && call->api_version >= 10) {
+        return image_topic_by_id(service->image, &request->topics.items[topic].topic_id);
     }
-    return find_topic(all, request->topics.items[topic].name);
+    return find_topic(service, request->topics.items[topic].name);
 }
 
-static void add_entry(struct groups *all, struct commit *commit, const struct image_topic *topic,
-                      const struct offset_commit_request_partition *asked, int64_t retention_ms,
+static void add_entry(struct groups *service, struct commit *commit,
+                      const struct image_topic *topic,
+                      const struct offset_commit_request_partition *requested, int64_t retention_ms,
                       int16_t *error)
 {
-    int32_t metadata_size = asked->committed_metadata.size > 0 ? asked->committed_metadata.size : 0;
+    int32_t metadata_size =
+        requested->committed_metadata.size > 0 ? requested->committed_metadata.size : 0;
     /* Despite its name, Kafka applies offset.metadata.max.bytes to UTF-16 code units. */
     int32_t length =
-        (int32_t)utf8_utf16_length(asked->committed_metadata.data, (size_t)metadata_size);
-    if (length > all->config.offset_metadata_max_bytes) {
+        (int32_t)utf8_utf16_length(requested->committed_metadata.data, (size_t)metadata_size);
+    if (length > service->config.offset_metadata_max_bytes) {
         *error = KAFKA_OFFSET_METADATA_TOO_LARGE;
         return;
     }
     struct commit_entry *entry = &commit->entries[commit->count++];
     entry->topic = mem_strdup(topic->name);
-    entry->partition = asked->partition_index;
+    entry->partition = requested->partition_index;
     entry->error = error;
-    entry->value = (struct offset_value){.offset = asked->committed_offset,
-                                         .leader_epoch = asked->committed_leader_epoch,
-                                         .metadata = group_strdup(asked->committed_metadata),
-                                         .commit_timestamp_ms = env_wall_ms(all->env)};
+    entry->value = (struct offset_value){.offset = requested->committed_offset,
+                                         .leader_epoch = requested->committed_leader_epoch,
+                                         .metadata = group_strdup(requested->committed_metadata),
+                                         .commit_timestamp_ms = env_wall_ms(service->env)};
     int64_t max_ms = INT64_MAX - entry->value.commit_timestamp_ms;
     if (retention_ms >= 0) {
         entry->value.expires_ms =
@@ -279,7 +282,7 @@ static void add_entry(struct groups *all, struct commit *commit, const struct im
 }
 
 /* Collects the offsets to store. An unknown partition is reported in place of a group error. */
-static struct commit *collect_commit(struct groups *all, struct group_call *call)
+static struct commit *collect_commit(struct groups *service, struct group_call *call)
 {
     const struct offset_commit_request *request = call->request;
     struct offset_commit_response *response = call->response;
@@ -290,57 +293,57 @@ static struct commit *collect_commit(struct groups *all, struct group_call *call
     struct commit *commit = mem_zalloc(sizeof *commit);
     commit->entries = mem_array(total, sizeof *commit->entries);
     for (int32_t i = 0; i < response->topics.count; i++) {
-        const struct image_topic *topic = commit_topic(all, call, i);
+        const struct image_topic *topic = commit_topic(service, call, i);
         for (int32_t j = 0; j < response->topics.items[i].partitions.count; j++) {
-            const struct offset_commit_request_partition *asked =
+            const struct offset_commit_request_partition *requested =
                 &request->topics.items[i].partitions.items[j];
             int16_t *error = &response->topics.items[i].partitions.items[j].error_code;
-            if (!has_partition(topic, asked->partition_index)) {
+            if (!has_partition(topic, requested->partition_index)) {
                 *error = topic == NULL && call->api_version >= 10
                              ? KAFKA_UNKNOWN_TOPIC_ID
                              : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
             } else if (*error == KAFKA_NONE) {
-                add_entry(all, commit, topic, asked, request->retention_time_ms, error);
+                add_entry(service, commit, topic, requested, request->retention_time_ms, error);
             }
         }
     }
     return commit;
 }
 
-void group_offset_commit(struct groups *all, struct group_call *call)
+void group_offset_commit(struct groups *service, struct group_call *call)
 {
     const struct offset_commit_request *request = call->request;
     int16_t error = KAFKA_NONE;
-    struct coordinator *at = groups_coordinator(all, request->group_id, &error);
-    struct group *group = group_find(at, request->group_id);
-    if (at != NULL) {
+    struct group_shard *shard = groups_find_shard(service, request->group_id, &error);
+    struct group *group = group_find(shard, request->group_id);
+    if (shard != NULL) {
         error = check_commit(group, call);
     }
     fill_commit_response(call, error);
-    if (at == NULL) {
+    if (shard == NULL) {
         group_call_done(call);
         return;
     }
-    struct commit *commit = collect_commit(all, call);
+    struct commit *commit = collect_commit(service, call);
     if (commit->count == 0) {
         commit_free(commit);
         group_call_done(call);
         return;
     }
-    group = group_make(at, request->group_id);
+    group = group_get_or_create(shard, request->group_id);
     struct group_record *records = mem_array((size_t)commit->count, sizeof *records);
     for (int i = 0; i < commit->count; i++) {
         struct commit_entry *entry = &commit->entries[i];
         struct committed_offset *offset =
-            offset_make(group, wire_str(entry->topic), entry->partition);
+            offset_get_or_create(group, wire_str(entry->topic), entry->partition);
         offset->pending++;
         entry->serial = offset->serial;
         group_record_of_offset(group->id, entry->topic, entry->partition, &entry->value,
                                &records[i]);
     }
     int count = commit->count;
-    group_call_park(call, &commit->call);
-    group_store(at, group->id, records, count, on_commit_stored, commit, commit_free);
+    group_call_delay(call, &commit->call);
+    group_store(shard, group->id, records, count, on_commit_stored, commit, commit_free);
     group_records_free(records, (size_t)count);
 }
 
@@ -374,7 +377,7 @@ static void add_offset(struct removal *removal, const struct group *group,
 static bool apply_removal(struct removal *removal, struct group *group, bool force,
                           struct group_removals *removals, int16_t *error)
 {
-    bool stored = group_store_removal(group->at, group->id, removal->records, removal->count,
+    bool stored = group_store_removal(group->shard, group->id, removal->records, removal->count,
                                       removals, error);
     for (size_t i = 0; i < removal->offset_count && (stored || force); i++) {
         offset_free(group, removal->offsets[i]);
@@ -384,18 +387,18 @@ static bool apply_removal(struct removal *removal, struct group *group, bool for
     return stored;
 }
 
-void group_offset_delete(struct groups *all, struct group_call *call)
+void group_offset_delete(struct groups *service, struct group_call *call)
 {
     const struct offset_delete_request *request = call->request;
     struct offset_delete_response *response = call->response;
     wire_defaults(&wire_offset_delete_response, response);
-    struct coordinator *at =
-        groups_coordinator_strict(all, request->group_id, &response->error_code);
-    struct group *group = group_find(at, request->group_id);
-    if (at != NULL && group == NULL) {
+    struct group_shard *shard =
+        groups_find_shard_strict(service, request->group_id, &response->error_code);
+    struct group *group = group_find(shard, request->group_id);
+    if (shard != NULL && group == NULL) {
         response->error_code = KAFKA_GROUP_ID_NOT_FOUND;
         struct group_removals *removals = group_removals_begin(call);
-        group_store_settled(at, removals, &response->error_code);
+        group_await_writes(shard, removals, &response->error_code);
         group_removals_end(removals);
         return;
     }
@@ -409,7 +412,7 @@ void group_offset_delete(struct groups *all, struct group_call *call)
     }
     struct removal removal = {0};
     struct subscriptions subscribed = {0};
-    uint64_t serial = ++all->last_serial;
+    uint64_t serial = ++service->last_serial;
     int32_t topics = request->topics.count > 0 ? request->topics.count : 0;
     response->topics.count = topics;
     response->topics.items =
@@ -418,7 +421,7 @@ void group_offset_delete(struct groups *all, struct group_call *call)
         struct wire_str topic = request->topics.items[i].name;
         bool in_use = subscriptions_may_have(&subscribed, group, topic.data,
                                              topic.size > 0 ? (size_t)topic.size : 0);
-        const struct image_topic *known = find_topic(all, topic);
+        const struct image_topic *known = find_topic(service, topic);
         int32_t count = request->topics.items[i].partitions.count;
         count = count > 0 ? count : 0;
         response->topics.items[i].name = topic;
@@ -434,7 +437,7 @@ void group_offset_delete(struct groups *all, struct group_call *call)
                 !exists  ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
                 : in_use ? KAFKA_GROUP_SUBSCRIBED_TO_TOPIC
                          : KAFKA_NONE;
-            if (offset != NULL && !offset_seen(offset, serial)) {
+            if (offset != NULL && !offset_mark_visited(offset, serial)) {
                 add_offset(&removal, group, offset);
             }
         }
@@ -442,7 +445,7 @@ void group_offset_delete(struct groups *all, struct group_call *call)
     subscriptions_free(&subscribed);
     struct group_removals *removals = group_removals_begin(call);
     if (removal.count == 0) {
-        group_store_settled(at, removals, &response->error_code);
+        group_await_writes(shard, removals, &response->error_code);
     }
     apply_removal(&removal, group, false, removals, &response->error_code);
     group_removals_end(removals);
@@ -452,9 +455,9 @@ void group_offset_delete(struct groups *all, struct group_call *call)
  * unsubscribed topics. An empty group is deleted with its last offset. */
 static void expire_group(struct group *group)
 {
-    struct groups *all = group->at->all;
-    int64_t now_ms = env_wall_ms(all->env);
-    int64_t cutoff_ms = now_ms - all->config.offsets_retention_ms;
+    struct groups *service = group->shard->service;
+    int64_t now_ms = env_wall_ms(service->env);
+    int64_t cutoff_ms = now_ms - service->config.offsets_retention_ms;
     bool empty = group->state == GROUP_EMPTY;
     bool had_members = group->protocol_type != NULL;
     bool past_retention = !empty || !had_members || group->state_timestamp_ms <= cutoff_ms;
@@ -482,7 +485,7 @@ static void expire_group(struct group *group)
         group_record_tombstone(group->id, add_record(&removal));
     }
     if (removal.count > 0) {
-        trace_info(env_trace(all->env),
+        trace_info(env_trace(service->env),
                    "group %s: deleting expired offsets or group metadata (records: %zu)", group->id,
                    removal.count);
     }
@@ -491,17 +494,17 @@ static void expire_group(struct group *group)
     }
 }
 
-void groups_expire(struct groups *all)
+void groups_expire(struct groups *service)
 {
-    struct coordinator *at;
-    struct coordinator *next_at;
-    HASH_ITER(hh, all->coordinators, at, next_at)
+    struct group_shard *shard;
+    struct group_shard *next_shard;
+    HASH_ITER(hh, service->shards, shard, next_shard)
     {
         struct group *group;
         struct group *next;
-        HASH_ITER(hh, at->groups, group, next)
+        HASH_ITER(hh, shard->groups, group, next)
         {
-            if (at->state == COORDINATOR_ACTIVE) {
+            if (shard->state == SHARD_ACTIVE) {
                 expire_group(group);
             }
         }
@@ -533,15 +536,15 @@ void groups_topics_deleted(struct groups *groups, const char *const *topics, int
 {
     const char **sorted = mem_dup(topics, (size_t)count * sizeof *sorted);
     qsort(sorted, (size_t)count, sizeof *sorted, compare_strings);
-    struct coordinator *at;
-    struct coordinator *next_at;
-    HASH_ITER(hh, groups->coordinators, at, next_at)
+    struct group_shard *shard;
+    struct group_shard *next_shard;
+    HASH_ITER(hh, groups->shards, shard, next_shard)
     {
         struct group *group;
         struct group *next_group;
-        HASH_ITER(hh, at->groups, group, next_group)
+        HASH_ITER(hh, shard->groups, group, next_group)
         {
-            if (at->state == COORDINATOR_ACTIVE) {
+            if (shard->state == SHARD_ACTIVE) {
                 remove_topics(group, sorted, count);
             }
         }
@@ -553,7 +556,7 @@ void groups_topics_deleted(struct groups *groups, const char *const *topics, int
  * is newer than every loaded commit. */
 static void remove_unknown(struct group *group)
 {
-    const struct image *image = group->at->all->image;
+    const struct image *image = group->shard->service->image;
     struct removal removal = {0};
     struct committed_offset *offset;
     struct committed_offset *next;
@@ -569,11 +572,11 @@ static void remove_unknown(struct group *group)
     apply_removal(&removal, group, true, NULL, NULL);
 }
 
-void group_offsets_loaded(struct coordinator *at)
+void group_remove_stale_offsets(struct group_shard *shard)
 {
     struct group *group;
     struct group *next;
-    HASH_ITER(hh, at->groups, group, next)
+    HASH_ITER(hh, shard->groups, group, next)
     {
         remove_unknown(group);
     }

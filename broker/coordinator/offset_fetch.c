@@ -40,7 +40,7 @@ static struct fetched_offset lookup_offset(struct group *group, const char *topi
     }
     found.offset = offset->value.offset;
     found.leader_epoch = offset->value.leader_epoch;
-    if (!offset_seen(offset, serial)) {
+    if (!offset_mark_visited(offset, serial)) {
         found.metadata = wire_str(arena_strdup(arena, offset->value.metadata));
     }
     return found;
@@ -56,7 +56,7 @@ static int compare_by_topic(const void *a, const void *b)
 }
 
 /* Lists the topics and partitions for which the group has offsets, in sorted order. */
-static int32_t list_all_topics(struct groups *all, struct group *group, struct arena *arena,
+static int32_t list_all_topics(struct groups *service, struct group *group, struct arena *arena,
                                struct requested_topic **out)
 {
     int32_t total = group != NULL ? (int32_t)HASH_COUNT(group->offsets) : 0;
@@ -79,7 +79,8 @@ static int32_t list_all_topics(struct groups *all, struct group *group, struct a
     for (int32_t i = 0; i < known_count; i++) {
         if (count == 0 || !wire_str_is(topics[count - 1].name, sorted[i]->topic)) {
             const struct image_topic *known =
-                all->image != NULL ? image_topic_by_name(all->image, sorted[i]->topic) : NULL;
+                service->image != NULL ? image_topic_by_name(service->image, sorted[i]->topic)
+                                       : NULL;
             topics[count].name = wire_str(arena_strdup(arena, sorted[i]->topic));
             topics[count].topic_id = known != NULL ? known->id : uuid_zero();
             topics[count].partitions = &partitions[i];
@@ -92,18 +93,18 @@ static int32_t list_all_topics(struct groups *all, struct group *group, struct a
     return count;
 }
 
-static void fetch_before_v8(struct groups *all, struct group_call *call, uint64_t serial)
+static void fetch_before_v8(struct groups *service, struct group_call *call, uint64_t serial)
 {
     const struct offset_fetch_request *request = call->request;
     struct offset_fetch_response *response = call->response;
     int16_t error = KAFKA_NONE;
-    struct coordinator *at = groups_coordinator(all, request->group_id, &error);
-    struct group *group = group_find(at, request->group_id);
+    struct group_shard *shard = groups_find_shard(service, request->group_id, &error);
+    struct group *group = group_find(shard, request->group_id);
     response->error_code = error;
     struct requested_topic *topics = NULL;
     int32_t count = request->topics.count;
     if (count < 0) {
-        count = list_all_topics(all, group, call->arena, &topics);
+        count = list_all_topics(service, group, call->arena, &topics);
     } else {
         topics = arena_array(call->arena, (size_t)count, sizeof *topics);
         for (int32_t i = 0; i < count; i++) {
@@ -138,49 +139,50 @@ static void fetch_before_v8(struct groups *all, struct group_call *call, uint64_
 }
 
 /* Lists the topics requested for one group, resolving topic IDs to names. */
-static int32_t list_requested_topics(struct groups *all, struct group_call *call, int32_t index,
+static int32_t list_requested_topics(struct groups *service, struct group_call *call, int32_t index,
                                      struct group *group, struct requested_topic **out)
 {
     const struct offset_fetch_request *request = call->request;
-    __typeof__(&request->groups.items[0]) asked = &request->groups.items[index];
-    if (asked->topics.count < 0) {
-        return list_all_topics(all, group, call->arena, out);
+    __typeof__(&request->groups.items[0]) requested = &request->groups.items[index];
+    if (requested->topics.count < 0) {
+        return list_all_topics(service, group, call->arena, out);
     }
     struct requested_topic *topics =
-        arena_array(call->arena, (size_t)asked->topics.count, sizeof *topics);
-    for (int32_t i = 0; i < asked->topics.count; i++) {
-        topics[i].name = asked->topics.items[i].name;
-        topics[i].topic_id = asked->topics.items[i].topic_id;
-        topics[i].partitions = asked->topics.items[i].partition_indexes.items;
-        topics[i].count = asked->topics.items[i].partition_indexes.count;
+        arena_array(call->arena, (size_t)requested->topics.count, sizeof *topics);
+    for (int32_t i = 0; i < requested->topics.count; i++) {
+        topics[i].name = requested->topics.items[i].name;
+        topics[i].topic_id = requested->topics.items[i].topic_id;
+        topics[i].partitions = requested->topics.items[i].partition_indexes.items;
+        topics[i].count = requested->topics.items[i].partition_indexes.count;
         if (call->api_version >= 10) {
             const struct image_topic *known =
-                all->image != NULL ? image_topic_by_id(all->image, &topics[i].topic_id) : NULL;
+                service->image != NULL ? image_topic_by_id(service->image, &topics[i].topic_id)
+                                       : NULL;
             topics[i].name = known != NULL ? wire_str(known->name) : WIRE_STR_NULL;
         }
     }
     *out = topics;
-    return asked->topics.count;
+    return requested->topics.count;
 }
 
-static void fetch_one_group(struct groups *all, struct group_call *call, uint64_t serial,
+static void fetch_one_group(struct groups *service, struct group_call *call, uint64_t serial,
                             int32_t index)
 {
     const struct offset_fetch_request *request = call->request;
     struct offset_fetch_response *response = call->response;
-    __typeof__(&request->groups.items[0]) asked = &request->groups.items[index];
+    __typeof__(&request->groups.items[0]) requested = &request->groups.items[index];
     __typeof__(&response->groups.items[0]) out = &response->groups.items[index];
     int16_t error = KAFKA_NONE;
-    struct coordinator *at = groups_coordinator(all, asked->group_id, &error);
-    struct group *group = group_find(at, asked->group_id);
-    if (group != NULL && asked->topics.count < 0 && group_seen(group, serial)) {
+    struct group_shard *shard = groups_find_shard(service, requested->group_id, &error);
+    struct group *group = group_find(shard, requested->group_id);
+    if (group != NULL && requested->topics.count < 0 && group_mark_visited(group, serial)) {
         error = KAFKA_INVALID_REQUEST;
     }
-    out->group_id = asked->group_id;
+    out->group_id = requested->group_id;
     out->error_code = error;
     struct requested_topic *topics = NULL;
     int32_t count =
-        error == KAFKA_NONE ? list_requested_topics(all, call, index, group, &topics) : 0;
+        error == KAFKA_NONE ? list_requested_topics(service, call, index, group, &topics) : 0;
     out->topics.count = count;
     out->topics.items = arena_array(call->arena, (size_t)count, sizeof *out->topics.items);
     for (int32_t i = 0; i < count; i++) {
@@ -207,21 +209,21 @@ static void fetch_one_group(struct groups *all, struct group_call *call, uint64_
     }
 }
 
-void group_offset_fetch(struct groups *all, struct group_call *call)
+void group_offset_fetch(struct groups *service, struct group_call *call)
 {
     const struct offset_fetch_request *request = call->request;
     struct offset_fetch_response *response = call->response;
     wire_defaults(&wire_offset_fetch_response, response);
-    uint64_t serial = ++all->last_serial;
+    uint64_t serial = ++service->last_serial;
     if (call->api_version < 8) {
-        fetch_before_v8(all, call, serial);
+        fetch_before_v8(service, call, serial);
     } else {
         int32_t count = request->groups.count > 0 ? request->groups.count : 0;
         response->groups.count = count;
         response->groups.items =
             arena_array(call->arena, (size_t)count, sizeof *response->groups.items);
         for (int32_t i = 0; i < count; i++) {
-            fetch_one_group(all, call, serial, i);
+            fetch_one_group(service, call, serial, i);
         }
     }
     group_call_done(call);

@@ -129,7 +129,7 @@ static bool get_value(struct wire_in *in, const struct wire_message *message, vo
     return wire_decode(message, version, in, body, arena) == ERR_NONE;
 }
 
-static bool apply_offset(struct coordinator *at, int64_t txn_producer_id, struct wire_in *key,
+static bool apply_offset(struct group_shard *shard, int64_t txn_producer_id, struct wire_in *key,
                          struct wire_in *value, struct arena *arena)
 {
     struct offset_commit_key k;
@@ -138,7 +138,7 @@ static bool apply_offset(struct coordinator *at, int64_t txn_producer_id, struct
         return false;
     }
     if (value == NULL) {
-        struct group *group = group_find(at, k.group);
+        struct group *group = group_find(shard, k.group);
         struct committed_offset *deleted =
             group != NULL ? offset_find(group, k.topic, k.partition) : NULL;
         if (deleted != NULL) {
@@ -150,8 +150,8 @@ static bool apply_offset(struct coordinator *at, int64_t txn_producer_id, struct
     if (!get_value(value, &wire_offset_commit_value, &v, arena)) {
         return false;
     }
-    struct group *group = group_make(at, k.group);
-    struct committed_offset *offset = offset_make(group, k.topic, k.partition);
+    struct group *group = group_get_or_create(shard, k.group);
+    struct committed_offset *offset = offset_get_or_create(group, k.topic, k.partition);
     struct offset_value commit = {.offset = v.offset,
                                   .leader_epoch = v.leader_epoch,
                                   .topic_id = v.topic_id,
@@ -176,7 +176,7 @@ static void load_member(struct group *group, const struct group_metadata_value_m
     member->client_id = group_strdup(from->client_id);
     member->client_host = group_strdup(from->client_host);
     member->is_new = false;
-    member->unheard = true;
+    member->unconfirmed = true;
     member->rebalance_timeout_ms =
         from->rebalance_timeout >= 0 ? from->rebalance_timeout : from->session_timeout;
     member->session_timeout_ms = from->session_timeout;
@@ -218,10 +218,10 @@ static void apply_group_tombstone(struct group *group, struct arena *arena)
     struct group_metadata_value empty = {
         .protocol = WIRE_STR_NULL, .leader = WIRE_STR_NULL, .current_state_timestamp = -1};
     load_group(group, &empty, arena);
-    group_forget_if_void(group);
+    group_free_if_unused(group);
 }
 
-static bool apply_group(struct coordinator *at, struct wire_in *key, struct wire_in *value,
+static bool apply_group(struct group_shard *shard, struct wire_in *key, struct wire_in *value,
                         struct arena *arena)
 {
     struct group_metadata_key k;
@@ -229,7 +229,7 @@ static bool apply_group(struct coordinator *at, struct wire_in *key, struct wire
         return false;
     }
     if (value == NULL) {
-        struct group *group = group_find(at, k.group);
+        struct group *group = group_find(shard, k.group);
         if (group != NULL) {
             apply_group_tombstone(group, arena);
         }
@@ -244,11 +244,11 @@ static bool apply_group(struct coordinator *at, struct wire_in *key, struct wire
         (v.protocol_type.size <= 0 || v.protocol.size < 0 || v.leader.size < 0)) {
         return false;
     }
-    load_group(group_make(at, k.group), &v, arena);
+    load_group(group_get_or_create(shard, k.group), &v, arena);
     return true;
 }
 
-bool group_record_apply(struct coordinator *at, int64_t txn_producer_id, const uint8_t *key,
+bool group_record_apply(struct group_shard *shard, int64_t txn_producer_id, const uint8_t *key,
                         int32_t key_size, const uint8_t *value, int32_t value_size)
 {
     if (key_size < 2) {
@@ -261,9 +261,9 @@ bool group_record_apply(struct coordinator *at, int64_t txn_producer_id, const u
     int16_t kind = wire_get_i16(&k);
     bool ok = true; /* Consumer, share and streams group records are skipped. */
     if (kind == KIND_OFFSET || kind == KIND_OFFSET_OLD) {
-        ok = apply_offset(at, txn_producer_id, &k, v_or_null, &arena);
+        ok = apply_offset(shard, txn_producer_id, &k, v_or_null, &arena);
     } else if (kind == KIND_GROUP) {
-        ok = apply_group(at, &k, v_or_null, &arena);
+        ok = apply_group(shard, &k, v_or_null, &arena);
     }
     arena_free(&arena);
     return ok;

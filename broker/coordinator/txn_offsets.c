@@ -25,22 +25,22 @@ struct txn_commit {
     struct offset_value value;
 };
 
-static struct open_txn *find_txn(struct coordinator *at, int64_t producer_id)
+static struct open_txn *find_txn(struct group_shard *shard, int64_t producer_id)
 {
     struct open_txn *txn = NULL;
-    HASH_FIND(hh, at->open_txns, &producer_id, sizeof producer_id, txn);
+    HASH_FIND(hh, shard->open_txns, &producer_id, sizeof producer_id, txn);
     return txn;
 }
 
 void txn_offsets_add(struct group *group, struct committed_offset *offset, int64_t producer_id,
                      const struct offset_value *value)
 {
-    struct open_txn *txn = find_txn(group->at, producer_id);
+    struct open_txn *txn = find_txn(group->shard, producer_id);
     if (txn == NULL) {
         txn = mem_zalloc(sizeof *txn);
         txn->producer_id = producer_id;
         list_init(&txn->commits);
-        HASH_ADD(hh, group->at->open_txns, producer_id, sizeof producer_id, txn);
+        HASH_ADD(hh, group->shard->open_txns, producer_id, sizeof producer_id, txn);
     }
     struct txn_commit *commit = mem_alloc(sizeof *commit);
     *commit = (struct txn_commit){.txn = txn, .group = group, .offset = offset};
@@ -54,7 +54,7 @@ static void free_commit(struct txn_commit *commit)
     list_remove(&commit->txn_node);
     list_remove(&commit->offset_node);
     if (list_empty(&commit->txn->commits)) {
-        HASH_DEL(commit->group->at->open_txns, commit->txn);
+        HASH_DEL(commit->group->shard->open_txns, commit->txn);
         mem_free(commit->txn);
     }
     mem_free(commit->value.metadata);
@@ -73,10 +73,10 @@ void txn_offsets_discard(struct committed_offset *offset)
     discard_before(offset, &offset->txn_commits);
 }
 
-void txn_offsets_complete(struct coordinator *at, int64_t producer_id, bool committed)
+void txn_offsets_complete(struct group_shard *shard, int64_t producer_id, bool committed)
 {
     struct open_txn *txn;
-    while ((txn = find_txn(at, producer_id)) != NULL) {
+    while ((txn = find_txn(shard, producer_id)) != NULL) {
         struct txn_commit *commit = CONTAINER_OF(txn->commits.next, struct txn_commit, txn_node);
         struct group *group = commit->group;
         struct committed_offset *offset = commit->offset;
@@ -90,18 +90,18 @@ void txn_offsets_complete(struct coordinator *at, int64_t producer_id, bool comm
     }
 }
 
-void txn_offsets_warn_open(const struct coordinator *at)
+void txn_offsets_warn_open(const struct group_shard *shard)
 {
-    for (const struct open_txn *txn = at->open_txns; txn != NULL; txn = txn->hh.next) {
+    for (const struct open_txn *txn = shard->open_txns; txn != NULL; txn = txn->hh.next) {
         const struct txn_commit *first =
             CONTAINER_OF(txn->commits.next, struct txn_commit, txn_node);
         trace_warn(
-            env_trace(at->all->env),
+            env_trace(shard->service->env),
             "__consumer_offsets-%d: producer %lld has an open transaction with offsets for "
             "group %.300s, starting with %s-%d; consumers receive UNSTABLE_OFFSET_COMMIT and "
             "compaction stops at the transaction. Let Apache Kafka complete it, or reset "
             "the offsets to unblock the consumers",
-            at->partition, (long long)txn->producer_id, first->group->id, first->offset->topic,
+            shard->partition, (long long)txn->producer_id, first->group->id, first->offset->topic,
             first->offset->partition);
     }
 }

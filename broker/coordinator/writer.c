@@ -12,7 +12,7 @@ enum { STORE_BATCH_BYTES = 256 << 10 };
 
 static void complete_write(struct group_write *write, int16_t error)
 {
-    env_timer_cancel(write->at->all->env, &write->timeout);
+    env_timer_cancel(write->shard->service->env, &write->timeout);
     list_remove(&write->node);
     write->done(write, error);
     if (write->free_extra != NULL) {
@@ -34,7 +34,7 @@ static void on_timeout(struct env_timer *timer)
     complete_write(write, KAFKA_REQUEST_TIMED_OUT);
 }
 
-static struct buf *build_batch(struct coordinator *at, const struct group_record *records,
+static struct buf *build_batch(struct group_shard *shard, const struct group_record *records,
                                int count)
 {
     struct batch_builder builder;
@@ -45,7 +45,7 @@ static struct buf *build_batch(struct coordinator *at, const struct group_record
         if (records[i].value.size == 0) {
             value.size = -1;
         }
-        batch_builder_add(&builder, env_wall_ms(at->all->env), key, value, NULL, 0);
+        batch_builder_add(&builder, env_wall_ms(shard->service->env), key, value, NULL, 0);
     }
     struct bytes bytes = {0};
     enum err error = batch_build(&builder, &bytes, NULL);
@@ -58,36 +58,36 @@ static struct buf *build_batch(struct coordinator *at, const struct group_record
 
 static bool append_all(struct group_write *write, const struct group_record *records, int count)
 {
-    struct replica *replica = write->at->replica;
+    struct replica *replica = write->shard->replica;
     if (count == 0) {
-        return replica_append_nothing(replica, &write->append);
+        return replica_await_replication(replica, &write->append);
     }
-    struct buf *buf = build_batch(write->at, records, count);
+    struct buf *buf = build_batch(write->shard, records, count);
     bool completed = replica_append(replica, buf, 0, buf->size, -1, &write->append);
     buf_unref(buf);
     return completed;
 }
 
-bool group_store(struct coordinator *at, const char *group_id, struct group_record *records,
+bool group_store(struct group_shard *shard, const char *group_id, struct group_record *records,
                  int count, void (*done)(struct group_write *write, int16_t error), void *extra,
                  void (*free_extra)(void *extra))
 {
-    ASSERT(count >= 0 && at->state == COORDINATOR_ACTIVE);
+    ASSERT(count >= 0 && shard->state == SHARD_ACTIVE);
     struct group_write *write = mem_zalloc(sizeof *write);
-    write->at = at;
+    write->shard = shard;
     write->group_id = mem_strdup(group_id);
     write->done = done;
     write->extra = extra;
     write->free_extra = free_extra;
     write->append.done = on_appended;
     write->timeout.fire = on_timeout;
-    list_push(&at->writes, &write->node);
+    list_push(&shard->writes, &write->node);
     if (append_all(write, records, count)) {
-        write->refused = true;
+        write->rejected = true;
         complete_write(write, write->append.error);
         return false;
     }
-    env_timer_after(at->all->env, &write->timeout, at->all->config.commit_timeout_ms);
+    env_timer_after(shard->service->env, &write->timeout, shard->service->config.commit_timeout_ms);
     return true;
 }
 
@@ -117,7 +117,7 @@ struct group_removals *group_removals_begin(struct group_call *call)
 {
     struct group_removals *removals = mem_zalloc(sizeof *removals);
     removals->waiting = 1;
-    group_call_park(call, &removals->call);
+    group_call_delay(call, &removals->call);
     return removals;
 }
 
@@ -136,7 +136,7 @@ static void on_removed(struct group_write *write, int16_t error)
 {
     const struct removal_batch *batch = write->extra;
     if (error != KAFKA_NONE) {
-        trace_warn(env_trace(write->at->all->env),
+        trace_warn(env_trace(write->shard->service->env),
                    "group %s: cannot commit tombstones to __consumer_offsets: %s", write->group_id,
                    kafka_error_name(error));
     }
@@ -149,8 +149,9 @@ static void on_removed(struct group_write *write, int16_t error)
     group_removals_end(batch->removals);
 }
 
-bool group_store_removal(struct coordinator *at, const char *group_id, struct group_record *records,
-                         size_t count, struct group_removals *removals, int16_t *error)
+bool group_store_removal(struct group_shard *shard, const char *group_id,
+                         struct group_record *records, size_t count,
+                         struct group_removals *removals, int16_t *error)
 {
     for (size_t i = 0; i < count;) {
         struct removal_batch *batch = mem_zalloc(sizeof *batch);
@@ -160,7 +161,7 @@ bool group_store_removal(struct coordinator *at, const char *group_id, struct gr
             removals->waiting++;
         }
         int n = batch_record_count(&records[i], count - i);
-        if (!group_store(at, group_id, &records[i], n, on_removed, batch, mem_free)) {
+        if (!group_store(shard, group_id, &records[i], n, on_removed, batch, mem_free)) {
             return false;
         }
         i += (size_t)n;
@@ -168,13 +169,13 @@ bool group_store_removal(struct coordinator *at, const char *group_id, struct gr
     return true;
 }
 
-void group_store_settled(struct coordinator *at, struct group_removals *removals, int16_t *error)
+void group_await_writes(struct group_shard *shard, struct group_removals *removals, int16_t *error)
 {
     struct removal_batch *batch = mem_zalloc(sizeof *batch);
     batch->removals = removals;
     batch->error = error;
     removals->waiting++;
-    (void)group_store(at, "(any)", NULL, 0, on_removed, batch, mem_free);
+    (void)group_store(shard, "(any)", NULL, 0, on_removed, batch, mem_free);
 }
 
 int16_t group_store_error(int16_t error)
@@ -197,10 +198,10 @@ int16_t group_store_error(int16_t error)
     }
 }
 
-void group_store_abandon(struct coordinator *at, int16_t error)
+void group_cancel_writes(struct group_shard *shard, int16_t error)
 {
-    while (!list_empty(&at->writes)) {
-        struct group_write *write = CONTAINER_OF(at->writes.next, struct group_write, node);
+    while (!list_empty(&shard->writes)) {
+        struct group_write *write = CONTAINER_OF(shard->writes.next, struct group_write, node);
         replica_append_cancel(&write->append);
         complete_write(write, error);
     }

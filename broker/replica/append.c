@@ -47,7 +47,7 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
     if (error != KAFKA_NONE) {
         return reject_append(append, error, NULL);
     }
-    if (acks == -1 && standing_doubtful(replica)) {
+    if (acks == -1 && replica_is_isolated(replica)) {
         return reject_append(append, KAFKA_NOT_LEADER_OR_FOLLOWER, NULL);
     }
     if (acks == -1 && replica->isr.count < replica_min_isr(replica)) {
@@ -57,7 +57,7 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
     log_append_as_leader(replica->log, buf, offset, size, replica->leader_epoch, &result);
     if (result.error != KAFKA_NONE) {
         if (log_dir_full(replica->dir)) {
-            heirs_want(replica);
+            handoff_request(replica);
         }
         return reject_append(append, result.error, result.message);
     }
@@ -72,12 +72,12 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
     delay_append(replica, append);
     if (result.duplicate) {
         /* The original batch may already be on disk, so no log event would complete this append. */
-        env_post(replica->all->env, &replica->news);
+        env_post(replica->manager->env, &replica->advance_post);
     }
     return false;
 }
 
-bool replica_append_nothing(struct replica *replica, struct replica_append *append)
+bool replica_await_replication(struct replica *replica, struct replica_append *append)
 {
     int16_t error = init_append(replica, append);
     if (error != KAFKA_NONE) {
@@ -102,7 +102,7 @@ void replica_append_cancel(struct replica_append *append)
 
 bool replica_append_is_here(const struct replica_append *append)
 {
-    return append->wait_offset <= replica_own_end(append->replica);
+    return append->wait_offset <= replica_local_end(append->replica);
 }
 
 static bool is_unwritten(const struct replica_append *append)
@@ -135,12 +135,12 @@ static void reject_delayed(struct replica *replica, bool (*matches)(const struct
     }
 }
 
-void replica_refuse_unwritten(struct replica *replica)
+void replica_reject_unwritten(struct replica *replica)
 {
     reject_delayed(replica, is_unwritten, KAFKA_KAFKA_STORAGE_ERROR, log_full_message);
 }
 
-void replica_refuse_replicated(struct replica *replica)
+void replica_reject_acks_all(struct replica *replica)
 {
     reject_delayed(replica, awaits_replication, KAFKA_NOT_LEADER_OR_FOLLOWER, NULL);
 }

@@ -3,20 +3,20 @@
 
 #include "broker/replica/replica_internal.h"
 
-void settings_take(struct replica *replica, const char *topic, struct shared_settings *shared)
+void replica_load_config(struct replica *replica, const char *topic, struct config_cache *cache)
 {
-    const struct replicas_config *config = &replica->all->config;
-    if (shared->topic == NULL || strcmp(shared->topic, topic) != 0) {
-        config->topic_settings(config->ctx, topic, &shared->settings);
-        shared->topic = topic;
+    const struct replicas_config *config = &replica->manager->config;
+    if (cache->topic == NULL || strcmp(cache->topic, topic) != 0) {
+        config->topic_settings(config->ctx, topic, &cache->settings);
+        cache->topic = topic;
     }
-    replica->settings = shared->settings;
-    throttle_take_settings(replica);
+    replica->settings = cache->settings;
+    throttle_apply_config(replica);
 }
 
-static void reload_config(struct replica *replica, struct shared_settings *shared)
+static void reload_config(struct replica *replica, struct config_cache *cache)
 {
-    settings_take(replica, replica->topic, shared);
+    replica_load_config(replica, replica->topic, cache);
     if (replica->state == REPLICA_ONLINE) {
         log_configure(replica->log, &replica->settings.log);
         if (replica->following.fetcher != NULL) {
@@ -24,28 +24,28 @@ static void reload_config(struct replica *replica, struct shared_settings *share
             follower_start(replica);
         }
     }
-    env_post(replica->all->env, &replica->news);
+    env_post(replica->manager->env, &replica->advance_post);
 }
 
-void settings_renew(struct replicas *all, const struct image_topic *topic)
+void replicas_reconfigure_topic(struct replicas *manager, const struct image_topic *topic)
 {
-    struct shared_settings shared = {0};
+    struct config_cache cache = {0};
     for (int32_t i = 0; i < topic->partition_count; i++) {
-        struct replica *replica = replicas_find(all, &topic->id, i);
+        struct replica *replica = replicas_find(manager, &topic->id, i);
         if (replica != NULL) {
-            reload_config(replica, &shared);
+            reload_config(replica, &cache);
         }
     }
 }
 
-void replicas_reconfigure(struct replicas *all)
+void replicas_reconfigure(struct replicas *manager)
 {
-    struct shared_settings shared = {0};
+    struct config_cache cache = {0};
     struct replica *replica;
     struct replica *next;
-    HASH_ITER(hh, all->by_key, replica, next)
+    HASH_ITER(hh, manager->by_key, replica, next)
     {
-        reload_config(replica, &shared);
+        reload_config(replica, &cache);
     }
 }
 
@@ -56,7 +56,7 @@ static void set_default(int32_t *setting, int32_t value)
     }
 }
 
-void settings_set_defaults(struct replication_settings *settings)
+void replication_set_defaults(struct replication_settings *settings)
 {
     if (settings->lag_time_max_ms == 0) {
         settings->lag_time_max_ms = 30000;

@@ -16,7 +16,7 @@ int16_t replica_delete_records(struct replica *replica, int64_t *offset)
     if (replica->settings.log.compacted && !replica->settings.log.cleanup_delete) {
         return KAFKA_POLICY_VIOLATION;
     }
-    replica_clamp_mark(replica); /* A truncation may just have completed. */
+    replica_clamp_high_watermark(replica); /* A truncation may just have completed. */
     if (*offset == REPLICA_HIGH_WATERMARK) {
         *offset = replica->high_watermark;
     }
@@ -25,18 +25,18 @@ int16_t replica_delete_records(struct replica *replica, int64_t *offset)
     }
     ASSERT(replica->leading && *offset <= log_end(replica->log));
     if (*offset > log_start(replica->log)) {
-        trace_info(env_trace(replica->all->env),
+        trace_info(env_trace(replica->manager->env),
                    "%s-%d: deleting records below offset %lld for a DeleteRecords request",
                    replica->topic, replica->key.partition, (long long)*offset);
         log_advance_start(replica->log, *offset);
-        env_post(replica->all->env, &replica->news);
+        env_post(replica->manager->env, &replica->advance_post);
     }
     return KAFKA_NONE;
 }
 
 static bool is_broker_alive(const struct replica *replica, int32_t id)
 {
-    const struct image *image = replica->all->image;
+    const struct image *image = replica->manager->image;
     const struct image_broker *broker = image != NULL ? image_broker(image, id) : NULL;
     return broker != NULL && !broker->fenced;
 }

@@ -25,85 +25,86 @@ static bool is_reserved_id(const struct uuid *directory, uint64_t number)
 }
 
 /* Returns the online log directory with the fewest partitions, or NULL if all have failed. */
-static struct log_dir *least_loaded_dir(const struct replicas *all)
+static struct log_dir *least_loaded_dir(const struct replicas *manager)
 {
     struct log_dir *best = NULL;
-    for (int i = 0; i < all->dir_count; i++) {
-        if (!log_dir_failed(all->dirs[i]) &&
-            (best == NULL || log_dir_partitions(all->dirs[i]) < log_dir_partitions(best))) {
-            best = all->dirs[i];
+    for (int i = 0; i < manager->dir_count; i++) {
+        if (!log_dir_failed(manager->dirs[i]) &&
+            (best == NULL || log_dir_partitions(manager->dirs[i]) < log_dir_partitions(best))) {
+            best = manager->dirs[i];
         }
     }
     return best;
 }
 
-static bool any_offline(const struct replicas *all)
+static bool any_offline(const struct replicas *manager)
 {
-    for (int i = 0; i < all->dir_count; i++) {
-        if (log_dir_failed(all->dirs[i])) {
+    for (int i = 0; i < manager->dir_count; i++) {
+        if (log_dir_failed(manager->dirs[i])) {
             return true;
         }
     }
     return false;
 }
 
-static struct wish *find_preference(const struct replicas *all, const struct replica_key *key)
+static struct dir_preference *find_preference(const struct replicas *manager,
+                                              const struct replica_key *key)
 {
-    struct wish *wish = NULL;
-    HASH_FIND(hh, all->wishes, key, sizeof *key, wish);
-    return wish;
+    struct dir_preference *preference = NULL;
+    HASH_FIND(hh, manager->dir_preferences, key, sizeof *key, preference);
+    return preference;
 }
 
-void replicas_wish(struct replicas *all, const struct uuid *topic_id, int32_t partition,
+void replicas_wish(struct replicas *manager, const struct uuid *topic_id, int32_t partition,
                    struct log_dir *dir)
 {
     struct replica_key key = {*topic_id, partition};
-    struct wish *wish = find_preference(all, &key);
-    if (wish == NULL) {
-        wish = mem_zalloc(sizeof *wish);
-        wish->key = key;
-        HASH_ADD(hh, all->wishes, key, sizeof wish->key, wish);
+    struct dir_preference *preference = find_preference(manager, &key);
+    if (preference == NULL) {
+        preference = mem_zalloc(sizeof *preference);
+        preference->key = key;
+        HASH_ADD(hh, manager->dir_preferences, key, sizeof preference->key, preference);
     }
-    wish->dir = dir;
+    preference->dir = dir;
 }
 
-static void remove_preference(struct replicas *all, struct wish *wish)
+static void remove_preference(struct replicas *manager, struct dir_preference *preference)
 {
-    HASH_DEL(all->wishes, wish);
-    mem_free(wish);
+    HASH_DEL(manager->dir_preferences, preference);
+    mem_free(preference);
 }
 
-void place_forget(struct replicas *all, const struct uuid *topic_id, int32_t partition)
+void dir_preference_remove(struct replicas *manager, const struct uuid *topic_id, int32_t partition)
 {
     struct replica_key key = {*topic_id, partition};
-    struct wish *wish = find_preference(all, &key);
-    if (wish != NULL) {
-        remove_preference(all, wish);
+    struct dir_preference *preference = find_preference(manager, &key);
+    if (preference != NULL) {
+        remove_preference(manager, preference);
     }
 }
 
-void places_forget(struct replicas *all)
+void dir_preferences_free(struct replicas *manager)
 {
-    struct wish *wish = NULL;
-    struct wish *next = NULL;
-    HASH_ITER(hh, all->wishes, wish, next)
+    struct dir_preference *preference = NULL;
+    struct dir_preference *next = NULL;
+    HASH_ITER(hh, manager->dir_preferences, preference, next)
     {
-        remove_preference(all, wish);
+        remove_preference(manager, preference);
     }
 }
 
 /* Returns the operator's preferred log directory if it is online, and `fallback` otherwise. */
 static struct log_dir *preferred_dir_or(const struct replica *replica, struct log_dir *fallback)
 {
-    const struct wish *wish = find_preference(replica->all, &replica->key);
-    return wish != NULL && !log_dir_failed(wish->dir) ? wish->dir : fallback;
+    const struct dir_preference *preference = find_preference(replica->manager, &replica->key);
+    return preference != NULL && !log_dir_failed(preference->dir) ? preference->dir : fallback;
 }
 
-static struct log_dir *online_by_id(const struct replicas *all, const struct uuid *id)
+static struct log_dir *online_by_id(const struct replicas *manager, const struct uuid *id)
 {
-    for (int i = 0; i < all->dir_count; i++) {
-        if (!log_dir_failed(all->dirs[i]) && uuid_equal(log_dir_id(all->dirs[i]), id)) {
-            return all->dirs[i];
+    for (int i = 0; i < manager->dir_count; i++) {
+        if (!log_dir_failed(manager->dirs[i]) && uuid_equal(log_dir_id(manager->dirs[i]), id)) {
+            return manager->dirs[i];
         }
     }
     return NULL;
@@ -112,10 +113,10 @@ static struct log_dir *online_by_id(const struct replicas *all, const struct uui
 /* Returns a log directory that already holds the partition, preferring `assigned`, or NULL. */
 static struct log_dir *find_existing_dir(const struct replica *replica, struct log_dir *assigned)
 {
-    const struct replicas *all = replica->all;
+    const struct replicas *manager = replica->manager;
     struct log_dir *found = NULL;
-    for (int i = 0; i < all->dir_count; i++) {
-        struct log_dir *dir = all->dirs[i];
+    for (int i = 0; i < manager->dir_count; i++) {
+        struct log_dir *dir = manager->dirs[i];
         if (!log_dir_failed(dir) && (found == NULL || dir == assigned) &&
             log_dir_holds(dir, replica->topic, replica->key.partition, &replica->key.topic_id)) {
             found = dir;
@@ -134,7 +135,7 @@ static bool is_unassigned(const struct uuid *assigned)
  * (KIP-966), or in the last known ELR of a leaderless partition. */
 static bool is_relied_upon(const struct replica *replica, const struct image_partition *partition)
 {
-    int32_t local_id = replica->all->config.broker_id;
+    int32_t local_id = replica->manager->config.broker_id;
     bool new = partition->leader_epoch == 0 && partition->partition_epoch == 0;
     return !new && (ids_hold(partition->isr, local_id) || ids_hold(partition->elr, local_id) ||
                     (partition->leader < 0 && ids_hold(partition->last_known_elr, local_id)));
@@ -142,40 +143,42 @@ static bool is_relied_upon(const struct replica *replica, const struct image_par
 
 /* Chooses the log directory. Returns NULL and sets *reason if the replica must stay offline. */
 static struct log_dir *choose_dir(const struct replica *replica,
-                                  const struct image_partition *partition, bool anew,
-                                  const char **why)
+                                  const struct image_partition *partition, bool allow_empty,
+                                  const char **reason)
 {
-    const struct replicas *all = replica->all;
-    const struct uuid *assigned = &replica->named;
-    struct log_dir *assigned_dir = online_by_id(all, assigned);
+    const struct replicas *manager = replica->manager;
+    const struct uuid *assigned = &replica->assigned_dir;
+    struct log_dir *assigned_dir = online_by_id(manager, assigned);
     struct log_dir *existing = find_existing_dir(replica, assigned_dir);
     if (existing != NULL || assigned_dir != NULL) {
         return existing != NULL ? existing : preferred_dir_or(replica, assigned_dir);
     }
     bool lost = is_reserved_id(assigned, DIRECTORY_LOST);
-    bool relied = !anew && is_relied_upon(replica, partition);
-    if (any_offline(all) && (lost || is_unassigned(assigned) ? relied : !anew)) {
-        *why = "its data may be in an offline log directory; repair the directory and restart, or "
-               "reassign the partition to other brokers";
+    bool relied = !allow_empty && is_relied_upon(replica, partition);
+    if (any_offline(manager) && (lost || is_unassigned(assigned) ? relied : !allow_empty)) {
+        *reason =
+            "its data may be in an offline log directory; repair the directory and restart, or "
+            "reassign the partition to other brokers";
         return NULL;
     }
     if (lost && relied && partition->replicas.count > 1) {
-        *why = "its directory is missing and no other replica is known to have all its records; "
-               "restore the files and restart, or accept data loss with an unclean leader election";
+        *reason =
+            "its directory is missing and no other replica is known to have all its records; "
+            "restore the files and restart, or accept data loss with an unclean leader election";
         return NULL;
     }
-    *why = "every log directory is offline";
-    return preferred_dir_or(replica, least_loaded_dir(all));
+    *reason = "every log directory is offline";
+    return preferred_dir_or(replica, least_loaded_dir(manager));
 }
 
-static void stay_offline(struct replica *replica, const char *why)
+static void stay_offline(struct replica *replica, const char *reason)
 {
     if (replica->state != REPLICA_FAILED) {
-        trace_error(env_trace(replica->all->env), "partition %s-%d is offline: %s", replica->topic,
-                    replica->key.partition, why);
+        trace_error(env_trace(replica->manager->env), "partition %s-%d is offline: %s",
+                    replica->topic, replica->key.partition, reason);
     }
     replica->state = REPLICA_FAILED;
-    replica->trouble = TROUBLE_NOWHERE;
+    replica->failure = FAILURE_NO_DIRECTORY;
     replica->dir = NULL;
 }
 
@@ -189,34 +192,35 @@ static void open_when_name_free(struct replica *replica)
     }
 }
 
-void replica_place(struct replica *replica, const struct image_partition *partition, bool anew)
+void replica_assign_dir(struct replica *replica, const struct image_partition *partition,
+                        bool allow_empty)
 {
-    const char *why = NULL;
+    const char *reason = NULL;
     ASSERT(replica->log == NULL);
-    struct log_dir *dir = choose_dir(replica, partition, anew, &why);
+    struct log_dir *dir = choose_dir(replica, partition, allow_empty, &reason);
     if (dir == NULL) {
-        stay_offline(replica, why);
-        place_changed(replica);
+        stay_offline(replica, reason);
+        dir_assignment_update(replica);
         return;
     }
-    place_forget(replica->all, &replica->key.topic_id, replica->key.partition);
+    dir_preference_remove(replica->manager, &replica->key.topic_id, replica->key.partition);
     replica->dir = dir;
     replica->state = REPLICA_OPENING;
-    place_changed(replica);
-    replica->settings.log.verify = is_reserved_id(&replica->named, DIRECTORY_LOST);
-    replica->all->opening++;
+    dir_assignment_update(replica);
+    replica->settings.log.verify = is_reserved_id(&replica->assigned_dir, DIRECTORY_LOST);
+    replica->manager->opening++;
     open_when_name_free(replica);
 }
 
 /* Returns the ID of the only offline log directory, so that the replica is looked for there after a
  * repair. Returns DIRECTORY_LOST if that directory cannot be identified. */
-static struct uuid offline_dir_id(const struct replicas *all)
+static struct uuid offline_dir_id(const struct replicas *manager)
 {
     const struct uuid *only = NULL;
     int offline = 0;
-    for (int i = 0; i < all->dir_count; i++) {
-        if (log_dir_failed(all->dirs[i])) {
-            only = log_dir_id(all->dirs[i]);
+    for (int i = 0; i < manager->dir_count; i++) {
+        if (log_dir_failed(manager->dirs[i])) {
+            only = log_dir_id(manager->dirs[i]);
             offline++;
         }
     }
@@ -232,101 +236,104 @@ static bool actual_dir_id(const struct replica *replica, struct uuid *directory)
         return true;
     }
     /* Without an assigned directory, the controller cannot tell that the replica is offline. */
-    bool hidden = replica->trouble == TROUBLE_NOWHERE && is_unassigned(&replica->named);
-    *directory = hidden ? offline_dir_id(replica->all) : uuid_from_number(DIRECTORY_LOST);
-    return replica->state == REPLICA_FAILED && (hidden || replica->trouble == TROUBLE_UNREAD);
+    bool hidden = replica->failure == FAILURE_NO_DIRECTORY && is_unassigned(&replica->assigned_dir);
+    *directory = hidden ? offline_dir_id(replica->manager) : uuid_from_number(DIRECTORY_LOST);
+    return replica->state == REPLICA_FAILED && (hidden || replica->failure == FAILURE_UNREADABLE);
 }
 
-void place_changed(struct replica *replica)
+void dir_assignment_update(struct replica *replica)
 {
-    struct replicas *all = replica->all;
+    struct replicas *manager = replica->manager;
     struct uuid actual;
-    bool misplaced = actual_dir_id(replica, &actual) && !uuid_equal(&actual, &replica->named) &&
-                     !uuid_equal(&actual, &replica->told);
+    bool misplaced = actual_dir_id(replica, &actual) &&
+                     !uuid_equal(&actual, &replica->assigned_dir) &&
+                     !uuid_equal(&actual, &replica->reported_dir);
     if (!misplaced) {
         list_remove(&replica->misplaced);
     } else if (list_empty(&replica->misplaced)) {
-        list_push(&all->misplaced, &replica->misplaced);
-        env_post(all->env, &all->misplaced_post);
+        list_push(&manager->misplaced, &replica->misplaced);
+        env_post(manager->env, &manager->misplaced_post);
     }
 }
 
-bool place_take(struct replica *replica, const struct image_partition *partition, int32_t index)
+bool dir_assignment_apply(struct replica *replica, const struct image_partition *partition,
+                          int32_t index)
 {
     ASSERT(index >= 0 && index < partition->replicas.count);
     const struct uuid *assigned = &partition->directories[index];
-    bool changed = !uuid_equal(assigned, &replica->named);
-    bool data_lost = replica->state == REPLICA_FAILED && !is_unassigned(&replica->named) &&
-                     online_by_id(replica->all, &replica->named) == NULL;
+    bool changed = !uuid_equal(assigned, &replica->assigned_dir);
+    bool data_lost = replica->state == REPLICA_FAILED && !is_unassigned(&replica->assigned_dir) &&
+                     online_by_id(replica->manager, &replica->assigned_dir) == NULL;
     if (changed || partition->leader_epoch != replica->leader_epoch) {
-        replica->named = *assigned;
-        replica->told = uuid_from_number(DIRECTORY_MIGRATING); /* Nothing reported yet. */
+        replica->assigned_dir = *assigned;
+        replica->reported_dir = uuid_from_number(DIRECTORY_MIGRATING); /* Nothing reported yet. */
     }
-    place_changed(replica);
-    return changed && data_lost && partition->leader == replica->all->config.broker_id;
+    dir_assignment_update(replica);
+    return changed && data_lost && partition->leader == replica->manager->config.broker_id;
 }
 
 static void on_misplaced(struct env_post *post)
 {
-    struct replicas *all = CONTAINER_OF(post, struct replicas, misplaced_post);
-    if (all->config.misplaced != NULL && all->closed == NULL) {
-        all->config.misplaced(all->config.ctx);
+    struct replicas *manager = CONTAINER_OF(post, struct replicas, misplaced_post);
+    if (manager->config.misplaced != NULL && manager->closed == NULL) {
+        manager->config.misplaced(manager->config.ctx);
     }
 }
 
-void places_init(struct replicas *all)
+void dir_assignment_init(struct replicas *manager)
 {
-    list_init(&all->misplaced);
-    env_post_init(&all->misplaced_post, on_misplaced);
+    list_init(&manager->misplaced);
+    env_post_init(&manager->misplaced_post, on_misplaced);
 }
 
-size_t replicas_misplaced(struct replicas *all, size_t max,
-                          void (*each)(void *ctx, const struct replica_place *place), void *ctx)
+size_t replicas_misplaced(struct replicas *manager, size_t max,
+                          void (*each)(void *ctx, const struct replica_place *assignment),
+                          void *ctx)
 {
     size_t count = 0;
-    LIST_FOREACH(node, &all->misplaced) {
+    LIST_FOREACH(node, &manager->misplaced) {
         struct replica *replica = CONTAINER_OF(node, struct replica, misplaced);
-        struct replica_place place = {replica->key.topic_id, replica->key.partition, {{0}}};
-        bool known = actual_dir_id(replica, &place.directory);
+        struct replica_place assignment = {replica->key.topic_id, replica->key.partition, {{0}}};
+        bool known = actual_dir_id(replica, &assignment.directory);
         ASSERT(known);
         if (count++ == max) {
             return max;
         }
-        each(ctx, &place);
+        each(ctx, &assignment);
     }
     return count;
 }
 
-void replicas_told(struct replicas *all, const struct replica_place *place, bool accepted)
+void replicas_told(struct replicas *manager, const struct replica_place *assignment, bool accepted)
 {
-    struct replica *replica = replicas_find(all, &place->topic_id, place->partition);
+    struct replica *replica = replicas_find(manager, &assignment->topic_id, assignment->partition);
     if (replica == NULL) {
         return;
     }
     if (accepted) {
-        replica->told = place->directory;
+        replica->reported_dir = assignment->directory;
     } else if (!list_empty(&replica->misplaced)) {
         list_remove(&replica->misplaced); /* Retry after the other pending assignments. */
-        list_push(&all->misplaced, &replica->misplaced);
+        list_push(&manager->misplaced, &replica->misplaced);
     }
-    place_changed(replica);
+    dir_assignment_update(replica);
 }
 
-enum replica_trouble trouble_of(const struct replica *replica, enum err error)
+enum replica_failure replica_classify_failure(const struct replica *replica, enum err error)
 {
     ASSERT(error != ERR_NONE && replica->dir != NULL);
     if (log_dir_failed(replica->dir)) {
-        return TROUBLE_DIRECTORY;
+        return FAILURE_DIRECTORY;
     }
-    return error == ERR_NO_SPACE || error == ERR_BUSY ? TROUBLE_ROOM : TROUBLE_UNREAD;
+    return error == ERR_NO_SPACE || error == ERR_BUSY ? FAILURE_NO_RESOURCES : FAILURE_UNREADABLE;
 }
 
 /* Returns true if the damaged replica can be discarded: another broker leads, and this one is in
  * neither the ISR nor the ELR. */
 static bool is_replaceable(const struct replica *replica, const struct image_partition *partition)
 {
-    int32_t local_id = replica->all->config.broker_id;
-    return is_reserved_id(&replica->named, DIRECTORY_LOST) && partition->leader >= 0 &&
+    int32_t local_id = replica->manager->config.broker_id;
+    return is_reserved_id(&replica->assigned_dir, DIRECTORY_LOST) && partition->leader >= 0 &&
            partition->leader != local_id && !ids_hold(partition->isr, local_id) &&
            !ids_hold(partition->elr, local_id);
 }
@@ -334,29 +341,29 @@ static bool is_replaceable(const struct replica *replica, const struct image_par
 static void on_stray_renamed(void *ctx, enum err error, const struct err_text *text)
 {
     struct replica *replica = ctx;
-    struct replicas *all = replica->all;
+    struct replicas *manager = replica->manager;
     ASSERT(replica->log == NULL);
     if (replica->deleting) {
-        replica_gone(replica);
-    } else if (error != ERR_NONE || all->closed != NULL) {
-        trace_error(env_trace(all->env), "partition %s-%d stays offline: %s", replica->topic,
+        replica_discard(replica);
+    } else if (error != ERR_NONE || manager->closed != NULL) {
+        trace_error(env_trace(manager->env), "partition %s-%d stays offline: %s", replica->topic,
                     replica->key.partition,
                     error != ERR_NONE ? text->text : "the broker is shutting down");
         replica->state = REPLICA_FAILED;
-        replica->trouble = error == ERR_NO_SPACE ? TROUBLE_ROOM : TROUBLE_DIRECTORY;
-        replicas_opening_ended(all);
+        replica->failure = error == ERR_NO_SPACE ? FAILURE_NO_RESOURCES : FAILURE_DIRECTORY;
+        replicas_opening_ended(manager);
     } else {
         replica->settings.log.verify = false;
         replica_open_log(replica);
     }
 }
 
-void replica_set_aside(struct replica *replica, const char *why)
+void replica_rename_to_stray(struct replica *replica, const char *reason)
 {
     ASSERT(replica->log == NULL);
-    replica->aside = why;
-    log_dir_set_aside(replica->dir, replica->topic, replica->key.partition, why, on_stray_renamed,
-                      replica);
+    replica->stray_reason = reason;
+    log_dir_set_aside(replica->dir, replica->topic, replica->key.partition, reason,
+                      on_stray_renamed, replica);
 }
 
 static const char corrupt_reason[] = "the log is corrupt and will be replaced by an empty one";
@@ -367,42 +374,42 @@ static void on_unreadable_closed(void *ctx, enum err error, const struct err_tex
     (void)error; /* The log's failure has already been reported. */
     log_free(replica->log);
     replica->log = NULL;
-    if (replica->all->closed != NULL) {
+    if (replica->manager->closed != NULL) {
         on_stray_renamed(replica, error, text);
     } else {
-        replica_set_aside(replica, corrupt_reason);
+        replica_rename_to_stray(replica, corrupt_reason);
     }
 }
 
 static void reset_for_reopen(struct replica *replica)
 {
     replica->state = REPLICA_OPENING;
-    replica->all->opening++;
+    replica->manager->opening++;
     replica->high_watermark = 0;
-    replica->begun_anew++;
-    place_changed(replica);
+    replica->recreate_count++;
+    dir_assignment_update(replica);
 }
 
 static void recreate_empty(struct replica *replica)
 {
-    ASSERT(replica->state == REPLICA_FAILED && replica->trouble == TROUBLE_UNREAD);
+    ASSERT(replica->state == REPLICA_FAILED && replica->failure == FAILURE_UNREADABLE);
     reset_for_reopen(replica);
     if (replica->log != NULL) {
         log_close(replica->log, on_unreadable_closed, replica);
     } else {
-        replica_set_aside(replica, corrupt_reason);
+        replica_rename_to_stray(replica, corrupt_reason);
     }
 }
 
 static void on_lost_closed(void *ctx, enum err error, const struct err_text *text)
 {
     struct replica *replica = ctx;
-    struct replicas *all = replica->all;
-    struct log_dir *dir = least_loaded_dir(all);
+    struct replicas *manager = replica->manager;
+    struct log_dir *dir = least_loaded_dir(manager);
     (void)error; /* The log's failure has already been reported. */
     log_free(replica->log);
     replica->log = NULL;
-    if (replica->deleting || all->closed != NULL || dir == NULL) {
+    if (replica->deleting || manager->closed != NULL || dir == NULL) {
         on_stray_renamed(replica, ERR_IO, text);
         return;
     }
@@ -415,7 +422,7 @@ static void on_lost_closed(void *ctx, enum err error, const struct err_text *tex
  * election made it the leader. */
 static void recreate_in_other_dir(struct replica *replica)
 {
-    trace_warn(env_trace(replica->all->env),
+    trace_warn(env_trace(replica->manager->env),
                "partition %s-%d is recreated empty in another log directory after an unclean "
                "leader election",
                replica->topic, replica->key.partition);
@@ -423,46 +430,48 @@ static void recreate_in_other_dir(struct replica *replica)
     log_close(replica->log, on_lost_closed, replica);
 }
 
-void replica_reconsider(struct replica *replica, const struct image_partition *partition, bool anew)
+void replica_try_recover(struct replica *replica, const struct image_partition *partition,
+                         bool allow_empty)
 {
     if (replica->state != REPLICA_FAILED) {
         return;
     }
     /* The log directory may have failed after the replica went offline for another reason. */
-    bool elsewhere = anew && replica->dir != NULL && log_dir_failed(replica->dir);
-    if (replica->trouble == TROUBLE_NOWHERE || (elsewhere && replica->log == NULL)) {
-        replica_place(replica, partition, anew);
+    bool elsewhere = allow_empty && replica->dir != NULL && log_dir_failed(replica->dir);
+    if (replica->failure == FAILURE_NO_DIRECTORY || (elsewhere && replica->log == NULL)) {
+        replica_assign_dir(replica, partition, allow_empty);
     } else if (elsewhere) {
         recreate_in_other_dir(replica);
-    } else if (replica->trouble == TROUBLE_UNREAD && (anew || is_replaceable(replica, partition))) {
+    } else if (replica->failure == FAILURE_UNREADABLE &&
+               (allow_empty || is_replaceable(replica, partition))) {
         recreate_empty(replica);
     }
 }
 
-void place_give_up(struct replica *replica, const struct image_partition *partition)
+void replica_handle_open_failure(struct replica *replica, const struct image_partition *partition)
 {
     /* Recreate only once; a second attempt would fail the same way. */
-    bool first_failure = replica->begun_anew == 0;
-    if (first_failure && replica->trouble == TROUBLE_UNREAD && partition != NULL) {
-        replica_reconsider(replica, partition, false);
+    bool first_failure = replica->recreate_count == 0;
+    if (first_failure && replica->failure == FAILURE_UNREADABLE && partition != NULL) {
+        replica_try_recover(replica, partition, false);
     }
 }
 
 static void on_stray(void *ctx, const char *topic, int32_t partition, const struct uuid *topic_id)
 {
     struct log_dir *dir = ctx;
-    const char *why = uuid_is_zero(topic_id) ? "it has no topic ID"
-                                             : "the metadata does not assign it to this broker";
+    const char *reason = uuid_is_zero(topic_id) ? "it has no topic ID"
+                                                : "the metadata does not assign it to this broker";
     if (strcmp(topic, "__cluster_metadata") != 0) {
-        log_dir_set_aside(dir, topic, partition, why, NULL, NULL);
+        log_dir_set_aside(dir, topic, partition, reason, NULL, NULL);
     }
 }
 
-void replicas_set_strays_aside(struct replicas *all)
+void replicas_set_strays_aside(struct replicas *manager)
 {
-    for (int i = 0; i < all->dir_count; i++) {
-        if (!log_dir_failed(all->dirs[i])) {
-            log_dir_unopened(all->dirs[i], on_stray, all->dirs[i]);
+    for (int i = 0; i < manager->dir_count; i++) {
+        if (!log_dir_failed(manager->dirs[i])) {
+            log_dir_unopened(manager->dirs[i], on_stray, manager->dirs[i]);
         }
     }
 }

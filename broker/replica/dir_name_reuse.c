@@ -21,26 +21,26 @@ void replica_await_name(struct replica *replica)
     struct bytes *name = &replica->name_awaited;
     ASSERT(name->size == 0);
     *name = format_dir_name(replica);
-    HASH_ADD_KEYPTR(hh_name, replica->all->names_awaited, name->data, (unsigned)name->size,
+    HASH_ADD_KEYPTR(hh_name, replica->manager->names_awaited, name->data, (unsigned)name->size,
                     replica);
 }
 
-void replica_await_no_name(struct replica *replica)
+void replica_cancel_name_wait(struct replica *replica)
 {
     if (replica->name_awaited.size > 0) {
-        HASH_DELETE(hh_name, replica->all->names_awaited, replica);
+        HASH_DELETE(hh_name, replica->manager->names_awaited, replica);
         bytes_free(&replica->name_awaited);
     }
 }
 
-void replica_name_freed(const struct replica *gone)
+void replica_name_freed(const struct replica *deleted)
 {
     struct replica *next = NULL;
-    struct bytes name = format_dir_name(gone);
-    HASH_FIND(hh_name, gone->all->names_awaited, name.data, (unsigned)name.size, next);
+    struct bytes name = format_dir_name(deleted);
+    HASH_FIND(hh_name, deleted->manager->names_awaited, name.data, (unsigned)name.size, next);
     bytes_free(&name);
     if (next != NULL && !replica_name_taken(next)) {
-        replica_await_no_name(next);
+        replica_cancel_name_wait(next);
         replica_open_log(next);
     }
 }

@@ -23,7 +23,7 @@ static const int64_t MIN_FREE_BYTES = INT64_C(64) << 20;
 
 static bool is_ready_for_handoff(const struct replica *replica)
 {
-    return replica->wants_heir && replica->leading && replica->state == REPLICA_ONLINE &&
+    return replica->needs_handoff && replica->leading && replica->state == REPLICA_ONLINE &&
            log_dir_full(replica->dir) && replica->isr.change == ISR_STEADY;
 }
 
@@ -36,13 +36,15 @@ static bool could_lead(const struct replica *replica, int32_t id)
 }
 
 /* Returns the next candidate in broker ID order, or -1 at the end of the round. */
-static int32_t next_candidate(const struct replicas *all)
+static int32_t next_candidate(const struct replicas *manager)
 {
     int32_t next = -1;
-    for (const struct replica *replica = all->by_key; replica != NULL; replica = replica->hh.next) {
+    for (const struct replica *replica = manager->by_key; replica != NULL;
+         replica = replica->hh.next) {
         for (int32_t i = 0; i < replica->isr.count && is_ready_for_handoff(replica); i++) {
             int32_t id = replica->isr.ids[i];
-            if (id > all->heirs.asked && (next < 0 || id < next) && could_lead(replica, id)) {
+            if (id > manager->handoff.candidate && (next < 0 || id < next) &&
+                could_lead(replica, id)) {
                 next = id;
             }
         }
@@ -50,63 +52,65 @@ static int32_t next_candidate(const struct replicas *all)
     return next;
 }
 
-static void on_answer(struct replica_call *call, const struct replica_answer *answer);
+static void on_response(struct replica_call *call, const struct replica_answer *result);
 
-static void query_free_space(struct replicas *all, int32_t id)
+static void query_free_space(struct replicas *manager, int32_t id)
 {
-    struct heirs *heirs = &all->heirs;
-    ASSERT(!heirs->sent);
-    arena_free(&heirs->arena);
-    struct describe_log_dirs_request *request = arena_alloc(&heirs->arena, sizeof *request);
+    struct handoff *handoff = &manager->handoff;
+    ASSERT(!handoff->sent);
+    arena_free(&handoff->arena);
+    struct describe_log_dirs_request *request = arena_alloc(&handoff->arena, sizeof *request);
     wire_defaults(&wire_describe_log_dirs_request, request);
     request->topics.items =
-        arena_array(&heirs->arena, HASH_COUNT(all->by_key), sizeof *request->topics.items);
+        arena_array(&handoff->arena, HASH_COUNT(manager->by_key), sizeof *request->topics.items);
     request->topics.count = 0;
-    for (struct replica *replica = all->by_key; replica != NULL; replica = replica->hh.next) {
+    for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
         if (is_ready_for_handoff(replica) && could_lead(replica, id)) {
             struct describe_log_dirs_request_topic *topic =
                 &request->topics.items[request->topics.count++];
-            topic->topic = wire_str(arena_strdup(&heirs->arena, replica->topic));
+            topic->topic = wire_str(arena_strdup(&handoff->arena, replica->topic));
             topic->partitions.items =
-                arena_dup(&heirs->arena, &replica->key.partition, sizeof replica->key.partition);
+                arena_dup(&handoff->arena, &replica->key.partition, sizeof replica->key.partition);
             topic->partitions.count = 1;
         }
     }
-    heirs->asked = id;
-    heirs->sent = true;
-    heirs->call = (struct replica_call){.broker_id = id,
-                                        .channel = REPLICA_CHANNEL_LOOKUP,
-                                        .api_key = WIRE_DESCRIBE_LOG_DIRS,
-                                        .min_version = DESCRIBE_LOG_DIRS_VERSION,
-                                        .max_version = DESCRIBE_LOG_DIRS_VERSION,
-                                        .request = request,
-                                        .timeout_ms = all->config.replication.socket_timeout_ms,
-                                        .done = on_answer};
-    all->config.links->send(all->config.links->ctx, &heirs->call);
+    handoff->candidate = id;
+    handoff->sent = true;
+    handoff->call =
+        (struct replica_call){.broker_id = id,
+                              .channel = REPLICA_CHANNEL_LOOKUP,
+                              .api_key = WIRE_DESCRIBE_LOG_DIRS,
+                              .min_version = DESCRIBE_LOG_DIRS_VERSION,
+                              .max_version = DESCRIBE_LOG_DIRS_VERSION,
+                              .request = request,
+                              .timeout_ms = manager->config.replication.socket_timeout_ms,
+                              .done = on_response};
+    manager->config.links->send(manager->config.links->ctx, &handoff->call);
 }
 
-static void continue_search(struct replicas *all)
+static void continue_search(struct replicas *manager)
 {
-    struct heirs *heirs = &all->heirs;
-    int32_t next = next_candidate(all);
+    struct handoff *handoff = &manager->handoff;
+    int32_t next = next_candidate(manager);
     if (next >= 0) {
-        query_free_space(all, next);
+        query_free_space(manager, next);
         return;
     }
-    heirs->asked = -1;
+    handoff->candidate = -1;
     bool any_waiting = false;
-    for (struct replica *replica = all->by_key; replica != NULL; replica = replica->hh.next) {
-        bool leads = replica->wants_heir && replica->leading;
+    for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
+        bool leads = replica->needs_handoff && replica->leading;
         if (leads && !log_dir_full(replica->dir)) {
-            replica->wants_heir = false;
+            replica->needs_handoff = false;
         }
-        any_waiting = any_waiting || (leads && replica->wants_heir);
+        any_waiting = any_waiting || (leads && replica->needs_handoff);
     }
     if (any_waiting) {
-        env_timer_after(all->env, &heirs->timer, (int64_t)INITIAL_DELAY_MS << heirs->rounds);
-        heirs->rounds += heirs->rounds < DOUBLINGS_MAX;
+        env_timer_after(manager->env, &handoff->timer,
+                        (int64_t)INITIAL_DELAY_MS << handoff->rounds);
+        handoff->rounds += handoff->rounds < DOUBLINGS_MAX;
     } else {
-        heirs->rounds = 0;
+        handoff->rounds = 0;
     }
 }
 
@@ -117,85 +121,85 @@ static bool has_free_space(const struct describe_log_dirs_response_result *dir)
     return dir->error_code == KAFKA_NONE && dir->total_bytes > 0 && dir->usable_bytes >= enough;
 }
 
-static int32_t hand_off_partitions(struct replicas *all,
+static int32_t hand_off_partitions(struct replicas *manager,
                                    const struct describe_log_dirs_response_topic *topic)
 {
     const struct image_topic *known =
-        image_topic_by_text(all->image, topic->name.data, (size_t)topic->name.size);
+        image_topic_by_text(manager->image, topic->name.data, (size_t)topic->name.size);
     int32_t count = 0;
     for (int32_t i = 0; known != NULL && i < topic->partitions.count; i++) {
         struct replica *replica =
-            replicas_find(all, &known->id, topic->partitions.items[i].partition_index);
+            replicas_find(manager, &known->id, topic->partitions.items[i].partition_index);
         if (replica != NULL && is_ready_for_handoff(replica) &&
-            could_lead(replica, all->heirs.asked)) {
-            isr_hand_over(replica, all->heirs.asked);
+            could_lead(replica, manager->handoff.candidate)) {
+            isr_propose_handoff(replica, manager->handoff.candidate);
             count++;
         }
     }
     return count;
 }
 
-static void on_answer(struct replica_call *call, const struct replica_answer *answer)
+static void on_response(struct replica_call *call, const struct replica_answer *result)
 {
-    struct replicas *all = CONTAINER_OF(call, struct replicas, heirs.call);
-    const struct describe_log_dirs_response *response = answer->response;
+    struct replicas *manager = CONTAINER_OF(call, struct replicas, handoff.call);
+    const struct describe_log_dirs_response *response = result->response;
     int32_t count = 0;
-    all->heirs.sent = false;
-    for (int32_t i = 0; answer->error == ERR_NONE && i < response->results.count; i++) {
+    manager->handoff.sent = false;
+    for (int32_t i = 0; result->error == ERR_NONE && i < response->results.count; i++) {
         const struct describe_log_dirs_response_result *dir = &response->results.items[i];
         for (int32_t k = 0; has_free_space(dir) && k < dir->topics.count; k++) {
-            count += hand_off_partitions(all, &dir->topics.items[k]);
+            count += hand_off_partitions(manager, &dir->topics.items[k]);
         }
     }
     if (count > 0) {
         trace_warn(
-            env_trace(all->env),
+            env_trace(manager->env),
             "disk is full; handing leadership to broker %d, which has free space (partitions: %d)",
-            all->heirs.asked, count);
+            manager->handoff.candidate, count);
     }
-    continue_search(all);
+    continue_search(manager);
 }
 
 static void on_timer(struct env_timer *timer)
 {
-    continue_search(CONTAINER_OF(timer, struct replicas, heirs.timer));
+    continue_search(CONTAINER_OF(timer, struct replicas, handoff.timer));
 }
 
-void heirs_want(struct replica *replica)
+void handoff_request(struct replica *replica)
 {
-    struct heirs *heirs = &replica->all->heirs;
-    bool closing = replica->all->closed != NULL;
-    if (replica->all->config.links == NULL || closing) {
+    struct handoff *handoff = &replica->manager->handoff;
+    bool closing = replica->manager->closed != NULL;
+    if (replica->manager->config.links == NULL || closing) {
         return;
     }
     /* A newly affected partition resets the backoff. */
-    bool reset_backoff = !replica->wants_heir && heirs->rounds > 0;
-    replica->wants_heir = true;
-    heirs->rounds = reset_backoff ? 0 : heirs->rounds;
-    if (!heirs->sent && (reset_backoff || !env_timer_armed(&heirs->timer))) {
-        env_timer_after(replica->all->env, &heirs->timer, INITIAL_DELAY_MS);
+    bool reset_backoff = !replica->needs_handoff && handoff->rounds > 0;
+    replica->needs_handoff = true;
+    handoff->rounds = reset_backoff ? 0 : handoff->rounds;
+    if (!handoff->sent && (reset_backoff || !env_timer_armed(&handoff->timer))) {
+        env_timer_after(replica->manager->env, &handoff->timer, INITIAL_DELAY_MS);
     }
 }
 
-bool heirs_keep_away(const struct replica *replica)
+bool handoff_blocks_fetch(const struct replica *replica)
 {
-    return replica->wants_heir && log_dir_full(replica->dir) &&
-           !isr_has(replica, replica->all->config.broker_id);
+    return replica->needs_handoff && log_dir_full(replica->dir) &&
+           !isr_has(replica, replica->manager->config.broker_id);
 }
 
-void heirs_init(struct replicas *all)
+void handoff_init(struct replicas *manager)
 {
-    all->heirs.asked = -1;
-    all->heirs.timer.fire = on_timer;
+    manager->handoff.candidate = -1;
+    manager->handoff.timer.fire = on_timer;
 }
 
-void heirs_stop(struct replicas *all)
+void handoff_stop(struct replicas *manager)
 {
-    struct heirs *heirs = &all->heirs;
-    env_timer_cancel(all->env, &heirs->timer);
-    if (heirs->sent) {
-        heirs->sent = false;
-        all->config.links->cancel(all->config.links->ctx, &heirs->call);
+    struct handoff *handoff = &manager->handoff;
+    env_timer_cancel(manager->env, &handoff->timer);
+    if (handoff->sent) {
+        handoff->sent = false;
+        manager->config.links->cancel(manager->config.links->ctx, &handoff->call);
     }
-    arena_free(&heirs->arena);
+    arena_free(&handoff->arena);
 }

@@ -28,13 +28,13 @@ enum { FIRST_BACKOFF_MS = 10 };
 enum { RESTART_DELAY_MS = 10, RESTART_DOUBLINGS_MAX = 4 };
 
 struct fetcher {
-    struct replicas *all;
-    struct list node; /* Entry in replicas.fetchers. */
+    struct replicas *manager;
+    struct list node; /* Entry in manager->fetchers. */
     int32_t source;
     enum replica_channel channel;
     struct list members; /* The partitions, in fetch order (following.node). */
     int32_t member_count;
-    int32_t settling; /* The number of partitions with unfinished disk writes. */
+    int32_t writing_count; /* The number of partitions with unfinished disk writes. */
     /* Fetch session state. */
     int32_t session_id;
     int32_t session_epoch;  /* The epoch of the next request; 0 means a full fetch. */
@@ -48,14 +48,14 @@ struct fetcher {
     int64_t retry_at_ms;
     struct env_timer timer;
     /* Cancels the in-flight fetch when it lacks a partition that is now ready. */
-    struct env_timer newcomer;
-    int32_t given_up; /* Consecutive fetches cancelled by restart_timer. */
-    struct env_post go;
+    struct env_timer restart_timer;
+    int32_t restarts; /* Consecutive fetches cancelled by restart_timer. */
+    struct env_post send_post;
 };
 
-int64_t fetcher_backoff_ms(const struct replicas *all, int32_t failures)
+int64_t fetcher_backoff_ms(const struct replicas *manager, int32_t failures)
 {
-    int64_t limit = all->config.replication.fetch_backoff_ms;
+    int64_t limit = manager->config.replication.fetch_backoff_ms;
     int64_t wait = FIRST_BACKOFF_MS;
     for (int32_t i = 1; i < failures && wait < limit; i++) {
         wait *= 2;
@@ -66,27 +66,27 @@ int64_t fetcher_backoff_ms(const struct replicas *all, int32_t failures)
 static void handle_partition(struct fetcher *fetcher, const struct uuid *topic_id,
                              const struct fetch_response_partition *part, struct buf *frame)
 {
-    struct replica *replica = replicas_find(fetcher->all, topic_id, part->partition_index);
+    struct replica *replica = replicas_find(fetcher->manager, topic_id, part->partition_index);
     if (replica == NULL || replica->following.fetcher != fetcher ||
         !replica->following.in_session) {
         return; /* The partition left or rejoined after the request was sent. */
     }
-    fetcher_changed(replica);
-    if (follower_take(replica, part, frame) && replica->following.fetcher == fetcher) {
+    fetcher_mark_changed(replica);
+    if (follower_handle_response(replica, part, frame) && replica->following.fetcher == fetcher) {
         /* Move the partition to the back, so that it cannot use up every response's size limit. */
         list_remove(&replica->following.node);
         list_push(&fetcher->members, &replica->following.node);
     }
 }
 
-static void back_off(struct fetcher *fetcher, const char *why)
+static void back_off(struct fetcher *fetcher, const char *reason)
 {
     fetcher->failures++;
-    int64_t wait_ms = fetcher_backoff_ms(fetcher->all, fetcher->failures);
-    fetcher->retry_at_ms = env_now_ms(fetcher->all->env) + wait_ms;
+    int64_t wait_ms = fetcher_backoff_ms(fetcher->manager, fetcher->failures);
+    fetcher->retry_at_ms = env_now_ms(fetcher->manager->env) + wait_ms;
     /* Only the first of consecutive failures is a warning, to avoid flooding the log. */
-    trace_line(env_trace(fetcher->all->env), fetcher->failures == 1 ? TRACE_WARN : TRACE_DEBUG,
-               "fetch from broker %d failed: %s; retrying in %lld ms", fetcher->source, why,
+    trace_line(env_trace(fetcher->manager->env), fetcher->failures == 1 ? TRACE_WARN : TRACE_DEBUG,
+               "fetch from broker %d failed: %s; retrying in %lld ms", fetcher->source, reason,
                (long long)wait_ms);
 }
 
@@ -116,27 +116,27 @@ static void update_session(struct fetcher *fetcher, const struct fetch_response 
     fetcher->session_id = response->session_id;
 }
 
-static void on_answer(struct replica_call *call, const struct replica_answer *answer)
+static void on_response(struct replica_call *call, const struct replica_answer *result)
 {
     struct fetcher *fetcher = CONTAINER_OF(call, struct fetcher, call);
-    const struct fetch_response *response = answer->response;
+    const struct fetch_response *response = result->response;
     ASSERT(fetcher->sent);
     fetcher->sent = false;
-    fetcher->given_up = 0;
-    env_timer_cancel(fetcher->all->env, &fetcher->newcomer);
-    if (answer->error != ERR_NONE) {
+    fetcher->restarts = 0;
+    env_timer_cancel(fetcher->manager->env, &fetcher->restart_timer);
+    if (result->error != ERR_NONE) {
         fetcher->session_epoch = 0;
-        back_off(fetcher, answer->why);
-        fetcher_poke(fetcher);
+        back_off(fetcher, result->why);
+        fetcher_wake(fetcher);
         return;
     }
     if (response->error_code != KAFKA_NONE) {
         handle_request_error(fetcher, response->error_code);
-        fetcher_poke(fetcher);
+        fetcher_wake(fetcher);
         return;
     }
     if (fetcher->failures > 0) {
-        trace_info(env_trace(fetcher->all->env),
+        trace_info(env_trace(fetcher->manager->env),
                    "fetch from broker %d succeeded again (failed attempts: %d)", fetcher->source,
                    fetcher->failures);
     }
@@ -145,39 +145,39 @@ static void on_answer(struct replica_call *call, const struct replica_answer *an
     for (int32_t i = 0; i < response->responses.count; i++) {
         const struct fetch_response_response *topic = &response->responses.items[i];
         for (int32_t k = 0; k < topic->partitions.count; k++) {
-            handle_partition(fetcher, &topic->topic_id, &topic->partitions.items[k], answer->frame);
+            handle_partition(fetcher, &topic->topic_id, &topic->partitions.items[k], result->frame);
         }
     }
-    fetcher_poke(fetcher);
+    fetcher_wake(fetcher);
 }
 
 static bool is_unchanged_in_session(const struct replica *replica)
 {
     const struct following *following = &replica->following;
-    return following->in_session && following->named.offset == replica_own_end(replica) &&
-           following->named.log_start == log_start(replica->log) &&
-           following->named.leader_epoch == replica->leader_epoch &&
-           following->named.last_epoch == log_last_epoch(replica->log);
+    return following->in_session && following->last_sent.offset == replica_local_end(replica) &&
+           following->last_sent.log_start == log_start(replica->log) &&
+           following->last_sent.leader_epoch == replica->leader_epoch &&
+           following->last_sent.last_epoch == log_last_epoch(replica->log);
 }
 
 static void fill_partition(struct fetcher *fetcher, struct replica *replica,
                            struct fetch_request_partition *part)
 {
     struct following *following = &replica->following;
-    following->named.offset = replica_own_end(replica);
-    following->named.log_start = log_start(replica->log);
-    following->named.leader_epoch = replica->leader_epoch;
-    following->named.last_epoch = log_last_epoch(replica->log);
+    following->last_sent.offset = replica_local_end(replica);
+    following->last_sent.log_start = log_start(replica->log);
+    following->last_sent.leader_epoch = replica->leader_epoch;
+    following->last_sent.last_epoch = log_last_epoch(replica->log);
     fetcher->session_count += !following->in_session;
     following->in_session = true;
-    ASSERT(following->named.offset == log_assigned_end(replica->log));
+    ASSERT(following->last_sent.offset == log_assigned_end(replica->log));
     wire_struct_defaults(&wire_struct_fetch_request_partition, part);
     part->partition = replica->key.partition;
-    part->current_leader_epoch = following->named.leader_epoch;
-    part->fetch_offset = following->named.offset;
-    part->last_fetched_epoch = following->named.last_epoch;
-    part->log_start_offset = following->named.log_start;
-    part->partition_max_bytes = fetcher->all->config.replication.fetch_max_bytes;
+    part->current_leader_epoch = following->last_sent.leader_epoch;
+    part->fetch_offset = following->last_sent.offset;
+    part->last_fetched_epoch = following->last_sent.last_epoch;
+    part->log_start_offset = following->last_sent.log_start;
+    part->partition_max_bytes = fetcher->manager->config.replication.fetch_max_bytes;
     part->high_watermark = replica->high_watermark;
 }
 
@@ -224,7 +224,7 @@ static void begin_session(struct fetcher *fetcher)
  * one entry. Lowers *wake_ms to the time when the next backoff ends. */
 static void add_partitions(struct fetcher *fetcher, struct fetch_request *request, int64_t *wake_ms)
 {
-    int64_t now = env_now_ms(fetcher->all->env);
+    int64_t now = env_now_ms(fetcher->manager->env);
     int32_t limit = 0;
     LIST_FOREACH(node, &fetcher->pending) {
         limit++;
@@ -237,7 +237,7 @@ static void add_partitions(struct fetcher *fetcher, struct fetch_request *reques
     LIST_FOREACH(node, &fetcher->pending) {
         struct replica *replica = CONTAINER_OF(node, struct replica, following.pending);
         struct fetch_request_topic *topic = NULL;
-        follower_hold(replica, now);
+        follower_maybe_pause(replica, now);
         if (!follower_ready(replica, now)) {
             int64_t at = replica->following.retry_at_ms;
             *wake_ms = at > now && at < *wake_ms ? at : *wake_ms;
@@ -285,14 +285,14 @@ static void add_forgotten(struct fetcher *fetcher, struct fetch_request *request
 
 static int32_t max_wait_ms(const struct fetcher *fetcher, int64_t wake_ms)
 {
-    int64_t wait = fetcher->all->config.replication.fetch_wait_max_ms;
-    int64_t until = wake_ms == INT64_MAX ? wait : wake_ms - env_now_ms(fetcher->all->env);
+    int64_t wait = fetcher->manager->config.replication.fetch_wait_max_ms;
+    int64_t until = wake_ms == INT64_MAX ? wait : wake_ms - env_now_ms(fetcher->manager->env);
     return (int32_t)(until < wait ? until : wait);
 }
 
 static void send_fetch(struct fetcher *fetcher)
 {
-    struct replicas *all = fetcher->all;
+    struct replicas *manager = fetcher->manager;
     int64_t wake_ms = INT64_MAX;
     arena_free(&fetcher->arena);
     struct fetch_request *request = arena_alloc(&fetcher->arena, sizeof *request);
@@ -304,54 +304,55 @@ static void send_fetch(struct fetcher *fetcher)
     if (fetcher->session_count == 0) { /* No partition is ready, so abandon the session. */
         fetcher->session_epoch = 0;
         if (wake_ms != INT64_MAX) {
-            env_timer_set(all->env, &fetcher->timer, wake_ms);
+            env_timer_set(manager->env, &fetcher->timer, wake_ms);
         }
         return;
     }
-    request->replica_state.replica_id = all->config.broker_id;
-    request->replica_state.replica_epoch = replicas_broker_epoch(all);
+    request->replica_state.replica_id = manager->config.broker_id;
+    request->replica_state.replica_epoch = replicas_broker_epoch(manager);
     request->session_id = fetcher->session_id;
     request->session_epoch = fetcher->session_epoch;
     add_forgotten(fetcher, request);
     request->max_wait_ms = max_wait_ms(fetcher, wake_ms);
-    request->min_bytes = all->config.replication.fetch_min_bytes;
-    request->max_bytes = all->config.replication.fetch_response_max_bytes;
+    request->min_bytes = manager->config.replication.fetch_min_bytes;
+    request->max_bytes = manager->config.replication.fetch_response_max_bytes;
     fetcher->sent = true;
-    fetcher->call = (struct replica_call){.broker_id = fetcher->source,
-                                          .channel = fetcher->channel,
-                                          .api_key = WIRE_FETCH,
-                                          .min_version = FETCH_MIN_VERSION,
-                                          .max_version = FETCH_MAX_VERSION,
-                                          .request = request,
-                                          .timeout_ms = all->config.replication.socket_timeout_ms,
-                                          .done = on_answer};
-    all->config.links->send(all->config.links->ctx, &fetcher->call);
+    fetcher->call =
+        (struct replica_call){.broker_id = fetcher->source,
+                              .channel = fetcher->channel,
+                              .api_key = WIRE_FETCH,
+                              .min_version = FETCH_MIN_VERSION,
+                              .max_version = FETCH_MAX_VERSION,
+                              .request = request,
+                              .timeout_ms = manager->config.replication.socket_timeout_ms,
+                              .done = on_response};
+    manager->config.links->send(manager->config.links->ctx, &fetcher->call);
 }
 
 static void cancel_fetch(struct fetcher *fetcher)
 {
-    const struct replica_links *links = fetcher->all->config.links;
+    const struct replica_links *transport = fetcher->manager->config.links;
     ASSERT(fetcher->sent);
     fetcher->sent = false;
     fetcher->session_epoch = 0; /* The leader may or may not have seen the cancelled request. */
-    links->cancel(links->ctx, &fetcher->call);
-    env_timer_cancel(fetcher->all->env, &fetcher->newcomer);
+    transport->cancel(transport->ctx, &fetcher->call);
+    env_timer_cancel(fetcher->manager->env, &fetcher->restart_timer);
 }
 
 static void on_restart_timer(struct env_timer *timer)
 {
-    struct fetcher *fetcher = CONTAINER_OF(timer, struct fetcher, newcomer);
+    struct fetcher *fetcher = CONTAINER_OF(timer, struct fetcher, restart_timer);
     if (fetcher->sent) {
-        fetcher->given_up++;
+        fetcher->restarts++;
         cancel_fetch(fetcher);
-        fetcher_poke(fetcher);
+        fetcher_wake(fetcher);
     }
 }
 
 /* Returns true if a partition is ready to fetch but is not in the session. */
 static bool has_new_partition(const struct fetcher *fetcher)
 {
-    int64_t now = env_now_ms(fetcher->all->env);
+    int64_t now = env_now_ms(fetcher->manager->env);
     LIST_FOREACH(node, &fetcher->pending) {
         const struct replica *replica = CONTAINER_OF(node, struct replica, following.pending);
         if (!replica->following.in_session && follower_ready(replica, now)) {
@@ -363,14 +364,14 @@ static bool has_new_partition(const struct fetcher *fetcher)
 
 static void maybe_send_fetch(struct env_post *post)
 {
-    struct fetcher *fetcher = CONTAINER_OF(post, struct fetcher, go);
-    struct env *env = fetcher->all->env;
-    if (fetcher->sent && !env_timer_armed(&fetcher->newcomer) && has_new_partition(fetcher)) {
+    struct fetcher *fetcher = CONTAINER_OF(post, struct fetcher, send_post);
+    struct env *env = fetcher->manager->env;
+    if (fetcher->sent && !env_timer_armed(&fetcher->restart_timer) && has_new_partition(fetcher)) {
         int32_t doublings =
-            fetcher->given_up < RESTART_DOUBLINGS_MAX ? fetcher->given_up : RESTART_DOUBLINGS_MAX;
-        env_timer_after(env, &fetcher->newcomer, (int64_t)RESTART_DELAY_MS << doublings);
+            fetcher->restarts < RESTART_DOUBLINGS_MAX ? fetcher->restarts : RESTART_DOUBLINGS_MAX;
+        env_timer_after(env, &fetcher->restart_timer, (int64_t)RESTART_DELAY_MS << doublings);
     }
-    if (fetcher->sent || fetcher->settling > 0 || fetcher->member_count == 0) {
+    if (fetcher->sent || fetcher->writing_count > 0 || fetcher->member_count == 0) {
         return;
     }
     env_timer_cancel(env, &fetcher->timer);
@@ -383,16 +384,16 @@ static void maybe_send_fetch(struct env_post *post)
 
 static void on_timer(struct env_timer *timer)
 {
-    fetcher_poke(CONTAINER_OF(timer, struct fetcher, timer));
+    fetcher_wake(CONTAINER_OF(timer, struct fetcher, timer));
 }
 
-void fetcher_poke(struct fetcher *fetcher)
+void fetcher_wake(struct fetcher *fetcher)
 {
     ASSERT(fetcher != NULL);
-    env_post(fetcher->all->env, &fetcher->go);
+    env_post(fetcher->manager->env, &fetcher->send_post);
 }
 
-void fetcher_changed(struct replica *replica)
+void fetcher_mark_changed(struct replica *replica)
 {
     struct following *following = &replica->following;
     ASSERT(following->fetcher != NULL);
@@ -401,54 +402,54 @@ void fetcher_changed(struct replica *replica)
     }
 }
 
-void fetcher_settling(struct fetcher *fetcher, bool increment)
+void fetcher_count_writing(struct fetcher *fetcher, bool increment)
 {
-    fetcher->settling += increment ? 1 : -1;
-    ASSERT(fetcher->settling >= 0 && fetcher->settling <= fetcher->member_count);
-    if (fetcher->settling == 0) {
-        fetcher_poke(fetcher);
+    fetcher->writing_count += increment ? 1 : -1;
+    ASSERT(fetcher->writing_count >= 0 && fetcher->writing_count <= fetcher->member_count);
+    if (fetcher->writing_count == 0) {
+        fetcher_wake(fetcher);
     }
 }
 
 static enum replica_channel channel_of(const struct replica *replica)
 {
-    return replica->following.behind  ? REPLICA_CHANNEL_BEHIND
+    return replica->following.behind  ? REPLICA_CHANNEL_CATCH_UP
            : replica_durable(replica) ? REPLICA_CHANNEL_DURABLE
                                       : REPLICA_CHANNEL_OTHERS;
 }
 
-static struct fetcher *find_or_create_fetcher(struct replicas *all, int32_t source,
+static struct fetcher *find_or_create_fetcher(struct replicas *manager, int32_t source,
                                               enum replica_channel channel)
 {
-    LIST_FOREACH(node, &all->fetchers) {
+    LIST_FOREACH(node, &manager->fetchers) {
         struct fetcher *fetcher = CONTAINER_OF(node, struct fetcher, node);
         if (fetcher->source == source && fetcher->channel == channel) {
             return fetcher;
         }
     }
     struct fetcher *fetcher = mem_zalloc(sizeof *fetcher);
-    fetcher->all = all;
+    fetcher->manager = manager;
     fetcher->source = source;
     fetcher->channel = channel;
     fetcher->retry_at_ms = INT64_MIN;
     fetcher->timer.fire = on_timer;
-    fetcher->newcomer.fire = on_restart_timer;
+    fetcher->restart_timer.fire = on_restart_timer;
     list_init(&fetcher->members);
     list_init(&fetcher->pending);
-    env_post_init(&fetcher->go, maybe_send_fetch);
-    list_push(&all->fetchers, &fetcher->node);
+    env_post_init(&fetcher->send_post, maybe_send_fetch);
+    list_push(&manager->fetchers, &fetcher->node);
     return fetcher;
 }
 
 static void fetcher_free(struct fetcher *fetcher)
 {
-    struct replicas *all = fetcher->all;
+    struct replicas *manager = fetcher->manager;
     ASSERT(list_empty(&fetcher->members));
     if (fetcher->sent) {
         cancel_fetch(fetcher);
     }
-    env_timer_cancel(all->env, &fetcher->timer);
-    env_post_cancel(all->env, &fetcher->go);
+    env_timer_cancel(manager->env, &fetcher->timer);
+    env_post_cancel(manager->env, &fetcher->send_post);
     list_remove(&fetcher->node);
     bytes_free(&fetcher->forgotten);
     arena_free(&fetcher->arena);
@@ -459,13 +460,13 @@ void fetcher_join(struct replica *replica)
 {
     ASSERT(replica->following.fetcher == NULL);
     struct fetcher *fetcher =
-        find_or_create_fetcher(replica->all, replica->leader_id, channel_of(replica));
+        find_or_create_fetcher(replica->manager, replica->leader_id, channel_of(replica));
     replica->following.fetcher = fetcher;
     /* A new partition goes to the front of the fetch order. */
     list_push(fetcher->members.next, &replica->following.node);
     fetcher->member_count++;
-    fetcher_changed(replica);
-    fetcher_poke(fetcher);
+    fetcher_mark_changed(replica);
+    fetcher_wake(fetcher);
 }
 
 void fetcher_leave(struct replica *replica)
@@ -478,28 +479,28 @@ void fetcher_leave(struct replica *replica)
     replica->following.fetcher = NULL;
     fetcher->member_count--;
     if (fetcher->member_count == 0) { /* An empty fetcher has nothing to send. */
-        env_post_cancel(fetcher->all->env, &fetcher->go);
-        env_timer_cancel(fetcher->all->env, &fetcher->timer);
+        env_post_cancel(fetcher->manager->env, &fetcher->send_post);
+        env_timer_cancel(fetcher->manager->env, &fetcher->timer);
     }
 }
 
 void fetcher_move(struct replica *replica)
 {
-    bool settling = replica->following.settling;
-    if (settling) {
-        fetcher_settling(replica->following.fetcher, false);
+    bool writing = replica->following.writing;
+    if (writing) {
+        fetcher_count_writing(replica->following.fetcher, false);
     }
     fetcher_leave(replica);
     fetcher_join(replica);
-    if (settling) {
-        fetcher_settling(replica->following.fetcher, true);
+    if (writing) {
+        fetcher_count_writing(replica->following.fetcher, true);
     }
 }
 
-void fetchers_stop(struct replicas *all)
+void fetchers_stop(struct replicas *manager)
 {
     struct list *node;
-    while ((node = list_pop(&all->fetchers)) != NULL) {
+    while ((node = list_pop(&manager->fetchers)) != NULL) {
         fetcher_free(CONTAINER_OF(node, struct fetcher, node));
     }
 }

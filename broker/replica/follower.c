@@ -32,7 +32,7 @@ struct probe {
 
 static bool writes_finished(const struct replica *replica)
 {
-    return log_assigned_end(replica->log) == replica_own_end(replica);
+    return log_assigned_end(replica->log) == replica_local_end(replica);
 }
 
 /* Updates whether the fetcher waits for this partition's writes. It does not wait on a full disk,
@@ -40,10 +40,10 @@ static bool writes_finished(const struct replica *replica)
 static void update_writing(struct replica *replica)
 {
     struct following *following = &replica->following;
-    bool settling = !writes_finished(replica) && !log_dir_full(replica->dir);
-    if (following->fetcher != NULL && settling != following->settling) {
-        following->settling = settling;
-        fetcher_settling(following->fetcher, settling);
+    bool writing = !writes_finished(replica) && !log_dir_full(replica->dir);
+    if (following->fetcher != NULL && writing != following->writing) {
+        following->writing = writing;
+        fetcher_count_writing(following->fetcher, writing);
     }
 }
 
@@ -52,37 +52,37 @@ static void update_writing(struct replica *replica)
 enum { WARN_AFTER_FAILURES = 8, WARN_INTERVAL_MS = 10000 };
 
 /* Logs a fetch failure and delays the partition's next fetch with exponential backoff. */
-static void follower_put_off(struct replica *replica, const char *why)
+static void back_off(struct replica *replica, const char *reason)
 {
     struct following *following = &replica->following;
     ASSERT(following->fetcher != NULL);
     following->failures++;
-    int64_t wait_ms = fetcher_backoff_ms(replica->all, following->failures);
-    int64_t now_ms = env_now_ms(replica->all->env);
+    int64_t wait_ms = fetcher_backoff_ms(replica->manager, following->failures);
+    int64_t now_ms = env_now_ms(replica->manager->env);
     following->retry_at_ms = now_ms + wait_ms;
     bool warn = ++following->stalled_fetches >= WARN_AFTER_FAILURES &&
-                now_ms >= replica->all->next_fetch_warning_ms;
+                now_ms >= replica->manager->next_fetch_warning_ms;
     if (warn) {
-        replica->all->next_fetch_warning_ms = now_ms + WARN_INTERVAL_MS;
+        replica->manager->next_fetch_warning_ms = now_ms + WARN_INTERVAL_MS;
     }
-    trace_line(env_trace(replica->all->env), warn ? TRACE_WARN : TRACE_DEBUG,
+    trace_line(env_trace(replica->manager->env), warn ? TRACE_WARN : TRACE_DEBUG,
                "%s-%d: fetch from broker %d failed: %s; retrying in %lld ms", replica->topic,
-               replica->key.partition, replica->leader_id, why, (long long)wait_ms);
-    fetcher_changed(replica);
-    fetcher_poke(following->fetcher);
+               replica->key.partition, replica->leader_id, reason, (long long)wait_ms);
+    fetcher_mark_changed(replica);
+    fetcher_wake(following->fetcher);
 }
 
 static void truncate_log(struct replica *replica, int64_t offset)
 {
     if (offset < log_assigned_end(replica->log) && offset < replica->high_watermark) {
-        trace_warn(env_trace(replica->all->env),
+        trace_warn(env_trace(replica->manager->env),
                    "%s-%d: log diverges from leader %d; truncating to offset %lld, which is below "
                    "the high watermark %lld",
                    replica->topic, replica->key.partition, replica->leader_id, (long long)offset,
                    (long long)replica->high_watermark);
     }
     log_truncate(replica->log, offset);
-    replica_clamp_mark(replica);
+    replica_clamp_high_watermark(replica);
     update_writing(replica);
 }
 
@@ -114,23 +114,22 @@ static void handle_divergence(struct replica *replica, int32_t epoch, int64_t en
     int64_t before = log_assigned_end(replica->log);
     int32_t last_before = log_last_epoch(replica->log);
     if (epoch < 0 || end_offset < 0) {
-        follower_put_off(replica,
-                         "the leader reported a divergence without a valid epoch and end offset");
+        back_off(replica, "the leader reported a divergence without a valid epoch and end offset");
         return;
     }
     truncate_log(replica, truncation_offset(replica, epoch, end_offset));
     if (log_assigned_end(replica->log) == before && log_last_epoch(replica->log) == last_before) {
-        follower_put_off(replica,
-                         "the leader reported a diverging epoch, but there is nothing to truncate");
+        back_off(replica,
+                 "the leader reported a diverging epoch, but there is nothing to truncate");
     }
 }
 
-static void on_probe(struct replica_call *call, const struct replica_answer *answer);
+static void on_probe(struct replica_call *call, const struct replica_answer *result);
 
 static void probe_send(struct probe *probe, int64_t timestamp)
 {
     struct replica *replica = probe->replica;
-    const struct replica_links *links = replica->all->config.links;
+    const struct replica_links *transport = replica->manager->config.links;
     wire_defaults(&wire_list_offsets_request, &probe->request);
     wire_struct_defaults(&wire_struct_list_offsets_request_topic, &probe->topic);
     wire_struct_defaults(&wire_struct_list_offsets_request_partition, &probe->partition);
@@ -140,7 +139,7 @@ static void probe_send(struct probe *probe, int64_t timestamp)
     probe->topic.name = wire_str(replica->topic);
     probe->topic.partitions.items = &probe->partition;
     probe->topic.partitions.count = 1;
-    probe->request.replica_id = replica->all->config.broker_id;
+    probe->request.replica_id = replica->manager->config.broker_id;
     probe->request.topics.items = &probe->topic;
     probe->request.topics.count = 1;
     probe->call =
@@ -150,9 +149,9 @@ static void probe_send(struct probe *probe, int64_t timestamp)
                               .min_version = PROBE_MIN_VERSION,
                               .max_version = PROBE_MAX_VERSION,
                               .request = &probe->request,
-                              .timeout_ms = replica->all->config.replication.socket_timeout_ms,
+                              .timeout_ms = replica->manager->config.replication.socket_timeout_ms,
                               .done = on_probe};
-    links->send(links->ctx, &probe->call);
+    transport->send(transport->ctx, &probe->call);
 }
 
 static void probe_start(struct replica *replica)
@@ -162,7 +161,7 @@ static void probe_start(struct replica *replica)
     probe->replica = replica;
     probe->leader_end = -1;
     replica->following.probe = probe;
-    fetcher_changed(replica);
+    fetcher_mark_changed(replica);
     probe_send(probe, LATEST);
 }
 
@@ -170,24 +169,24 @@ static void probe_end(struct replica *replica)
 {
     mem_free(replica->following.probe);
     replica->following.probe = NULL;
-    fetcher_poke(replica->following.fetcher);
+    fetcher_wake(replica->following.fetcher);
 }
 
-static int64_t probed_offset(const struct replica *replica, const struct replica_answer *answer,
-                             const char **why)
+static int64_t probed_offset(const struct replica *replica, const struct replica_answer *result,
+                             const char **reason)
 {
-    const struct list_offsets_response *response = answer->response;
-    *why = answer->why;
-    if (answer->error != ERR_NONE) {
+    const struct list_offsets_response *response = result->response;
+    *reason = result->why;
+    if (result->error != ERR_NONE) {
         return -1;
     }
-    *why = "the partition is missing from the ListOffsets response";
+    *reason = "the partition is missing from the ListOffsets response";
     for (int32_t i = 0; i < response->topics.count; i++) {
         for (int32_t k = 0; k < response->topics.items[i].partitions.count; k++) {
             const struct list_offsets_response_partition *part =
                 &response->topics.items[i].partitions.items[k];
             if (part->partition_index == replica->key.partition) {
-                *why = kafka_error_name(part->error_code);
+                *reason = kafka_error_name(part->error_code);
                 return part->error_code == KAFKA_NONE ? part->offset : -1;
             }
         }
@@ -197,7 +196,7 @@ static int64_t probed_offset(const struct replica *replica, const struct replica
 
 static void restart_log_at(struct replica *replica, int64_t offset)
 {
-    trace_warn(env_trace(replica->all->env),
+    trace_warn(env_trace(replica->manager->env),
                "%s-%d: the leader's log start offset %lld is above the local log end offset %lld; "
                "discarding the local log and fetching from the leader's start",
                replica->topic, replica->key.partition, (long long)offset,
@@ -207,16 +206,16 @@ static void restart_log_at(struct replica *replica, int64_t offset)
     update_writing(replica);
 }
 
-static void on_probe(struct replica_call *call, const struct replica_answer *answer)
+static void on_probe(struct replica_call *call, const struct replica_answer *result)
 {
     struct probe *probe = CONTAINER_OF(call, struct probe, call);
     struct replica *replica = probe->replica;
-    const char *why = NULL;
-    int64_t offset = probed_offset(replica, answer, &why);
+    const char *reason = NULL;
+    int64_t offset = probed_offset(replica, result, &reason);
     ASSERT(replica->following.probe == probe);
     if (offset < 0) {
         probe_end(replica);
-        follower_put_off(replica, why);
+        back_off(replica, reason);
         return;
     }
     if (probe->leader_end < 0 && offset >= log_assigned_end(replica->log)) {
@@ -229,9 +228,8 @@ static void on_probe(struct replica_call *call, const struct replica_answer *ans
     } else if (offset > log_assigned_end(replica->log)) {
         restart_log_at(replica, offset);
     } else {
-        follower_put_off(
-            replica,
-            "the leader returned OFFSET_OUT_OF_RANGE, but its log contains the fetch offset");
+        back_off(replica,
+                 "the leader returned OFFSET_OUT_OF_RANGE, but its log contains the fetch offset");
     }
     probe_end(replica);
 }
@@ -273,7 +271,7 @@ static void align_start_with_batch(struct replica *replica, const struct wire_re
         batch_parse_header(records->data, (size_t)records->size, &batch, NULL) == ERR_NONE &&
         batch.base_offset < end && batch_last_offset(&batch) >= end) {
         log_truncate_fully(replica->log, batch.base_offset);
-        replica_clamp_mark(replica);
+        replica_clamp_high_watermark(replica);
     }
 }
 
@@ -291,7 +289,7 @@ static bool append_records(struct replica *replica, const struct wire_records *r
     enum err error = log_append_as_follower(replica->log, buf, offset, size, &next, &text);
     buf_unref(buf);
     if (error != ERR_NONE || next == before) {
-        follower_put_off(
+        back_off(
             replica,
             error != ERR_NONE
                 ? text.text
@@ -308,7 +306,7 @@ static void handle_error(struct replica *replica, int16_t error)
         }
         return;
     }
-    follower_put_off(replica, kafka_error_name(error));
+    back_off(replica, kafka_error_name(error));
 }
 
 /* A partition that is still below the leader's high watermark after a large response uses the
@@ -316,7 +314,7 @@ static void handle_error(struct replica *replica, int16_t error)
 static void update_catch_up(struct replica *replica, int32_t received)
 {
     struct following *following = &replica->following;
-    bool large_response = received >= replica->all->config.replication.fetch_max_bytes / 2;
+    bool large_response = received >= replica->manager->config.replication.fetch_max_bytes / 2;
     bool behind = (large_response || following->behind) &&
                   following->leader_high_watermark > log_assigned_end(replica->log);
     if (behind != following->behind) {
@@ -326,13 +324,13 @@ static void update_catch_up(struct replica *replica, int32_t received)
     }
 }
 
-bool follower_take(struct replica *replica, const struct fetch_response_partition *part,
-                   struct buf *frame)
+bool follower_handle_response(struct replica *replica, const struct fetch_response_partition *part,
+                              struct buf *frame)
 {
     struct following *following = &replica->following;
     ASSERT(replica->state == REPLICA_ONLINE && !replica->leading);
     bool current =
-        following->probe == NULL && following->named.offset == log_assigned_end(replica->log);
+        following->probe == NULL && following->last_sent.offset == log_assigned_end(replica->log);
     if (!current || log_failed(replica->log)) {
         return false;
     }
@@ -352,8 +350,8 @@ bool follower_take(struct replica *replica, const struct fetch_response_partitio
         following->stalled_fetches = 0;
     }
     if (replica->throttled_follower && part->records.size > 0) {
-        throttle_count(&replica->all->follower_throttle, env_now_ms(replica->all->env),
-                       part->records.size);
+        throttle_record(&replica->manager->follower_throttle, env_now_ms(replica->manager->env),
+                        part->records.size);
     }
     replica_advance(replica);
     update_catch_up(replica, part->records.size);
@@ -366,12 +364,12 @@ void follower_advance(struct replica *replica)
     if (following->fetcher == NULL) {
         return;
     }
-    int64_t own_end = replica_own_end(replica);
-    int64_t mark = following->leader_high_watermark;
-    mark = mark < own_end ? mark : own_end;
-    if (mark > replica->high_watermark) {
-        replica->high_watermark = mark;
-        log_note_high_watermark(replica->log, mark);
+    int64_t local_end = replica_local_end(replica);
+    int64_t high_watermark = following->leader_high_watermark;
+    high_watermark = high_watermark < local_end ? high_watermark : local_end;
+    if (high_watermark > replica->high_watermark) {
+        replica->high_watermark = high_watermark;
+        log_note_high_watermark(replica->log, high_watermark);
     }
     int64_t start = following->leader_log_start;
     start = start < replica->high_watermark ? start : replica->high_watermark;
@@ -380,18 +378,18 @@ void follower_advance(struct replica *replica)
     }
     update_writing(replica);
     if (!following->in_session && writes_finished(replica)) {
-        fetcher_poke(following->fetcher); /* A write blocked by a full disk may have finished. */
+        fetcher_wake(following->fetcher); /* A write blocked by a full disk may have finished. */
     }
 }
 
-void follower_hold(struct replica *replica, int64_t now_ms)
+void follower_maybe_pause(struct replica *replica, int64_t now_ms)
 {
     struct following *following = &replica->following;
     bool in_sync = following->leader_high_watermark >= 0 &&
                    log_assigned_end(replica->log) >= following->leader_high_watermark;
     bool throttled = replica->throttled_follower && !in_sync &&
-                     throttle_exceeded(&replica->all->follower_throttle, now_ms);
-    if (following->retry_at_ms <= now_ms && (throttled || heirs_keep_away(replica))) {
+                     throttle_exceeded(&replica->manager->follower_throttle, now_ms);
+    if (following->retry_at_ms <= now_ms && (throttled || handoff_blocks_fetch(replica))) {
         following->retry_at_ms = now_ms + PAUSE_MS;
     }
 }
@@ -401,13 +399,13 @@ bool follower_ready(const struct replica *replica, int64_t now_ms)
     const struct following *following = &replica->following;
     return following->probe == NULL && writes_finished(replica) &&
            following->retry_at_ms <= now_ms && !log_failed(replica->log) &&
-           !heirs_keep_away(replica);
+           !handoff_blocks_fetch(replica);
 }
 
 void follower_start(struct replica *replica)
 {
     ASSERT(replica->state == REPLICA_ONLINE && !replica->leading);
-    if (replica->all->config.links == NULL || replica->leader_id < 0) {
+    if (replica->manager->config.links == NULL || replica->leader_id < 0) {
         return;
     }
     if (log_last_epoch(replica->log) < 0) {
@@ -418,13 +416,13 @@ void follower_start(struct replica *replica)
     following->retry_at_ms = INT64_MIN;
     following->stalled_fetches = 0;
     following->failures = 0;
-    following->settling = false;
+    following->writing = false;
     following->in_session = false;
     following->leader_high_watermark = -1;
     following->leader_log_start = -1;
     fetcher_join(replica);
     update_writing(replica);
-    trace_info(env_trace(replica->all->env),
+    trace_info(env_trace(replica->manager->env),
                "%s-%d: following broker %d in epoch %d from offset %lld (last epoch %d)",
                replica->topic, replica->key.partition, replica->leader_id, replica->leader_epoch,
                (long long)log_assigned_end(replica->log), log_last_epoch(replica->log));
@@ -438,14 +436,14 @@ void follower_stop(struct replica *replica)
         return;
     }
     if (following->probe != NULL) {
-        const struct replica_links *links = replica->all->config.links;
-        links->cancel(links->ctx, &following->probe->call);
+        const struct replica_links *transport = replica->manager->config.links;
+        transport->cancel(transport->ctx, &following->probe->call);
         mem_free(following->probe);
         following->probe = NULL;
     }
-    if (following->settling) {
-        following->settling = false;
-        fetcher_settling(following->fetcher, false);
+    if (following->writing) {
+        following->writing = false;
+        fetcher_count_writing(following->fetcher, false);
     }
     fetcher_leave(replica);
     if (following->behind && replica->log != NULL) { /* The log is NULL during replicas_free. */

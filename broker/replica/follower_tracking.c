@@ -19,7 +19,7 @@ static const int64_t long_ago_ms = INT64_MIN / 2;
 
 static struct follower initial_state(const struct replica *replica, int32_t id)
 {
-    int64_t now = env_now_ms(replica->all->env);
+    int64_t now = env_now_ms(replica->manager->env);
     return (struct follower){.id = id,
                              .end = -1,
                              .log_start = -1,
@@ -31,16 +31,16 @@ static struct follower initial_state(const struct replica *replica, int32_t id)
 
 struct replica_pulse *replica_pulse_new(void)
 {
-    struct replica_pulse *pulse = mem_zalloc(sizeof *pulse);
-    pulse->refs = 1;
-    pulse->last_fetch_ms = long_ago_ms;
-    return pulse;
+    struct replica_pulse *clock = mem_zalloc(sizeof *clock);
+    clock->refs = 1;
+    clock->last_fetch_ms = long_ago_ms;
+    return clock;
 }
 
-void replica_pulse_unref(struct replica_pulse *pulse)
+void replica_pulse_unref(struct replica_pulse *clock)
 {
-    if (pulse != NULL && --pulse->refs == 0) {
-        mem_free(pulse);
+    if (clock != NULL && --clock->refs == 0) {
+        mem_free(clock);
     }
 }
 
@@ -51,35 +51,35 @@ static int64_t later(int64_t a, int64_t b)
 
 static void detach_clock(struct follower *follower)
 {
-    if (follower->pulse != NULL) {
-        int64_t fetch_ms = follower->pulse->last_fetch_ms;
+    if (follower->clock != NULL) {
+        int64_t fetch_ms = follower->clock->last_fetch_ms;
         follower->last_caught_up_ms = later(follower->last_caught_up_ms, fetch_ms);
         follower->last_fetch_ms = later(follower->last_fetch_ms, fetch_ms);
-        replica_pulse_unref(follower->pulse);
-        follower->pulse = NULL;
+        replica_pulse_unref(follower->clock);
+        follower->clock = NULL;
     }
 }
 
-static void attach_clock(struct follower *follower, struct replica_pulse *pulse)
+static void attach_clock(struct follower *follower, struct replica_pulse *clock)
 {
     detach_clock(follower);
-    if (pulse != NULL) {
-        follower->pulse = pulse;
-        pulse->refs++;
+    if (clock != NULL) {
+        follower->clock = clock;
+        clock->refs++;
     }
 }
 
-void replica_pulse_leave(struct replica *replica, const struct replica_pulse *pulse)
+void replica_pulse_leave(struct replica *replica, const struct replica_pulse *clock)
 {
-    ASSERT(pulse != NULL);
+    ASSERT(clock != NULL);
     for (int32_t i = 0; i < replica->followers.count; i++) {
-        if (replica->followers.items[i].pulse == pulse) {
+        if (replica->followers.items[i].clock == clock) {
             detach_clock(&replica->followers.items[i]);
         }
     }
 }
 
-void followers_note_growth(struct replica *replica)
+void followers_on_log_growth(struct replica *replica)
 {
     for (int32_t i = 0; i < replica->followers.count; i++) {
         struct follower *follower = &replica->followers.items[i];
@@ -92,8 +92,8 @@ void followers_note_growth(struct replica *replica)
 static void release_clocks(struct followers *followers)
 {
     for (int32_t i = 0; i < followers->count; i++) {
-        replica_pulse_unref(followers->items[i].pulse);
-        followers->items[i].pulse = NULL;
+        replica_pulse_unref(followers->items[i].clock);
+        followers->items[i].clock = NULL;
     }
 }
 
@@ -105,7 +105,7 @@ void followers_rebuild(struct replica *replica, bool keep_progress)
     now->count = 0;
     for (int32_t i = 0; i < replica->replica_count; i++) {
         int32_t id = replica->replica_ids[i];
-        if (id == replica->all->config.broker_id) {
+        if (id == replica->manager->config.broker_id) {
             continue;
         }
         struct follower *follower = &now->items[now->count++];
@@ -113,7 +113,7 @@ void followers_rebuild(struct replica *replica, bool keep_progress)
         for (int32_t k = 0; keep_progress && k < old.count; k++) {
             if (old.items[k].id == id) {
                 *follower = old.items[k];
-                old.items[k].pulse = NULL;
+                old.items[k].clock = NULL;
             }
         }
     }
@@ -141,12 +141,12 @@ struct follower *followers_find(const struct replica *replica, int32_t id)
 
 static int64_t caught_up_at(const struct follower *follower)
 {
-    const struct replica_pulse *pulse = follower->pulse;
-    return pulse != NULL ? later(follower->last_caught_up_ms, pulse->last_fetch_ms)
+    const struct replica_pulse *clock = follower->clock;
+    return clock != NULL ? later(follower->last_caught_up_ms, clock->last_fetch_ms)
                          : follower->last_caught_up_ms;
 }
 
-int64_t follower_heard_ms(const struct follower *follower)
+int64_t follower_last_fetch_ms(const struct follower *follower)
 {
     return later(caught_up_at(follower), follower->last_fetch_ms);
 }
@@ -154,9 +154,9 @@ int64_t follower_heard_ms(const struct follower *follower)
 bool follower_caught_up(const struct replica *replica, const struct follower *follower)
 {
     ASSERT(replica->leading);
-    int64_t lag_ms = env_now_ms(replica->all->env) - caught_up_at(follower);
+    int64_t lag_ms = env_now_ms(replica->manager->env) - caught_up_at(follower);
     return follower->end == log_end(replica->log) ||
-           lag_ms <= replica->all->config.replication.lag_time_max_ms;
+           lag_ms <= replica->manager->config.replication.lag_time_max_ms;
 }
 
 int32_t replica_count(const struct replica *replica)
@@ -181,15 +181,15 @@ int32_t replica_readers(const struct replica *replica, int64_t offset,
     return count;
 }
 
-int64_t followers_common_end(const struct replica *replica)
+int64_t followers_min_end(const struct replica *replica)
 {
     ASSERT(replica->leading);
-    int64_t end = replica_own_end(replica);
+    int64_t end = replica_local_end(replica);
     for (int32_t i = 0; i < replica->followers.count; i++) {
         const struct follower *follower = &replica->followers.items[i];
         /* Also wait for a caught-up follower outside the ISR. Otherwise a busy leader's high
          * watermark would always be ahead of it, and it could never join. */
-        bool counts = isr_may_have(replica, follower->id) ||
+        bool counts = isr_maximal_has(replica, follower->id) ||
                       (follower_caught_up(replica, follower) && isr_eligible(replica, follower));
         if (counts && follower->end < end) {
             end = follower->end;
@@ -236,7 +236,7 @@ static bool validate_fetch(const struct replica *replica, struct replica_fetch *
 /* Detects a fetch that the follower sent before it restarted. */
 static bool has_stale_broker_epoch(const struct replica *replica, const struct replica_fetch *fetch)
 {
-    const struct image *image = replica->all->image;
+    const struct image *image = replica->manager->image;
     const struct image_broker *broker =
         image != NULL ? image_broker(image, fetch->replica_id) : NULL;
     return fetch->broker_epoch >= 0 && broker != NULL && broker->epoch > fetch->broker_epoch;
@@ -245,7 +245,7 @@ static bool has_stale_broker_epoch(const struct replica *replica, const struct r
 static void record_fetch(struct replica *replica, struct follower *follower,
                          const struct replica_fetch *fetch)
 {
-    int64_t now = env_now_ms(replica->all->env);
+    int64_t now = env_now_ms(replica->manager->env);
     int64_t leader_end = log_end(replica->log);
     attach_clock(follower, fetch->fetch_offset >= leader_end ? fetch->pulse : NULL);
     if (fetch->fetch_offset >= leader_end) {
@@ -263,12 +263,12 @@ static void record_fetch(struct replica *replica, struct follower *follower,
 
 static void fill_offsets(const struct replica *replica, struct replica_fetch *fetch)
 {
-    int64_t mark = replica->high_watermark;
-    fetch->high_watermark = mark;
+    int64_t high_watermark = replica->high_watermark;
+    fetch->high_watermark = high_watermark;
     fetch->log_start_offset_here = log_start(replica->log);
     fetch->limit_offset = log_end(replica->log);
     /* If records are about to be written, the new high watermark is sent along with them. */
-    fetch->news = mark > fetch->known_high_watermark &&
+    fetch->news = high_watermark > fetch->known_high_watermark &&
                   fetch->fetch_offset > fetch->known_high_watermark &&
                   fetch->fetch_offset >= log_assigned_end(replica->log);
     fetch->news = fetch->news || fetch->log_start_offset_here > fetch->known_log_start;
@@ -303,20 +303,20 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
         fill_offsets(replica, fetch);
         return false;
     }
-    if (!fetch->noted) {
-        fetch->noted = true;
+    if (!fetch->recorded) {
+        fetch->recorded = true;
         bool start_changed = follower->log_start != fetch->log_start_offset;
         record_fetch(replica, follower, fetch);
         isr_maybe_expand(replica, follower);
-        if (replica_advance_mark(replica) || start_changed) {
-            env_post(replica->all->env, &replica->news);
+        if (replica_advance_high_watermark(replica) || start_changed) {
+            env_post(replica->manager->env, &replica->advance_post);
         }
     }
     fill_offsets(replica, fetch);
-    fetch->restless = !isr_may_have(replica, follower->id);
+    fetch->restless = !isr_maximal_has(replica, follower->id);
     fetch->throttled = replica->throttled_leader;
     if (fetch->throttled && !isr_has(replica, follower->id) &&
-        throttle_exceeded(&replica->all->leader_throttle, env_now_ms(replica->all->env))) {
+        throttle_exceeded(&replica->manager->leader_throttle, env_now_ms(replica->manager->env))) {
         return false;
     }
     return fetch->fetch_offset < fetch->limit_offset;

@@ -26,7 +26,7 @@ bool isr_has(const struct replica *replica, int32_t id)
     return ids_hold((struct image_ids){replica->isr.ids, replica->isr.count}, id);
 }
 
-bool isr_may_have(const struct replica *replica, int32_t id)
+bool isr_maximal_has(const struct replica *replica, int32_t id)
 {
     const struct isr *isr = &replica->isr;
     return isr_has(replica, id) ||
@@ -47,11 +47,11 @@ static void drop_change(struct isr *isr)
     isr->proposed = NULL;
     isr->proposed_count = 0;
     isr->change = ISR_STEADY;
-    isr->refused = false;
+    isr->awaits_metadata = false;
     isr->round = 0;
 }
 
-void isr_take(struct replica *replica, const int32_t *ids, int32_t count)
+void isr_set(struct replica *replica, const int32_t *ids, int32_t count)
 {
     ASSERT(count >= 0);
     int32_t *copy = mem_dup(ids, (size_t)count * sizeof *copy);
@@ -74,7 +74,7 @@ void isr_free(struct replica *replica)
 static bool has_online_dir(const struct replica *replica, const struct image_broker *broker)
 {
     const struct image_partition *partition =
-        image_partition_of(replica->all->image, &replica->key.topic_id, replica->key.partition);
+        image_partition_of(replica->manager->image, &replica->key.topic_id, replica->key.partition);
     for (int32_t i = 0; partition != NULL && i < partition->replicas.count; i++) {
         if (partition->replicas.ids[i] == broker->id) {
             return image_has_directory(broker, &partition->directories[i]);
@@ -85,7 +85,7 @@ static bool has_online_dir(const struct replica *replica, const struct image_bro
 
 bool isr_eligible(const struct replica *replica, const struct follower *follower)
 {
-    const struct image *image = replica->all->image;
+    const struct image *image = replica->manager->image;
     const struct image_broker *broker = image != NULL ? image_broker(image, follower->id) : NULL;
     return broker != NULL && !broker->fenced && !broker->in_controlled_shutdown &&
            (follower->broker_epoch == -1 || follower->broker_epoch == broker->epoch) &&
@@ -95,27 +95,27 @@ bool isr_eligible(const struct replica *replica, const struct follower *follower
 static void propose_change(struct replica *replica, enum isr_change change, int32_t *ids,
                            int32_t count)
 {
-    struct replicas *all = replica->all;
+    struct replicas *manager = replica->manager;
     struct isr *isr = &replica->isr;
     ASSERT(isr->change == ISR_STEADY && isr->proposed == NULL);
     ASSERT(replica->leading && count > 0);
     isr->change = change;
     isr->proposed = ids;
     isr->proposed_count = count;
-    list_push(&all->isr_sender.waiting, &isr->queue);
-    env_post(all->env, &all->isr_sender.go);
+    list_push(&manager->isr_sender.waiting, &isr->queue);
+    env_post(manager->env, &manager->isr_sender.send_post);
 }
 
 void isr_maybe_expand(struct replica *replica, const struct follower *follower)
 {
     struct isr *isr = &replica->isr;
-    if (replica->all->config.links == NULL || isr->change != ISR_STEADY ||
+    if (replica->manager->config.links == NULL || isr->change != ISR_STEADY ||
         isr_has(replica, follower->id) || follower->end < replica->high_watermark ||
         follower->end < replica->epoch_start || !isr_eligible(replica, follower)) {
         return;
     }
     trace_info(
-        env_trace(replica->all->env),
+        env_trace(replica->manager->env),
         "%s-%d: expanding the ISR: broker %d has caught up at offset %lld (high watermark %lld)",
         replica->topic, replica->key.partition, follower->id, (long long)follower->end,
         (long long)replica->high_watermark);
@@ -127,15 +127,16 @@ void isr_maybe_expand(struct replica *replica, const struct follower *follower)
     propose_change(replica, ISR_EXPANDING, ids, isr->count + 1);
 }
 
-void isr_hand_over(struct replica *replica, int32_t heir)
+void isr_propose_handoff(struct replica *replica, int32_t successor)
 {
     const struct isr *isr = &replica->isr;
     int32_t *ids = mem_array((size_t)isr->count, sizeof *ids);
     int32_t count = 0;
-    ids[count++] = heir;
+    ids[count++] = successor;
     for (int32_t i = 0; i < isr->count; i++) {
         const struct follower *follower = followers_find(replica, isr->ids[i]);
-        if (follower != NULL && follower->id != heir && follower_caught_up(replica, follower)) {
+        if (follower != NULL && follower->id != successor &&
+            follower_caught_up(replica, follower)) {
             ids[count++] = follower->id;
         }
     }
@@ -159,7 +160,7 @@ static void maybe_shrink(struct replica *replica, int *logged)
             ids[count++] = isr->ids[i]; /* `follower` is NULL for the leader itself. */
             continue;
         }
-        trace_line(env_trace(replica->all->env),
+        trace_line(env_trace(replica->manager->env),
                    ++*logged <= SHRINK_WARNINGS_MAX ? TRACE_WARN : TRACE_INFO,
                    "%s-%d: shrinking the ISR: broker %d has lagged for longer than "
                    "replica.lag.time.max.ms (fetch offset %lld, log end offset %lld)",
@@ -175,22 +176,22 @@ static void maybe_shrink(struct replica *replica, int *logged)
 
 static void on_shrink(struct env_timer *timer)
 {
-    struct replicas *all = CONTAINER_OF(timer, struct replicas, isr_sender.shrink);
+    struct replicas *manager = CONTAINER_OF(timer, struct replicas, isr_sender.shrink);
     int logged = 0;
     struct replica *replica;
     struct replica *next;
-    HASH_ITER(hh, all->by_key, replica, next)
+    HASH_ITER(hh, manager->by_key, replica, next)
     {
         if (replica->leading && replica->state == REPLICA_ONLINE) {
             maybe_shrink(replica, &logged);
         }
     }
-    env_timer_after(all->env, timer, all->config.replication.lag_time_max_ms / 2);
+    env_timer_after(manager->env, timer, manager->config.replication.lag_time_max_ms / 2);
 }
 
 static void requeue_change(struct replica *replica)
 {
-    struct isr_sender *sender = &replica->all->isr_sender;
+    struct isr_sender *sender = &replica->manager->isr_sender;
     replica->isr.round = 0;
     list_remove(&replica->isr.queue);
     list_push(&sender->waiting, &replica->isr.queue);
@@ -201,24 +202,24 @@ static void handle_success(struct replica *replica,
 {
     if (part->leader_epoch != replica->leader_epoch || part->isr.count < 1 ||
         part->partition_epoch < replica->partition_epoch || replica->isr.change == ISR_SHRINKING) {
-        replica->isr.refused = true; /* The next metadata update will set the ISR. */
+        replica->isr.awaits_metadata = true; /* The next metadata update will set the ISR. */
         return;
     }
-    trace_info(env_trace(replica->all->env),
+    trace_info(env_trace(replica->manager->env),
                "%s-%d: the ISR now has %d of %d replicas (partition epoch %d)", replica->topic,
                replica->key.partition, part->isr.count, replica->replica_count,
                part->partition_epoch);
     replica->partition_epoch = part->partition_epoch;
-    isr_take(replica, part->isr.items, part->isr.count);
-    env_post(replica->all->env, &replica->news);
+    isr_set(replica, part->isr.items, part->isr.count);
+    env_post(replica->manager->env, &replica->advance_post);
 }
 
 /* Handles one partition of the response. Returns true if the change must be retried. */
-static bool handle_partition(struct replicas *all, const struct uuid *topic_id,
+static bool handle_partition(struct replicas *manager, const struct uuid *topic_id,
                              const struct alter_partition_response_partition *part)
 {
-    struct replica *replica = replicas_find(all, topic_id, part->partition_index);
-    if (replica == NULL || replica->isr.round != all->isr_sender.round) {
+    struct replica *replica = replicas_find(manager, topic_id, part->partition_index);
+    if (replica == NULL || replica->isr.round != manager->isr_sender.round) {
         return false; /* A metadata update has already resolved the change. */
     }
     replica->isr.round = 0;
@@ -230,12 +231,12 @@ static bool handle_partition(struct replicas *all, const struct uuid *topic_id,
     case KAFKA_INELIGIBLE_REPLICA:
     case KAFKA_OPERATION_NOT_ATTEMPTED:
         drop_change(&replica->isr);
-        env_post(all->env, &replica->news);
+        env_post(manager->env, &replica->advance_post);
         return false;
     case KAFKA_INVALID_REQUEST:
         if (ids_hold((struct image_ids){replica->isr.proposed, replica->isr.proposed_count},
-                     all->config.broker_id)) {
-            replica->isr.refused = true;
+                     manager->config.broker_id)) {
+            replica->isr.awaits_metadata = true;
         } else {
             drop_change(&replica->isr); /* Kafka's controller rejects an ISR without the leader. */
         }
@@ -244,10 +245,10 @@ static bool handle_partition(struct replicas *all, const struct uuid *topic_id,
     case KAFKA_INVALID_UPDATE_VERSION:
     case KAFKA_UNKNOWN_TOPIC_OR_PARTITION:
     case KAFKA_UNKNOWN_TOPIC_ID:
-        replica->isr.refused = true;
+        replica->isr.awaits_metadata = true;
         return false;
     case KAFKA_NEW_LEADER_ELECTED: /* The change succeeded and moved leadership. */
-        replica_lead_no_more(replica);
+        replica_resign(replica);
         return false;
     default:
         requeue_change(replica);
@@ -256,48 +257,50 @@ static bool handle_partition(struct replicas *all, const struct uuid *topic_id,
 }
 
 /* Requeues the changes that the response did not cover. Returns true if there were any. */
-static bool requeue_remaining(struct replicas *all)
+static bool requeue_remaining(struct replicas *manager)
 {
-    bool any = !list_empty(&all->isr_sender.asked);
-    LIST_FOREACH(node, &all->isr_sender.asked) {
+    bool any = !list_empty(&manager->isr_sender.sent_changes);
+    LIST_FOREACH(node, &manager->isr_sender.sent_changes) {
         requeue_change(CONTAINER_OF(node, struct replica, isr.queue));
     }
     return any;
 }
 
-static void on_answer(struct replica_call *call, const struct replica_answer *answer)
+static void on_response(struct replica_call *call, const struct replica_answer *result)
 {
-    struct replicas *all = CONTAINER_OF(call, struct replicas, isr_sender.call);
-    struct isr_sender *sender = &all->isr_sender;
-    const struct alter_partition_response *response = answer->response;
+    struct replicas *manager = CONTAINER_OF(call, struct replicas, isr_sender.call);
+    struct isr_sender *sender = &manager->isr_sender;
+    const struct alter_partition_response *response = result->response;
     bool retry = false;
     ASSERT(sender->sent);
     sender->sent = false;
-    bool rejected = answer->error == ERR_NONE && response->error_code != KAFKA_NONE;
-    if (answer->error != ERR_NONE || rejected) {
-        trace_line(env_trace(all->env), sender->failures == 0 ? TRACE_WARN : TRACE_DEBUG,
+    bool rejected = result->error == ERR_NONE && response->error_code != KAFKA_NONE;
+    if (result->error != ERR_NONE || rejected) {
+        trace_line(env_trace(manager->env), sender->failures == 0 ? TRACE_WARN : TRACE_DEBUG,
                    "AlterPartition request failed: %s; retrying",
-                   rejected ? kafka_error_name(response->error_code) : answer->why);
+                   rejected ? kafka_error_name(response->error_code) : result->why);
     }
-    for (int32_t i = 0; answer->error == ERR_NONE && !rejected && i < response->topics.count; i++) {
+    for (int32_t i = 0; result->error == ERR_NONE && !rejected && i < response->topics.count; i++) {
         const struct alter_partition_response_topic *topic = &response->topics.items[i];
         for (int32_t k = 0; k < topic->partitions.count; k++) {
-            retry = handle_partition(all, &topic->topic_id, &topic->partitions.items[k]) || retry;
+            retry =
+                handle_partition(manager, &topic->topic_id, &topic->partitions.items[k]) || retry;
         }
     }
-    retry = requeue_remaining(all) || retry;
+    retry = requeue_remaining(manager) || retry;
     sender->failures = retry ? sender->failures + 1 : 0;
     if (retry) {
-        env_timer_after(all->env, &sender->retry, fetcher_backoff_ms(all, sender->failures));
+        env_timer_after(manager->env, &sender->retry,
+                        fetcher_backoff_ms(manager, sender->failures));
     } else {
-        env_post(all->env, &sender->go);
+        env_post(manager->env, &sender->send_post);
     }
 }
 
-int64_t replicas_broker_epoch(const struct replicas *all)
+int64_t replicas_broker_epoch(const struct replicas *manager)
 {
     const struct image_broker *self =
-        all->image != NULL ? image_broker(all->image, all->config.broker_id) : NULL;
+        manager->image != NULL ? image_broker(manager->image, manager->config.broker_id) : NULL;
     return self != NULL ? self->epoch : -1;
 }
 
@@ -315,7 +318,7 @@ static void fill_partition(struct replica *replica, struct arena *arena,
     for (int32_t i = 0; i < isr->proposed_count; i++) {
         const struct follower *follower = followers_find(replica, isr->proposed[i]);
         int64_t epoch =
-            follower == NULL ? replicas_broker_epoch(replica->all) : follower->broker_epoch;
+            follower == NULL ? replicas_broker_epoch(replica->manager) : follower->broker_epoch;
         part->new_isr_with_epochs.items[i].broker_id = isr->proposed[i];
         part->new_isr_with_epochs.items[i].broker_epoch = epoch == EPOCH_UNSEEN ? -1 : epoch;
     }
@@ -323,8 +326,8 @@ static void fill_partition(struct replica *replica, struct arena *arena,
 
 static void maybe_send_request(struct env_post *post)
 {
-    struct replicas *all = CONTAINER_OF(post, struct replicas, isr_sender.go);
-    struct isr_sender *sender = &all->isr_sender;
+    struct replicas *manager = CONTAINER_OF(post, struct replicas, isr_sender.send_post);
+    struct isr_sender *sender = &manager->isr_sender;
     if (sender->sent || list_empty(&sender->waiting) || env_timer_armed(&sender->retry)) {
         return;
     }
@@ -335,8 +338,8 @@ static void maybe_send_request(struct env_post *post)
     arena_free(&sender->arena);
     struct alter_partition_request *request = arena_alloc(&sender->arena, sizeof *request);
     wire_defaults(&wire_alter_partition_request, request);
-    request->broker_id = all->config.broker_id;
-    request->broker_epoch = replicas_broker_epoch(all);
+    request->broker_id = manager->config.broker_id;
+    request->broker_epoch = replicas_broker_epoch(manager);
     request->topics.items =
         arena_array(&sender->arena, (size_t)count, sizeof *request->topics.items);
     sender->round++;
@@ -345,54 +348,56 @@ static void maybe_send_request(struct env_post *post)
         struct replica *replica = CONTAINER_OF(node, struct replica, isr.queue);
         struct alter_partition_request_topic *topic =
             &request->topics.items[request->topics.count++];
-        ASSERT(replica->isr.change != ISR_STEADY && !replica->isr.refused);
+        ASSERT(replica->isr.change != ISR_STEADY && !replica->isr.awaits_metadata);
         replica->isr.round = sender->round;
-        list_push(&sender->asked, &replica->isr.queue);
+        list_push(&sender->sent_changes, &replica->isr.queue);
         topic->topic_id = replica->key.topic_id;
         topic->partitions.count = 1;
         topic->partitions.items = arena_alloc(&sender->arena, sizeof *topic->partitions.items);
         fill_partition(replica, &sender->arena, topic->partitions.items);
     }
     sender->sent = true;
-    sender->call = (struct replica_call){.broker_id = REPLICA_CONTROLLER,
-                                         .channel = REPLICA_CHANNEL_LOOKUP,
-                                         .api_key = WIRE_ALTER_PARTITION,
-                                         .min_version = ALTER_VERSION,
-                                         .max_version = ALTER_VERSION,
-                                         .request = request,
-                                         .timeout_ms = all->config.replication.socket_timeout_ms,
-                                         .done = on_answer};
-    all->config.links->send(all->config.links->ctx, &sender->call);
+    sender->call =
+        (struct replica_call){.broker_id = REPLICA_CONTROLLER,
+                              .channel = REPLICA_CHANNEL_LOOKUP,
+                              .api_key = WIRE_ALTER_PARTITION,
+                              .min_version = ALTER_VERSION,
+                              .max_version = ALTER_VERSION,
+                              .request = request,
+                              .timeout_ms = manager->config.replication.socket_timeout_ms,
+                              .done = on_response};
+    manager->config.links->send(manager->config.links->ctx, &sender->call);
 }
 
 static void on_retry(struct env_timer *timer)
 {
-    struct replicas *all = CONTAINER_OF(timer, struct replicas, isr_sender.retry);
-    env_post(all->env, &all->isr_sender.go);
+    struct replicas *manager = CONTAINER_OF(timer, struct replicas, isr_sender.retry);
+    env_post(manager->env, &manager->isr_sender.send_post);
 }
 
-void isr_sender_init(struct replicas *all)
+void isr_sender_init(struct replicas *manager)
 {
-    struct isr_sender *sender = &all->isr_sender;
+    struct isr_sender *sender = &manager->isr_sender;
     list_init(&sender->waiting);
-    list_init(&sender->asked);
-    env_post_init(&sender->go, maybe_send_request);
+    list_init(&sender->sent_changes);
+    env_post_init(&sender->send_post, maybe_send_request);
     sender->retry.fire = on_retry;
     sender->shrink.fire = on_shrink;
-    if (all->config.links != NULL) {
-        env_timer_after(all->env, &sender->shrink, all->config.replication.lag_time_max_ms / 2);
+    if (manager->config.links != NULL) {
+        env_timer_after(manager->env, &sender->shrink,
+                        manager->config.replication.lag_time_max_ms / 2);
     }
 }
 
-void isr_sender_stop(struct replicas *all)
+void isr_sender_stop(struct replicas *manager)
 {
-    struct isr_sender *sender = &all->isr_sender;
-    env_timer_cancel(all->env, &sender->retry);
-    env_timer_cancel(all->env, &sender->shrink);
-    env_post_cancel(all->env, &sender->go);
+    struct isr_sender *sender = &manager->isr_sender;
+    env_timer_cancel(manager->env, &sender->retry);
+    env_timer_cancel(manager->env, &sender->shrink);
+    env_post_cancel(manager->env, &sender->send_post);
     if (sender->sent) {
         sender->sent = false;
-        all->config.links->cancel(all->config.links->ctx, &sender->call);
+        manager->config.links->cancel(manager->config.links->ctx, &sender->call);
     }
     arena_free(&sender->arena);
 }

@@ -23,110 +23,113 @@ enum { REDIRECT_MS = 5000, CHECK_INTERVAL_MS = 500 };
  * co-located controller that was paused too. */
 enum { LATE_MS = 1000, STALE_MS = 200 };
 
-static bool session_expired(struct standing *standing, int64_t now)
+static bool session_expired(struct isolation *isolation, int64_t now)
 {
-    if (now < standing->until_ms) {
+    if (now < isolation->expires_ms) {
         return false;
     }
-    if (standing->trust_ms < 0) {
-        bool was_paused = now > standing->until_ms + LATE_MS;
-        standing->trust_ms = was_paused ? now + STALE_MS : 0;
+    if (isolation->stale_before_ms < 0) {
+        bool was_paused = now > isolation->expires_ms + LATE_MS;
+        isolation->stale_before_ms = was_paused ? now + STALE_MS : 0;
     }
     return true;
 }
 
 static bool has_recent_isr_fetch(const struct replica *replica, int64_t now)
 {
-    const struct standing *standing = &replica->all->standing;
-    int64_t since_ms = now - standing->session_ms;
-    since_ms = since_ms > standing->trust_ms ? since_ms : standing->trust_ms;
+    const struct isolation *isolation = &replica->manager->isolation;
+    int64_t since_ms = now - isolation->session_ms;
+    since_ms = since_ms > isolation->stale_before_ms ? since_ms : isolation->stale_before_ms;
     for (int32_t i = 0; i < replica->followers.count; i++) {
         const struct follower *follower = &replica->followers.items[i];
-        if (isr_has(replica, follower->id) && follower_heard_ms(follower) > since_ms) {
+        if (isr_has(replica, follower->id) && follower_last_fetch_ms(follower) > since_ms) {
             return true;
         }
     }
     return false;
 }
 
-bool standing_doubtful(const struct replica *replica)
+bool replica_is_isolated(const struct replica *replica)
 {
-    struct standing *standing = &replica->all->standing;
-    int64_t now = env_now_ms(replica->all->env);
-    if (!session_expired(standing, now) || !replica->leading || replica->isr.count <= 1 ||
+    struct isolation *isolation = &replica->manager->isolation;
+    int64_t now = env_now_ms(replica->manager->env);
+    if (!session_expired(isolation, now) || !replica->leading || replica->isr.count <= 1 ||
         has_recent_isr_fetch(replica, now)) {
         return false; /* A leader that is the only ISR member cannot have been replaced. */
     }
-    if (standing->noticed_ms < 0) {
-        standing->noticed_ms = now;
-        trace_warn(env_trace(replica->all->env),
+    if (isolation->detected_ms < 0) {
+        isolation->detected_ms = now;
+        trace_warn(env_trace(replica->manager->env),
                    "no controller response for %lld ms and no follower fetches; this broker may "
                    "have lost leadership, so it rejects acks=all and redirects clients for %d ms",
-                   (long long)(now - standing->until_ms + standing->session_ms), REDIRECT_MS);
+                   (long long)(now - isolation->expires_ms + isolation->session_ms), REDIRECT_MS);
     }
     return true;
 }
 
-bool standing_declines(const struct replica *replica)
+bool replica_redirects_clients(const struct replica *replica)
 {
-    return standing_doubtful(replica) &&
-           env_now_ms(replica->all->env) < replica->all->standing.noticed_ms + REDIRECT_MS;
+    return replica_is_isolated(replica) &&
+           env_now_ms(replica->manager->env) <
+               replica->manager->isolation.detected_ms + REDIRECT_MS;
 }
 
 static void on_check_timer(struct env_timer *timer)
 {
-    struct replicas *all = CONTAINER_OF(timer, struct replicas, standing.timer);
+    struct replicas *manager = CONTAINER_OF(timer, struct replicas, isolation.timer);
     struct replica *replica;
     struct replica *next;
-    HASH_ITER(hh, all->by_key, replica, next)
+    HASH_ITER(hh, manager->by_key, replica, next)
     {
-        if (standing_doubtful(replica)) {
-            replica_refuse_replicated(replica);
+        if (replica_is_isolated(replica)) {
+            replica_reject_acks_all(replica);
             replica_fire_watches(replica);
         }
     }
-    env_timer_after(all->env, timer, CHECK_INTERVAL_MS);
+    env_timer_after(manager->env, timer, CHECK_INTERVAL_MS);
 }
 
-void standing_init(struct replicas *all)
+void isolation_init(struct replicas *manager)
 {
-    all->standing = (struct standing){.until_ms = INT64_MAX, .trust_ms = -1, .noticed_ms = -1};
-    all->standing.timer.fire = on_check_timer;
+    manager->isolation =
+        (struct isolation){.expires_ms = INT64_MAX, .stale_before_ms = -1, .detected_ms = -1};
+    manager->isolation.timer.fire = on_check_timer;
 }
 
-void replicas_stand(struct replicas *all, int64_t since_ms, int64_t session_ms)
+void replicas_stand(struct replicas *manager, int64_t since_ms, int64_t session_ms)
 {
-    struct standing *standing = &all->standing;
+    struct isolation *isolation = &manager->isolation;
     ASSERT(session_ms > 0);
-    bool stale = session_expired(standing, env_now_ms(all->env)) && since_ms < standing->trust_ms;
-    if (all->config.links == NULL || all->closed != NULL || stale) {
+    bool stale = session_expired(isolation, env_now_ms(manager->env)) &&
+                 since_ms < isolation->stale_before_ms;
+    if (manager->config.links == NULL || manager->closed != NULL || stale) {
         return;
     }
-    if (standing->noticed_ms >= 0) {
-        trace_info(env_trace(all->env),
+    if (isolation->detected_ms >= 0) {
+        trace_info(env_trace(manager->env),
                    "the controller is reachable again; leader isolation has ended");
     }
-    standing->noticed_ms = -1;
-    standing->trust_ms = -1;
-    standing->session_ms = session_ms;
-    standing->until_ms = since_ms + session_ms;
-    env_timer_set(all->env, &standing->timer, standing->until_ms);
+    isolation->detected_ms = -1;
+    isolation->stale_before_ms = -1;
+    isolation->session_ms = session_ms;
+    isolation->expires_ms = since_ms + session_ms;
+    env_timer_set(manager->env, &isolation->timer, isolation->expires_ms);
 }
 
-void replicas_lead_no_more(struct replicas *all)
+void replicas_lead_no_more(struct replicas *manager)
 {
     struct replica *replica;
     struct replica *next;
     int count = 0;
-    HASH_ITER(hh, all->by_key, replica, next)
+    HASH_ITER(hh, manager->by_key, replica, next)
     {
         if (replica->leading) {
-            replica_lead_no_more(replica);
+            replica_resign(replica);
             count++;
         }
     }
     if (count > 0) {
-        trace_warn(env_trace(all->env),
+        trace_warn(env_trace(manager->env),
                    "this broker was fenced because its metadata disk is full; resigning leadership "
                    "until space is freed (partitions: %d)",
                    count);
@@ -135,23 +138,23 @@ void replicas_lead_no_more(struct replicas *all)
 
 /* Skips the lookup if no leader is isolated or has resigned, because a Metadata request calls this
  * for every partition. */
-static const struct replica *find_if_any_isolated(struct replicas *all, const struct uuid *topic_id,
-                                                  int32_t partition)
+static const struct replica *find_if_any_isolated(struct replicas *manager,
+                                                  const struct uuid *topic_id, int32_t partition)
 {
-    bool any = all->standing.noticed_ms >= 0 || all->standing.deposed > 0;
-    return any ? replicas_find(all, topic_id, partition) : NULL;
+    bool any = manager->isolation.detected_ms >= 0 || manager->isolation.resigned_count > 0;
+    return any ? replicas_find(manager, topic_id, partition) : NULL;
 }
 
-bool replicas_doubt(struct replicas *all, const struct uuid *topic_id, int32_t partition)
+bool replicas_doubt(struct replicas *manager, const struct uuid *topic_id, int32_t partition)
 {
-    const struct replica *replica = find_if_any_isolated(all, topic_id, partition);
-    return replica != NULL &&
-           (replica->deposed || (all->standing.noticed_ms >= 0 && standing_doubtful(replica)));
+    const struct replica *replica = find_if_any_isolated(manager, topic_id, partition);
+    return replica != NULL && (replica->resigned || (manager->isolation.detected_ms >= 0 &&
+                                                     replica_is_isolated(replica)));
 }
 
-bool replicas_send_away(struct replicas *all, const struct uuid *topic_id, int32_t partition)
+bool replicas_send_away(struct replicas *manager, const struct uuid *topic_id, int32_t partition)
 {
-    const struct replica *replica = find_if_any_isolated(all, topic_id, partition);
-    return replica != NULL &&
-           (replica->deposed || (all->standing.noticed_ms >= 0 && standing_declines(replica)));
+    const struct replica *replica = find_if_any_isolated(manager, topic_id, partition);
+    return replica != NULL && (replica->resigned || (manager->isolation.detected_ms >= 0 &&
+                                                     replica_redirects_clients(replica)));
 }

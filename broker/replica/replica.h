@@ -70,24 +70,25 @@ struct replicas_config {
 struct replicas *replicas_new(struct env *env, struct log_dir **dirs, int dir_count,
                               const struct replicas_config *config);
 /* Reloads every topic's config through replicas_config.topic_settings. */
-void replicas_reconfigure(struct replicas *all);
+void replicas_reconfigure(struct replicas *manager);
 /* Creates, updates and deletes replicas to match `image`. Only the topics and configs in `delta`
  * are examined. The caller keeps ownership of both arguments. Logs open asynchronously. */
-void replicas_apply(struct replicas *all, const struct image *image,
+void replicas_apply(struct replicas *manager, const struct image *image,
                     const struct image_delta *delta);
 /* Fails waiting appends with NOT_LEADER_OR_FOLLOWER and closes every log. `done` runs later, when
  * all logs are closed. */
-void replicas_close(struct replicas *all, void (*done)(void *ctx), void *ctx);
+void replicas_close(struct replicas *manager, void (*done)(void *ctx), void *ctx);
 /* Frees memory without any disk I/O. For a clean shutdown, call replicas_close first. */
-void replicas_free(struct replicas *all);
+void replicas_free(struct replicas *manager);
 /* Returns true if no log is still being opened. */
-bool replicas_settled(const struct replicas *all);
+bool replicas_settled(const struct replicas *manager);
 
 /* Returns the partition's replica, or NULL if this broker does not host it. The pointer is valid
  * until replicas_apply removes the partition. */
-struct replica *replicas_find(struct replicas *all, const struct uuid *topic_id, int32_t partition);
+struct replica *replicas_find(struct replicas *manager, const struct uuid *topic_id,
+                              int32_t partition);
 /* Calls `each` for every replica, sorted by topic name and partition. */
-void replicas_each(struct replicas *all, void (*each)(void *ctx, struct replica *replica),
+void replicas_each(struct replicas *manager, void (*each)(void *ctx, struct replica *replica),
                    void *ctx);
 
 /* The log directory of one replica (KIP-858). `directory` is DIRECTORY_LOST if the replica is
@@ -100,18 +101,19 @@ struct replica_place {
 
 /* Calls `each` for up to `max` replicas whose log directory differs from the metadata and still has
  * to be reported with AssignReplicasToDirs. Returns the number of calls. */
-size_t replicas_misplaced(struct replicas *all, size_t max,
-                          void (*each)(void *ctx, const struct replica_place *place), void *ctx);
+size_t replicas_misplaced(struct replicas *manager, size_t max,
+                          void (*each)(void *ctx, const struct replica_place *assignment),
+                          void *ctx);
 /* Records whether the controller accepted a directory assignment. A rejected assignment stays
  * pending and moves to the back of the queue. */
-void replicas_told(struct replicas *all, const struct replica_place *place, bool accepted);
+void replicas_told(struct replicas *manager, const struct replica_place *assignment, bool accepted);
 /* Sets the log directory in which a future replica will be created (AlterReplicaLogDirs). The
  * preference lasts until the replica is created or the topic is deleted. */
-void replicas_wish(struct replicas *all, const struct uuid *topic_id, int32_t partition,
+void replicas_wish(struct replicas *manager, const struct uuid *topic_id, int32_t partition,
                    struct log_dir *dir);
 /* Renames partition directories that belong to none of this broker's replicas to "-stray". Call it
  * once, after a first replicas_apply whose delta covered the whole image. */
-void replicas_set_strays_aside(struct replicas *all);
+void replicas_set_strays_aside(struct replicas *manager);
 
 const char *replica_topic(const struct replica *replica);
 int32_t replica_partition(const struct replica *replica);
@@ -145,16 +147,16 @@ int16_t replica_check(const struct replica *replica, int32_t current_leader_epoc
 /* Records that the controller acknowledged a heartbeat sent at `since_ms` (env_now_ms clock), so
  * the broker's session lasts for `session_ms` from then. Leader isolation is not detected before
  * the first call. */
-void replicas_stand(struct replicas *all, int64_t since_ms, int64_t session_ms);
+void replicas_stand(struct replicas *manager, int64_t since_ms, int64_t session_ms);
 /* Resigns every leadership until the partition's next leader epoch. Used when the controller has
  * fenced this broker but a full disk prevents the broker from receiving that metadata. */
-void replicas_lead_no_more(struct replicas *all);
+void replicas_lead_no_more(struct replicas *manager);
 /* Returns true if the local metadata names this broker as leader but another broker may have taken
  * over. Such a partition rejects acks=all (see leader_isolation.c). */
-bool replicas_doubt(struct replicas *all, const struct uuid *topic_id, int32_t partition);
+bool replicas_doubt(struct replicas *manager, const struct uuid *topic_id, int32_t partition);
 /* Returns true if clients should look for another leader: this broker has resigned, or it detected
  * its isolation within the last few seconds. */
-bool replicas_send_away(struct replicas *all, const struct uuid *topic_id, int32_t partition);
+bool replicas_send_away(struct replicas *manager, const struct uuid *topic_id, int32_t partition);
 
 /* One append and its result. See replica_append for the fields and their ownership. */
 struct replica_append {
@@ -203,7 +205,7 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
                     int16_t acks, struct replica_append *append);
 /* Waits until the high watermark covers everything appended so far. The return value and the
  * ownership of `append` are the same as for replica_append with acks=-1. */
-bool replica_append_nothing(struct replica *replica, struct replica_append *append);
+bool replica_await_replication(struct replica *replica, struct replica_append *append);
 /* Stops waiting for an append; the write itself is not undone. Does nothing if the append has
  * already completed. */
 void replica_append_cancel(struct replica_append *append);
@@ -231,9 +233,9 @@ struct replica_pulse {
 };
 
 struct replica_pulse *replica_pulse_new(void);
-void replica_pulse_unref(struct replica_pulse *pulse); /* Accepts NULL. */
+void replica_pulse_unref(struct replica_pulse *clock); /* Accepts NULL. */
 /* Detaches a partition that was removed from the fetch session. */
-void replica_pulse_leave(struct replica *replica, const struct replica_pulse *pulse);
+void replica_pulse_leave(struct replica *replica, const struct replica_pulse *clock);
 
 /* One partition of a follower's Fetch request. The caller zero-initializes it and keeps it for as
  * long as the request is delayed. */
@@ -260,7 +262,7 @@ struct replica_fetch {
     /* The follower is outside the ISR, so the session's next request must check it again. */
     bool restless;
     /* Private to the replica module. */
-    bool noted;
+    bool recorded;
 };
 
 /* Validates a follower's fetch and fills in the outputs. The first successful call also records the
@@ -276,7 +278,7 @@ struct replica_fetch {
 bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch);
 
 /* Charges bytes sent for throttled partitions to the leader replication quota (KIP-73). */
-void replicas_note_sent(struct replicas *all, int64_t bytes);
+void replicas_note_sent(struct replicas *manager, int64_t bytes);
 
 /* An in-sync follower that could be a consumer's preferred read replica (KIP-392). */
 struct replica_reader {

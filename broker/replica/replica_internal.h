@@ -7,7 +7,7 @@
 #include "broker/replica/replica.h"
 #include "broker/replica/replication.h"
 
-enum replica_state { REPLICA_OPENING, REPLICA_ONLINE, REPLICA_FAILED, REPLICA_GOING };
+enum replica_state { REPLICA_OPENING, REPLICA_ONLINE, REPLICA_FAILED, REPLICA_CLOSING };
 
 struct replica_key {
     struct uuid topic_id;
@@ -18,12 +18,12 @@ _Static_assert(sizeof(struct replica_key) == sizeof(struct uuid) + sizeof(int32_
                "a hash key must have no padding");
 
 /* The reason why a replica is in state REPLICA_FAILED. */
-enum replica_trouble {
-    TROUBLE_NONE,
-    TROUBLE_DIRECTORY, /* The log directory has failed. */
-    TROUBLE_UNREAD,    /* The partition's files are corrupt or unreadable. */
-    TROUBLE_NOWHERE,   /* The replica may be in an offline or missing log directory. */
-    TROUBLE_ROOM       /* Out of disk space or file descriptors; the open is retried. */
+enum replica_failure {
+    FAILURE_NONE,
+    FAILURE_DIRECTORY,    /* The log directory has failed. */
+    FAILURE_UNREADABLE,   /* The partition's files are corrupt or unreadable. */
+    FAILURE_NO_DIRECTORY, /* The replica may be in an offline or missing log directory. */
+    FAILURE_NO_RESOURCES  /* Out of disk space or file descriptors; the open is retried. */
 };
 
 enum { THROTTLE_SAMPLES = 11 };
@@ -35,35 +35,35 @@ struct replica_throttle {
 };
 
 /* The state of this broker's session with the controller (see leader_isolation.c). */
-struct standing {
-    int64_t until_ms; /* The session does not expire before this time. */
+struct isolation {
+    int64_t expires_ms; /* The session does not expire before this time. */
     int64_t session_ms;
-    int64_t trust_ms;   /* Earlier fetches and heartbeats may be stale; -1 until expiry. */
-    int64_t noticed_ms; /* When the isolation was detected, or -1. */
-    int32_t deposed;    /* The number of replicas that have resigned leadership. */
+    int64_t stale_before_ms; /* Earlier fetches and heartbeats may be stale; -1 until expiry. */
+    int64_t detected_ms;     /* When the isolation was detected, or -1. */
+    int32_t resigned_count;  /* The number of replicas that have resigned leadership. */
     struct env_timer timer;
 };
 
 struct replica {
     struct replica_key key;
     char *topic;
-    struct replicas *all;
+    struct replicas *manager;
     struct log_dir *dir; /* NULL if no directory is assigned. */
     struct log *log;     /* Already set while the log is opening. */
     bool stray_removed;  /* A deleted topic's directory with the same name has been renamed. */
     /* Why the directory must be renamed to "-stray" before the log opens, or NULL. */
-    const char *aside;
+    const char *stray_reason;
     /* The directory name that this replica waits for while a deleted partition still uses it. Empty
      * otherwise. */
     struct bytes name_awaited;
-    UT_hash_handle hh_name; /* Entry in replicas.names_awaited. */
+    UT_hash_handle hh_name; /* Entry in manager->names_awaited. */
     enum replica_state state;
-    enum replica_trouble trouble;
-    int32_t begun_anew; /* How often the replica was recreated empty after a failure. */
-    struct uuid named;  /* The log directory ID according to the metadata. */
+    enum replica_failure failure;
+    int32_t recreate_count;   /* How often the replica was recreated empty after a failure. */
+    struct uuid assigned_dir; /* The log directory ID according to the metadata. */
     /* A newer directory ID that the controller has accepted, or DIRECTORY_MIGRATING if none. */
-    struct uuid told;
-    struct list misplaced; /* In replicas.misplaced while an assignment must be reported. */
+    struct uuid reported_dir;
+    struct list misplaced; /* In manager->misplaced while an assignment must be reported. */
     bool deleting;         /* The metadata no longer assigns the partition to this broker. */
     struct replica_settings settings;
     bool throttled_leader;
@@ -76,9 +76,9 @@ struct replica {
     int32_t replica_count;
     struct isr isr;
     /* Leader state. */
-    bool leading;    /* This broker has begun its leader epoch in the log. */
-    bool deposed;    /* Leadership was lost, but the metadata does not show it yet. */
-    bool wants_heir; /* An append was rejected because the disk is full. */
+    bool leading;       /* This broker has begun its leader epoch in the log. */
+    bool resigned;      /* Leadership was lost, but the metadata does not show it yet. */
+    bool needs_handoff; /* An append was rejected because the disk is full. */
     int64_t epoch_start;
     struct followers followers;
     /* Follower state. */
@@ -86,14 +86,14 @@ struct replica {
     int64_t high_watermark;
     struct list appends; /* Waiting replica_append structs, sorted by wait_offset. */
     struct list watches;
-    struct env_post news; /* Deferred call of replica_advance. */
+    struct env_post advance_post; /* Deferred call of replica_advance. */
     bool announce_leader;
-    struct list gone; /* Entry in replicas.removed during deletion. */
+    struct list removed_node; /* Entry in manager->removed during deletion. */
     UT_hash_handle hh;
 };
 
 /* The log directory that an operator chose for a replica that does not exist yet. */
-struct wish {
+struct dir_preference {
     struct replica_key key;
     struct log_dir *dir;
     UT_hash_handle hh;
@@ -105,122 +105,125 @@ struct replicas {
     int dir_count;
     struct replicas_config config;
     struct replica *by_key; /* Hash table by topic ID and partition. */
-    struct list gone;       /* Replicas removed from by_key whose logs are still being deleted. */
+    struct list removed;    /* Replicas removed from by_key whose logs are still being deleted. */
     struct image *image;    /* The latest metadata image; NULL if there is no transport. */
     struct list fetchers;
     int64_t next_fetch_warning_ms; /* Rate limit for per-partition fetch warnings. */
     struct isr_sender isr_sender;
-    struct heirs heirs;
+    struct handoff handoff;
     struct replica_throttle leader_throttle;
     struct replica_throttle follower_throttle;
-    struct standing standing;
+    struct isolation isolation;
     int opening;
     struct replica *names_awaited; /* Hash table by replica.name_awaited. */
     int closing;
     void (*closed)(void *ctx);
     void *closed_ctx;
-    struct env_timer tend;
-    int64_t checked_ms; /* Time of the last retention check, or 0. */
+    struct env_timer maintenance;
+    int64_t retention_checked_ms; /* Time of the last retention check, or 0. */
     struct list misplaced;
-    struct wish *wishes; /* Hash table by topic ID and partition. */
+    struct dir_preference *dir_preferences; /* Hash table by topic ID and partition. */
     struct env_post misplaced_post;
-    struct env_post settled_post;
+    struct env_post opened_post;
     struct env_post closed_post;
 };
 
 /* Starts opening the log. The log directory must be chosen and the directory name unused. */
 void replica_open_log(struct replica *replica);
 /* Records that one log open has finished, successfully or not. */
-void replicas_opening_ended(struct replicas *all);
+void replicas_opening_ended(struct replicas *manager);
 /* Frees a replica that was deleted while opening and has no log, and counts its open as
  * finished. */
-void replica_gone(struct replica *replica);
+void replica_discard(struct replica *replica);
 /* Calls the lost_leadership callback. */
-void replica_tell_lost(const struct replica *replica);
+void replica_notify_lost_leadership(const struct replica *replica);
 
 /* Caches the last topic's config, so that consecutive partitions of a topic need one lookup. */
-struct shared_settings {
+struct config_cache {
     const char *topic; /* NULL while the cache is empty. */
     struct replica_settings settings;
 };
-void settings_take(struct replica *replica, const char *topic, struct shared_settings *shared);
+void replica_load_config(struct replica *replica, const char *topic, struct config_cache *cache);
 /* Applies a changed topic config to the topic's local replicas. */
-void settings_renew(struct replicas *all, const struct image_topic *topic);
-void settings_set_defaults(struct replication_settings *settings);
+void replicas_reconfigure_topic(struct replicas *manager, const struct image_topic *topic);
+void replication_set_defaults(struct replication_settings *settings);
 
-void places_init(struct replicas *all);
+void dir_assignment_init(struct replicas *manager);
 /* Chooses the log directory and opens the log there, or marks the replica as failed. `allow_empty`
  * permits an empty log even if the metadata expects this replica to have data. */
-void replica_place(struct replica *replica, const struct image_partition *partition, bool anew);
+void replica_assign_dir(struct replica *replica, const struct image_partition *partition,
+                        bool allow_empty);
 /* Drops the preferred log directory of one partition, if it has one. */
-void place_forget(struct replicas *all, const struct uuid *topic_id, int32_t partition);
-void places_forget(struct replicas *all);
+void dir_preference_remove(struct replicas *manager, const struct uuid *topic_id,
+                           int32_t partition);
+void dir_preferences_free(struct replicas *manager);
 /* Applies the directory assignment in the metadata; `index` is this broker's position in the
  * replica list. Returns true if the controller elected this broker leader although its data is
  * lost, in which case the replica may restart empty. */
-bool place_take(struct replica *replica, const struct image_partition *partition, int32_t index);
+bool dir_assignment_apply(struct replica *replica, const struct image_partition *partition,
+                          int32_t index);
 /* Re-evaluates whether the replica's log directory must be reported to the controller. */
-void place_changed(struct replica *replica);
-enum replica_trouble trouble_of(const struct replica *replica, enum err error);
+void dir_assignment_update(struct replica *replica);
+enum replica_failure replica_classify_failure(const struct replica *replica, enum err error);
 /* Reopens or recreates a failed replica if the new metadata allows it. `allow_empty` is the result
- * of place_take. */
-void replica_reconsider(struct replica *replica, const struct image_partition *partition,
-                        bool anew);
+ * of dir_assignment_apply. */
+void replica_try_recover(struct replica *replica, const struct image_partition *partition,
+                         bool allow_empty);
 /* Recreates a replica whose log failed to open, if that is safe. `partition` may be NULL. */
-void place_give_up(struct replica *replica, const struct image_partition *partition);
+void replica_handle_open_failure(struct replica *replica, const struct image_partition *partition);
 /* Renames the partition directory to "-stray" and opens an empty log. The replica must be in state
  * REPLICA_OPENING, without a log. `reason` must be static, because it is kept for a retry if the
  * disk is full. */
-void replica_set_aside(struct replica *replica, const char *why);
+void replica_rename_to_stray(struct replica *replica, const char *reason);
 
-void throttle_count(struct replica_throttle *throttle, int64_t now_ms, int64_t bytes);
+void throttle_record(struct replica_throttle *throttle, int64_t now_ms, int64_t bytes);
 /* Returns true if the average rate over the sample window exceeds the quota. */
 bool throttle_exceeded(struct replica_throttle *throttle, int64_t now_ms);
 /* Sets the replica's throttle flags from its topic's throttled-replicas lists. */
-void throttle_take_settings(struct replica *replica);
-void throttle_take_rates(struct replicas *all);
+void throttle_apply_config(struct replica *replica);
+void throttle_load_rates(struct replicas *manager);
 
-void standing_init(struct replicas *all);
+void isolation_init(struct replicas *manager);
 /* Returns true if this leader has lost contact with the controller and all in-sync followers, so it
  * may have been replaced without knowing. */
-bool standing_doubtful(const struct replica *replica);
+bool replica_is_isolated(const struct replica *replica);
 /* Returns true during the first seconds of isolation, when all client requests are rejected. */
-bool standing_declines(const struct replica *replica);
+bool replica_redirects_clients(const struct replica *replica);
 
 /* Returns true if a partition that is being deleted still uses this replica's directory name. */
 bool replica_name_taken(const struct replica *replica);
 void replica_await_name(struct replica *replica);
-void replica_await_no_name(struct replica *replica);
+void replica_cancel_name_wait(struct replica *replica);
 /* Opens the replica, if any, that was waiting for the deleted replica's directory name. */
-void replica_name_freed(const struct replica *gone);
+void replica_name_freed(const struct replica *deleted);
 /* Applies the leader, epochs, replica list and ISR from the metadata image. */
-void replica_take_role(struct replica *replica, const struct image_partition *partition);
+void replica_apply_role(struct replica *replica, const struct image_partition *partition);
 /* Starts leading or following in the current leader epoch. The log must be open. */
 void replica_begin_role(struct replica *replica);
 /* Stops leading or following, and discards the follower states and any pending ISR change. */
 void replica_end_role(struct replica *replica);
 /* Resigns leadership before the metadata names the new leader, and fails waiting requests. */
-void replica_lead_no_more(struct replica *replica);
+void replica_resign(struct replica *replica);
 /* Updates the high watermark, completes satisfied appends and fires the watches. */
 void replica_advance(struct replica *replica);
 /* Fails every waiting append with `error`. */
-void replica_fail_waits(struct replica *replica, int16_t error);
+void replica_fail_appends(struct replica *replica, int16_t error);
 /* Fails the appends that a full disk has blocked. Their records may still be written later. */
-void replica_refuse_unwritten(struct replica *replica);
+void replica_reject_unwritten(struct replica *replica);
 /* Fails the waiting acks=all appends with NOT_LEADER_OR_FOLLOWER. */
-void replica_refuse_replicated(struct replica *replica);
+void replica_reject_acks_all(struct replica *replica);
 void replica_fire_watches(struct replica *replica);
 /* Advances a leader's high watermark as far as possible. Returns true if it moved. */
-bool replica_advance_mark(struct replica *replica);
+bool replica_advance_high_watermark(struct replica *replica);
 /* Moves the high watermark back into the log's offset range after a truncation. */
-void replica_clamp_mark(struct replica *replica);
+void replica_clamp_high_watermark(struct replica *replica);
 /* Returns min.insync.replicas, capped at the replication factor. */
 int32_t replica_min_isr(const struct replica *replica);
 /* Returns true if the topic has flush.messages=1, so records count only once fsynced. */
 bool replica_durable(const struct replica *replica);
 /* Returns this broker's registration epoch, or -1 if it is unknown. */
-int64_t replicas_broker_epoch(const struct replicas *all);
+int64_t replicas_broker_epoch(const struct replicas *manager);
 /* Returns the fsynced end offset if flush.messages=1, and the log end offset otherwise. */
-int64_t replica_own_end(const struct replica *replica);
+int64_t replica_local_end(const struct replica *replica);
 
 #endif

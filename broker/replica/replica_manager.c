@@ -22,8 +22,8 @@ enum { MAINTENANCE_INTERVAL_MS = 30000 };
 
 static void on_advance_post(struct env_post *post)
 {
-    struct replica *replica = CONTAINER_OF(post, struct replica, news);
-    const struct replicas_config *config = &replica->all->config;
+    struct replica *replica = CONTAINER_OF(post, struct replica, advance_post);
+    const struct replicas_config *config = &replica->manager->config;
     bool announce = replica->announce_leader && replica->leading;
     if (announce) {
         replica->announce_leader = false;
@@ -34,9 +34,9 @@ static void on_advance_post(struct env_post *post)
     }
 }
 
-void replica_tell_lost(const struct replica *replica)
+void replica_notify_lost_leadership(const struct replica *replica)
 {
-    const struct replicas_config *config = &replica->all->config;
+    const struct replicas_config *config = &replica->manager->config;
     if (config->lost_leadership != NULL) {
         config->lost_leadership(config->ctx, replica->topic, replica->key.partition);
     }
@@ -53,20 +53,20 @@ static void on_log_failed(void *ctx, struct log *log, enum err error, const stru
 {
     (void)log;
     struct replica *replica = ctx;
-    trace_error(env_trace(replica->all->env), "partition %s-%d is offline: %s (%s)", replica->topic,
-                replica->key.partition, text->text, err_name(error));
+    trace_error(env_trace(replica->manager->env), "partition %s-%d is offline: %s (%s)",
+                replica->topic, replica->key.partition, text->text, err_name(error));
     if (replica->state == REPLICA_ONLINE) {
         replica->state = REPLICA_FAILED;
-        replica->trouble = trouble_of(replica, error);
-        place_changed(replica);
-        env_post(replica->all->env, &replica->all->misplaced_post);
+        replica->failure = replica_classify_failure(replica, error);
+        dir_assignment_update(replica);
+        env_post(replica->manager->env, &replica->manager->misplaced_post);
     }
     bool was_leader = replica->leading;
     replica_end_role(replica);
-    replica_fail_waits(replica, KAFKA_KAFKA_STORAGE_ERROR);
+    replica_fail_appends(replica, KAFKA_KAFKA_STORAGE_ERROR);
     replica_fire_watches(replica);
     if (was_leader) {
-        replica_tell_lost(replica);
+        replica_notify_lost_leadership(replica);
     }
 }
 
@@ -74,10 +74,10 @@ static void on_log_full(void *ctx, struct log *log)
 {
     struct replica *replica = ctx;
     (void)log;
-    replica_refuse_unwritten(replica);
+    replica_reject_unwritten(replica);
     follower_advance(replica);
     if (replica->leading) {
-        heirs_want(replica);
+        handoff_request(replica);
     }
 }
 
@@ -91,15 +91,15 @@ static void apply_retention(struct replica *replica)
         return;
     }
     if (replica->following.fetcher != NULL) {
-        fetcher_changed(replica);
+        fetcher_mark_changed(replica);
     }
-    env_post(replica->all->env, &replica->news);
+    env_post(replica->manager->env, &replica->advance_post);
 }
 
-static void schedule_maintenance(struct replicas *all)
+static void schedule_maintenance(struct replicas *manager)
 {
-    int64_t check_ms = all->config.retention_check_ms;
-    env_timer_after(all->env, &all->tend,
+    int64_t check_ms = manager->config.retention_check_ms;
+    env_timer_after(manager->env, &manager->maintenance,
                     check_ms > 0 && check_ms < MAINTENANCE_INTERVAL_MS ? check_ms
                                                                        : MAINTENANCE_INTERVAL_MS);
 }
@@ -109,9 +109,9 @@ static void schedule_maintenance(struct replicas *all)
 static void retry_open(struct replica *replica)
 {
     replica->state = REPLICA_OPENING;
-    replica->all->opening++;
-    if (replica->aside != NULL && !log_dir_failed(replica->dir)) {
-        replica_set_aside(replica, replica->aside);
+    replica->manager->opening++;
+    if (replica->stray_reason != NULL && !log_dir_failed(replica->dir)) {
+        replica_rename_to_stray(replica, replica->stray_reason);
     } else {
         replica_open_log(replica);
     }
@@ -119,22 +119,23 @@ static void retry_open(struct replica *replica)
 
 static void on_maintenance(struct env_timer *timer)
 {
-    struct replicas *all = CONTAINER_OF(timer, struct replicas, tend);
-    int64_t now_ms = env_now_ms(all->env);
-    bool check = all->checked_ms == 0 || now_ms - all->checked_ms >= all->config.retention_check_ms;
-    all->checked_ms = check ? now_ms : all->checked_ms;
+    struct replicas *manager = CONTAINER_OF(timer, struct replicas, maintenance);
+    int64_t now_ms = env_now_ms(manager->env);
+    bool check = manager->retention_checked_ms == 0 ||
+                 now_ms - manager->retention_checked_ms >= manager->config.retention_check_ms;
+    manager->retention_checked_ms = check ? now_ms : manager->retention_checked_ms;
     struct replica *replica;
     struct replica *next;
-    HASH_ITER(hh, all->by_key, replica, next)
+    HASH_ITER(hh, manager->by_key, replica, next)
     {
         if (check && replica->state == REPLICA_ONLINE) {
             apply_retention(replica);
-        } else if (replica->state == REPLICA_FAILED && replica->trouble == TROUBLE_ROOM &&
-                   replica->log == NULL && all->closed == NULL) {
+        } else if (replica->state == REPLICA_FAILED && replica->failure == FAILURE_NO_RESOURCES &&
+                   replica->log == NULL && manager->closed == NULL) {
             retry_open(replica);
         }
     }
-    schedule_maintenance(all);
+    schedule_maintenance(manager);
 }
 
 static const struct log_events log_callbacks = {.written = on_log_progress,
@@ -142,104 +143,104 @@ static const struct log_events log_callbacks = {.written = on_log_progress,
                                                 .failed = on_log_failed,
                                                 .full = on_log_full};
 
-static struct replica *replica_new(struct replicas *all, const char *topic,
-                                   const struct replica_key *key, struct shared_settings *shared)
+static struct replica *replica_new(struct replicas *manager, const char *topic,
+                                   const struct replica_key *key, struct config_cache *cache)
 {
     struct replica *replica = mem_zalloc(sizeof *replica);
     replica->key = *key;
     replica->topic = mem_strdup(topic);
-    replica->all = all;
+    replica->manager = manager;
     replica->leader_id = -1;
     replica->leader_epoch = -1;
     list_init(&replica->appends);
     list_init(&replica->watches);
-    list_init(&replica->gone);
+    list_init(&replica->removed_node);
     list_init(&replica->misplaced);
     list_init(&replica->isr.queue);
     list_init(&replica->following.node);
     list_init(&replica->following.pending);
-    env_post_init(&replica->news, on_advance_post);
-    settings_take(replica, topic, shared);
-    HASH_ADD(hh, all->by_key, key, sizeof replica->key, replica);
+    env_post_init(&replica->advance_post, on_advance_post);
+    replica_load_config(replica, topic, cache);
+    HASH_ADD(hh, manager->by_key, key, sizeof replica->key, replica);
     return replica;
 }
 
 static void replica_free(struct replica *replica)
 {
-    env_post_cancel(replica->all->env, &replica->news);
-    list_remove(&replica->gone);
+    env_post_cancel(replica->manager->env, &replica->advance_post);
+    list_remove(&replica->removed_node);
     list_remove(&replica->misplaced);
     replica_end_role(replica);
     isr_free(replica);
-    replica_await_no_name(replica);
+    replica_cancel_name_wait(replica);
     mem_free(replica->replica_ids);
     mem_free(replica->topic);
     mem_free(replica);
 }
 
-static void check_closed(struct replicas *all)
+static void check_closed(struct replicas *manager)
 {
-    if (all->closed != NULL && all->opening == 0 && all->closing == 0) {
-        env_post(all->env, &all->closed_post);
+    if (manager->closed != NULL && manager->opening == 0 && manager->closing == 0) {
+        env_post(manager->env, &manager->closed_post);
     }
 }
 
 static void on_closed_post(struct env_post *post)
 {
-    struct replicas *all = CONTAINER_OF(post, struct replicas, closed_post);
-    if (all->closed != NULL && all->opening == 0 && all->closing == 0) {
-        void (*closed)(void *) = all->closed;
-        all->closed = NULL;
-        closed(all->closed_ctx);
+    struct replicas *manager = CONTAINER_OF(post, struct replicas, closed_post);
+    if (manager->closed != NULL && manager->opening == 0 && manager->closing == 0) {
+        void (*closed)(void *) = manager->closed;
+        manager->closed = NULL;
+        closed(manager->closed_ctx);
     }
 }
 
 static void on_opened_post(struct env_post *post)
 {
-    struct replicas *all = CONTAINER_OF(post, struct replicas, settled_post);
-    if (all->opening == 0 && all->config.settled != NULL) {
-        all->config.settled(all->config.ctx);
+    struct replicas *manager = CONTAINER_OF(post, struct replicas, opened_post);
+    if (manager->opening == 0 && manager->config.settled != NULL) {
+        manager->config.settled(manager->config.ctx);
     }
 }
 
-void replicas_opening_ended(struct replicas *all)
+void replicas_opening_ended(struct replicas *manager)
 {
-    ASSERT(all->opening > 0);
-    all->opening--;
-    if (all->opening == 0) {
-        env_post(all->env, &all->settled_post);
+    ASSERT(manager->opening > 0);
+    manager->opening--;
+    if (manager->opening == 0) {
+        env_post(manager->env, &manager->opened_post);
     }
-    check_closed(all);
+    check_closed(manager);
 }
 
-void replica_gone(struct replica *replica)
+void replica_discard(struct replica *replica)
 {
-    struct replicas *all = replica->all;
+    struct replicas *manager = replica->manager;
     ASSERT(replica->log == NULL && replica->deleting);
     replica_name_freed(replica);
     replica_free(replica);
-    replicas_opening_ended(all);
+    replicas_opening_ended(manager);
 }
 
 static void on_deleted(void *ctx, enum err error)
 {
     struct replica *replica = ctx;
-    struct replicas *all = replica->all;
+    struct replicas *manager = replica->manager;
     if (error != ERR_NONE) {
-        trace_error(env_trace(all->env), "cannot delete partition %s-%d: %s", replica->topic,
+        trace_error(env_trace(manager->env), "cannot delete partition %s-%d: %s", replica->topic,
                     replica->key.partition, err_name(error));
     }
-    all->closing--;
+    manager->closing--;
     replica->log = NULL;
     replica_name_freed(replica);
     replica_free(replica);
-    check_closed(all);
+    check_closed(manager);
 }
 
 static void start_delete(struct replica *replica)
 {
     ASSERT(replica->log != NULL);
-    replica->all->closing++;
+    replica->manager->closing++;
     log_delete(replica->log, on_deleted, replica);
 }
 
@@ -247,23 +248,23 @@ static void start_delete(struct replica *replica)
  * has been deleted. */
 static void replica_drop(struct replica *replica, int16_t error)
 {
-    struct replicas *all = replica->all;
-    HASH_DEL(all->by_key, replica);
-    list_push(&all->gone, &replica->gone);
+    struct replicas *manager = replica->manager;
+    HASH_DEL(manager->by_key, replica);
+    list_push(&manager->removed, &replica->removed_node);
     list_remove(&replica->misplaced);
     bool was_leader = replica->leading;
     enum replica_state old_state = replica->state;
-    replica->state = REPLICA_GOING;
+    replica->state = REPLICA_CLOSING;
     replica_end_role(replica);
     replica->deleting = true;
-    replica_fail_waits(replica, error);
+    replica_fail_appends(replica, error);
     replica_fire_watches(replica);
     if (was_leader) {
-        replica_tell_lost(replica);
+        replica_notify_lost_leadership(replica);
     }
     if (replica->name_awaited.size > 0) {
         replica_free(replica);
-        replicas_opening_ended(all);
+        replicas_opening_ended(manager);
         return;
     }
     if (old_state == REPLICA_OPENING) {
@@ -279,53 +280,53 @@ static void replica_drop(struct replica *replica, int16_t error)
 static void on_log_closed(void *ctx, enum err error, const struct err_text *text)
 {
     struct replica *replica = ctx;
-    struct replicas *all = replica->all;
+    struct replicas *manager = replica->manager;
     if (error != ERR_NONE) {
-        trace_error(env_trace(all->env), "cannot close partition %s-%d: %s", replica->topic,
+        trace_error(env_trace(manager->env), "cannot close partition %s-%d: %s", replica->topic,
                     replica->key.partition, text->text);
     }
     log_free(replica->log);
     replica->log = NULL;
-    all->closing--;
-    check_closed(all);
+    manager->closing--;
+    check_closed(manager);
 }
 
 static void replica_close(struct replica *replica)
 {
-    replica->state = REPLICA_GOING;
+    replica->state = REPLICA_CLOSING;
     replica_end_role(replica);
-    replica->all->closing++;
+    replica->manager->closing++;
     log_close(replica->log, on_log_closed, replica);
 }
 
 static void on_opened(void *ctx, struct log *log, const struct log_opened *opened)
 {
     struct replica *replica = ctx;
-    struct replicas *all = replica->all;
+    struct replicas *manager = replica->manager;
     ASSERT(replica->log == log);
     if (opened->error != ERR_NONE) {
         log_free(log);
         replica->log = NULL;
     }
     if (opened->error != ERR_NONE && replica->deleting) {
-        replica_gone(replica);
+        replica_discard(replica);
         return;
     }
-    if (opened->error == ERR_STALE && !replica->stray_removed && all->closed == NULL) {
+    if (opened->error == ERR_STALE && !replica->stray_removed && manager->closed == NULL) {
         replica->stray_removed = true; /* Rename only once, to avoid an endless loop. */
-        replica_set_aside(replica, "it belongs to a deleted topic with the same name");
+        replica_rename_to_stray(replica, "it belongs to a deleted topic with the same name");
         return;
     }
     if (opened->error != ERR_NONE) {
         if (opened->error != ERR_CANCELLED) { /* An open is cancelled only at shutdown. */
-            trace_error(env_trace(all->env), "partition %s-%d is offline: %s", replica->topic,
+            trace_error(env_trace(manager->env), "partition %s-%d is offline: %s", replica->topic,
                         replica->key.partition, opened->text.text);
         }
         replica->state = REPLICA_FAILED;
-        replica->trouble = trouble_of(replica, opened->error);
+        replica->failure = replica_classify_failure(replica, opened->error);
     } else if (replica->deleting) {
         start_delete(replica);
-    } else if (all->closed != NULL) {
+    } else if (manager->closed != NULL) {
         replica_close(replica);
     } else {
         replica->state = REPLICA_ONLINE;
@@ -333,120 +334,121 @@ static void on_opened(void *ctx, struct log *log, const struct log_opened *opene
         log_configure(log, &replica->settings.log);
         replica->high_watermark = log_recovered_high_watermark(log);
         replica_begin_role(replica);
-        env_post(all->env, &replica->news);
+        env_post(manager->env, &replica->advance_post);
     }
-    place_changed(replica);
-    if (replica->state == REPLICA_FAILED && all->image != NULL && all->closed == NULL) {
+    dir_assignment_update(replica);
+    if (replica->state == REPLICA_FAILED && manager->image != NULL && manager->closed == NULL) {
         /* The loss may have been reported before a restart, so do not wait for a metadata
          * update. */
-        place_give_up(replica, image_partition_of(all->image, &replica->key.topic_id,
-                                                  replica->key.partition));
+        replica_handle_open_failure(
+            replica,
+            image_partition_of(manager->image, &replica->key.topic_id, replica->key.partition));
     }
-    replicas_opening_ended(all);
+    replicas_opening_ended(manager);
 }
 
 void replica_open_log(struct replica *replica)
 {
     ASSERT(replica->log == NULL && replica->state == REPLICA_OPENING);
-    replica->aside = NULL;
+    replica->stray_reason = NULL;
     replica->log = log_open(replica->dir, replica->topic, replica->key.partition,
                             &replica->key.topic_id, &replica->settings.log, ENV_WORKER_APPEND,
                             ENV_WORKER_COMMIT, &log_callbacks, on_opened, replica);
 }
 
 /* Returns this broker's index in the partition's replica list, or -1. */
-static int32_t local_replica_index(const struct replicas *all,
+static int32_t local_replica_index(const struct replicas *manager,
                                    const struct image_partition *partition)
 {
     for (int32_t i = 0; i < partition->replicas.count; i++) {
-        if (partition->replicas.ids[i] == all->config.broker_id) {
+        if (partition->replicas.ids[i] == manager->config.broker_id) {
             return i;
         }
     }
     return -1;
 }
 
-static void open_replica(struct replicas *all, const struct image_topic *topic,
+static void open_replica(struct replicas *manager, const struct image_topic *topic,
                          const struct image_partition *partition, int32_t index,
-                         struct shared_settings *shared)
+                         struct config_cache *cache)
 {
     struct replica_key key = {topic->id, partition->partition};
-    struct replica *replica = replica_new(all, topic->name, &key, shared);
+    struct replica *replica = replica_new(manager, topic->name, &key, cache);
     replica->state = REPLICA_OPENING;
-    (void)place_take(replica, partition, index);
-    replica_place(replica, partition, false);
-    replica_take_role(replica, partition);
+    (void)dir_assignment_apply(replica, partition, index);
+    replica_assign_dir(replica, partition, false);
+    replica_apply_role(replica, partition);
 }
 
-static void apply_partition(struct replicas *all, const struct image_topic *topic,
-                            const struct image_partition *partition, struct shared_settings *shared)
+static void apply_partition(struct replicas *manager, const struct image_topic *topic,
+                            const struct image_partition *partition, struct config_cache *cache)
 {
-    struct replica *replica = replicas_find(all, &topic->id, partition->partition);
-    int32_t index = local_replica_index(all, partition);
+    struct replica *replica = replicas_find(manager, &topic->id, partition->partition);
+    int32_t index = local_replica_index(manager, partition);
     if (index < 0) {
         if (replica != NULL) {
             replica_drop(replica, KAFKA_NOT_LEADER_OR_FOLLOWER); /* Reassigned to other brokers. */
         }
     } else if (replica == NULL) {
-        open_replica(all, topic, partition, index, shared);
+        open_replica(manager, topic, partition, index, cache);
     } else {
-        bool anew = place_take(replica, partition, index);
-        replica_take_role(replica, partition);
-        replica_reconsider(replica, partition, anew);
+        bool allow_empty = dir_assignment_apply(replica, partition, index);
+        replica_apply_role(replica, partition);
+        replica_try_recover(replica, partition, allow_empty);
     }
 }
 
-static void drop_topic(struct replicas *all, const struct image_delta_topic *gone)
+static void drop_topic(struct replicas *manager, const struct image_delta_topic *deleted)
 {
-    for (int32_t i = 0; i < gone->deleted_count; i++) {
-        struct replica *replica = replicas_find(all, &gone->id, i);
-        place_forget(all, &gone->id, i);
+    for (int32_t i = 0; i < deleted->deleted_count; i++) {
+        struct replica *replica = replicas_find(manager, &deleted->id, i);
+        dir_preference_remove(manager, &deleted->id, i);
         if (replica != NULL) {
             replica_drop(replica, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
         }
     }
 }
 
-static void apply_config_changes(struct replicas *all, const struct image *image,
+static void apply_config_changes(struct replicas *manager, const struct image *image,
                                  const struct image_delta *delta)
 {
     for (size_t i = 0; i < delta->configs_count; i++) {
         if (delta->configs[i]->type == IMAGE_RESOURCE_TOPIC) {
             const struct image_topic *topic = image_topic_by_name(image, delta->configs[i]->name);
             if (topic != NULL) {
-                settings_renew(all, topic);
+                replicas_reconfigure_topic(manager, topic);
             }
         } else if (delta->configs[i]->type == IMAGE_RESOURCE_BROKER) {
-            throttle_take_rates(all);
-            replicas_reconfigure(all); /* Topics inherit the broker's defaults. */
+            throttle_load_rates(manager);
+            replicas_reconfigure(manager); /* Topics inherit the broker's defaults. */
         }
     }
 }
 
-void replicas_apply(struct replicas *all, const struct image *image,
+void replicas_apply(struct replicas *manager, const struct image *image,
                     const struct image_delta *delta)
 {
-    if (all->config.links != NULL) {
-        image_free(all->image);
-        all->image = image_clone(image);
+    if (manager->config.links != NULL) {
+        image_free(manager->image);
+        manager->image = image_clone(image);
     }
     /* Apply deletions first, because a recreated topic reuses the directory names. */
     for (size_t i = 0; i < delta->topic_count; i++) {
         if (delta->topics[i]->deleted) {
-            drop_topic(all, delta->topics[i]);
+            drop_topic(manager, delta->topics[i]);
         }
     }
     /* Apply configs before roles, so that a new leader does not advance its high watermark under an
      * outdated min.insync.replicas. */
-    apply_config_changes(all, image, delta);
+    apply_config_changes(manager, image, delta);
     for (size_t i = 0; i < delta->topic_count; i++) {
         const struct image_delta_topic *changed = delta->topics[i];
         const struct image_topic *topic =
             changed->deleted ? NULL : image_topic_by_id(image, &changed->id);
-        struct shared_settings shared = {0};
+        struct config_cache cache = {0};
         for (int32_t j = 0; topic != NULL && j < changed->partition_count; j++) {
             ASSERT(changed->partitions[j] < topic->partition_count);
-            apply_partition(all, topic, topic->partitions[changed->partitions[j]], &shared);
+            apply_partition(manager, topic, topic->partitions[changed->partitions[j]], &cache);
         }
     }
 }
@@ -455,31 +457,32 @@ struct replicas *replicas_new(struct env *env, struct log_dir **dirs, int dir_co
                               const struct replicas_config *config)
 {
     ASSERT(dir_count > 0 && config->topic_settings != NULL);
-    struct replicas *all = mem_zalloc(sizeof *all);
-    all->env = env;
-    all->dirs = dirs;
-    all->dir_count = dir_count;
-    all->config = *config;
-    settings_set_defaults(&all->config.replication);
-    throttle_take_rates(all);
-    list_init(&all->gone);
-    list_init(&all->fetchers);
-    isr_sender_init(all);
-    heirs_init(all);
-    standing_init(all);
-    places_init(all);
-    env_post_init(&all->settled_post, on_opened_post);
-    env_post_init(&all->closed_post, on_closed_post);
-    all->tend.fire = on_maintenance;
-    schedule_maintenance(all);
-    return all;
+    struct replicas *manager = mem_zalloc(sizeof *manager);
+    manager->env = env;
+    manager->dirs = dirs;
+    manager->dir_count = dir_count;
+    manager->config = *config;
+    replication_set_defaults(&manager->config.replication);
+    throttle_load_rates(manager);
+    list_init(&manager->removed);
+    list_init(&manager->fetchers);
+    isr_sender_init(manager);
+    handoff_init(manager);
+    isolation_init(manager);
+    dir_assignment_init(manager);
+    env_post_init(&manager->opened_post, on_opened_post);
+    env_post_init(&manager->closed_post, on_closed_post);
+    manager->maintenance.fire = on_maintenance;
+    schedule_maintenance(manager);
+    return manager;
 }
 
-struct replica *replicas_find(struct replicas *all, const struct uuid *topic_id, int32_t partition)
+struct replica *replicas_find(struct replicas *manager, const struct uuid *topic_id,
+                              int32_t partition)
 {
     struct replica_key key = {*topic_id, partition};
     struct replica *replica = NULL;
-    HASH_FIND(hh, all->by_key, &key, sizeof key, replica);
+    HASH_FIND(hh, manager->by_key, &key, sizeof key, replica);
     return replica;
 }
 
@@ -493,15 +496,15 @@ static int compare_by_name(const void *a, const void *b)
                             ((*x)->key.partition < (*y)->key.partition);
 }
 
-void replicas_each(struct replicas *all, void (*each)(void *ctx, struct replica *replica),
+void replicas_each(struct replicas *manager, void (*each)(void *ctx, struct replica *replica),
                    void *ctx)
 {
-    size_t count = HASH_COUNT(all->by_key);
+    size_t count = HASH_COUNT(manager->by_key);
     struct replica **sorted = mem_array(count, sizeof(struct replica *));
     size_t n = 0;
     struct replica *replica;
     struct replica *next;
-    HASH_ITER(hh, all->by_key, replica, next)
+    HASH_ITER(hh, manager->by_key, replica, next)
     {
         sorted[n++] = replica;
     }
@@ -512,30 +515,30 @@ void replicas_each(struct replicas *all, void (*each)(void *ctx, struct replica 
     mem_free(sorted);
 }
 
-bool replicas_settled(const struct replicas *all)
+bool replicas_settled(const struct replicas *manager)
 {
-    return all->opening == 0;
+    return manager->opening == 0;
 }
 
-void replicas_close(struct replicas *all, void (*done)(void *ctx), void *ctx)
+void replicas_close(struct replicas *manager, void (*done)(void *ctx), void *ctx)
 {
-    ASSERT(all->closed == NULL);
-    all->closed = done;
-    all->closed_ctx = ctx;
-    env_timer_cancel(all->env, &all->tend);
-    env_timer_cancel(all->env, &all->standing.timer);
-    isr_sender_stop(all);
-    heirs_stop(all);
-    for (int i = 0; i < all->dir_count; i++) {
-        log_dir_hurry(all->dirs[i]);
+    ASSERT(manager->closed == NULL);
+    manager->closed = done;
+    manager->closed_ctx = ctx;
+    env_timer_cancel(manager->env, &manager->maintenance);
+    env_timer_cancel(manager->env, &manager->isolation.timer);
+    isr_sender_stop(manager);
+    handoff_stop(manager);
+    for (int i = 0; i < manager->dir_count; i++) {
+        log_dir_hurry(manager->dirs[i]);
     }
     struct replica *replica;
     struct replica *next;
-    HASH_ITER(hh, all->by_key, replica, next)
+    HASH_ITER(hh, manager->by_key, replica, next)
     {
-        replica_fail_waits(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
+        replica_fail_appends(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
         if (replica->leading) {
-            replica_tell_lost(replica);
+            replica_notify_lost_leadership(replica);
         }
         bool failed_open = replica->state == REPLICA_FAILED && replica->log != NULL;
         if (replica->state == REPLICA_ONLINE || failed_open) {
@@ -544,8 +547,8 @@ void replicas_close(struct replicas *all, void (*done)(void *ctx), void *ctx)
             replica_end_role(replica);
         }
     }
-    fetchers_stop(all); /* Cancels the in-flight fetches. */
-    check_closed(all);
+    fetchers_stop(manager); /* Cancels the in-flight fetches. */
+    check_closed(manager);
 }
 
 /* Frees the replica and its log without disk I/O. */
@@ -559,28 +562,28 @@ static void free_with_log(struct replica *replica)
     }
 }
 
-void replicas_free(struct replicas *all)
+void replicas_free(struct replicas *manager)
 {
     struct replica *replica;
     struct replica *next;
-    HASH_ITER(hh, all->by_key, replica, next)
+    HASH_ITER(hh, manager->by_key, replica, next)
     {
-        HASH_DEL(all->by_key, replica);
+        HASH_DEL(manager->by_key, replica);
         free_with_log(replica);
     }
     struct list *node;
-    while ((node = list_pop(&all->gone)) != NULL) {
-        free_with_log(CONTAINER_OF(node, struct replica, gone));
+    while ((node = list_pop(&manager->removed)) != NULL) {
+        free_with_log(CONTAINER_OF(node, struct replica, removed_node));
     }
-    places_forget(all);
-    fetchers_stop(all);
-    isr_sender_stop(all);
-    heirs_stop(all);
-    image_free(all->image);
-    env_timer_cancel(all->env, &all->tend);
-    env_timer_cancel(all->env, &all->standing.timer);
-    env_post_cancel(all->env, &all->settled_post);
-    env_post_cancel(all->env, &all->misplaced_post);
-    env_post_cancel(all->env, &all->closed_post);
-    mem_free(all);
+    dir_preferences_free(manager);
+    fetchers_stop(manager);
+    isr_sender_stop(manager);
+    handoff_stop(manager);
+    image_free(manager->image);
+    env_timer_cancel(manager->env, &manager->maintenance);
+    env_timer_cancel(manager->env, &manager->isolation.timer);
+    env_post_cancel(manager->env, &manager->opened_post);
+    env_post_cancel(manager->env, &manager->misplaced_post);
+    env_post_cancel(manager->env, &manager->closed_post);
+    mem_free(manager);
 }

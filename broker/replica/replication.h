@@ -33,7 +33,7 @@ struct follower {
     int64_t last_caught_up_ms;
     int64_t broker_epoch;
     /* The fetch session's clock while the follower is at the log end offset, otherwise NULL. */
-    struct replica_pulse *pulse;
+    struct replica_pulse *clock;
 };
 
 struct followers {
@@ -49,12 +49,12 @@ void followers_free(struct replica *replica);
 struct follower *followers_find(const struct replica *replica, int32_t id);
 /* Returns the upper bound for the high watermark: the smallest end offset among the ISR and the
  * followers that are about to join it. */
-int64_t followers_common_end(const struct replica *replica);
+int64_t followers_min_end(const struct replica *replica);
 bool follower_caught_up(const struct replica *replica, const struct follower *follower);
 /* Returns the time of the follower's last fetch, including incremental fetches of its session. */
-int64_t follower_heard_ms(const struct follower *follower);
+int64_t follower_last_fetch_ms(const struct follower *follower);
 /* Detaches followers from their session clocks once the log has grown past their end offsets. */
-void followers_note_growth(struct replica *replica);
+void followers_on_log_growth(struct replica *replica);
 
 enum isr_change { ISR_STEADY, ISR_EXPANDING, ISR_SHRINKING };
 
@@ -65,15 +65,15 @@ struct isr {
     enum isr_change change;
     int32_t *proposed;
     int32_t proposed_count;
-    bool refused;      /* The proposal is not retried; a metadata update will resolve it. */
-    uint64_t round;    /* Identifies the in-flight AlterPartition request; 0 if none. */
-    struct list queue; /* Entry in isr_sender.waiting or isr_sender.sent_changes. */
+    bool awaits_metadata; /* The proposal is not retried; a metadata update will resolve it. */
+    uint64_t round;       /* Identifies the in-flight AlterPartition request; 0 if none. */
+    struct list queue;    /* Entry in isr_sender.waiting or isr_sender.sent_changes. */
 };
 
 /* Batches ISR changes into one AlterPartition request at a time (Kafka's AlterPartitionManager). */
 struct isr_sender {
-    struct list waiting; /* ISR changes for the next request. */
-    struct list asked;   /* ISR changes in the in-flight request. */
+    struct list waiting;      /* ISR changes for the next request. */
+    struct list sent_changes; /* ISR changes in the in-flight request. */
     struct replica_call call;
     bool sent;
     uint64_t round;
@@ -81,15 +81,15 @@ struct isr_sender {
     struct arena arena;
     struct env_timer retry;
     struct env_timer shrink;
-    struct env_post go;
+    struct env_post send_post;
 };
 
 bool isr_has(const struct replica *replica, int32_t id);
 /* Returns true if `id` is in the maximal ISR: the committed ISR plus a pending addition. */
-bool isr_may_have(const struct replica *replica, int32_t id);
+bool isr_maximal_has(const struct replica *replica, int32_t id);
 int32_t isr_maximal_count(const struct replica *replica);
 /* Sets the committed ISR and discards any pending change. */
-void isr_take(struct replica *replica, const int32_t *ids, int32_t count);
+void isr_set(struct replica *replica, const int32_t *ids, int32_t count);
 void isr_free(struct replica *replica);
 /* Returns true if the follower may join the ISR: it is unfenced, is not shutting down, fetched with
  * its current broker epoch (KIP-841, KIP-903), and its log directory is online. */
@@ -97,27 +97,27 @@ bool isr_eligible(const struct replica *replica, const struct follower *follower
 void isr_maybe_expand(struct replica *replica, const struct follower *follower);
 /* Proposes an ISR without this broker, with the in-sync follower `successor` as the new leader. No
  * other ISR change may be pending. */
-void isr_hand_over(struct replica *replica, int32_t heir);
-void isr_sender_init(struct replicas *all);
-void isr_sender_stop(struct replicas *all);
+void isr_propose_handoff(struct replica *replica, int32_t successor);
+void isr_sender_init(struct replicas *manager);
+void isr_sender_stop(struct replicas *manager);
 
 /* The search for brokers that can take over leadership while a local disk is full. */
-struct heirs {
+struct handoff {
     struct env_timer timer;
     struct replica_call call;
     struct arena arena;
     bool sent;
-    int32_t asked; /* The broker queried last in this round, or -1. */
+    int32_t candidate; /* The broker queried last in this round, or -1. */
     int32_t rounds;
 };
 
-void heirs_init(struct replicas *all);
-void heirs_stop(struct replicas *all);
+void handoff_init(struct replicas *manager);
+void handoff_stop(struct replicas *manager);
 /* Schedules a leadership handoff after a full disk caused an append to be rejected. */
-void heirs_want(struct replica *replica);
+void handoff_request(struct replica *replica);
 /* Returns true if a former leader must not fetch because its disk is still full. It would rejoin
  * the ISR and then stall acks=all producers until it was removed again. */
-bool heirs_keep_away(const struct replica *replica);
+bool handoff_blocks_fetch(const struct replica *replica);
 
 struct probe;
 
@@ -132,11 +132,11 @@ struct following {
         int64_t log_start;
         int32_t leader_epoch;
         int32_t last_epoch;
-    } named;
+    } last_sent;
     int64_t retry_at_ms;           /* The earliest time of the next fetch. */
     int32_t failures;              /* Consecutive fetch failures. */
     int64_t stalled_fetches;       /* Like `failures`, but failed appends also accumulate. */
-    bool settling;                 /* Fetched records are still being written or fsynced. */
+    bool writing;                  /* Fetched records are still being written or fsynced. */
     int64_t leader_high_watermark; /* Last value received in this leader epoch, or -1. */
     int64_t leader_log_start;      /* Last value received in this leader epoch, or -1. */
     struct probe *probe;           /* The in-flight ListOffsets lookup, or NULL. */
@@ -150,26 +150,26 @@ void follower_stop(struct replica *replica);
 void follower_advance(struct replica *replica);
 /* Delays the next fetch if the replication quota is exceeded (KIP-73) or the disk is still full
  * after a leadership handoff. */
-void follower_hold(struct replica *replica, int64_t now_ms);
+void follower_maybe_pause(struct replica *replica, int64_t now_ms);
 /* Returns true if the partition can be fetched: no write, offset lookup or backoff is pending. */
 bool follower_ready(const struct replica *replica, int64_t now_ms);
 /* Applies one partition of a Fetch response. `frame` is the response buffer, or NULL. Returns true
  * if records were appended. */
-bool follower_take(struct replica *replica, const struct fetch_response_partition *part,
-                   struct buf *frame);
+bool follower_handle_response(struct replica *replica, const struct fetch_response_partition *part,
+                              struct buf *frame);
 
 void fetcher_join(struct replica *replica);
 void fetcher_leave(struct replica *replica);
 /* Moves the partition to or from the catch-up fetcher after following.behind has changed. */
 void fetcher_move(struct replica *replica);
 /* Marks the partition's offsets or readiness as changed, so the next fetch re-examines it. */
-void fetcher_changed(struct replica *replica);
+void fetcher_mark_changed(struct replica *replica);
 /* Schedules an attempt to send the next Fetch request. */
-void fetcher_poke(struct fetcher *fetcher);
+void fetcher_wake(struct fetcher *fetcher);
 /* Increments or decrements the number of partitions whose disk writes the fetcher waits for. */
-void fetcher_settling(struct fetcher *fetcher, bool increment);
+void fetcher_count_writing(struct fetcher *fetcher, bool increment);
 /* Returns the retry delay after `failures` consecutive failures. */
-int64_t fetcher_backoff_ms(const struct replicas *all, int32_t failures);
-void fetchers_stop(struct replicas *all);
+int64_t fetcher_backoff_ms(const struct replicas *manager, int32_t failures);
+void fetchers_stop(struct replicas *manager);
 
 #endif

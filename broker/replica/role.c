@@ -15,7 +15,7 @@ bool replica_durable(const struct replica *replica)
     return replica->settings.log.flush_messages == 1;
 }
 
-int64_t replica_own_end(const struct replica *replica)
+int64_t replica_local_end(const struct replica *replica)
 {
     ASSERT(replica->log != NULL);
     return replica_durable(replica) ? log_durable_end(replica->log) : log_end(replica->log);
@@ -27,7 +27,7 @@ int32_t replica_min_isr(const struct replica *replica)
     return wanted < replica->replica_count ? wanted : replica->replica_count;
 }
 
-void replica_fail_waits(struct replica *replica, int16_t error)
+void replica_fail_appends(struct replica *replica, int16_t error)
 {
     struct list failed;
     list_init(&failed);
@@ -55,14 +55,14 @@ void replica_fire_watches(struct replica *replica)
 
 static void complete_appends(struct replica *replica)
 {
-    int64_t own_end = replica_own_end(replica);
+    int64_t local_end = replica_local_end(replica);
     /* Collect the appends first, because one callback may cancel another append. */
     struct list completed;
     list_init(&completed);
     LIST_FOREACH(node, &replica->appends) {
         struct replica_append *append = CONTAINER_OF(node, struct replica_append, node);
-        int64_t reached = append->wait_high_watermark ? replica->high_watermark : own_end;
-        if (append->wait_offset > own_end) {
+        int64_t reached = append->wait_high_watermark ? replica->high_watermark : local_end;
+        if (append->wait_offset > local_end) {
             break; /* The list is sorted, so no later append can be complete. */
         }
         if (append->wait_offset > reached) {
@@ -82,12 +82,12 @@ static void complete_appends(struct replica *replica)
     }
 }
 
-bool replica_advance_mark(struct replica *replica)
+bool replica_advance_high_watermark(struct replica *replica)
 {
     if (!replica->leading || replica->isr.count < replica_min_isr(replica)) {
         return false;
     }
-    int64_t end = followers_common_end(replica);
+    int64_t end = followers_min_end(replica);
     if (end <= replica->high_watermark) {
         return false;
     }
@@ -96,7 +96,7 @@ bool replica_advance_mark(struct replica *replica)
     return true;
 }
 
-void replica_clamp_mark(struct replica *replica)
+void replica_clamp_high_watermark(struct replica *replica)
 {
     int64_t end = log_end(replica->log);
     if (replica->high_watermark > end) {
@@ -115,7 +115,7 @@ static void adjust_epoch_start(struct replica *replica)
     if (end < replica->epoch_start) {
         log_begin_epoch(replica->log, replica->leader_epoch);
         replica->epoch_start = end;
-        replica_clamp_mark(replica);
+        replica_clamp_high_watermark(replica);
     }
 }
 
@@ -127,10 +127,11 @@ void replica_advance(struct replica *replica)
     if (replica->leading) {
         adjust_epoch_start(replica);
         ASSERT(replica->high_watermark <= log_end(replica->log));
-        followers_note_growth(replica);
-        (void)replica_advance_mark(replica);
+        followers_on_log_growth(replica);
+        (void)replica_advance_high_watermark(replica);
     } else {
-        replica_clamp_mark(replica); /* A truncation can end below the requested offset. */
+        replica_clamp_high_watermark(
+            replica); /* A truncation can end below the requested offset. */
         follower_advance(replica);
     }
     complete_appends(replica);
@@ -139,8 +140,8 @@ void replica_advance(struct replica *replica)
 
 static void set_resigned(struct replica *replica, bool resigned)
 {
-    replica->all->standing.deposed += (int32_t)resigned - (int32_t)replica->deposed;
-    replica->deposed = resigned;
+    replica->manager->isolation.resigned_count += (int32_t)resigned - (int32_t)replica->resigned;
+    replica->resigned = resigned;
 }
 
 static void begin_leading(struct replica *replica)
@@ -153,8 +154,8 @@ static void begin_leading(struct replica *replica)
     replica->announce_leader = true;
     followers_rebuild(replica, false);
     /* A sole ISR member advances at once, so clients never see the older checkpointed value. */
-    (void)replica_advance_mark(replica);
-    env_post(replica->all->env, &replica->news);
+    (void)replica_advance_high_watermark(replica);
+    env_post(replica->manager->env, &replica->advance_post);
 }
 
 void replica_begin_role(struct replica *replica)
@@ -163,7 +164,7 @@ void replica_begin_role(struct replica *replica)
     if (replica->leading || replica->following.fetcher != NULL) {
         return; /* The role for this leader epoch has already started. */
     }
-    if (replica->leader_id == replica->all->config.broker_id) {
+    if (replica->leader_id == replica->manager->config.broker_id) {
         begin_leading(replica);
     } else {
         follower_start(replica);
@@ -176,17 +177,17 @@ void replica_end_role(struct replica *replica)
     replica->leading = false;
     follower_stop(replica);
     followers_free(replica);
-    isr_take(replica, NULL, 0);
+    isr_set(replica, NULL, 0);
 }
 
-void replica_lead_no_more(struct replica *replica)
+void replica_resign(struct replica *replica)
 {
     ASSERT(replica->leading);
     replica_end_role(replica);
     set_resigned(replica, true);
-    replica_fail_waits(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
+    replica_fail_appends(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
     replica_fire_watches(replica);
-    replica_tell_lost(replica);
+    replica_notify_lost_leadership(replica);
 }
 
 static void apply_assignment(struct replica *replica, const struct image_partition *partition)
@@ -195,13 +196,13 @@ static void apply_assignment(struct replica *replica, const struct image_partiti
     mem_free(replica->replica_ids);
     replica->replica_ids = mem_dup(partition->replicas.ids, bytes);
     replica->replica_count = partition->replicas.count;
-    isr_take(replica, partition->isr.ids, partition->isr.count);
+    isr_set(replica, partition->isr.ids, partition->isr.count);
     if (replica->leading) {
         followers_rebuild(replica, true);
     }
 }
 
-void replica_take_role(struct replica *replica, const struct image_partition *partition)
+void replica_apply_role(struct replica *replica, const struct image_partition *partition)
 {
     bool new_epoch = partition->leader_epoch != replica->leader_epoch;
     bool was_leader = replica->leading;
@@ -216,15 +217,15 @@ void replica_take_role(struct replica *replica, const struct image_partition *pa
     replica->partition_epoch = partition->partition_epoch;
     apply_assignment(replica, partition);
     if (new_epoch) {
-        replica_fail_waits(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
+        replica_fail_appends(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
     }
     if (was_leader && new_epoch) {
-        replica_tell_lost(replica);
+        replica_notify_lost_leadership(replica);
     }
     /* A leader that resigned must not resume the same epoch. */
-    if (replica->state == REPLICA_ONLINE && !replica->deposed) {
+    if (replica->state == REPLICA_ONLINE && !replica->resigned) {
         replica_begin_role(replica);
-        env_post(replica->all->env, &replica->news);
+        env_post(replica->manager->env, &replica->advance_post);
     }
 }
 
@@ -244,7 +245,7 @@ int16_t replica_check(const struct replica *replica, int32_t current_leader_epoc
             return KAFKA_UNKNOWN_LEADER_EPOCH;
         }
     }
-    if (need_leader && (!replica->leading || standing_declines(replica))) {
+    if (need_leader && (!replica->leading || replica_redirects_clients(replica))) {
         return KAFKA_NOT_LEADER_OR_FOLLOWER;
     }
     return KAFKA_NONE;
@@ -277,7 +278,7 @@ struct log_dir *replica_dir(const struct replica *replica)
 
 int32_t replica_begun_anew(const struct replica *replica)
 {
-    return replica->begun_anew;
+    return replica->recreate_count;
 }
 
 int32_t replica_leader_epoch(const struct replica *replica)
@@ -306,10 +307,10 @@ int64_t replica_lag(const struct replica *replica)
         return 0;
     }
     int64_t reported = replica->following.leader_high_watermark;
-    int64_t mark =
+    int64_t high_watermark =
         replica->following.fetcher != NULL && reported >= 0 ? reported : replica->high_watermark;
-    int64_t own_end = replica_own_end(replica);
-    return mark > own_end ? mark - own_end : 0;
+    int64_t local_end = replica_local_end(replica);
+    return high_watermark > local_end ? high_watermark - local_end : 0;
 }
 
 bool replica_high_watermark_known(const struct replica *replica)

@@ -26,7 +26,7 @@ static void expire_samples(struct replica_throttle *throttle, int64_t now_ms)
     }
 }
 
-void throttle_count(struct replica_throttle *throttle, int64_t now_ms, int64_t bytes)
+void throttle_record(struct replica_throttle *throttle, int64_t now_ms, int64_t bytes)
 {
     ASSERT(bytes >= 0);
     expire_samples(throttle, now_ms);
@@ -67,10 +67,10 @@ static bool list_has_replica(const char *list, int32_t partition, int32_t broker
     return list != NULL && strchr(list, '*') != NULL;
 }
 
-void throttle_take_settings(struct replica *replica)
+void throttle_apply_config(struct replica *replica)
 {
     const struct replica_settings *settings = &replica->settings;
-    int32_t id = replica->all->config.broker_id;
+    int32_t id = replica->manager->config.broker_id;
     replica->throttled_leader =
         list_has_replica(settings->leader_throttled, replica->key.partition, id);
     replica->throttled_follower =
@@ -79,17 +79,17 @@ void throttle_take_settings(struct replica *replica)
     replica->settings.follower_throttled = NULL;
 }
 
-void throttle_take_rates(struct replicas *all)
+void throttle_load_rates(struct replicas *manager)
 {
-    all->leader_throttle.rate = INT64_MAX;
-    all->follower_throttle.rate = INT64_MAX;
-    if (all->config.throttle_rates != NULL) {
-        all->config.throttle_rates(all->config.ctx, &all->leader_throttle.rate,
-                                   &all->follower_throttle.rate);
+    manager->leader_throttle.rate = INT64_MAX;
+    manager->follower_throttle.rate = INT64_MAX;
+    if (manager->config.throttle_rates != NULL) {
+        manager->config.throttle_rates(manager->config.ctx, &manager->leader_throttle.rate,
+                                       &manager->follower_throttle.rate);
     }
 }
 
-void replicas_note_sent(struct replicas *all, int64_t bytes)
+void replicas_note_sent(struct replicas *manager, int64_t bytes)
 {
-    throttle_count(&all->leader_throttle, env_now_ms(all->env), bytes);
+    throttle_record(&manager->leader_throttle, env_now_ms(manager->env), bytes);
 }

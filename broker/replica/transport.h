@@ -17,9 +17,9 @@
  * delayed Fetch would block the requests behind it. */
 enum replica_channel {
     REPLICA_CHANNEL_LOOKUP,
-    REPLICA_CHANNEL_DURABLE, /* Fetches for topics with flush.messages=1. */
-    REPLICA_CHANNEL_OTHERS,  /* Fetches for all other topics. */
-    REPLICA_CHANNEL_BEHIND,  /* Fetches for partitions that are far behind. */
+    REPLICA_CHANNEL_DURABLE,  /* Fetches for topics with flush.messages=1. */
+    REPLICA_CHANNEL_OTHERS,   /* Fetches for all other topics. */
+    REPLICA_CHANNEL_CATCH_UP, /* Fetches for partitions that are far behind. */
     REPLICA_CHANNELS
 };
 enum { REPLICA_CONTROLLER = -1 };
@@ -41,7 +41,7 @@ struct replica_call {
     int16_t max_version;
     const void *request; /* The API's request struct; must stay valid until the call ends. */
     int64_t timeout_ms;
-    void (*done)(struct replica_call *call, const struct replica_answer *answer);
+    void (*done)(struct replica_call *call, const struct replica_answer *result);
     void *link; /* Private to the transport. */
 };
 

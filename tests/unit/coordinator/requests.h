@@ -3,29 +3,29 @@
 #define TESTS_UNIT_COORDINATOR_REQUESTS_H
 
 #include "broker/coordinator/group.h"
-#include "tests/unit/replica/world.h"
+#include "tests/unit/replica/fixture.h"
 
-struct ask {
+struct test_call {
     struct group_call call;
     struct arena arena;
-    struct world *world;
+    struct fixture *fixture;
     bool done;
 };
 
 /* Creates a broker that leads a one-partition __consumer_offsets and topics "t" and "u". A NULL
  * `config` gives the defaults without the initial rebalance delay. */
-struct world *house_new(uint64_t seed, const struct groups_config *config);
+struct fixture *group_fixture_new(uint64_t seed, const struct groups_config *config);
 struct groups_config quick_config(void);
 /* Moves leadership to broker 2 and back, so that the coordinator reloads its state from the log. */
-void house_move(struct world *w);
-struct uuid house_topic(struct world *w, const char *name);
+void reload_coordinator(struct fixture *f);
+struct uuid topic_id_of(struct fixture *f, const char *name);
 
-/* Creates a call whose request has the API's default values. Free it with ask_free. */
-struct ask *ask_new(struct world *w, int16_t key, int16_t version);
-void *request_of(struct ask *a);
-void ask_submit(struct ask *a);
-void ask_wait(struct ask *a);
-void ask_free(struct ask *a);
+/* Creates a call whose request has the API's default values. Free it with call_free. */
+struct test_call *call_new(struct fixture *f, int16_t key, int16_t version);
+void *request_of(struct test_call *a);
+void call_submit(struct test_call *a);
+void call_wait(struct test_call *a);
+void call_free(struct test_call *a);
 
 struct member_spec {
     const char *group;
@@ -41,33 +41,33 @@ struct member_spec {
 };
 
 /* Submits the request without waiting for the response. */
-struct ask *join(struct world *w, struct member_spec spec);
-struct join_group_response *joined(struct ask *a); /* Waits for the JoinGroup response. */
+struct test_call *join(struct fixture *f, struct member_spec spec);
+struct join_group_response *await_join(struct test_call *a); /* Waits for the JoinGroup response. */
 /* Obtains a member ID with a first JoinGroup, then submits and returns the second. */
-struct ask *join_fully(struct world *w, struct member_spec spec);
+struct test_call *join_fully(struct fixture *f, struct member_spec spec);
 /* Submits SyncGroup. `plan` is a space-separated list of member=assignment; NULL for a follower. */
-struct ask *sync_group(struct world *w, const char *group, const char *member, int32_t generation,
-                       const char *plan);
+struct test_call *sync_group(struct fixture *f, const char *group, const char *member,
+                             int32_t generation, const char *plan);
 /* Forms a stable one-member group in generation 1. Returns the member ID in a static buffer. */
-const char *member_of(struct world *w, struct member_spec spec);
-int16_t heartbeat(struct world *w, const char *group, const char *member, int32_t generation);
-int16_t leave(struct world *w, const char *group, const char *member);
+const char *join_as_only_member(struct fixture *f, struct member_spec spec);
+int16_t heartbeat(struct fixture *f, const char *group, const char *member, int32_t generation);
+int16_t leave(struct fixture *f, const char *group, const char *member);
 /* Submits an OffsetCommit for partition 0. */
-struct ask *commit(struct world *w, const char *group, const char *member, int32_t generation,
-                   const char *topic, int64_t offset);
+struct test_call *commit(struct fixture *f, const char *group, const char *member,
+                         int32_t generation, const char *topic, int64_t offset);
 /* Waits for the response, frees the call and returns its error code. */
-int16_t commit_error_of(struct ask *a);
+int16_t await_commit(struct test_call *a);
 /* Returns the committed offset of partition 0. *error is the group's or the partition's error. */
-int64_t fetch_offset(struct world *w, const char *group, const char *topic, bool stable,
+int64_t fetch_offset(struct fixture *f, const char *group, const char *topic, bool stable,
                      int16_t *error);
 /* Submits an OffsetDelete that lists partition 0 twice. */
-struct ask *delete_offset(struct world *w, const char *group, const char *topic);
+struct test_call *delete_offset(struct fixture *f, const char *group, const char *topic);
 /* Submits the request without waiting for the response. */
-struct ask *delete_group(struct world *w, const char *group);
+struct test_call *delete_group(struct fixture *f, const char *group);
 /* These two wait for the response, free the call and return its error code. */
-int16_t offset_deleted(struct ask *a);
-int16_t group_deleted(struct ask *a);
+int16_t await_offset_delete(struct test_call *a);
+int16_t await_group_delete(struct test_call *a);
 /* Returns the DescribeGroups state in a static buffer; "Dead" for an unknown group. */
-const char *state_of(struct world *w, const char *group);
+const char *state_of(struct fixture *f, const char *group);
 
 #endif

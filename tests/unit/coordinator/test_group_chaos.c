@@ -17,7 +17,7 @@ enum {
     PLANS_MAX = 4000,
     STEPS = 250,
     RECOVERY_STEPS = 6000,
-    NOBODY = -1
+    NO_GENERATION = -1
 };
 
 static const char *const group_names[GROUPS] = {"a", "b"};
@@ -33,18 +33,18 @@ struct client {
     char plan[2000]; /* The assignment to send if this client is the group leader. */
     int32_t generation;
     enum phase phase;
-    struct ask *request;
+    struct test_call *request;
 };
 
 /* A commit or deletion of one group's offset for one topic. Writes are kept in log order. */
 struct write {
     int64_t value; /* -1 for a deletion. */
-    struct ask *request;
+    struct test_call *request;
     bool acknowledged;
 };
 
 struct chaos {
-    struct world *w;
+    struct fixture *w;
     uint64_t random;
     struct client clients[CLIENTS];
     struct write writes[KEYS][WRITES_MAX];
@@ -65,12 +65,12 @@ static int random_below(struct chaos *c, int below)
     return (int)((c->random >> 11) % (uint64_t)below);
 }
 
-static const int32_t alone[] = {WORLD_BROKER};
-static const int32_t both[] = {WORLD_BROKER, 2};
+static const int32_t local_only[] = {LOCAL_BROKER};
+static const int32_t both[] = {LOCAL_BROKER, 2};
 
-static void second_has_all(struct chaos *c)
+static void replicate_to_follower(struct chaos *c)
 {
-    struct replica *replica = world_replica(c->w, house_topic(c->w, "__consumer_offsets"), 0);
+    struct replica *replica = fixture_replica(c->w, topic_id_of(c->w, "__consumer_offsets"), 0);
     if (c->moved_away || c->rejecting || replica_log(replica) == NULL) {
         return;
     }
@@ -92,21 +92,21 @@ static void set_rejecting_writes(struct chaos *c, bool rejecting)
     c->rejecting = rejecting;
     c->w->min_isr = rejecting ? 2 : 1;
     replicas_reconfigure(c->w->replicas);
-    put_isr(&list, house_topic(c->w, "__consumer_offsets"), 0, rejecting ? alone : both,
+    put_isr(&list, topic_id_of(c->w, "__consumer_offsets"), 0, rejecting ? local_only : both,
             rejecting ? 1 : 2);
-    world_apply(c->w, &list);
+    fixture_apply(c->w, &list);
 }
 
 static void move_coordinator(struct chaos *c, int32_t leader)
 {
     struct record_list list = {0};
     set_rejecting_writes(c, false);
-    put_leader(&list, house_topic(c->w, "__consumer_offsets"), 0, leader);
-    world_apply(c->w, &list);
-    c->moved_away = leader != WORLD_BROKER;
+    put_leader(&list, topic_id_of(c->w, "__consumer_offsets"), 0, leader);
+    fixture_apply(c->w, &list);
+    c->moved_away = leader != LOCAL_BROKER;
 }
 
-static struct write *add_write(struct chaos *c, int key, int64_t value, struct ask *request)
+static struct write *add_write(struct chaos *c, int key, int64_t value, struct test_call *request)
 {
     assert_true(c->write_count[key] < WRITES_MAX);
     struct write *write = &c->writes[key][c->write_count[key]++];
@@ -124,9 +124,9 @@ static void collect_write_results(struct chaos *c, bool require_done)
             }
             assert_true(write->request->done);
             int16_t api = write->request->call.api_key;
-            int16_t error = api == WIRE_OFFSET_COMMIT   ? commit_error_of(write->request)
-                            : api == WIRE_OFFSET_DELETE ? offset_deleted(write->request)
-                                                        : group_deleted(write->request);
+            int16_t error = api == WIRE_OFFSET_COMMIT   ? await_commit(write->request)
+                            : api == WIRE_OFFSET_DELETE ? await_offset_delete(write->request)
+                                                        : await_group_delete(write->request);
             write->request = NULL;
             write->acknowledged = error == KAFKA_NONE;
         }
@@ -167,14 +167,14 @@ static void commit_some(struct chaos *c, const struct client *client)
     int topic = random_below(c, TOPICS);
     int group = random_below(c, GROUPS);
     const char *id = "";
-    int32_t generation = NOBODY;
+    int32_t generation = NO_GENERATION;
     if (client->phase == MEMBER) {
         group = client->group == group_names[0] ? 0 : 1;
         id = client->id;
         generation = client->generation;
     }
     int64_t value = ++c->last_value;
-    struct ask *request =
+    struct test_call *request =
         commit(c->w, group_names[group], id, generation, topic_names[topic], value);
     add_write(c, group * TOPICS + topic, value, request);
 }
@@ -197,18 +197,18 @@ static void recreate_topic(struct chaos *c)
 {
     int topic = random_below(c, TOPICS);
     struct record_list list = {0};
-    put_remove(&list, house_topic(c->w, topic_names[topic]));
-    world_apply(c->w, &list);
+    put_remove(&list, topic_id_of(c->w, topic_names[topic]));
+    fixture_apply(c->w, &list);
     for (int group = 0; group < GROUPS; group++) {
         add_write(c, group * TOPICS + topic, -1, NULL);
     }
-    world_topic(c->w, topic_names[topic], 1, alone, 1);
+    fixture_topic(c->w, topic_names[topic], 1, local_only, 1);
 }
 
 static void disconnect(struct client *client)
 {
     if (client->request != NULL) {
-        ask_free(client->request);
+        call_free(client->request);
         client->request = NULL;
     }
     client->phase = OUT;
@@ -289,7 +289,7 @@ static void step_client(struct chaos *c, struct client *client)
     if (client->request != NULL) {
         if (client->request->done) {
             client->phase == JOINING ? on_joined(c, client) : on_synced(c, client);
-            ask_free(client->request);
+            call_free(client->request);
             client->request = NULL;
         }
     } else if (client->phase == OUT) {
@@ -319,7 +319,7 @@ static void inject_event(struct chaos *c)
     struct client *client = &c->clients[random_below(c, CLIENTS)];
     switch (random_below(c, 16)) {
     case 0:
-        move_coordinator(c, c->moved_away ? WORLD_BROKER : 2);
+        move_coordinator(c, c->moved_away ? LOCAL_BROKER : 2);
         break;
     case 1:
         if (!c->moved_away) {
@@ -350,7 +350,7 @@ static void inject_event(struct chaos *c)
         delete_some(c);
         break;
     case 9:
-        world_run(c->w, random_below(c, 12000)); /* Long enough for some sessions to expire. */
+        fixture_run(c->w, random_below(c, 12000)); /* Long enough for some sessions to expire. */
         break;
     default:
         commit_some(c, client);
@@ -362,9 +362,9 @@ static void step(struct chaos *c)
     for (int i = 0; i < CLIENTS; i++) {
         step_client(c, &c->clients[i]);
     }
-    world_run(c->w, 1 + random_below(c, 300));
+    fixture_run(c->w, 1 + random_below(c, 300));
     if (!c->slow) {
-        second_has_all(c);
+        replicate_to_follower(c);
     }
     check_offsets(c);
 }
@@ -387,12 +387,12 @@ static void run_seed(uint64_t seed)
     struct groups_config config = quick_config();
     c->random = seed * 0x9E3779B97F4A7C15U + 1;
     config.initial_rebalance_delay_ms = random_below(c, 2) * 1000;
-    c->w = world_new(seed);
+    c->w = fixture_new(seed);
     c->w->groups = groups_new(c->w->env, &config);
     memset(c->owners, -1, sizeof c->owners);
-    world_topic(c->w, "__consumer_offsets", 1, both, 2);
+    fixture_topic(c->w, "__consumer_offsets", 1, both, 2);
     for (int i = 0; i < TOPICS; i++) {
-        world_topic(c->w, topic_names[i], 1, alone, 1);
+        fixture_topic(c->w, topic_names[i], 1, local_only, 1);
     }
     for (int key = 0; key < KEYS; key++) {
         add_write(c, key, -1, NULL);
@@ -407,7 +407,7 @@ static void run_seed(uint64_t seed)
         inject_event(c);
         step(c);
     }
-    move_coordinator(c, WORLD_BROKER);
+    move_coordinator(c, LOCAL_BROKER);
     c->slow = false;
     int steps = 0;
     while (!is_stable(c) && steps++ < RECOVERY_STEPS) {
@@ -418,7 +418,7 @@ static void run_seed(uint64_t seed)
     for (int i = 0; i < CLIENTS; i++) {
         disconnect(&c->clients[i]);
     }
-    world_free(c->w);
+    fixture_free(c->w);
     mem_free(c);
 }
 

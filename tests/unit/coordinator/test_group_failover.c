@@ -3,30 +3,30 @@
 #include "broker/coordinator/group_internal.h"
 #include "tests/unit/coordinator/requests.h"
 
-enum { NOBODY = -1 };
+enum { NO_GENERATION = -1 };
 
-static struct world *pair_new(uint64_t seed)
+static struct fixture *pair_new(uint64_t seed)
 {
-    static const int32_t both[] = {WORLD_BROKER, 2};
-    struct world *w = world_new(seed);
+    static const int32_t both[] = {LOCAL_BROKER, 2};
+    struct fixture *f = fixture_new(seed);
     struct groups_config quick = quick_config();
-    w->groups = groups_new(w->env, &quick);
-    world_topic(w, "__consumer_offsets", 1, both, 2);
-    world_topic(w, "t", 1, both, 1);
-    return w;
+    f->groups = groups_new(f->env, &quick);
+    fixture_topic(f, "__consumer_offsets", 1, both, 2);
+    fixture_topic(f, "t", 1, both, 1);
+    return f;
 }
 
-static struct replica *offsets_replica(struct world *w)
+static struct replica *offsets_replica(struct fixture *f)
 {
-    return world_replica(w, house_topic(w, "__consumer_offsets"), 0);
+    return fixture_replica(f, topic_id_of(f, "__consumer_offsets"), 0);
 }
 
 /* Fetches as broker 2 from the log end offset, which advances the high watermark. */
-static void second_has_all(struct world *w)
+static void replicate_to_follower(struct fixture *f)
 {
-    struct replica *replica = offsets_replica(w);
+    struct replica *replica = offsets_replica(f);
     struct log *log = replica_log(replica);
-    world_run(w, 100); /* Let the leader finish its own write. */
+    fixture_run(f, 100); /* Let the leader finish its own write. */
     struct replica_fetch fetch = {.replica_id = 2,
                                   .broker_epoch = -1,
                                   .current_leader_epoch = replica_leader_epoch(replica),
@@ -35,21 +35,21 @@ static void second_has_all(struct world *w)
                                   .known_high_watermark = INT64_MAX};
     replica_follower_fetch(replica, &fetch);
     assert_int_equal(fetch.error, KAFKA_NONE);
-    world_run(w, 100);
+    fixture_run(f, 100);
 }
 
-static void set_leader(struct world *w, int32_t leader)
+static void set_leader(struct fixture *f, int32_t leader)
 {
     struct record_list list = {0};
-    put_leader(&list, house_topic(w, "__consumer_offsets"), 0, leader);
-    world_apply(w, &list);
+    put_leader(&list, topic_id_of(f, "__consumer_offsets"), 0, leader);
+    fixture_apply(f, &list);
 }
 
 /* Returns the group-level error of OffsetFetch. */
-static int16_t group_error(struct world *w)
+static int16_t group_error(struct fixture *f)
 {
     int16_t error = 0;
-    fetch_offset(w, "g", "t", false, &error);
+    fetch_offset(f, "g", "t", false, &error);
     return error;
 }
 
@@ -57,25 +57,25 @@ static int16_t group_error(struct world *w)
 static void test_commit_waits_for_all(void **state)
 {
     (void)state;
-    struct world *w = pair_new(1);
+    struct fixture *f = pair_new(1);
     int16_t error = 0;
-    struct ask *a = commit(w, "g", "", NOBODY, "t", 5);
-    world_run(w, 1000); /* The leader's own write has finished by now. */
+    struct test_call *a = commit(f, "g", "", NO_GENERATION, "t", 5);
+    fixture_run(f, 1000); /* The leader's own write has finished by now. */
     assert_false(a->done);
-    assert_int_equal(fetch_offset(w, "g", "t", false, &error), -1);
-    second_has_all(w);
+    assert_int_equal(fetch_offset(f, "g", "t", false, &error), -1);
+    replicate_to_follower(f);
     assert_true(a->done);
-    assert_int_equal(commit_error_of(a), KAFKA_NONE);
-    assert_int_equal(fetch_offset(w, "g", "t", false, &error), 5);
+    assert_int_equal(await_commit(a), KAFKA_NONE);
+    assert_int_equal(fetch_offset(f, "g", "t", false, &error), 5);
     /* One commit times out, and leadership is lost during the next. */
-    a = commit(w, "g", "", NOBODY, "t", 6);
-    assert_int_equal(commit_error_of(a), KAFKA_COORDINATOR_NOT_AVAILABLE);
-    a = commit(w, "g", "", NOBODY, "t", 7);
-    world_run(w, 100);
-    set_leader(w, 2);
-    assert_int_equal(commit_error_of(a), KAFKA_NOT_COORDINATOR);
-    assert_int_equal(group_error(w), KAFKA_NOT_COORDINATOR);
-    world_free(w);
+    a = commit(f, "g", "", NO_GENERATION, "t", 6);
+    assert_int_equal(await_commit(a), KAFKA_COORDINATOR_NOT_AVAILABLE);
+    a = commit(f, "g", "", NO_GENERATION, "t", 7);
+    fixture_run(f, 100);
+    set_leader(f, 2);
+    assert_int_equal(await_commit(a), KAFKA_NOT_COORDINATOR);
+    assert_int_equal(group_error(f), KAFKA_NOT_COORDINATOR);
+    fixture_free(f);
 }
 
 /* A new coordinator stays in the loading state until all in-sync replicas have its whole log, so it
@@ -83,33 +83,33 @@ static void test_commit_waits_for_all(void **state)
 static void test_load_waits_for_all(void **state)
 {
     (void)state;
-    struct world *w = pair_new(2);
+    struct fixture *f = pair_new(2);
     int16_t error = 0;
-    struct ask *a = commit(w, "g", "", NOBODY, "t", 5);
-    world_run(w, 100);
-    set_leader(w, 2);
-    ask_free(a);
-    world_run(w, 100);
-    set_leader(w, 1);
-    world_run(w, 1000);
-    assert_int_equal(group_error(w), KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
-    a = commit(w, "g", "", NOBODY, "t", 6);
-    assert_int_equal(commit_error_of(a), KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
-    second_has_all(w);
-    assert_int_equal(fetch_offset(w, "g", "t", false, &error), 5);
+    struct test_call *a = commit(f, "g", "", NO_GENERATION, "t", 5);
+    fixture_run(f, 100);
+    set_leader(f, 2);
+    call_free(a);
+    fixture_run(f, 100);
+    set_leader(f, 1);
+    fixture_run(f, 1000);
+    assert_int_equal(group_error(f), KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+    a = commit(f, "g", "", NO_GENERATION, "t", 6);
+    assert_int_equal(await_commit(a), KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+    replicate_to_follower(f);
+    assert_int_equal(fetch_offset(f, "g", "t", false, &error), 5);
     assert_int_equal(error, KAFKA_NONE);
     /* Leadership is lost during a load. */
-    a = commit(w, "g", "", NOBODY, "t", 8);
-    world_run(w, 100);
-    set_leader(w, 1);
-    world_run(w, 100);
+    a = commit(f, "g", "", NO_GENERATION, "t", 8);
+    fixture_run(f, 100);
+    set_leader(f, 1);
+    fixture_run(f, 100);
     assert_true(a->done);
-    assert_int_equal(group_error(w), KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
-    set_leader(w, 2);
-    world_run(w, 100);
-    assert_int_equal(group_error(w), KAFKA_NOT_COORDINATOR);
-    ask_free(a);
-    world_free(w);
+    assert_int_equal(group_error(f), KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+    set_leader(f, 2);
+    fixture_run(f, 100);
+    assert_int_equal(group_error(f), KAFKA_NOT_COORDINATOR);
+    call_free(a);
+    fixture_free(f);
 }
 
 /* Builds a batch with one offset commit, as a follower would receive it. */
@@ -141,76 +141,77 @@ static struct buf *batch_of_commit(int64_t base_offset, int32_t epoch, int64_t v
 static void test_load_waits_for_the_disk(void **state)
 {
     (void)state;
-    struct world *w = pair_new(3);
+    struct fixture *f = pair_new(3);
     int16_t error = 0;
     struct err_text text = {""};
     int64_t next = 0;
-    second_has_all(w);
-    set_leader(w, 2);
-    world_run(w, 100);
-    struct replica *replica = offsets_replica(w);
+    replicate_to_follower(f);
+    set_leader(f, 2);
+    fixture_run(f, 100);
+    struct replica *replica = offsets_replica(f);
     int32_t epoch = replica_leader_epoch(replica);
     struct buf *first = batch_of_commit(0, epoch, 41);
     struct buf *second = batch_of_commit(1, epoch, 42);
     assert_int_equal(
         log_append_as_follower(replica_log(replica), first, 0, first->size, &next, &text),
         ERR_NONE);
-    world_run(w, 100);
-    sim_disk_stall(w->node, 500000);
+    fixture_run(f, 100);
+    sim_disk_stall(f->node, 500000);
     assert_int_equal(
         log_append_as_follower(replica_log(replica), second, 0, second->size, &next, &text),
         ERR_NONE);
     assert_int_equal(next, 2);
-    set_leader(w, 1);
-    world_run(w, 200);
+    set_leader(f, 1);
+    fixture_run(f, 200);
     assert_int_equal(log_end(replica_log(replica)), 1);
-    assert_int_equal(group_error(w), KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
-    world_run(w, 500);
-    second_has_all(w);
-    assert_int_equal(fetch_offset(w, "g", "t", false, &error), 42);
+    assert_int_equal(group_error(f), KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+    fixture_run(f, 500);
+    replicate_to_follower(f);
+    assert_int_equal(fetch_offset(f, "g", "t", false, &error), 42);
     assert_int_equal(error, KAFKA_NONE);
     buf_unref(first);
     buf_unref(second);
-    world_free(w);
+    fixture_free(f);
 }
 
 /* After a failover the group keeps its members and generation, without a rebalance. */
 static void test_group_survives_failover(void **state)
 {
     (void)state;
-    struct world *w = pair_new(4);
+    struct fixture *f = pair_new(4);
     char id[200];
     int16_t error = 0;
-    struct ask *one = join(w, (struct member_spec){.group = "g", .version = 3});
-    snprintf(id, sizeof id, "%.*s", joined(one)->member_id.size, joined(one)->member_id.data);
-    ask_free(one);
-    struct ask *sync = sync_group(w, "g", id, 1, NULL);
-    world_run(w, 100);
+    struct test_call *one = join(f, (struct member_spec){.group = "g", .version = 3});
+    snprintf(id, sizeof id, "%.*s", await_join(one)->member_id.size,
+             await_join(one)->member_id.data);
+    call_free(one);
+    struct test_call *sync = sync_group(f, "g", id, 1, NULL);
+    fixture_run(f, 100);
     assert_false(sync->done); /* SyncGroup waits for the assignment to be replicated. */
-    second_has_all(w);
+    replicate_to_follower(f);
     assert_true(sync->done);
-    ask_free(sync);
-    struct ask *a = commit(w, "g", id, 1, "t", 9);
-    second_has_all(w);
-    assert_int_equal(commit_error_of(a), KAFKA_NONE);
-    set_leader(w, 2);
-    world_run(w, 100);
-    assert_int_equal(heartbeat(w, "g", id, 1), KAFKA_NOT_COORDINATOR);
-    set_leader(w, 1);
-    world_run(w, 100);
-    second_has_all(w);
-    assert_string_equal(state_of(w, "g"), "Stable");
-    assert_int_equal(heartbeat(w, "g", id, 1), KAFKA_NONE);
-    assert_int_equal(heartbeat(w, "g", id, 2), KAFKA_ILLEGAL_GENERATION);
-    assert_int_equal(fetch_offset(w, "g", "t", false, &error), 9);
-    a = commit(w, "g", id, 1, "t", 10);
-    second_has_all(w);
-    assert_int_equal(commit_error_of(a), KAFKA_NONE);
+    call_free(sync);
+    struct test_call *a = commit(f, "g", id, 1, "t", 9);
+    replicate_to_follower(f);
+    assert_int_equal(await_commit(a), KAFKA_NONE);
+    set_leader(f, 2);
+    fixture_run(f, 100);
+    assert_int_equal(heartbeat(f, "g", id, 1), KAFKA_NOT_COORDINATOR);
+    set_leader(f, 1);
+    fixture_run(f, 100);
+    replicate_to_follower(f);
+    assert_string_equal(state_of(f, "g"), "Stable");
+    assert_int_equal(heartbeat(f, "g", id, 1), KAFKA_NONE);
+    assert_int_equal(heartbeat(f, "g", id, 2), KAFKA_ILLEGAL_GENERATION);
+    assert_int_equal(fetch_offset(f, "g", "t", false, &error), 9);
+    a = commit(f, "g", id, 1, "t", 10);
+    replicate_to_follower(f);
+    assert_int_equal(await_commit(a), KAFKA_NONE);
     /* A loaded member still expires if it sends no heartbeat. */
-    world_run(w, 11000);
-    second_has_all(w);
-    assert_string_equal(state_of(w, "g"), "Empty");
-    world_free(w);
+    fixture_run(f, 11000);
+    replicate_to_follower(f);
+    assert_string_equal(state_of(f, "g"), "Empty");
+    fixture_free(f);
 }
 
 static const struct member_spec static_member = {.group = "g", .instance = "i"};
@@ -220,34 +221,36 @@ static const struct member_spec static_member = {.group = "g", .instance = "i"};
 static void test_static_member_waits_for_all(void **state)
 {
     (void)state;
-    struct world *w = pair_new(5);
+    struct fixture *f = pair_new(5);
     char id[200];
-    struct ask *one = join(w, static_member);
-    snprintf(id, sizeof id, "%.*s", joined(one)->member_id.size, joined(one)->member_id.data);
-    ask_free(one);
-    struct ask *sync = sync_group(w, "g", id, 1, NULL);
-    second_has_all(w);
+    struct test_call *one = join(f, static_member);
+    snprintf(id, sizeof id, "%.*s", await_join(one)->member_id.size,
+             await_join(one)->member_id.data);
+    call_free(one);
+    struct test_call *sync = sync_group(f, "g", id, 1, NULL);
+    replicate_to_follower(f);
     assert_true(sync->done);
-    ask_free(sync);
-    one = join(w, static_member);
-    world_run(w, 1000);
+    call_free(sync);
+    one = join(f, static_member);
+    fixture_run(f, 1000);
     assert_false(one->done);
-    second_has_all(w);
-    assert_int_equal(joined(one)->error_code, KAFKA_NONE);
-    assert_int_equal(joined(one)->generation_id, 1);
-    snprintf(id, sizeof id, "%.*s", joined(one)->member_id.size, joined(one)->member_id.data);
-    ask_free(one);
-    assert_int_equal(heartbeat(w, "g", id, 1), KAFKA_NONE);
+    replicate_to_follower(f);
+    assert_int_equal(await_join(one)->error_code, KAFKA_NONE);
+    assert_int_equal(await_join(one)->generation_id, 1);
+    snprintf(id, sizeof id, "%.*s", await_join(one)->member_id.size,
+             await_join(one)->member_id.data);
+    call_free(one);
+    assert_int_equal(heartbeat(f, "g", id, 1), KAFKA_NONE);
     /* One write times out, and leadership is lost during the next. */
-    one = join(w, static_member);
-    assert_int_equal(joined(one)->error_code, KAFKA_COORDINATOR_NOT_AVAILABLE);
-    ask_free(one);
-    one = join(w, static_member);
-    world_run(w, 100);
-    set_leader(w, 2);
-    assert_int_equal(joined(one)->error_code, KAFKA_NOT_COORDINATOR);
-    ask_free(one);
-    world_free(w);
+    one = join(f, static_member);
+    assert_int_equal(await_join(one)->error_code, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    call_free(one);
+    one = join(f, static_member);
+    fixture_run(f, 100);
+    set_leader(f, 2);
+    assert_int_equal(await_join(one)->error_code, KAFKA_NOT_COORDINATOR);
+    call_free(one);
+    fixture_free(f);
 }
 
 /* A static member takes part in a rebalance that starts while its new member ID is being
@@ -255,72 +258,74 @@ static void test_static_member_waits_for_all(void **state)
 static void test_static_member_in_rebalance(void **state)
 {
     (void)state;
-    struct world *w = pair_new(6);
+    struct fixture *f = pair_new(6);
     char id[200];
-    struct ask *one = join(w, static_member);
-    snprintf(id, sizeof id, "%.*s", joined(one)->member_id.size, joined(one)->member_id.data);
-    ask_free(one);
-    struct ask *sync = sync_group(w, "g", id, 1, NULL);
-    second_has_all(w);
-    ask_free(sync);
-    one = join(w, static_member);
-    struct ask *two =
-        join(w, (struct member_spec){.group = "g", .version = 3, .rebalance_ms = 500});
-    struct ask *restarted = join(w, static_member);
-    assert_int_equal(joined(one)->error_code, KAFKA_FENCED_INSTANCE_ID);
-    assert_int_equal(joined(two)->generation_id, 2);
-    assert_int_equal(joined(restarted)->generation_id, 2);
-    second_has_all(w);
-    ask_free(one);
-    ask_free(two);
-    ask_free(restarted);
-    world_free(w);
+    struct test_call *one = join(f, static_member);
+    snprintf(id, sizeof id, "%.*s", await_join(one)->member_id.size,
+             await_join(one)->member_id.data);
+    call_free(one);
+    struct test_call *sync = sync_group(f, "g", id, 1, NULL);
+    replicate_to_follower(f);
+    call_free(sync);
+    one = join(f, static_member);
+    struct test_call *two =
+        join(f, (struct member_spec){.group = "g", .version = 3, .rebalance_ms = 500});
+    struct test_call *restarted = join(f, static_member);
+    assert_int_equal(await_join(one)->error_code, KAFKA_FENCED_INSTANCE_ID);
+    assert_int_equal(await_join(two)->generation_id, 2);
+    assert_int_equal(await_join(restarted)->generation_id, 2);
+    replicate_to_follower(f);
+    call_free(one);
+    call_free(two);
+    call_free(restarted);
+    fixture_free(f);
 }
 
-static void set_isr_size(struct world *w, int count)
+static void set_isr_size(struct fixture *f, int count)
 {
-    static const int32_t both[] = {WORLD_BROKER, 2};
+    static const int32_t both[] = {LOCAL_BROKER, 2};
     struct record_list list = {0};
-    put_isr(&list, house_topic(w, "__consumer_offsets"), 0, both, count);
-    world_apply(w, &list);
+    put_isr(&list, topic_id_of(f, "__consumer_offsets"), 0, both, count);
+    fixture_apply(f, &list);
 }
 
 /* Commits offset 5 for group "g", then shrinks the ISR so that further writes are rejected. */
-static struct world *pair_below_min_isr(uint64_t seed)
+static struct fixture *pair_below_min_isr(uint64_t seed)
 {
-    struct world *w = pair_new(seed);
-    struct ask *a = commit(w, "g", "", NOBODY, "t", 5);
-    second_has_all(w);
-    assert_int_equal(commit_error_of(a), KAFKA_NONE);
-    w->min_isr = 2;
-    replicas_reconfigure(w->replicas);
-    set_isr_size(w, 1);
-    return w;
+    struct fixture *f = pair_new(seed);
+    struct test_call *a = commit(f, "g", "", NO_GENERATION, "t", 5);
+    replicate_to_follower(f);
+    assert_int_equal(await_commit(a), KAFKA_NONE);
+    f->min_isr = 2;
+    replicas_reconfigure(f->replicas);
+    set_isr_size(f, 1);
+    return f;
 }
 
-static void restore_isr(struct world *w)
+static void restore_isr(struct fixture *f)
 {
-    set_isr_size(w, 2);
+    set_isr_size(f, 2);
 }
 
 /* A deletion succeeds only once it is replicated. A rejected deletion keeps the offset. */
 static void test_deletion_waits_for_all(void **state)
 {
     (void)state;
-    struct world *w = pair_below_min_isr(7);
+    struct fixture *f = pair_below_min_isr(7);
     int16_t error = 0;
-    assert_int_equal(offset_deleted(delete_offset(w, "g", "t")), KAFKA_COORDINATOR_NOT_AVAILABLE);
-    assert_int_equal(fetch_offset(w, "g", "t", false, &error), 5);
-    assert_int_equal(group_deleted(delete_group(w, "g")), KAFKA_COORDINATOR_NOT_AVAILABLE);
-    assert_int_equal(fetch_offset(w, "g", "t", false, &error), 5);
-    restore_isr(w);
-    struct ask *a = delete_offset(w, "g", "t");
-    world_run(w, 1000);
+    assert_int_equal(await_offset_delete(delete_offset(f, "g", "t")),
+                     KAFKA_COORDINATOR_NOT_AVAILABLE);
+    assert_int_equal(fetch_offset(f, "g", "t", false, &error), 5);
+    assert_int_equal(await_group_delete(delete_group(f, "g")), KAFKA_COORDINATOR_NOT_AVAILABLE);
+    assert_int_equal(fetch_offset(f, "g", "t", false, &error), 5);
+    restore_isr(f);
+    struct test_call *a = delete_offset(f, "g", "t");
+    fixture_run(f, 1000);
     assert_false(a->done);
-    second_has_all(w);
-    assert_int_equal(offset_deleted(a), KAFKA_NONE);
-    assert_int_equal(fetch_offset(w, "g", "t", false, &error), -1);
-    world_free(w);
+    replicate_to_follower(f);
+    assert_int_equal(await_offset_delete(a), KAFKA_NONE);
+    assert_int_equal(fetch_offset(f, "g", "t", false, &error), -1);
+    fixture_free(f);
 }
 
 /* The coordinator fails over during a rebalance, so the log has a static member's old ID. The
@@ -328,57 +333,59 @@ static void test_deletion_waits_for_all(void **state)
 static void test_static_member_after_rebalance(void **state)
 {
     (void)state;
-    struct world *w = pair_new(10);
+    struct fixture *f = pair_new(10);
     char id[200];
     struct member_spec known = static_member;
-    struct ask *one = join(w, static_member);
-    snprintf(id, sizeof id, "%.*s", joined(one)->member_id.size, joined(one)->member_id.data);
-    ask_free(one);
-    struct ask *sync = sync_group(w, "g", id, 1, NULL);
-    second_has_all(w);
-    ask_free(sync);
-    struct ask *two = join(w, (struct member_spec){.group = "g", .version = 3});
-    one = join(w, static_member);
-    assert_int_equal(joined(one)->generation_id, 2);
-    snprintf(id, sizeof id, "%.*s", joined(one)->member_id.size, joined(one)->member_id.data);
-    ask_free(one);
-    ask_free(two);
-    set_leader(w, 2);
-    set_leader(w, 1);
-    second_has_all(w);
+    struct test_call *one = join(f, static_member);
+    snprintf(id, sizeof id, "%.*s", await_join(one)->member_id.size,
+             await_join(one)->member_id.data);
+    call_free(one);
+    struct test_call *sync = sync_group(f, "g", id, 1, NULL);
+    replicate_to_follower(f);
+    call_free(sync);
+    struct test_call *two = join(f, (struct member_spec){.group = "g", .version = 3});
+    one = join(f, static_member);
+    assert_int_equal(await_join(one)->generation_id, 2);
+    snprintf(id, sizeof id, "%.*s", await_join(one)->member_id.size,
+             await_join(one)->member_id.data);
+    call_free(one);
+    call_free(two);
+    set_leader(f, 2);
+    set_leader(f, 1);
+    replicate_to_follower(f);
     known.member = id;
-    one = join(w, known);
-    assert_int_equal(joined(one)->error_code, KAFKA_UNKNOWN_MEMBER_ID);
-    ask_free(one);
-    one = join(w, static_member);
-    second_has_all(w);
-    assert_int_equal(joined(one)->error_code, KAFKA_NONE);
-    ask_free(one);
-    one = join(w, known);
-    assert_int_equal(joined(one)->error_code, KAFKA_FENCED_INSTANCE_ID);
-    ask_free(one);
-    world_free(w);
+    one = join(f, known);
+    assert_int_equal(await_join(one)->error_code, KAFKA_UNKNOWN_MEMBER_ID);
+    call_free(one);
+    one = join(f, static_member);
+    replicate_to_follower(f);
+    assert_int_equal(await_join(one)->error_code, KAFKA_NONE);
+    call_free(one);
+    one = join(f, known);
+    assert_int_equal(await_join(one)->error_code, KAFKA_FENCED_INSTANCE_ID);
+    call_free(one);
+    fixture_free(f);
 }
 
 /* A commit that timed out may still be in the log. It must not reappear after OffsetDelete. */
 static void test_late_commit_deleted(void **state)
 {
     (void)state;
-    struct world *w = pair_new(9);
+    struct fixture *f = pair_new(9);
     int16_t error = 0;
-    assert_int_equal(commit_error_of(commit(w, "g", "", NOBODY, "t", 5)),
+    assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "t", 5)),
                      KAFKA_COORDINATOR_NOT_AVAILABLE);
-    assert_int_equal(fetch_offset(w, "g", "t", true, &error), -1);
+    assert_int_equal(fetch_offset(f, "g", "t", true, &error), -1);
     assert_int_equal(error, KAFKA_NONE);
-    struct ask *a = delete_offset(w, "g", "t");
-    second_has_all(w);
-    assert_int_equal(offset_deleted(a), KAFKA_NONE);
-    set_leader(w, 2);
-    set_leader(w, 1);
-    second_has_all(w);
-    assert_int_equal(fetch_offset(w, "g", "t", true, &error), -1);
+    struct test_call *a = delete_offset(f, "g", "t");
+    replicate_to_follower(f);
+    assert_int_equal(await_offset_delete(a), KAFKA_NONE);
+    set_leader(f, 2);
+    set_leader(f, 1);
+    replicate_to_follower(f);
+    assert_int_equal(fetch_offset(f, "g", "t", true, &error), -1);
     assert_int_equal(error, KAFKA_NONE);
-    world_free(w);
+    fixture_free(f);
 }
 
 /* The tombstones for a deleted topic are rejected and the topic is recreated. The next coordinator
@@ -386,49 +393,49 @@ static void test_late_commit_deleted(void **state)
 static void test_topic_recreated(void **state)
 {
     (void)state;
-    struct world *w = pair_below_min_isr(8);
+    struct fixture *f = pair_below_min_isr(8);
     struct record_list list = {0};
     int16_t error = 0;
-    put_remove(&list, house_topic(w, "t"));
-    world_apply(w, &list);
-    world_topic(w, "t", 1, (int32_t[]){WORLD_BROKER}, 1);
-    assert_int_equal(fetch_offset(w, "g", "t", false, &error), -1);
-    restore_isr(w);
-    set_leader(w, 2);
-    set_leader(w, 1);
-    second_has_all(w);
-    assert_int_equal(fetch_offset(w, "g", "t", false, &error), -1);
+    put_remove(&list, topic_id_of(f, "t"));
+    fixture_apply(f, &list);
+    fixture_topic(f, "t", 1, (int32_t[]){LOCAL_BROKER}, 1);
+    assert_int_equal(fetch_offset(f, "g", "t", false, &error), -1);
+    restore_isr(f);
+    set_leader(f, 2);
+    set_leader(f, 1);
+    replicate_to_follower(f);
+    assert_int_equal(fetch_offset(f, "g", "t", false, &error), -1);
     assert_int_equal(error, KAFKA_NONE);
     /* Offsets committed for the new topic survive a reload. */
-    struct ask *a = commit(w, "g", "", NOBODY, "t", 3);
-    second_has_all(w);
-    assert_int_equal(commit_error_of(a), KAFKA_NONE);
-    set_leader(w, 2);
-    set_leader(w, 1);
-    second_has_all(w);
-    assert_int_equal(fetch_offset(w, "g", "t", false, &error), 3);
-    world_free(w);
+    struct test_call *a = commit(f, "g", "", NO_GENERATION, "t", 3);
+    replicate_to_follower(f);
+    assert_int_equal(await_commit(a), KAFKA_NONE);
+    set_leader(f, 2);
+    set_leader(f, 1);
+    replicate_to_follower(f);
+    assert_int_equal(fetch_offset(f, "g", "t", false, &error), 3);
+    fixture_free(f);
 }
 
 /* A member loaded from the log keeps its rebalance timeout. */
 static void test_time_to_rejoin(void **state)
 {
     (void)state;
-    struct world *w = house_new(11, NULL);
+    struct fixture *f = group_fixture_new(11, NULL);
     char id[200];
-    snprintf(id, sizeof id, "%s", member_of(w, (struct member_spec){.group = "g"}));
-    house_move(w);
-    struct ask *two =
-        join(w, (struct member_spec){.group = "g", .version = 3, .rebalance_ms = 500});
+    snprintf(id, sizeof id, "%s", join_as_only_member(f, (struct member_spec){.group = "g"}));
+    reload_coordinator(f);
+    struct test_call *two =
+        join(f, (struct member_spec){.group = "g", .version = 3, .rebalance_ms = 500});
     for (int i = 0; i < 3; i++) {
-        world_run(w, 6000);
-        assert_int_equal(heartbeat(w, "g", id, 1), KAFKA_REBALANCE_IN_PROGRESS);
+        fixture_run(f, 6000);
+        assert_int_equal(heartbeat(f, "g", id, 1), KAFKA_REBALANCE_IN_PROGRESS);
     }
     assert_false(two->done);
-    world_run(w, 2500);
+    fixture_run(f, 2500);
     assert_true(two->done);
-    ask_free(two);
-    world_free(w);
+    call_free(two);
+    fixture_free(f);
 }
 
 int main(void)

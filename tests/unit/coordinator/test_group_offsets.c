@@ -1,48 +1,48 @@
 /* Committing, fetching and deleting offsets. */
 #include "tests/unit/coordinator/requests.h"
 
-enum { NOBODY = -1 };
+enum { NO_GENERATION = -1 };
 
 static void test_commit_and_fetch(void **state)
 {
     (void)state;
-    struct world *w = house_new(1, NULL);
+    struct fixture *f = group_fixture_new(1, NULL);
     int16_t error = 0;
     /* An unknown group is not an error. */
-    assert_int_equal(fetch_offset(w, "g", "t", false, &error), -1);
+    assert_int_equal(fetch_offset(f, "g", "t", false, &error), -1);
     assert_int_equal(error, 0);
-    struct ask *a = commit(w, "g", "", NOBODY, "t", 17);
+    struct test_call *a = commit(f, "g", "", NO_GENERATION, "t", 17);
     assert_false(a->done); /* The response waits for the write. */
-    assert_int_equal(fetch_offset(w, "g", "t", false, &error), -1);
+    assert_int_equal(fetch_offset(f, "g", "t", false, &error), -1);
     assert_int_equal(error, 0);
-    fetch_offset(w, "g", "t", true, &error);
+    fetch_offset(f, "g", "t", true, &error);
     assert_int_equal(error, KAFKA_UNSTABLE_OFFSET_COMMIT);
-    assert_int_equal(commit_error_of(a), 0);
-    assert_int_equal(fetch_offset(w, "g", "t", true, &error), 17);
+    assert_int_equal(await_commit(a), 0);
+    assert_int_equal(fetch_offset(f, "g", "t", true, &error), 17);
     assert_int_equal(error, 0);
-    assert_int_equal(commit_error_of(commit(w, "g", "", NOBODY, "nowhere", 1)),
+    assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "nowhere", 1)),
                      KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     /* Kafka 4.4.0, from version 9. An unknown topic takes precedence over the group's error. */
-    assert_int_equal(commit_error_of(commit(w, "h", "", 5, "t", 1)), KAFKA_GROUP_ID_NOT_FOUND);
-    assert_int_equal(commit_error_of(commit(w, "h", "", 5, "nowhere", 1)),
+    assert_int_equal(await_commit(commit(f, "h", "", 5, "t", 1)), KAFKA_GROUP_ID_NOT_FOUND);
+    assert_int_equal(await_commit(commit(f, "h", "", 5, "nowhere", 1)),
                      KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     /* A commit is stored even if its client disconnects. */
-    a = commit(w, "g", "", NOBODY, "t", 18);
-    ask_free(a);
-    world_run(w, 100);
-    assert_int_equal(fetch_offset(w, "g", "t", true, &error), 18);
-    world_free(w);
+    a = commit(f, "g", "", NO_GENERATION, "t", 18);
+    call_free(a);
+    fixture_run(f, 100);
+    assert_int_equal(fetch_offset(f, "g", "t", true, &error), 18);
+    fixture_free(f);
 }
 
 /* Commits for nonexistent partitions are rejected; they would break tools that compute lag. */
 static void test_no_such_partition(void **state)
 {
     (void)state;
-    struct world *w = house_new(22, NULL);
-    struct ask *a = ask_new(w, WIRE_OFFSET_COMMIT, 9);
+    struct fixture *f = group_fixture_new(22, NULL);
+    struct test_call *a = call_new(f, WIRE_OFFSET_COMMIT, 9);
     struct offset_commit_request *r = request_of(a);
     r->group_id = wire_str("g");
-    r->generation_id_or_member_epoch = NOBODY;
+    r->generation_id_or_member_epoch = NO_GENERATION;
     r->topics.count = 1;
     r->topics.items = arena_array(&a->arena, 1, sizeof *r->topics.items);
     r->topics.items[0].name = wire_str("t");
@@ -52,63 +52,64 @@ static void test_no_such_partition(void **state)
     for (int32_t i = 0; i < 3; i++) {
         r->topics.items[0].partitions.items[i].partition_index = i - 1;
     }
-    ask_submit(a);
-    ask_wait(a);
+    call_submit(a);
+    call_wait(a);
     const struct offset_commit_response *out = a->call.response;
     for (int32_t i = 0; i < 3; i++) {
         assert_int_equal(out->topics.items[0].partitions.items[i].error_code,
                          i == 1 ? 0 : KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     }
-    ask_free(a);
-    assert_int_equal(offset_deleted(delete_offset(w, "g", "nowhere")),
+    call_free(a);
+    assert_int_equal(await_offset_delete(delete_offset(f, "g", "nowhere")),
                      KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
-    assert_int_equal(offset_deleted(delete_offset(w, "g", "t")), 0);
-    world_free(w);
+    assert_int_equal(await_offset_delete(delete_offset(f, "g", "t")), 0);
+    fixture_free(f);
 }
 
 static void test_commit_validation(void **state)
 {
     (void)state;
-    struct world *w = house_new(2, NULL);
-    const char *id = member_of(w, (struct member_spec){.group = "g"});
-    assert_int_equal(commit_error_of(commit(w, "g", "", NOBODY, "t", 1)), KAFKA_UNKNOWN_MEMBER_ID);
-    assert_int_equal(commit_error_of(commit(w, "g", "x", 1, "t", 1)), KAFKA_UNKNOWN_MEMBER_ID);
-    assert_int_equal(commit_error_of(commit(w, "g", id, 2, "t", 1)), KAFKA_ILLEGAL_GENERATION);
-    assert_int_equal(commit_error_of(commit(w, "g", id, 1, "t", 1)), 0);
-    struct ask *rejoin =
-        join(w, (struct member_spec){.group = "g", .member = id, .metadata = "changed"});
-    assert_int_equal(joined(rejoin)->generation_id, 2);
-    assert_int_equal(commit_error_of(commit(w, "g", id, 2, "t", 1)), KAFKA_REBALANCE_IN_PROGRESS);
-    ask_free(rejoin);
-    world_free(w);
+    struct fixture *f = group_fixture_new(2, NULL);
+    const char *id = join_as_only_member(f, (struct member_spec){.group = "g"});
+    assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "t", 1)),
+                     KAFKA_UNKNOWN_MEMBER_ID);
+    assert_int_equal(await_commit(commit(f, "g", "x", 1, "t", 1)), KAFKA_UNKNOWN_MEMBER_ID);
+    assert_int_equal(await_commit(commit(f, "g", id, 2, "t", 1)), KAFKA_ILLEGAL_GENERATION);
+    assert_int_equal(await_commit(commit(f, "g", id, 1, "t", 1)), 0);
+    struct test_call *rejoin =
+        join(f, (struct member_spec){.group = "g", .member = id, .metadata = "changed"});
+    assert_int_equal(await_join(rejoin)->generation_id, 2);
+    assert_int_equal(await_commit(commit(f, "g", id, 2, "t", 1)), KAFKA_REBALANCE_IN_PROGRESS);
+    call_free(rejoin);
+    fixture_free(f);
 }
 
 static void test_fetch_all_versions(void **state)
 {
     (void)state;
-    struct world *w = house_new(3, NULL);
-    assert_int_equal(commit_error_of(commit(w, "g", "", NOBODY, "u", 4)), 0);
-    assert_int_equal(commit_error_of(commit(w, "g", "", NOBODY, "t", 3)), 0);
+    struct fixture *f = group_fixture_new(3, NULL);
+    assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "u", 4)), 0);
+    assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "t", 3)), 0);
     for (int16_t version = 1; version <= 10; version++) {
         if (version == 9) {
-            house_move(w); /* The results are the same after a reload. */
+            reload_coordinator(f); /* The results are the same after a reload. */
         }
         for (int all = 0; all < 2; all++) {
             if (all == 1 && version == 1) {
                 continue; /* A null topic list means "all topics" only from version 2. */
             }
-            struct ask *a = ask_new(w, WIRE_OFFSET_FETCH, version);
+            struct test_call *a = call_new(f, WIRE_OFFSET_FETCH, version);
             struct offset_fetch_request *r = request_of(a);
             int32_t partitions[] = {0, 9};
             struct offset_fetch_request_topic topic = {.name = wire_str("t")};
             topic.partition_indexes.items = partitions;
             topic.partition_indexes.count = 2;
             struct offset_fetch_request_group_topic by_id = {.name = wire_str("t"),
-                                                             .topic_id = house_topic(w, "t")};
+                                                             .topic_id = topic_id_of(f, "t")};
             by_id.partition_indexes.items = partitions;
             by_id.partition_indexes.count = 2;
             struct offset_fetch_request_group group = {
-                .group_id = wire_str("g"), .member_id = wire_str("whoever"), .member_epoch = 8};
+                .group_id = wire_str("g"), .member_id = wire_str("unknown-member"), .member_epoch = 8};
             group.topics.items = &by_id;
             group.topics.count = all ? -1 : 1;
             r->group_id = wire_str("g");
@@ -116,7 +117,7 @@ static void test_fetch_all_versions(void **state)
             r->topics.count = all ? -1 : 1;
             r->groups.items = &group;
             r->groups.count = 1;
-            ask_submit(a); /* This also checks that the response encodes at this version. */
+            call_submit(a); /* This also checks that the response encodes at this version. */
             assert_true(a->done);
             const struct offset_fetch_response *out = a->call.response;
             if (version < 8) {
@@ -137,10 +138,10 @@ static void test_fetch_all_versions(void **state)
                     assert_int_equal(returned->partitions.items[1].committed_leader_epoch, -1);
                 }
             }
-            ask_free(a);
+            call_free(a);
         }
     }
-    world_free(w);
+    fixture_free(f);
 }
 
 /* The metadata of a repeated partition is returned once, so that a small request cannot cause a
@@ -149,11 +150,11 @@ static void test_fetch_repeated_partition(void **state)
 {
     (void)state;
     enum { TIMES = 1000 };
-    struct world *w = house_new(20, NULL);
+    struct fixture *f = group_fixture_new(20, NULL);
     int32_t partitions[TIMES] = {0};
-    assert_int_equal(commit_error_of(commit(w, "g", "", NOBODY, "t", 3)), 0);
+    assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "t", 3)), 0);
     for (int16_t version = 7; version <= 9; version += 2) {
-        struct ask *a = ask_new(w, WIRE_OFFSET_FETCH, version);
+        struct test_call *a = call_new(f, WIRE_OFFSET_FETCH, version);
         struct offset_fetch_request *r = request_of(a);
         struct offset_fetch_request_topic topic = {.name = wire_str("t")};
         struct offset_fetch_request_group_topic in_group = {.name = wire_str("t")};
@@ -166,7 +167,7 @@ static void test_fetch_repeated_partition(void **state)
         r->topics.items = &topic;
         r->groups.items = &group;
         r->topics.count = r->groups.count = 1;
-        ask_submit(a);
+        call_submit(a);
         const struct offset_fetch_response *out = a->call.response;
         int32_t returned = 0;
         for (int i = 0; i < TIMES; i++) {
@@ -181,90 +182,90 @@ static void test_fetch_repeated_partition(void **state)
             }
         }
         assert_int_equal(returned, strlen("note"));
-        ask_free(a);
+        call_free(a);
     }
-    world_free(w);
+    fixture_free(f);
 }
 
 /* Interleaved commits and deletions of one offset take effect in log order. */
 static void test_delete_under_commit(void **state)
 {
     (void)state;
-    struct world *w = house_new(4, NULL);
+    struct fixture *f = group_fixture_new(4, NULL);
     int16_t error = 0;
-    assert_int_equal(offset_deleted(delete_offset(w, "g", "t")), KAFKA_GROUP_ID_NOT_FOUND);
-    struct ask *a = commit(w, "g", "", NOBODY, "t", 1);
-    assert_int_equal(offset_deleted(delete_offset(w, "g", "t")), 0);
-    struct ask *b = commit(w, "g", "", NOBODY, "t", 2);
-    struct ask *deletion = delete_group(w, "g");
-    struct ask *c = commit(w, "g", "", NOBODY, "t", 3);
-    assert_int_equal(commit_error_of(a), 0);
-    assert_int_equal(commit_error_of(b), 0);
-    assert_int_equal(group_deleted(deletion), 0);
-    assert_int_equal(commit_error_of(c), 0);
-    assert_int_equal(fetch_offset(w, "g", "t", true, &error), 3);
+    assert_int_equal(await_offset_delete(delete_offset(f, "g", "t")), KAFKA_GROUP_ID_NOT_FOUND);
+    struct test_call *a = commit(f, "g", "", NO_GENERATION, "t", 1);
+    assert_int_equal(await_offset_delete(delete_offset(f, "g", "t")), 0);
+    struct test_call *b = commit(f, "g", "", NO_GENERATION, "t", 2);
+    struct test_call *deletion = delete_group(f, "g");
+    struct test_call *c = commit(f, "g", "", NO_GENERATION, "t", 3);
+    assert_int_equal(await_commit(a), 0);
+    assert_int_equal(await_commit(b), 0);
+    assert_int_equal(await_group_delete(deletion), 0);
+    assert_int_equal(await_commit(c), 0);
+    assert_int_equal(fetch_offset(f, "g", "t", true, &error), 3);
     assert_int_equal(error, 0);
-    house_move(w);
+    reload_coordinator(f);
     /* Replaying the log gives the same offset. */
-    assert_int_equal(fetch_offset(w, "g", "t", true, &error), 3);
-    assert_int_equal(offset_deleted(delete_offset(w, "g", "t")), 0);
-    assert_int_equal(fetch_offset(w, "g", "t", true, &error), -1);
-    world_run(w, 100);
-    house_move(w);
-    assert_int_equal(fetch_offset(w, "g", "t", true, &error), -1);
-    world_free(w);
+    assert_int_equal(fetch_offset(f, "g", "t", true, &error), 3);
+    assert_int_equal(await_offset_delete(delete_offset(f, "g", "t")), 0);
+    assert_int_equal(fetch_offset(f, "g", "t", true, &error), -1);
+    fixture_run(f, 100);
+    reload_coordinator(f);
+    assert_int_equal(fetch_offset(f, "g", "t", true, &error), -1);
+    fixture_free(f);
 }
 
 /* A repeated deletion does not respond before the first deletion is committed. */
 static void test_delete_twice(void **state)
 {
     (void)state;
-    struct world *w = house_new(21, NULL);
-    assert_int_equal(commit_error_of(commit(w, "g", "", NOBODY, "t", 1)), 0);
-    struct ask *a[] = {delete_offset(w, "g", "t"), delete_offset(w, "g", "t")};
+    struct fixture *f = group_fixture_new(21, NULL);
+    assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "t", 1)), 0);
+    struct test_call *a[] = {delete_offset(f, "g", "t"), delete_offset(f, "g", "t")};
     assert_false(a[0]->done || a[1]->done);
-    assert_int_equal(offset_deleted(a[1]), 0);
-    assert_int_equal(offset_deleted(a[0]), 0);
-    a[0] = delete_group(w, "g");
-    a[1] = delete_group(w, "g");
-    struct ask *third = delete_offset(w, "g", "t");
+    assert_int_equal(await_offset_delete(a[1]), 0);
+    assert_int_equal(await_offset_delete(a[0]), 0);
+    a[0] = delete_group(f, "g");
+    a[1] = delete_group(f, "g");
+    struct test_call *third = delete_offset(f, "g", "t");
     assert_false(a[0]->done || a[1]->done || third->done);
-    assert_int_equal(group_deleted(a[0]), 0);
-    assert_int_equal(group_deleted(a[1]), KAFKA_GROUP_ID_NOT_FOUND);
-    assert_int_equal(offset_deleted(third), KAFKA_GROUP_ID_NOT_FOUND);
-    world_free(w);
+    assert_int_equal(await_group_delete(a[0]), 0);
+    assert_int_equal(await_group_delete(a[1]), KAFKA_GROUP_ID_NOT_FOUND);
+    assert_int_equal(await_offset_delete(third), KAFKA_GROUP_ID_NOT_FOUND);
+    fixture_free(f);
 }
 
 static void test_delete_groups(void **state)
 {
     (void)state;
-    struct world *w = house_new(5, NULL);
+    struct fixture *f = group_fixture_new(5, NULL);
     char id[200];
-    snprintf(id, sizeof id, "%s", member_of(w, (struct member_spec){.group = "g"}));
-    assert_int_equal(group_deleted(delete_group(w, "none")), KAFKA_GROUP_ID_NOT_FOUND);
-    assert_int_equal(group_deleted(delete_group(w, "g")), KAFKA_NON_EMPTY_GROUP);
-    assert_int_equal(commit_error_of(commit(w, "g", id, 1, "t", 5)), 0);
-    assert_int_equal(offset_deleted(delete_offset(w, "g", "t")),
+    snprintf(id, sizeof id, "%s", join_as_only_member(f, (struct member_spec){.group = "g"}));
+    assert_int_equal(await_group_delete(delete_group(f, "none")), KAFKA_GROUP_ID_NOT_FOUND);
+    assert_int_equal(await_group_delete(delete_group(f, "g")), KAFKA_NON_EMPTY_GROUP);
+    assert_int_equal(await_commit(commit(f, "g", id, 1, "t", 5)), 0);
+    assert_int_equal(await_offset_delete(delete_offset(f, "g", "t")),
                      KAFKA_GROUP_SUBSCRIBED_TO_TOPIC); /* Unparsable metadata matches any topic. */
-    leave(w, "g", id);
-    struct ask *a = delete_group(w, "g");
-    ask_free(a); /* The client disconnects before the response. */
-    world_run(w, 100);
-    assert_string_equal(state_of(w, "g"), "Dead");
-    house_move(w);
-    assert_string_equal(state_of(w, "g"), "Dead");
+    leave(f, "g", id);
+    struct test_call *a = delete_group(f, "g");
+    call_free(a); /* The client disconnects before the response. */
+    fixture_run(f, 100);
+    assert_string_equal(state_of(f, "g"), "Dead");
+    reload_coordinator(f);
+    assert_string_equal(state_of(f, "g"), "Dead");
     /* Delete a group whose tombstones do not fit in one batch. */
     char name[32001];
     memset(name, 'n', 32000);
     name[32000] = '\0';
-    struct ask *wide = ask_new(w, WIRE_OFFSET_COMMIT, 9);
+    struct test_call *wide = call_new(f, WIRE_OFFSET_COMMIT, 9);
     struct offset_commit_request *r = request_of(wide);
     r->group_id = wire_str(name);
     r->member_id = wire_str("");
     r->generation_id_or_member_epoch = -1;
     r->topics.count = 1;
     r->topics.items = arena_array(&wide->arena, 1, sizeof *r->topics.items);
-    world_topic(w, "wide", 60, &(int32_t){WORLD_BROKER}, 1);
+    fixture_topic(f, "wide", 60, &(int32_t){LOCAL_BROKER}, 1);
     r->topics.items[0].name = wire_str("wide");
     r->topics.items[0].partitions.items =
         arena_array(&wide->arena, 30, sizeof *r->topics.items[0].partitions.items);
@@ -274,37 +275,37 @@ static void test_delete_groups(void **state)
             r->topics.items[0].partitions.items[i].partition_index = 30 * round + i;
         }
         wide->done = false;
-        ask_submit(wide);
-        ask_wait(wide);
+        call_submit(wide);
+        call_wait(wide);
         const struct offset_commit_response *out = wide->call.response;
         assert_int_equal(out->topics.items[0].partitions.items[0].error_code, 0);
     }
-    ask_free(wide);
-    assert_int_equal(group_deleted(delete_group(w, name)), 0);
-    house_move(w);
-    assert_string_equal(state_of(w, name), "Dead");
-    world_free(w);
+    call_free(wide);
+    assert_int_equal(await_group_delete(delete_group(f, name)), 0);
+    reload_coordinator(f);
+    assert_string_equal(state_of(f, name), "Dead");
+    fixture_free(f);
 }
 
 static void test_topic_deleted(void **state)
 {
     (void)state;
-    struct world *w = house_new(7, NULL);
+    struct fixture *f = group_fixture_new(7, NULL);
     int16_t error = 0;
     struct record_list list = {0};
-    assert_int_equal(commit_error_of(commit(w, "g", "", NOBODY, "t", 5)), 0);
-    assert_int_equal(commit_error_of(commit(w, "g", "", NOBODY, "u", 6)), 0);
-    put_remove(&list, house_topic(w, "t"));
-    world_apply(w, &list);
-    assert_int_equal(fetch_offset(w, "g", "t", true, &error), -1);
-    world_run(w, 100);
-    house_move(w);
-    assert_int_equal(fetch_offset(w, "g", "t", true, &error), -1);
-    assert_int_equal(fetch_offset(w, "g", "u", true, &error), 6);
+    assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "t", 5)), 0);
+    assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "u", 6)), 0);
+    put_remove(&list, topic_id_of(f, "t"));
+    fixture_apply(f, &list);
+    assert_int_equal(fetch_offset(f, "g", "t", true, &error), -1);
+    fixture_run(f, 100);
+    reload_coordinator(f);
+    assert_int_equal(fetch_offset(f, "g", "t", true, &error), -1);
+    assert_int_equal(fetch_offset(f, "g", "u", true, &error), 6);
     static const char *const several[] = {"u", "a", "b"};
-    groups_topics_deleted(w->groups, several, 3);
-    assert_int_equal(fetch_offset(w, "g", "u", true, &error), -1);
-    world_free(w);
+    groups_topics_deleted(f->groups, several, 3);
+    assert_int_equal(fetch_offset(f, "g", "u", true, &error), -1);
+    fixture_free(f);
 }
 
 /* A topic is deleted while the coordinator is absent or loading. A new topic with the same name
@@ -312,66 +313,66 @@ static void test_topic_deleted(void **state)
 static void test_topic_deleted_during_failover(void **state)
 {
     (void)state;
-    static const int32_t alone[] = {WORLD_BROKER};
-    struct world *w = house_new(21, NULL);
-    struct uuid offsets = house_topic(w, "__consumer_offsets");
+    static const int32_t local_only[] = {LOCAL_BROKER};
+    struct fixture *f = group_fixture_new(21, NULL);
+    struct uuid offsets = topic_id_of(f, "__consumer_offsets");
     int16_t error = 0;
-    assert_int_equal(commit_error_of(commit(w, "g", "", NOBODY, "t", 5)), 0);
-    assert_int_equal(commit_error_of(commit(w, "g", "", NOBODY, "u", 6)), 0);
+    assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "t", 5)), 0);
+    assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "u", 6)), 0);
     struct record_list list = {0};
     put_leader(&list, offsets, 0, 2);
-    world_apply(w, &list);
-    world_run(w, 100);
-    put_remove(&list, house_topic(w, "t"));
-    world_apply(w, &list);
+    fixture_apply(f, &list);
+    fixture_run(f, 100);
+    put_remove(&list, topic_id_of(f, "t"));
+    fixture_apply(f, &list);
     put_leader(&list, offsets, 0, 1);
-    world_apply(w, &list);
-    world_run(w, 100);
-    world_topic(w, "t", 1, alone, 1);
-    assert_int_equal(fetch_offset(w, "g", "t", true, &error), -1);
-    assert_int_equal(fetch_offset(w, "g", "u", true, &error), 6);
+    fixture_apply(f, &list);
+    fixture_run(f, 100);
+    fixture_topic(f, "t", 1, local_only, 1);
+    assert_int_equal(fetch_offset(f, "g", "t", true, &error), -1);
+    assert_int_equal(fetch_offset(f, "g", "u", true, &error), 6);
     put_leader(&list, offsets, 0, 1);
-    world_apply(w, &list);
-    while (fetch_offset(w, "g", "u", true, &error), error != KAFKA_COORDINATOR_LOAD_IN_PROGRESS) {
-        assert_true(sim_step(w->sim));
+    fixture_apply(f, &list);
+    while (fetch_offset(f, "g", "u", true, &error), error != KAFKA_COORDINATOR_LOAD_IN_PROGRESS) {
+        assert_true(sim_step(f->sim));
     }
-    put_remove(&list, house_topic(w, "u"));
-    world_apply(w, &list);
-    world_topic(w, "u", 1, alone, 1);
-    world_run(w, 100);
-    assert_int_equal(fetch_offset(w, "g", "u", true, &error), -1);
+    put_remove(&list, topic_id_of(f, "u"));
+    fixture_apply(f, &list);
+    fixture_topic(f, "u", 1, local_only, 1);
+    fixture_run(f, 100);
+    assert_int_equal(fetch_offset(f, "g", "u", true, &error), -1);
     assert_int_equal(error, 0);
-    world_free(w);
+    fixture_free(f);
 }
 
 /* A commit that times out leaves the old offset in effect. A log failure gives NOT_COORDINATOR. */
 static void test_commit_fails(void **state)
 {
     (void)state;
-    struct world *w = house_new(8, NULL);
+    struct fixture *f = group_fixture_new(8, NULL);
     int16_t error = 0;
-    assert_int_equal(commit_error_of(commit(w, "g", "", NOBODY, "t", 5)), 0);
-    sim_disk_latency(w->node, SIM_SYNC, (struct sim_latency){.min_us = 7000000, .max_us = 7000000});
-    struct ask *slow = commit(w, "g", "", NOBODY, "t", 6);
-    assert_int_equal(commit_error_of(slow), KAFKA_COORDINATOR_NOT_AVAILABLE);
-    assert_int_equal(fetch_offset(w, "g", "t", true, &error), 5);
-    sim_disk_latency(w->node, SIM_SYNC, (struct sim_latency){.min_us = 100, .max_us = 200});
-    world_run(w, 20000);
-    sim_disk_fail(w->node, 1U << SIM_WRITE, "__consumer_offsets", 1, ERR_IO, true);
-    struct ask *bad = commit(w, "new", "", NOBODY, "t", 7);
-    assert_int_equal(commit_error_of(bad), KAFKA_NOT_COORDINATOR);
-    fetch_offset(w, "g", "t", true, &error);
+    assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "t", 5)), 0);
+    sim_disk_latency(f->node, SIM_SYNC, (struct sim_latency){.min_us = 7000000, .max_us = 7000000});
+    struct test_call *slow = commit(f, "g", "", NO_GENERATION, "t", 6);
+    assert_int_equal(await_commit(slow), KAFKA_COORDINATOR_NOT_AVAILABLE);
+    assert_int_equal(fetch_offset(f, "g", "t", true, &error), 5);
+    sim_disk_latency(f->node, SIM_SYNC, (struct sim_latency){.min_us = 100, .max_us = 200});
+    fixture_run(f, 20000);
+    sim_disk_fail(f->node, 1U << SIM_WRITE, "__consumer_offsets", 1, ERR_IO, true);
+    struct test_call *bad = commit(f, "new", "", NO_GENERATION, "t", 7);
+    assert_int_equal(await_commit(bad), KAFKA_NOT_COORDINATOR);
+    fetch_offset(f, "g", "t", true, &error);
     assert_int_equal(error, KAFKA_NOT_COORDINATOR); /* The coordinator has resigned. */
-    world_free(w);
+    fixture_free(f);
 }
 
-static void store(struct world *w, struct batch_builder *builder)
+static void store(struct fixture *f, struct batch_builder *builder)
 {
     struct bytes bytes = {0};
     assert_int_equal(batch_build(builder, &bytes, NULL), ERR_NONE);
     struct buf *buf = buf_copy(bytes.data, bytes.size);
     struct log_append_result result = {0};
-    struct replica *replica = world_replica(w, house_topic(w, "__consumer_offsets"), 0);
+    struct replica *replica = fixture_replica(f, topic_id_of(f, "__consumer_offsets"), 0);
     log_append_as_leader(replica_log(replica), buf, 0, buf->size, replica_leader_epoch(replica),
                          &result);
     assert_int_equal(result.error, 0);
@@ -415,9 +416,9 @@ static void put_group(struct batch_builder *builder, const char *name, bool whol
 static void test_malformed_log(void **state)
 {
     (void)state;
-    struct world *w = house_new(9, NULL);
+    struct fixture *f = group_fixture_new(9, NULL);
     int16_t error = 0;
-    assert_int_equal(commit_error_of(commit(w, "g", "", NOBODY, "t", 5)), 0);
+    assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "t", 5)), 0);
     struct batch_builder builder;
     batch_builder_init(&builder);
     static const uint8_t junk[] = {0, 1, 0xFF, 0xFF, 0xFF};
@@ -430,17 +431,17 @@ static void test_malformed_log(void **state)
                       NULL, 0);
     put_group(&builder, "half", false);
     put_group(&builder, "whole", true);
-    store(w, &builder);
-    world_run(w, 100);
-    house_move(w);
-    assert_int_equal(fetch_offset(w, "g", "t", true, &error), 5);
-    assert_string_equal(state_of(w, "half"), "Dead");
-    assert_string_equal(state_of(w, "whole"), "Stable");
-    assert_int_equal(heartbeat(w, "whole", "m", 9), 0);
-    struct ask *again = join(w, (struct member_spec){.group = "whole", .member = "m"});
-    assert_int_equal(joined(again)->generation_id, 10);
-    ask_free(again);
-    world_free(w);
+    store(f, &builder);
+    fixture_run(f, 100);
+    reload_coordinator(f);
+    assert_int_equal(fetch_offset(f, "g", "t", true, &error), 5);
+    assert_string_equal(state_of(f, "half"), "Dead");
+    assert_string_equal(state_of(f, "whole"), "Stable");
+    assert_int_equal(heartbeat(f, "whole", "m", 9), 0);
+    struct test_call *again = join(f, (struct member_spec){.group = "whole", .member = "m"});
+    assert_int_equal(await_join(again)->generation_id, 10);
+    call_free(again);
+    fixture_free(f);
 }
 
 /* The coordinator can be freed, or the broker can crash, with requests in flight. */
@@ -448,30 +449,30 @@ static void test_shutdown_with_pending_requests(void **state)
 {
     (void)state;
     for (uint64_t seed = 20; seed < 40; seed++) {
-        struct world *w = house_new(seed, NULL);
-        struct ask *a = commit(w, "g", "", NOBODY, "t", 5);
-        struct ask *b = join(w, (struct member_spec){.group = "h", .version = 3});
-        struct ask *c = delete_group(w, "g");
-        sim_run_until(w->sim, NULL, NULL, 1000, 3 * (seed - 20));
+        struct fixture *f = group_fixture_new(seed, NULL);
+        struct test_call *a = commit(f, "g", "", NO_GENERATION, "t", 5);
+        struct test_call *b = join(f, (struct member_spec){.group = "h", .version = 3});
+        struct test_call *c = delete_group(f, "g");
+        sim_run_until(f->sim, NULL, NULL, 1000, 3 * (seed - 20));
         if (seed % 2 == 0) {
             struct record_list list = {0};
-            put_leader(&list, house_topic(w, "__consumer_offsets"), 0, 1);
-            world_apply(w, &list); /* Starts a load, which the crash interrupts. */
-            sim_run_until(w->sim, NULL, NULL, 1000, seed % 7);
-            ask_free(a);
-            ask_free(b);
-            ask_free(c);
-            world_free(w);
+            put_leader(&list, topic_id_of(f, "__consumer_offsets"), 0, 1);
+            fixture_apply(f, &list); /* Starts a load, which the crash interrupts. */
+            sim_run_until(f->sim, NULL, NULL, 1000, seed % 7);
+            call_free(a);
+            call_free(b);
+            call_free(c);
+            fixture_free(f);
             continue;
         }
-        groups_free(w->groups);
-        w->groups = NULL;
+        groups_free(f->groups);
+        f->groups = NULL;
         assert_true(a->done && b->done && c->done);
         a->done = b->done = c->done = true;
-        ask_free(a);
-        ask_free(b);
-        ask_free(c);
-        world_free(w);
+        call_free(a);
+        call_free(b);
+        call_free(c);
+        fixture_free(f);
     }
 }
 

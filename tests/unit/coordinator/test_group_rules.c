@@ -4,16 +4,16 @@
 enum { ID_MAX = 200 };
 
 /* Joins and syncs as the only member. Stores the member ID in `id` and returns the generation. */
-static int32_t join_alone(struct world *w, struct member_spec spec, char *id)
+static int32_t join_alone(struct fixture *f, struct member_spec spec, char *id)
 {
-    struct ask *a = join(w, spec);
-    assert_int_equal(joined(a)->error_code, 0);
-    int32_t generation = joined(a)->generation_id;
-    snprintf(id, ID_MAX, "%.*s", joined(a)->member_id.size, joined(a)->member_id.data);
-    ask_free(a);
-    a = sync_group(w, spec.group, id, generation, NULL);
-    ask_wait(a);
-    ask_free(a);
+    struct test_call *a = join(f, spec);
+    assert_int_equal(await_join(a)->error_code, 0);
+    int32_t generation = await_join(a)->generation_id;
+    snprintf(id, ID_MAX, "%.*s", await_join(a)->member_id.size, await_join(a)->member_id.data);
+    call_free(a);
+    a = sync_group(f, spec.group, id, generation, NULL);
+    call_wait(a);
+    call_free(a);
     return generation;
 }
 
@@ -21,15 +21,15 @@ static int32_t join_alone(struct world *w, struct member_spec spec, char *id)
 static void test_leader_rejoins(void **state)
 {
     (void)state;
-    struct world *w = house_new(1, NULL);
+    struct fixture *f = group_fixture_new(1, NULL);
     char id[ID_MAX];
     char same[ID_MAX];
     struct member_spec spec = {.group = "g", .version = 3};
-    assert_int_equal(join_alone(w, spec, id), 1);
+    assert_int_equal(join_alone(f, spec, id), 1);
     spec.member = id;
-    assert_int_equal(join_alone(w, spec, same), 2);
+    assert_int_equal(join_alone(f, spec, same), 2);
     assert_string_equal(same, id);
-    world_free(w);
+    fixture_free(f);
 }
 
 /* KIP-559: SyncGroup v5 must name the group's protocol type and protocol. */
@@ -44,121 +44,121 @@ static void test_sync_names_the_protocol(void **state)
                  {"consumer", NULL, KAFKA_INCONSISTENT_GROUP_PROTOCOL},
                  {"consumer", "roundrobin", KAFKA_INCONSISTENT_GROUP_PROTOCOL},
                  {"connect", "range", KAFKA_INCONSISTENT_GROUP_PROTOCOL}};
-    struct world *w = house_new(2, NULL);
+    struct fixture *f = group_fixture_new(2, NULL);
     char id[ID_MAX];
-    assert_int_equal(join_alone(w, (struct member_spec){.group = "g", .version = 3}, id), 1);
+    assert_int_equal(join_alone(f, (struct member_spec){.group = "g", .version = 3}, id), 1);
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct ask *a = ask_new(w, WIRE_SYNC_GROUP, 5);
+        struct test_call *a = call_new(f, WIRE_SYNC_GROUP, 5);
         struct sync_group_request *r = request_of(a);
         r->group_id = wire_str("g");
         r->member_id = wire_str(id);
         r->generation_id = 1;
         r->protocol_type = wire_str(cases[i].type);
         r->protocol_name = wire_str(cases[i].name);
-        ask_submit(a);
-        ask_wait(a);
+        call_submit(a);
+        call_wait(a);
         const struct sync_group_response *out = a->call.response;
         assert_int_equal(out->error_code, cases[i].error);
-        ask_free(a);
+        call_free(a);
     }
-    world_free(w);
+    fixture_free(f);
 }
 
 /* LeaveGroup with an outdated member ID cannot remove a static member (KIP-345). */
 static void test_leave_with_fenced_member_id(void **state)
 {
     (void)state;
-    struct world *w = house_new(3, NULL);
+    struct fixture *f = group_fixture_new(3, NULL);
     char id[ID_MAX];
     const struct member_spec spec = {.group = "g", .instance = "i"};
-    assert_int_equal(join_alone(w, spec, id), 1);
+    assert_int_equal(join_alone(f, spec, id), 1);
     for (int i = 0; i < 2; i++) {
-        struct ask *a = ask_new(w, WIRE_LEAVE_GROUP, 5);
+        struct test_call *a = call_new(f, WIRE_LEAVE_GROUP, 5);
         struct leave_group_request *r = request_of(a);
         struct leave_group_request_member self = {.member_id = wire_str(i == 0 ? "old" : id),
                                                   .group_instance_id = wire_str("i")};
         r->group_id = wire_str("g");
         r->members.items = &self;
         r->members.count = 1;
-        ask_submit(a);
-        ask_wait(a);
+        call_submit(a);
+        call_wait(a);
         const struct leave_group_response *out = a->call.response;
         assert_int_equal(out->members.items[0].error_code, i == 0 ? KAFKA_FENCED_INSTANCE_ID : 0);
-        assert_string_equal(state_of(w, "g"), i == 0 ? "Stable" : "Empty");
-        ask_free(a);
+        assert_string_equal(state_of(f, "g"), i == 0 ? "Stable" : "Empty");
+        call_free(a);
     }
-    world_free(w);
+    fixture_free(f);
 }
 
 /* Once a loaded static member has sent a heartbeat, other IDs for its instance are fenced. */
 static void test_fencing_after_reload(void **state)
 {
     (void)state;
-    struct world *w = house_new(4, NULL);
+    struct fixture *f = group_fixture_new(4, NULL);
     char id[ID_MAX];
     struct member_spec spec = {.group = "g", .instance = "i"};
-    assert_int_equal(join_alone(w, spec, id), 1);
-    house_move(w);
-    assert_int_equal(heartbeat(w, "g", id, 1), 0);
+    assert_int_equal(join_alone(f, spec, id), 1);
+    reload_coordinator(f);
+    assert_int_equal(heartbeat(f, "g", id, 1), 0);
     spec.member = "old";
-    struct ask *a = join(w, spec);
-    assert_int_equal(joined(a)->error_code, KAFKA_FENCED_INSTANCE_ID);
-    ask_free(a);
-    world_free(w);
+    struct test_call *a = join(f, spec);
+    assert_int_equal(await_join(a)->error_code, KAFKA_FENCED_INSTANCE_ID);
+    call_free(a);
+    fixture_free(f);
 }
 
 /* An assignment is discarded if a new rebalance starts while it is being written. */
 static void test_superseded_assignment(void **state)
 {
     (void)state;
-    struct world *w = house_new(5, NULL);
+    struct fixture *f = group_fixture_new(5, NULL);
     char id[ID_MAX];
     char plan[ID_MAX + 8];
     struct member_spec spec = {.group = "g", .version = 3};
-    struct ask *a = join(w, spec);
-    snprintf(id, ID_MAX, "%.*s", joined(a)->member_id.size, joined(a)->member_id.data);
-    ask_free(a);
+    struct test_call *a = join(f, spec);
+    snprintf(id, ID_MAX, "%.*s", await_join(a)->member_id.size, await_join(a)->member_id.data);
+    call_free(a);
     snprintf(plan, sizeof plan, "%s=old", id);
-    struct ask *old = sync_group(w, "g", id, 1, plan);
+    struct test_call *old = sync_group(f, "g", id, 1, plan);
     assert_false(old->done);
     spec.member = id;
     spec.metadata = "changed";
-    a = join(w, spec);
-    assert_int_equal(joined(a)->generation_id, 2);
-    ask_free(a);
-    world_run(w, 1000);
-    assert_string_equal(state_of(w, "g"), "CompletingRebalance");
+    a = join(f, spec);
+    assert_int_equal(await_join(a)->generation_id, 2);
+    call_free(a);
+    fixture_run(f, 1000);
+    assert_string_equal(state_of(f, "g"), "CompletingRebalance");
     assert_int_equal(((const struct sync_group_response *)old->call.response)->error_code,
                      KAFKA_REBALANCE_IN_PROGRESS);
-    ask_free(old);
-    world_free(w);
+    call_free(old);
+    fixture_free(f);
 }
 
 /* A second JoinGroup from a member fails its first one. */
 static void test_joins_twice(void **state)
 {
     (void)state;
-    struct world *w = house_new(6, NULL);
+    struct fixture *f = group_fixture_new(6, NULL);
     char id[ID_MAX];
     struct member_spec spec = {.group = "g", .version = 3};
-    assert_int_equal(join_alone(w, spec, id), 1);
-    struct ask *other = join(w, spec); /* Waits for the first member to rejoin. */
+    assert_int_equal(join_alone(f, spec, id), 1);
+    struct test_call *other = join(f, spec); /* Waits for the first member to rejoin. */
     spec.member = id;
-    struct ask *pending = join(w, (struct member_spec){.group = "g"});
-    assert_int_equal(joined(pending)->error_code, KAFKA_MEMBER_ID_REQUIRED);
-    struct ask *first = join(w, spec);
+    struct test_call *pending = join(f, (struct member_spec){.group = "g"});
+    assert_int_equal(await_join(pending)->error_code, KAFKA_MEMBER_ID_REQUIRED);
+    struct test_call *first = join(f, spec);
     assert_false(first->done || other->done); /* The rebalance waits for the pending member. */
-    struct ask *again = join(w, spec);
+    struct test_call *again = join(f, spec);
     assert_true(first->done);
-    assert_int_equal(joined(first)->error_code, KAFKA_UNKNOWN_MEMBER_ID);
-    world_run(w, 11000); /* The pending member expires. */
-    assert_int_equal(joined(again)->generation_id, 2);
-    assert_int_equal(joined(other)->generation_id, 2);
-    ask_free(other);
-    ask_free(pending);
-    ask_free(first);
-    ask_free(again);
-    world_free(w);
+    assert_int_equal(await_join(first)->error_code, KAFKA_UNKNOWN_MEMBER_ID);
+    fixture_run(f, 11000); /* The pending member expires. */
+    assert_int_equal(await_join(again)->generation_id, 2);
+    assert_int_equal(await_join(other)->generation_id, 2);
+    call_free(other);
+    call_free(pending);
+    call_free(first);
+    call_free(again);
+    fixture_free(f);
 }
 
 /* A rebalance completes when the last missing member leaves. An empty group is still Empty after a
@@ -166,34 +166,35 @@ static void test_joins_twice(void **state)
 static void test_last_members_leave(void **state)
 {
     (void)state;
-    struct world *w = house_new(7, NULL);
+    struct fixture *f = group_fixture_new(7, NULL);
     char id[ID_MAX];
     struct member_spec spec = {.group = "g", .version = 3};
-    assert_int_equal(join_alone(w, spec, id), 1);
-    struct ask *other = join(w, spec);
+    assert_int_equal(join_alone(f, spec, id), 1);
+    struct test_call *other = join(f, spec);
     assert_false(other->done);
-    assert_int_equal(leave(w, "g", id), 0);
+    assert_int_equal(leave(f, "g", id), 0);
     assert_true(other->done);
-    assert_int_equal(joined(other)->generation_id, 2);
-    snprintf(id, ID_MAX, "%.*s", joined(other)->member_id.size, joined(other)->member_id.data);
-    ask_free(other);
-    struct ask *sync = sync_group(w, "g", id, 2, NULL);
-    ask_wait(sync);
-    ask_free(sync);
-    assert_int_equal(leave(w, "g", id), 0);
-    world_run(w, 100);
-    house_move(w);
-    assert_string_equal(state_of(w, "g"), "Empty");
-    world_free(w);
+    assert_int_equal(await_join(other)->generation_id, 2);
+    snprintf(id, ID_MAX, "%.*s", await_join(other)->member_id.size,
+             await_join(other)->member_id.data);
+    call_free(other);
+    struct test_call *sync = sync_group(f, "g", id, 2, NULL);
+    call_wait(sync);
+    call_free(sync);
+    assert_int_equal(leave(f, "g", id), 0);
+    fixture_run(f, 100);
+    reload_coordinator(f);
+    assert_string_equal(state_of(f, "g"), "Empty");
+    fixture_free(f);
 }
 
 /* A static member that rejoins without the group's selected protocol causes a rebalance. */
 static void test_static_member_drops_protocol(void **state)
 {
     (void)state;
-    struct world *w = house_new(8, NULL);
+    struct fixture *f = group_fixture_new(8, NULL);
     for (int32_t left = 2; left > 0; left--) {
-        struct ask *a = ask_new(w, WIRE_JOIN_GROUP, 9);
+        struct test_call *a = call_new(f, WIRE_JOIN_GROUP, 9);
         struct join_group_request *r = request_of(a);
         struct join_group_request_protocol protocols[2] = {{.name = wire_str("roundrobin")},
                                                            {.name = wire_str("range")}};
@@ -203,19 +204,20 @@ static void test_static_member_drops_protocol(void **state)
         r->protocol_type = wire_str("consumer");
         r->protocols.items = &protocols[2 - left];
         r->protocols.count = left;
-        ask_submit(a);
-        assert_int_equal(joined(a)->error_code, 0);
-        assert_int_equal(joined(a)->generation_id, 3 - left);
-        assert_true(wire_str_is(joined(a)->protocol_name, left == 2 ? "roundrobin" : "range"));
-        struct ask *sync = sync_group(
-            w, "g",
-            arena_printf(&a->arena, "%.*s", joined(a)->member_id.size, joined(a)->member_id.data),
-            3 - left, NULL);
-        ask_wait(sync);
-        ask_free(sync);
-        ask_free(a);
+        call_submit(a);
+        assert_int_equal(await_join(a)->error_code, 0);
+        assert_int_equal(await_join(a)->generation_id, 3 - left);
+        assert_true(wire_str_is(await_join(a)->protocol_name, left == 2 ? "roundrobin" : "range"));
+        struct test_call *sync =
+            sync_group(f, "g",
+                       arena_printf(&a->arena, "%.*s", await_join(a)->member_id.size,
+                                    await_join(a)->member_id.data),
+                       3 - left, NULL);
+        call_wait(sync);
+        call_free(sync);
+        call_free(a);
     }
-    world_free(w);
+    fixture_free(f);
 }
 
 /* A commit counts as a heartbeat, and its metadata may be exactly offset.metadata.max.bytes long
@@ -226,16 +228,16 @@ static void test_commits(void **state)
     for (int32_t limit = 3; limit <= 4; limit++) {
         struct groups_config config = quick_config();
         config.offset_metadata_max_bytes = limit; /* commit() sends 4 bytes of metadata. */
-        struct world *w = house_new(9, &config);
+        struct fixture *f = group_fixture_new(9, &config);
         char id[ID_MAX];
-        assert_int_equal(join_alone(w, (struct member_spec){.group = "g", .version = 3}, id), 1);
+        assert_int_equal(join_alone(f, (struct member_spec){.group = "g", .version = 3}, id), 1);
         for (int i = 0; i < 4; i++) {
-            assert_int_equal(commit_error_of(commit(w, "g", id, 1, "t", i)),
+            assert_int_equal(await_commit(commit(f, "g", id, 1, "t", i)),
                              limit == 3 ? KAFKA_OFFSET_METADATA_TOO_LARGE : 0);
-            world_run(w, 6000);
+            fixture_run(f, 6000);
         }
-        assert_int_equal(heartbeat(w, "g", id, 1), 0);
-        world_free(w);
+        assert_int_equal(heartbeat(f, "g", id, 1), 0);
+        fixture_free(f);
     }
 }
 
@@ -243,26 +245,26 @@ static void test_commits(void **state)
 static void test_first_rebalance_ignores_pending_members(void **state)
 {
     (void)state;
-    struct world *w = house_new(1, NULL);
-    struct ask *pending = join(w, (struct member_spec){.group = "g"});
-    assert_int_equal(joined(pending)->error_code, KAFKA_MEMBER_ID_REQUIRED);
-    struct ask *first = join(w, (struct member_spec){.group = "g", .version = 3});
+    struct fixture *f = group_fixture_new(1, NULL);
+    struct test_call *pending = join(f, (struct member_spec){.group = "g"});
+    assert_int_equal(await_join(pending)->error_code, KAFKA_MEMBER_ID_REQUIRED);
+    struct test_call *first = join(f, (struct member_spec){.group = "g", .version = 3});
     assert_true(first->done);
-    assert_int_equal(joined(first)->generation_id, 1);
-    ask_free(first);
-    ask_free(pending);
-    world_free(w);
+    assert_int_equal(await_join(first)->generation_id, 1);
+    call_free(first);
+    call_free(pending);
+    fixture_free(f);
 }
 
 /* Source: Kafka 4.4.0, observed by the differential test. */
 static void test_empty_group_id(void **state)
 {
     (void)state;
-    struct world *w = house_new(1, NULL);
-    assert_int_equal(commit_error_of(commit(w, "", "", -1, "t", 1)), KAFKA_NONE);
-    assert_int_equal(heartbeat(w, "", "member", 1), KAFKA_INVALID_GROUP_ID);
-    assert_int_equal(offset_deleted(delete_offset(w, "", "t")), KAFKA_INVALID_GROUP_ID);
-    world_free(w);
+    struct fixture *f = group_fixture_new(1, NULL);
+    assert_int_equal(await_commit(commit(f, "", "", -1, "t", 1)), KAFKA_NONE);
+    assert_int_equal(heartbeat(f, "", "member", 1), KAFKA_INVALID_GROUP_ID);
+    assert_int_equal(await_offset_delete(delete_offset(f, "", "t")), KAFKA_INVALID_GROUP_ID);
+    fixture_free(f);
 }
 
 int main(void)

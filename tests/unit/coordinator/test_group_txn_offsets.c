@@ -11,7 +11,7 @@ enum { NO_OFFSET = -1, NO_GENERATION = -1 };
  *   =5   plain commit of 5     a5   commit of 5 in the transaction of producer a
  *   a+   commit marker         a-   abort marker
  *   =x   offset tombstone      =g   group tombstone */
-static void append_step(struct world *w, struct replica *replica, const char *step)
+static void append_step(struct fixture *f, struct replica *replica, const char *step)
 {
     struct batch_builder builder;
     struct group_record record = {0};
@@ -36,13 +36,13 @@ static void append_step(struct world *w, struct replica *replica, const char *st
     } else {
         struct offset_value value = {.offset = strtol(step + 1, NULL, 10),
                                      .metadata = (char[]){""},
-                                     .commit_timestamp_ms = env_wall_ms(w->env)};
+                                     .commit_timestamp_ms = env_wall_ms(f->env)};
         group_record_of_offset("g", "t", 0, &value, &record);
     }
     struct wire_bytes key = {record.key.data, (int32_t)record.key.size};
     struct wire_bytes value = {record.value.data,
                                record.value.size > 0 ? (int32_t)record.value.size : -1};
-    batch_builder_add(&builder, env_wall_ms(w->env), key, value, NULL, 0);
+    batch_builder_add(&builder, env_wall_ms(f->env), key, value, NULL, 0);
     struct bytes bytes = {0};
     assert_int_equal(batch_build(&builder, &bytes, NULL), ERR_NONE);
     struct buf *buf = buf_copy(bytes.data, bytes.size);
@@ -56,46 +56,46 @@ static void append_step(struct world *w, struct replica *replica, const char *st
     batch_builder_free(&builder);
 }
 
-static void append_and_reload(struct world *w, const char *steps)
+static void append_and_reload(struct fixture *f, const char *steps)
 {
-    struct replica *replica = world_replica(w, house_topic(w, "__consumer_offsets"), 0);
+    struct replica *replica = fixture_replica(f, topic_id_of(f, "__consumer_offsets"), 0);
     for (const char *step = steps; step != NULL; step = strchr(step, ' ')) {
         step += *step == ' ';
-        append_step(w, replica, step);
+        append_step(f, replica, step);
     }
-    world_run(w, 100);
-    house_move(w);
+    fixture_run(f, 100);
+    reload_coordinator(f);
 }
 
-static struct world *load(const char *steps)
+static struct fixture *load(const char *steps)
 {
     struct groups_config config = quick_config();
     config.load_buffer_bytes = 1; /* every transaction spans several reads */
     config.offsets_retention_ms = 10000;
     config.offsets_check_interval_ms = 5000;
-    struct world *w = house_new(1, &config);
-    append_and_reload(w, steps);
-    return w;
+    struct fixture *f = group_fixture_new(1, &config);
+    append_and_reload(f, steps);
+    return f;
 }
 
-static void assert_offset(struct world *w, int64_t offset, bool stable)
+static void assert_offset(struct fixture *f, int64_t offset, bool stable)
 {
     int16_t error;
-    assert_int_equal(fetch_offset(w, "g", "t", false, &error), offset);
+    assert_int_equal(fetch_offset(f, "g", "t", false, &error), offset);
     assert_int_equal(error, KAFKA_NONE);
-    assert_int_equal(fetch_offset(w, "g", "t", true, &error), stable ? offset : NO_OFFSET);
+    assert_int_equal(fetch_offset(f, "g", "t", true, &error), stable ? offset : NO_OFFSET);
     assert_int_equal(error, stable ? KAFKA_NONE : KAFKA_UNSTABLE_OFFSET_COMMIT);
 
     /* A fetch of all topics omits a partition that has only uncommitted offsets. */
-    struct ask *all = ask_new(w, WIRE_OFFSET_FETCH, 7);
+    struct test_call *all = call_new(f, WIRE_OFFSET_FETCH, 7);
     struct offset_fetch_request *request = (void *)(uintptr_t)all->call.request;
     const struct offset_fetch_response *response = all->call.response;
     request->group_id = wire_str("g");
     request->topics.count = -1;
     request->require_stable = true;
-    ask_submit(all);
+    call_submit(all);
     assert_int_equal(response->topics.count, offset != NO_OFFSET);
-    ask_free(all);
+    call_free(all);
 }
 
 static void test_replay(void **state)
@@ -130,9 +130,9 @@ static void test_replay(void **state)
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         print_message("%s\n", cases[i].log);
-        struct world *w = load(cases[i].log);
-        assert_offset(w, cases[i].offset, cases[i].stable);
-        world_free(w);
+        struct fixture *f = load(cases[i].log);
+        assert_offset(f, cases[i].offset, cases[i].stable);
+        fixture_free(f);
     }
 }
 
@@ -140,42 +140,42 @@ static void test_replay(void **state)
 static void test_new_commit_supersedes_open_transaction(void **state)
 {
     (void)state;
-    struct world *w = load("=5 a99");
-    assert_int_equal(commit_error_of(commit(w, "g", "", NO_GENERATION, "t", 7)), KAFKA_NONE);
-    assert_offset(w, 7, true);
-    house_move(w);
-    assert_offset(w, 7, true);
-    append_and_reload(w, "a+");
-    assert_offset(w, 7, true);
-    world_free(w);
+    struct fixture *f = load("=5 a99");
+    assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "t", 7)), KAFKA_NONE);
+    assert_offset(f, 7, true);
+    reload_coordinator(f);
+    assert_offset(f, 7, true);
+    append_and_reload(f, "a+");
+    assert_offset(f, 7, true);
+    fixture_free(f);
 }
 
 static void test_marker_does_not_restore_deleted_offsets(void **state)
 {
     (void)state;
     for (int whole_group = 0; whole_group < 2; whole_group++) {
-        struct world *w = load("a99");
-        assert_int_equal(whole_group ? group_deleted(delete_group(w, "g"))
-                                     : offset_deleted(delete_offset(w, "g", "t")),
+        struct fixture *f = load("a99");
+        assert_int_equal(whole_group ? await_group_delete(delete_group(f, "g"))
+                                     : await_offset_delete(delete_offset(f, "g", "t")),
                          KAFKA_NONE);
-        assert_offset(w, NO_OFFSET, true);
-        append_and_reload(w, "a+");
-        assert_offset(w, NO_OFFSET, true);
-        assert_string_equal(state_of(w, "g"), whole_group ? "Dead" : "Empty");
-        world_free(w);
+        assert_offset(f, NO_OFFSET, true);
+        append_and_reload(f, "a+");
+        assert_offset(f, NO_OFFSET, true);
+        assert_string_equal(state_of(f, "g"), whole_group ? "Dead" : "Empty");
+        fixture_free(f);
     }
 }
 
 static void test_open_transaction_prevents_expiry(void **state)
 {
     (void)state;
-    struct world *w = load("=5 a99");
-    world_run(w, 30000);
-    assert_offset(w, 5, false);
-    append_and_reload(w, "a-");
-    world_run(w, 30000);
-    assert_string_equal(state_of(w, "g"), "Dead");
-    world_free(w);
+    struct fixture *f = load("=5 a99");
+    fixture_run(f, 30000);
+    assert_offset(f, 5, false);
+    append_and_reload(f, "a-");
+    fixture_run(f, 30000);
+    assert_string_equal(state_of(f, "g"), "Dead");
+    fixture_free(f);
 }
 
 int main(void)

@@ -3,10 +3,10 @@
 #include "tests/unit/coordinator/requests.h"
 
 /* Joins with 32 protocols unique to this member, followed by 32 that all members share. */
-static struct ask *join_many(struct world *w, int number)
+static struct test_call *join_many(struct fixture *f, int number)
 {
     enum { OWN = 32, SHARED = 32 };
-    struct ask *a = ask_new(w, WIRE_JOIN_GROUP, 3);
+    struct test_call *a = call_new(f, WIRE_JOIN_GROUP, 3);
     struct join_group_request *r = (void *)(uintptr_t)a->call.request;
     r->group_id = wire_str("g");
     r->session_timeout_ms = r->rebalance_timeout_ms = 10000;
@@ -17,7 +17,7 @@ static struct ask *join_many(struct world *w, int number)
         r->protocols.items[i].name =
             wire_str(arena_printf(&a->arena, "%d-%d", i < OWN ? number : -1, i));
     }
-    ask_submit(a);
+    call_submit(a);
     return a;
 }
 
@@ -28,20 +28,20 @@ static void test_many_protocols(void **state)
     enum { MEMBERS = 8000 };
     struct groups_config config = quick_config();
     config.initial_rebalance_delay_ms = 3000;
-    struct world *w = house_new(18, &config);
-    struct ask **calls = mem_array(MEMBERS, sizeof *calls);
+    struct fixture *f = group_fixture_new(18, &config);
+    struct test_call **calls = mem_array(MEMBERS, sizeof *calls);
     for (int i = 0; i < MEMBERS; i++) {
-        calls[i] = join_many(w, i);
+        calls[i] = join_many(f, i);
     }
-    const struct join_group_response *response = joined(calls[0]);
+    const struct join_group_response *response = await_join(calls[0]);
     assert_int_equal(response->error_code, 0);
     assert_int_equal(response->members.count, MEMBERS);
     assert_true(wire_str_is(response->protocol_name, "-1-32"));
     for (int i = 0; i < MEMBERS; i++) {
-        ask_free(calls[i]);
+        call_free(calls[i]);
     }
     mem_free(calls);
-    world_free(w);
+    fixture_free(f);
 }
 
 /* The leader sends two assignments per member. A linear member lookup would time out. */
@@ -52,14 +52,14 @@ static void test_many_assignments(void **state)
     struct groups_config config = quick_config();
     config.initial_rebalance_delay_ms = 3000;
     config.max_size = MEMBERS;
-    struct world *w = house_new(21, &config);
-    struct ask **calls = mem_array(MEMBERS, sizeof *calls);
+    struct fixture *f = group_fixture_new(21, &config);
+    struct test_call **calls = mem_array(MEMBERS, sizeof *calls);
     for (int i = 0; i < MEMBERS; i++) {
-        calls[i] = join(w, (struct member_spec){.group = "g", .version = 3});
+        calls[i] = join(f, (struct member_spec){.group = "g", .version = 3});
     }
-    const struct join_group_response *response = joined(calls[0]);
+    const struct join_group_response *response = await_join(calls[0]);
     assert_int_equal(response->members.count, MEMBERS);
-    struct ask *sync = ask_new(w, WIRE_SYNC_GROUP, 3);
+    struct test_call *sync = call_new(f, WIRE_SYNC_GROUP, 3);
     struct sync_group_request *r = (void *)(uintptr_t)sync->call.request;
     r->group_id = wire_str("g");
     r->member_id = response->member_id;
@@ -69,33 +69,33 @@ static void test_many_assignments(void **state)
     for (int i = 0; i < NAMED; i++) {
         r->assignments.items[i].member_id = response->members.items[i % MEMBERS].member_id;
     }
-    ask_submit(sync);
+    call_submit(sync);
     for (int i = 0; i < MEMBERS; i++) {
-        ask_free(calls[i]);
+        call_free(calls[i]);
     }
-    ask_free(sync);
+    call_free(sync);
     mem_free(calls);
-    world_free(w);
+    fixture_free(f);
 }
 
 /* A LeaveGroup request that lists far more members than the group has is rejected. */
 static void test_many_leave(void **state)
 {
     (void)state;
-    struct world *w = house_new(19, NULL);
-    struct ask *one = join(w, (struct member_spec){.group = "g", .version = 3});
-    assert_int_equal(joined(one)->error_code, 0);
-    struct ask *a = ask_new(w, WIRE_LEAVE_GROUP, 5);
+    struct fixture *f = group_fixture_new(19, NULL);
+    struct test_call *one = join(f, (struct member_spec){.group = "g", .version = 3});
+    assert_int_equal(await_join(one)->error_code, 0);
+    struct test_call *a = call_new(f, WIRE_LEAVE_GROUP, 5);
     struct leave_group_request *all = (void *)(uintptr_t)a->call.request;
     all->group_id = wire_str("g");
     all->members.count = 100000;
     all->members.items = arena_array(&a->arena, 100000, sizeof *all->members.items);
-    ask_submit(a);
+    call_submit(a);
     assert_int_equal(((struct leave_group_response *)a->call.response)->error_code,
                      KAFKA_INVALID_REQUEST);
-    ask_free(a);
-    ask_free(one);
-    world_free(w);
+    call_free(a);
+    call_free(one);
+    fixture_free(f);
 }
 
 int main(void)

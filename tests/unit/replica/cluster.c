@@ -10,7 +10,7 @@ static struct node *node_of(struct cluster *c, int32_t id)
     return &c->nodes[id];
 }
 
-bool cluster_open(const struct node *a, const struct node *b)
+bool cluster_reachable(const struct node *a, const struct node *b)
 {
     return !sim_path_of(a->sim, b->sim).blocked && !sim_path_of(b->sim, a->sim).blocked;
 }
@@ -37,12 +37,12 @@ static void throttle_rates(void *ctx, int64_t *leader, int64_t *follower)
 
 static void start_replica_manager(struct node *node)
 {
-    node->links_vtable = cluster_links(node);
+    node->transport = cluster_transport(node);
     struct replicas_config config = {.broker_id = node->id,
                                      .topic_settings = cluster_settings,
                                      .throttle_rates = throttle_rates,
                                      .ctx = node,
-                                     .links = node->links_vtable,
+                                     .links = node->transport,
                                      .replication = {.lag_time_max_ms = LAG_MS,
                                                      .fetch_wait_max_ms = 100,
                                                      .fetch_max_bytes = 3000,
@@ -80,26 +80,26 @@ static void node_start(struct node *node)
     node->env = sim_node_env(node->sim);
     node->phase = NODE_OPENING;
     node->publish_at = SIZE_MAX;
-    memset(node->marks, 0, sizeof node->marks);
-    cluster_wire_init(node);
+    memset(node->high_watermarks, 0, sizeof node->high_watermarks);
+    cluster_transport_init(node);
     node->dir = log_dir_open(node->env, "/data/logs", on_dir, node);
 }
 
 /* Frees the memory of a crashed broker. */
 static void node_drop(struct node *node)
 {
-    cluster_wire_drop_served(node);
+    cluster_drop_inbound(node);
     if (node->replicas != NULL) {
         replicas_free(node->replicas);
     }
     cluster_produces_drop(node);
-    cluster_wire_drop(node);
+    cluster_transport_drop(node);
     image_free(node->image);
     if (node->dir != NULL) {
         log_dir_free(node->dir);
     }
-    mem_free(node->links_vtable);
-    node->links_vtable = NULL;
+    mem_free(node->transport);
+    node->transport = NULL;
     node->replicas = NULL;
     node->image = NULL;
     node->dir = NULL;
@@ -135,8 +135,8 @@ void cluster_heal(struct cluster *c)
         sim_disk_heal(node_of(c, a)->sim);
     }
     c->metadata_one_in = 3;
-    c->refuse_alters = false;
-    c->hold_alters = false;
+    c->reject_alters = false;
+    c->drop_alters = false;
 }
 
 static void restart_due(struct cluster *c)
@@ -154,7 +154,7 @@ static void pump(void *ctx)
 {
     struct cluster *c = ctx;
     restart_due(c);
-    control_pump(c);
+    controller_tick(c);
     for (int i = 0; c->producing && i < c->part_count; i++) {
         if (rng_below(&c->rng, 4) == 0) {
             (void)cluster_produce(c, i);
@@ -211,19 +211,19 @@ struct cluster *cluster_new(uint64_t seed, bool soft)
         node->cluster = c;
         node->id = id;
         node->sim = sim_node_new(c->sim, names[id], hosts[id]);
-        node->unheard_since_us = -1;
+        node->unreachable_since_us = -1;
         list_init(&node->produces);
         if (id > 0) {
             node_start(node);
         }
     }
     c->nodes[0].env = sim_node_env(c->nodes[0].sim);
-    cluster_wire_init(&c->nodes[0]);
+    cluster_transport_init(&c->nodes[0]);
     cluster_serve(&c->nodes[0]);
-    control_start(c, soft);
+    controller_start(c, soft);
     sim_at(c->sim, PUMP_US, pump, c);
     sim_at(c->sim, CHECK_US, check, c);
-    assert_true(cluster_until(c, cluster_settled, 20000));
+    assert_true(cluster_until(c, cluster_converged, 20000));
     return c;
 }
 

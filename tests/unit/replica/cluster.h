@@ -30,11 +30,11 @@ enum { SESSION_MS = 400, LAG_MS = 250, BROKER_PORT = 9092 };
 struct cluster;
 
 /* A broker's connection to one peer on one channel. */
-struct link {
+struct connection {
     struct node *node;
     int32_t peer; /* A broker ID, or 0 for the controller. */
     env_conn conn;
-    bool dialled;
+    bool opened;
     bool connected;
     struct list calls;
 };
@@ -51,17 +51,18 @@ struct node {
     struct image *image;
     struct replicas *replicas;
     struct env_listener listener;
-    struct list served; /* Accepted connections. */
-    struct link links[BROKERS + 1][REPLICA_CHANNELS];
+    struct list inbound; /* Accepted connections. */
+    struct connection links[BROKERS + 1][REPLICA_CHANNELS];
     int32_t next_correlation;
     size_t image_at; /* The number of metadata batches applied. */
     size_t publish_at;
     int64_t stalled_until_us;
     int64_t restart_at_us;
-    int64_t unheard_since_us; /* When the controller lost contact, or -1. */
-    struct list produces;     /* Appends that wait for an acknowledgement. */
-    int64_t marks[PARTS_MAX]; /* The last high watermarks seen since the broker started. */
-    struct replica_links *links_vtable;
+    int64_t unreachable_since_us; /* When the controller lost contact, or -1. */
+    struct list produces;         /* Appends that wait for an acknowledgement. */
+    int64_t
+        high_watermarks[PARTS_MAX]; /* The last high watermarks seen since the broker started. */
+    struct replica_links *transport;
 };
 
 struct part { /* The controller's state of a partition, and the offsets that the checks track. */
@@ -74,8 +75,8 @@ struct part { /* The controller's state of a partition, and the offsets that the
     int32_t partition_epoch;
     int32_t isr[BROKERS];
     int32_t isr_count;
-    int64_t mark;  /* The largest high watermark of any leader so far. */
-    int64_t start; /* Records below this offset were deleted and are not compared. */
+    int64_t high_watermark; /* The largest high watermark of any leader so far. */
+    int64_t start;          /* Records below this offset were deleted and are not compared. */
 };
 
 struct acked {
@@ -86,11 +87,11 @@ struct acked {
 
 struct counts {
     uint64_t acked;
-    uint64_t refused;
+    uint64_t failed;
     uint64_t faults;
     uint64_t expansions;
     uint64_t shrinks;
-    uint64_t refusals; /* ISR changes that the controller rejected. */
+    uint64_t rejected_alters; /* ISR changes that the controller rejected. */
     uint64_t diverging;
     uint64_t out_of_range;
     uint64_t elections;
@@ -110,8 +111,8 @@ struct cluster {
     size_t batch_capacity;
     int64_t next_offset;
     uint64_t next_number;
-    bool refuse_alters; /* AlterPartition fails with NOT_CONTROLLER. */
-    bool hold_alters;   /* AlterPartition gets no response. */
+    bool reject_alters; /* AlterPartition fails with NOT_CONTROLLER. */
+    bool drop_alters;   /* AlterPartition gets no response. */
     /* The follower quota in bytes per second for brokers started later; 0 means unlimited. */
     int64_t follower_rate;
     uint64_t metadata_one_in; /* Each tick delivers metadata with probability 1/N. */
@@ -137,30 +138,30 @@ struct replica *cluster_replica(struct node *node, int part);
 /* Returns the leader, or NULL if it has not started leading yet. */
 struct node *cluster_leader(struct cluster *c, int part);
 /* Returns true if the network path is open in both directions. */
-bool cluster_open(const struct node *a, const struct node *b);
+bool cluster_reachable(const struct node *a, const struct node *b);
 void cluster_settings(void *ctx, const char *topic, struct replica_settings *out);
 
-struct replica_links *cluster_links(struct node *node);
-void cluster_wire_init(struct node *node);
-void cluster_wire_drop(struct node *node);        /* Call after replicas_free. */
-void cluster_wire_drop_served(struct node *node); /* Call before replicas_free. */
+struct replica_links *cluster_transport(struct node *node);
+void cluster_transport_init(struct node *node);
+void cluster_transport_drop(struct node *node); /* Call after replicas_free. */
+void cluster_drop_inbound(struct node *node);   /* Call before replicas_free. */
 void cluster_serve(struct node *node);
-/* An accepted connection. Responses are sent with cluster_answer. */
-struct served;
-void cluster_answer(struct served *served, int32_t correlation, int16_t api_key, int16_t version,
-                    const void *response);
-struct node *cluster_served_node(struct served *served);
+/* An accepted connection. Responses are sent with cluster_respond. */
+struct inbound;
+void cluster_respond(struct inbound *inbound, int32_t correlation, int16_t api_key, int16_t version,
+                     const void *response);
+struct node *cluster_inbound_node(struct inbound *inbound);
 
-void cluster_request(struct served *served, int16_t api_key, int16_t version, int32_t correlation,
-                     struct buf *frame, size_t at, struct list *parked);
-void cluster_parked_drop(struct list *parked);
+void cluster_request(struct inbound *inbound, int16_t api_key, int16_t version, int32_t correlation,
+                     struct buf *frame, size_t at, struct list *delayed);
+void cluster_drop_delayed(struct list *delayed);
 
-void control_start(struct cluster *c, bool soft);
-void control_pump(struct cluster *c);
-void control_fence(struct cluster *c, int32_t id);
-void control_lead(struct cluster *c, int part, int32_t leader);
-void control_alter(struct cluster *c, const struct alter_partition_request *request,
-                   struct alter_partition_response *response, struct arena *arena);
+void controller_start(struct cluster *c, bool soft);
+void controller_tick(struct cluster *c);
+void controller_fence(struct cluster *c, int32_t id);
+void controller_elect(struct cluster *c, int part, int32_t leader);
+void controller_alter_partition(struct cluster *c, const struct alter_partition_request *request,
+                                struct alter_partition_response *response, struct arena *arena);
 
 /* Produces one batch to a broker that considers itself the leader. Returns false if none does. */
 bool cluster_produce(struct cluster *c, int part);
@@ -168,8 +169,8 @@ void cluster_produces_drop(struct node *node);
 void cluster_check(struct cluster *c);
 void cluster_check_node(struct node *node); /* Runs after every response that the node receives. */
 /* Checks that all logs are identical and hold every acknowledged record at its offset. */
-void cluster_check_settled(struct cluster *c);
-bool cluster_settled(struct cluster *c);
+void cluster_check_logs(struct cluster *c);
+bool cluster_converged(struct cluster *c);
 void cluster_describe(struct cluster *c); /* Prints the cluster state after a failure. */
 
 #endif

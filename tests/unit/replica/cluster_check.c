@@ -59,10 +59,11 @@ void cluster_check_node(struct node *node)
         const struct part *part = &c->parts[index];
         struct replica *replica = cluster_replica(node, index);
         for (int32_t i = 0; replica != NULL && i < part->isr_count; i++) {
-            CHECK(c, index, part->isr[i] != node->id || safe_end(part, replica) >= part->mark,
+            CHECK(c, index,
+                  part->isr[i] != node->id || safe_end(part, replica) >= part->high_watermark,
                   "broker %d is in the ISR but truncated its log to %lld, below the high watermark "
                   "%lld\n",
-                  node->id, (long long)safe_end(part, replica), (long long)part->mark);
+                  node->id, (long long)safe_end(part, replica), (long long)part->high_watermark);
         }
     }
 }
@@ -74,8 +75,8 @@ static void on_produced(struct replica_append *append)
     if (append->error == KAFKA_NONE) {
         int64_t end = append->base_offset + produce->count;
         check_members(c, produce->part, end, "acknowledged");
-        if (end > c->parts[produce->part].mark) {
-            c->parts[produce->part].mark = end;
+        if (end > c->parts[produce->part].high_watermark) {
+            c->parts[produce->part].high_watermark = end;
         }
         for (int32_t i = 0; i < produce->count; i++) {
             *MEM_PUSH(c->acked, c->acked_count, c->acked_capacity) =
@@ -85,7 +86,7 @@ static void on_produced(struct replica_append *append)
         }
         c->counts.acked += (uint64_t)produce->count;
     } else {
-        c->counts.refused++;
+        c->counts.failed++;
         c->last_error = append->error;
     }
     list_remove(&produce->node);
@@ -157,25 +158,27 @@ static void check_high_watermarks(struct cluster *c, int index)
         if (replica == NULL) {
             continue;
         }
-        int64_t mark = replica_high_watermark(replica);
-        CHECK(c, index, mark <= safe_end(part, replica),
-              "broker %d has high watermark %lld, above its log end offset\n", id, (long long)mark);
+        int64_t high_watermark = replica_high_watermark(replica);
+        CHECK(c, index, high_watermark <= safe_end(part, replica),
+              "broker %d has high watermark %lld, above its log end offset\n", id,
+              (long long)high_watermark);
         /* A fully truncated log can restart at a lower offset, the base of its first batch. */
-        bool restarted = log_end(replica_log(replica)) <= node->marks[index];
-        CHECK(c, index, mark >= node->marks[index] || restarted,
+        bool restarted = log_end(replica_log(replica)) <= node->high_watermarks[index];
+        CHECK(c, index, high_watermark >= node->high_watermarks[index] || restarted,
               "broker %d's high watermark went from %lld back to %lld\n", id,
-              (long long)node->marks[index], (long long)mark);
-        node->marks[index] = mark;
+              (long long)node->high_watermarks[index], (long long)high_watermark);
+        node->high_watermarks[index] = high_watermark;
         if (replica_check(replica, -1, true) != KAFKA_NONE) {
             continue;
         }
         if (replica_leader_epoch(replica) == part->leader_epoch &&
             replica_high_watermark_known(replica)) {
-            CHECK(c, index, mark >= part->mark,
+            CHECK(c, index, high_watermark >= part->high_watermark,
                   "leader %d in epoch %d exposes high watermark %lld, below the earlier %lld\n", id,
-                  part->leader_epoch, (long long)mark, (long long)part->mark);
+                  part->leader_epoch, (long long)high_watermark, (long long)part->high_watermark);
         }
-        part->mark = mark > part->mark ? mark : part->mark;
+        part->high_watermark =
+            high_watermark > part->high_watermark ? high_watermark : part->high_watermark;
     }
 }
 
@@ -203,7 +206,7 @@ void cluster_check(struct cluster *c)
 {
     for (int index = 0; index < c->part_count; index++) {
         check_high_watermarks(c, index);
-        check_members(c, index, c->parts[index].mark, "below a high watermark");
+        check_members(c, index, c->parts[index].high_watermark, "below a high watermark");
         for (int32_t a = 1; a <= BROKERS; a++) {
             for (int32_t b = 1; b < a; b++) {
                 struct replica *ra = cluster_replica(&c->nodes[a], index);
@@ -216,7 +219,7 @@ void cluster_check(struct cluster *c)
     }
 }
 
-bool cluster_settled(struct cluster *c)
+bool cluster_converged(struct cluster *c)
 {
     for (int index = 0; index < c->part_count; index++) {
         const struct part *part = &c->parts[index];
@@ -330,7 +333,7 @@ static void check_part(struct cluster *c, int index)
     bytes_free(&log);
 }
 
-void cluster_check_settled(struct cluster *c)
+void cluster_check_logs(struct cluster *c)
 {
     for (int index = 0; index < c->part_count; index++) {
         check_part(c, index);
@@ -344,7 +347,7 @@ void cluster_describe(struct cluster *c)
         print_message(
             "%s-%d: leader %d, epoch %d, partition epoch %d, ISR size %d, high watermark %lld\n",
             part->topic, part->partition, part->leader, part->leader_epoch, part->partition_epoch,
-            part->isr_count, (long long)part->mark);
+            part->isr_count, (long long)part->high_watermark);
         for (int32_t id = 1; id <= BROKERS; id++) {
             struct replica *replica = cluster_replica(&c->nodes[id], index);
             if (replica == NULL) {

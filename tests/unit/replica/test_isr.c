@@ -1,9 +1,9 @@
 /* ISR changes, read replica selection and leader isolation. The test acts as the controller and as
  * the follower, broker 2. */
-#include "tests/unit/replica/world.h"
+#include "tests/unit/replica/fixture.h"
 
 enum { EPOCH = 7 };
-static const int32_t alone[] = {1};
+static const int32_t local_only[] = {1};
 static const int32_t pair[] = {1, 2};
 static const int32_t three_brokers[] = {1, 2, 3};
 static const int32_t with_another[] = {1, 3};
@@ -11,7 +11,7 @@ static const int32_t with_another[] = {1, 3};
 struct isr_test {
     struct replica_links links;
     struct replica_call *alter;
-    struct world *w;
+    struct fixture *w;
     struct uuid id;
 };
 
@@ -33,28 +33,28 @@ static void on_cancel(void *ctx, struct replica_call *call)
 /* Sets up broker 1 as the leader and only ISR member, and broker 2 as unfenced. */
 static void set_up(struct isr_test *test, uint64_t seed)
 {
-    *test = (struct isr_test){.links = {on_send, on_cancel, test}, .w = world_new(seed)};
+    *test = (struct isr_test){.links = {on_send, on_cancel, test}, .w = fixture_new(seed)};
     struct record_list list = {0};
-    test->id = world_topic(test->w, "orders", 1, three_brokers, 3);
-    world_close(test->w);
+    test->id = fixture_topic(test->w, "orders", 1, three_brokers, 3);
+    fixture_close(test->w);
     test->w->links = &test->links;
-    world_open(test->w);
-    put_isr(&list, test->id, 0, alone, 1);
+    fixture_open(test->w);
+    put_isr(&list, test->id, 0, local_only, 1);
     put_broker(&list, 2, EPOCH);
     put_fencing(&list, 2, EPOCH, -1);
-    world_apply(test->w, &list);
-    world_apply_all(test->w);
-    world_run(test->w, 1000);
+    fixture_apply(test->w, &list);
+    fixture_apply_all(test->w);
+    fixture_run(test->w, 1000);
 }
 
 static void tear_down(struct isr_test *test)
 {
-    world_free(test->w);
+    fixture_free(test->w);
 }
 
 static struct replica *orders(const struct isr_test *test)
 {
-    return world_replica(test->w, test->id, 0);
+    return fixture_replica(test->w, test->id, 0);
 }
 
 static void fetch_at(struct isr_test *test, int64_t broker_epoch, int64_t offset)
@@ -69,7 +69,7 @@ static void fetch_at(struct isr_test *test, int64_t broker_epoch, int64_t offset
     bool more = replica_follower_fetch(replica, &fetch);
     assert_int_equal(more, offset < log_end(replica_log(replica)));
     assert_int_equal(fetch.error, KAFKA_NONE);
-    world_run(test->w, 10);
+    fixture_run(test->w, 10);
 }
 
 /* Fetches as broker 2 from the log end offset. */
@@ -87,7 +87,7 @@ static void set_controlled_shutdown(struct isr_test *test, int8_t shutting_down)
     record.broker_epoch = EPOCH;
     record.in_controlled_shutdown = shutting_down;
     record_list_add(&list, RECORD_BROKER_REGISTRATION_CHANGE, 1, &record);
-    world_apply(test->w, &list);
+    fixture_apply(test->w, &list);
 }
 
 /* A follower cannot join the ISR during controlled shutdown or with an unknown broker epoch
@@ -107,11 +107,11 @@ static void test_isr_eligibility(void **state)
     fetch(&test, EPOCH);
     assert_non_null(test.alter);
     const struct alter_partition_request *request = test.alter->request;
-    const struct alter_partition_request_partition *asked =
+    const struct alter_partition_request_partition *requested =
         request->topics.items[0].partitions.items;
-    assert_int_equal(asked->new_isr_with_epochs.count, 2);
-    assert_int_equal(asked->new_isr_with_epochs.items[1].broker_id, 2);
-    assert_int_equal(asked->new_isr_with_epochs.items[1].broker_epoch, EPOCH);
+    assert_int_equal(requested->new_isr_with_epochs.count, 2);
+    assert_int_equal(requested->new_isr_with_epochs.items[1].broker_id, 2);
+    assert_int_equal(requested->new_isr_with_epochs.items[1].broker_epoch, EPOCH);
     tear_down(&test);
 }
 
@@ -140,7 +140,7 @@ static void respond(struct isr_test *test, int16_t error, int32_t leader_epoch,
     assert_non_null(call);
     test->alter = NULL;
     call->done(call, &result);
-    world_run(test->w, 10);
+    fixture_run(test->w, 10);
 }
 
 /* The leader ignores an AlterPartition response that is older than its metadata. */
@@ -155,8 +155,8 @@ static void test_stale_response_is_ignored(void **state)
         int32_t epoch = replica_leader_epoch(replica);
         fetch(&test, EPOCH);
         if (i == 3) { /* A metadata update overtakes the response. */
-            put_isr(&list, test.id, 0, alone, 1);
-            world_apply(test.w, &list);
+            put_isr(&list, test.id, 0, local_only, 1);
+            fixture_apply(test.w, &list);
         }
         respond(&test, KAFKA_NONE, i == 1 ? epoch - 1 : epoch, i == 2 ? 0 : 2);
         assert_int_equal(replica_isr_count(replica), i == 0 ? 2 : 1);
@@ -173,10 +173,10 @@ static void append(struct isr_test *test)
 {
     bool done = false;
     struct replica_append one = {.done = on_appended, .ctx = &done};
-    struct buf *buf = world_batch(-1, -1, "a value");
+    struct buf *buf = fixture_batch(-1, -1, "a value");
     assert_false(replica_append(orders(test), buf, 0, buf->size, 1, &one));
     buf_unref(buf);
-    world_wait(test->w, &done);
+    fixture_wait(test->w, &done);
 }
 
 /* A read replica must have the consumer's offset, or the consumer would reset its position
@@ -202,7 +202,7 @@ static void test_read_replica_candidates(void **state)
     assert_int_equal(replica_readers(replica, 1, readers), 0); /* Broker 2 is not in the ISR. */
     struct record_list list = {0};
     put_isr(&list, test.id, 0, pair, 2);
-    world_apply(test.w, &list);
+    fixture_apply(test.w, &list);
     for (int64_t offset = 0; offset <= 3; offset++) {
         assert_int_equal(replica_readers(replica, offset, readers), offset == 1 || offset == 2);
     }
@@ -235,12 +235,12 @@ static void test_follower_stays_in_isr_under_load(void **state)
     struct record_list list = {0};
     set_up(&test, 6);
     put_isr(&list, test.id, 0, pair, 2);
-    world_apply(test.w, &list);
+    fixture_apply(test.w, &list);
     append(&test);
     for (int i = 0; i < 100; i++) {
         append(&test);
         fetch_at(&test, EPOCH, log_end(replica_log(orders(&test))) - 1);
-        world_run(test.w, 1000);
+        fixture_run(test.w, 1000);
         assert_null(test.alter);
     }
     tear_down(&test);
@@ -254,15 +254,15 @@ static void test_high_watermark_survives_restart(void **state)
     struct record_list list = {0};
     set_up(&test, 7);
     put_isr(&list, test.id, 0, pair, 2);
-    world_apply(test.w, &list);
+    fixture_apply(test.w, &list);
     append(&test);
     fetch(&test, EPOCH);
     append(&test);
     assert_int_equal(replica_high_watermark(orders(&test)), 1);
-    world_close(test.w);
-    world_open(test.w);
-    world_apply_all(test.w);
-    world_run(test.w, 1000);
+    fixture_close(test.w);
+    fixture_open(test.w);
+    fixture_apply_all(test.w);
+    fixture_run(test.w, 1000);
     assert_int_equal(replica_high_watermark(orders(&test)), 1);
     tear_down(&test);
 }
@@ -279,19 +279,19 @@ static void test_leader_isolation(void **state)
     replicas_stand(all, env_now_ms(test.w->env), 2000);
     for (int i = 0; i < 5; i++) {
         fetch_at(&test, EPOCH + 1, 0);
-        world_run(test.w, 1000);
+        fixture_run(test.w, 1000);
         assert_false(replicas_doubt(all, &test.id, 0)); /* Broker 1 is the only ISR member. */
     }
     put_isr(&list, test.id, 0, with_another, 2);
-    world_apply(test.w, &list);
+    fixture_apply(test.w, &list);
     for (int i = 0; i < 3; i++) {
         fetch_at(&test, EPOCH + 1, 0);
-        world_run(test.w, 1000);
+        fixture_run(test.w, 1000);
     }
     /* Broker 3 does not fetch, and broker 2 is not in the ISR. */
     assert_true(replicas_doubt(all, &test.id, 0));
     put_isr(&list, test.id, 0, pair, 2);
-    world_apply(test.w, &list);
+    fixture_apply(test.w, &list);
     fetch_at(&test, EPOCH, 0);
     assert_false(replicas_doubt(all, &test.id, 0));
     tear_down(&test);

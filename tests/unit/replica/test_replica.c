@@ -1,8 +1,8 @@
 /* Appends, acknowledgements and the replica lifecycle on a single broker. */
 #include "common/base/mem.h"
-#include "tests/unit/replica/world.h"
+#include "tests/unit/replica/fixture.h"
 
-static const int32_t alone[] = {1};
+static const int32_t local_only[] = {1};
 static const int32_t pair[] = {1, 2};
 
 struct wait {
@@ -31,7 +31,7 @@ static bool append(struct replica *replica, struct wait *wait, int16_t acks, int
                    int32_t sequence)
 {
     *wait = (struct wait){.append.done = on_done, .counter = &counter};
-    struct buf *buf = world_batch(producer, sequence, "a value");
+    struct buf *buf = fixture_batch(producer, sequence, "a value");
     bool now = replica_append(replica, buf, 0, buf->size, acks, &wait->append);
     buf_unref(buf);
     return now;
@@ -47,26 +47,26 @@ static void on_watch(struct replica_watch *watch)
     CONTAINER_OF(watch, struct watcher, watch)->fired++;
 }
 
-static void set_leader(struct world *w, struct uuid id, int32_t leader)
+static void set_leader(struct fixture *f, struct uuid id, int32_t leader)
 {
     struct record_list list = {0};
     put_leader(&list, id, 0, leader);
-    world_apply(w, &list);
+    fixture_apply(f, &list);
 }
 
-static void set_isr(struct world *w, struct uuid id, const int32_t *isr, int32_t count)
+static void set_isr(struct fixture *f, struct uuid id, const int32_t *isr, int32_t count)
 {
     struct record_list list = {0};
     put_isr(&list, id, 0, isr, count);
-    world_apply(w, &list);
+    fixture_apply(f, &list);
 }
 
 static void test_acks(void **state)
 {
     (void)state;
-    struct world *w = world_new(1);
-    struct uuid id = world_topic(w, "orders", 1, alone, 1);
-    struct replica *replica = world_replica(w, id, 0);
+    struct fixture *f = fixture_new(1);
+    struct uuid id = fixture_topic(f, "orders", 1, local_only, 1);
+    struct replica *replica = fixture_replica(f, id, 0);
     struct wait none;
     struct wait one;
     struct wait acks_all;
@@ -77,7 +77,7 @@ static void test_acks(void **state)
     assert_false(append(replica, &acks_all, -1, -1, -1));
     assert_false(one.done);
     assert_int_equal(replica_high_watermark(replica), 0);
-    world_wait(w, &acks_all.done);
+    fixture_wait(f, &acks_all.done);
     assert_true(one.done);
     assert_true(one.order < acks_all.order);
     assert_int_equal(one.append.base_offset, 1);
@@ -87,43 +87,43 @@ static void test_acks(void **state)
     assert_int_equal(log_durable_end(replica_log(replica)), 3);
     assert_int_equal(replica_high_watermark(replica), 3);
     replica_append_cancel(&acks_all.append); /* Cancelling a completed append does nothing. */
-    world_free(w);
+    fixture_free(f);
 }
 
 /* With flush.messages=1 an append waits for the fsync; otherwise it waits only for the write. */
 static void test_durability(void **state)
 {
     (void)state;
-    struct world *w = world_new(2);
-    struct replica *hard = world_replica(w, world_topic(w, "hard", 1, alone, 1), 0);
-    struct replica *soft = world_replica(w, world_topic(w, "soft", 1, alone, 1), 0);
+    struct fixture *f = fixture_new(2);
+    struct replica *hard = fixture_replica(f, fixture_topic(f, "hard", 1, local_only, 1), 0);
+    struct replica *soft = fixture_replica(f, fixture_topic(f, "soft", 1, local_only, 1), 0);
     struct wait a;
     struct wait b;
     assert_false(append(hard, &a, -1, -1, -1)); /* The first append creates the directory. */
     assert_false(append(soft, &b, -1, -1, -1));
-    world_wait(w, &a.done);
-    world_wait(w, &b.done);
-    sim_disk_latency(w->node, SIM_SYNC, (struct sim_latency){.min_us = 900000, .max_us = 900000});
+    fixture_wait(f, &a.done);
+    fixture_wait(f, &b.done);
+    sim_disk_latency(f->node, SIM_SYNC, (struct sim_latency){.min_us = 900000, .max_us = 900000});
     assert_false(append(hard, &a, -1, -1, -1));
     assert_false(append(soft, &b, -1, -1, -1));
-    world_run(w, 500);
+    fixture_run(f, 500);
     assert_true(b.done);
     assert_int_equal(replica_high_watermark(soft), 2);
     assert_int_equal(log_durable_end(replica_log(soft)), 0);
     assert_int_equal(log_end(replica_log(hard)), 2);
     assert_false(a.done);
     assert_int_equal(replica_high_watermark(hard), 1);
-    world_wait(w, &a.done);
+    fixture_wait(f, &a.done);
     assert_int_equal(log_durable_end(replica_log(hard)), 2);
-    world_free(w);
+    fixture_free(f);
 }
 
-static void set_flush_messages(struct world *w, int64_t flush_messages)
+static void set_flush_messages(struct fixture *f, int64_t flush_messages)
 {
     struct record_list list = {0};
-    w->flush_messages = flush_messages;
+    f->flush_messages = flush_messages;
     put_config(&list, IMAGE_RESOURCE_TOPIC, "any", "flush.messages", "x");
-    world_apply(w, &list);
+    fixture_apply(f, &list);
 }
 
 /* Changes flush.messages at run time. Setting it to 1 keeps the high watermark, fsyncs the existing
@@ -132,76 +132,76 @@ static void set_flush_messages(struct world *w, int64_t flush_messages)
 static void test_durability_changed(void **state)
 {
     (void)state;
-    struct world *w = world_new(9);
-    w->flush_messages = INT64_MAX;
-    struct replica *any = world_replica(w, world_topic(w, "any", 1, alone, 1), 0);
+    struct fixture *f = fixture_new(9);
+    f->flush_messages = INT64_MAX;
+    struct replica *any = fixture_replica(f, fixture_topic(f, "any", 1, local_only, 1), 0);
     struct wait a;
     assert_false(append(any, &a, -1, -1, -1));
-    world_wait(w, &a.done);
+    fixture_wait(f, &a.done);
     assert_int_equal(replica_high_watermark(any), 1);
     assert_int_equal(log_durable_end(replica_log(any)), 0);
-    sim_disk_latency(w->node, SIM_SYNC, (struct sim_latency){.min_us = 900000, .max_us = 900000});
-    sim_disk_latency(w->node, SIM_SYNC_DIR,
+    sim_disk_latency(f->node, SIM_SYNC, (struct sim_latency){.min_us = 900000, .max_us = 900000});
+    sim_disk_latency(f->node, SIM_SYNC_DIR,
                      (struct sim_latency){.min_us = 900000, .max_us = 900000});
-    set_flush_messages(w, 1);
+    set_flush_messages(f, 1);
     assert_false(append(any, &a, -1, -1, -1));
-    world_run(w, 500);
+    fixture_run(f, 500);
     assert_int_equal(log_end(replica_log(any)), 2);
     assert_int_equal(log_durable_end(replica_log(any)), 0);
     assert_int_equal(replica_high_watermark(any), 1);
     assert_false(a.done);
-    world_wait(w, &a.done);
+    fixture_wait(f, &a.done);
     assert_int_equal(a.append.error, 0);
     assert_true(log_durable_end(replica_log(any)) >= 2);
     assert_int_equal(replica_high_watermark(any), 2);
     assert_false(append(any, &a, -1, -1, -1));
-    world_run(w, 500);
+    fixture_run(f, 500);
     assert_false(a.done);
-    set_flush_messages(w, INT64_MAX);
-    world_run(w, 10);
+    set_flush_messages(f, INT64_MAX);
+    fixture_run(f, 10);
     assert_true(a.done);
     assert_int_equal(a.append.error, 0);
     assert_int_equal(replica_high_watermark(any), 3);
     assert_int_equal(log_durable_end(replica_log(any)), 2);
     assert_false(append(any, &a, -1, -1, -1));
-    world_run(w, 100);
+    fixture_run(f, 100);
     assert_true(a.done);
     assert_int_equal(replica_high_watermark(any), 4);
-    world_run(w, 5000);
-    set_flush_messages(w, 1); /* The log is fsynced even without another append. */
-    world_run(w, 5000);
+    fixture_run(f, 5000);
+    set_flush_messages(f, 1); /* The log is fsynced even without another append. */
+    fixture_run(f, 5000);
     assert_int_equal(log_durable_end(replica_log(any)), 4);
     assert_int_equal(replica_high_watermark(any), 4);
-    world_free(w);
+    fixture_free(f);
 }
 
 /* A config change takes effect even if it arrives while the log is opening. */
 static void test_durability_changed_while_opening(void **state)
 {
     (void)state;
-    struct world *w = world_new(10);
+    struct fixture *f = fixture_new(10);
     struct wait a;
-    w->flush_messages = INT64_MAX;
-    struct uuid id = world_topic(w, "any", 1, alone, 1);
-    world_close(w);
-    world_open(w);
-    world_apply_all(w);
-    assert_int_equal(replica_check(world_replica(w, id, 0), -1, true),
+    f->flush_messages = INT64_MAX;
+    struct uuid id = fixture_topic(f, "any", 1, local_only, 1);
+    fixture_close(f);
+    fixture_open(f);
+    fixture_apply_all(f);
+    assert_int_equal(replica_check(fixture_replica(f, id, 0), -1, true),
                      KAFKA_NOT_LEADER_OR_FOLLOWER);
-    set_flush_messages(w, 1);
-    world_run(w, 1000);
-    assert_false(append(world_replica(w, id, 0), &a, -1, -1, -1));
-    world_wait(w, &a.done);
+    set_flush_messages(f, 1);
+    fixture_run(f, 1000);
+    assert_false(append(fixture_replica(f, id, 0), &a, -1, -1, -1));
+    fixture_wait(f, &a.done);
     assert_int_equal(a.append.error, 0);
-    world_free(w);
+    fixture_free(f);
 }
 
 /* A duplicate batch is not acknowledged before the original is on disk. */
 static void test_duplicate(void **state)
 {
     (void)state;
-    struct world *w = world_new(3);
-    struct replica *replica = world_replica(w, world_topic(w, "orders", 1, alone, 1), 0);
+    struct fixture *f = fixture_new(3);
+    struct replica *replica = fixture_replica(f, fixture_topic(f, "orders", 1, local_only, 1), 0);
     struct wait first;
     struct wait again;
     struct wait late;
@@ -209,27 +209,27 @@ static void test_duplicate(void **state)
     assert_false(append(replica, &again, -1, 7, 0));
     assert_false(again.done);
     replica_append_cancel(&first.append); /* The client disconnects, but its record remains. */
-    world_wait(w, &again.done);
+    fixture_wait(f, &again.done);
     assert_false(first.done);
     assert_int_equal(again.append.error, 0);
     assert_int_equal(again.append.base_offset, 0);
     assert_int_equal(log_end(replica_log(replica)), 1);
-    sim_disk_stall(w->node, 100000);
+    sim_disk_stall(f->node, 100000);
     assert_false(append(replica, &first, -1, -1, -1));
     assert_false(append(replica, &late, -1, 7, 0)); /* The original is already on disk. */
-    world_run(w, 10);
+    fixture_run(f, 10);
     assert_true(late.done && !first.done);
     assert_int_equal(late.append.base_offset, 0);
     assert_int_equal(log_end(replica_log(replica)), 1);
-    world_free(w);
+    fixture_free(f);
 }
 
 /* An append's callback may cancel the append that would complete next. */
 static void test_cancel_from_callback(void **state)
 {
     (void)state;
-    struct world *w = world_new(4);
-    struct replica *replica = world_replica(w, world_topic(w, "orders", 1, alone, 1), 0);
+    struct fixture *f = fixture_new(4);
+    struct replica *replica = fixture_replica(f, fixture_topic(f, "orders", 1, local_only, 1), 0);
     struct wait a;
     struct wait b;
     struct wait c;
@@ -237,32 +237,32 @@ static void test_cancel_from_callback(void **state)
     assert_false(append(replica, &b, -1, -1, -1));
     assert_false(append(replica, &c, -1, -1, -1));
     a.cancels = &b;
-    world_wait(w, &c.done);
+    fixture_wait(f, &c.done);
     assert_true(a.done);
     assert_false(b.done);
-    world_free(w);
+    fixture_free(f);
 }
 
 static void test_epoch_change(void **state)
 {
     (void)state;
-    struct world *w = world_new(5);
-    struct uuid id = world_topic(w, "orders", 1, pair, 2);
-    struct replica *replica = world_replica(w, id, 0);
+    struct fixture *f = fixture_new(5);
+    struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
+    struct replica *replica = fixture_replica(f, id, 0);
     struct wait wait;
     struct watcher watcher = {.watch.fire = on_watch};
-    set_isr(w, id, alone, 1);
-    world_run(w, 10);
-    int led = w->led;
+    set_isr(f, id, local_only, 1);
+    fixture_run(f, 10);
+    int led = f->elected;
     int32_t epoch = replica_leader_epoch(replica);
     assert_false(append(replica, &wait, -1, -1, -1));
     replica_watch(replica, &watcher.watch);
-    set_leader(w, id, 2);
+    set_leader(f, id, 2);
     assert_true(wait.done);
     assert_int_equal(wait.append.error, KAFKA_NOT_LEADER_OR_FOLLOWER);
     assert_int_equal(wait.append.base_offset, -1);
-    assert_int_equal(w->lost, 1);
-    world_run(w, 100);
+    assert_int_equal(f->lost, 1);
+    fixture_run(f, 100);
     assert_int_equal(watcher.fired, 1);
     assert_int_equal(replica_check(replica, -1, true), KAFKA_NOT_LEADER_OR_FOLLOWER);
     assert_int_equal(replica_check(replica, -1, false), 0);
@@ -270,45 +270,45 @@ static void test_epoch_change(void **state)
     assert_int_equal(replica_check(replica, epoch + 2, false), KAFKA_UNKNOWN_LEADER_EPOCH);
     assert_true(append(replica, &wait, -1, -1, -1));
     assert_int_equal(wait.append.error, KAFKA_NOT_LEADER_OR_FOLLOWER);
-    set_leader(w, id, 1);
-    world_run(w, 100);
-    assert_int_equal(w->led, led + 1);
+    set_leader(f, id, 1);
+    fixture_run(f, 100);
+    assert_int_equal(f->elected, led + 1);
     assert_int_equal(log_last_epoch(replica_log(replica)), replica_leader_epoch(replica));
     /* An epoch bump fails waiting appends even if the leader stays the same. */
     assert_false(append(replica, &wait, -1, -1, -1));
-    set_leader(w, id, 1);
+    set_leader(f, id, 1);
     assert_true(wait.done);
     assert_int_equal(wait.append.error, KAFKA_NOT_LEADER_OR_FOLLOWER);
-    assert_int_equal(w->lost, 2);
-    world_run(w, 100);
-    assert_int_equal(w->led, led + 2);
-    world_free(w);
+    assert_int_equal(f->lost, 2);
+    fixture_run(f, 100);
+    assert_int_equal(f->elected, led + 2);
+    fixture_free(f);
 }
 
 static void test_min_isr(void **state)
 {
     (void)state;
-    struct world *w = world_new(6);
-    w->min_isr = 2;
-    struct uuid id = world_topic(w, "orders", 1, pair, 2);
-    struct replica *replica = world_replica(w, id, 0);
+    struct fixture *f = fixture_new(6);
+    f->min_isr = 2;
+    struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
+    struct replica *replica = fixture_replica(f, id, 0);
     struct wait wait;
     struct wait leader_only;
-    set_isr(w, id, alone, 1);
-    world_run(w, 10);
+    set_isr(f, id, local_only, 1);
+    fixture_run(f, 10);
     assert_true(append(replica, &wait, -1, -1, -1));
     assert_int_equal(wait.append.error, KAFKA_NOT_ENOUGH_REPLICAS);
     assert_int_equal(log_assigned_end(replica_log(replica)), 0); /* Nothing was appended. */
     assert_false(append(replica, &leader_only, 1, -1, -1));
-    world_wait(w, &leader_only.done);
+    fixture_wait(f, &leader_only.done);
     /* The high watermark does not advance below min.insync.replicas (KIP-966). */
     assert_int_equal(replica_high_watermark(replica), 0);
     /* min.insync.replicas is capped at the replication factor. */
-    struct replica *lone = world_replica(w, world_topic(w, "lone", 1, alone, 1), 0);
+    struct replica *lone = fixture_replica(f, fixture_topic(f, "lone", 1, local_only, 1), 0);
     assert_false(append(lone, &wait, -1, -1, -1));
-    world_wait(w, &wait.done);
+    fixture_wait(f, &wait.done);
     assert_int_equal(wait.append.error, 0);
-    world_free(w);
+    fixture_free(f);
 }
 
 /* One metadata update raises min.insync.replicas and makes this broker the only ISR member. The
@@ -316,24 +316,24 @@ static void test_min_isr(void **state)
 static void test_min_isr_before_leading(void **state)
 {
     (void)state;
-    struct world *w = world_new(21);
-    struct uuid id = world_topic(w, "orders", 1, pair, 2);
-    struct replica *replica = world_replica(w, id, 0);
+    struct fixture *f = fixture_new(21);
+    struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
+    struct replica *replica = fixture_replica(f, id, 0);
     struct record_list list = {0};
     struct wait wait;
     assert_false(append(replica, &wait, 1, -1, -1));
-    world_wait(w, &wait.done);
+    fixture_wait(f, &wait.done);
     assert_int_equal(replica_high_watermark(replica), 0);
-    w->min_isr = 2;
+    f->min_isr = 2;
     put_config(&list, IMAGE_RESOURCE_TOPIC, "orders", "min.insync.replicas", "2");
     put_leader(&list, id, 0, 2);
-    put_isr(&list, id, 0, alone, 1);
+    put_isr(&list, id, 0, local_only, 1);
     put_leader(&list, id, 0, 1);
-    world_apply(w, &list);
-    world_run(w, 1000);
+    fixture_apply(f, &list);
+    fixture_run(f, 1000);
     assert_int_equal(replica_leader_epoch(replica), 2);
     assert_int_equal(replica_high_watermark(replica), 0);
-    world_free(w);
+    fixture_free(f);
 }
 
 /* If the ISR shrinks after the append, the error is NOT_ENOUGH_REPLICAS_AFTER_APPEND, because the
@@ -341,14 +341,14 @@ static void test_min_isr_before_leading(void **state)
 static void test_min_isr_after_append(void **state)
 {
     (void)state;
-    struct world *w = world_new(13);
-    w->min_isr = 2;
-    struct uuid id = world_topic(w, "orders", 1, pair, 2);
-    struct replica *replica = world_replica(w, id, 0);
+    struct fixture *f = fixture_new(13);
+    f->min_isr = 2;
+    struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
+    struct replica *replica = fixture_replica(f, id, 0);
     struct wait after;
     struct wait before;
     assert_false(append(replica, &after, -1, -1, -1));
-    world_run(w, 1000);
+    fixture_run(f, 1000);
     assert_false(after.done);
     struct replica_fetch fetch = {.replica_id = 2,
                                   .broker_epoch = -1,
@@ -358,37 +358,37 @@ static void test_min_isr_after_append(void **state)
                                   .known_high_watermark = INT64_MAX};
     assert_false(replica_follower_fetch(replica, &fetch));
     assert_int_equal(replica_high_watermark(replica), 1);
-    set_isr(w, id, alone, 1); /* The ISR shrinks before the append's callback runs. */
-    world_wait(w, &after.done);
+    set_isr(f, id, local_only, 1); /* The ISR shrinks before the append's callback runs. */
+    fixture_wait(f, &after.done);
     assert_int_equal(after.append.error, KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND);
     assert_true(append(replica, &before, -1, -1, -1));
     assert_int_equal(before.append.error, KAFKA_NOT_ENOUGH_REPLICAS);
     assert_int_equal(log_assigned_end(replica_log(replica)), 1);
-    world_free(w);
+    fixture_free(f);
 }
 
 static void test_deletion(void **state)
 {
     (void)state;
-    struct world *w = world_new(7);
-    struct uuid id = world_topic(w, "orders", 1, alone, 1);
-    struct replica *replica = world_replica(w, id, 0);
+    struct fixture *f = fixture_new(7);
+    struct uuid id = fixture_topic(f, "orders", 1, local_only, 1);
+    struct replica *replica = fixture_replica(f, id, 0);
     struct wait wait;
     struct watcher watcher = {.watch.fire = on_watch};
     struct record_list list = {0};
     assert_false(append(replica, &wait, -1, -1, -1));
     replica_watch(replica, &watcher.watch);
     put_remove(&list, id);
-    world_apply(w, &list);
+    fixture_apply(f, &list);
     assert_true(wait.done);
     assert_int_equal(wait.append.error, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     assert_int_equal(watcher.fired, 1);
-    assert_int_equal(w->lost, 1);
-    assert_null(replicas_find(w->replicas, &id, 0));
+    assert_int_equal(f->lost, 1);
+    assert_null(replicas_find(f->replicas, &id, 0));
     replica_watch_cancel(&watcher.watch);
-    world_run(w, 1000);
-    assert_false(sim_disk_exists(w->node, "/data/logs/orders-0"));
-    world_free(w);
+    fixture_run(f, 1000);
+    assert_false(sim_disk_exists(f->node, "/data/logs/orders-0"));
+    fixture_free(f);
 }
 
 /* A topic is deleted while its log is opening, and recreated at once with the same name. */
@@ -396,28 +396,28 @@ static void test_delete_and_recreate(void **state)
 {
     (void)state;
     for (uint64_t seed = 10; seed < 30; seed++) {
-        struct world *w = world_new(seed);
+        struct fixture *f = fixture_new(seed);
         struct record_list list = {0};
         struct uuid first = uuid_from_number(1);
         struct uuid second = uuid_from_number(2);
         put_topic(&list, "orders", first);
-        put_partition(&list, first, 0, 1, alone, 1);
-        world_apply(w, &list);
-        sim_run_until(w->sim, NULL, NULL, 1000, seed - 10);
+        put_partition(&list, first, 0, 1, local_only, 1);
+        fixture_apply(f, &list);
+        sim_run_until(f->sim, NULL, NULL, 1000, seed - 10);
         put_remove(&list, first);
         put_topic(&list, "orders", second);
-        put_partition(&list, second, 0, 1, alone, 1);
-        world_apply(w, &list);
-        assert_null(replicas_find(w->replicas, &first, 0));
-        world_run(w, 2000);
-        struct replica *replica = world_replica(w, second, 0);
+        put_partition(&list, second, 0, 1, local_only, 1);
+        fixture_apply(f, &list);
+        assert_null(replicas_find(f->replicas, &first, 0));
+        fixture_run(f, 2000);
+        struct replica *replica = fixture_replica(f, second, 0);
         assert_int_equal(replica_check(replica, -1, true), 0);
         struct wait wait;
         assert_false(append(replica, &wait, -1, -1, -1));
-        world_wait(w, &wait.done);
+        fixture_wait(f, &wait.done);
         assert_int_equal(wait.append.error, 0);
         assert_int_equal(wait.append.base_offset, 0);
-        world_free(w);
+        fixture_free(f);
     }
 }
 
@@ -426,7 +426,7 @@ static void test_delete_and_recreate_many(void **state)
 {
     (void)state;
     enum { MANY = 10000 };
-    struct world *w = world_new(31);
+    struct fixture *f = fixture_new(31);
     struct record_list list = {0};
     for (uint64_t generation = 0; generation < 2; generation++) {
         for (uint64_t i = 0; i < MANY; i++) {
@@ -437,15 +437,15 @@ static void test_delete_and_recreate_many(void **state)
                 put_remove(&list, uuid_from_number(1000 + i));
             }
             put_topic(&list, name, id);
-            put_partition(&list, id, 0, 1, alone, 1);
+            put_partition(&list, id, 0, 1, local_only, 1);
         }
-        world_apply(w, &list);
-        world_run(w, 5000);
-        assert_true(replicas_settled(w->replicas));
+        fixture_apply(f, &list);
+        fixture_run(f, 5000);
+        assert_true(replicas_settled(f->replicas));
     }
-    assert_int_equal(w->lost, MANY);
-    assert_int_equal(w->led, 2 * MANY);
-    world_free(w);
+    assert_int_equal(f->lost, MANY);
+    assert_int_equal(f->elected, 2 * MANY);
+    fixture_free(f);
 }
 
 /* A topic is deleted and recreated while the broker is down, so the old directory is still
@@ -454,125 +454,126 @@ static void test_stray(void **state)
 {
     (void)state;
     for (int stuck = 0; stuck < 2; stuck++) {
-        struct world *w = world_new(40);
+        struct fixture *f = fixture_new(40);
         struct record_list list = {0};
         struct wait wait;
-        struct uuid old = world_topic(w, "orders", 1, alone, 1);
-        append(world_replica(w, old, 0), &wait, -1, -1, -1);
-        world_wait(w, &wait.done);
-        world_close(w);
+        struct uuid old = fixture_topic(f, "orders", 1, local_only, 1);
+        append(fixture_replica(f, old, 0), &wait, -1, -1, -1);
+        fixture_wait(f, &wait.done);
+        fixture_close(f);
         put_remove(&list, old);
         struct uuid id = uuid_from_number(5);
         put_topic(&list, "orders", id);
-        put_partition(&list, id, 0, 1, alone, 1);
-        world_open(w);
+        put_partition(&list, id, 0, 1, local_only, 1);
+        fixture_open(f);
         if (stuck) {
-            sim_disk_fail(w->node, 1U << SIM_RENAME, "orders-0", 1, ERR_IO, true);
+            sim_disk_fail(f->node, 1U << SIM_RENAME, "orders-0", 1, ERR_IO, true);
         }
-        world_apply(w, &list);
-        world_run(w, 3000);
-        assert_true(replicas_settled(w->replicas));
-        struct replica *replica = world_replica(w, id, 0);
+        fixture_apply(f, &list);
+        fixture_run(f, 3000);
+        assert_true(replicas_settled(f->replicas));
+        struct replica *replica = fixture_replica(f, id, 0);
         if (stuck) { /* A failed rename takes the replica offline and is not retried. */
             assert_int_equal(replica_check(replica, -1, true), KAFKA_KAFKA_STORAGE_ERROR);
         } else {
             assert_int_equal(replica_check(replica, -1, true), 0);
             assert_int_equal(log_end(replica_log(replica)), 0);
-            world_close(w);
+            fixture_close(f);
         }
-        world_free(w);
+        fixture_free(f);
     }
 }
 
 static void test_failed_log(void **state)
 {
     (void)state;
-    struct world *w = world_new(8);
-    struct uuid id = world_topic(w, "orders", 1, alone, 1);
-    struct replica *replica = world_replica(w, id, 0);
+    struct fixture *f = fixture_new(8);
+    struct uuid id = fixture_topic(f, "orders", 1, local_only, 1);
+    struct replica *replica = fixture_replica(f, id, 0);
     struct wait wait;
     struct watcher watcher = {.watch.fire = on_watch};
-    sim_disk_fail(w->node, 1U << SIM_WRITE, "orders-0", 1, ERR_IO, true);
+    sim_disk_fail(f->node, 1U << SIM_WRITE, "orders-0", 1, ERR_IO, true);
     assert_false(append(replica, &wait, -1, -1, -1));
     replica_watch(replica, &watcher.watch);
-    world_wait(w, &wait.done);
+    fixture_wait(f, &wait.done);
     assert_int_equal(wait.append.error, KAFKA_KAFKA_STORAGE_ERROR);
     assert_int_equal(watcher.fired, 1); /* Delayed fetches are notified. */
-    assert_int_equal(w->lost, 1);       /* The lost_leadership callback runs. */
+    assert_int_equal(f->lost, 1);       /* The lost_leadership callback runs. */
     assert_int_equal(replica_check(replica, -1, false), KAFKA_KAFKA_STORAGE_ERROR);
     assert_true(append(replica, &wait, 1, -1, -1));
     assert_int_equal(wait.append.error, KAFKA_KAFKA_STORAGE_ERROR);
-    world_free(w);
+    fixture_free(f);
 }
 
 /* A partition whose log cannot be opened returns KAFKA_STORAGE_ERROR. */
 static void test_unopenable(void **state)
 {
     (void)state;
-    struct world *w = world_new(9);
-    struct uuid bad = world_topic(w, "bad", 1, alone, 1);
+    struct fixture *f = fixture_new(9);
+    struct uuid bad = fixture_topic(f, "bad", 1, local_only, 1);
     struct wait wait;
-    assert_false(append(world_replica(w, bad, 0), &wait, -1, -1, -1));
-    world_wait(w, &wait.done);
-    world_close(w);
-    world_open(w);
-    sim_disk_fail(w->node, SIM_ANY_OP, "bad-0", 1, ERR_IO, true);
-    world_apply_all(w);
-    world_run(w, 1000);
-    assert_int_equal(replica_check(world_replica(w, bad, 0), -1, true), KAFKA_KAFKA_STORAGE_ERROR);
-    assert_null(replica_log(world_replica(w, bad, 0)));
-    world_free(w);
+    assert_false(append(fixture_replica(f, bad, 0), &wait, -1, -1, -1));
+    fixture_wait(f, &wait.done);
+    fixture_close(f);
+    fixture_open(f);
+    sim_disk_fail(f->node, SIM_ANY_OP, "bad-0", 1, ERR_IO, true);
+    fixture_apply_all(f);
+    fixture_run(f, 1000);
+    assert_int_equal(replica_check(fixture_replica(f, bad, 0), -1, true),
+                     KAFKA_KAFKA_STORAGE_ERROR);
+    assert_null(replica_log(fixture_replica(f, bad, 0)));
+    fixture_free(f);
 }
 
 static void test_high_watermark_survives(void **state)
 {
     (void)state;
-    struct world *w = world_new(31);
-    struct uuid id = world_topic(w, "orders", 1, alone, 1);
+    struct fixture *f = fixture_new(31);
+    struct uuid id = fixture_topic(f, "orders", 1, local_only, 1);
     struct wait wait;
     for (int i = 0; i < 5; i++) {
-        append(world_replica(w, id, 0), &wait, -1, -1, -1);
-        world_wait(w, &wait.done);
+        append(fixture_replica(f, id, 0), &wait, -1, -1, -1);
+        fixture_wait(f, &wait.done);
     }
-    world_close(w);
-    world_open(w);
-    world_apply_all(w);
-    world_run(w, 1000);
-    struct replica *replica = world_replica(w, id, 0);
+    fixture_close(f);
+    fixture_open(f);
+    fixture_apply_all(f);
+    fixture_run(f, 1000);
+    struct replica *replica = fixture_replica(f, id, 0);
     assert_int_equal(replica_high_watermark(replica), 5);
     assert_true(replica_high_watermark_known(replica));
     /* Shutdown fails waiting appends and reports the lost leadership. */
     append(replica, &wait, -1, -1, -1);
-    int lost = w->lost;
-    w->answered = false;
-    world_close(w);
+    int lost = f->lost;
+    f->completed = false;
+    fixture_close(f);
     assert_true(wait.done);
     assert_int_equal(wait.append.error, KAFKA_NOT_LEADER_OR_FOLLOWER);
-    assert_int_equal(w->lost, lost + 1);
-    world_free(w);
+    assert_int_equal(f->lost, lost + 1);
+    fixture_free(f);
 }
 
 /* A sole replica exposes the correct high watermark at once, even without a checkpoint file. */
 static void test_sole_replica_restores_high_watermark(void **state)
 {
     (void)state;
-    struct world *w = world_new(32);
-    struct uuid id = world_topic(w, "orders", 1, alone, 1);
+    struct fixture *f = fixture_new(32);
+    struct uuid id = fixture_topic(f, "orders", 1, local_only, 1);
     struct wait wait;
     for (int i = 0; i < 3; i++) {
-        append(world_replica(w, id, 0), &wait, -1, -1, -1);
-        world_wait(w, &wait.done);
+        append(fixture_replica(f, id, 0), &wait, -1, -1, -1);
+        fixture_wait(f, &wait.done);
     }
-    world_close(w);
-    sim_disk_remove(w->node, "/data/logs/replication-offset-checkpoint");
-    world_open(w);
-    world_apply_all(w);
-    const struct replica *replica = world_replica(w, id, 0);
+    fixture_close(f);
+    sim_disk_remove(f->node, "/data/logs/replication-offset-checkpoint");
+    fixture_open(f);
+    fixture_apply_all(f);
+    const struct replica *replica = fixture_replica(f, id, 0);
     while (replica_check(replica, -1, true) != KAFKA_NONE) {
-        assert_true(sim_step(w->sim));
+        assert_true(sim_step(f->sim));
     }
     assert_int_equal(replica_high_watermark(replica), 3);
-    world_free(w);
+    fixture_free(f);
 }
 
 int main(void)

@@ -45,11 +45,11 @@ static void test_fetch_validation(void **state)
     (void)state;
     struct cluster *c = cluster_new(1, false);
     assert_true(produce_within(c, HARD, 1000));
-    assert_true(cluster_until(c, cluster_settled, 1000));
-    control_lead(c, HARD, 1); /* Starts leader epoch 1. */
+    assert_true(cluster_until(c, cluster_converged, 1000));
+    controller_elect(c, HARD, 1); /* Starts leader epoch 1. */
     cluster_run(c, 300);
     assert_true(produce_within(c, HARD, 1000));
-    assert_true(cluster_until(c, cluster_settled, 1000));
+    assert_true(cluster_until(c, cluster_converged, 1000));
     struct replica *replica = leader_of(c, HARD);
     int64_t end = log_end(replica_log(replica));
     assert_int_equal(replica_leader_epoch(replica), 1);
@@ -109,7 +109,7 @@ static void test_min_isr_is_strict(void **state)
     (void)state;
     struct cluster *c = cluster_new(2, false);
     assert_true(produce_within(c, HARD, 1000));
-    int64_t mark = c->parts[HARD].mark;
+    int64_t high_watermark = c->parts[HARD].high_watermark;
     cluster_crash(&c->nodes[2], SIM_POWER, 3000);
     cluster_crash(&c->nodes[3], SIM_POWER, 3000);
     /* The batch reaches only the leader's log, and then the ISR shrinks to the leader. */
@@ -117,14 +117,14 @@ static void test_min_isr_is_strict(void **state)
     assert_int_equal(c->parts[HARD].isr_count, 1);
     struct replica *replica = leader_of(c, HARD);
     assert_int_equal(replica_isr_count(replica), 1);
-    assert_true(log_durable_end(replica_log(replica)) > mark);
-    assert_int_equal(replica_high_watermark(replica), c->parts[HARD].mark);
-    assert_int_equal(c->counts.refused, 0);
+    assert_true(log_durable_end(replica_log(replica)) > high_watermark);
+    assert_int_equal(replica_high_watermark(replica), c->parts[HARD].high_watermark);
+    assert_int_equal(c->counts.failed, 0);
     assert_false(produce_within(c, HARD, 100));
-    assert_int_equal(c->counts.refused, 1);
+    assert_int_equal(c->counts.failed, 1);
     assert_int_equal(c->last_error, KAFKA_NOT_ENOUGH_REPLICAS);
-    assert_true(cluster_until(c, cluster_settled, 10000));
-    cluster_check_settled(c);
+    assert_true(cluster_until(c, cluster_converged, 10000));
+    cluster_check_logs(c);
     cluster_free(c);
 }
 
@@ -142,14 +142,14 @@ static void test_isr_shrink_waits_for_metadata(void **state)
     assert_false(produce_within(c, HARD, 1500));
     assert_int_equal(c->parts[HARD].isr_count, 2); /* The controller has committed the shrink. */
     cluster_run(c, 500);
-    assert_int_equal(c->counts.refusals, 0); /* The leader does not resend the change. */
+    assert_int_equal(c->counts.rejected_alters, 0); /* The leader does not resend the change. */
     assert_int_equal(replica_isr_count(replica), 3);
     assert_false(produce_within(c, HARD, 100));
     c->metadata_one_in = pace;
     assert_true(produce_within(c, HARD, 1000));
     assert_int_equal(replica_isr_count(replica), 2);
     c->producing = false;
-    assert_true(cluster_until(c, cluster_settled, 10000));
+    assert_true(cluster_until(c, cluster_converged, 10000));
     cluster_free(c);
 }
 
@@ -161,7 +161,7 @@ static void test_high_watermark_propagates_when_idle(void **state)
         cluster_run(c, 37);
         assert_true(produce_within(c, HARD, 1000));
         /* Followers learn the high watermark well before the 100 ms fetch wait ends. */
-        assert_true(cluster_until(c, cluster_settled, 40));
+        assert_true(cluster_until(c, cluster_converged, 40));
     }
     cluster_free(c);
 }
@@ -171,14 +171,14 @@ static void test_fenced_are_not_proposed(void **state)
     (void)state;
     struct cluster *c = cluster_new(4, false);
     c->fenced_until_us[3] = sim_now_us(c->sim) + 1000000;
-    control_fence(c, 3);
+    controller_fence(c, 3);
     c->producing = true;
     cluster_run(c, 800);
     assert_int_equal(c->parts[HARD].isr_count, 2);
     assert_int_equal(c->counts.expansions, 0);
-    assert_int_equal(c->counts.refusals, 0);
+    assert_int_equal(c->counts.rejected_alters, 0);
     c->producing = false;
-    assert_true(cluster_until(c, cluster_settled, 5000));
+    assert_true(cluster_until(c, cluster_converged, 5000));
     assert_true(c->counts.expansions > 0);
     cluster_free(c);
 }
@@ -187,16 +187,16 @@ static void test_acks_wait_for_maximal_isr(void **state)
 {
     (void)state;
     struct cluster *c = cluster_new(5, false);
-    c->refuse_alters = true;
-    control_fence(c, 3);
+    c->reject_alters = true;
+    controller_fence(c, 3);
     cluster_run(c, 500); /* Broker 3 is unfenced and caught up, but AlterPartition keeps failing. */
     assert_false(c->fenced[3]);
     assert_int_equal(c->parts[HARD].isr_count, 2);
     cluster_stall(&c->nodes[3], SESSION_MS - 50);
     assert_false(produce_within(c, HARD, SESSION_MS - 60));
     assert_true(cluster_until(c, all_acked, 2 * LAG_MS));
-    c->refuse_alters = false;
-    assert_true(cluster_until(c, cluster_settled, 2000));
+    c->reject_alters = false;
+    assert_true(cluster_until(c, cluster_converged, 2000));
     cluster_free(c);
 }
 
@@ -212,8 +212,8 @@ static void test_hung_follower_leaves_and_returns(void **state)
     cluster_run(c, 500);
     assert_int_equal(c->parts[HARD].isr_count, 3); /* The follower catches up under load. */
     c->producing = false;
-    assert_true(cluster_until(c, cluster_settled, 5000));
-    cluster_check_settled(c);
+    assert_true(cluster_until(c, cluster_converged, 5000));
+    cluster_check_logs(c);
     cluster_free(c);
 }
 
@@ -229,7 +229,7 @@ static void warm_up(struct cluster *c)
     for (int part = 0; part < c->part_count; part++) {
         assert_true(produce_within(c, part, 1000));
     }
-    assert_true(cluster_until(c, cluster_settled, 1000));
+    assert_true(cluster_until(c, cluster_converged, 1000));
 }
 
 static void test_syncs_overlap(void **state)
@@ -277,7 +277,7 @@ static void test_late_follower_begins_where_the_leader_does(void **state)
     struct replica *replica = leader_of(c, HARD);
     int64_t start = replica_high_watermark(replica) - 5;
     log_advance_start(replica_log(replica), start);
-    assert_true(cluster_until(c, cluster_settled, 10000));
+    assert_true(cluster_until(c, cluster_converged, 10000));
     assert_true(c->counts.out_of_range > 0);
     /* The other follower also adopts the new log start offset. */
     cluster_run(c, 300);
@@ -285,7 +285,7 @@ static void test_late_follower_begins_where_the_leader_does(void **state)
         replica = cluster_replica(&c->nodes[id], HARD);
         assert_int_equal(log_start(replica_log(replica)), start);
     }
-    cluster_check_settled(c);
+    cluster_check_logs(c);
     cluster_free(c);
 }
 
@@ -312,7 +312,7 @@ static void test_delete_records_waits_for_live_replicas(void **state)
     c->producing = true;
     cluster_run(c, 400);
     c->producing = false;
-    assert_true(cluster_until(c, cluster_settled, 1000));
+    assert_true(cluster_until(c, cluster_converged, 1000));
     struct replica *replica = leader_of(c, HARD);
     int64_t offset = replica_high_watermark(replica) + 1;
     assert_int_equal(replica_delete_records(replica, &offset), KAFKA_OFFSET_OUT_OF_RANGE);
@@ -346,10 +346,10 @@ static void test_delete_records_waits_for_live_replicas(void **state)
     assert_false(cluster_until(c, all_trimmed, 60));
     assert_true(cluster_until(c, all_trimmed, 1000));
     assert_true(c->fenced[3]);
-    assert_true(cluster_until(c, cluster_settled, 5000));
+    assert_true(cluster_until(c, cluster_converged, 5000));
     cluster_run(c, 300);
     assert_int_equal(log_start(replica_log(cluster_replica(&c->nodes[3], HARD))), offset);
-    cluster_check_settled(c);
+    cluster_check_logs(c);
     cluster_free(c);
 }
 
@@ -371,13 +371,13 @@ static void test_new_partition_restarts_fetch(void **state)
     warm_up(c);
     for (int i = 0; i < 20; i++) {
         /* Brokers 2 and 3 always have a fetch for partition 0 in flight to broker 1. */
-        control_lead(c, HARD + 1, i % 2 == 0 ? 1 : 2);
+        controller_elect(c, HARD + 1, i % 2 == 0 ? 1 : 2);
         assert_true(cluster_until(c, all_have_metadata, 1000));
         cluster_run(c, 5);
         assert_true(produce_within(c, HARD + 1, 60));
         cluster_run(c, 150); /* Lets the fetches become idle again. */
     }
-    assert_true(cluster_until(c, cluster_settled, 1000));
+    assert_true(cluster_until(c, cluster_converged, 1000));
     cluster_free(c);
 }
 
@@ -395,9 +395,9 @@ static void test_dead_fetch_is_not_waited_for(void **state)
     warm_up(c);
     int64_t start_us = sim_now_us(c->sim);
     cluster_crash(&c->nodes[1], SIM_POWER_CUT, 10);
-    control_fence(c, 1);
+    controller_fence(c, 1);
     assert_true(cluster_until(c, all_in_sync, 300));
-    control_lead(c, HARD, 1);
+    controller_elect(c, HARD, 1);
     assert_true(cluster_until(c, all_have_metadata, 1000));
     assert_true(produce_within(c, HARD, 50));
     assert_true(sim_now_us(c->sim) - start_us < 450000);
@@ -435,8 +435,8 @@ static void test_truncate_at_divergence(void **state)
     struct cluster *c = cluster_new(11, false);
     struct sim_node *one = c->nodes[1].sim;
     assert_true(produce_within(c, HARD, 1000));
-    assert_true(cluster_until(c, cluster_settled, 1000));
-    int64_t mark = c->parts[HARD].mark;
+    assert_true(cluster_until(c, cluster_converged, 1000));
+    int64_t high_watermark = c->parts[HARD].high_watermark;
     struct replica *leader = leader_of(c, HARD);
     sim_block(c->nodes[3].sim, one, true); /* Broker 3 gets one more response but cannot fetch. */
     assert_true(cluster_produce(c, HARD));
@@ -455,20 +455,20 @@ static void test_truncate_at_divergence(void **state)
     replica_follower_fetch(leader, &fetch);
     cluster_run(c, 2);
     assert_int_equal(replica_high_watermark(leader), shared);
-    assert_int_equal(c->parts[HARD].mark, shared); /* The first batch is acknowledged. */
+    assert_int_equal(c->parts[HARD].high_watermark, shared); /* The first batch is acknowledged. */
     cluster_crash(&c->nodes[1], SIM_POWER_CUT, 2000);
-    control_fence(c, 1);
-    control_lead(c, HARD, 3);
+    controller_fence(c, 1);
+    controller_elect(c, HARD, 3);
     struct replica *follower = cluster_replica(&c->nodes[2], HARD);
-    assert_int_equal(replica_high_watermark(follower), mark);
+    assert_int_equal(replica_high_watermark(follower), high_watermark);
     assert_true(end_at(c, 2, HARD) > shared);
     assert_int_equal(c->counts.diverging, 0);
     cluster_heal(c);
     cluster_run(c, 200);
     assert_true(c->counts.diverging > 0);
     assert_int_equal(end_at(c, 2, HARD), shared);
-    assert_true(cluster_until(c, cluster_settled, 10000));
-    cluster_check_settled(c);
+    assert_true(cluster_until(c, cluster_converged, 10000));
+    cluster_check_logs(c);
     cluster_free(c);
 }
 
@@ -482,7 +482,8 @@ static int64_t largest_lag(struct cluster *c, int64_t for_ms)
         int64_t lag = replica != NULL ? replica_lag(replica) : 0;
         if (lag > 0) {
             assert_int_equal(replica_check(replica, -1, true), KAFKA_NOT_LEADER_OR_FOLLOWER);
-            assert_true(log_durable_end(replica_log(replica)) + lag <= c->parts[HARD].mark);
+            assert_true(log_durable_end(replica_log(replica)) + lag <=
+                        c->parts[HARD].high_watermark);
         }
         largest = lag > largest ? lag : largest;
     }
@@ -506,8 +507,8 @@ static void test_returning_broker_catches_up(void **state)
         assert_int_equal(c->parts[HARD].isr_count, BROKERS);
         assert_int_equal(c->parts[HARD + 1].isr_count, BROKERS);
         c->producing = false;
-        assert_true(cluster_until(c, cluster_settled, 1000));
-        cluster_check_settled(c);
+        assert_true(cluster_until(c, cluster_converged, 1000));
+        cluster_check_logs(c);
         for (int32_t id = 1; id <= BROKERS; id++) {
             assert_int_equal(replica_lag(cluster_replica(&c->nodes[id], HARD)), 0);
         }
@@ -521,7 +522,7 @@ static void check_latency_during_catch_up(int64_t bytes_per_ms, int64_t sync_ms,
 {
     struct cluster *c = cluster_new(17, false);
     warm_up(c);
-    control_lead(c, HARD + 1, 1);
+    controller_elect(c, HARD + 1, 1);
     cluster_run(c, 200);
     cluster_crash(&c->nodes[3], SIM_POWER, 1000000);
     cluster_run(c, 1000);
@@ -539,8 +540,8 @@ static void check_latency_during_catch_up(int64_t bytes_per_ms, int64_t sync_ms,
         assert_true(produce_within(c, HARD, within_ms));
     }
     assert_int_equal(c->parts[HARD + 1].isr_count, BROKERS - 1);
-    assert_true(cluster_until(c, cluster_settled, 60000));
-    cluster_check_settled(c);
+    assert_true(cluster_until(c, cluster_converged, 60000));
+    cluster_check_logs(c);
     cluster_free(c);
 }
 
@@ -566,13 +567,13 @@ static void test_follower_throttle(void **state)
         cluster_run(c, 2900);
         c->producing = false;
         assert_true(log_bytes(replica_log(leader_of(c, HARD))) > 40000);
-        assert_int_equal(cluster_until(c, cluster_settled, 3000), !limited);
-        assert_true(cluster_until(c, cluster_settled, 60000));
-        cluster_check_settled(c);
+        assert_int_equal(cluster_until(c, cluster_converged, 3000), !limited);
+        assert_true(cluster_until(c, cluster_converged, 60000));
+        cluster_check_logs(c);
         c->producing = true;
         cluster_run(c, 2000);
         c->producing = false;
-        assert_true(cluster_until(c, cluster_settled, 200));
+        assert_true(cluster_until(c, cluster_converged, 200));
         cluster_free(c);
     }
 }

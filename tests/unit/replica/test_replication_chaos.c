@@ -61,24 +61,24 @@ static void inject_controller_fault(struct cluster *c, struct node *node)
     switch (rng_below(&c->rng, 6)) {
     case 0:
         c->fenced_until_us[node->id] = sim_now_us(c->sim) + random_ms(c, 500) * 1000;
-        control_fence(c, node->id);
+        controller_fence(c, node->id);
         break;
     case 1:
-        c->refuse_alters = !c->refuse_alters;
+        c->reject_alters = !c->reject_alters;
         break;
     case 2:
-        c->hold_alters = !c->hold_alters;
+        c->drop_alters = !c->drop_alters;
         break;
     case 4:
         c->metadata_one_in = 1 + rng_below(&c->rng, 100);
         break;
     case 3: /* Bump the leader epoch without changing the leader. */
         if (c->parts[part].leader > 0) {
-            control_lead(c, part, c->parts[part].leader);
+            controller_elect(c, part, c->parts[part].leader);
         }
         break;
     default:
-        control_lead(c, part, node->id);
+        controller_elect(c, part, node->id);
         break;
     }
 }
@@ -149,7 +149,7 @@ static void add_counts(const struct counts *counts)
 
 static void await_convergence(struct cluster *c, uint64_t seed)
 {
-    if (!cluster_until(c, cluster_settled, HEAL_MS)) {
+    if (!cluster_until(c, cluster_converged, HEAL_MS)) {
         print_message(
             "seed %llu: some replicas are still out of sync %d ms after the faults ended\n",
             (unsigned long long)seed, HEAL_MS);
@@ -183,7 +183,7 @@ static void run_seed(uint64_t seed)
     await_convergence(c, seed);
     assert_true(c->counts.acked > before);
     cluster_check(c);
-    cluster_check_settled(c);
+    cluster_check_logs(c);
     add_counts(&c->counts);
     cluster_free(c);
 }
@@ -210,8 +210,8 @@ static void test_random_faults(void **state)
                   "rejected, %llu diverging fetches, %llu fetches out of range\n",
                   (unsigned long long)count, (unsigned long long)total.faults,
                   (unsigned long long)total.elections, (unsigned long long)total.acked,
-                  (unsigned long long)total.refused, (unsigned long long)total.expansions,
-                  (unsigned long long)total.shrinks, (unsigned long long)total.refusals,
+                  (unsigned long long)total.failed, (unsigned long long)total.expansions,
+                  (unsigned long long)total.shrinks, (unsigned long long)total.rejected_alters,
                   (unsigned long long)total.diverging, (unsigned long long)total.out_of_range);
     if (count >= 100) {
         assert_true(total.diverging > 0 && total.shrinks > 0 && total.expansions > 0);

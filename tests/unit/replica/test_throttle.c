@@ -16,7 +16,7 @@ static int64_t sent(struct replica_throttle *throttle, int64_t *now_ms, int64_t 
     int64_t sum = 0;
     for (int64_t end_ms = *now_ms + for_ms; *now_ms < end_ms; *now_ms += STEP_MS) {
         if (!throttle_exceeded(throttle, *now_ms)) {
-            throttle_count(throttle, *now_ms, CHUNK_BYTES);
+            throttle_record(throttle, *now_ms, CHUNK_BYTES);
             sum += CHUNK_BYTES;
         }
     }
@@ -61,7 +61,7 @@ static void test_large_send_delays_later_sends(void **state)
 {
     (void)state;
     struct replica_throttle throttle = {.rate = RATE};
-    throttle_count(&throttle, 500, 5 * RATE);
+    throttle_record(&throttle, 500, 5 * RATE);
     for (int64_t now_ms = 500; now_ms < 5000; now_ms += STEP_MS) {
         assert_true(throttle_exceeded(&throttle, now_ms));
     }
@@ -70,10 +70,10 @@ static void test_large_send_delays_later_sends(void **state)
 
 static bool is_throttled(const char *list, int32_t partition)
 {
-    struct replicas all = {.config = {.broker_id = 1}};
-    struct replica replica = {.all = &all, .key = {.partition = partition}};
+    struct replicas manager = {.config = {.broker_id = 1}};
+    struct replica replica = {.manager = &manager, .key = {.partition = partition}};
     replica.settings.leader_throttled = list;
-    throttle_take_settings(&replica);
+    throttle_apply_config(&replica);
     assert_false(replica.throttled_follower);
     return replica.throttled_leader;
 }

@@ -1,7 +1,7 @@
 /* A test fixture with one broker's replica manager on a simulated disk, driven by metadata
  * records. */
-#ifndef TESTS_UNIT_REPLICA_WORLD_H
-#define TESTS_UNIT_REPLICA_WORLD_H
+#ifndef TESTS_UNIT_REPLICA_FIXTURE_H
+#define TESTS_UNIT_REPLICA_FIXTURE_H
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -19,7 +19,7 @@
 
 struct groups;
 
-struct world {
+struct fixture {
     struct sim *sim;
     struct sim_node *node;
     struct env *env;
@@ -28,38 +28,38 @@ struct world {
     struct replicas *replicas;
     struct groups *groups; /* If set, receives leadership changes of __consumer_offsets. */
     int64_t next_record;
-    const struct replica_links *links; /* Used by the next world_open. */
+    const struct replica_links *links; /* Used by the next fixture_open. */
     int32_t min_isr;
     int64_t flush_messages; /* Applies to topics whose names start with "any". */
-    bool answered;
+    bool completed;
     /* Counts of the replica manager's callbacks. */
-    int led;
+    int elected;
     int lost;
     int settled;
 };
 
-enum { WORLD_BROKER = 1 };
+enum { LOCAL_BROKER = 1 };
 
-struct world *world_new(uint64_t seed);
-void world_free(struct world *w);
-void world_run(struct world *w, int64_t for_ms);
+struct fixture *fixture_new(uint64_t seed);
+void fixture_free(struct fixture *f);
+void fixture_run(struct fixture *f, int64_t for_ms);
 /* Runs the simulation until *flag is set. Fails after a minute of simulated time. */
-void world_wait(struct world *w, const bool *flag);
-/* Opens the log directory and an empty replica manager. The disk persists across world_close. */
-void world_open(struct world *w);
+void fixture_wait(struct fixture *f, const bool *flag);
+/* Opens the log directory and an empty replica manager. The disk persists across fixture_close. */
+void fixture_open(struct fixture *f);
 /* Shuts down cleanly and keeps the metadata image. */
-void world_close(struct world *w);
+void fixture_close(struct fixture *f);
 /* Applies and publishes the metadata records, then empties the list. */
-void world_apply(struct world *w, struct record_list *list);
+void fixture_apply(struct fixture *f, struct record_list *list);
 /* Publishes the whole metadata image, as at startup. */
-void world_apply_all(struct world *w);
+void fixture_apply_all(struct fixture *f);
 /* Creates a topic led by replicas[0] and waits until its logs are open. Topics whose names start
  * with "soft" do not fsync on append. */
-struct uuid world_topic(struct world *w, const char *name, int32_t partitions,
-                        const int32_t *replicas, int32_t replica_count);
-struct replica *world_replica(struct world *w, struct uuid id, int32_t partition);
+struct uuid fixture_topic(struct fixture *f, const char *name, int32_t partitions,
+                          const int32_t *replicas, int32_t replica_count);
+struct replica *fixture_replica(struct fixture *f, struct uuid id, int32_t partition);
 
 /* Builds a batch with one record. A negative `producer_id` makes it non-idempotent. */
-struct buf *world_batch(int64_t producer_id, int32_t sequence, const char *value);
+struct buf *fixture_batch(int64_t producer_id, int32_t sequence, const char *value);
 
 #endif

@@ -5,9 +5,9 @@
 
 enum { FRAME_MAX = 64 << 20 };
 
-struct sent {
+struct pending_call {
     struct list node; /* in link.calls */
-    struct link *link;
+    struct connection *link;
     struct replica_call *call; /* NULL once cancelled */
     struct buf *frame;         /* NULL once sent */
     int32_t correlation;
@@ -16,11 +16,11 @@ struct sent {
     struct env_timer timer;
 };
 
-struct served {
+struct inbound {
     struct list node;
     struct node *owner;
     env_conn conn;
-    struct list parked;
+    struct list delayed;
 };
 
 static void send_frame(struct env *env, env_conn conn, struct wire_out *out)
@@ -33,7 +33,7 @@ static void send_frame(struct env *env, env_conn conn, struct wire_out *out)
     env_send(env, conn, &piece, 1);
 }
 
-static void sent_free(struct sent *sent)
+static void sent_free(struct pending_call *sent)
 {
     env_timer_cancel(sent->link->node->env, &sent->timer);
     list_remove(&sent->node);
@@ -41,48 +41,48 @@ static void sent_free(struct sent *sent)
     mem_free(sent);
 }
 
-static void finish(struct sent *sent, const struct replica_answer *answer)
+static void finish(struct pending_call *sent, const struct replica_answer *result)
 {
     struct replica_call *call = sent->call;
     sent_free(sent);
     if (call != NULL) {
         call->link = NULL;
-        call->done(call, answer);
+        call->done(call, result);
     }
 }
 
-static void fail_all(struct link *link, enum err error, const char *why)
+static void fail_all(struct connection *connection, enum err error, const char *why)
 {
     struct list failed;
     list_init(&failed);
-    list_splice(&failed, &link->calls);
-    link->dialled = false;
-    link->connected = false;
+    list_splice(&failed, &connection->calls);
+    connection->opened = false;
+    connection->connected = false;
     while (!list_empty(&failed)) {
-        struct replica_answer answer = {.error = error, .why = why};
-        finish(CONTAINER_OF(failed.next, struct sent, node), &answer);
+        struct replica_answer result = {.error = error, .why = why};
+        finish(CONTAINER_OF(failed.next, struct pending_call, node), &result);
     }
 }
 
-static void send_queued(struct link *link)
+static void send_queued(struct connection *connection)
 {
-    LIST_FOREACH(node, &link->calls) {
-        struct sent *sent = CONTAINER_OF(node, struct sent, node);
+    LIST_FOREACH(node, &connection->calls) {
+        struct pending_call *sent = CONTAINER_OF(node, struct pending_call, node);
         if (sent->frame != NULL) {
             struct env_piece piece = {.bytes = slice_of(sent->frame, 0, sent->frame->size)};
             buf_unref(sent->frame);
             sent->frame = NULL;
-            env_send(link->node->env, link->conn, &piece, 1);
+            env_send(connection->node->env, connection->conn, &piece, 1);
         }
     }
 }
 
 static void on_connected(void *ctx, env_conn conn)
 {
-    struct link *link = ctx;
+    struct connection *connection = ctx;
     (void)conn;
-    link->connected = true;
-    send_queued(link);
+    connection->connected = true;
+    send_queued(connection);
 }
 
 static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why)
@@ -91,15 +91,15 @@ static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why
     fail_all(ctx, reason, why);
 }
 
-static void on_answer(void *ctx, env_conn conn, struct buf *frame)
+static void on_response(void *ctx, env_conn conn, struct buf *frame)
 {
-    struct link *link = ctx;
+    struct connection *connection = ctx;
     struct arena arena = {0};
     struct wire_in in = wire_in_of(frame->data, frame->size);
     int32_t correlation = wire_get_i32(&in);
     (void)conn;
-    LIST_FOREACH(node, &link->calls) {
-        struct sent *sent = CONTAINER_OF(node, struct sent, node);
+    LIST_FOREACH(node, &connection->calls) {
+        struct pending_call *sent = CONTAINER_OF(node, struct pending_call, node);
         if (sent->correlation != correlation) {
             continue;
         }
@@ -107,10 +107,10 @@ static void on_answer(void *ctx, env_conn conn, struct buf *frame)
         void *response = arena_alloc(&arena, wire_message_size(api->response));
         assert_int_equal(wire_decode(api->response, sent->version, &in, response, &arena),
                          ERR_NONE);
-        struct replica_answer answer = {
+        struct replica_answer result = {
             .why = "", .version = sent->version, .response = response, .frame = frame};
-        finish(sent, &answer);
-        cluster_check_node(link->node);
+        finish(sent, &result);
+        cluster_check_node(connection->node);
         break;
     }
     arena_free(&arena);
@@ -119,24 +119,24 @@ static void on_answer(void *ctx, env_conn conn, struct buf *frame)
 
 static void on_timeout(struct env_timer *timer)
 {
-    struct link *link = CONTAINER_OF(timer, struct sent, timer)->link;
-    env_close(link->node->env, link->conn, false);
-    fail_all(link, ERR_TIMEOUT, "request timed out");
+    struct connection *connection = CONTAINER_OF(timer, struct pending_call, timer)->link;
+    env_close(connection->node->env, connection->conn, false);
+    fail_all(connection, ERR_TIMEOUT, "request timed out");
 }
 
 static const struct env_conn_events out_events = {
-    .connected = on_connected, .frame = on_answer, .closed = on_closed};
+    .connected = on_connected, .frame = on_response, .closed = on_closed};
 
 /* Closes a connection that has only cancelled calls, so that they cannot delay the next one. */
-static void unblock(struct link *link)
+static void unblock(struct connection *connection)
 {
-    bool blocked = !list_empty(&link->calls);
-    LIST_FOREACH(node, &link->calls) {
-        blocked = blocked && CONTAINER_OF(node, struct sent, node)->call == NULL;
+    bool blocked = !list_empty(&connection->calls);
+    LIST_FOREACH(node, &connection->calls) {
+        blocked = blocked && CONTAINER_OF(node, struct pending_call, node)->call == NULL;
     }
     if (blocked) {
-        env_close(link->node->env, link->conn, false);
-        fail_all(link, ERR_CANCELLED, "cancelled");
+        env_close(connection->node->env, connection->conn, false);
+        fail_all(connection, ERR_CANCELLED, "cancelled");
     }
 }
 
@@ -146,12 +146,12 @@ static void transport_send(void *ctx, struct replica_call *call)
     int32_t peer = call->broker_id == REPLICA_CONTROLLER ? 0 : call->broker_id;
     assert_in_range(peer, 0, BROKERS);
     assert_int_not_equal(peer, node->id);
-    struct link *link = &node->links[peer][call->channel];
-    unblock(link);
-    struct sent *sent = mem_zalloc(sizeof *sent);
+    struct connection *connection = &node->links[peer][call->channel];
+    unblock(connection);
+    struct pending_call *sent = mem_zalloc(sizeof *sent);
     const struct wire_api *api = wire_api_of(call->api_key);
     struct wire_out out = {0};
-    sent->link = link;
+    sent->link = connection;
     sent->call = call;
     sent->correlation = ++node->next_correlation;
     sent->version = call->max_version;
@@ -165,28 +165,28 @@ static void transport_send(void *ctx, struct replica_call *call)
     wire_patch_i32(&out, 0, (int32_t)out.bytes.size - 4);
     sent->frame = buf_copy(out.bytes.data, out.bytes.size);
     wire_out_free(&out);
-    list_push(&link->calls, &sent->node);
+    list_push(&connection->calls, &sent->node);
     sent->timer.fire = on_timeout;
     env_timer_after(node->env, &sent->timer, call->timeout_ms);
-    if (!link->dialled) {
-        link->dialled = true;
-        link->conn = env_dial(node->env, sim_node_name(node->cluster->nodes[peer].sim), BROKER_PORT,
-                              FRAME_MAX, &out_events, link);
-    } else if (link->connected) {
-        send_queued(link);
+    if (!connection->opened) {
+        connection->opened = true;
+        connection->conn = env_dial(node->env, sim_node_name(node->cluster->nodes[peer].sim),
+                                    BROKER_PORT, FRAME_MAX, &out_events, connection);
+    } else if (connection->connected) {
+        send_queued(connection);
     }
 }
 
 static void transport_cancel(void *ctx, struct replica_call *call)
 {
-    struct sent *sent = call->link;
+    struct pending_call *sent = call->link;
     (void)ctx;
     assert_ptr_equal(sent->call, call);
     sent->call = NULL;
     call->link = NULL;
 }
 
-struct replica_links *cluster_links(struct node *node)
+struct replica_links *cluster_transport(struct node *node)
 {
     struct replica_links *links = mem_zalloc(sizeof *links);
     *links =
@@ -194,34 +194,34 @@ struct replica_links *cluster_links(struct node *node)
     return links;
 }
 
-void cluster_wire_init(struct node *node)
+void cluster_transport_init(struct node *node)
 {
     for (int32_t peer = 0; peer <= BROKERS; peer++) {
         for (int channel = 0; channel < REPLICA_CHANNELS; channel++) {
-            struct link *link = &node->links[peer][channel];
-            *link = (struct link){.node = node, .peer = peer};
-            list_init(&link->calls);
+            struct connection *connection = &node->links[peer][channel];
+            *connection = (struct connection){.node = node, .peer = peer};
+            list_init(&connection->calls);
         }
     }
-    list_init(&node->served);
+    list_init(&node->inbound);
 }
 
 static void on_request(void *ctx, env_conn conn, struct buf *frame)
 {
-    struct served *served = ctx;
+    struct inbound *inbound = ctx;
     struct wire_in in = wire_in_of(frame->data, frame->size);
     (void)conn;
     int16_t api_key = wire_get_i16(&in);
     int16_t version = wire_get_i16(&in);
     int32_t correlation = wire_get_i32(&in);
-    cluster_request(served, api_key, version, correlation, frame, 8, &served->parked);
+    cluster_request(inbound, api_key, version, correlation, frame, 8, &inbound->delayed);
 }
 
-static void served_free(struct served *served)
+static void inbound_free(struct inbound *inbound)
 {
-    cluster_parked_drop(&served->parked);
-    list_remove(&served->node);
-    mem_free(served);
+    cluster_drop_delayed(&inbound->delayed);
+    list_remove(&inbound->node);
+    mem_free(inbound);
 }
 
 static void on_inbound_closed(void *ctx, env_conn conn, enum err reason, const char *why)
@@ -229,19 +229,19 @@ static void on_inbound_closed(void *ctx, env_conn conn, enum err reason, const c
     (void)conn;
     (void)reason;
     (void)why;
-    served_free(ctx);
+    inbound_free(ctx);
 }
 
 static void *on_accepted(void *ctx, env_conn conn, const struct env_peer *peer)
 {
     struct node *node = ctx;
-    struct served *served = mem_zalloc(sizeof *served);
+    struct inbound *inbound = mem_zalloc(sizeof *inbound);
     (void)peer;
-    served->owner = node;
-    served->conn = conn;
-    list_init(&served->parked);
-    list_push(&node->served, &served->node);
-    return served;
+    inbound->owner = node;
+    inbound->conn = conn;
+    list_init(&inbound->delayed);
+    list_push(&node->inbound, &inbound->node);
+    return inbound;
 }
 
 static const struct env_conn_events in_events = {.frame = on_request, .closed = on_inbound_closed};
@@ -256,39 +256,39 @@ void cluster_serve(struct node *node)
     assert_int_equal(env_listen(node->env, &node->listener, "", BROKER_PORT, &text), ERR_NONE);
 }
 
-void cluster_answer(struct served *served, int32_t correlation, int16_t api_key, int16_t version,
-                    const void *response)
+void cluster_respond(struct inbound *inbound, int32_t correlation, int16_t api_key, int16_t version,
+                     const void *response)
 {
     struct wire_out out = {0};
     wire_put_i32(&out, 0);
     wire_put_i32(&out, correlation);
     assert_int_equal(wire_encode(wire_api_of(api_key)->response, version, response, &out),
                      ERR_NONE);
-    send_frame(served->owner->env, served->conn, &out);
+    send_frame(inbound->owner->env, inbound->conn, &out);
 }
 
-struct node *cluster_served_node(struct served *served)
+struct node *cluster_inbound_node(struct inbound *inbound)
 {
-    return served->owner;
+    return inbound->owner;
 }
 
-void cluster_wire_drop_served(struct node *node)
+void cluster_drop_inbound(struct node *node)
 {
-    while (!list_empty(&node->served)) {
-        served_free(CONTAINER_OF(node->served.next, struct served, node));
+    while (!list_empty(&node->inbound)) {
+        inbound_free(CONTAINER_OF(node->inbound.next, struct inbound, node));
     }
 }
 
-void cluster_wire_drop(struct node *node)
+void cluster_transport_drop(struct node *node)
 {
     for (int32_t peer = 0; peer <= BROKERS; peer++) {
         for (int channel = 0; channel < REPLICA_CHANNELS; channel++) {
-            struct link *link = &node->links[peer][channel];
-            while (!list_empty(&link->calls)) {
-                sent_free(CONTAINER_OF(link->calls.next, struct sent, node));
+            struct connection *connection = &node->links[peer][channel];
+            while (!list_empty(&connection->calls)) {
+                sent_free(CONTAINER_OF(connection->calls.next, struct pending_call, node));
             }
-            link->dialled = false;
-            link->connected = false;
+            connection->opened = false;
+            connection->connected = false;
         }
     }
 }

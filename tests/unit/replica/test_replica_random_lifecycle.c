@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "common/base/mem.h"
-#include "tests/unit/replica/world.h"
+#include "tests/unit/replica/fixture.h"
 
 enum { TOPICS = 4, PARTITIONS = 3, WAITS = 1000, RESTARTS = 5, STEPS = 150 };
 
@@ -31,7 +31,7 @@ struct waiting {
 };
 
 struct scenario {
-    struct world *w;
+    struct fixture *w;
     struct rng rng;
     struct topic topics[TOPICS];
     struct waiting waits[WAITS];
@@ -71,7 +71,7 @@ static struct replica *replica_of(struct scenario *s, int topic, int32_t partiti
     const struct topic *t = &s->topics[topic];
     return t->id == 0 || t->away[partition]
                ? NULL
-               : world_replica(s->w, uuid_from_number(t->id), partition);
+               : fixture_replica(s->w, uuid_from_number(t->id), partition);
 }
 
 static struct waiting *produce(struct scenario *s, struct replica *replica, int topic,
@@ -86,7 +86,7 @@ static struct waiting *produce(struct scenario *s, struct replica *replica, int 
                                 .used = true};
     memset(value, 'x', (size_t)random_below(s, sizeof value));
     value[sizeof value - 1] = '\0';
-    struct buf *buf = world_batch(-1, -1, value);
+    struct buf *buf = fixture_batch(-1, -1, value);
     pending->done = replica_append(replica, buf, 0, buf->size, -1, &pending->append);
     buf_unref(buf);
     return pending;
@@ -121,7 +121,7 @@ static void create_or_delete_topic(struct scenario *s, int topic)
     if (!was_there || random_below(s, 2) == 0) {
         put_new(s, topic, &list);
     }
-    world_apply(s->w, &list);
+    fixture_apply(s->w, &list);
 }
 
 static void reassign(struct scenario *s, int topic, int32_t partition)
@@ -137,7 +137,7 @@ static void reassign(struct scenario *s, int topic, int32_t partition)
     put_replicas(&list, id, partition, to, 1, 0, 0);
     put_isr(&list, id, partition, to, 1);
     put_leader(&list, id, partition, to[0]);
-    world_apply(s->w, &list);
+    fixture_apply(s->w, &list);
     t->acked[partition] = 0;
 }
 
@@ -200,7 +200,7 @@ static void random_step(struct scenario *s)
         }
     }
     if (random_below(s, 3) == 0) {
-        world_run(s->w, (int64_t)random_below(s, random_below(s, 20) == 0 ? 70000 : 20));
+        fixture_run(s->w, (int64_t)random_below(s, random_below(s, 20) == 0 ? 70000 : 20));
     }
 }
 
@@ -208,7 +208,7 @@ static void random_step(struct scenario *s)
 static void check_all(struct scenario *s)
 {
     free_disk(s);
-    world_run(s->w, 70000);
+    fixture_run(s->w, 70000);
     for (int i = 0; i < TOPICS * PARTITIONS; i++) {
         const struct topic *t = &s->topics[i / PARTITIONS];
         struct replica *replica = replica_of(s, i / PARTITIONS, i % PARTITIONS);
@@ -216,7 +216,7 @@ static void check_all(struct scenario *s)
             assert_int_equal(replica_check(replica, -1, true), 0);
             assert_true(log_end(replica_log(replica)) >= t->acked[i % PARTITIONS]);
             struct waiting *pending = produce(s, replica, i / PARTITIONS, i % PARTITIONS);
-            world_wait(s->w, &pending->done);
+            fixture_wait(s->w, &pending->done);
             assert_int_equal(pending->append.error, 0);
         }
     }
@@ -237,28 +237,28 @@ static void on_dir_closed(void *ctx, enum err error, const struct err_text *text
 
 static void stop(struct scenario *s)
 {
-    struct world *w = s->w;
+    struct fixture *f = s->w;
     bool closed = false;
-    replicas_close(w->replicas, on_closed, &closed);
-    world_wait(w, &closed);
+    replicas_close(f->replicas, on_closed, &closed);
+    fixture_wait(f, &closed);
     expect_all_completed(s);
-    replicas_free(w->replicas);
+    replicas_free(f->replicas);
     closed = false;
-    log_dir_close(w->dir, 1, on_dir_closed, &closed);
-    world_wait(w, &closed);
+    log_dir_close(f->dir, 1, on_dir_closed, &closed);
+    fixture_wait(f, &closed);
 }
 
 static void crash(struct scenario *s, enum sim_crash how)
 {
-    struct world *w = s->w;
-    sim_node_crash(w->node, how);
+    struct fixture *f = s->w;
+    sim_node_crash(f->node, how);
     for (int i = 0; i < WAITS; i++) {
         if (s->waits[i].used && !s->waits[i].done) {
             replica_append_cancel(&s->waits[i].append);
         }
         s->waits[i].used = false;
     }
-    replicas_free(w->replicas);
+    replicas_free(f->replicas);
     /* The first two topics do not fsync every write, so a power loss may drop their records. */
     for (int i = 0; how == SIM_POWER && i < 2 * PARTITIONS; i++) {
         s->topics[i / PARTITIONS].acked[i % PARTITIONS] = 0;
@@ -267,35 +267,35 @@ static void crash(struct scenario *s, enum sim_crash how)
 
 static void restart_broker(struct scenario *s)
 {
-    struct world *w = s->w;
+    struct fixture *f = s->w;
     uint64_t how = random_below(s, 3);
     if (how == 0) {
         stop(s);
     } else {
         crash(s, how == 1 ? SIM_KILL : SIM_POWER);
     }
-    w->replicas = NULL;
-    log_dir_free(w->dir);
-    w->dir = NULL;
+    f->replicas = NULL;
+    log_dir_free(f->dir);
+    f->dir = NULL;
     free_disk(s);
     s->broken = false;
     if (how != 0) {
-        sim_node_restart(w->node);
-        w->env = sim_node_env(w->node);
+        sim_node_restart(f->node);
+        f->env = sim_node_env(f->node);
     }
-    world_open(w);
+    fixture_open(f);
     if (random_below(s, 3) == 0) {
         fill_disk(s);
     }
-    world_apply_all(w);
-    replicas_set_strays_aside(w->replicas);
+    fixture_apply_all(f);
+    replicas_set_strays_aside(f->replicas);
 }
 
 static void run_seed(uint64_t seed)
 {
     struct scenario *s = mem_zalloc(sizeof *s);
     rng_seed(&s->rng, seed);
-    s->w = world_new(seed);
+    s->w = fixture_new(seed);
     s->w->flush_messages = 1;
     for (int run = 0; run < RESTARTS; run++) {
         for (int step = 0; step < STEPS; step++) {
@@ -312,7 +312,7 @@ static void run_seed(uint64_t seed)
         restart_broker(s);
     }
     check_all(s);
-    world_free(s->w);
+    fixture_free(s->w);
     mem_free(s);
 }
 

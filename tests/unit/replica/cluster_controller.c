@@ -86,7 +86,7 @@ static void fence_into(struct cluster *c, struct record_list *list, int32_t id)
     }
 }
 
-void control_fence(struct cluster *c, int32_t id)
+void controller_fence(struct cluster *c, int32_t id)
 {
     struct record_list list = {0};
     if (!c->fenced[id]) {
@@ -124,7 +124,7 @@ static void register_broker(struct node *node)
     node->phase = NODE_REPLAYING;
 }
 
-void control_lead(struct cluster *c, int index, int32_t leader)
+void controller_elect(struct cluster *c, int index, int32_t leader)
 {
     struct part *part = &c->parts[index];
     struct record_list list = {0};
@@ -135,22 +135,22 @@ void control_lead(struct cluster *c, int index, int32_t leader)
 }
 
 static int16_t validate_change(struct cluster *c, int32_t sender, const struct part *part,
-                               const struct alter_partition_request_partition *asked)
+                               const struct alter_partition_request_partition *requested)
 {
     bool leads = false;
-    if (asked->leader_epoch != part->leader_epoch) {
-        return asked->leader_epoch > part->leader_epoch ? KAFKA_NOT_CONTROLLER
-                                                        : KAFKA_FENCED_LEADER_EPOCH;
+    if (requested->leader_epoch != part->leader_epoch) {
+        return requested->leader_epoch > part->leader_epoch ? KAFKA_NOT_CONTROLLER
+                                                            : KAFKA_FENCED_LEADER_EPOCH;
     }
-    if (asked->partition_epoch != part->partition_epoch) {
-        return asked->partition_epoch > part->partition_epoch ? KAFKA_NOT_CONTROLLER
-                                                              : KAFKA_INVALID_UPDATE_VERSION;
+    if (requested->partition_epoch != part->partition_epoch) {
+        return requested->partition_epoch > part->partition_epoch ? KAFKA_NOT_CONTROLLER
+                                                                  : KAFKA_INVALID_UPDATE_VERSION;
     }
     assert_int_equal(sender, part->leader);
-    assert_in_range(asked->new_isr_with_epochs.count, 1, BROKERS);
-    for (int32_t i = 0; i < asked->new_isr_with_epochs.count; i++) {
-        int32_t id = asked->new_isr_with_epochs.items[i].broker_id;
-        int64_t epoch = asked->new_isr_with_epochs.items[i].broker_epoch;
+    assert_in_range(requested->new_isr_with_epochs.count, 1, BROKERS);
+    for (int32_t i = 0; i < requested->new_isr_with_epochs.count; i++) {
+        int32_t id = requested->new_isr_with_epochs.items[i].broker_id;
+        int64_t epoch = requested->new_isr_with_epochs.items[i].broker_epoch;
         assert_in_range(id, 1, BROKERS);
         leads = leads || id == sender;
         if (c->fenced[id] || (epoch >= 0 && epoch != c->broker_epochs[id])) {
@@ -162,13 +162,13 @@ static int16_t validate_change(struct cluster *c, int32_t sender, const struct p
 }
 
 static void alter(struct cluster *c, int32_t sender, const struct uuid *topic_id,
-                  const struct alter_partition_request_partition *asked,
+                  const struct alter_partition_request_partition *requested,
                   struct alter_partition_response_partition *out, struct arena *arena)
 {
     struct part *part = NULL;
     for (int i = 0; i < c->part_count; i++) {
         if (uuid_equal(&c->parts[i].topic_id, topic_id) &&
-            c->parts[i].partition == asked->partition_index) {
+            c->parts[i].partition == requested->partition_index) {
             part = &c->parts[i];
         }
     }
@@ -176,20 +176,20 @@ static void alter(struct cluster *c, int32_t sender, const struct uuid *topic_id
         fail_msg("AlterPartition request for an unknown partition");
         return;
     }
-    out->partition_index = asked->partition_index;
-    out->error_code = validate_change(c, sender, part, asked);
+    out->partition_index = requested->partition_index;
+    out->error_code = validate_change(c, sender, part, requested);
     if (out->error_code != KAFKA_NONE) {
-        c->counts.refusals++;
+        c->counts.rejected_alters++;
         return;
     }
     int32_t isr[BROKERS];
-    for (int32_t i = 0; i < asked->new_isr_with_epochs.count; i++) {
-        isr[i] = asked->new_isr_with_epochs.items[i].broker_id;
+    for (int32_t i = 0; i < requested->new_isr_with_epochs.count; i++) {
+        isr[i] = requested->new_isr_with_epochs.items[i].broker_id;
     }
     struct record_list list = {0};
-    c->counts.expansions += asked->new_isr_with_epochs.count > part->isr_count;
-    c->counts.shrinks += asked->new_isr_with_epochs.count < part->isr_count;
-    change_partition(c, part, &list, -2, isr, asked->new_isr_with_epochs.count);
+    c->counts.expansions += requested->new_isr_with_epochs.count > part->isr_count;
+    c->counts.shrinks += requested->new_isr_with_epochs.count < part->isr_count;
+    change_partition(c, part, &list, -2, isr, requested->new_isr_with_epochs.count);
     commit(c, &list);
     out->leader_id = part->leader;
     out->leader_epoch = part->leader_epoch;
@@ -198,11 +198,11 @@ static void alter(struct cluster *c, int32_t sender, const struct uuid *topic_id
     out->isr.items = arena_dup(arena, part->isr, sizeof part->isr);
 }
 
-void control_alter(struct cluster *c, const struct alter_partition_request *request,
-                   struct alter_partition_response *response, struct arena *arena)
+void controller_alter_partition(struct cluster *c, const struct alter_partition_request *request,
+                                struct alter_partition_response *response, struct arena *arena)
 {
-    if (c->refuse_alters || request->broker_epoch != c->broker_epochs[request->broker_id]) {
-        response->error_code = c->refuse_alters ? KAFKA_NOT_CONTROLLER : KAFKA_STALE_BROKER_EPOCH;
+    if (c->reject_alters || request->broker_epoch != c->broker_epochs[request->broker_id]) {
+        response->error_code = c->reject_alters ? KAFKA_NOT_CONTROLLER : KAFKA_STALE_BROKER_EPOCH;
         return;
     }
     response->topics.count = request->topics.count;
@@ -253,16 +253,16 @@ static void pump_node(struct cluster *c, struct node *node)
 {
     int64_t now = sim_now_us(c->sim);
     bool reachable = node->phase >= NODE_UNREGISTERED && now >= node->stalled_until_us &&
-                     cluster_open(node, &c->nodes[0]);
+                     cluster_reachable(node, &c->nodes[0]);
     if (!reachable) {
-        if (node->unheard_since_us < 0) {
-            node->unheard_since_us = now;
-        } else if (now - node->unheard_since_us > SESSION_MS * 1000) {
-            control_fence(c, node->id);
+        if (node->unreachable_since_us < 0) {
+            node->unreachable_since_us = now;
+        } else if (now - node->unreachable_since_us > SESSION_MS * 1000) {
+            controller_fence(c, node->id);
         }
         return;
     }
-    node->unheard_since_us = -1;
+    node->unreachable_since_us = -1;
     if (node->phase == NODE_UNREGISTERED) {
         register_broker(node);
     }
@@ -276,14 +276,14 @@ static void pump_node(struct cluster *c, struct node *node)
     }
 }
 
-void control_pump(struct cluster *c)
+void controller_tick(struct cluster *c)
 {
     for (int32_t id = 1; id <= BROKERS; id++) {
         pump_node(c, &c->nodes[id]);
     }
 }
 
-void control_start(struct cluster *c, bool soft)
+void controller_start(struct cluster *c, bool soft)
 {
     static const char *const names[TOPICS_MAX] = {"hard", "soft"};
     struct record_list list = {0};

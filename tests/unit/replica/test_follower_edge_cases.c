@@ -1,11 +1,11 @@
 /* Follower edge cases and races. The test acts as the leader. */
-#include "tests/unit/replica/world.h"
+#include "tests/unit/replica/fixture.h"
 
 enum { LEADER = 2, RECORDS = 10 };
 static const int32_t pair[] = {1, LEADER};
 
 struct peer {
-    struct world *w;
+    struct fixture *w;
     struct replica_links links;
     struct replica_call *fetch;
     struct replica_call *lookup;
@@ -41,10 +41,10 @@ static bool has_pending_fetch(void *ctx)
 static void reply(struct replica_call **place, const void *response)
 {
     struct replica_call *call = *place;
-    struct replica_answer answer = {.why = "", .version = 0, .response = response};
+    struct replica_answer result = {.why = "", .version = 0, .response = response};
     assert_non_null(call);
     *place = NULL;
-    call->done(call, &answer);
+    call->done(call, &result);
 }
 
 /* Responds to the pending fetch. A NULL `partition` gives an empty response. */
@@ -93,7 +93,7 @@ static void on_done(struct replica_append *append)
     *(bool *)append->ctx = true;
 }
 
-static void append_batch(struct world *w, struct replica *replica, int records)
+static void append_batch(struct fixture *f, struct replica *replica, int records)
 {
     struct batch_builder builder;
     struct bytes bytes = {0};
@@ -110,15 +110,15 @@ static void append_batch(struct world *w, struct replica *replica, int records)
     struct replica_append append = {.done = on_done, .ctx = &done};
     assert_false(replica_append(replica, buf, 0, buf->size, 1, &append));
     buf_unref(buf);
-    world_wait(w, &done);
+    fixture_wait(f, &done);
 }
 
-static void set_leader(struct world *w, struct uuid id, int32_t leader)
+static void set_leader(struct fixture *f, struct uuid id, int32_t leader)
 {
     struct record_list list = {0};
     put_leader(&list, id, 0, leader);
     put_isr(&list, id, 0, &leader, 1);
-    world_apply(w, &list);
+    fixture_apply(f, &list);
 }
 
 /* The leader's log ends inside a local batch, so the follower must truncate the whole batch. It
@@ -126,57 +126,57 @@ static void set_leader(struct world *w, struct uuid id, int32_t leader)
 static void test_become_leader_during_truncation(void **state)
 {
     (void)state;
-    struct world *w = world_new(1);
-    struct peer peer = {.w = w};
+    struct fixture *f = fixture_new(1);
+    struct peer peer = {.w = f};
     peer.links = (struct replica_links){on_send, on_cancel, &peer};
-    struct uuid id = world_topic(w, "orders", 1, pair, 2);
-    append_batch(w, world_replica(w, id, 0), 1);
-    append_batch(w, world_replica(w, id, 0), RECORDS);
-    world_close(w);
-    w->links = &peer.links;
-    world_open(w);
-    set_leader(w, id, LEADER);
-    world_apply_all(w);
-    assert_true(sim_run_until(w->sim, has_pending_fetch, &peer, 10000, 0));
+    struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
+    append_batch(f, fixture_replica(f, id, 0), 1);
+    append_batch(f, fixture_replica(f, id, 0), RECORDS);
+    fixture_close(f);
+    f->links = &peer.links;
+    fixture_open(f);
+    set_leader(f, id, LEADER);
+    fixture_apply_all(f);
+    assert_true(sim_run_until(f->sim, has_pending_fetch, &peer, 10000, 0));
     fail_fetch(&peer, id, KAFKA_OFFSET_OUT_OF_RANGE);
     respond_to_lookup(&peer, 5);
-    set_leader(w, id, 1);
-    struct replica *replica = world_replica(w, id, 0);
+    set_leader(f, id, 1);
+    struct replica *replica = fixture_replica(f, id, 0);
     int64_t offset = REPLICA_HIGH_WATERMARK;
     while (log_end(replica_log(replica)) > 1) {
-        assert_true(sim_step(w->sim));
+        assert_true(sim_step(f->sim));
     }
     assert_int_equal(replica_delete_records(replica, &offset), 0);
     assert_int_equal(offset, 1);
-    world_run(w, 1000);
+    fixture_run(f, 1000);
     assert_int_equal(replica_check(replica, -1, true), 0);
     assert_int_equal(log_end(replica_log(replica)), 1);
     assert_int_equal(replica_high_watermark(replica), 1);
-    append_batch(w, replica, 1);
+    append_batch(f, replica, 1);
     assert_int_equal(log_last_epoch(replica_log(replica)), replica_leader_epoch(replica));
     assert_int_equal(replica_high_watermark(replica), 2);
     assert_true(replica_high_watermark_known(replica));
-    world_free(w);
+    fixture_free(f);
 }
 
 /* A follower must not append batches from an epoch above its current leader epoch (KAFKA-18723). */
 static void test_later_epoch_batches_are_ignored(void **state)
 {
     (void)state;
-    struct world *w = world_new(3);
-    struct peer peer = {.w = w};
+    struct fixture *f = fixture_new(3);
+    struct peer peer = {.w = f};
     peer.links = (struct replica_links){on_send, on_cancel, &peer};
-    struct uuid id = world_topic(w, "orders", 1, pair, 2);
-    world_close(w);
-    w->links = &peer.links;
-    world_open(w);
-    set_leader(w, id, LEADER);
-    world_apply_all(w);
-    assert_true(sim_run_until(w->sim, has_pending_fetch, &peer, 10000, 0));
-    struct replica *replica = world_replica(w, id, 0);
+    struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
+    fixture_close(f);
+    f->links = &peer.links;
+    fixture_open(f);
+    set_leader(f, id, LEADER);
+    fixture_apply_all(f);
+    assert_true(sim_run_until(f->sim, has_pending_fetch, &peer, 10000, 0));
+    struct replica *replica = fixture_replica(f, id, 0);
     struct bytes sent = {0};
     for (int i = 0; i < 2; i++) {
-        struct buf *batch = world_batch(-1, -1, "a value");
+        struct buf *batch = fixture_batch(-1, -1, "a value");
         batch_set_base_offset(batch->data, i);
         batch_set_leader_epoch(batch->data, replica_leader_epoch(replica) + i);
         bytes_append(&sent, batch->data, batch->size);
@@ -189,9 +189,9 @@ static void test_later_epoch_batches_are_ignored(void **state)
     respond_with(&peer, id, &partition);
     bytes_free(&sent);
     assert_int_equal(log_assigned_end(replica_log(replica)), 1);
-    world_run(w, 1000);
+    fixture_run(f, 1000);
     assert_int_equal(log_last_epoch(replica_log(replica)), replica_leader_epoch(replica));
-    world_free(w);
+    fixture_free(f);
 }
 
 /* After an epoch bump with the same leader, the partition leaves and rejoins the fetch session. The
@@ -199,31 +199,31 @@ static void test_later_epoch_batches_are_ignored(void **state)
 static void test_rejoined_partition_stays_in_session(void **state)
 {
     (void)state;
-    struct world *w = world_new(4);
-    struct peer peer = {.w = w, .session = 5};
+    struct fixture *f = fixture_new(4);
+    struct peer peer = {.w = f, .session = 5};
     peer.links = (struct replica_links){on_send, on_cancel, &peer};
-    struct uuid id = world_topic(w, "orders", 1, pair, 2);
-    world_close(w);
-    w->links = &peer.links;
-    world_open(w);
-    set_leader(w, id, LEADER);
-    world_apply_all(w);
-    assert_true(sim_run_until(w->sim, has_pending_fetch, &peer, 10000, 0));
+    struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
+    fixture_close(f);
+    f->links = &peer.links;
+    fixture_open(f);
+    set_leader(f, id, LEADER);
+    fixture_apply_all(f);
+    assert_true(sim_run_until(f->sim, has_pending_fetch, &peer, 10000, 0));
     respond_with(&peer, id, NULL);
-    assert_true(sim_run_until(w->sim, has_pending_fetch, &peer, 10000, 0));
-    set_leader(w, id, LEADER);
+    assert_true(sim_run_until(f->sim, has_pending_fetch, &peer, 10000, 0));
+    set_leader(f, id, LEADER);
     respond_with(&peer, id, NULL);
-    assert_true(sim_run_until(w->sim, has_pending_fetch, &peer, 10000, 0));
+    assert_true(sim_run_until(f->sim, has_pending_fetch, &peer, 10000, 0));
     const struct fetch_request *request = peer.fetch->request;
     assert_int_equal(request->session_id, 5);
     assert_int_equal(request->session_epoch, 2);
     assert_int_equal(request->topics.count, 1);
     assert_int_equal(request->forgotten_topics_data.count, 0);
-    world_free(w);
+    fixture_free(f);
 }
 
 struct two_dirs {
-    struct world *w;
+    struct fixture *w;
     struct log_dir *dirs[2];
     int opened;
     bool formatted;
@@ -262,10 +262,10 @@ static void on_misplaced(void *ctx, const struct replica_place *place)
     (*(int *)ctx)++;
 }
 
-static int misplaced(struct world *w)
+static int misplaced(struct fixture *f)
 {
     int reported = 0;
-    size_t count = replicas_misplaced(w->replicas, 10, on_misplaced, &reported);
+    size_t count = replicas_misplaced(f->replicas, 10, on_misplaced, &reported);
     assert_int_equal(count, reported);
     return reported;
 }
@@ -275,38 +275,38 @@ static int misplaced(struct world *w)
 static void test_new_dir_is_reported_after_open(void **state)
 {
     (void)state;
-    struct world *w = world_new(2);
-    struct two_dirs two = {.w = w};
-    struct log_dir_meta meta = {.cluster_id = "a-cluster", .node_id = WORLD_BROKER};
+    struct fixture *f = fixture_new(2);
+    struct two_dirs two = {.w = f};
+    struct log_dir_meta meta = {.cluster_id = "a-cluster", .node_id = LOCAL_BROKER};
     meta.directory_id = uuid_from_number(43);
-    world_close(w);
-    sim_disk_fail(w->node, SIM_ANY_OP, "/data/b", 1, ERR_IO, true);
-    two.dirs[0] = log_dir_open(w->env, "/data/a", on_dir, &two);
-    two.dirs[1] = log_dir_open(w->env, "/data/b", on_dir, &two);
-    assert_true(sim_run_until(w->sim, are_opened, &two, 10000, 0));
+    fixture_close(f);
+    sim_disk_fail(f->node, SIM_ANY_OP, "/data/b", 1, ERR_IO, true);
+    two.dirs[0] = log_dir_open(f->env, "/data/a", on_dir, &two);
+    two.dirs[1] = log_dir_open(f->env, "/data/b", on_dir, &two);
+    assert_true(sim_run_until(f->sim, are_opened, &two, 10000, 0));
     log_dir_format(two.dirs[0], &meta, on_formatted, &two);
-    world_wait(w, &two.formatted);
+    fixture_wait(f, &two.formatted);
     struct replicas_config config = {
-        .broker_id = WORLD_BROKER, .topic_settings = settings, .ctx = &two};
-    w->replicas = replicas_new(w->env, two.dirs, 2, &config);
+        .broker_id = LOCAL_BROKER, .topic_settings = settings, .ctx = &two};
+    f->replicas = replicas_new(f->env, two.dirs, 2, &config);
     struct record_list list = {0};
     struct uuid id = uuid_from_number(1000);
     int32_t leader = LEADER;
     put_topic(&list, "orders", id);
     put_partition(&list, id, 0, LEADER, pair, 2);
     put_isr(&list, id, 0, pair, 2);
-    world_apply(w, &list);
-    world_run(w, 100);
-    assert_int_equal(misplaced(w), 1);
+    fixture_apply(f, &list);
+    fixture_run(f, 100);
+    assert_int_equal(misplaced(f), 1);
     put_isr(&list, id, 0, &leader, 1);
-    world_apply(w, &list);
-    assert_int_equal(misplaced(w), 0);
-    world_run(w, 1000);
-    assert_int_equal(misplaced(w), 1); /* The replica is now in /data/a. */
-    assert_int_equal(replica_check(world_replica(w, id, 0), -1, false), 0);
+    fixture_apply(f, &list);
+    assert_int_equal(misplaced(f), 0);
+    fixture_run(f, 1000);
+    assert_int_equal(misplaced(f), 1); /* The replica is now in /data/a. */
+    assert_int_equal(replica_check(fixture_replica(f, id, 0), -1, false), 0);
     log_dir_free(two.dirs[1]);
-    w->dir = two.dirs[0];
-    world_free(w);
+    f->dir = two.dirs[0];
+    fixture_free(f);
 }
 
 int main(void)
