@@ -205,6 +205,15 @@ static void remove_absent_members(struct group *group)
     }
 }
 
+static void on_metadata_stored(struct group_write *write, int16_t error)
+{
+    if (error != KAFKA_NONE) {
+        trace_warn(env_trace(write->shard->service->env),
+                   "group %s: cannot write the group metadata to __consumer_offsets: %s",
+                   write->group_id, kafka_error_name(error));
+    }
+}
+
 static void complete_join(struct group *group)
 {
     struct groups *service = group->shard->service;
@@ -224,7 +233,7 @@ static void complete_join(struct group *group)
         set_text(&group->leader_id, NULL);
         set_text(&group->protocol_name, NULL);
         group_set_state(group, GROUP_EMPTY);
-        group_store_metadata(group);
+        group_store_state(group, on_metadata_stored, NULL);
         return;
     }
     set_text(&group->leader_id, leader->id);
@@ -401,11 +410,7 @@ static void replace_static(struct group *group, struct member *member, struct gr
         response->leader = old_leader;
         response->members.count = 0;
     }
-    struct group_record record = {0};
-    group_record_of_group(group, &record);
-    group_store(group->shard, group->id, &record, 1, on_static_stored, mem_strdup(new_id),
-                mem_free);
-    group_record_free(&record);
+    group_store_state(group, on_static_stored, mem_strdup(new_id));
 }
 
 static void join_new(struct groups *service, struct group *group, struct group_call *call)

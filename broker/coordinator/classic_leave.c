@@ -7,23 +7,6 @@
 
 enum { EXTRA_MEMBERS_MAX = 1000 };
 
-static void on_metadata_stored(struct group_write *write, int16_t error)
-{
-    if (error != KAFKA_NONE) {
-        trace_warn(env_trace(write->shard->service->env),
-                   "group %s: cannot write the group metadata to __consumer_offsets: %s",
-                   write->group_id, kafka_error_name(error));
-    }
-}
-
-void group_store_metadata(struct group *group)
-{
-    struct group_record record = {0};
-    group_record_of_group(group, &record);
-    group_store(group->shard, group->id, &record, 1, on_metadata_stored, NULL, NULL);
-    group_record_free(&record);
-}
-
 static void drop_member(struct group *group, struct member *member)
 {
     ASSERT(member->group == group);

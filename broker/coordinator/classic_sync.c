@@ -43,20 +43,15 @@ void group_respond_sync(struct member *member, int16_t error)
     group_call_done(call);
 }
 
-/* The generation whose assignment is being written. */
-struct sync_round {
-    int32_t generation;
-};
-
 static void on_assignment_stored(struct group_write *write, int16_t error)
 {
     struct group_shard *shard = write->shard;
-    const struct sync_round *round = write->extra;
+    const int32_t *generation = write->extra;
     struct group *group = group_find(shard, wire_str(write->group_id));
     if (group == NULL) {
         return;
     }
-    if (group->generation != round->generation || group->state != GROUP_COMPLETING_REBALANCE) {
+    if (group->generation != *generation || group->state != GROUP_COMPLETING_REBALANCE) {
         return; /* A newer rebalance has superseded this assignment. */
     }
     group->storing_assignment = false;
@@ -90,13 +85,9 @@ static void store_assignment(struct group *group, const struct sync_group_reques
                                   request->assignments.items[i].assignment.size);
         }
     }
-    struct sync_round *round = mem_zalloc(sizeof *round);
-    round->generation = group->generation;
     group->storing_assignment = true;
-    struct group_record record = {0};
-    group_record_of_group(group, &record);
-    group_store(group->shard, group->id, &record, 1, on_assignment_stored, round, mem_free);
-    group_record_free(&record);
+    int32_t *generation = mem_dup(&group->generation, sizeof *generation);
+    group_store_state(group, on_assignment_stored, generation);
 }
 
 static int16_t check_sync(struct group *group, const struct sync_group_request *request,

@@ -53,10 +53,7 @@ void group_list(struct groups *service, struct group_call *call)
     response->groups.items = arena_array(call->arena, total, sizeof *response->groups.items);
     HASH_ITER(hh, service->shards, shard, next_shard)
     {
-        struct group *group;
-        struct group *next;
-        HASH_ITER(hh, shard->groups, group, next)
-        {
+        for (struct group *group = shard->groups; group != NULL; group = group->hh.next) {
             const char *state = group_state_name(group->state);
             if (shard->state != SHARD_ACTIVE ||
                 !matches_filter(request->states_filter.items, request->states_filter.count,
@@ -168,29 +165,6 @@ void group_describe(struct groups *service, struct group_call *call)
     group_call_done(call);
 }
 
-static void delete_group(struct group *group, struct group_removals *removals, int16_t *error)
-{
-    struct group_shard *shard = group->shard;
-    size_t count = HASH_COUNT(group->offsets) + 1;
-    struct group_record *records = mem_array(count, sizeof *records);
-    size_t n = 0;
-    struct committed_offset *offset;
-    struct committed_offset *next;
-    HASH_ITER(hh, group->offsets, offset, next)
-    {
-        group_record_offset_tombstone(group->id, offset->topic, offset->partition, &records[n++]);
-    }
-    group_record_tombstone(group->id, &records[n++]);
-    ASSERT(n == count);
-    trace_info(env_trace(shard->service->env),
-               "group %s: deleting the group for a DeleteGroups request (committed offsets: %zu)",
-               group->id, count - 1);
-    if (group_store_removal(shard, group->id, records, count, removals, error)) {
-        group_free(group);
-    }
-    group_records_free(records, count);
-}
-
 struct seen_id {
     UT_hash_handle hh;
 };
@@ -241,7 +215,7 @@ void group_delete(struct groups *service, struct group_call *call)
         } else if (group->state != GROUP_EMPTY) {
             *error = KAFKA_NON_EMPTY_GROUP;
         } else {
-            delete_group(group, removals, error);
+            group_remove(group, removals, error);
         }
     }
     HASH_CLEAR(hh, seen);

@@ -252,7 +252,7 @@ void groups_submit(struct groups *groups, struct group_call *call)
 /* Frees the shard and its groups, and fails pending requests with `error`. */
 static void shard_free(struct group_shard *shard, int16_t error)
 {
-    group_load_cancel(shard);
+    group_load_free(shard);
     group_cancel_writes(shard, error);
     struct group *group;
     struct group *next;
@@ -284,13 +284,9 @@ void groups_resign(struct groups *groups, int32_t partition)
 void groups_lead(struct groups *groups, struct replica *replica)
 {
     int32_t partition = replica_partition(replica);
-    struct group_shard *shard = NULL;
-    HASH_FIND(hh, groups->shards, &partition, sizeof partition, shard);
-    if (shard !=
-        NULL) { /* Reload in a new epoch, because another broker may have led in between. */
-        shard_free(shard, KAFKA_NOT_COORDINATOR);
-    }
-    shard = mem_zalloc(sizeof *shard);
+    /* Reload in every epoch, because another broker may have led in between. */
+    groups_resign(groups, partition);
+    struct group_shard *shard = mem_zalloc(sizeof *shard);
     shard->service = groups;
     shard->partition = partition;
     shard->replica = replica;

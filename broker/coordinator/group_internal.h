@@ -144,8 +144,6 @@ struct group_record {
 };
 
 void group_record_free(struct group_record *record);
-/* Frees the records and the array. */
-void group_records_free(struct group_record *records, size_t count);
 void group_record_of_group(const struct group *group, struct group_record *out);
 void group_record_tombstone(const char *group_id, struct group_record *out);
 void group_record_of_offset(const char *group_id, const char *topic, int32_t partition,
@@ -195,7 +193,8 @@ int16_t group_store_error(int16_t error);
 void group_cancel_writes(struct group_shard *shard, int16_t error);
 
 void group_load_start(struct group_shard *shard);
-void group_load_cancel(struct group_shard *shard);
+/* Frees the loader, cancelling it if it has not finished. */
+void group_load_free(struct group_shard *shard);
 
 /* Returns the shard that owns `group_id`. Otherwise returns NULL and sets *error to
  * INVALID_GROUP_ID, NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS or COORDINATOR_NOT_AVAILABLE. */
@@ -264,8 +263,9 @@ void group_respond_sync(struct member *member, int16_t error);
 /* Removes the member and rebalances the group. */
 void group_remove_member(struct group *group, struct member *member, const char *reason);
 void group_set_state(struct group *group, enum group_state state);
-/* Writes the metadata of a group that became empty. Only expiry or DeleteGroups removes it. */
-void group_store_metadata(struct group *group);
+/* Writes the group's metadata record with group_store. `extra` is freed with mem_free. */
+void group_store_state(struct group *group, void (*done)(struct group_write *, int16_t),
+                       void *extra);
 
 /* The topics that a group subscribes to. Zero-initialize it; it is filled on first use and is valid
  * until the membership changes. */
@@ -298,6 +298,8 @@ void offset_value_copy(struct offset_value *to, const struct offset_value *from)
 void offset_set(struct committed_offset *offset, const struct offset_value *value);
 void group_offset_commit(struct groups *service, struct group_call *call);
 void group_offset_delete(struct groups *service, struct group_call *call);
+/* Deletes an empty group and its offsets. `removals` and `error` are as in group_store_removal. */
+void group_remove(struct group *group, struct group_removals *removals, int16_t *error);
 void group_offset_fetch(struct groups *service, struct group_call *call);
 /* Deletes loaded offsets of deleted or recreated topics. Such offsets remain if no coordinator
  * could write their tombstones when the topic was deleted. */

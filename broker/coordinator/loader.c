@@ -34,24 +34,17 @@ static void finish_load(struct group_load *load)
     struct group_shard *shard = load->shard;
     struct env *env = shard->service->env;
     shard->state = SHARD_ACTIVE;
-    shard->load = NULL;
     enum trace_level level = load->records > 0 ? TRACE_INFO : TRACE_DEBUG;
     trace_line(env_trace(env), level,
                "loaded __consumer_offsets-%d as group coordinator (groups: %u, records: %lld)",
                shard->partition, HASH_COUNT(shard->groups), (long long)load->records);
-    struct group *group;
-    struct group *next;
-    HASH_ITER(hh, shard->groups, group, next)
-    {
+    for (struct group *group = shard->groups; group != NULL; group = group->hh.next) {
         LIST_FOREACH(node, &group->members) {
             /* Each member gets a full session timeout to find the new coordinator. */
             member_renew_session(CONTAINER_OF(node, struct member, node));
         }
     }
-    env_timer_cancel(env, &load->retry);
-    env_post_cancel(env, &load->resume);
-    replica_watch_cancel(&load->watch);
-    mem_free(load);
+    group_load_free(shard);
     group_remove_stale_offsets(shard);
     txn_offsets_warn_open(shard);
 }
@@ -215,7 +208,7 @@ void group_load_start(struct group_shard *shard)
     read_next_chunk(load);
 }
 
-void group_load_cancel(struct group_shard *shard)
+void group_load_free(struct group_shard *shard)
 {
     struct group_load *load = shard->load;
     if (load == NULL) {

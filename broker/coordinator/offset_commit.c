@@ -114,6 +114,14 @@ struct commit {
     int count;
 };
 
+static void free_records(struct group_record *records, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        group_record_free(&records[i]);
+    }
+    mem_free(records);
+}
+
 static void commit_free(void *extra)
 {
     struct commit *commit = extra;
@@ -344,7 +352,7 @@ void group_offset_commit(struct groups *service, struct group_call *call)
     int count = commit->count;
     group_call_delay(call, &commit->call);
     group_store(shard, group->id, records, count, on_commit_stored, commit, commit_free);
-    group_records_free(records, (size_t)count);
+    free_records(records, (size_t)count);
 }
 
 /* A group's offsets to delete and their tombstones, optionally followed by the group's
@@ -382,9 +390,26 @@ static bool apply_removal(struct removal *removal, struct group *group, bool for
     for (size_t i = 0; i < removal->offset_count && (stored || force); i++) {
         offset_free(group, removal->offsets[i]);
     }
-    group_records_free(removal->records, removal->count);
+    free_records(removal->records, removal->count);
     mem_free(removal->offsets);
     return stored;
+}
+
+void group_remove(struct group *group, struct group_removals *removals, int16_t *error)
+{
+    struct removal removal = {0};
+    for (struct committed_offset *offset = group->offsets; offset != NULL;
+         offset = offset->hh.next) {
+        add_offset(&removal, group, offset);
+    }
+    group_record_tombstone(group->id, add_record(&removal));
+    ASSERT(removal.count == HASH_COUNT(group->offsets) + 1);
+    trace_info(env_trace(group->shard->service->env),
+               "group %s: deleting the group for a DeleteGroups request (committed offsets: %zu)",
+               group->id, removal.offset_count);
+    if (apply_removal(&removal, group, false, removals, error)) {
+        group_free(group);
+    }
 }
 
 void group_offset_delete(struct groups *service, struct group_call *call)
@@ -466,10 +491,8 @@ static void expire_group(struct group *group)
     }
     struct removal removal = {0};
     struct subscriptions subscribed = {0};
-    struct committed_offset *offset;
-    struct committed_offset *next;
-    HASH_ITER(hh, group->offsets, offset, next)
-    {
+    for (struct committed_offset *offset = group->offsets; offset != NULL;
+         offset = offset->hh.next) {
         bool expired = offset->value.expires_ms > 0
                            ? offset->value.expires_ms <= now_ms
                            : past_retention && offset->value.commit_timestamp_ms <= cutoff_ms;
@@ -496,10 +519,7 @@ static void expire_group(struct group *group)
 
 void groups_expire(struct groups *service)
 {
-    struct group_shard *shard;
-    struct group_shard *next_shard;
-    HASH_ITER(hh, service->shards, shard, next_shard)
-    {
+    for (struct group_shard *shard = service->shards; shard != NULL; shard = shard->hh.next) {
         struct group *group;
         struct group *next;
         HASH_ITER(hh, shard->groups, group, next)
@@ -520,10 +540,8 @@ static int compare_strings(const void *a, const void *b)
 static void remove_topics(struct group *group, const char *const *topics, int count)
 {
     struct removal removal = {0};
-    struct committed_offset *offset;
-    struct committed_offset *next;
-    HASH_ITER(hh, group->offsets, offset, next)
-    {
+    for (struct committed_offset *offset = group->offsets; offset != NULL;
+         offset = offset->hh.next) {
         const char *topic = offset->topic;
         if (bsearch(&topic, topics, (size_t)count, sizeof *topics, compare_strings) != NULL) {
             add_offset(&removal, group, offset);
@@ -536,14 +554,8 @@ void groups_topics_deleted(struct groups *groups, const char *const *topics, int
 {
     const char **sorted = mem_dup(topics, (size_t)count * sizeof *sorted);
     qsort(sorted, (size_t)count, sizeof *sorted, compare_strings);
-    struct group_shard *shard;
-    struct group_shard *next_shard;
-    HASH_ITER(hh, groups->shards, shard, next_shard)
-    {
-        struct group *group;
-        struct group *next_group;
-        HASH_ITER(hh, shard->groups, group, next_group)
-        {
+    for (struct group_shard *shard = groups->shards; shard != NULL; shard = shard->hh.next) {
+        for (struct group *group = shard->groups; group != NULL; group = group->hh.next) {
             if (shard->state == SHARD_ACTIVE) {
                 remove_topics(group, sorted, count);
             }
@@ -558,10 +570,8 @@ static void remove_unknown(struct group *group)
 {
     const struct image *image = group->shard->service->image;
     struct removal removal = {0};
-    struct committed_offset *offset;
-    struct committed_offset *next;
-    HASH_ITER(hh, group->offsets, offset, next)
-    {
+    for (struct committed_offset *offset = group->offsets; offset != NULL;
+         offset = offset->hh.next) {
         const struct image_topic *topic = image_topic_by_name(image, offset->topic);
         bool same = topic != NULL && (uuid_is_zero(&offset->value.topic_id) ||
                                       uuid_equal(&offset->value.topic_id, &topic->id));
@@ -574,10 +584,7 @@ static void remove_unknown(struct group *group)
 
 void group_remove_stale_offsets(struct group_shard *shard)
 {
-    struct group *group;
-    struct group *next;
-    HASH_ITER(hh, shard->groups, group, next)
-    {
+    for (struct group *group = shard->groups; group != NULL; group = group->hh.next) {
         remove_unknown(group);
     }
 }

@@ -66,11 +66,8 @@ static int32_t list_all_topics(struct groups *service, struct group *group, stru
     int32_t *partitions = arena_array(arena, (size_t)total, sizeof *partitions);
     int32_t known_count = 0;
     int32_t count = 0;
-    struct committed_offset *offset;
-    struct committed_offset *next;
     struct committed_offset *first = group != NULL ? group->offsets : NULL;
-    HASH_ITER(hh, first, offset, next)
-    {
+    for (struct committed_offset *offset = first; offset != NULL; offset = offset->hh.next) {
         if (offset->has_value) {
             sorted[known_count++] = offset;
         }

@@ -21,14 +21,6 @@ void group_record_free(struct group_record *record)
     bytes_free(&record->value);
 }
 
-void group_records_free(struct group_record *records, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        group_record_free(&records[i]);
-    }
-    mem_free(records);
-}
-
 static void put_message(struct bytes *to, int16_t prefix, const struct wire_message *message,
                         int16_t version, const void *body)
 {

@@ -15,9 +15,7 @@ static void complete_write(struct group_write *write, int16_t error)
     env_timer_cancel(write->shard->service->env, &write->timeout);
     list_remove(&write->node);
     write->done(write, error);
-    if (write->free_extra != NULL) {
-        write->free_extra(write->extra);
-    }
+    write->free_extra(write->extra);
     mem_free(write->group_id);
     mem_free(write);
 }
@@ -89,6 +87,15 @@ bool group_store(struct group_shard *shard, const char *group_id, struct group_r
     }
     env_timer_after(shard->service->env, &write->timeout, shard->service->config.commit_timeout_ms);
     return true;
+}
+
+void group_store_state(struct group *group, void (*done)(struct group_write *, int16_t),
+                       void *extra)
+{
+    struct group_record record = {0};
+    group_record_of_group(group, &record);
+    group_store(group->shard, group->id, &record, 1, done, extra, mem_free);
+    group_record_free(&record);
 }
 
 /* Returns how many of the leading records go into one batch; at least 1. */

@@ -115,6 +115,7 @@ static bool awaits_replication(const struct replica_append *append)
     return append->wait_high_watermark;
 }
 
+/* Fails the waiting appends that `matches` selects, or all of them if it is NULL. */
 static void reject_delayed(struct replica *replica, bool (*matches)(const struct replica_append *),
                            int16_t error, const char *message)
 {
@@ -122,7 +123,7 @@ static void reject_delayed(struct replica *replica, bool (*matches)(const struct
     struct list rejected;
     list_init(&rejected);
     LIST_FOREACH(node, &replica->appends) {
-        if (matches(CONTAINER_OF(node, struct replica_append, node))) {
+        if (matches == NULL || matches(CONTAINER_OF(node, struct replica_append, node))) {
             list_remove(node);
             list_push(&rejected, node);
         }
@@ -133,6 +134,11 @@ static void reject_delayed(struct replica *replica, bool (*matches)(const struct
         (void)reject_append(append, error, message);
         append->done(append);
     }
+}
+
+void replica_fail_appends(struct replica *replica, int16_t error)
+{
+    reject_delayed(replica, NULL, error, NULL);
 }
 
 void replica_reject_unwritten(struct replica *replica)

@@ -41,10 +41,7 @@ void replicas_reconfigure_topic(struct replicas *manager, const struct image_top
 void replicas_reconfigure(struct replicas *manager)
 {
     struct config_cache cache = {0};
-    struct replica *replica;
-    struct replica *next;
-    HASH_ITER(hh, manager->by_key, replica, next)
-    {
+    for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
         reload_config(replica, &cache);
     }
 }

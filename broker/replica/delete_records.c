@@ -34,20 +34,14 @@ int16_t replica_delete_records(struct replica *replica, int64_t *offset)
     return KAFKA_NONE;
 }
 
-static bool is_broker_alive(const struct replica *replica, int32_t id)
-{
-    const struct image *image = replica->manager->image;
-    const struct image_broker *broker = image != NULL ? image_broker(image, id) : NULL;
-    return broker != NULL && !broker->fenced;
-}
-
 int64_t replica_low_watermark(const struct replica *replica)
 {
     ASSERT(replica->leading && replica->log != NULL);
     int64_t low = log_start(replica->log);
     for (int32_t i = 0; i < replica->followers.count; i++) {
         const struct follower *follower = &replica->followers.items[i];
-        if (follower->log_start < low && is_broker_alive(replica, follower->id)) {
+        const struct image_broker *broker = replicas_broker(replica->manager, follower->id);
+        if (follower->log_start < low && broker != NULL && !broker->fenced) {
             low = follower->log_start;
         }
     }

@@ -76,16 +76,14 @@ static void query_free_space(struct replicas *manager, int32_t id)
     }
     handoff->candidate = id;
     handoff->sent = true;
-    handoff->call =
-        (struct replica_call){.broker_id = id,
-                              .channel = REPLICA_CHANNEL_LOOKUP,
-                              .api_key = WIRE_DESCRIBE_LOG_DIRS,
-                              .min_version = DESCRIBE_LOG_DIRS_VERSION,
-                              .max_version = DESCRIBE_LOG_DIRS_VERSION,
-                              .request = request,
-                              .timeout_ms = manager->config.replication.socket_timeout_ms,
-                              .done = on_response};
-    manager->config.links->send(manager->config.links->ctx, &handoff->call);
+    handoff->call = (struct replica_call){.broker_id = id,
+                                          .channel = REPLICA_CHANNEL_LOOKUP,
+                                          .api_key = WIRE_DESCRIBE_LOG_DIRS,
+                                          .min_version = DESCRIBE_LOG_DIRS_VERSION,
+                                          .max_version = DESCRIBE_LOG_DIRS_VERSION,
+                                          .request = request,
+                                          .done = on_response};
+    replicas_send(manager, &handoff->call);
 }
 
 static void continue_search(struct replicas *manager)
@@ -168,8 +166,7 @@ static void on_timer(struct env_timer *timer)
 void handoff_request(struct replica *replica)
 {
     struct handoff *handoff = &replica->manager->handoff;
-    bool closing = replica->manager->closed != NULL;
-    if (replica->manager->config.links == NULL || closing) {
+    if (replica->manager->config.links == NULL || replica->manager->closed != NULL) {
         return;
     }
     /* A newly affected partition resets the backoff. */

@@ -317,16 +317,14 @@ static void send_fetch(struct fetcher *fetcher)
     request->min_bytes = manager->config.replication.fetch_min_bytes;
     request->max_bytes = manager->config.replication.fetch_response_max_bytes;
     fetcher->sent = true;
-    fetcher->call =
-        (struct replica_call){.broker_id = fetcher->source,
-                              .channel = fetcher->channel,
-                              .api_key = WIRE_FETCH,
-                              .min_version = FETCH_MIN_VERSION,
-                              .max_version = FETCH_MAX_VERSION,
-                              .request = request,
-                              .timeout_ms = manager->config.replication.socket_timeout_ms,
-                              .done = on_response};
-    manager->config.links->send(manager->config.links->ctx, &fetcher->call);
+    fetcher->call = (struct replica_call){.broker_id = fetcher->source,
+                                          .channel = fetcher->channel,
+                                          .api_key = WIRE_FETCH,
+                                          .min_version = FETCH_MIN_VERSION,
+                                          .max_version = FETCH_MAX_VERSION,
+                                          .request = request,
+                                          .done = on_response};
+    replicas_send(manager, &fetcher->call);
 }
 
 static void cancel_fetch(struct fetcher *fetcher)

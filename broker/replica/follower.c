@@ -129,7 +129,6 @@ static void on_probe(struct replica_call *call, const struct replica_answer *res
 static void probe_send(struct probe *probe, int64_t timestamp)
 {
     struct replica *replica = probe->replica;
-    const struct replica_links *transport = replica->manager->config.links;
     wire_defaults(&wire_list_offsets_request, &probe->request);
     wire_struct_defaults(&wire_struct_list_offsets_request_topic, &probe->topic);
     wire_struct_defaults(&wire_struct_list_offsets_request_partition, &probe->partition);
@@ -142,16 +141,14 @@ static void probe_send(struct probe *probe, int64_t timestamp)
     probe->request.replica_id = replica->manager->config.broker_id;
     probe->request.topics.items = &probe->topic;
     probe->request.topics.count = 1;
-    probe->call =
-        (struct replica_call){.broker_id = replica->leader_id,
-                              .channel = REPLICA_CHANNEL_LOOKUP,
-                              .api_key = WIRE_LIST_OFFSETS,
-                              .min_version = PROBE_MIN_VERSION,
-                              .max_version = PROBE_MAX_VERSION,
-                              .request = &probe->request,
-                              .timeout_ms = replica->manager->config.replication.socket_timeout_ms,
-                              .done = on_probe};
-    transport->send(transport->ctx, &probe->call);
+    probe->call = (struct replica_call){.broker_id = replica->leader_id,
+                                        .channel = REPLICA_CHANNEL_LOOKUP,
+                                        .api_key = WIRE_LIST_OFFSETS,
+                                        .min_version = PROBE_MIN_VERSION,
+                                        .max_version = PROBE_MAX_VERSION,
+                                        .request = &probe->request,
+                                        .done = on_probe};
+    replicas_send(replica->manager, &probe->call);
 }
 
 static void probe_start(struct replica *replica)

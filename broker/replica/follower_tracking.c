@@ -89,12 +89,13 @@ void followers_on_log_growth(struct replica *replica)
     }
 }
 
-static void release_clocks(struct followers *followers)
+void followers_free(struct followers *followers)
 {
     for (int32_t i = 0; i < followers->count; i++) {
         replica_pulse_unref(followers->items[i].clock);
-        followers->items[i].clock = NULL;
     }
+    mem_free(followers->items);
+    *followers = (struct followers){0};
 }
 
 void followers_rebuild(struct replica *replica, bool keep_progress)
@@ -117,16 +118,8 @@ void followers_rebuild(struct replica *replica, bool keep_progress)
             }
         }
     }
-    release_clocks(&old);
+    followers_free(&old);
     ASSERT(now->count <= replica->replica_count);
-    mem_free(old.items);
-}
-
-void followers_free(struct replica *replica)
-{
-    release_clocks(&replica->followers);
-    mem_free(replica->followers.items);
-    replica->followers = (struct followers){0};
 }
 
 struct follower *followers_find(const struct replica *replica, int32_t id)
@@ -236,9 +229,7 @@ static bool validate_fetch(const struct replica *replica, struct replica_fetch *
 /* Detects a fetch that the follower sent before it restarted. */
 static bool has_stale_broker_epoch(const struct replica *replica, const struct replica_fetch *fetch)
 {
-    const struct image *image = replica->manager->image;
-    const struct image_broker *broker =
-        image != NULL ? image_broker(image, fetch->replica_id) : NULL;
+    const struct image_broker *broker = replicas_broker(replica->manager, fetch->replica_id);
     return fetch->broker_epoch >= 0 && broker != NULL && broker->epoch > fetch->broker_epoch;
 }
 

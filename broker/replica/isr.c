@@ -61,14 +61,6 @@ void isr_set(struct replica *replica, const int32_t *ids, int32_t count)
     replica->isr.count = count;
 }
 
-void isr_free(struct replica *replica)
-{
-    drop_change(&replica->isr);
-    mem_free(replica->isr.ids);
-    replica->isr.ids = NULL;
-    replica->isr.count = 0;
-}
-
 /* Returns true if the follower's log directory is online (KIP-858). Kafka's leader has no such
  * check and treats a follower with a failed directory as a slow one. */
 static bool has_online_dir(const struct replica *replica, const struct image_broker *broker)
@@ -85,8 +77,7 @@ static bool has_online_dir(const struct replica *replica, const struct image_bro
 
 bool isr_eligible(const struct replica *replica, const struct follower *follower)
 {
-    const struct image *image = replica->manager->image;
-    const struct image_broker *broker = image != NULL ? image_broker(image, follower->id) : NULL;
+    const struct image_broker *broker = replicas_broker(replica->manager, follower->id);
     return broker != NULL && !broker->fenced && !broker->in_controlled_shutdown &&
            (follower->broker_epoch == -1 || follower->broker_epoch == broker->epoch) &&
            has_online_dir(replica, broker);
@@ -178,10 +169,7 @@ static void on_shrink(struct env_timer *timer)
 {
     struct replicas *manager = CONTAINER_OF(timer, struct replicas, isr_sender.shrink);
     int logged = 0;
-    struct replica *replica;
-    struct replica *next;
-    HASH_ITER(hh, manager->by_key, replica, next)
-    {
+    for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
         if (replica->leading && replica->state == REPLICA_ONLINE) {
             maybe_shrink(replica, &logged);
         }
@@ -299,8 +287,7 @@ static void on_response(struct replica_call *call, const struct replica_answer *
 
 int64_t replicas_broker_epoch(const struct replicas *manager)
 {
-    const struct image_broker *self =
-        manager->image != NULL ? image_broker(manager->image, manager->config.broker_id) : NULL;
+    const struct image_broker *self = replicas_broker(manager, manager->config.broker_id);
     return self != NULL ? self->epoch : -1;
 }
 
@@ -357,16 +344,14 @@ static void maybe_send_request(struct env_post *post)
         fill_partition(replica, &sender->arena, topic->partitions.items);
     }
     sender->sent = true;
-    sender->call =
-        (struct replica_call){.broker_id = REPLICA_CONTROLLER,
-                              .channel = REPLICA_CHANNEL_LOOKUP,
-                              .api_key = WIRE_ALTER_PARTITION,
-                              .min_version = ALTER_VERSION,
-                              .max_version = ALTER_VERSION,
-                              .request = request,
-                              .timeout_ms = manager->config.replication.socket_timeout_ms,
-                              .done = on_response};
-    manager->config.links->send(manager->config.links->ctx, &sender->call);
+    sender->call = (struct replica_call){.broker_id = REPLICA_CONTROLLER,
+                                         .channel = REPLICA_CHANNEL_LOOKUP,
+                                         .api_key = WIRE_ALTER_PARTITION,
+                                         .min_version = ALTER_VERSION,
+                                         .max_version = ALTER_VERSION,
+                                         .request = request,
+                                         .done = on_response};
+    replicas_send(manager, &sender->call);
 }
 
 static void on_retry(struct env_timer *timer)

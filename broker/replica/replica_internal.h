@@ -135,6 +135,10 @@ void replicas_opening_ended(struct replicas *manager);
 /* Frees a replica that was deleted while opening and has no log, and counts its open as
  * finished. */
 void replica_discard(struct replica *replica);
+/* Returns a broker's registration, or NULL if it is unknown. */
+const struct image_broker *replicas_broker(const struct replicas *manager, int32_t id);
+/* Sends a request with the timeout replica.socket.timeout.ms. */
+void replicas_send(struct replicas *manager, struct replica_call *call);
 /* Calls the lost_leadership callback. */
 void replica_notify_lost_leadership(const struct replica *replica);
 

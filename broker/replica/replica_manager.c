@@ -124,10 +124,7 @@ static void on_maintenance(struct env_timer *timer)
     bool check = manager->retention_checked_ms == 0 ||
                  now_ms - manager->retention_checked_ms >= manager->config.retention_check_ms;
     manager->retention_checked_ms = check ? now_ms : manager->retention_checked_ms;
-    struct replica *replica;
-    struct replica *next;
-    HASH_ITER(hh, manager->by_key, replica, next)
-    {
+    for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
         if (check && replica->state == REPLICA_ONLINE) {
             apply_retention(replica);
         } else if (replica->state == REPLICA_FAILED && replica->failure == FAILURE_NO_RESOURCES &&
@@ -171,7 +168,7 @@ static void replica_free(struct replica *replica)
     list_remove(&replica->removed_node);
     list_remove(&replica->misplaced);
     replica_end_role(replica);
-    isr_free(replica);
+    mem_free(replica->isr.ids);
     replica_cancel_name_wait(replica);
     mem_free(replica->replica_ids);
     mem_free(replica->topic);
@@ -486,14 +483,23 @@ struct replica *replicas_find(struct replicas *manager, const struct uuid *topic
     return replica;
 }
 
+const struct image_broker *replicas_broker(const struct replicas *manager, int32_t id)
+{
+    return manager->image != NULL ? image_broker(manager->image, id) : NULL;
+}
+
+void replicas_send(struct replicas *manager, struct replica_call *call)
+{
+    call->timeout_ms = manager->config.replication.socket_timeout_ms;
+    manager->config.links->send(manager->config.links->ctx, call);
+}
+
 static int compare_by_name(const void *a, const void *b)
 {
     const struct replica *const *x = a;
     const struct replica *const *y = b;
     int order = strcmp((*x)->topic, (*y)->topic);
-    return order != 0 ? order
-                      : ((*x)->key.partition > (*y)->key.partition) -
-                            ((*x)->key.partition < (*y)->key.partition);
+    return order != 0 ? order : (*x)->key.partition - (*y)->key.partition;
 }
 
 void replicas_each(struct replicas *manager, void (*each)(void *ctx, struct replica *replica),
@@ -502,10 +508,7 @@ void replicas_each(struct replicas *manager, void (*each)(void *ctx, struct repl
     size_t count = HASH_COUNT(manager->by_key);
     struct replica **sorted = mem_array(count, sizeof(struct replica *));
     size_t n = 0;
-    struct replica *replica;
-    struct replica *next;
-    HASH_ITER(hh, manager->by_key, replica, next)
-    {
+    for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
         sorted[n++] = replica;
     }
     qsort(sorted, n, sizeof(struct replica *), compare_by_name);

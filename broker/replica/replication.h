@@ -44,7 +44,7 @@ struct followers {
 /* Matches the follower states to the replica list. `keep_progress` is false for a new leader epoch,
  * in which all offsets are unknown and ISR members start out as caught up. */
 void followers_rebuild(struct replica *replica, bool keep_progress);
-void followers_free(struct replica *replica);
+void followers_free(struct followers *followers);
 /* Returns NULL if `id` is this broker or is not in the replica list. */
 struct follower *followers_find(const struct replica *replica, int32_t id);
 /* Returns the upper bound for the high watermark: the smallest end offset among the ISR and the
@@ -90,7 +90,6 @@ bool isr_maximal_has(const struct replica *replica, int32_t id);
 int32_t isr_maximal_count(const struct replica *replica);
 /* Sets the committed ISR and discards any pending change. */
 void isr_set(struct replica *replica, const int32_t *ids, int32_t count);
-void isr_free(struct replica *replica);
 /* Returns true if the follower may join the ISR: it is unfenced, is not shutting down, fetched with
  * its current broker epoch (KIP-841, KIP-903), and its log directory is online. */
 bool isr_eligible(const struct replica *replica, const struct follower *follower);

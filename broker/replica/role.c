@@ -27,20 +27,6 @@ int32_t replica_min_isr(const struct replica *replica)
     return wanted < replica->replica_count ? wanted : replica->replica_count;
 }
 
-void replica_fail_appends(struct replica *replica, int16_t error)
-{
-    struct list failed;
-    list_init(&failed);
-    list_splice(&failed, &replica->appends);
-    struct list *node;
-    while ((node = list_pop(&failed)) != NULL) {
-        struct replica_append *append = CONTAINER_OF(node, struct replica_append, node);
-        append->error = error;
-        append->base_offset = -1;
-        append->done(append);
-    }
-}
-
 void replica_fire_watches(struct replica *replica)
 {
     struct list fired;
@@ -176,7 +162,7 @@ void replica_end_role(struct replica *replica)
     set_resigned(replica, false);
     replica->leading = false;
     follower_stop(replica);
-    followers_free(replica);
+    followers_free(&replica->followers);
     isr_set(replica, NULL, 0);
 }
 

@@ -108,8 +108,9 @@ static void test_fetch_all_versions(void **state)
                                                              .topic_id = topic_id_of(f, "t")};
             by_id.partition_indexes.items = partitions;
             by_id.partition_indexes.count = 2;
-            struct offset_fetch_request_group group = {
-                .group_id = wire_str("g"), .member_id = wire_str("unknown-member"), .member_epoch = 8};
+            struct offset_fetch_request_group group = {.group_id = wire_str("g"),
+                                                       .member_id = wire_str("unknown-member"),
+                                                       .member_epoch = 8};
             group.topics.items = &by_id;
             group.topics.count = all ? -1 : 1;
             r->group_id = wire_str("g");
