@@ -1,7 +1,6 @@
 /* IncrementalAlterConfigs for broker loggers (KIP-412). The only logger is "root", and a changed
  * level lasts until the node restarts. Other resources in the request go to the controller, and the
  * results are merged. */
-#include <string.h>
 
 #include "broker/api/handlers.h"
 

@@ -15,6 +15,7 @@
 #include "broker/env/env.h"
 #include "broker/coordinator/group.h"
 #include "broker/metadata/image.h"
+#include "broker/quorum/quorum.h"
 #include "broker/replica/replica.h"
 #include "broker/config/broker_config.h"
 #include "common/base/arena.h"
@@ -67,6 +68,7 @@ struct api_context {
     bool rack_aware; /* replica.selector.class is RackAwareReplicaSelector */
     /* The committed metadata. Pointers into it are valid only during one event-loop callback. */
     const struct image *image;
+    struct quorum *quorum; /* NULL until the log directories are formatted. */
     struct replicas *replicas;
     struct groups *groups;
     struct log_dir **dirs;
@@ -75,18 +77,8 @@ struct api_context {
     void (*controller_submit)(void *ctx, struct api_call *call);
     /* Cancels a controller call; its `done` callback will not run. */
     void (*controller_cancel)(void *ctx, struct api_call *call);
-    /* Submit and cancel Raft requests, such as Vote or a metadata Fetch, on the local quorum. */
-    void (*quorum_submit)(void *ctx, struct api_call *call);
-    void (*quorum_cancel)(void *ctx, struct api_call *call);
-    /* Returns the id of the quorum leader, or -1 if this node knows of none. */
-    int32_t (*quorum_leader)(void *ctx);
     const struct image_feature_range *features; /* The feature ranges that this build supports. */
     int32_t feature_count;
-    /* Returns the kraft.version recorded in the metadata log (KIP-853). */
-    int16_t (*kraft_version)(void *ctx);
-    /* Fills a DescribeQuorum response for __cluster_metadata-0. */
-    void (*describe_quorum)(void *ctx, int16_t version, struct describe_quorum_response *response,
-                            struct arena *arena);
     /* Starts creating a topic with the broker's defaults, unless that is already in progress. */
     void (*auto_create)(void *ctx, const char *topic);
     /* Returns the next producer id, or -1 if the block is exhausted. wait_producer_ids() then

@@ -82,10 +82,11 @@ static void fill_features(struct request *request, struct api_versions_response 
     struct feature_fill fill = {request, response};
     image_each_feature(request->api->image, add_finalized, &fill);
     /* kraft.version comes from the quorum, not from a FeatureLevelRecord. */
-    struct image_feature quorum = {.name = "kraft.version",
-                                   .level = request->api->kraft_version(request->api->ctx)};
-    if (quorum.level > 0) {
-        (void)add_finalized(&fill, &quorum);
+    const struct quorum *quorum = request->api->quorum;
+    struct image_feature kraft = {.name = "kraft.version",
+                                  .level = quorum != NULL ? quorum_kraft_version(quorum) : 0};
+    if (kraft.level > 0) {
+        (void)add_finalized(&fill, &kraft);
     }
     response->finalized_features_epoch = image_offset(request->api->image);
 }

@@ -100,7 +100,8 @@ void api_describe_cluster(struct request *request)
         API_ARRAY(request, response->brokers, CONTROLLERS_MAX);
         response->brokers.count = 0;
         image_each_controller(image, add_controller, &fill);
-        response->controller_id = request->api->quorum_leader(request->api->ctx);
+        response->controller_id =
+            request->api->quorum != NULL ? quorum_leader(request->api->quorum) : -1;
     }
     request_respond(request, response);
 }

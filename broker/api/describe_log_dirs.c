@@ -1,5 +1,4 @@
 /* DescribeLogDirs (KIP-113, KIP-827) returns the replicas and disk usage of each log directory. */
-#include <string.h>
 
 #include "broker/api/handlers.h"
 

@@ -10,15 +10,15 @@ void api_describe_quorum(struct request *request)
                  wire_str_is(body->topics.items[0].topic_name, "__cluster_metadata") &&
                  body->topics.items[0].partitions.count == 1 &&
                  body->topics.items[0].partitions.items[0].partition_index == 0;
-    int32_t leader = request->api->quorum_leader(request->api->ctx);
+    int32_t leader = quorum_leader(request->api->quorum);
     if (known && request->listener == API_BROKER && leader >= 0 &&
         leader != request->api->broker_id) {
         api_controller_call(request);
         return;
     }
     if (known) {
-        request->api->describe_quorum(request->api->ctx, request->header.api_version, response,
-                                      &request->arena);
+        quorum_describe(request->api->quorum, request->header.api_version, response,
+                        &request->arena);
     } else {
         API_ARRAY(request, response->topics, body->topics.count);
         for (int32_t i = 0; i < body->topics.count; i++) {

@@ -1,10 +1,10 @@
 /* Passes controller and quorum requests to the module that handles them, and relays the
  * response. */
 #include "broker/api/handlers.h"
+#include "common/base/assert.h"
 
 struct forwarded_request {
     struct api_call call;
-    void (*cancel)(void *ctx, struct api_call *call);
     void (*then)(struct request *request, void *response);
 };
 
@@ -20,17 +20,21 @@ static void on_done(struct api_call *call)
     buf_unref(records);
 }
 
-static void on_cancel(struct request *request)
+static void cancel_controller_call(struct request *request)
 {
     struct forwarded_request *forwarded = request->state;
-    forwarded->cancel(request->api->ctx, &forwarded->call);
+    request->api->controller_cancel(request->api->ctx, &forwarded->call);
 }
 
-static struct api_call *prepare_call(struct request *request,
-                                     void (*cancel)(void *, struct api_call *))
+static void cancel_quorum_call(struct request *request)
+{
+    struct forwarded_request *forwarded = request->state;
+    quorum_cancel(request->api->quorum, &forwarded->call);
+}
+
+static struct api_call *prepare_call(struct request *request, void (*cancel)(struct request *))
 {
     struct forwarded_request *forwarded = arena_alloc(&request->arena, sizeof *forwarded);
-    forwarded->cancel = cancel;
     forwarded->call = (struct api_call){.api_key = request->header.api_key,
                                         .version = request->header.api_version,
                                         .request = request->body,
@@ -39,14 +43,14 @@ static struct api_call *prepare_call(struct request *request,
                                         .done = on_done,
                                         .ctx = request};
     request->state = forwarded;
-    request->cancel = on_cancel;
+    request->cancel = cancel;
     return &forwarded->call;
 }
 
 void api_controller_call_then(struct request *request,
                               void (*then)(struct request *request, void *response))
 {
-    struct api_call *call = prepare_call(request, request->api->controller_cancel);
+    struct api_call *call = prepare_call(request, cancel_controller_call);
     ((struct forwarded_request *)request->state)->then = then;
     call->client = request;
     call->principal = request->peer.host;
@@ -63,8 +67,9 @@ void api_controller_call(struct request *request)
 
 void api_quorum_call(struct request *request)
 {
-    struct api_call *call = prepare_call(request, request->api->quorum_cancel);
-    request->api->quorum_submit(request->api->ctx, call);
+    struct api_call *call = prepare_call(request, cancel_quorum_call);
+    ASSERT(request->api->quorum != NULL && call->done != NULL);
+    quorum_submit(request->api->quorum, call);
 }
 
 /* AddRaftVoter and RemoveRaftVoter (KIP-853). A broker forwards them to the quorum leader. */

@@ -4,7 +4,6 @@
  * ControllerId is a random live broker, because any broker forwards admin requests (KIP-590). A
  * missing topic is created if both the client and the broker allow it. As in Kafka, the result is
  * UNKNOWN_TOPIC_OR_PARTITION until the topic exists. */
-#include <string.h>
 
 #include "broker/api/handlers.h"
 #include "common/wire/acl_operations.h"

@@ -5,7 +5,6 @@
 
 #include <errno.h>
 #include <malloc.h>
-#include <string.h>
 #include <sys/eventfd.h>
 #include <sys/random.h>
 #include <time.h>

@@ -15,7 +15,7 @@ static void auto_topic_free(struct auto_topic *topic)
 
 static void on_created(struct api_call *call)
 {
-    struct auto_topic *topic = call->ctx;
+    struct auto_topic *topic = CONTAINER_OF(call, struct auto_topic, call);
     const struct create_topics_response *response = call->response;
     int16_t error = response->topics.count == 1 ? response->topics.items[0].error_code : KAFKA_NONE;
     if (error != KAFKA_NONE && error != KAFKA_TOPIC_ALREADY_EXISTS) {
@@ -96,16 +96,8 @@ void node_auto_create(void *ctx, const char *name)
     if (strcmp(name, "__consumer_offsets") == 0) {
         fill_offsets_topic(broker, topic, &request->topics.items[0]);
     }
-    topic->call = (struct api_call){
-        .api_key = WIRE_CREATE_TOPICS,
-        .version = wire_message_max(&wire_create_topics_request),
-        .request = request,
-        .response = arena_alloc(&topic->arena, sizeof(struct create_topics_response)),
-        .arena = &topic->arena,
-        .done = on_created,
-        .ctx = topic,
-    };
-    node_controller_submit(broker, &topic->call);
+    node_controller_request(broker, &topic->call, &topic->arena, WIRE_CREATE_TOPICS, request,
+                            on_created);
 }
 
 void node_auto_topics_free(struct broker *broker)

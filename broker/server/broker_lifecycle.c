@@ -49,20 +49,6 @@ static void arm_timer(struct broker *broker, int64_t delay_ms)
     env_timer_after(broker->env, &broker->registration.timer, delay_ms);
 }
 
-static void submit(struct broker *broker, int16_t key, int16_t version, const void *request,
-                   void *response, void (*done)(struct api_call *call))
-{
-    struct registration *self = &broker->registration;
-    self->call = (struct api_call){.api_key = key,
-                                   .version = version,
-                                   .request = request,
-                                   .response = response,
-                                   .arena = &self->arena,
-                                   .done = done,
-                                   .ctx = broker};
-    node_controller_submit(broker, &self->call);
-}
-
 static const char *registration_hint(int16_t error)
 {
     return error == KAFKA_UNSUPPORTED_VERSION
@@ -186,9 +172,8 @@ void node_register(struct broker *broker)
     fill_listeners(broker, request);
     fill_features(broker, request);
     fill_online_dirs(broker, request);
-    submit(broker, WIRE_BROKER_REGISTRATION, wire_message_max(&wire_broker_registration_request),
-           request, arena_alloc(&self->arena, sizeof(struct broker_registration_response)),
-           on_registered);
+    node_controller_request(broker, &self->call, &self->arena, WIRE_BROKER_REGISTRATION, request,
+                            on_registered);
 }
 
 struct peer_counts {
@@ -403,8 +388,8 @@ static void send_heartbeat(struct broker *broker)
     self->metadata_stalled = is_metadata_stalled(broker);
     request->want_fence = opening || self->metadata_stalled;
     request->want_shut_down = self->shutting_down;
-    submit(broker, WIRE_BROKER_HEARTBEAT, wire_message_max(&wire_broker_heartbeat_request), request,
-           arena_alloc(&self->arena, sizeof(struct broker_heartbeat_response)), on_heartbeat);
+    node_controller_request(broker, &self->call, &self->arena, WIRE_BROKER_HEARTBEAT, request,
+                            on_heartbeat);
 }
 
 /* Sends a heartbeat as soon as another broker enters controlled shutdown. That broker cannot stop
@@ -495,9 +480,7 @@ void node_registration_stop(struct broker *broker)
     self->shutting_down = false;
     env_timer_cancel(broker->env, &self->timer);
     env_timer_cancel(broker->env, &self->shutdown_timer);
-    if (self->phase == REGISTRATION_PENDING || self->heartbeat_in_flight) {
-        node_controller_cancel(broker, &self->call);
-    }
+    node_controller_cancel(broker, &self->call);
     self->heartbeat_in_flight = false;
     arena_free(&self->arena);
 }

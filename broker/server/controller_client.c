@@ -372,6 +372,20 @@ void node_controller_submit(void *ctx, struct api_call *outer)
     dispatch_call(pending);
 }
 
+void node_controller_request(struct broker *broker, struct api_call *call, struct arena *arena,
+                             int16_t api_key, const void *request, void (*done)(struct api_call *))
+{
+    const struct wire_api *api = wire_api_of(api_key);
+    *call = (struct api_call){.api_key = api_key,
+                              .version = wire_message_max(api->request),
+                              .request = request,
+                              .response = arena_alloc(arena, wire_message_size(api->response)),
+                              .arena = arena,
+                              .done = done,
+                              .ctx = broker};
+    node_controller_submit(broker, call);
+}
+
 void node_controller_cancel(void *ctx, struct api_call *outer)
 {
     struct broker *broker = ctx;

@@ -95,23 +95,15 @@ void node_register_controller(struct broker *broker)
     request->controller_id = broker->node_id;
     request->incarnation_id = broker->registration.incarnation_id;
     self->in_flight = true;
-    self->call = (struct api_call){
-        .api_key = WIRE_CONTROLLER_REGISTRATION,
-        .request = request,
-        .response = arena_alloc(&self->arena, sizeof(struct controller_registration_response)),
-        .arena = &self->arena,
-        .done = on_registered,
-        .ctx = broker};
-    node_controller_submit(broker, &self->call);
+    node_controller_request(broker, &self->call, &self->arena, WIRE_CONTROLLER_REGISTRATION,
+                            request, on_registered);
 }
 
 void node_register_controller_stop(struct broker *broker)
 {
     struct controller_registration *self = &broker->controller_registration;
     env_timer_cancel(broker->env, &self->retry);
-    if (self->in_flight) {
-        node_controller_cancel(broker, &self->call);
-        self->in_flight = false;
-    }
+    node_controller_cancel(broker, &self->call);
+    self->in_flight = false;
     arena_free(&self->arena);
 }

@@ -12,7 +12,6 @@
 
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum {
     ASSIGNMENTS_MAX = 2250, /* The limit per request, as in Kafka. */
@@ -186,24 +185,15 @@ void node_assign_directories(struct broker *broker)
     request->broker_epoch = broker->registration.broker_epoch;
     fill_request(self, request);
     self->in_flight = true;
-    self->call = (struct api_call){
-        .api_key = WIRE_ASSIGN_REPLICAS_TO_DIRS,
-        .version = wire_message_max(&wire_assign_replicas_to_dirs_request),
-        .request = request,
-        .response = arena_alloc(&self->arena, sizeof(struct assign_replicas_to_dirs_response)),
-        .arena = &self->arena,
-        .done = on_response,
-        .ctx = broker};
-    node_controller_submit(broker, &self->call);
+    node_controller_request(broker, &self->call, &self->arena, WIRE_ASSIGN_REPLICAS_TO_DIRS,
+                            request, on_response);
 }
 
 void node_assignments_stop(struct broker *broker)
 {
     struct assignments *self = &broker->assignments;
-    if (self->in_flight) {
-        node_controller_cancel(broker, &self->call);
-        self->in_flight = false;
-    }
+    node_controller_cancel(broker, &self->call);
+    self->in_flight = false;
     env_timer_cancel(broker->env, &self->retry);
     arena_free(&self->arena);
 }

@@ -2,7 +2,6 @@
  *
  * During the replay at startup, changes are not published. When the replay reaches this broker's
  * registration, the whole image is published, and after that each committed batch. */
-#include <string.h>
 
 #include "broker/server/endpoint_verifier.h"
 #include "broker/server/metadata_support.h"

@@ -1,5 +1,4 @@
 /* Builds each module's configuration from the broker settings and topic overrides. */
-#include <string.h>
 
 #include "broker/server/server_internal.h"
 

@@ -6,8 +6,6 @@
  * cancelled request is read and discarded. */
 #include "broker/server/node_client.h"
 
-#include <string.h>
-
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 

@@ -2,7 +2,6 @@
  * (AllocateProducerIds, KIP-730). When a block runs out, requests wait for the next one. */
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum { PRODUCER_IDS_RETRY_MS = 100 };
 
@@ -47,15 +46,8 @@ static void request_block(struct broker *broker)
     struct allocate_producer_ids_request *request = arena_alloc(&ids->arena, sizeof *request);
     request->broker_id = broker->node_id;
     request->broker_epoch = broker->registration.broker_epoch;
-    ids->call = (struct api_call){
-        .api_key = WIRE_ALLOCATE_PRODUCER_IDS,
-        .request = request,
-        .response = arena_alloc(&ids->arena, sizeof(struct allocate_producer_ids_response)),
-        .arena = &ids->arena,
-        .done = on_block,
-        .ctx = broker,
-    };
-    node_controller_submit(broker, &ids->call);
+    node_controller_request(broker, &ids->call, &ids->arena, WIRE_ALLOCATE_PRODUCER_IDS, request,
+                            on_block);
 }
 
 int64_t node_next_producer_id(void *ctx)
@@ -80,9 +72,7 @@ void node_wait_producer_ids(void *ctx, struct env_post *ready)
 void node_producer_ids_free(struct broker *broker)
 {
     struct producer_ids *ids = &broker->producer_ids;
-    if (ids->in_flight) {
-        node_controller_cancel(broker, &ids->call);
-    }
+    node_controller_cancel(broker, &ids->call);
     env_timer_cancel(broker->env, &ids->retry);
     arena_free(&ids->arena);
 }

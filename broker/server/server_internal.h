@@ -318,6 +318,11 @@ void node_register_controller_stop(struct broker *broker);
 
 /* Sends a call to the active controller, local or remote. `ctx` is the broker. */
 void node_controller_submit(void *ctx, struct api_call *call);
+/* Fills in and submits `call` for a request that the broker itself makes. The response is allocated
+ * from `arena`, and call->ctx is the broker. */
+void node_controller_request(struct broker *broker, struct api_call *call, struct arena *arena,
+                             int16_t api_key, const void *request, void (*done)(struct api_call *));
+/* Cancels a call. Does nothing if the call is not in progress. */
 void node_controller_cancel(void *ctx, struct api_call *call);
 /* Closes the connections to controllers. No call may be in progress. */
 void node_controller_conns_free(struct broker *broker);

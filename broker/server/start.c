@@ -323,39 +323,7 @@ static void on_misplaced(void *ctx)
     node_report_failed_dirs(ctx);
 }
 
-static void node_quorum_submit(void *ctx, struct api_call *call)
-{
-    struct broker *broker = ctx;
-    ASSERT(broker->quorum != NULL && call->done != NULL);
-    quorum_submit(broker->quorum, call);
-}
-
-static void node_quorum_cancel(void *ctx, struct api_call *call)
-{
-    struct broker *broker = ctx;
-    quorum_cancel(broker->quorum, call);
-}
-
-static int32_t quorum_leader_of(void *ctx)
-{
-    const struct broker *broker = ctx;
-    return broker->quorum != NULL ? quorum_leader(broker->quorum) : -1;
-}
-
-static int16_t kraft_version_of(void *ctx)
-{
-    const struct broker *broker = ctx;
-    return broker->quorum != NULL ? quorum_kraft_version(broker->quorum) : 0;
-}
-
-static void describe_quorum(void *ctx, int16_t version, struct describe_quorum_response *response,
-                            struct arena *arena)
-{
-    const struct broker *broker = ctx;
-    quorum_describe(broker->quorum, version, response, arena);
-}
-
-/* Runs before the modules exist; open_quorum() adds the replicas and the groups. */
+/* Runs before the modules exist; open_quorum() adds them. */
 static void init_api(struct broker *broker)
 {
     const struct settings *values = broker->settings->values;
@@ -371,13 +339,8 @@ static void init_api(struct broker *broker)
         .dir_count = broker->dir_count,
         .controller_submit = node_controller_submit,
         .controller_cancel = node_controller_cancel,
-        .quorum_submit = node_quorum_submit,
-        .quorum_cancel = node_quorum_cancel,
-        .quorum_leader = quorum_leader_of,
         .features = broker->supported,
         .feature_count = (int32_t)broker->feature_count,
-        .kraft_version = kraft_version_of,
-        .describe_quorum = describe_quorum,
         .auto_create = node_auto_create,
         .next_producer_id = node_next_producer_id,
         .wait_producer_ids = node_wait_producer_ids,
@@ -503,6 +466,7 @@ static void open_quorum(struct broker *broker)
     broker->quorum =
         quorum_open(broker->env, node_metadata_dir(broker), &quorum, node_quorum_events(), broker);
     node_peers_attach(broker->peers, broker->quorum);
+    broker->api.quorum = broker->quorum;
     broker->api.replicas = broker->replicas;
     broker->api.groups = broker->groups;
 }
