@@ -1,5 +1,6 @@
 #include "console/app/options.h"
 
+#include <getopt.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,25 +9,6 @@
 #include "console/term/key_table.h"
 #include "console/app/script.h"
 #include "console/ui/ui.h"
-
-static const char *take_bootstrap(struct options *o, const char *value)
-{
-    o->target.bootstrap = value;
-    return value[0] == '\0' ? "HOST:PORT[,HOST:PORT...]" : NULL;
-}
-
-static const char *take_context(struct options *o, const char *value)
-{
-    o->target.context = value;
-    return value[0] == '\0' ? "the name of a section" : NULL;
-}
-
-static const char *take_read_only(struct options *o, const char *value)
-{
-    (void)value;
-    o->target.read_only = true;
-    return NULL;
-}
 
 static const char *take_confirm(struct options *o, const char *value)
 {
@@ -50,49 +32,12 @@ static const char *take_once(struct options *o, const char *value)
                  "configs, log-dirs, group, messages or contexts";
 }
 
-static const char *take_replay(struct options *o, const char *value)
-{
-    o->replay = value;
-    return value[0] == '\0' ? "a recorded file, or last" : NULL;
-}
-
-static const char *take_mock(struct options *o, const char *value)
-{
-    o->mock = value;
-    return value[0] == '\0' ? "a file that describes a cluster" : NULL;
-}
-
-static const char *take_script(struct options *o, const char *value)
-{
-    o->script = value;
-    return value[0] == '\0' ? "a file of keys" : NULL;
-}
-
-static const char *take_redact(struct options *o, const char *value)
-{
-    (void)value;
-    o->redact = true;
-    return NULL;
-}
-
-static const char *take_no_history(struct options *o, const char *value)
-{
-    (void)value;
-    o->no_history = true;
-    return NULL;
-}
-
-static const char *take_check(struct options *o, const char *value)
-{
-    (void)value;
-    o->check = true;
-    return NULL;
-}
-
 static const char *take_wait_healthy(struct options *o, const char *value)
 {
     o->wait_healthy = true;
-    return take_check(o, value);
+    o->check = true;
+    (void)value;
+    return NULL;
 }
 
 static const char *take_format(struct options *o, const char *value)
@@ -132,20 +77,6 @@ static const char *take_interval(struct options *o, const char *value)
                : "seconds, 0.5 to 600";
 }
 
-static const char *take_dry_run(struct options *o, const char *value)
-{
-    (void)value;
-    o->dry_run = true;
-    return NULL;
-}
-
-static const char *take_version(struct options *o, const char *value)
-{
-    (void)value;
-    o->version = true;
-    return NULL;
-}
-
 static const char *take_help(struct options *o, const char *value)
 {
     o->help = true;
@@ -153,60 +84,71 @@ static const char *take_help(struct options *o, const char *value)
     return value[0] == '\0' || o->man ? NULL : "nothing, or man";
 }
 
+#define FIELD(member) .field_offset = offsetof(struct options, member)
+
+/* An option has a parse function, or names a connection setting, or is stored directly in a field
+ * of struct options: a string if the option takes a value, otherwise a bool. */
 static const struct option_row {
     const char *name;
-    char letter;       /* 0 = none */
-    const char *value; /* what it takes; NULL = nothing; "[=man]" = only with an equals sign */
-    const char *help;  /* without `take`: the name of the row in cluster/config/client_config.h that it gives */
-    /* NULL when the value is good, else what was expected. */
-    const char *(*take)(struct options *o, const char *value);
+    char letter;       /* The short option, or 0. */
+    const char *value; /* Placeholder for the value, in brackets if optional. NULL for a flag. */
+    const char *help;
+    /* Returns NULL if the value is valid, otherwise a description of the expected value. */
+    const char *(*parse)(struct options *o, const char *value);
+    const char *setting; /* A setting from client_config.h, which also supplies the help text. */
+    size_t field_offset;
 } rows[] = {
-    {"bootstrap-server", 'b', "HOST:PORT[,...]", "brokers to ask first (127.0.0.1:9092)",
-     take_bootstrap},
-    {"context", 'c', "NAME", "a cluster of ~/.config/barnabas/console.ini", take_context},
-    {"command-config", 0, "FILE", "command.config", NULL},
-    {"password-file", 0, "FILE", "password.file", NULL},
-    {"socks5", 0, "HOST:PORT", "socks5", NULL},
-    {"map", 0, "FROM=TO[,...]", "map", NULL},
-    {"read-only", 0, NULL, "change nothing, whatever is typed", take_read_only},
+    {"bootstrap-server", 'b', "HOST:PORT[,...]", "brokers to connect to (default: 127.0.0.1:9092)",
+     FIELD(target.bootstrap)},
+    {"context", 'c', "NAME", "connect to a cluster defined in ~/.config/barnabas/console.ini",
+     FIELD(target.context)},
+    {"command-config", 0, "FILE", .setting = "command.config"},
+    {"password-file", 0, "FILE", .setting = "password.file"},
+    {"socks5", 0, "HOST:PORT", .setting = "socks5"},
+    {"map", 0, "FROM=TO[,...]", .setting = "map"},
+    {"read-only", 0, NULL, "reject all changes to the cluster", FIELD(target.read_only)},
     {"once", 0, "VIEW",
-     "print a snapshot and leave: overview, brokers, topics, partitions [TOPIC], groups, quorum, "
+     "print one view and exit: overview, brokers, topics, partitions [TOPIC], groups, quorum, "
      "events, reassignments, configs [TOPIC|BROKER], log-dirs, contexts, group NAME, messages "
      "TOPIC:PARTITION [earliest|latest|OFFSET|-N|TIME]",
-     take_once},
+     .parse = take_once},
     {"replay", 0, "FILE|last",
-     "show what was recorded, and ask no cluster; with --once its last snapshot", take_replay},
-    {"mock", 0, "FILE", "try the console on a cluster that is not there, as FILE describes it",
-     take_mock},
-    {"script", 0, "FILE", "press the keys that FILE says, on no terminal, and save what is shown",
-     take_script},
+     "play a recording instead of connecting to a cluster; with --once, print its last snapshot",
+     FIELD(replay)},
+    {"mock", 0, "FILE", "use a simulated cluster described by FILE", FIELD(mock)},
+    {"script", 0, "FILE", "run the key script FILE without a terminal", FIELD(script)},
     {"no-history", 0, NULL,
-     "do not record what is seen (an hour, 64 MB, in $XDG_STATE_HOME/barnabas/history)",
-     take_no_history},
-    {"redact", 0, NULL, "record hashes in place of the names of topics, groups, hosts and clients",
-     take_redact},
-    {"check", 0, NULL, "print the verdict and its reasons; the exit status says which", take_check},
-    {"wait-healthy", 0, NULL, "as --check, once the verdict is ok or the time is up",
-     take_wait_healthy},
-    {"dry-run", 0, NULL, "of a command: say what it would change, and change nothing",
-     take_dry_run},
+     "do not record snapshots (by default the last hour, up to 64 MB, is kept in "
+     "$XDG_STATE_HOME/barnabas/history)",
+     FIELD(no_history)},
+    {"redact", 0, NULL, "hash the names of topics, groups, hosts and clients in recordings",
+     FIELD(redact)},
+    {"check", 0, NULL, "print the health of the cluster and report it in the exit status",
+     FIELD(check)},
+    {"wait-healthy", 0, NULL,
+     "like --check, but first wait until the cluster is healthy or --timeout expires",
+     .parse = take_wait_healthy},
+    {"dry-run", 0, NULL, "preview a command without changing anything", FIELD(dry_run)},
     {"confirm", 0, "NAME",
-     "of a command: type the name of a protected cluster, or of what is lost for good",
-     take_confirm},
+     "confirm a command by naming the target of a destructive change, or the protected cluster",
+     .parse = take_confirm},
     {"format", 0, "table|json|csv",
-     "of what is printed (table); csv is for --once, with bytes, milliseconds and records a "
-     "second in full; console/JSON.md documents the JSON",
-     take_format},
-    {"timeout", 0, "SECONDS", "how long to wait for the cluster (5)", take_timeout},
-    {"interval", 0, "SECONDS", "how often the cluster is asked (2)", take_interval},
-    {"version", 0, NULL, "print the version and leave", take_version},
-    {"help", 'h', "[=man]", "print this, or the manual page, and leave", take_help},
+     "output format (default: table); csv is for --once and uses raw bytes, milliseconds and "
+     "records per second; for json see console/JSON.md",
+     .parse = take_format},
+    {"timeout", 0, "SECONDS", "how long to wait for the cluster (default: 5)",
+     .parse = take_timeout},
+    {"interval", 0, "SECONDS", "refresh interval (default: 2)", .parse = take_interval},
+    {"version", 0, NULL, "print the version and exit", FIELD(version)},
+    {"help", 'h', "[=man]", "print this help, or the manual page, and exit", .parse = take_help},
 };
+/* getopt_long returns FIRST_LONG_OPTION + i for the long form of rows[i]. */
+enum { OPTION_COUNT = sizeof rows / sizeof *rows, FIRST_LONG_OPTION = 256 };
 
 static const struct setting_def *setting_of(const struct option_row *row)
 {
     const struct setting_def *def = way_rows;
-    while (strcmp(def->name, row->help) != 0) {
+    while (strcmp(def->name, row->setting) != 0) {
         def++;
     }
     return def;
@@ -214,7 +156,7 @@ static const struct setting_def *setting_of(const struct option_row *row)
 
 static const char *help_of(const struct option_row *row)
 {
-    return row->take == NULL ? setting_of(row)->doc : row->help;
+    return row->setting != NULL ? setting_of(row)->doc : row->help;
 }
 
 /* Whether the value is right is seen when all are known. */
@@ -223,28 +165,62 @@ static const char *take_setting(struct options *o, const struct option_row *row,
     if (o->target.set_count == TARGET_MAX_SET) {
         return "fewer of these";
     }
-    o->target.set[o->target.set_count++] = (struct target_set){row->name, row->help, value};
+    o->target.set[o->target.set_count++] = (struct target_set){row->name, row->setting, value};
     return value[0] == '\0' ? row->value : NULL;
 }
 
-static const struct option_row *row_of(const char *arg, const char **value)
+/* Returns NULL if the value is valid, otherwise a description of the expected value. */
+static const char *store_option(struct options *o, const struct option_row *row, const char *value)
 {
-    size_t count = sizeof rows / sizeof *rows;
-    *value = NULL;
-    for (size_t i = 0; i < count; i++) {
-        if (arg[0] == '-' && arg[1] == '-') {
-            size_t size = strlen(rows[i].name);
-            if (strncmp(arg + 2, rows[i].name, size) == 0 &&
-                (arg[2 + size] == '\0' || arg[2 + size] == '=')) {
-                *value = arg[2 + size] == '=' ? arg + 3 + size : NULL;
-                return &rows[i];
-            }
-        } else if (arg[0] == '-' && rows[i].letter != 0 && arg[1] == rows[i].letter) {
-            *value = arg[2] != '\0' ? arg + 2 : NULL;
-            return &rows[i];
+    if (row->parse != NULL) {
+        return row->parse(o, value);
+    }
+    if (row->setting != NULL) {
+        return take_setting(o, row, value);
+    }
+    void *field = (char *)o + row->field_offset;
+    if (row->value == NULL) {
+        *(bool *)field = true;
+        return NULL;
+    }
+    *(const char **)field = value;
+    return value[0] == '\0' ? row->value : NULL;
+}
+
+/* Parses the option at argv[optind] and advances optind past it. */
+static enum err parse_option(int argc, char **argv, struct options *o, struct err_text *text)
+{
+    struct option long_options[OPTION_COUNT + 1] = {{0}};
+    for (int i = 0; i < OPTION_COUNT; i++) {
+        int has_arg = rows[i].value == NULL     ? no_argument
+                      : rows[i].value[0] == '[' ? optional_argument
+                                                : required_argument;
+        long_options[i] = (struct option){rows[i].name, has_arg, NULL, FIRST_LONG_OPTION + i};
+    }
+    const char *arg = argv[optind];
+    int result = getopt_long(argc, argv, "+:b:c:h::", long_options, NULL);
+    int code = result == '?' || result == ':' ? optopt : result;
+    const struct option_row *row = NULL;
+    for (int i = 0; i < OPTION_COUNT; i++) {
+        if (code == FIRST_LONG_OPTION + i || (code != 0 && code == rows[i].letter)) {
+            row = &rows[i];
         }
     }
-    return NULL;
+    if (row == NULL) {
+        err_set(text, "unknown option %.80s; see --help", arg);
+    } else if (result == '?') {
+        err_set(text, "--%s takes no value", row->name);
+    } else if (result == ':') {
+        err_set(text, "--%s needs a value: %s", row->name, row->value);
+    } else {
+        const char *value = optarg == NULL ? "" : optarg;
+        const char *expected = store_option(o, row, value);
+        if (expected == NULL) {
+            return ERR_NONE;
+        }
+        err_set(text, "--%s %.80s: expected %s", row->name, value, expected);
+    }
+    return ERR_INVALID;
 }
 
 /* Who says no command may have meant a screen, or a broker. */
@@ -304,37 +280,14 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
     *out = (struct options){.timeout_ms = 5000, .interval_ms = 2000};
     char *words[OPTIONS_MAX_WORDS + 2];
     int word_count = 0;
-    for (int i = 1; i < argc; i++) {
-        const char *value = NULL;
-        bool shift = argv[i][0] == '-' && argv[i][1] >= '0' && argv[i][1] <= '9'; /* by so many */
-        if (argv[i][0] != '-' || shift) {
-            words[word_count] = argv[i];
+    optind = 1;
+    while (optind < argc) {
+        /* Operands are collected here because getopt_long would treat -20 as an option. */
+        const char *arg = argv[optind];
+        if (arg[0] != '-' || (arg[1] >= '0' && arg[1] <= '9')) {
+            words[word_count] = argv[optind++];
             word_count += word_count < OPTIONS_MAX_WORDS + 1;
-            continue;
-        }
-        const struct option_row *row = row_of(argv[i], &value);
-        if (row == NULL) {
-            err_set(text, "%.80s is not an option; --help lists them", argv[i]);
-            return ERR_INVALID;
-        }
-        if (row->value == NULL && value != NULL) {
-            err_set(text, "--%s takes no value", row->name);
-            return ERR_INVALID;
-        }
-        bool must = row->value != NULL && row->value[0] != '[';
-        if (must && value == NULL) {
-            value = i + 1 < argc ? argv[++i] : NULL;
-        }
-        if (must && value == NULL) {
-            err_set(text, "--%s needs a value: %s", row->name, row->value);
-            return ERR_INVALID;
-        }
-        const char *given = value == NULL ? "" : value;
-        const char *expected =
-            row->take == NULL ? take_setting(out, row, given) : row->take(out, given);
-        if (expected != NULL) {
-            err_set(text, "--%s %.80s: expected %s", row->name, value == NULL ? "" : value,
-                    expected);
+        } else if (parse_option(argc, argv, out, text) != ERR_NONE) {
             return ERR_INVALID;
         }
     }
@@ -365,8 +318,8 @@ static const struct status_row {
 };
 
 static const char what[] = "watch a cluster that speaks Kafka's protocol, and act on it";
-static const char how_commands[] = "Each prints what it changes, reads the cluster once more, and "
-                                   "sends it only if all is still so.";
+static const char how_commands[] =
+    "Each command prints its plan, rechecks it against the cluster, then runs it.";
 
 /* "-b, --bootstrap-server HOST:PORT[,...]" */
 static void option_text(const struct option_row *row, const char *no_letter, char out[80])
@@ -386,9 +339,21 @@ static const char *help_of_command(const struct command *c, char out[TEXT_MAX])
     return out;
 }
 
-static void print_line(FILE *to, const char *left, const char *right)
+enum { HELP_COLUMNS = 80, HELP_INDENT = 32 };
+
+/* Prints a term and its wrapped description. A long term gets a line of its own. */
+static void print_line(FILE *to, const char *term, const char *text)
 {
-    fprintf(to, "  %-38s %s\n", left, right);
+    int column = fprintf(to, "  %s", term);
+    if (column + 2 > HELP_INDENT) {
+        fputc('\n', to);
+        column = 0;
+    }
+    for (size_t size = 0; (size = text_line(text, HELP_COLUMNS - HELP_INDENT)) > 0; text += size) {
+        int length = (int)size - (text[size - 1] == ' ');
+        fprintf(to, "%*s%.*s\n", HELP_INDENT - column, "", length, text);
+        column = 0;
+    }
 }
 
 void options_help(FILE *to)
@@ -402,11 +367,11 @@ void options_help(FILE *to)
         print_line(to, forms[i].line, forms[i].help);
     }
     fprintf(to, "\nOptions:\n");
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+    for (size_t i = 0; i < OPTION_COUNT; i++) {
         option_text(&rows[i], "    ", left);
         print_line(to, left, help_of(&rows[i]));
     }
-    fprintf(to, "\nCommands. %s\n", how_commands);
+    fprintf(to, "\nCommands:\n  %s\n\n", how_commands);
     for (int i = 0; i < count; i++) {
         if (commands_in_shell(&commands[i])) {
             snprintf(left, sizeof left, "%s%s", commands[i].name, commands[i].words);
@@ -415,7 +380,7 @@ void options_help(FILE *to)
     }
     fprintf(to, "\nExit status:\n");
     for (size_t i = 0; i < sizeof statuses / sizeof *statuses; i++) {
-        fprintf(to, "  %s: %s\n", statuses[i].of, statuses[i].means);
+        print_line(to, statuses[i].of, statuses[i].means);
     }
 }
 
@@ -518,7 +483,7 @@ void options_man(struct bytes *to)
                  "an operator act on it. Every change is shown before it is made: y alone agrees, "
                  "and what was said is what is done.");
     man_heading(to, "OPTIONS");
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+    for (size_t i = 0; i < OPTION_COUNT; i++) {
         option_text(&rows[i], "", left);
         man_term(to, left, help_of(&rows[i]));
     }

@@ -27,6 +27,10 @@ struct step {
 
 struct script {
     char *path;
+    /* The arguments of the current script_step call, borrowed. */
+    struct ui *ui;
+    struct screen *screen;
+    struct err_text *error;
     struct step *steps;
     size_t count;
     size_t capacity;
@@ -42,9 +46,9 @@ void script_blame(const struct script *s, const char *why, struct err_text *text
     err_set(text, "%.200s:%d: %.250s", s->path, line, why);
 }
 
-static enum script_state fail(const struct script *s, const char *why, struct err_text *text)
+static enum script_state fail(const struct script *s, const char *why)
 {
-    script_blame(s, why, text);
+    script_blame(s, why, s->error);
     return SCRIPT_FAILED;
 }
 
@@ -65,15 +69,12 @@ static const char *check_size(const char *rest)
     return size_of(rest, &columns, &rows) ? NULL : "COLUMNSxROWS, as in: size 80x24";
 }
 
-static enum script_state do_size(struct script *s, const char *rest, struct ui *ui,
-                                 struct screen *screen, struct err_text *text)
+static enum script_state do_size(struct script *s, const char *rest)
 {
     int columns = 0;
     int rows = 0;
-    (void)ui;
-    (void)text;
     size_of(rest, &columns, &rows);
-    screen_resize_nowhere(screen, rows, columns);
+    screen_resize_nowhere(s->screen, rows, columns);
     s->at++;
     return SCRIPT_GOES_ON;
 }
@@ -101,11 +102,10 @@ static const char *check_keys(const char *rest)
     return NULL;
 }
 
-static enum script_state press(struct script *s, int key, size_t size, struct ui *ui,
-                               const struct screen *screen)
+static enum script_state press(struct script *s, int key, size_t size)
 {
-    ui->now_ms = clock_ms();
-    ui_key(ui, key, screen_rows(screen));
+    s->ui->now_ms = clock_ms();
+    ui_key(s->ui, key, screen_rows(s->screen));
     s->done += size;
     if (s->steps[s->at].rest[s->done] == '\0') {
         s->done = 0;
@@ -114,13 +114,11 @@ static enum script_state press(struct script *s, int key, size_t size, struct ui
     return SCRIPT_GOES_ON;
 }
 
-static enum script_state do_keys(struct script *s, const char *rest, struct ui *ui,
-                                 struct screen *screen, struct err_text *text)
+static enum script_state do_keys(struct script *s, const char *rest)
 {
     size_t size = 0;
     int key = next_key(rest + s->done, &size);
-    (void)text;
-    return press(s, key, size, ui, screen);
+    return press(s, key, size);
 }
 
 static const char *check_type(const char *rest)
@@ -133,11 +131,9 @@ static const char *check_type(const char *rest)
     return rest[0] == '\0' ? "what to type" : NULL;
 }
 
-static enum script_state do_type(struct script *s, const char *rest, struct ui *ui,
-                                 struct screen *screen, struct err_text *text)
+static enum script_state do_type(struct script *s, const char *rest)
 {
-    (void)text;
-    return press(s, rest[s->done], 1, ui, screen);
+    return press(s, rest[s->done], 1);
 }
 
 static const char *check_wait(const char *rest)
@@ -205,24 +201,22 @@ static bool holds(const struct model *m, const char *rest)
     return found;
 }
 
-static enum script_state do_wait(struct script *s, const char *rest, struct ui *ui,
-                                 struct screen *screen, struct err_text *text)
+static enum script_state do_wait(struct script *s, const char *rest)
 {
-    (void)screen;
-    if (ui_shown(ui) != NULL && holds(ui_shown(ui), rest)) {
+    if (ui_shown(s->ui) != NULL && holds(ui_shown(s->ui), rest)) {
         s->since_ms = 0;
         s->at++;
         return SCRIPT_GOES_ON;
     }
     s->since_ms = s->since_ms == 0 ? clock_ms() : s->since_ms;
     if (clock_ms() - s->since_ms > PATIENCE_MS) {
-        return fail(s, "a minute has gone by, and it has not come to that", text);
+        return fail(s, "a minute has gone by, and it has not come to that");
     }
     if (!clock_is_held()) {
         return SCRIPT_WAITS;
     }
-    clock_pass(ui->interval_ms);
-    ui->refresh = true;
+    clock_pass(s->ui->interval_ms);
+    s->ui->refresh = true;
     return SCRIPT_GOES_ON;
 }
 
@@ -235,17 +229,15 @@ static const char *check_pass(const char *rest)
                : "seconds, 1 to 3600";
 }
 
-static enum script_state do_pass(struct script *s, const char *rest, struct ui *ui,
-                                 struct screen *screen, struct err_text *text)
+static enum script_state do_pass(struct script *s, const char *rest)
 {
-    (void)screen;
     if (!clock_is_held()) {
-        return fail(s, "time passes by itself here: pass is of --mock", text);
+        return fail(s, "time passes by itself here: pass is of --mock");
     }
     s->left_ms = s->left_ms == 0 ? strtol(rest, NULL, 10) * 1000 : s->left_ms;
-    int64_t part_ms = s->left_ms < ui->interval_ms ? s->left_ms : ui->interval_ms;
+    int64_t part_ms = s->left_ms < s->ui->interval_ms ? s->left_ms : s->ui->interval_ms;
     clock_pass(part_ms);
-    ui->refresh = true;
+    s->ui->refresh = true;
     s->left_ms -= part_ms;
     s->at += s->left_ms == 0;
     return SCRIPT_GOES_ON;
@@ -269,7 +261,7 @@ static void write_model(const struct model *m, FILE *to)
 }
 
 static enum script_state save(struct script *s, const char *path, void (*print)(void *, FILE *),
-                              void *what, struct err_text *text)
+                              void *what)
 {
     FILE *to = fopen(path, "we");
     bool written = to != NULL;
@@ -279,7 +271,7 @@ static enum script_state save(struct script *s, const char *path, void (*print)(
         written = fclose(to) == 0 && written;
     }
     if (!written) {
-        return fail(s, strerror(errno), text);
+        return fail(s, strerror(errno));
     }
     s->at++;
     return SCRIPT_GOES_ON;
@@ -300,26 +292,20 @@ static void print_model(void *what, FILE *to)
     write_model(ui_shown(what), to);
 }
 
-static enum script_state save_screen(struct script *s, const char *rest, struct ui *ui,
-                                     struct screen *screen, struct err_text *text)
+static enum script_state save_screen(struct script *s, const char *rest)
 {
-    (void)ui;
-    return save(s, rest, print_screen, screen, text);
+    return save(s, rest, print_screen, s->screen);
 }
 
-static enum script_state save_looks(struct script *s, const char *rest, struct ui *ui,
-                                    struct screen *screen, struct err_text *text)
+static enum script_state save_looks(struct script *s, const char *rest)
 {
-    (void)ui;
-    return save(s, rest, print_looks, screen, text);
+    return save(s, rest, print_looks, s->screen);
 }
 
-static enum script_state save_model(struct script *s, const char *rest, struct ui *ui,
-                                    struct screen *screen, struct err_text *text)
+static enum script_state save_model(struct script *s, const char *rest)
 {
-    (void)screen;
-    return ui_shown(ui) == NULL ? fail(s, "nothing is known of the cluster yet", text)
-                                : save(s, rest, print_model, ui, text);
+    return ui_shown(s->ui) == NULL ? fail(s, "nothing is known of the cluster yet")
+                                   : save(s, rest, print_model, s->ui);
 }
 
 /* ---- the table ----------------------------------------------------------------------------------
@@ -340,8 +326,7 @@ static const struct script_verb verbs[] = {
 
 static const struct {
     const char *(*check)(const char *rest);
-    enum script_state (*run)(struct script *s, const char *rest, struct ui *ui,
-                             struct screen *screen, struct err_text *text);
+    enum script_state (*run)(struct script *s, const char *rest);
 } deeds[] = {
     {check_size, do_size},    {check_keys, do_keys},    {check_type, do_type},
     {check_wait, do_wait},    {check_pass, do_pass},    {check_file, save_screen},
@@ -436,5 +421,8 @@ enum script_state script_step(struct script *s, struct ui *ui, struct screen *sc
         return SCRIPT_ENDED;
     }
     const struct step *step = &s->steps[s->at];
-    return deeds[step->verb].run(s, step->rest, ui, screen, text);
+    s->ui = ui;
+    s->screen = screen;
+    s->error = text;
+    return deeds[step->verb].run(s, step->rest);
 }

@@ -107,8 +107,4 @@ char *keys_name(int key, char out[16]);
 /* The key of that name; 0: there is none. */
 int keys_named(const char *name);
 
-/* NULL when the table is sound: no key twice, nothing empty, no request twice. Else what is wrong.
- */
-const char *keys_check(const struct key_binding *table, int count);
-
 #endif

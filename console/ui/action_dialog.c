@@ -6,7 +6,7 @@
 
 #include "common/base/assert.h"
 #include "console/actions/journal_entry.h"
-#include "console/ui/command_line.h"
+#include "console/ui/ui_internal.h"
 
 /* Shows a warning and returns true if the console is read-only or in playback. */
 static bool is_forbidden(struct ui *ui)

@@ -1,12 +1,10 @@
-#include "console/ui/command_line.h"
+#include "console/ui/ui_internal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "console/ui/action_dialog.h"
-#include "console/ui/view_stack.h"
-#include "console/ui/time_controls.h"
 
 const char *command_word(int index)
 {

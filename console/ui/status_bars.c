@@ -26,14 +26,6 @@ static void draw_title(const struct ui *ui, struct screen *s)
     screen_put(s, 0, start > at + 2 ? start : at + 2, STYLE_NORMAL, right);
 }
 
-static enum style verdict_style(enum model_verdict v)
-{
-    if (v == MODEL_VERDICT_OK) {
-        return STYLE_GOOD;
-    }
-    return v == MODEL_VERDICT_CRITICAL ? STYLE_CRITICAL : STYLE_WARNING;
-}
-
 /* "THE PAST 06:40:12, 3m ago, 12 of 1800". */
 static int draw_moment(const struct ui *ui, struct screen *s, int row, int at, int64_t now_ms)
 {
@@ -58,7 +50,7 @@ static void draw_status(const struct ui *ui, struct screen *s, int row, int64_t 
     char safe[TEXT_MAX];
     const struct model *shown = ui_shown(ui);
     enum model_verdict verdict = shown == NULL ? MODEL_VERDICT_UNKNOWN : model_judge(shown);
-    int at = screen_put(s, row, 0, verdict_style(verdict), model_verdict_name(verdict));
+    int at = screen_put(s, row, 0, view_severity_style(verdict), model_verdict_name(verdict));
     const char *dot = glyph(GLYPH_DOT);
     if (ui->past != NULL) {
         at = draw_moment(ui, s, row, at, now_ms);

@@ -5,13 +5,11 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/base/buf.h"
 #include "common/base/mem.h"
 #include "console/model/text.h"
 #include "console/ui/action_dialog.h"
-#include "console/ui/command_line.h"
-#include "console/ui/view_stack.h"
-#include "console/ui/export_keys.h"
-#include "console/ui/time_controls.h"
+#include "console/ui/ui_internal.h"
 
 enum { UNSEEN_MS = 5000 };
 
@@ -131,8 +129,123 @@ void ui_show_contexts(struct ui *ui, const struct view_contexts *contexts)
     }
 }
 
-/* ---- keys -------------------------------------------------------------------------------------
- */
+void time_set_interval(struct ui *ui, int64_t interval_ms)
+{
+    interval_ms = interval_ms < UI_MIN_INTERVAL_MS ? UI_MIN_INTERVAL_MS : interval_ms;
+    interval_ms = interval_ms > UI_MAX_INTERVAL_MS ? UI_MAX_INTERVAL_MS : interval_ms;
+    ui->interval_ms = (int)interval_ms;
+    ui_say(ui, STYLE_NORMAL, "asking every %g s", ui->interval_ms / 1000.0);
+}
+
+static const int intervals_ms[] = {1000, 2000, 5000, 10000, 30000, 60000};
+enum { INTERVAL_COUNT = sizeof intervals_ms / sizeof *intervals_ms };
+
+void ui_interval_text(const struct ui *ui, char out[TEXT_MAX])
+{
+    text_add(out, "every %g s now;", ui->interval_ms / 1000.0);
+    for (int i = 0; i < INTERVAL_COUNT; i++) {
+        text_add(out, "  %d: %d s", i + 1, intervals_ms[i] / 1000);
+    }
+}
+
+static void time_choose(struct ui *ui, int key)
+{
+    ui->asks_interval = false;
+    if (key > '0' && key <= '0' + INTERVAL_COUNT) {
+        time_set_interval(ui, intervals_ms[key - '1']);
+    }
+}
+
+static bool time_request(struct ui *ui, enum request request)
+{
+    switch ((int)request) {
+    case REQUEST_PAUSE:
+        ui->paused = !ui->paused;
+        break;
+    case REQUEST_FROM:
+        command_ask(ui, "from ");
+        break;
+    case REQUEST_EARLIER:
+        ui->step--;
+        break;
+    case REQUEST_MINUTE_EARLIER:
+        ui->minutes--;
+        break;
+    case REQUEST_LATER:
+    case REQUEST_MINUTE_LATER:
+        if (ui->past == NULL && ui->step >= 0 && ui->minutes >= 0) {
+            ui_say(ui, STYLE_NORMAL, "this is how it is now; [ steps back");
+        } else if (request == REQUEST_LATER) {
+            ui->step++;
+        } else {
+            ui->minutes++;
+        }
+        break;
+    case REQUEST_INTERVAL:
+        ui->asks_interval = true;
+        break;
+    default:
+        return false;
+    }
+    return true;
+}
+
+enum { MAX_COPY_BYTES = 48 << 10 }; /* xterm takes no more than some 100 kB, coded */
+
+/* As one would type it: orders, orders-3, or a broker's id. */
+static void add_name(struct bytes *to, const struct view *v, const struct row *row)
+{
+    char safe[TEXT_MAX];
+    const char *name = text_safe(row->id.name, safe);
+    const char *line = to->size == 0 ? "" : "\n";
+    if (name[0] == '\0') {
+        bytes_printf(to, "%s%lld", line, (long long)row->id.number);
+    } else if (v->ops->row_partitions) {
+        bytes_printf(to, "%s%s-%lld", line, name, (long long)row->id.number);
+    } else {
+        bytes_printf(to, "%s%s", line, name);
+    }
+}
+
+static void take_names(struct ui *ui)
+{
+    const struct view *v = ui_view(ui);
+    const struct table *t = &v->table;
+    const struct row *selected = table_selected(t);
+    struct bytes names = {0};
+    size_t count = marks_count(&t->marks);
+    for (size_t i = 0; count > 0 && i < t->row_count; i++) {
+        if (marks_has(&t->marks, t->rows[i].id.name, t->rows[i].id.number)) {
+            add_name(&names, v, &t->rows[i]);
+        }
+    }
+    if (count == 0 && selected != NULL) {
+        add_name(&names, v, selected);
+        count = 1;
+    }
+    if (names.size == 0) {
+        ui_say(ui, STYLE_NORMAL, "there is nothing to copy");
+    } else if (names.size > MAX_COPY_BYTES) {
+        ui_say(ui, STYLE_WARNING, "too much for a clipboard: w writes it into a file");
+    } else {
+        bytes_append(&names, "", 1);
+        mem_free(ui->copy);
+        ui->copy = mem_strdup((const char *)names.data);
+        if (count == 1) {
+            ui_say(ui, STYLE_NORMAL, "copied: %s", ui->copy);
+        } else {
+            ui_say(ui, STYLE_NORMAL, "copied %zu names, a line each", count);
+        }
+    }
+    bytes_free(&names);
+}
+
+static void take_rows(struct ui *ui)
+{
+    char command[PROMPT_MAX_BYTES];
+    snprintf(command, sizeof command, "write %s.txt", ui_view(ui)->ops->name);
+    command_ask(ui, command);
+}
 
 static void prompt_input(struct ui *ui, int key)
 {

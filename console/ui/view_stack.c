@@ -1,4 +1,4 @@
-#include "console/ui/view_stack.h"
+#include "console/ui/ui_internal.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -138,14 +138,6 @@ static void load(struct view *v)
     }
 }
 
-static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
-{
-    (void)v;
-    to->id = VIEW_PARTITIONS;
-    to->topic = row->id.name;
-    return true;
-}
-
 /* "; throttled to 20.0 MiB a second (1, 2, 3)": the brokers that are. */
 static void add_throttles(const struct model *m, char out[TEXT_MAX])
 {
@@ -202,6 +194,6 @@ const struct view_ops view_moves = {
     .row_partitions = true,
     .elects = VIEW_ELECTS_PARTITION,
     .load = load,
-    .open = open_row,
+    .open = view_open_topic,
     .head = head,
 };

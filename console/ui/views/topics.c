@@ -152,14 +152,6 @@ static bool wrong(const struct row *row)
     return worst_fault(t, &faulty) != MODEL_HEALTHY || t->error != NULL;
 }
 
-static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
-{
-    (void)v;
-    to->id = VIEW_PARTITIONS;
-    to->topic = row->id.name;
-    return true;
-}
-
 const struct view_ops view_topics = {
     .name = "topics",
     .columns = columns,
@@ -171,5 +163,5 @@ const struct view_ops view_topics = {
     .deletes = true,
     .load = load,
     .wrong = wrong,
-    .open = open_row,
+    .open = view_open_topic,
 };

@@ -267,3 +267,11 @@ enum style view_fault_style(enum model_fault fault)
     }
     return fault == MODEL_UNDER_REPLICATED ? STYLE_WARNING : STYLE_CRITICAL;
 }
+
+bool view_open_topic(const struct view *v, const struct row *row, struct view_target *to)
+{
+    (void)v;
+    to->id = VIEW_PARTITIONS;
+    to->topic = row->id.name;
+    return true;
+}

@@ -172,5 +172,7 @@ enum style view_progress_style(enum model_progress progress);
 enum style view_severity_style(enum model_verdict severity);
 const char *view_fault_name(enum model_fault fault);
 enum style view_fault_style(enum model_fault fault);
+/* A view_ops.open function that opens the partitions of the topic named by the row id. */
+bool view_open_topic(const struct view *v, const struct row *row, struct view_target *to);
 
 #endif

@@ -10,6 +10,10 @@ foreach(test test_console_screens test_console_peeking test_console_stopping)
     USES console_ui console_views console_term console_model base)
 endforeach()
 
+unit_test(test_console_options
+  SOURCES test_console_options.c
+  USES console_app base)
+
 unit_test(test_console_layout
   SOURCES test_console_layout.c
   USES console_term console_model base)

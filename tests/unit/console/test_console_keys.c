@@ -5,7 +5,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/ui/command_line.h"
+#include "console/ui/ui_internal.h"
 #include "console/ui/ui.h"
 #include "tests/unit/console/fixture.h"
 

@@ -363,6 +363,57 @@ static void test_text_fits_exactly(void **state)
     assert_string_not_equal(text_number(MODEL_DENIED, out), glyph(GLYPH_MISSING));
 }
 
+static bool is_empty(const char *s)
+{
+    return s == NULL || s[strspn(s, " ")] == '\0';
+}
+
+static bool binds(const struct key_binding *b, int key)
+{
+    for (int k = 0; k < 4 && b->keys[k] != 0; k++) {
+        if (b->keys[k] == key) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static const char *check_pair(const struct key_binding *a, const struct key_binding *b)
+{
+    if (a->request == b->request) {
+        return "a request is bound twice";
+    }
+    if (a->hint != 0 && a->hint == b->hint) {
+        return "two hints claim one place";
+    }
+    for (int k = 0; k < 4 && a->keys[k] != 0; k++) {
+        if (binds(b, a->keys[k])) {
+            return "a key is bound twice";
+        }
+    }
+    return NULL;
+}
+
+/* Returns a description of the first defect in the bindings, or NULL if they are valid. */
+static const char *keys_check(const struct key_binding *bindings, int count)
+{
+    for (int i = 0; i < count; i++) {
+        if (is_empty(bindings[i].label) || is_empty(bindings[i].help)) {
+            return "a label or help is empty";
+        }
+        if (bindings[i].request == REQUEST_NONE || bindings[i].keys[0] == 0) {
+            return "a binding lacks its request or its key";
+        }
+        for (int j = i + 1; j < count; j++) {
+            const char *wrong = check_pair(&bindings[i], &bindings[j]);
+            if (wrong != NULL) {
+                return wrong;
+            }
+        }
+    }
+    return NULL;
+}
+
 static void test_keys_table_is_sound(void **state)
 {
     (void)state;

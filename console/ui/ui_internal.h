@@ -1,7 +1,6 @@
-/* screens: what ui.c leaves to view_stack.c: the screens that lie one over the other. For the files of
- * the ui only. */
-#ifndef CONSOLE_UI_VIEW_STACK_H
-#define CONSOLE_UI_VIEW_STACK_H
+/* Functions shared by the files of the ui module. */
+#ifndef CONSOLE_UI_UI_INTERNAL_H
+#define CONSOLE_UI_UI_INTERNAL_H
 
 #include "console/ui/ui.h"
 
@@ -20,5 +19,15 @@ void screens_pop(struct ui *ui);
 void screens_back(struct ui *ui);
 void screens_toggle_help(struct ui *ui);
 void screens_toggle_internal(struct ui *ui);
+
+/* Begins one, to be gone on with. */
+void command_ask(struct ui *ui, const char *text);
+void command_run(struct ui *ui, const char *text);
+/* What Tab completes: a command, as for struct prompt; and a name in it, of the model `names`. */
+const char *command_word(int index);
+const char *command_name(const void *names, int index);
+
+/* Sets the refresh interval, clamped to [UI_MIN_INTERVAL_MS, UI_MAX_INTERVAL_MS]. */
+void time_set_interval(struct ui *ui, int64_t interval_ms);
 
 #endif
