@@ -1,4 +1,4 @@
-/* barnabas: the operator console. */
+/* Entry point of barnabas, the operator console. */
 #include <locale.h>
 #ifdef __GLIBC__
 #include <malloc.h>
@@ -15,7 +15,7 @@
 #include "console/cluster/config/connection_options.h"
 #include "console/model/text.h"
 
-static int help(const struct options *o)
+static int print_help(const struct options *o)
 {
     struct bytes page = {0};
     if (!o->man) {
@@ -28,15 +28,16 @@ static int help(const struct options *o)
     return fflush(stdout) == 0 ? 0 : 1;
 }
 
-/* Of --check 2 is "critical", and what was typed wrong says nothing of the cluster. */
-static int complain(const char *what, bool check)
+/* Prints an error and returns the exit status for invalid usage. That status is normally 2, but for
+ * --check 2 means "critical", so "unknown" is returned instead. */
+static int report_usage_error(const char *message, bool check)
 {
-    fprintf(stderr, "barnabas: %s\n", what);
+    fprintf(stderr, "barnabas: %s\n", message);
     return check ? CHECK_UNKNOWN : 2;
 }
 
-/* Whatever else was typed, and could not be read. */
-static bool asks_check(int argc, char **argv)
+/* Detects a health check even if the rest of the command line could not be parsed. */
+static bool has_check_option(int argc, char **argv)
 {
     bool any = false;
     for (int i = 1; i < argc; i++) {
@@ -45,48 +46,48 @@ static bool asks_check(int argc, char **argv)
     return any;
 }
 
-/* What does not go together, in words, lest one of it be passed over; NULL: all does. */
-static const char *clash_of(const struct options *o)
+/* Returns an error message if the options conflict, otherwise NULL. */
+static const char *find_option_conflict(const struct options *o)
 {
-    bool acts = o->command != COMMAND_NONE;
-    if ((o->mock != NULL || o->script != NULL) && (acts || o->check || o->once)) {
-        return "--mock and --script show the console: they go with no command, --once or --check";
+    bool has_command = o->command != COMMAND_NONE;
+    if ((o->mock != NULL || o->script != NULL) && (has_command || o->check || o->once)) {
+        return "--mock and --script cannot be combined with a command, --once or --check";
     }
-    if (o->check && acts) {
-        return "--check and --wait-healthy go with no command; --dry-run says what it would change";
+    if (o->check && has_command) {
+        return "--check and --wait-healthy cannot be combined with a command; use --dry-run to "
+               "preview it";
     }
     if (o->check && (o->once || o->replay != NULL)) {
-        return "--check and --wait-healthy judge how it is now: they go with neither --once nor "
-               "--replay";
+        return "--check and --wait-healthy cannot be combined with --once or --replay";
     }
-    if (o->replay != NULL && acts) {
-        return "--replay shows what was: it goes with no command";
+    if (o->replay != NULL && has_command) {
+        return "--replay cannot be combined with a command";
     }
     if (o->format == FORMAT_CSV && !o->once && !(o->command == COMMAND_RESET && o->dry_run)) {
-        return "--format csv goes with --once, and with reset-offsets --dry-run";
+        return "--format csv requires --once or reset-offsets --dry-run";
     }
     return NULL;
 }
 
-static int act(struct options *o, char next[APP_NEXT_BYTES])
+static int dispatch(struct options *o, char next[APP_NEXT_BYTES])
 {
     if (o->command != COMMAND_NONE) {
         return perform_run(o);
     }
     if (o->check) {
-        return check_run(o);
+        return health_check_run(o);
     }
-    return o->once ? once_run(o) : app_run(o, next);
+    return o->once ? print_snapshot_run(o) : app_run(o, next);
 }
 
-/* Nobody is asked, so no password is either. */
+/* Modes that do not connect to a cluster must not prompt for a password. */
 static bool needs_cluster(const struct options *o)
 {
     return o->mock == NULL && o->replay == NULL && o->command != COMMAND_PLANS &&
            o->command != COMMAND_FORGET;
 }
 
-/* `next` gets the context to go on with, or "". */
+/* Runs against one cluster. `next` receives the context to switch to, or "". */
 static int run(struct options *o, char next[APP_NEXT_BYTES])
 {
     struct context context;
@@ -97,22 +98,22 @@ static int run(struct options *o, char next[APP_NEXT_BYTES])
         e = way_new(context.settings, &o->target.way, &text);
     }
     if (e != ERR_NONE) {
-        status = complain(text.text, o->check);
+        status = report_usage_error(text.text, o->check);
     } else {
         if (o->target.notice[0] != '\0' && (o->once || o->check || o->command != COMMAND_NONE)) {
-            complain(o->target.notice, o->check);
+            report_usage_error(o->target.notice, o->check);
         }
-        const char *clash = clash_of(o);
-        status = clash == NULL ? act(o, next) : complain(clash, o->check);
+        const char *conflict = find_option_conflict(o);
+        status = conflict == NULL ? dispatch(o, next) : report_usage_error(conflict, o->check);
     }
     way_free(o->target.way);
     context_free(&context);
     return status;
 }
 
-/* Snapshots of a large cluster are megabytes, and come and go whole: their blocks go back to the
- * system at once. By itself glibc would keep them, with gaps between (mallopt(3)). */
-static void keep_no_freed_memory(void)
+/* Snapshots of a large cluster take megabytes and are freed all at once. A fixed mmap threshold
+ * makes glibc return that memory to the system instead of fragmenting the heap (mallopt(3)). */
+static void configure_allocator(void)
 {
 #ifdef __GLIBC__
     mallopt(M_MMAP_THRESHOLD, 128 << 10);
@@ -123,22 +124,22 @@ int main(int argc, char **argv)
 {
     struct options o;
     struct err_text text;
-    keep_no_freed_memory();
+    configure_allocator();
     setlocale(LC_ALL, "");
-    setlocale(LC_NUMERIC, "C"); /* JSON and numbers read alike everywhere */
+    setlocale(LC_NUMERIC, "C"); /* Number formats must not depend on the locale. */
     text_init();
     if (options_parse(argc, argv, &o, &text) != ERR_NONE) {
-        return complain(text.text, asks_check(argc, argv));
+        return report_usage_error(text.text, has_check_option(argc, argv));
     }
     if (o.help) {
-        return help(&o);
+        return print_help(&o);
     }
     if (o.version) {
         printf("barnabas %s\n", BARNABAS_VERSION);
         return 0;
     }
     char next[APP_NEXT_BYTES] = "";
-    bool read_only = o.target.read_only; /* wherever they go */
+    bool read_only = o.target.read_only; /* --read-only persists across context switches. */
     int status = run(&o, next);
     while (next[0] != '\0') {
         char name[APP_NEXT_BYTES];

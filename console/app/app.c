@@ -1,10 +1,9 @@
-/* The console live.
+/* The event loop of the interactive console.
  *
- * Everything happens on one loop: keys, signals, answers, a clock. Drawing is done once per turn of
- * the loop at most, after whatever happened (on_prepare), and left out while the terminal is
- * behind. Failure modes: the terminal goes away (poll error, read error, SIGHUP): leave at once,
- * status 1; SIGTERM, SIGINT: leave, terminal restored; a cluster that does not answer: keys work
- * all the same. */
+ * Happy path: keys, signals, responses and timers update the UI. on_prepare then draws at most one
+ * frame per loop iteration, and skips it while terminal output is backed up.
+ * Failure modes: if the terminal disconnects, the console exits with status 1. On SIGTERM or SIGINT
+ * it restores the terminal and exits. An unreachable cluster never blocks the keyboard. */
 #include "console/app/app.h"
 
 #include <signal.h>
@@ -29,47 +28,43 @@
 #include "console/ui/ui.h"
 #include "console/app/poll_scope.h"
 
-enum { CLOCK_MS = 1000, BEHIND_MS = 250, SIGNAL_COUNT = 6 };
+enum { CLOCK_MS = 1000, REDRAW_RETRY_MS = 250, SIGNAL_COUNT = 6 };
 
-/* Of scripts. Answers are waited for however busy the machine is: none is to be late. */
-enum {
-    SCRIPT_ROWS = 24,
-    SCRIPT_COLUMNS = 80,
-    SCRIPT_STAGE_MS = 30000,
-    SCRIPT_PATIENCE_MS = 120000
-};
-static const int64_t script_begins_ms = 1767225600000; /* on a mock: 2026-01-01, 00:00 UTC */
+/* Scripts use long timeouts, so that their output does not depend on machine load. */
+enum { SCRIPT_ROWS = 24, SCRIPT_COLUMNS = 80, SCRIPT_STAGE_MS = 30000, SCRIPT_TIMEOUT_MS = 120000 };
+static const int64_t script_begins_ms = 1767225600000; /* Mock clock start: 2026-01-01 00:00 UTC. */
 
 struct app {
     uv_loop_t loop;
     uv_poll_t keys;
     uv_timer_t clock;
-    uv_timer_t retry; /* draws again when the terminal was behind */
-    uv_timer_t tick;  /* of a replay: the next snapshot */
+    uv_timer_t retry; /* Retries a frame that was skipped for a slow terminal. */
+    uv_timer_t tick;  /* Advances to the next snapshot under --replay. */
     uv_prepare_t prepare;
     uv_signal_t signals[SIGNAL_COUNT];
     struct screen *screen;
     struct poll *poll;
     struct ui ui;
-    struct asker *ask;     /* of the action. A broker answers a connection's requests in order: what
-                              takes long must not make the samples old */
-    struct executor order; /* what is under way */
-    struct reader reader;
-    struct contexts *contexts; /* NULL until somebody wants to see them */
-    struct recorder *recorder; /* NULL: nothing is recorded */
-    struct rewind rewind;
+    /* A separate client for actions and record fetches. A broker handles each connection's requests
+     * in order, so a slow request on the poller's connection would delay polling. */
+    struct asker *admin;
+    struct executor executor; /* Executes the current action. */
+    struct record_loader loader;
+    struct context_monitor *contexts; /* NULL until the contexts view is first opened. */
+    struct recorder *recorder;        /* NULL if recording is disabled. */
+    struct playback playback;
     struct mock *mock;
-    struct script *script; /* presses the keys; NULL: a terminal does */
-    uv_timer_t patience;   /* with its steps */
-    struct err_text blame; /* why it failed */
+    struct script *script;        /* NULL if input comes from the terminal. */
+    uv_timer_t script_timer;      /* Limits the duration of a script step. */
+    struct err_text script_error; /* The script's error message, or "". */
     char mock_bootstrap[MOCK_BOOTSTRAP_BYTES];
-    const char *where; /* who is asked first */
-    struct journal *ledger;
-    bool offered; /* what was cut off earlier, once the cluster was known */
-    bool told;    /* the terminal's title is ours, and says told_verdict */
-    enum model_verdict told_verdict;
+    const char *bootstrap; /* The bootstrap servers. */
+    struct journal *journal;
+    bool resume_offered; /* The journal has been checked for an interrupted change to resume. */
+    bool title_set;      /* The window title currently shows title_health. */
+    enum model_verdict title_health;
     bool dirty;
-    bool leaving;
+    bool shutting_down;
     int status;
 };
 
@@ -81,79 +76,77 @@ static void close_handle(uv_handle_t *handle, void *unused)
     }
 }
 
-static void leave(struct app *app, int status)
+static void begin_shutdown(struct app *app, int status)
 {
-    if (app->leaving) {
+    if (app->shutting_down) {
         return;
     }
-    app->leaving = true;
-    order_end(&app->order);
+    app->shutting_down = true;
+    order_end(&app->executor);
     app->status = status;
     uv_stop(&app->loop);
 }
 
-static void follow_ui(struct app *app);
+static void process_ui_output(struct app *app);
 
-/* ---- what the cluster is asked ------------------------------------------------------------------
- */
-
-static void tell_want(struct app *app)
+static void update_poll_scope(struct app *app)
 {
-    struct poll_want want = wants_of(&app->ui, screen_rows(app->screen));
-    poll_set_want(app->poll, &want);
+    struct poll_want scope = poll_scope_for_ui(&app->ui, screen_rows(app->screen));
+    poll_set_want(app->poll, &scope);
 }
 
-static void on_answer(void *ctx, const struct action_answer *answer)
+static void on_action_response(void *ctx, const struct action_answer *response)
 {
     struct app *app = ctx;
     app->ui.now_ms = clock_ms();
-    ui_answered(&app->ui, answer);
-    follow_ui(app);
+    ui_deliver_response(&app->ui, response);
+    process_ui_output(app);
 }
 
 static void on_read(void *ctx)
 {
-    follow_ui(ctx);
+    process_ui_output(ctx);
 }
 
-/* Other clusters are asked while they are looked at. */
-static void follow_contexts(struct app *app)
+/* The other clusters are polled only while the contexts view is visible. */
+static void update_context_monitor(struct app *app)
 {
-    bool looked_at = ui_view(&app->ui)->id == VIEW_CONTEXTS;
-    if (looked_at && app->contexts == NULL) {
-        app->contexts = contexts_new(&app->loop, on_read, app);
+    bool visible = ui_view(&app->ui)->id == VIEW_CONTEXTS;
+    if (visible && app->contexts == NULL) {
+        app->contexts = context_monitor_new(&app->loop, on_read, app);
     }
     if (app->contexts != NULL) {
-        contexts_pause(app->contexts, !looked_at);
-        ui_show_contexts(&app->ui, contexts_shown(app->contexts));
+        context_monitor_pause(app->contexts, !visible);
+        ui_show_contexts(&app->ui, context_monitor_rows(app->contexts));
     }
 }
 
-static void follow_replay(struct app *app);
+static void schedule_replay(struct app *app);
 
-static void follow_ui(struct app *app)
+static void process_ui_output(struct app *app)
 {
-    if (app->leaving) { /* what comes in meanwhile sends nothing more, but may be the end */
-        if (app->ledger != NULL) {
-            ledger_follow(app->ledger, &app->ui.action);
+    /* During shutdown, send no more requests but still journal an action's result. */
+    if (app->shutting_down) {
+        if (app->journal != NULL) {
+            ledger_follow(app->journal, &app->ui.action);
         }
         return;
     }
     app->dirty = true;
-    rewind_follow(&app->rewind, &app->ui);
-    take_follow(&app->ui, app->screen);
+    playback_update(&app->playback, &app->ui);
+    export_run_pending(&app->ui, app->screen);
     if (app->ui.quit) {
-        leave(app, 0);
+        begin_shutdown(app, 0);
     }
-    if (app->rewind.replay) {
-        follow_replay(app);
+    if (app->playback.replay) {
+        schedule_replay(app);
         return;
     }
-    recall_follow(&app->ui, app->ledger);
-    tell_want(app);
-    order_follow(&app->order);
-    reader_follow(&app->reader);
-    follow_contexts(app);
+    recall_follow(&app->ui, app->journal);
+    update_poll_scope(app);
+    order_follow(&app->executor);
+    record_loader_update(&app->loader);
+    update_context_monitor(app);
     poll_set_interval(app->poll, app->ui.interval_ms);
     poll_set_paused(app->poll, app->ui.paused);
     if (app->ui.refresh) {
@@ -167,13 +160,13 @@ static void on_tick(uv_timer_t *timer)
     struct app *app = timer->data;
     app->ui.now_ms = clock_ms();
     app->ui.step = 1;
-    follow_ui(app);
+    process_ui_output(app);
 }
 
-/* Plays on as it was recorded, from wherever it has been stepped to. */
-static void follow_replay(struct app *app)
+/* Schedules the next snapshot of a replay at its recorded pace. */
+static void schedule_replay(struct app *app)
 {
-    int64_t gap_ms = rewind_gap_ms(&app->rewind);
+    int64_t gap_ms = playback_gap_ms(&app->playback);
     app->ui.refresh = false;
     if (app->ui.paused || gap_ms < 0) {
         uv_timer_stop(&app->tick);
@@ -182,40 +175,37 @@ static void follow_replay(struct app *app)
     }
 }
 
-static void updated(void *ctx, const struct model *m)
+static void on_snapshot(void *ctx, const struct model *m)
 {
     struct app *app = ctx;
     app->ui.now_ms = clock_ms();
     ui_show(&app->ui, m);
-    follow_ui(app); /* writes the end of what this has ended, before something else is offered */
-    app->offered = app->offered || recall_offer(&app->ui, app->ledger);
+    process_ui_output(app); /* Journal a completed action before looking for interrupted ones. */
+    app->resume_offered = app->resume_offered || recall_offer(&app->ui, app->journal);
 }
 
-static void ended(void *ctx, const char *why)
+static void on_poll_ended(void *ctx, const char *why)
 {
     struct app *app = ctx;
     app->ui.now_ms = clock_ms();
-    ui_set_trouble(&app->ui, why);
-    reader_tick(&app->reader);
-    follow_ui(app);
+    ui_set_poll_error(&app->ui, why);
+    record_loader_tick(&app->loader);
+    process_ui_output(app);
 }
-
-/* ---- the terminal -------------------------------------------------------------------------------
- */
 
 static void on_keys(uv_poll_t *handle, int status, int events)
 {
     struct app *app = handle->data;
     (void)events;
     if (status < 0) {
-        leave(app, 1);
+        begin_shutdown(app, 1);
         return;
     }
     for (;;) {
         int key = 0;
         enum screen_input got = screen_next_key(app->screen, &key);
         if (got == SCREEN_GONE) {
-            leave(app, 1);
+            begin_shutdown(app, 1);
             return;
         }
         if (got == SCREEN_EMPTY) {
@@ -228,23 +218,23 @@ static void on_keys(uv_poll_t *handle, int status, int events)
             ui_key(&app->ui, key, screen_rows(app->screen));
         }
     }
-    follow_ui(app);
+    process_ui_output(app);
 }
 
 static void on_signal(uv_signal_t *handle, int number);
 
-/* Ctrl-Z: as the system stops whoever does not look, if there is a shell to stop for. */
-static void stop(struct app *app, uv_signal_t *handle)
+/* Handles Ctrl+Z: restores the terminal and raises SIGTSTP with its default action. */
+static void suspend(struct app *app, uv_signal_t *handle)
 {
     if (app->script != NULL) {
         return;
     }
-    screen_leave(app->screen);
+    screen_suspend(app->screen);
     uv_signal_stop(handle);
     raise(SIGTSTP);
     uv_signal_start(handle, on_signal, SIGTSTP);
-    screen_return(app->screen);
-    app->told = false;
+    screen_resume(app->screen);
+    app->title_set = false;
     app->dirty = true;
 }
 
@@ -257,7 +247,7 @@ static void on_signal(uv_signal_t *handle, int number)
         app->dirty = true;
         break;
     case SIGTSTP:
-        stop(app, handle);
+        suspend(app, handle);
         break;
     case SIGCONT:
         app->ui.repaint = true;
@@ -266,20 +256,20 @@ static void on_signal(uv_signal_t *handle, int number)
     case SIGINT:
         app->ui.now_ms = clock_ms();
         ui_key(&app->ui, KEY_CTRL('c'), screen_rows(app->screen));
-        follow_ui(app);
+        process_ui_output(app);
         break;
     case SIGHUP:
-        leave(app, 1);
+        begin_shutdown(app, 1);
         break;
     default:
-        leave(app, 128 + number);
+        begin_shutdown(app, 128 + number);
         break;
     }
 }
 
-/* By the clock, not in the turn that brought the snapshot: packing a large one takes as long as
- * learning it, and keys wait for either. */
-static void record(struct app *app)
+/* Records the latest snapshot. This runs from a timer rather than on arrival, because decoding and
+ * compressing a large snapshot in the same loop iteration would delay key handling. */
+static void record_snapshot(struct app *app)
 {
     struct err_text text = {""};
     if (app->recorder != NULL && app->ui.model != NULL &&
@@ -291,26 +281,25 @@ static void record(struct app *app)
 static void on_clock(uv_timer_t *timer)
 {
     struct app *app = timer->data;
-    app->dirty = true; /* the age of the data */
-    record(app);
+    app->dirty = true; /* Redraw to update the displayed age of the data. */
+    record_snapshot(app);
 }
 
-/* What can be noticed while one looks elsewhere: a title with the verdict, and a bell when it gets
- * worse. */
-static void tell_terminal(struct app *app)
+/* Shows the cluster's health in the window title, and rings the bell if the UI requested it. */
+static void update_title_and_bell(struct app *app)
 {
     char title[TEXT_MAX] = "";
     char safe[TEXT_MAX];
     const struct model *m = app->ui.model;
-    enum model_verdict verdict = m == NULL ? MODEL_VERDICT_UNKNOWN : model_judge(m);
+    enum model_verdict health = m == NULL ? MODEL_VERDICT_UNKNOWN : model_judge(m);
     const char *cluster = app->ui.context != NULL              ? app->ui.context
-                          : m == NULL || m->cluster_id == NULL ? app->where
+                          : m == NULL || m->cluster_id == NULL ? app->bootstrap
                                                                : m->cluster_id;
-    if (verdict != app->told_verdict || !app->told) {
-        text_add(title, "barnabas: %s, %s", model_verdict_name(verdict), text_safe(cluster, safe));
+    if (health != app->title_health || !app->title_set) {
+        text_add(title, "barnabas: %s, %s", model_verdict_name(health), text_safe(cluster, safe));
         screen_title(app->screen, title);
-        app->told_verdict = verdict;
-        app->told = true;
+        app->title_health = health;
+        app->title_set = true;
     }
     if (app->ui.bell) {
         app->ui.bell = false;
@@ -318,40 +307,38 @@ static void tell_terminal(struct app *app)
     }
 }
 
-/* ---- a script in the place of a terminal --------------------------------------------------------
- */
-
-static bool is_quiet(const struct app *app)
+static bool is_idle(const struct app *app)
 {
     enum action_state state = app->ui.action.state;
-    return app->poll == NULL || (poll_is_quiet(app->poll) && reader_is_quiet(&app->reader) &&
+    return app->poll == NULL || (poll_is_quiet(app->poll) && record_loader_is_idle(&app->loader) &&
                                  (state < ACTION_CHECKING || state == ACTION_OUTCOME));
 }
 
-static void on_patience(uv_timer_t *timer)
+static void on_script_timeout(uv_timer_t *timer)
 {
     struct app *app = timer->data;
-    script_blame(app->script, "the cluster leaves a question open for minutes", &app->blame);
-    leave(app, 1);
+    script_format_error(app->script, "timed out waiting for a response from the cluster",
+                        &app->script_error);
+    begin_shutdown(app, 1);
 }
 
-static void follow_script(struct app *app)
+static void run_script_steps(struct app *app)
 {
-    while (!app->leaving && is_quiet(app)) {
-        uv_timer_start(&app->patience, on_patience, SCRIPT_PATIENCE_MS, 0);
-        switch (script_step(app->script, &app->ui, app->screen, &app->blame)) {
-        case SCRIPT_GOES_ON:
-            follow_ui(app);
+    while (!app->shutting_down && is_idle(app)) {
+        uv_timer_start(&app->script_timer, on_script_timeout, SCRIPT_TIMEOUT_MS, 0);
+        switch (script_step(app->script, &app->ui, app->screen, &app->script_error)) {
+        case SCRIPT_RUNNING:
+            process_ui_output(app);
             ui_draw(&app->ui, app->screen, clock_ms());
             break;
-        case SCRIPT_WAITS:
+        case SCRIPT_WAITING:
             return;
         case SCRIPT_ENDED:
-            leave(app, 0);
+            begin_shutdown(app, 0);
             break;
         case SCRIPT_FAILED:
             screen_dump(app->screen, stderr);
-            leave(app, 1);
+            begin_shutdown(app, 1);
             break;
         }
     }
@@ -360,21 +347,21 @@ static void follow_script(struct app *app)
 static void on_prepare(uv_prepare_t *handle)
 {
     struct app *app = handle->data;
-    if (!app->dirty || app->leaving) {
+    if (!app->dirty || app->shutting_down) {
         return;
     }
-    if (screen_is_behind(app->screen)) {
-        uv_timer_start(&app->retry, on_clock, BEHIND_MS, 0);
+    if (screen_has_pending_output(app->screen)) {
+        uv_timer_start(&app->retry, on_clock, REDRAW_RETRY_MS, 0);
         return;
     }
     app->dirty = false;
-    tell_terminal(app);
+    update_title_and_bell(app);
     ui_draw(&app->ui, app->screen, clock_ms());
-    if (screen_is_behind(app->screen)) {
-        uv_timer_start(&app->retry, on_clock, BEHIND_MS, 0);
+    if (screen_has_pending_output(app->screen)) {
+        uv_timer_start(&app->retry, on_clock, REDRAW_RETRY_MS, 0);
     }
     if (app->script != NULL) {
-        follow_script(app);
+        run_script_steps(app);
     }
 }
 
@@ -397,8 +384,8 @@ static void start_handles(struct app *app)
     uv_timer_start(&app->clock, on_clock, CLOCK_MS, CLOCK_MS);
     uv_prepare_start(&app->prepare, on_prepare);
     if (app->script != NULL) {
-        uv_timer_init(&app->loop, &app->patience);
-        app->patience.data = app;
+        uv_timer_init(&app->loop, &app->script_timer);
+        app->script_timer.data = app;
         return;
     }
     uv_poll_init(&app->loop, &app->keys, screen_fd(app->screen));
@@ -412,12 +399,13 @@ static enum theme_palette palette(void)
     return no_color != NULL && no_color[0] != '\0' ? THEME_MONO : THEME_COLOR;
 }
 
-/* What asks the cluster, and the cluster itself where it is a mock; a replay has neither. */
+/* Creates the poller and the admin client, and starts the mock cluster if any. --replay needs
+ * none. */
 static enum err open_cluster(struct app *app, const struct options *o, struct err_text *text)
 {
-    static const struct poll_events events = {updated, ended};
+    static const struct poll_events events = {on_snapshot, on_poll_ended};
     struct way *way = o->mock == NULL ? o->target.way : NULL;
-    app->where = o->target.bootstrap;
+    app->bootstrap = o->target.bootstrap;
     if (o->replay != NULL) {
         return ERR_NONE;
     }
@@ -425,30 +413,32 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
         if (o->script != NULL) {
             clock_hold(script_begins_ms);
         }
-        enum err wrong = mock_start(&app->loop, o->mock, 0, &app->mock, app->mock_bootstrap, text);
-        if (wrong != ERR_NONE) {
-            return wrong;
+        enum err mock_error =
+            mock_start(&app->loop, o->mock, 0, &app->mock, app->mock_bootstrap, text);
+        if (mock_error != ERR_NONE) {
+            return mock_error;
         }
-        app->where = app->mock_bootstrap;
+        app->bootstrap = app->mock_bootstrap;
     }
-    bool patient = o->script != NULL;
+    bool scripted = o->script != NULL;
     enum err e =
-        poll_new(&app->loop, app->where, way, patient ? SCRIPT_STAGE_MS : POLL_STAGE_MS,
-                 patient ? SCRIPT_STAGE_MS : POLL_REQUEST_MS, &events, app, &app->poll, text);
+        poll_new(&app->loop, app->bootstrap, way, scripted ? SCRIPT_STAGE_MS : POLL_STAGE_MS,
+                 scripted ? SCRIPT_STAGE_MS : POLL_REQUEST_MS, &events, app, &app->poll, text);
     if (e == ERR_NONE) {
         if (clock_is_held()) {
             poll_on_demand(app->poll);
         }
-        e = asker_new(&app->loop, app->where, way, &app->ask, text);
-        ASSERT(e == ERR_NONE); /* the addresses were read just now */
+        e = asker_new(&app->loop, app->bootstrap, way, &app->admin, text);
+        ASSERT(e == ERR_NONE); /* The poller has already validated these addresses. */
         if (o->target.read_only) {
-            asker_set_read_only(app->ask);
+            asker_set_read_only(app->admin);
         }
-        app->ledger = journal_new();
-        order_init(&app->order, app->ledger, app->ask, &app->ui.action, on_answer, app);
-        reader_init(&app->reader, &app->ui, app->ask, on_read, app);
-        if (app->rewind.folder != NULL && !o->no_history && o->mock == NULL) {
-            app->recorder = recorder_new(app->rewind.folder, o->redact);
+        app->journal = journal_new();
+        order_init(&app->executor, app->journal, app->admin, &app->ui.action, on_action_response,
+                   app);
+        record_loader_init(&app->loader, &app->ui, app->admin, on_read, app);
+        if (app->playback.folder != NULL && !o->no_history && o->mock == NULL) {
+            app->recorder = recorder_new(app->playback.folder, o->redact);
         }
     }
     return e;
@@ -460,17 +450,17 @@ static void close_cluster(struct app *app)
     mock_free(app->mock);
     if (app->poll != NULL) {
         poll_free(app->poll);
-        asker_free(app->ask);
-        order_free(&app->order);
-        reader_free(&app->reader);
-        journal_free(app->ledger);
+        asker_free(app->admin);
+        order_free(&app->executor);
+        record_loader_free(&app->loader);
+        journal_free(app->journal);
     }
 }
 
-static void name_clusters(struct ui *ui)
+static void load_context_names(struct ui *ui)
 {
-    char names[CONTEXTS_MOST][CONTEXT_NAME_BYTES];
-    int count = context_names(names, CONTEXTS_MOST);
+    char names[CONTEXT_MONITOR_MAX][CONTEXT_NAME_BYTES];
+    int count = context_names(names, CONTEXT_MONITOR_MAX);
     for (int i = 0; i < count; i++) {
         text_add(ui->named, "%s%s", i == 0 ? "" : ", ", names[i]);
     }
@@ -480,27 +470,28 @@ static void run(struct app *app, const struct options *o, const char *notice,
                 char next[APP_NEXT_BYTES])
 {
     struct err_text text = {""};
-    ui_init(&app->ui, app->where, (int)o->interval_ms);
-    name_clusters(&app->ui);
+    ui_init(&app->ui, app->bootstrap, (int)o->interval_ms);
+    load_context_names(&app->ui);
     app->ui.context = o->target.context;
     app->ui.read_only = o->target.read_only;
     app->ui.command_config = o->target.command_config;
     app->ui.protect = o->target.is_protected ? o->target.context : NULL;
-    if (o->replay != NULL && rewind_replay(&app->rewind, o->replay, &app->ui, &text) != ERR_NONE) {
-        app->leaving = true;
+    if (o->replay != NULL &&
+        playback_replay(&app->playback, o->replay, &app->ui, &text) != ERR_NONE) {
+        app->shutting_down = true;
         app->status = 2;
     } else {
         ui_say(&app->ui, STYLE_WARNING, "%s", notice[0] != '\0' ? notice : o->target.notice);
         start_handles(app);
-        follow_ui(app);
+        process_ui_output(app);
         uv_run(&app->loop, UV_RUN_DEFAULT);
         if (app->script == NULL) {
             uv_close((uv_handle_t *)&app->keys, NULL);
         }
         uv_run(&app->loop, UV_RUN_NOWAIT);
-        record(app); /* what came since the last second */
+        record_snapshot(app); /* Record a snapshot that arrived after the last timer tick. */
     }
-    ASSERT(app->leaving);
+    ASSERT(app->shutting_down);
     snprintf(next, APP_NEXT_BYTES, "%s", app->ui.switch_to);
     screen_close(app->screen);
     ui_free(&app->ui);
@@ -509,7 +500,7 @@ static void run(struct app *app, const struct options *o, const char *notice,
     }
 }
 
-/* The terminal, or what a script has instead. */
+/* Opens the terminal, or loads the script and opens a headless screen. */
 static enum err open_screen(struct app *app, const struct options *o, struct err_text *notice,
                             struct err_text *text)
 {
@@ -519,7 +510,7 @@ static enum err open_screen(struct app *app, const struct options *o, struct err
     }
     enum err e = script_open(o->script, &app->script, text);
     if (e == ERR_NONE) {
-        app->screen = screen_open_nowhere(palette(), SCRIPT_ROWS, SCRIPT_COLUMNS);
+        app->screen = screen_open_headless(palette(), SCRIPT_ROWS, SCRIPT_COLUMNS);
     }
     return e;
 }
@@ -531,8 +522,8 @@ int app_run(const struct options *o, char next[APP_NEXT_BYTES])
     struct err_text text;
     memset(&app, 0, sizeof app);
     uv_loop_init(&app.loop);
-    char *folder = rewind_folder();
-    rewind_init(&app.rewind, folder);
+    char *folder = playback_folder();
+    playback_init(&app.playback, folder);
     mem_free(folder);
     if (open_cluster(&app, o, &text) != ERR_NONE ||
         open_screen(&app, o, &notice, &text) != ERR_NONE) {
@@ -541,16 +532,16 @@ int app_run(const struct options *o, char next[APP_NEXT_BYTES])
     } else {
         run(&app, o, notice.text, next);
     }
-    if (app.blame.text[0] != '\0') {
-        fprintf(stderr, "barnabas: %s\n", app.blame.text);
+    if (app.script_error.text[0] != '\0') {
+        fprintf(stderr, "barnabas: %s\n", app.script_error.text);
     }
     script_free(app.script);
     close_cluster(&app);
-    contexts_stop(app.contexts);
-    rewind_free(&app.rewind);
+    context_monitor_stop(app.contexts);
+    playback_free(&app.playback);
     uv_walk(&app.loop, close_handle, NULL);
     uv_run(&app.loop, UV_RUN_DEFAULT);
     uv_loop_close(&app.loop);
-    contexts_free(app.contexts);
+    context_monitor_free(app.contexts);
     return app.status;
 }

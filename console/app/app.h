@@ -1,4 +1,4 @@
-/* app: the console live: terminal, loop, poll and ui put together. */
+/* The interactive console: connects the terminal, the poller and the UI on one event loop. */
 #ifndef CONSOLE_APP_APP_H
 #define CONSOLE_APP_APP_H
 
@@ -6,9 +6,8 @@
 
 enum { APP_NEXT_BYTES = 64 };
 
-/* Runs until the user leaves. `next` gets the name of the context they want to go to, or "".
- * Returns the exit status: 0; 1 when the terminal was lost; 2 when there was none or the addresses
- * are wrong. */
+/* Runs until the user quits. `next` receives the context to switch to, or "". Returns the exit
+ * status: 0 on success, 1 if the terminal was lost or a script failed, or 2 if startup failed. */
 int app_run(const struct options *o, char next[APP_NEXT_BYTES]);
 
 #endif

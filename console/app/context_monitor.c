@@ -12,52 +12,53 @@
 #include "console/cluster/config/context.h"
 #include "console/cluster/config/connection_options.h"
 
-enum { FIRST_MS = 300, SECOND_MS = 1000, WHY_BYTES = 300 };
+enum { FIRST_REFRESH_MS = 300, REFRESH_INTERVAL_MS = 1000, MESSAGE_BYTES = 300 };
 
-struct watched {
+struct monitored_cluster {
     char name[CONTEXT_NAME_BYTES];
     struct target target;
     struct context context;
     struct way *way;
-    struct poll *poll; /* NULL: it cannot be asked */
-    struct judgement {
+    struct poll *poll; /* NULL if the connection could not be configured. */
+    struct health_summary {
         enum model_verdict verdict;
         int64_t taken_ms;
-        char first[WHY_BYTES]; /* reason of the verdict */
-    } newest, whole;           /* of part of a round, perhaps; of the last one that ended */
-    char why[WHY_BYTES];       /* it does not answer at present; "" */
+        char top_problem[MESSAGE_BYTES]; /* The most severe health problem. */
+    } newest, completed;     /* From the latest snapshot, and from the last completed poll. */
+    char why[MESSAGE_BYTES]; /* The current connection error, or "". */
 };
 
-struct contexts {
+struct context_monitor {
     uv_timer_t clock;
     void (*changed)(void *ctx);
     void *ctx;
-    struct watched *all;
+    struct monitored_cluster *clusters;
     int count;
-    struct view_context rows[CONTEXTS_MOST];
+    struct view_context rows[CONTEXT_MONITOR_MAX];
     struct view_contexts shown;
 };
 
-static void updated(void *ctx, const struct model *m)
+static void on_snapshot(void *ctx, const struct model *m)
 {
-    struct watched *w = ctx;
+    struct monitored_cluster *w = ctx;
     struct model_reason reasons[MODEL_MAX_REASONS];
     int count = model_reasons(m, reasons);
-    w->newest = (struct judgement){.verdict = model_judge(m), .taken_ms = m->taken_ms};
+    w->newest = (struct health_summary){.verdict = model_judge(m), .taken_ms = m->taken_ms};
     if (count > 0) {
-        model_reason_text(&reasons[0], w->newest.first, sizeof w->newest.first);
+        model_reason_text(&reasons[0], w->newest.top_problem, sizeof w->newest.top_problem);
     }
 }
 
-static void ended(void *ctx, const char *why)
+static void on_poll_ended(void *ctx, const char *why)
 {
-    struct watched *w = ctx;
-    w->whole = w->newest;
+    struct monitored_cluster *w = ctx;
+    w->completed = w->newest;
     snprintf(w->why, sizeof w->why, "%s", why);
 }
 
-/* Somebody would have to type, and the terminal is in use. */
-static bool wants_password(const struct settings *s)
+/* Returns true if connecting would prompt for a password, which cannot be done while the UI owns
+ * the terminal. */
+static bool needs_password_prompt(const struct settings *s)
 {
     const char *protocol = settings_string(s, "security.protocol");
     const char *config = settings_string(s, "sasl.jaas.config");
@@ -66,14 +67,14 @@ static bool wants_password(const struct settings *s)
            getenv("BARNABAS_PASSWORD") == NULL;
 }
 
-static void watch(struct watched *w, uv_loop_t *loop)
+static void start_monitoring(struct monitored_cluster *w, uv_loop_t *loop)
 {
-    static const struct poll_events events = {updated, ended};
+    static const struct poll_events events = {on_snapshot, on_poll_ended};
     struct err_text text = {""};
     w->target.context = w->name;
     enum err e = context_apply(&w->target, &w->context, &text);
-    if (e == ERR_NONE && wants_password(w->context.settings)) {
-        err_set(&text, "it wants a password: Enter asks for it");
+    if (e == ERR_NONE && needs_password_prompt(w->context.settings)) {
+        err_set(&text, "password required; press Enter to connect");
         e = ERR_ACCESS;
     }
     if (e == ERR_NONE) {
@@ -87,21 +88,22 @@ static void watch(struct watched *w, uv_loop_t *loop)
         snprintf(w->why, sizeof w->why, "%.299s", text.text);
         return;
     }
-    struct poll_want want = {.parts = MODEL_VERDICT_PARTS};
-    poll_set_interval(w->poll, CONTEXTS_EVERY_MS);
-    poll_set_want(w->poll, &want);
+    struct poll_want scope = {.parts = MODEL_VERDICT_PARTS};
+    poll_set_interval(w->poll, CONTEXT_MONITOR_INTERVAL_MS);
+    poll_set_want(w->poll, &scope);
 }
 
-static void refresh(struct contexts *c)
+static void refresh(struct context_monitor *c)
 {
     for (int i = 0; i < c->count; i++) {
-        const struct watched *w = &c->all[i];
+        const struct monitored_cluster *w = &c->clusters[i];
         c->rows[i] = (struct view_context){
             .name = w->name,
             .where = w->target.bootstrap == NULL ? "" : w->target.bootstrap,
-            .verdict = w->whole.verdict,
-            .age_ms = w->whole.taken_ms == 0 ? MODEL_UNKNOWN : clock_ms() - w->whole.taken_ms,
-            .why = w->why[0] != '\0' ? w->why : w->whole.first,
+            .verdict = w->completed.verdict,
+            .age_ms =
+                w->completed.taken_ms == 0 ? MODEL_UNKNOWN : clock_ms() - w->completed.taken_ms,
+            .why = w->why[0] != '\0' ? w->why : w->completed.top_problem,
             .silent = w->why[0] != '\0',
         };
     }
@@ -109,66 +111,67 @@ static void refresh(struct contexts *c)
 
 static void on_clock(uv_timer_t *timer)
 {
-    struct contexts *c = timer->data;
+    struct context_monitor *c = timer->data;
     refresh(c);
     c->changed(c->ctx);
 }
 
-struct contexts *contexts_new(struct uv_loop_s *loop, void (*changed)(void *ctx), void *ctx)
+struct context_monitor *context_monitor_new(struct uv_loop_s *loop, void (*changed)(void *ctx),
+                                            void *ctx)
 {
-    char names[CONTEXTS_MOST][CONTEXT_NAME_BYTES];
-    struct contexts *c = mem_zalloc(sizeof *c);
+    char names[CONTEXT_MONITOR_MAX][CONTEXT_NAME_BYTES];
+    struct context_monitor *c = mem_zalloc(sizeof *c);
     c->changed = changed;
     c->ctx = ctx;
-    c->count = context_names(names, CONTEXTS_MOST);
-    c->all = mem_array((size_t)c->count + 1, sizeof *c->all);
+    c->count = context_names(names, CONTEXT_MONITOR_MAX);
+    c->clusters = mem_array((size_t)c->count + 1, sizeof *c->clusters);
     for (int i = 0; i < c->count; i++) {
-        memcpy(c->all[i].name, names[i], sizeof names[i]);
-        watch(&c->all[i], loop);
+        memcpy(c->clusters[i].name, names[i], sizeof names[i]);
+        start_monitoring(&c->clusters[i], loop);
     }
     c->shown = (struct view_contexts){c->rows, c->count};
     refresh(c);
     uv_timer_init(loop, &c->clock);
     c->clock.data = c;
-    uv_timer_start(&c->clock, on_clock, FIRST_MS, SECOND_MS);
+    uv_timer_start(&c->clock, on_clock, FIRST_REFRESH_MS, REFRESH_INTERVAL_MS);
     return c;
 }
 
-void contexts_pause(struct contexts *c, bool paused)
+void context_monitor_pause(struct context_monitor *c, bool paused)
 {
     for (int i = 0; i < c->count; i++) {
-        if (c->all[i].poll != NULL) {
-            poll_set_paused(c->all[i].poll, paused);
+        if (c->clusters[i].poll != NULL) {
+            poll_set_paused(c->clusters[i].poll, paused);
         }
     }
     if (paused) {
         uv_timer_stop(&c->clock);
     } else if (!uv_is_active((uv_handle_t *)&c->clock)) {
-        uv_timer_start(&c->clock, on_clock, FIRST_MS, SECOND_MS);
+        uv_timer_start(&c->clock, on_clock, FIRST_REFRESH_MS, REFRESH_INTERVAL_MS);
     }
 }
 
-const struct view_contexts *contexts_shown(const struct contexts *c)
+const struct view_contexts *context_monitor_rows(const struct context_monitor *c)
 {
     return &c->shown;
 }
 
-bool contexts_settled(const struct contexts *c)
+bool context_monitor_all_reported(const struct context_monitor *c)
 {
     for (int i = 0; i < c->count; i++) {
-        if (c->all[i].whole.taken_ms == 0 && c->all[i].why[0] == '\0') {
+        if (c->clusters[i].completed.taken_ms == 0 && c->clusters[i].why[0] == '\0') {
             return false;
         }
     }
     return true;
 }
 
-void contexts_stop(struct contexts *c)
+void context_monitor_stop(struct context_monitor *c)
 {
     for (int i = 0; c != NULL && i < c->count; i++) {
-        if (c->all[i].poll != NULL) {
-            poll_free(c->all[i].poll);
-            c->all[i].poll = NULL;
+        if (c->clusters[i].poll != NULL) {
+            poll_free(c->clusters[i].poll);
+            c->clusters[i].poll = NULL;
         }
     }
     if (c != NULL) {
@@ -176,14 +179,14 @@ void contexts_stop(struct contexts *c)
     }
 }
 
-void contexts_free(struct contexts *c)
+void context_monitor_free(struct context_monitor *c)
 {
     for (int i = 0; c != NULL && i < c->count; i++) {
-        way_free(c->all[i].way);
-        context_free(&c->all[i].context);
+        way_free(c->clusters[i].way);
+        context_free(&c->clusters[i].context);
     }
     if (c != NULL) {
-        mem_free(c->all);
+        mem_free(c->clusters);
         mem_free(c);
     }
 }

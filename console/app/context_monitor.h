@@ -1,6 +1,6 @@
-/* contexts: every cluster of console.ini, looked at slowly: how it does, and how old that is.
+/* Polls the health of every cluster in console.ini at a low rate.
  *
- * Each has connections of its own, so that one that does not answer holds up no other. */
+ * Each cluster has its own connections, so an unreachable cluster does not delay the others. */
 #ifndef CONSOLE_APP_CONTEXT_MONITOR_H
 #define CONSOLE_APP_CONTEXT_MONITOR_H
 
@@ -9,20 +9,23 @@
 #include "console/ui/views/view.h"
 
 struct uv_loop_s;
-struct contexts;
+struct context_monitor;
 
-enum { CONTEXTS_MOST = 64, CONTEXTS_EVERY_MS = 15000 };
+enum { CONTEXT_MONITOR_MAX = 64, CONTEXT_MONITOR_INTERVAL_MS = 15000 };
 
-/* `changed` comes from a clock, once a second. */
-struct contexts *contexts_new(struct uv_loop_s *loop, void (*changed)(void *ctx), void *ctx);
-/* Nothing is asked meanwhile. */
-void contexts_pause(struct contexts *c, bool paused);
-/* What to show, valid until contexts_free; it changes before `changed` only. */
-const struct view_contexts *contexts_shown(const struct contexts *c);
-/* Each has told, or failed to. */
-bool contexts_settled(const struct contexts *c);
-/* Its handles close as the loop runs on; then contexts_free. NULL is allowed for both. */
-void contexts_stop(struct contexts *c);
-void contexts_free(struct contexts *c);
+/* Starts polling. A timer calls `changed` once per second. */
+struct context_monitor *context_monitor_new(struct uv_loop_s *loop, void (*changed)(void *ctx),
+                                            void *ctx);
+/* Pauses or resumes polling and the `changed` callback. */
+void context_monitor_pause(struct context_monitor *c, bool paused);
+/* Returns the rows to display, valid until context_monitor_free. They are updated just before
+ * `changed` runs. */
+const struct view_contexts *context_monitor_rows(const struct context_monitor *c);
+/* Returns true once every cluster has responded or failed. */
+bool context_monitor_all_reported(const struct context_monitor *c);
+/* To shut down, call context_monitor_stop, run the loop until the handles close, then call
+ * context_monitor_free. Both accept NULL. */
+void context_monitor_stop(struct context_monitor *c);
+void context_monitor_free(struct context_monitor *c);
 
 #endif

@@ -27,26 +27,26 @@ static void print_rows(struct ui *ui, const char *path, FILE *to)
     } else if (ends_in(path, ".csv")) {
         table_print_csv(&v->table, to);
     } else if (ends_in(path, ".json")) {
-        struct view_target of = {.id = v->id,
-                                 .topic = v->scope.topic,
-                                 .group = v->scope.group,
-                                 .broker = v->scope.broker};
-        json_print(ui_shown(ui), &of, to);
+        struct view_target target = {.id = v->id,
+                                     .topic = v->scope.topic,
+                                     .group = v->scope.group,
+                                     .broker = v->scope.broker};
+        json_print(ui_shown(ui), &target, to);
     } else {
         table_print(&v->table, to);
     }
 }
 
-/* A file of its own: nothing is overwritten. */
+/* Writes the rows to a new file. An existing file is never overwritten. */
 static void write_rows(struct ui *ui, const char *path)
 {
     bool json = ends_in(path, ".json");
     const struct view *v = ui_view(ui);
-    bool unread = v->id == VIEW_CONTEXTS ? v->contexts == NULL
-                  : v->ops->peeks        ? v->messages == NULL
-                                         : ui_shown(ui) == NULL;
+    bool unread = v->id == VIEW_CONTEXTS  ? v->contexts == NULL
+                  : v->ops->shows_records ? v->messages == NULL
+                                          : ui_shown(ui) == NULL;
     if (json && (v->id == VIEW_HELP || unread)) {
-        ui_say(ui, STYLE_NORMAL, "there is nothing here to be written as JSON");
+        ui_say(ui, STYLE_NORMAL, "this screen has no data to export as JSON");
         return;
     }
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
@@ -58,17 +58,18 @@ static void write_rows(struct ui *ui, const char *path)
         written = fclose(to) == 0 && written;
     }
     if (written) {
-        ui_say(ui, STYLE_GOOD, "written: %s%s", path, json ? ", with all that is known" : "");
+        ui_say(ui, STYLE_GOOD, "exported to %s%s", path, json ? " (all fields, unfiltered)" : "");
     } else {
-        ui_say(ui, STYLE_WARNING, "write %s: %s", path, strerror(errno));
+        ui_say(ui, STYLE_WARNING, "cannot write %s: %s", path, strerror(errno));
     }
 }
 
-void take_follow(struct ui *ui, struct screen *screen)
+void export_run_pending(struct ui *ui, struct screen *screen)
 {
     if (ui->copy != NULL) {
         if (!screen_copy(screen, ui->copy)) {
-            ui_say(ui, STYLE_WARNING, "this terminal has no clipboard; w writes a file");
+            ui_say(ui, STYLE_WARNING,
+                   "this terminal has no clipboard; press w to export to a file");
         }
         mem_free(ui->copy);
         ui->copy = NULL;

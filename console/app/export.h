@@ -1,12 +1,11 @@
-/* take: hands over what the ui took along from a screen: to the terminal's clipboard, and to files.
- */
+/* Exports rows from the current view to the clipboard or to a file. */
 #ifndef CONSOLE_APP_EXPORT_H
 #define CONSOLE_APP_EXPORT_H
 
 #include "console/ui/ui.h"
 
-/* Does what ui->copy and ui->write_to ask for and sets them back. What became of it is said in the
- * ui. */
-void take_follow(struct ui *ui, struct screen *screen);
+/* Performs and clears the requests in ui->copy and ui->write_to. The result appears in the UI's
+ * message line. */
+void export_run_pending(struct ui *ui, struct screen *screen);
 
 #endif

@@ -4,23 +4,22 @@
 #include "console/model/text.h"
 #include "console/app/json_output.h"
 
-enum { SECOND_LOOK_MS = 1500, SECOND_LOOK_EVERY_MS = 250 };
+enum { RECHECK_TIMEOUT_MS = 1500, RECHECK_INTERVAL_MS = 250 };
 
-/* Nobody looks on: what was not read might be worse than what was. */
-static enum model_verdict verdict_of(const struct model *m)
+/* Data that could not be read might hide a problem, so it makes any result but critical unknown. */
+static enum model_verdict evaluate_health(const struct model *m)
 {
     struct model_reason reasons[MODEL_MAX_REASONS];
-    enum model_verdict verdict = model_judge(m);
+    enum model_verdict health = model_judge(m);
     int count = model_reasons(m, reasons);
     bool unread = count > 0 && reasons[count - 1].severity == MODEL_VERDICT_UNKNOWN;
-    return unread && verdict != MODEL_VERDICT_CRITICAL ? MODEL_VERDICT_UNKNOWN : verdict;
+    return unread && health != MODEL_VERDICT_CRITICAL ? MODEL_VERDICT_UNKNOWN : health;
 }
 
-/* What a snapshot amounts to. What could not be read makes everything but CHECK_CRITICAL unknown.
- */
+/* Maps a snapshot's health to an exit status. */
 static int status_of(const struct model *m)
 {
-    switch (verdict_of(m)) {
+    switch (evaluate_health(m)) {
     case MODEL_VERDICT_OK:
         return CHECK_OK;
     case MODEL_VERDICT_WARNING:
@@ -40,10 +39,10 @@ static void print_check(const struct model *m, enum output_format format, FILE *
     char safe[TEXT_MAX];
     int count = model_reasons(m, reasons);
     if (format == FORMAT_JSON) {
-        json_print_check(m, verdict_of(m), to);
+        json_print_check(m, evaluate_health(m), to);
         return;
     }
-    fprintf(to, "%-8s  cluster %s\n", model_verdict_name(verdict_of(m)),
+    fprintf(to, "%-8s  cluster %s\n", model_verdict_name(evaluate_health(m)),
             m->cluster_id == NULL ? glyph(GLYPH_MISSING) : text_safe(m->cluster_id, safe));
     for (int i = 0; i < count; i++) {
         const struct model_reason *r = &reasons[i];
@@ -54,31 +53,30 @@ static void print_check(const struct model *m, enum output_format format, FILE *
     }
 }
 
-static bool healthy(const struct model *m)
+static bool is_healthy(const struct model *m)
 {
     return status_of(m) == CHECK_OK;
 }
 
-static int ask(const struct options *o, bool (*enough)(const struct model *m),
-               const struct model **m, char why[ONCE_WHY_BYTES])
+static int fetch_snapshot(const struct options *o, bool (*is_sufficient)(const struct model *m),
+                          const struct model **m, char why[ONCE_ERROR_BYTES])
 {
-    struct poll_want want = {.everything = true, .parts = MODEL_VERDICT_PARTS};
-    return once_ask(o, &want, enough, m, why);
+    struct poll_want scope = {.everything = true, .parts = MODEL_VERDICT_PARTS};
+    return poll_snapshot_once(o, &scope, is_sufficient, m, why);
 }
 
-/* In the middle of an election, or where a replica has just been moved, a healthy cluster looks
- * ill, and one whose quorum has no leader yet cannot be judged: what counts is what is still so a
- * moment later. */
-static void look_again(const struct options *o, const struct model **m)
+/* Polls again briefly to avoid a false alarm. A healthy cluster can look degraded or unknown during
+ * a leader election or just after a reassignment. */
+static void recheck(const struct options *o, const struct model **m)
 {
     struct options brief = *o;
     const struct model *later = NULL;
-    char why[ONCE_WHY_BYTES];
-    brief.timeout_ms = SECOND_LOOK_MS;
-    brief.interval_ms = SECOND_LOOK_EVERY_MS;
-    bool told = ask(&brief, healthy, &later, why) == 0 && later != NULL;
-    if (told &&
-        (healthy(later) || (status_of(*m) == CHECK_UNKNOWN && status_of(later) != CHECK_UNKNOWN))) {
+    char why[ONCE_ERROR_BYTES];
+    brief.timeout_ms = RECHECK_TIMEOUT_MS;
+    brief.interval_ms = RECHECK_INTERVAL_MS;
+    bool received = fetch_snapshot(&brief, is_healthy, &later, why) == 0 && later != NULL;
+    if (received && (is_healthy(later) ||
+                     (status_of(*m) == CHECK_UNKNOWN && status_of(later) != CHECK_UNKNOWN))) {
         const struct model *first = *m;
         *m = later;
         later = first;
@@ -86,15 +84,15 @@ static void look_again(const struct options *o, const struct model **m)
     model_unref(later);
 }
 
-int check_run(const struct options *o)
+int health_check_run(const struct options *o)
 {
     const struct model *m = NULL;
-    char why[ONCE_WHY_BYTES];
-    if (ask(o, o->wait_healthy ? healthy : NULL, &m, why) != 0) {
+    char why[ONCE_ERROR_BYTES];
+    if (fetch_snapshot(o, o->wait_healthy ? is_healthy : NULL, &m, why) != 0) {
         return CHECK_UNKNOWN;
     }
-    if (m != NULL && !o->wait_healthy && !healthy(m)) {
-        look_again(o, &m);
+    if (m != NULL && !o->wait_healthy && !is_healthy(m)) {
+        recheck(o, &m);
     }
     if (m == NULL) {
         fprintf(stderr, "barnabas: %s\n", why);

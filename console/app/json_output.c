@@ -46,9 +46,9 @@ static json_t *reasons_of(const struct model *m)
     return list;
 }
 
-static json_t *overview(const struct model *m, const struct view_target *of)
+static json_t *overview(const struct model *m, const struct view_target *target)
 {
-    (void)of;
+    (void)target;
     struct model_counts n = model_count(m);
     json_t *o = json_object();
     set(o, "cluster_id", json_text_encode(m->cluster_id));
@@ -69,9 +69,9 @@ static json_t *overview(const struct model *m, const struct view_target *of)
     return o;
 }
 
-static json_t *brokers(const struct model *m, const struct view_target *of)
+static json_t *brokers(const struct model *m, const struct view_target *target)
 {
-    (void)of;
+    (void)target;
     json_t *list = json_array();
     for (int i = 0; i < m->broker_count; i++) {
         const struct model_broker *b = &m->brokers[i];
@@ -97,7 +97,7 @@ static json_t *brokers(const struct model *m, const struct view_target *of)
     return list;
 }
 
-/* What was set on the topic itself. */
+/* Returns the topic's config overrides, or JSON null if they have not been read. */
 static json_t *overrides_of(const struct model_settings *s)
 {
     if (s == NULL || s->read_ms == 0) {
@@ -112,9 +112,9 @@ static json_t *overrides_of(const struct model_settings *s)
     return o;
 }
 
-static json_t *topics(const struct model *m, const struct view_target *of)
+static json_t *topics(const struct model *m, const struct view_target *target)
 {
-    (void)of;
+    (void)target;
     json_t *list = json_array();
     for (int i = 0; i < m->topic_count; i++) {
         const struct model_topic *t = &m->topics[i];
@@ -175,12 +175,12 @@ static json_t *replicas_of(const struct model_partition *p)
     return list;
 }
 
-static json_t *partitions(const struct model *m, const struct view_target *of)
+static json_t *partitions(const struct model *m, const struct view_target *target)
 {
     json_t *list = json_array();
     for (int i = 0; i < m->topic_count; i++) {
         const struct model_topic *t = &m->topics[i];
-        bool other = of->topic != NULL && strcmp(of->topic, t->name) != 0;
+        bool other = target->topic != NULL && strcmp(target->topic, t->name) != 0;
         for (int j = 0; j < t->partition_count && !other; j++) {
             const struct model_partition *p = &t->partitions[j];
             json_t *o = json_object();
@@ -251,12 +251,12 @@ static json_t *offsets_of(const struct model_group *g)
     return list;
 }
 
-static json_t *groups(const struct model *m, const struct view_target *of)
+static json_t *groups(const struct model *m, const struct view_target *target)
 {
     json_t *list = json_array();
     for (int i = 0; i < m->group_count; i++) {
         const struct model_group *g = &m->groups[i];
-        if (of->group != NULL && strcmp(of->group, g->group) != 0) {
+        if (target->group != NULL && strcmp(target->group, g->group) != 0) {
             continue;
         }
         json_t *o = json_object();
@@ -277,9 +277,9 @@ static json_t *groups(const struct model *m, const struct view_target *of)
     return list;
 }
 
-static json_t *quorum(const struct model *m, const struct view_target *of)
+static json_t *quorum(const struct model *m, const struct view_target *target)
 {
-    (void)of;
+    (void)target;
     json_t *o = json_object();
     json_t *voters = json_array();
     json_t *observers = json_array();
@@ -301,9 +301,9 @@ static json_t *quorum(const struct model *m, const struct view_target *of)
     return o;
 }
 
-static json_t *events(const struct model *m, const struct view_target *of)
+static json_t *events(const struct model *m, const struct view_target *target)
 {
-    (void)of;
+    (void)target;
     json_t *list = json_array();
     for (int i = 0; i < m->event_count; i++) {
         const struct model_event *e = &m->events[i];
@@ -317,7 +317,7 @@ static json_t *events(const struct model *m, const struct view_target *of)
     return list;
 }
 
-static json_t *brokers_that(const struct model_partition *p, bool adding)
+static json_t *reassigned_brokers(const struct model_partition *p, bool adding)
 {
     json_t *list = json_array();
     for (int i = 0; i < p->replica_count; i++) {
@@ -328,9 +328,9 @@ static json_t *brokers_that(const struct model_partition *p, bool adding)
     return list;
 }
 
-static json_t *moves(const struct model *m, const struct view_target *of)
+static json_t *reassignments(const struct model *m, const struct view_target *target)
 {
-    (void)of;
+    (void)target;
     json_t *list = json_array();
     for (int i = 0; i < m->topic_count; i++) {
         for (int j = 0; j < m->topics[i].partition_count; j++) {
@@ -339,8 +339,8 @@ static json_t *moves(const struct model *m, const struct view_target *of)
                 json_t *o = json_object();
                 set(o, "topic", json_text_encode(m->topics[i].name));
                 set(o, "partition", json_integer(p->partition));
-                set(o, "adding", brokers_that(p, true));
-                set(o, "removing", brokers_that(p, false));
+                set(o, "adding", reassigned_brokers(p, true));
+                set(o, "removing", reassigned_brokers(p, false));
                 set(o, "replicas", replicas_of(p));
                 json_array_append_new(list, o);
             }
@@ -349,13 +349,14 @@ static json_t *moves(const struct model *m, const struct view_target *of)
     return list;
 }
 
-static json_t *configs(const struct model *m, const struct view_target *of)
+static json_t *configs(const struct model *m, const struct view_target *target)
 {
     json_t *list = json_array();
     for (int i = 0; i < m->settings_count; i++) {
         const struct model_settings *all = &m->settings[i];
-        bool other = of->topic != NULL ? all->topic == NULL || strcmp(all->topic, of->topic) != 0
-                                       : of->broker != MODEL_NO_BROKER && all->broker != of->broker;
+        bool other = target->topic != NULL
+                         ? all->topic == NULL || strcmp(all->topic, target->topic) != 0
+                         : target->broker != MODEL_NO_BROKER && all->broker != target->broker;
         for (int j = 0; j < all->count && !other; j++) {
             const struct model_setting *s = &m->settings[i].settings[j];
             json_t *o = json_object();
@@ -373,9 +374,9 @@ static json_t *configs(const struct model *m, const struct view_target *of)
     return list;
 }
 
-static json_t *log_dirs(const struct model *m, const struct view_target *of)
+static json_t *log_dirs(const struct model *m, const struct view_target *target)
 {
-    (void)of;
+    (void)target;
     json_t *list = json_array();
     for (int i = 0; i < m->broker_count; i++) {
         for (int j = 0; j < m->brokers[i].dir_count; j++) {
@@ -395,7 +396,7 @@ static json_t *log_dirs(const struct model *m, const struct view_target *of)
     return list;
 }
 
-/* Takes the document over. */
+/* Prints the document and releases it. */
 static void print(json_t *document, FILE *to)
 {
     json_dumpf(document, to, JSON_INDENT(2));
@@ -403,24 +404,27 @@ static void print(json_t *document, FILE *to)
     json_decref(document);
 }
 
-json_t *json_document(const struct model *m, const struct view_target *of)
+json_t *json_document(const struct model *m, const struct view_target *target)
 {
-    static json_t *(*const make[VIEW_COUNT])(const struct model *, const struct view_target *) = {
-        [VIEW_OVERVIEW] = overview,     [VIEW_BROKERS] = brokers, [VIEW_TOPICS] = topics,
-        [VIEW_PARTITIONS] = partitions, [VIEW_GROUPS] = groups,   [VIEW_QUORUM] = quorum,
-        [VIEW_EVENTS] = events,         [VIEW_MOVES] = moves,     [VIEW_CONFIGS] = configs,
-        [VIEW_LOG_DIRS] = log_dirs,     [VIEW_GROUP] = groups,
+    static json_t *(*const builders[VIEW_COUNT])(const struct model *,
+                                                 const struct view_target *) = {
+        [VIEW_OVERVIEW] = overview, [VIEW_BROKERS] = brokers,
+        [VIEW_TOPICS] = topics,     [VIEW_PARTITIONS] = partitions,
+        [VIEW_GROUPS] = groups,     [VIEW_QUORUM] = quorum,
+        [VIEW_EVENTS] = events,     [VIEW_REASSIGNMENTS] = reassignments,
+        [VIEW_CONFIGS] = configs,   [VIEW_LOG_DIRS] = log_dirs,
+        [VIEW_GROUP] = groups,
     };
-    ASSERT(of->id < VIEW_COUNT && make[of->id] != NULL);
-    return make[of->id](m, of);
+    ASSERT(target->id < VIEW_COUNT && builders[target->id] != NULL);
+    return builders[target->id](m, target);
 }
 
-void json_print(const struct model *m, const struct view_target *of, FILE *to)
+void json_print(const struct model *m, const struct view_target *target, FILE *to)
 {
-    print(json_document(m, of), to);
+    print(json_document(m, target), to);
 }
 
-/* Text as text; else NAME is null and NAME_hex has the bytes. */
+/* Sets field NAME to the text. For binary data, sets NAME to null and NAME_hex to the bytes. */
 static void set_part(json_t *o, const char *name, struct message_part part)
 {
     char other[32];
@@ -442,10 +446,11 @@ void json_print_contexts(const struct view_contexts *c, FILE *to)
     json_t *list = json_array();
     for (int i = 0; i < c->count; i++) {
         const struct view_context *x = &c->items[i];
-        bool told = model_known(x->age_ms);
+        bool has_data = model_known(x->age_ms);
         json_t *o = json_object();
         set(o, "context", json_text_encode(x->name));
-        set(o, "verdict", told ? json_text_encode(model_verdict_name(x->verdict)) : json_null());
+        set(o, "verdict",
+            has_data ? json_text_encode(model_verdict_name(x->verdict)) : json_null());
         set(o, "answers", json_boolean(!x->silent));
         set(o, "why", json_text_encode(x->why));
         set(o, "asked_at", json_text_encode(x->where));
@@ -500,7 +505,7 @@ static json_t *brokers_of(struct action_brokers b)
     return list;
 }
 
-/* Of a setting, or of an object as a whole. */
+/* Encodes a change to a setting or a whole resource, as opposed to a partition. */
 static json_t *object_of(const struct action_row *row)
 {
     json_t *o = json_object();
@@ -511,7 +516,8 @@ static json_t *object_of(const struct action_row *row)
     return o;
 }
 
-/* Whose replica goes does not go on to lead; who will, the cluster decides. */
+/* If the leader's replica is being removed, the controller picks the next leader, so it is
+ * unknown. */
 static int64_t leader_after(const struct action_row *row)
 {
     bool stays = row->to_replicas.count == 0;
@@ -549,7 +555,7 @@ void json_print_action(const struct action *a, int status, const char *ending, F
     static const char *const results[] = {"done", "refused", "wrong", "unknown"};
     ASSERT(status >= 0 && status < (int)(sizeof results / sizeof *results));
     bool ended = a->state == ACTION_OUTCOME;
-    bool planned = a->state != ACTION_CLOSED; /* else what it was to change is not there */
+    bool planned = a->state != ACTION_CLOSED; /* There is no plan if the target does not exist. */
     json_t *o = json_object();
     json_t *plan = json_object();
     char kafka[TEXT_MAX];

@@ -1,4 +1,5 @@
-/* json: a snapshot as JSON; console/JSON.md documents it for those who read it by program. */
+/* JSON output for snapshots, records, health checks and actions. console/JSON.md documents the
+ * format. */
 #ifndef CONSOLE_APP_JSON_OUTPUT_H
 #define CONSOLE_APP_JSON_OUTPUT_H
 
@@ -10,18 +11,18 @@
 
 struct json_t;
 
-/* What a screen shows, for jansson; the caller's. `of` is one of the named screens, or of a group;
- * of its scope topic, group and broker count. */
-struct json_t *json_document(const struct model *m, const struct view_target *of);
-/* Writes one document and a newline. */
-void json_print(const struct model *m, const struct view_target *of, FILE *to);
+/* Builds the JSON document for a cluster-wide view or VIEW_GROUP, restricted to the target's topic,
+ * group or broker. The caller releases it with json_decref. */
+struct json_t *json_document(const struct model *m, const struct view_target *target);
+/* Each of these prints one JSON document followed by a newline. */
+void json_print(const struct model *m, const struct view_target *target, FILE *to);
 void json_print_messages(const struct messages *m, FILE *to);
 void json_print_contexts(const struct view_contexts *c, FILE *to);
-/* What --check prints. */
+/* Prints the result of --check. */
 void json_print_check(const struct model *m, enum model_verdict verdict, FILE *to);
 
-/* What a command prints: the plan, and how it ended. `ending` is in words, where the action has
- * none of its own. */
+/* Prints a command's plan and result. `status` is its exit status (0 to 3). `ending` is the message
+ * to report if the action itself has no outcome. */
 void json_print_action(const struct action *a, int status, const char *ending, FILE *to);
 
 #endif

@@ -10,29 +10,29 @@
 #include "console/app/script.h"
 #include "console/ui/ui.h"
 
-static const char *take_confirm(struct options *o, const char *value)
+static const char *parse_confirm(struct options *o, const char *value)
 {
     int i = 0;
     while (i < OPTIONS_MAX_CONFIRM && o->confirm[i] != NULL) {
         i++;
     }
     if (i == OPTIONS_MAX_CONFIRM) {
-        return "two names at most";
+        return "at most two --confirm options";
     }
     o->confirm[i] = value;
     return NULL;
 }
 
-static const char *take_once(struct options *o, const char *value)
+static const char *parse_once(struct options *o, const char *value)
 {
     o->once = true;
-    return view_by_name(value, &o->view) || view_of_one(value, &o->view)
+    return view_by_name(value, &o->view) || view_extra_by_name(value, &o->view)
                ? NULL
                : "overview, brokers, topics, partitions, groups, quorum, events, reassignments, "
                  "configs, log-dirs, group, messages or contexts";
 }
 
-static const char *take_wait_healthy(struct options *o, const char *value)
+static const char *parse_wait_healthy(struct options *o, const char *value)
 {
     o->wait_healthy = true;
     o->check = true;
@@ -40,7 +40,7 @@ static const char *take_wait_healthy(struct options *o, const char *value)
     return NULL;
 }
 
-static const char *take_format(struct options *o, const char *value)
+static const char *parse_format(struct options *o, const char *value)
 {
     static const char *const names[] = {
         [FORMAT_TABLE] = "table", [FORMAT_JSON] = "json", [FORMAT_CSV] = "csv"};
@@ -53,7 +53,7 @@ static const char *take_format(struct options *o, const char *value)
     return "table, json or csv";
 }
 
-static bool seconds_of(const char *value, double min, double max, int64_t *out_ms)
+static bool parse_seconds(const char *value, double min, double max, int64_t *out_ms)
 {
     char *end = NULL;
     double seconds = strtod(value, &end);
@@ -64,24 +64,24 @@ static bool seconds_of(const char *value, double min, double max, int64_t *out_m
     return true;
 }
 
-static const char *take_timeout(struct options *o, const char *value)
+static const char *parse_timeout(struct options *o, const char *value)
 {
-    return seconds_of(value, 0.1, 3600, &o->timeout_ms) ? NULL : "seconds, 0.1 to 3600";
+    return parse_seconds(value, 0.1, 3600, &o->timeout_ms) ? NULL : "seconds, 0.1 to 3600";
 }
 
-static const char *take_interval(struct options *o, const char *value)
+static const char *parse_interval(struct options *o, const char *value)
 {
-    return seconds_of(value, UI_MIN_INTERVAL_MS / 1000.0, UI_MAX_INTERVAL_MS / 1000.0,
-                      &o->interval_ms)
+    return parse_seconds(value, UI_MIN_INTERVAL_MS / 1000.0, UI_MAX_INTERVAL_MS / 1000.0,
+                         &o->interval_ms)
                ? NULL
                : "seconds, 0.5 to 600";
 }
 
-static const char *take_help(struct options *o, const char *value)
+static const char *parse_help(struct options *o, const char *value)
 {
     o->help = true;
     o->man = strcmp(value, "man") == 0;
-    return value[0] == '\0' || o->man ? NULL : "nothing, or man";
+    return value[0] == '\0' || o->man ? NULL : "--help or --help=man";
 }
 
 #define FIELD(member) .field_offset = offsetof(struct options, member)
@@ -111,7 +111,7 @@ static const struct option_row {
      "print one view and exit: overview, brokers, topics, partitions [TOPIC], groups, quorum, "
      "events, reassignments, configs [TOPIC|BROKER], log-dirs, contexts, group NAME, messages "
      "TOPIC:PARTITION [earliest|latest|OFFSET|-N|TIME]",
-     .parse = take_once},
+     .parse = parse_once},
     {"replay", 0, "FILE|last",
      "play a recording instead of connecting to a cluster; with --once, print its last snapshot",
      FIELD(replay)},
@@ -127,20 +127,20 @@ static const struct option_row {
      FIELD(check)},
     {"wait-healthy", 0, NULL,
      "like --check, but first wait until the cluster is healthy or --timeout expires",
-     .parse = take_wait_healthy},
+     .parse = parse_wait_healthy},
     {"dry-run", 0, NULL, "preview a command without changing anything", FIELD(dry_run)},
     {"confirm", 0, "NAME",
      "confirm a command by naming the target of a destructive change, or the protected cluster",
-     .parse = take_confirm},
+     .parse = parse_confirm},
     {"format", 0, "table|json|csv",
      "output format (default: table); csv is for --once and uses raw bytes, milliseconds and "
      "records per second; for json see console/JSON.md",
-     .parse = take_format},
+     .parse = parse_format},
     {"timeout", 0, "SECONDS", "how long to wait for the cluster (default: 5)",
-     .parse = take_timeout},
-    {"interval", 0, "SECONDS", "refresh interval (default: 2)", .parse = take_interval},
+     .parse = parse_timeout},
+    {"interval", 0, "SECONDS", "refresh interval (default: 2)", .parse = parse_interval},
     {"version", 0, NULL, "print the version and exit", FIELD(version)},
-    {"help", 'h', "[=man]", "print this help, or the manual page, and exit", .parse = take_help},
+    {"help", 'h', "[=man]", "print this help, or the manual page, and exit", .parse = parse_help},
 };
 /* getopt_long returns FIRST_LONG_OPTION + i for the long form of rows[i]. */
 enum { OPTION_COUNT = sizeof rows / sizeof *rows, FIRST_LONG_OPTION = 256 };
@@ -159,11 +159,11 @@ static const char *help_of(const struct option_row *row)
     return row->setting != NULL ? setting_of(row)->doc : row->help;
 }
 
-/* Whether the value is right is seen when all are known. */
-static const char *take_setting(struct options *o, const struct option_row *row, const char *value)
+/* Stores a connection setting. It is validated later, together with the context's settings. */
+static const char *store_setting(struct options *o, const struct option_row *row, const char *value)
 {
     if (o->target.set_count == TARGET_MAX_SET) {
-        return "fewer of these";
+        return "fewer connection options";
     }
     o->target.set[o->target.set_count++] = (struct target_set){row->name, row->setting, value};
     return value[0] == '\0' ? row->value : NULL;
@@ -176,7 +176,7 @@ static const char *store_option(struct options *o, const struct option_row *row,
         return row->parse(o, value);
     }
     if (row->setting != NULL) {
-        return take_setting(o, row, value);
+        return store_setting(o, row, value);
     }
     void *field = (char *)o + row->field_offset;
     if (row->value == NULL) {
@@ -187,7 +187,7 @@ static const char *store_option(struct options *o, const struct option_row *row,
     return value[0] == '\0' ? row->value : NULL;
 }
 
-/* Parses the option at argv[optind] and advances optind past it. */
+/* Parses the option at argv[1] and leaves optind at the argument after it. */
 static enum err parse_option(int argc, char **argv, struct options *o, struct err_text *text)
 {
     struct option long_options[OPTION_COUNT + 1] = {{0}};
@@ -197,7 +197,7 @@ static enum err parse_option(int argc, char **argv, struct options *o, struct er
                                                 : required_argument;
         long_options[i] = (struct option){rows[i].name, has_arg, NULL, FIRST_LONG_OPTION + i};
     }
-    const char *arg = argv[optind];
+    optind = 0; /* Resets the internal state of getopt_long. */
     int result = getopt_long(argc, argv, "+:b:c:h::", long_options, NULL);
     int code = result == '?' || result == ':' ? optopt : result;
     const struct option_row *row = NULL;
@@ -207,7 +207,7 @@ static enum err parse_option(int argc, char **argv, struct options *o, struct er
         }
     }
     if (row == NULL) {
-        err_set(text, "unknown option %.80s; see --help", arg);
+        err_set(text, "unknown option %.80s; see --help", argv[1]);
     } else if (result == '?') {
         err_set(text, "--%s takes no value", row->name);
     } else if (result == ':') {
@@ -223,33 +223,34 @@ static enum err parse_option(int argc, char **argv, struct options *o, struct er
     return ERR_INVALID;
 }
 
-/* Who says no command may have meant a screen, or a broker. */
-static void say_no_command(const char *word, struct err_text *text)
+/* Reports an unknown command, with a hint if the word looks like a view name or a broker
+ * address. */
+static void report_unknown_command(const char *word, struct err_text *text)
 {
     enum view_id view;
-    if (view_by_name(word, &view) || view_of_one(word, &view)) {
-        err_set(text, "%.80s is no command but a screen: --once %.80s prints it", word, word);
+    if (view_by_name(word, &view) || view_extra_by_name(word, &view)) {
+        err_set(text, "%.80s is a view, not a command; use --once %.80s", word, word);
     } else if (strchr(word, ':') != NULL) {
-        err_set(text, "%.80s is no command; a broker is named by -b %.80s", word, word);
+        err_set(text, "unknown command %.80s; to connect to a broker, use -b %.80s", word, word);
     } else {
-        err_set(text, "%.80s is no command; --help lists them", word);
+        err_set(text, "unknown command %.80s; see --help", word);
     }
 }
 
-/* What is left when the options are taken out. */
-static enum err take_words(struct options *o, char **words, int count, struct err_text *text)
+/* Parses the non-option arguments: a command, or the arguments of the --once view. */
+static enum err parse_operands(struct options *o, char **words, int count, struct err_text *text)
 {
     for (int i = 0; i < OPTIONS_MAX_WORDS; i++) {
         o->words[i] = i + 1 < count ? words[i + 1] : "";
     }
     if (count == 0 && o->dry_run) {
-        err_set(text, "--dry-run is of a command; --help lists them");
+        err_set(text, "--dry-run requires a command; see --help");
         return ERR_INVALID;
     }
     if (count == 0) {
         return ERR_NONE;
     }
-    if (o->once) { /* of what */
+    if (o->once) { /* All operands are arguments of the view. */
         for (int i = 0; i < OPTIONS_MAX_WORDS; i++) {
             o->words[i] = i < count ? words[i] : "";
         }
@@ -258,11 +259,12 @@ static enum err take_words(struct options *o, char **words, int count, struct er
     }
     const char *next = count > 1 ? words[1] : "";
     const struct command *c = commands_find(words[0], next);
-    if (c != NULL && c->id == COMMAND_OPEN) { /* --once does that: it may be a change misspelt */
+    /* "topic NAME" is interactive only. In a shell it is probably a misspelled subcommand. */
+    if (c != NULL && c->id == COMMAND_OPEN) {
         c = NULL;
     }
     if (c == NULL ? !commands_usage(words[0], next, text) : !commands_in_shell(c)) {
-        say_no_command(words[0], text);
+        report_unknown_command(words[0], text);
         return ERR_INVALID;
     }
     if (c == NULL || count - 1 < c->least || count - 1 > c->most) {
@@ -280,48 +282,49 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
     *out = (struct options){.timeout_ms = 5000, .interval_ms = 2000};
     char *words[OPTIONS_MAX_WORDS + 2];
     int word_count = 0;
-    optind = 1;
-    while (optind < argc) {
+    for (int i = 1; i < argc;) {
         /* Operands are collected here because getopt_long would treat -20 as an option. */
-        const char *arg = argv[optind];
+        const char *arg = argv[i];
         if (arg[0] != '-' || (arg[1] >= '0' && arg[1] <= '9')) {
-            words[word_count] = argv[optind++];
+            words[word_count] = argv[i++];
             word_count += word_count < OPTIONS_MAX_WORDS + 1;
-        } else if (parse_option(argc, argv, out, text) != ERR_NONE) {
+        } else if (parse_option(argc - i + 1, argv + i - 1, out, text) == ERR_NONE) {
+            i += optind - 1;
+        } else {
             return ERR_INVALID;
         }
     }
-    return take_words(out, words, word_count, text);
+    return parse_operands(out, words, word_count, text);
 }
 
 static const struct form {
     const char *line;
     const char *help;
 } forms[] = {
-    {"barnabas [-b HOST:PORT[,...]]", "live; ? shows the keys, q leaves"},
+    {"barnabas [-b HOST:PORT[,...]]", "start the console (? for help, q to quit)"},
     {"barnabas --once VIEW [--format json]", "print one snapshot"},
-    {"barnabas --check", "print whether all is well"},
-    {"barnabas COMMAND ...", "change something"},
+    {"barnabas --check", "check the health of the cluster"},
+    {"barnabas COMMAND ...", "make a change to the cluster"},
 };
 
 static const struct status_row {
-    const char *of;
-    const char *means;
+    const char *mode;
+    const char *meaning;
 } statuses[] = {
-    {"screens, --once",
-     "0 good, 1 the terminal was lost or a script failed, 2 wrong arguments or no terminal, 3 no "
-     "broker answered in time, or there is nothing of the name given"},
+    {"interactive, --once",
+     "0: success; 1: terminal lost or script failed; 2: invalid arguments or no terminal; 3: no "
+     "broker responded in time, or the named object does not exist"},
     {"--check, --wait-healthy",
-     "0 ok, 1 warning, 2 critical, 3 not enough could be learnt to judge, or wrong arguments"},
-    {"commands", "0 done, or so already, or possible (--dry-run); 1 nothing or only a part was "
-                 "changed; 2 wrong arguments; 3 it is not known"},
+     "0: ok; 1: warning; 2: critical; 3: health unknown, or invalid arguments"},
+    {"commands", "0: done, already in that state, or feasible (--dry-run); 1: not applied or "
+                 "partly applied; 2: invalid arguments; 3: outcome unknown"},
 };
 
-static const char what[] = "watch a cluster that speaks Kafka's protocol, and act on it";
-static const char how_commands[] =
+static const char summary[] = "monitor and administer a Kafka-compatible cluster";
+static const char commands_intro[] =
     "Each command prints its plan, rechecks it against the cluster, then runs it.";
 
-/* "-b, --bootstrap-server HOST:PORT[,...]" */
+/* Formats an option's synopsis, such as "-b, --bootstrap-server HOST:PORT[,...]". */
 static void option_text(const struct option_row *row, const char *no_letter, char out[80])
 {
     char letter[8];
@@ -334,7 +337,7 @@ static void option_text(const struct option_row *row, const char *no_letter, cha
 static const char *help_of_command(const struct command *c, char out[TEXT_MAX])
 {
     out[0] = '\0';
-    text_add(out, "%s%s%s", c->help, c->confirm == NULL ? "" : "; --confirm ",
+    text_add(out, "%s%s%s", c->help, c->confirm == NULL ? "" : "; requires --confirm ",
              c->confirm == NULL ? "" : c->confirm);
     return out;
 }
@@ -342,7 +345,7 @@ static const char *help_of_command(const struct command *c, char out[TEXT_MAX])
 enum { HELP_COLUMNS = 80, HELP_INDENT = 32 };
 
 /* Prints a term and its wrapped description. A long term gets a line of its own. */
-static void print_line(FILE *to, const char *term, const char *text)
+static void print_help_entry(FILE *to, const char *term, const char *text)
 {
     int column = fprintf(to, "  %s", term);
     if (column + 2 > HELP_INDENT) {
@@ -362,44 +365,44 @@ void options_help(FILE *to)
     char help[TEXT_MAX];
     int count = 0;
     const struct command *commands = commands_table(&count);
-    fprintf(to, "barnabas: %s\n\n", what);
+    fprintf(to, "barnabas: %s\n\n", summary);
     for (size_t i = 0; i < sizeof forms / sizeof *forms; i++) {
-        print_line(to, forms[i].line, forms[i].help);
+        print_help_entry(to, forms[i].line, forms[i].help);
     }
     fprintf(to, "\nOptions:\n");
     for (size_t i = 0; i < OPTION_COUNT; i++) {
         option_text(&rows[i], "    ", left);
-        print_line(to, left, help_of(&rows[i]));
+        print_help_entry(to, left, help_of(&rows[i]));
     }
-    fprintf(to, "\nCommands:\n  %s\n\n", how_commands);
+    fprintf(to, "\nCommands:\n  %s\n\n", commands_intro);
     for (int i = 0; i < count; i++) {
         if (commands_in_shell(&commands[i])) {
             snprintf(left, sizeof left, "%s%s", commands[i].name, commands[i].words);
-            print_line(to, left, help_of_command(&commands[i], help));
+            print_help_entry(to, left, help_of_command(&commands[i], help));
         }
     }
     fprintf(to, "\nExit status:\n");
     for (size_t i = 0; i < sizeof statuses / sizeof *statuses; i++) {
-        print_line(to, statuses[i].of, statuses[i].means);
+        print_help_entry(to, statuses[i].mode, statuses[i].meaning);
     }
 }
 
-/* Each screen, what it asks and which rights that takes. */
+/* Documents the APIs and ACLs that each screen needs. */
 static void man_screens(struct bytes *to)
 {
     man_heading(to, "SCREENS");
-    man_text(to, "What each asks the cluster, and the rights (ACLs) that takes; what is refused is "
-                 "marked as denied, and the rest is shown. The verdict above each rests on "
-                 "DescribeConfigs, DescribeQuorum and DescribeLogDirs, which are asked on all. "
-                 "ListPartitionReassignments is asked with Metadata, and passed over when it is "
-                 "refused.");
+    man_text(to,
+             "Each screen uses the APIs below, which require the ACLs in parentheses. Data that "
+             "the user may not read is marked as denied. Every screen also uses DescribeConfigs, "
+             "DescribeQuorum and DescribeLogDirs for the health status. ListPartitionReassignments "
+             "is sent along with Metadata and is skipped if it is denied.");
     for (int i = 0; i < VIEW_COUNT; i++) {
         const struct view_ops *ops = view_ops_of((enum view_id)i);
         struct bytes needs = {0};
         for (int part = 0; part < MODEL_PART_COUNT; part++) {
             if ((ops->parts >> part & 1) != 0) {
                 bytes_printf(&needs, "%s%s", needs.size == 0 ? "" : "; ",
-                             view_part_needs((enum model_part_id)part));
+                             view_required_acls((enum model_part_id)part));
             }
         }
         if (needs.size > 0) {
@@ -413,10 +416,10 @@ static void man_screens(struct bytes *to)
 static void man_settings(struct bytes *to)
 {
     man_heading(to, "CONNECTING");
-    man_text(to, "What can be said of how a cluster is reached, by Kafka's names. It stands in a "
-                 "section of console.ini or, but for the first few, in a file of Kafka's client "
-                 "properties that --command-config names. A password that is not there is taken "
-                 "from the file that --password-file names, from BARNABAS_PASSWORD, or asked for.");
+    man_text(
+        to, "These connection settings go in a section of console.ini. Those that are Kafka client "
+            "properties may also go in the file given by --command-config. If the settings contain "
+            "no password, it is read from --password-file or BARNABAS_PASSWORD, or prompted for.");
     for (const struct setting_def *def = way_rows; def->name != NULL; def++) {
         if (def->effect == EFFECT_IMPLEMENTED) {
             man_term(to, def->name, def->doc);
@@ -460,9 +463,9 @@ static void man_scripts(struct bytes *to)
 {
     char left[80];
     man_heading(to, "SCRIPTS");
-    man_text(to,
-             "A line of --script FILE is a step, taken when every answer to the one before is in "
-             "and shown: a script needs no sleeps. On a --mock time stands still between them.");
+    man_text(to, "Each line of a --script file is one step. A step runs after all responses to the "
+                 "previous step have been displayed, so scripts need no sleeps. With --mock, the "
+                 "clock is frozen between steps.");
     for (const struct script_verb *v = script_verbs(); v->name != NULL; v++) {
         snprintf(left, sizeof left, "%s %s", v->name, v->words);
         man_term(to, left, v->help);
@@ -472,60 +475,62 @@ static void man_scripts(struct bytes *to)
 void options_man(struct bytes *to)
 {
     char left[80];
-    man_begin(to, "barnabas", 1, BARNABAS_VERSION, what);
+    man_begin(to, "barnabas", 1, BARNABAS_VERSION, summary);
     man_heading(to, "SYNOPSIS");
     for (size_t i = 0; i < sizeof forms / sizeof *forms; i++) {
         man_command(to, forms[i].line);
     }
     man_heading(to, "DESCRIPTION");
-    man_text(to, "Shows brokers, topics, partition leaders, the lag of every follower, consumer "
-                 "groups and the metadata quorum of a cluster, Barnabas or Apache Kafka, and lets "
-                 "an operator act on it. Every change is shown before it is made: y alone agrees, "
-                 "and what was said is what is done.");
+    man_text(to, "barnabas shows the brokers, topics, partition leaders, follower lag, consumer "
+                 "groups and metadata quorum of a Barnabas or Apache Kafka cluster, and performs "
+                 "administrative changes. The interactive console previews every change and "
+                 "applies it only after you press y.");
     man_heading(to, "OPTIONS");
     for (size_t i = 0; i < OPTION_COUNT; i++) {
         option_text(&rows[i], "", left);
         man_term(to, left, help_of(&rows[i]));
     }
     man_heading(to, "COMMANDS");
-    man_text(to, how_commands);
+    man_text(to, commands_intro);
     man_commands(to, true);
     man_keys(to);
-    man_heading(to, "TYPED ON THE SCREENS");
-    man_text(to,
-             "After : all COMMANDS but plans can be typed, too. A TOPIC:PARTITION, a GROUP and the "
-             "BROKER of evacuate and restore may be left out: it is that of the row then. The name "
-             "of a screen opens it, as topics; topics /RE keeps the rows that match. Besides:");
+    man_heading(to, "INTERACTIVE COMMANDS");
+    man_text(
+        to,
+        "The : prompt accepts all COMMANDS except plans. TOPIC:PARTITION, GROUP, and the BROKER of "
+        "evacuate and restore default to the selected row. A screen name such as topics opens that "
+        "screen, and topics /RE also filters it. The prompt accepts these additional commands:");
     man_commands(to, false);
     man_screens(to);
     man_scripts(to);
     man_settings(to);
     man_heading(to, "EXIT STATUS");
     for (size_t i = 0; i < sizeof statuses / sizeof *statuses; i++) {
-        man_term(to, statuses[i].of, statuses[i].means);
+        man_term(to, statuses[i].mode, statuses[i].meaning);
     }
     man_heading(to, "ENVIRONMENT");
     man_term(to, "BARNABAS_PASSWORD", "the password of the user in sasl.jaas.config");
     man_term(to, "NO_COLOR", "when set, no colours are used");
-    man_term(to, "LC_ALL, LC_CTYPE, LANG", "a UTF-8 locale draws lines and marks, another ASCII");
-    man_term(to, "XDG_STATE_HOME", "where what was changed is written down (~/.local/state)");
-    man_term(to, "XDG_CONFIG_HOME", "where barnabas/console.ini is looked for (~/.config)");
+    man_term(to, "LC_ALL, LC_CTYPE, LANG",
+             "a UTF-8 locale enables Unicode lines and symbols; other locales use ASCII");
+    man_term(to, "XDG_STATE_HOME",
+             "base directory for the audit log, plans and history (default: ~/.local/state)");
+    man_term(to, "XDG_CONFIG_HOME", "base directory of barnabas/console.ini (default: ~/.config)");
     man_heading(to, "FILES");
+    man_term(to, "~/.config/barnabas/console.ini",
+             "one section per cluster, with bootstrap.servers = HOST:PORT[,...] and any settings "
+             "from CONNECTING. Without -b or -c, the console uses the only section, or the section "
+             "named default");
     man_term(
-        to, "~/.config/barnabas/console.ini",
-        "a section for each cluster, with bootstrap.servers = HOST:PORT[,...] and whatever else is "
-        "needed of what CONNECTING lists. The only section, or that named default, is used when "
-        "neither -b nor -c is "
-        "given");
-    man_term(to, "$XDG_STATE_HOME/barnabas/audit.jsonl",
-             "a line before each request that changes something, and one after: who, from where, "
-             "the old and the new values, how to take it back; syslog has it too");
+        to, "$XDG_STATE_HOME/barnabas/audit.jsonl",
+        "the audit log, with a line before and after each request that changes the cluster: user, "
+        "host, old and new values, and how to undo the change. Entries also go to syslog");
     man_term(to, "$XDG_STATE_HOME/barnabas/plans/",
-             "each change with all its parts, written before the first of them is made; what was "
-             "cut off can be resumed or taken back");
-    man_term(
-        to, "$XDG_STATE_HOME/barnabas/history/",
-        "what was seen in the last hour, 64 MB at most; no keys, values or settings are in it");
+             "the plan of each change, saved before it starts so that an interrupted change can be "
+             "resumed or undone");
+    man_term(to, "$XDG_STATE_HOME/barnabas/history/",
+             "snapshots of the last hour, up to 64 MB; they contain no record keys, record values "
+             "or settings");
     man_heading(to, "SEE ALSO");
     man_text(to, "barnabasd(8)");
 }

@@ -1,33 +1,34 @@
-/* rewind: the screens at another time: steps the ui through a tape. */
+/* Steps the UI through recorded snapshots, either from a live session or with --replay. */
 #ifndef CONSOLE_APP_PLAYBACK_H
 #define CONSOLE_APP_PLAYBACK_H
 
 #include "console/model/recording/recording.h"
 #include "console/ui/ui.h"
 
-struct rewind {
-    char *folder;      /* where the recorder writes; NULL: nowhere */
-    struct tape *tape; /* NULL while the screens show what is now, unless it is a replay */
-    int index;         /* of what is shown */
-    bool replay;       /* there is no now */
+struct playback {
+    char *folder;                /* The history directory, or NULL if there is none. */
+    struct tape *recording; /* The open recording; NULL while live data is shown. */
+    int index;                   /* Index of the displayed snapshot. */
+    bool replay;                 /* Started with --replay, so there is no live data. */
 };
 
-/* `folder` may be NULL. */
-void rewind_init(struct rewind *r, const char *folder);
-/* A recording alone: a file or folder, or "last" for the newest below the folder. Shows its first
- * snapshot. */
-enum err rewind_replay(struct rewind *r, const char *what, struct ui *ui, struct err_text *text);
-void rewind_free(struct rewind *r);
+/* Copies `folder`, the history directory, which may be NULL. */
+void playback_init(struct playback *r, const char *folder);
+/* Opens a recording for --replay and shows its first snapshot. `source` is a file, a directory, or
+ * "last" for the newest recording. */
+enum err playback_replay(struct playback *r, const char *source, struct ui *ui,
+                         struct err_text *text);
+void playback_free(struct playback *r);
 
-/* Does what ui->step, ->minutes and ->at ask for and sets them back. What cannot be done is said in
- * the ui. */
-void rewind_follow(struct rewind *r, struct ui *ui);
-/* Of a replay: how long until the next snapshot, as it was then, 5 s at most; -1 at the end. */
-int64_t rewind_gap_ms(const struct rewind *r);
+/* Performs and clears the UI's pending step or seek. Errors appear in the UI's message line. */
+void playback_update(struct playback *r, struct ui *ui);
+/* With --replay, returns the delay until the next snapshot (100 ms to 5 s), or -1 at the end. */
+int64_t playback_gap_ms(const struct playback *r);
 
-/* ROOT/history, below the root of the ledger. The caller's; NULL when there is none. */
-char *rewind_folder(void);
-/* The folder that "last" means, or a copy of `what`. The caller's; NULL when there is none. */
-char *rewind_path(const char *folder, const char *what);
+/* Returns the history directory, or NULL if there is no state directory. The caller frees it. */
+char *playback_folder(void);
+/* Resolves "last" to the newest recording (NULL if there is none) and copies any other `source`.
+ * The caller frees the result. */
+char *playback_path(const char *folder, const char *source);
 
 #endif

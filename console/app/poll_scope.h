@@ -1,13 +1,14 @@
-/* wants: what a screen, and the action open on it, need to know of the cluster. */
+/* Determines which cluster data the current view and the open action need. */
 #ifndef CONSOLE_APP_POLL_SCOPE_H
 #define CONSOLE_APP_POLL_SCOPE_H
 
 #include "console/cluster/poller.h"
 #include "console/ui/ui.h"
 
-/* Of a screen of `rows` lines; the visible ones count. Free it, or hand it to poll_set_want. */
-struct poll_want wants_of(const struct ui *ui, int rows);
-/* Where the logs of the record's partitions begin and end. NULL is allowed. */
-void wants_add_rows(const struct action_record *r, struct poll_want *want);
+/* Returns the poll scope for the rows visible on a screen of `rows` lines. The caller must free it
+ * or pass it to poll_set_want. */
+struct poll_want poll_scope_for_ui(const struct ui *ui, int rows);
+/* Adds the log offsets of a journal entry's partitions to the scope. `r` may be NULL. */
+void wants_add_rows(const struct action_record *r, struct poll_want *scope);
 
 #endif

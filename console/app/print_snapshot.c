@@ -17,27 +17,27 @@
 enum { ONCE_TOPIC_BYTES = 250 };
 
 struct once {
-    bool (*enough)(const struct model *m);
+    bool (*is_sufficient)(const struct model *m);
     uv_loop_t loop;
-    uv_timer_t limit;
+    uv_timer_t timer;
     struct poll *poll;
-    const struct model *model; /* the newest */
-    bool refused;              /* nobody will have us */
-    char why[512];             /* why the cluster did not answer, last heard */
+    const struct model *model; /* The latest snapshot. */
+    bool rejected;             /* The brokers rejected this client, so retrying is pointless. */
+    char why[512];             /* The error of the last poll, or "". */
 };
 
-static void print_csv(const struct model *m, const struct view_target *of, FILE *out)
+static void print_csv(const struct model *m, const struct view_target *target, FILE *out)
 {
-    struct view *v = view_new(of);
+    struct view *v = view_new(target);
     view_show(v, m);
     table_print_csv(&v->table, out);
     view_free(v);
 }
 
-static void print_view(const struct model *m, const struct view_target *of, FILE *out)
+static void print_view(const struct model *m, const struct view_target *target, FILE *out)
 {
     char safe[TEXT_MAX];
-    struct view *v = view_new(of);
+    struct view *v = view_new(target);
     struct cell line = {.style = STYLE_NORMAL};
     view_show(v, m);
     for (int i = 0; v->ops->head != NULL && v->ops->head(v, i, &line); i++) {
@@ -58,29 +58,29 @@ static void print_errors(const struct model *m, unsigned parts, FILE *out)
     }
 }
 
-/* What --once prints for a snapshot. */
-static void print_model(const struct model *m, const struct view_target *of,
+/* Prints one view of a snapshot in the requested format. */
+static void print_model(const struct model *m, const struct view_target *target,
                         enum output_format format, FILE *to)
 {
     char safe[TEXT_MAX];
-    if (format == FORMAT_JSON && of->messages != NULL) {
-        json_print_messages(of->messages, to);
+    if (format == FORMAT_JSON && target->messages != NULL) {
+        json_print_messages(target->messages, to);
         return;
     }
     if (format == FORMAT_JSON) {
-        json_print(m, of, to);
+        json_print(m, target, to);
         return;
     }
     if (format == FORMAT_CSV) {
-        print_csv(m, of, to);
+        print_csv(m, target, to);
         return;
     }
-    if (of->id == VIEW_OVERVIEW) {
+    if (target->id == VIEW_OVERVIEW) {
         fprintf(to, "cluster  %s\n",
                 m->cluster_id == NULL ? glyph(GLYPH_MISSING) : text_safe(m->cluster_id, safe));
     }
-    print_view(m, of, to);
-    for (int i = 0; of->id == VIEW_GROUPS && i < m->group_count; i++) {
+    print_view(m, target, to);
+    for (int i = 0; target->id == VIEW_GROUPS && i < m->group_count; i++) {
         struct view_target group = {
             .id = VIEW_GROUP, .group = m->groups[i].group, .broker = MODEL_NO_BROKER};
         fprintf(to, "\ngroup %s\n", text_safe(m->groups[i].group, safe));
@@ -88,165 +88,167 @@ static void print_model(const struct model *m, const struct view_target *of,
     }
 }
 
-static void updated(void *ctx, const struct model *m)
+static void on_snapshot(void *ctx, const struct model *m)
 {
     struct once *o = ctx;
     model_unref(o->model);
     o->model = model_ref(m);
 }
 
-static void ended(void *ctx, const char *why)
+static void on_poll_ended(void *ctx, const char *why)
 {
     struct once *o = ctx;
     snprintf(o->why, sizeof o->why, "%s", why);
-    if (why[0] == '\0' && o->model != NULL && (o->enough == NULL || o->enough(o->model))) {
+    if (why[0] == '\0' && o->model != NULL &&
+        (o->is_sufficient == NULL || o->is_sufficient(o->model))) {
         uv_stop(&o->loop);
     }
     if (why[0] != '\0' && poll_is_refused(o->poll)) {
-        o->refused = true;
+        o->rejected = true;
         uv_stop(&o->loop);
     }
 }
 
-static void on_limit(uv_timer_t *timer)
+static void on_timeout(uv_timer_t *timer)
 {
     struct once *o = timer->data;
     uv_stop(&o->loop);
 }
 
-static void explain(const struct once *o, const struct options *options, char why[ONCE_WHY_BYTES])
+static void format_poll_error(const struct once *o, const struct options *options,
+                              char why[ONCE_ERROR_BYTES])
 {
     char none[600];
     char safe[TEXT_MAX];
-    if (o->refused) {
-        snprintf(why, ONCE_WHY_BYTES, "%s", text_safe(o->why, safe));
+    if (o->rejected) {
+        snprintf(why, ONCE_ERROR_BYTES, "%s", text_safe(o->why, safe));
         return;
     }
-    snprintf(none, sizeof none, "no broker at %s answers", options->target.bootstrap);
-    snprintf(why, ONCE_WHY_BYTES, "gave up after %g s: %s", (double)options->timeout_ms / 1000.0,
+    snprintf(none, sizeof none, "no response from any broker at %s", options->target.bootstrap);
+    snprintf(why, ONCE_ERROR_BYTES, "gave up after %g s: %s", (double)options->timeout_ms / 1000.0,
              text_safe(o->why[0] == '\0' ? none : o->why, safe));
 }
 
-int once_ask(const struct options *options, struct poll_want *want,
-             bool (*enough)(const struct model *m), const struct model **m,
-             char why[ONCE_WHY_BYTES])
+int poll_snapshot_once(const struct options *options, struct poll_want *scope,
+                       bool (*is_sufficient)(const struct model *m), const struct model **m,
+                       char why[ONCE_ERROR_BYTES])
 {
-    static const struct poll_events events = {updated, ended};
-    struct once o = {.enough = enough};
+    static const struct poll_events events = {on_snapshot, on_poll_ended};
+    struct once o = {.is_sufficient = is_sufficient};
     struct err_text text;
     uv_loop_init(&o.loop);
-    /* A quarter for each stage: what one broker owes must not cost us what the others told. */
+    /* Limit each poll stage to a quarter of the timeout, so that one slow broker cannot prevent the
+     * other brokers' data from being printed. */
     int64_t stage_ms = options->timeout_ms / 4;
     if (poll_new(&o.loop, options->target.bootstrap, options->target.way,
                  stage_ms < POLL_STAGE_MS ? stage_ms : POLL_STAGE_MS, options->timeout_ms, &events,
                  &o, &o.poll, &text) != ERR_NONE) {
         fprintf(stderr, "barnabas: %s\n", text.text);
-        poll_want_free(want);
+        poll_want_free(scope);
         uv_loop_close(&o.loop);
         return 2;
     }
-    uv_timer_init(&o.loop, &o.limit);
-    o.limit.data = &o;
-    uv_timer_start(&o.limit, on_limit, (uint64_t)options->timeout_ms, 0);
+    uv_timer_init(&o.loop, &o.timer);
+    o.timer.data = &o;
+    uv_timer_start(&o.timer, on_timeout, (uint64_t)options->timeout_ms, 0);
     poll_set_interval(o.poll, POLL_MIN_GAP_MS);
-    poll_set_want(o.poll, want);
+    poll_set_want(o.poll, scope);
     uv_run(&o.loop, UV_RUN_DEFAULT);
     poll_free(o.poll);
-    uv_close((uv_handle_t *)&o.limit, NULL);
+    uv_close((uv_handle_t *)&o.timer, NULL);
     uv_run(&o.loop, UV_RUN_DEFAULT);
     uv_loop_close(&o.loop);
-    explain(&o, options, why);
+    format_poll_error(&o, options, why);
     *m = o.model;
     return 0;
 }
 
-/* The last snapshot of a recording. */
-static int once_replay(const struct options *options, const struct model **m)
+/* Loads the last snapshot of a recording. Returns 0, or 2 after printing an error. */
+static int load_last_snapshot(const struct options *options, const struct model **m)
 {
     struct err_text text;
-    struct tape *tape = NULL;
-    char *folder = rewind_folder();
-    char *path = rewind_path(folder, options->replay);
-    err_set(&text, "nothing was recorded yet");
-    if (path != NULL && tape_open(path, &tape, &text) == ERR_NONE) {
-        tape_load(tape, tape_count(tape) - 1, m, &text);
+    struct tape *recording = NULL;
+    char *folder = playback_folder();
+    char *path = playback_path(folder, options->replay);
+    err_set(&text, "no recording found");
+    if (path != NULL && tape_open(path, &recording, &text) == ERR_NONE) {
+        tape_load(recording, tape_count(recording) - 1, m, &text);
     }
     if (*m == NULL) {
         fprintf(stderr, "barnabas: %s\n", text.text);
     }
-    tape_close(tape);
+    tape_close(recording);
     mem_free(path);
     mem_free(folder);
     return *m == NULL ? 2 : 0;
 }
 
-/* ---- of what ------------------------------------------------------------------------------------
- */
-
-/* The words after the screen's name. False with text. `topic` is the target's. */
-static bool read_target(const struct options *o, struct view_target *of,
-                        char topic[ONCE_TOPIC_BYTES], struct err_text *text)
+/* Parses the arguments after the view name. `topic` provides storage for target->topic. Returns
+ * false with a message in `text` if they are invalid. */
+static bool parse_target(const struct options *o, struct view_target *target,
+                         char topic[ONCE_TOPIC_BYTES], struct err_text *text)
 {
     const char *word = o->word_count > 0 ? o->words[0] : NULL;
     char *end = NULL;
-    *of = (struct view_target){.id = o->view, .broker = MODEL_NO_BROKER};
+    *target = (struct view_target){.id = o->view, .broker = MODEL_NO_BROKER};
     if (o->view == VIEW_MESSAGES) {
-        err_set(text, "--once messages takes TOPIC:PARTITION, then %s", MESSAGES_USAGE);
-        of->topic = topic;
+        err_set(text, "usage: --once messages TOPIC:PARTITION [FROM]; FROM is %s", MESSAGES_USAGE);
+        target->topic = topic;
         return word != NULL && o->word_count <= 2 &&
-               text_partition(word, topic, ONCE_TOPIC_BYTES, &of->partition) &&
-               messages_read_from(o->words[1], clock_ms(), &of->from);
+               text_partition(word, topic, ONCE_TOPIC_BYTES, &target->partition) &&
+               messages_read_from(o->words[1], clock_ms(), &target->from);
     }
     if (o->view == VIEW_GROUP) {
-        err_set(text, "--once group takes the group's name");
-        of->group = word;
+        err_set(text, "usage: --once group NAME");
+        target->group = word;
         return o->word_count == 1;
     }
     if (word != NULL && o->view == VIEW_CONFIGS && word[0] >= '0' && word[0] <= '9') {
         long long id = strtoll(word, &end, 10);
-        of->broker = *end == '\0' && id <= INT32_MAX ? (int32_t)id : MODEL_NO_BROKER;
+        target->broker = *end == '\0' && id <= INT32_MAX ? (int32_t)id : MODEL_NO_BROKER;
     }
-    if (of->broker == MODEL_NO_BROKER) {
-        of->topic = word;
+    if (target->broker == MODEL_NO_BROKER) {
+        target->topic = word;
     }
-    err_set(text, "--once %s takes no more words", view_ops_of(o->view)->name);
+    err_set(text, "too many arguments for --once %s", view_ops_of(o->view)->name);
     return word == NULL ||
            (o->word_count == 1 && (o->view == VIEW_CONFIGS || o->view == VIEW_PARTITIONS));
 }
 
-struct reading {
+struct record_read {
     uv_loop_t loop;
     const struct messages *messages;
 };
 
 static void on_messages(void *ctx, const struct messages *m)
 {
-    struct reading *r = ctx;
+    struct record_read *r = ctx;
     r->messages = messages_ref(m);
     uv_stop(&r->loop);
 }
 
-/* From the partition's leader, which the snapshot tells. The caller's reference; NULL with text. */
+/* Fetches records from the partition leader. Returns a new reference, or NULL with an error in
+ * `text`. */
 static const struct messages *read_messages(const struct options *o, const struct model *m,
-                                            const struct view_target *of, struct err_text *text)
+                                            const struct view_target *target, struct err_text *text)
 {
-    struct reading r = {.messages = NULL};
-    struct asker *asker = NULL;
+    struct record_read r = {.messages = NULL};
+    struct asker *admin = NULL;
     struct peek peek = {0};
-    const struct model_partition *p = model_find_partition(m, of->topic, of->partition);
+    const struct model_partition *p = model_find_partition(m, target->topic, target->partition);
     if (p == NULL || p->leader == MODEL_NO_BROKER) {
-        err_set(text, "%.249s-%d %s", of->topic, (int)of->partition,
-                p == NULL ? "is no partition of this cluster"
-                          : "has no leader: nobody can read it");
+        err_set(text, "%.249s-%d %s", target->topic, (int)target->partition,
+                p == NULL ? "does not exist" : "has no leader and cannot be read");
         return NULL;
     }
     uv_loop_init(&r.loop);
-    enum err e = asker_new(&r.loop, o->target.bootstrap, o->target.way, &asker, text);
-    ASSERT(e == ERR_NONE); /* the addresses were read just now */
-    asker_set_read_only(asker);
-    peek_start(&peek, asker, of->topic, of->partition, p->leader, of->from, on_messages, &r);
+    enum err e = asker_new(&r.loop, o->target.bootstrap, o->target.way, &admin, text);
+    ASSERT(e == ERR_NONE); /* The poller has already validated these addresses. */
+    asker_set_read_only(admin);
+    peek_start(&peek, admin, target->topic, target->partition, p->leader, target->from, on_messages,
+               &r);
     uv_run(&r.loop, UV_RUN_DEFAULT);
-    asker_free(asker);
+    asker_free(admin);
     peek_free(&peek);
     uv_run(&r.loop, UV_RUN_DEFAULT);
     uv_loop_close(&r.loop);
@@ -258,82 +260,82 @@ static const struct messages *read_messages(const struct options *o, const struc
     return r.messages;
 }
 
-/* An empty table would say that all is well with what was named. */
-static bool is_there(const struct model *m, const struct view_target *of, struct err_text *text)
+/* Checks that the named topic, group or broker exists, since an empty table would look like
+ * success. */
+static bool target_exists(const struct model *m, const struct view_target *target,
+                          struct err_text *text)
 {
-    const struct model_topic *t = of->topic == NULL ? NULL : model_find_topic(m, of->topic);
-    if (of->topic != NULL && (t == NULL || t->error != NULL)) {
-        err_set(text, "topic %.249s: %s", of->topic, t == NULL ? "there is none" : t->error);
+    const struct model_topic *t = target->topic == NULL ? NULL : model_find_topic(m, target->topic);
+    if (target->topic != NULL && (t == NULL || t->error != NULL)) {
+        err_set(text, "topic %.249s: %s", target->topic, t == NULL ? "not found" : t->error);
         return false;
     }
-    if (of->group != NULL && model_find_group(m, of->group) == NULL) {
+    if (target->group != NULL && model_find_group(m, target->group) == NULL) {
         bool listed = m->parts[MODEL_GROUPS].state == MODEL_READ;
-        err_set(text, "group %.255s: %s", of->group,
-                listed ? "there is none" : "not all groups could be listed");
+        err_set(text, "group %.255s: %s", target->group,
+                listed ? "not found" : "not all groups could be listed");
         return false;
     }
-    if (of->broker != MODEL_NO_BROKER && model_find_broker(m, of->broker) == NULL) {
-        err_set(text, "broker %d: there is none", (int)of->broker);
+    if (target->broker != MODEL_NO_BROKER && model_find_broker(m, target->broker) == NULL) {
+        err_set(text, "broker %d: not found", (int)target->broker);
         return false;
     }
     return true;
 }
 
-static int print_snapshot(const struct options *o, const struct model *m, struct view_target *of)
+static int print_snapshot(const struct options *o, const struct model *m,
+                          struct view_target *target)
 {
     struct err_text text;
-    bool good = is_there(m, of, &text);
-    if (good && of->id == VIEW_MESSAGES) {
-        of->messages = read_messages(o, m, of, &text);
-        good = of->messages != NULL;
+    bool good = target_exists(m, target, &text);
+    if (good && target->id == VIEW_MESSAGES) {
+        target->messages = read_messages(o, m, target, &text);
+        good = target->messages != NULL;
     }
     if (!good) {
         char safe[TEXT_MAX];
         fprintf(stderr, "barnabas: %s\n", text_safe(text.text, safe));
         return 3;
     }
-    print_model(m, of, o->format, stdout);
-    messages_unref(of->messages);
+    print_model(m, target, o->format, stdout);
+    messages_unref(target->messages);
     return fflush(stdout) == 0 ? 0 : 1;
 }
 
-/* ---- every cluster of console.ini ---------------------------------------------------------------
- */
-
-struct round {
+struct context_poll {
     uv_loop_t loop;
-    uv_timer_t limit;
-    struct contexts *contexts;
+    uv_timer_t timer;
+    struct context_monitor *contexts;
 };
 
 static void on_contexts(void *ctx)
 {
-    struct round *r = ctx;
-    if (contexts_settled(r->contexts)) {
+    struct context_poll *r = ctx;
+    if (context_monitor_all_reported(r->contexts)) {
         uv_stop(&r->loop);
     }
 }
 
-static void on_round_limit(uv_timer_t *timer)
+static void on_contexts_timeout(uv_timer_t *timer)
 {
-    struct round *r = timer->data;
+    struct context_poll *r = timer->data;
     uv_stop(&r->loop);
 }
 
 static int print_contexts(const struct options *o)
 {
-    struct round r;
+    struct context_poll r;
     uv_loop_init(&r.loop);
-    uv_timer_init(&r.loop, &r.limit);
-    r.limit.data = &r;
-    uv_timer_start(&r.limit, on_round_limit, (uint64_t)o->timeout_ms, 0);
-    r.contexts = contexts_new(&r.loop, on_contexts, &r);
+    uv_timer_init(&r.loop, &r.timer);
+    r.timer.data = &r;
+    uv_timer_start(&r.timer, on_contexts_timeout, (uint64_t)o->timeout_ms, 0);
+    r.contexts = context_monitor_new(&r.loop, on_contexts, &r);
     uv_run(&r.loop, UV_RUN_DEFAULT);
     if (o->format == FORMAT_JSON) {
-        json_print_contexts(contexts_shown(r.contexts), stdout);
+        json_print_contexts(context_monitor_rows(r.contexts), stdout);
     } else {
         struct view *v = view_new(&(struct view_target){.id = VIEW_CONTEXTS});
-        v->contexts = contexts_shown(r.contexts);
+        v->contexts = context_monitor_rows(r.contexts);
         view_reload(v);
         if (o->format == FORMAT_CSV) {
             table_print_csv(&v->table, stdout);
@@ -342,27 +344,27 @@ static int print_contexts(const struct options *o)
         }
         view_free(v);
     }
-    contexts_stop(r.contexts);
-    uv_close((uv_handle_t *)&r.limit, NULL);
+    context_monitor_stop(r.contexts);
+    uv_close((uv_handle_t *)&r.timer, NULL);
     uv_run(&r.loop, UV_RUN_DEFAULT);
     uv_loop_close(&r.loop);
-    contexts_free(r.contexts);
+    context_monitor_free(r.contexts);
     return fflush(stdout) == 0 ? 0 : 1;
 }
 
-int once_run(const struct options *options)
+int print_snapshot_run(const struct options *options)
 {
     if (options->view == VIEW_CONTEXTS) {
         return print_contexts(options);
     }
     const struct model *m = NULL;
-    char why[ONCE_WHY_BYTES];
+    char why[ONCE_ERROR_BYTES];
     char topic[ONCE_TOPIC_BYTES];
-    struct view_target of;
+    struct view_target target;
     struct err_text text;
     unsigned parts = view_ops_of(options->view)->parts;
-    bool good = read_target(options, &of, topic, &text);
-    if (good && options->replay != NULL && of.id == VIEW_MESSAGES) {
+    bool good = parse_target(options, &target, topic, &text);
+    if (good && options->replay != NULL && target.id == VIEW_MESSAGES) {
         err_set(&text, "messages are never recorded");
         good = false;
     }
@@ -370,27 +372,27 @@ int once_run(const struct options *options)
         fprintf(stderr, "barnabas: %s\n", text.text);
         return 2;
     }
-    struct poll_want want = {.everything = of.id != VIEW_MESSAGES, .parts = parts};
-    want.topic_settings = of.id == VIEW_TOPICS;
-    want.broker_settings = of.id == VIEW_MOVES;
-    if (of.id == VIEW_CONFIGS && options->word_count > 0) {
-        poll_want_add_settings(&want, of.topic, of.broker);
-    } else if (of.id == VIEW_CONFIGS) {
-        want.broker_settings = true;
+    struct poll_want scope = {.everything = target.id != VIEW_MESSAGES, .parts = parts};
+    scope.topic_settings = target.id == VIEW_TOPICS;
+    scope.broker_settings = target.id == VIEW_REASSIGNMENTS;
+    if (target.id == VIEW_CONFIGS && options->word_count > 0) {
+        poll_want_add_settings(&scope, target.topic, target.broker);
+    } else if (target.id == VIEW_CONFIGS) {
+        scope.broker_settings = true;
     }
-    int wrong = options->replay != NULL ? once_replay(options, &m)
-                                        : once_ask(options, &want, NULL, &m, why);
-    if (wrong != 0) {
-        return wrong;
+    int load_status = options->replay != NULL ? load_last_snapshot(options, &m)
+                                              : poll_snapshot_once(options, &scope, NULL, &m, why);
+    if (load_status != 0) {
+        return load_status;
     }
     if (m == NULL) {
         fprintf(stderr, "barnabas: %s\n", why);
         return 3;
     }
     print_errors(m, parts, stderr);
-    /* Controllers tell of the quorum alone. */
-    bool told = m->parts[MODEL_CLUSTER].read_ms != 0 || of.id == VIEW_QUORUM;
-    int status = told ? print_snapshot(options, m, &of) : 3;
+    /* A controller endpoint reports only the quorum, not cluster metadata. */
+    bool has_data = m->parts[MODEL_CLUSTER].read_ms != 0 || target.id == VIEW_QUORUM;
+    int status = has_data ? print_snapshot(options, m, &target) : 3;
     model_unref(m);
     return status;
 }

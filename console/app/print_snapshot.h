@@ -1,19 +1,24 @@
-/* once: asks the cluster for one snapshot, prints it, and is done. */
+/* Implements --once: fetches one snapshot and prints a view of it. */
 #ifndef CONSOLE_APP_PRINT_SNAPSHOT_H
 #define CONSOLE_APP_PRINT_SNAPSHOT_H
 
 #include "console/app/options.h"
 #include "console/cluster/poller.h"
 
-enum { ONCE_WHY_BYTES = 700 };
+enum { ONCE_ERROR_BYTES = 700 };
 
-/* Returns the exit status: 0, 2 (bad addresses), 3 (no answer in time: one line on stderr). */
-int once_run(const struct options *o);
+/* Returns the exit status: 0 on success, 1 if the output cannot be written, 2 for invalid
+ * arguments, or 3 if the cluster did not respond in time or the named object does not exist. */
+int print_snapshot_run(const struct options *o);
 
-/* Asks the cluster for what is wanted, which is taken over, until a snapshot is `enough` (NULL: the
- * first is), options->timeout_ms at most. 0: `*m` is the newest snapshot (the caller's reference),
- * or NULL when none came, and `why` says so; 2 with a line on stderr: the addresses are wrong. */
-int once_ask(const struct options *o, struct poll_want *want, bool (*enough)(const struct model *m),
-             const struct model **m, char why[ONCE_WHY_BYTES]);
+/* Polls the cluster until `is_sufficient` accepts a snapshot (NULL accepts the first) or
+ * o->timeout_ms expires. Takes ownership of `scope`.
+ *
+ * Returns 0 and sets *m to the latest snapshot, which the caller must release, or to NULL with an
+ * error message in `why`. Returns 2 after printing an error if the bootstrap addresses are
+ * invalid. */
+int poll_snapshot_once(const struct options *o, struct poll_want *scope,
+                       bool (*is_sufficient)(const struct model *m), const struct model **m,
+                       char why[ONCE_ERROR_BYTES]);
 
 #endif

@@ -1,28 +1,28 @@
-/* reader: reads the records that a screen wants, and hands them to it. */
+/* Fetches the records that the messages view requests and delivers them to the view. */
 #ifndef CONSOLE_APP_RECORD_LOADER_H
 #define CONSOLE_APP_RECORD_LOADER_H
 
 #include "console/cluster/record_fetcher.h"
 #include "console/ui/ui.h"
 
-struct reader {
+struct record_loader {
     struct peek peek;
     struct ui *ui;
-    struct asker *asker;
-    void (*changed)(void *ctx); /* the screen has something new to show */
+    struct asker *admin;
+    void (*changed)(void *ctx); /* Called after new records reach the view. */
     void *ctx;
 };
 
-/* All borrowed; it must stay where it is. */
-void reader_init(struct reader *r, struct ui *ui, struct asker *asker, void (*changed)(void *ctx),
-                 void *ctx);
-/* After everything that may have changed the screen. */
-void reader_follow(struct reader *r);
-/* Another round has passed: what follows the end of a log is read again. */
-void reader_tick(struct reader *r);
-/* Nothing is wanted, and nothing under way. */
-bool reader_is_quiet(const struct reader *r);
-/* After the asker. */
-void reader_free(struct reader *r);
+/* All arguments are borrowed. `r` must stay at the same address until it is freed. */
+void record_loader_init(struct record_loader *r, struct ui *ui, struct asker *admin,
+                        void (*changed)(void *ctx), void *ctx);
+/* Starts a fetch if the current view needs records. Call it after every UI event. */
+void record_loader_update(struct record_loader *r);
+/* Schedules another fetch if the view is following the end of the log. Call it after each poll. */
+void record_loader_tick(struct record_loader *r);
+/* Returns true if no fetch is needed or in flight. */
+bool record_loader_is_idle(const struct record_loader *r);
+/* Free the admin client first, so that no fetch is still in flight. */
+void record_loader_free(struct record_loader *r);
 
 #endif

@@ -1,9 +1,9 @@
-/* Scripts, a line at a time.
+/* Parses and runs console scripts.
  *
- * Happy path: the file is read and checked as a whole; each step is done when it is its turn, a key
- * or letter at a time, so that each is seen before the next. Failure modes: a line that says
- * nothing (the script does not begin); a file that cannot be written; a cluster that does not
- * become what was waited for. */
+ * Happy path: the whole file is validated first. Steps then run one key at a time, with a frame
+ * drawn after each key.
+ * Failure modes: a syntax error (no step runs); an output file cannot be written; a wait times
+ * out. */
 #include "console/app/script.h"
 
 #include <errno.h>
@@ -17,12 +17,12 @@
 #include "console/term/screen.h"
 #include "console/app/json_output.h"
 
-enum { PATIENCE_MS = 60000, MAX_SIDE = 500, MAX_PASS_SECONDS = 3600 };
+enum { WAIT_TIMEOUT_MS = 60000, MAX_SIDE = 500, MAX_PASS_SECONDS = 3600 };
 
 struct step {
     int line;
     size_t verb;
-    char *rest; /* the line without its verb */
+    char *args; /* The arguments that follow the verb. */
 };
 
 struct script {
@@ -34,71 +34,72 @@ struct script {
     struct step *steps;
     size_t count;
     size_t capacity;
-    size_t at;        /* the step whose turn it is */
-    size_t done;      /* bytes of its rest */
-    int64_t since_ms; /* it has been waited for; 0: it has not */
-    int64_t left_ms;  /* that are still to pass */
+    size_t current;   /* Index of the current step. */
+    size_t consumed;  /* Bytes of the current step's arguments already consumed. */
+    int64_t since_ms; /* When the current `wait` step began, or 0. */
+    int64_t left_ms;  /* Time remaining in the current `pass` step. */
 };
 
-void script_blame(const struct script *s, const char *why, struct err_text *text)
+void script_format_error(const struct script *s, const char *why, struct err_text *text)
 {
-    int line = s->at < s->count ? s->steps[s->at].line : 0;
+    int line = s->current < s->count ? s->steps[s->current].line : 0;
     err_set(text, "%.200s:%d: %.250s", s->path, line, why);
 }
 
 static enum script_state fail(const struct script *s, const char *why)
 {
-    script_blame(s, why, s->error);
+    script_format_error(s, why, s->error);
     return SCRIPT_FAILED;
 }
 
-/* ---- what a line may say: `check` gives what was expected, or NULL ------------------------------
- */
+/* Each verb has a check function, which returns NULL for valid arguments and otherwise describes
+ * the expected ones. */
 
-static bool size_of(const char *rest, int *columns, int *rows)
+static bool parse_size(const char *args, int *columns, int *rows)
 {
     char after = 0;
-    return sscanf(rest, "%dx%d%c", columns, rows, &after) == 2 && *columns > 0 && *rows > 0 &&
+    return sscanf(args, "%dx%d%c", columns, rows, &after) == 2 && *columns > 0 && *rows > 0 &&
            *columns <= MAX_SIDE && *rows <= MAX_SIDE;
 }
 
-static const char *check_size(const char *rest)
+static const char *check_size(const char *args)
 {
     int columns = 0;
     int rows = 0;
-    return size_of(rest, &columns, &rows) ? NULL : "COLUMNSxROWS, as in: size 80x24";
+    return parse_size(args, &columns, &rows) ? NULL : "COLUMNSxROWS, as in: size 80x24";
 }
 
-static enum script_state do_size(struct script *s, const char *rest)
+static enum script_state do_size(struct script *s, const char *args)
 {
     int columns = 0;
     int rows = 0;
-    size_of(rest, &columns, &rows);
-    screen_resize_nowhere(s->screen, rows, columns);
-    s->at++;
-    return SCRIPT_GOES_ON;
+    parse_size(args, &columns, &rows);
+    screen_resize_headless(s->screen, rows, columns);
+    s->current++;
+    return SCRIPT_RUNNING;
 }
 
-/* The key that the word at `rest` names, and how long it is with the blanks after it. */
-static int next_key(const char *rest, size_t *size)
+/* Returns the key named by the first word, or 0. *size is the word's length with trailing
+ * spaces. */
+static int next_key(const char *args, size_t *size)
 {
     char word[16];
-    *size = strcspn(rest, " ");
-    snprintf(word, sizeof word, "%.*s", (int)*size, rest);
-    int key = *size < sizeof word ? keys_named(word) : 0;
-    *size += strspn(rest + *size, " ");
+    *size = strcspn(args, " ");
+    snprintf(word, sizeof word, "%.*s", (int)*size, args);
+    int key = *size < sizeof word ? keys_parse_name(word) : 0;
+    *size += strspn(args + *size, " ");
     return key;
 }
 
-static const char *check_keys(const char *rest)
+static const char *check_keys(const char *args)
 {
     size_t size = 0;
     do {
-        if (next_key(rest, &size) == 0) {
-            return "keys as the help names them, as in: keys 4 j Enter Ctrl+L";
+        if (next_key(args, &size) == 0) {
+            return "key names from the help screen, as in: keys 4 j Enter Ctrl+L";
         }
-        rest += size;
-    } while (*rest != '\0');
+        args += size;
+    } while (*args != '\0');
     return NULL;
 }
 
@@ -106,42 +107,42 @@ static enum script_state press(struct script *s, int key, size_t size)
 {
     s->ui->now_ms = clock_ms();
     ui_key(s->ui, key, screen_rows(s->screen));
-    s->done += size;
-    if (s->steps[s->at].rest[s->done] == '\0') {
-        s->done = 0;
-        s->at++;
+    s->consumed += size;
+    if (s->steps[s->current].args[s->consumed] == '\0') {
+        s->consumed = 0;
+        s->current++;
     }
-    return SCRIPT_GOES_ON;
+    return SCRIPT_RUNNING;
 }
 
-static enum script_state do_keys(struct script *s, const char *rest)
+static enum script_state do_keys(struct script *s, const char *args)
 {
     size_t size = 0;
-    int key = next_key(rest + s->done, &size);
+    int key = next_key(args + s->consumed, &size);
     return press(s, key, size);
 }
 
-static const char *check_type(const char *rest)
+static const char *check_type(const char *args)
 {
-    for (const char *c = rest; *c != '\0'; c++) {
+    for (const char *c = args; *c != '\0'; c++) {
         if (*c < ' ' || *c > '~') {
-            return "plain letters";
+            return "printable ASCII characters";
         }
     }
-    return rest[0] == '\0' ? "what to type" : NULL;
+    return args[0] == '\0' ? "the text to type" : NULL;
 }
 
-static enum script_state do_type(struct script *s, const char *rest)
+static enum script_state do_type(struct script *s, const char *args)
 {
-    return press(s, rest[s->done], 1);
+    return press(s, args[s->consumed], 1);
 }
 
-static const char *check_wait(const char *rest)
+static const char *check_wait(const char *args)
 {
     enum view_id id;
     char copy[1024];
     char *more = NULL;
-    snprintf(copy, sizeof copy, "%s", rest);
+    snprintf(copy, sizeof copy, "%s", args);
     const char *view = strtok_r(copy, " ", &more);
     bool good = view != NULL && strcmp(view, "for") == 0;
     view = good ? strtok_r(NULL, " ", &more) : NULL;
@@ -153,8 +154,8 @@ static const char *check_wait(const char *rest)
                 : "for SCREEN FIELD=VALUE..., as in: wait for partitions topic=orders leader=2";
 }
 
-/* "leader=2", by the names of console/JSON.md. */
-static bool field_is(const json_t *object, const char *condition)
+/* Tests a condition such as "leader=2" against a field of the JSON output. */
+static bool field_matches(const json_t *object, const char *condition)
 {
     char key[100];
     size_t size = strcspn(condition, "=");
@@ -169,91 +170,91 @@ static bool field_is(const json_t *object, const char *condition)
     return equal;
 }
 
-static bool object_is(const json_t *object, const char *conditions)
+static bool object_matches(const json_t *object, const char *conditions)
 {
     char copy[1024];
     char *more = NULL;
     snprintf(copy, sizeof copy, "%s", conditions);
     for (char *w = strtok_r(copy, " ", &more); w != NULL; w = strtok_r(NULL, " ", &more)) {
-        if (!field_is(object, w)) {
+        if (!field_matches(object, w)) {
             return false;
         }
     }
     return true;
 }
 
-/* One of the things that the screen lists is so, or what it tells of the whole. */
-static bool holds(const struct model *m, const char *rest)
+/* Returns true if the view's JSON object, or any element of its array, meets all the conditions. */
+static bool condition_holds(const struct model *m, const char *args)
 {
     char view[64];
     enum view_id id = VIEW_OVERVIEW;
-    rest += strcspn(rest, " ");
-    rest += strspn(rest, " ");
-    size_t size = strcspn(rest, " ");
-    snprintf(view, sizeof view, "%.*s", (int)size, rest);
+    args += strcspn(args, " ");
+    args += strspn(args, " ");
+    size_t size = strcspn(args, " ");
+    snprintf(view, sizeof view, "%.*s", (int)size, args);
     view_by_name(view, &id);
     json_t *document = json_document(m, &(struct view_target){.id = id, .broker = MODEL_NO_BROKER});
-    bool found = json_is_object(document) && object_is(document, rest + size);
+    bool found = json_is_object(document) && object_matches(document, args + size);
     for (size_t i = 0; !found && i < json_array_size(document); i++) {
-        found = object_is(json_array_get(document, i), rest + size);
+        found = object_matches(json_array_get(document, i), args + size);
     }
     json_decref(document);
     return found;
 }
 
-static enum script_state do_wait(struct script *s, const char *rest)
+static enum script_state do_wait(struct script *s, const char *args)
 {
-    if (ui_shown(s->ui) != NULL && holds(ui_shown(s->ui), rest)) {
+    if (ui_shown(s->ui) != NULL && condition_holds(ui_shown(s->ui), args)) {
         s->since_ms = 0;
-        s->at++;
-        return SCRIPT_GOES_ON;
+        s->current++;
+        return SCRIPT_RUNNING;
     }
     s->since_ms = s->since_ms == 0 ? clock_ms() : s->since_ms;
-    if (clock_ms() - s->since_ms > PATIENCE_MS) {
-        return fail(s, "a minute has gone by, and it has not come to that");
+    if (clock_ms() - s->since_ms > WAIT_TIMEOUT_MS) {
+        return fail(s, "the wait condition was not met within 60 s");
     }
     if (!clock_is_held()) {
-        return SCRIPT_WAITS;
+        return SCRIPT_WAITING;
     }
     clock_pass(s->ui->interval_ms);
     s->ui->refresh = true;
-    return SCRIPT_GOES_ON;
+    return SCRIPT_RUNNING;
 }
 
-static const char *check_pass(const char *rest)
+static const char *check_pass(const char *args)
 {
     char *end = NULL;
-    long seconds = strtol(rest, &end, 10);
-    return end != rest && *end == '\0' && seconds > 0 && seconds <= MAX_PASS_SECONDS
+    long seconds = strtol(args, &end, 10);
+    return end != args && *end == '\0' && seconds > 0 && seconds <= MAX_PASS_SECONDS
                ? NULL
                : "seconds, 1 to 3600";
 }
 
-static enum script_state do_pass(struct script *s, const char *rest)
+static enum script_state do_pass(struct script *s, const char *args)
 {
     if (!clock_is_held()) {
-        return fail(s, "time passes by itself here: pass is of --mock");
+        return fail(s, "pass requires --mock");
     }
-    s->left_ms = s->left_ms == 0 ? strtol(rest, NULL, 10) * 1000 : s->left_ms;
+    s->left_ms = s->left_ms == 0 ? strtol(args, NULL, 10) * 1000 : s->left_ms;
     int64_t part_ms = s->left_ms < s->ui->interval_ms ? s->left_ms : s->ui->interval_ms;
     clock_pass(part_ms);
     s->ui->refresh = true;
     s->left_ms -= part_ms;
-    s->at += s->left_ms == 0;
-    return SCRIPT_GOES_ON;
+    s->current += s->left_ms == 0;
+    return SCRIPT_RUNNING;
 }
 
-static const char *check_file(const char *rest)
+static const char *check_file(const char *args)
 {
-    return rest[0] == '\0' ? "the name of a file" : NULL;
+    return args[0] == '\0' ? "the name of a file" : NULL;
 }
 
 static void write_model(const struct model *m, FILE *to)
 {
     json_t *all = json_object();
     for (int i = 0; i < VIEW_NAMED_COUNT; i++) {
-        struct view_target of = {.id = (enum view_id)i, .broker = MODEL_NO_BROKER};
-        json_object_set_new(all, view_ops_of(of.id)->name, json_document(m, &of));
+        struct view_target target = {.id = (enum view_id)i, .broker = MODEL_NO_BROKER};
+        json_object_set_new(all, view_ops_of(target.id)->name, json_document(m, &target));
     }
     json_dumpf(all, to, JSON_INDENT(2));
     fputc('\n', to);
@@ -261,104 +262,100 @@ static void write_model(const struct model *m, FILE *to)
 }
 
 static enum script_state save(struct script *s, const char *path, void (*print)(void *, FILE *),
-                              void *what)
+                              void *source)
 {
     FILE *to = fopen(path, "we");
     bool written = to != NULL;
     if (written) {
-        print(what, to);
+        print(source, to);
         written = ferror(to) == 0;
         written = fclose(to) == 0 && written;
     }
     if (!written) {
         return fail(s, strerror(errno));
     }
-    s->at++;
-    return SCRIPT_GOES_ON;
+    s->current++;
+    return SCRIPT_RUNNING;
 }
 
-static void print_screen(void *what, FILE *to)
+static void print_screen(void *source, FILE *to)
 {
-    screen_dump(what, to);
+    screen_dump(source, to);
 }
 
-static void print_looks(void *what, FILE *to)
+static void print_styles(void *source, FILE *to)
 {
-    screen_dump_looks(what, to);
+    screen_dump_styles(source, to);
 }
 
-static void print_model(void *what, FILE *to)
+static void print_model(void *source, FILE *to)
 {
-    write_model(ui_shown(what), to);
+    write_model(ui_shown(source), to);
 }
 
-static enum script_state save_screen(struct script *s, const char *rest)
+static enum script_state save_screen(struct script *s, const char *args)
 {
-    return save(s, rest, print_screen, s->screen);
+    return save(s, args, print_screen, s->screen);
 }
 
-static enum script_state save_looks(struct script *s, const char *rest)
+static enum script_state save_styles(struct script *s, const char *args)
 {
-    return save(s, rest, print_looks, s->screen);
+    return save(s, args, print_styles, s->screen);
 }
 
-static enum script_state save_model(struct script *s, const char *rest)
+static enum script_state save_model(struct script *s, const char *args)
 {
-    return ui_shown(s->ui) == NULL ? fail(s, "nothing is known of the cluster yet")
-                                   : save(s, rest, print_model, s->ui);
+    return ui_shown(s->ui) == NULL ? fail(s, "no snapshot has been received yet")
+                                   : save(s, args, print_model, s->ui);
 }
-
-/* ---- the table ----------------------------------------------------------------------------------
- */
 
 static const struct script_verb verbs[] = {
-    {"size", "COLUMNSxROWS", "of the screen from now on; it begins with 80x24"},
-    {"keys", "KEY...", "press them, by the names of the help"},
-    {"type", "TEXT", "press the keys of the text"},
+    {"size", "COLUMNSxROWS", "resize the screen (initially 80x24)"},
+    {"keys", "KEY...", "press keys, named as on the help screen"},
+    {"type", "TEXT", "type the text, one key at a time"},
     {"wait", "for SCREEN FIELD=VALUE...",
-     "until a row of that screen is so, by the names of its JSON"},
-    {"pass", "SECONDS", "let them pass, asking as often as the console does; on a mock"},
-    {"save-screen", "FILE", "write what the screen shows"},
-    {"save-looks", "FILE", "the same, with a line below each that tells colour and emphasis"},
-    {"save-model", "FILE", "write all that is known, as JSON"},
+     "wait until a row of the screen has these JSON field values"},
+    {"pass", "SECONDS", "advance the clock, polling at the refresh interval; requires --mock"},
+    {"save-screen", "FILE", "save the screen's text"},
+    {"save-looks", "FILE",
+     "save the screen's text, with a line of colour and style codes below each line"},
+    {"save-model", "FILE", "save the whole snapshot as JSON"},
     {NULL, NULL, NULL},
 };
 
 static const struct {
-    const char *(*check)(const char *rest);
-    enum script_state (*run)(struct script *s, const char *rest);
-} deeds[] = {
-    {check_size, do_size},    {check_keys, do_keys},    {check_type, do_type},
-    {check_wait, do_wait},    {check_pass, do_pass},    {check_file, save_screen},
-    {check_file, save_looks}, {check_file, save_model},
+    const char *(*check)(const char *args);
+    enum script_state (*run)(struct script *s, const char *args);
+} handlers[] = {
+    {check_size, do_size},     {check_keys, do_keys},    {check_type, do_type},
+    {check_wait, do_wait},     {check_pass, do_pass},    {check_file, save_screen},
+    {check_file, save_styles}, {check_file, save_model},
 };
-_Static_assert(sizeof deeds / sizeof *deeds == sizeof verbs / sizeof *verbs - 1, "one for each");
+_Static_assert(sizeof handlers / sizeof *handlers == sizeof verbs / sizeof *verbs - 1,
+               "every verb needs a handler");
 
 const struct script_verb *script_verbs(void)
 {
     return verbs;
 }
 
-/* ---- reading ------------------------------------------------------------------------------------
- */
-
 static enum err add_step(struct script *s, int line, const char *text_of_line,
                          struct err_text *text)
 {
     size_t size = strcspn(text_of_line, " ");
-    const char *rest = text_of_line + size + strspn(text_of_line + size, " ");
+    const char *args = text_of_line + size + strspn(text_of_line + size, " ");
     for (size_t i = 0; verbs[i].name != NULL; i++) {
         if (strlen(verbs[i].name) == size && strncmp(verbs[i].name, text_of_line, size) == 0) {
-            const char *expected = deeds[i].check(rest);
+            const char *expected = handlers[i].check(args);
             if (expected != NULL) {
-                err_set(text, "%.200s:%d: %s takes %s", s->path, line, verbs[i].name, expected);
+                err_set(text, "%.200s:%d: %s expects %s", s->path, line, verbs[i].name, expected);
                 return ERR_INVALID;
             }
-            *MEM_PUSH(s->steps, s->count, s->capacity) = (struct step){line, i, mem_strdup(rest)};
+            *MEM_PUSH(s->steps, s->count, s->capacity) = (struct step){line, i, mem_strdup(args)};
             return ERR_NONE;
         }
     }
-    err_set(text, "%.200s:%d: a script does not know %.80s; see --help=man", s->path, line,
+    err_set(text, "%.200s:%d: unknown script command %.80s; see --help=man", s->path, line,
             text_of_line);
     return ERR_INVALID;
 }
@@ -386,7 +383,7 @@ enum err script_open(const char *path, struct script **out, struct err_text *tex
 {
     FILE *in = fopen(path, "re");
     if (in == NULL) {
-        err_set(text, "open script %.200s: %s", path, strerror(errno));
+        err_set(text, "cannot open script %.200s: %s", path, strerror(errno));
         return ERR_NOT_FOUND;
     }
     struct script *s = mem_zalloc(sizeof *s);
@@ -407,7 +404,7 @@ void script_free(struct script *s)
         return;
     }
     for (size_t i = 0; i < s->count; i++) {
-        mem_free(s->steps[i].rest);
+        mem_free(s->steps[i].args);
     }
     mem_free(s->steps);
     mem_free(s->path);
@@ -417,12 +414,12 @@ void script_free(struct script *s)
 enum script_state script_step(struct script *s, struct ui *ui, struct screen *screen,
                               struct err_text *text)
 {
-    if (s->at == s->count) {
+    if (s->current == s->count) {
         return SCRIPT_ENDED;
     }
-    const struct step *step = &s->steps[s->at];
+    const struct step *step = &s->steps[s->current];
     s->ui = ui;
     s->screen = screen;
     s->error = text;
-    return deeds[step->verb].run(s, step->rest);
+    return handlers[step->verb].run(s, step->args);
 }

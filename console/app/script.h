@@ -1,8 +1,8 @@
-/* script: the console driven by a file instead of fingers, and what it shows written into files.
+/* Drives the console from a script file (--script) and saves its screens to files.
  *
- * A line is a step; empty lines and those that begin with # are none. A step is taken when nothing
- * is under way any more: every answer is in, and shown. So a script needs no sleeps, and on a mock,
- * whose time stands still between the steps, it shows the same on every machine. */
+ * Each line is a step; blank lines and lines starting with # are ignored. A step runs only after
+ * all pending responses have been received and drawn, so scripts need no sleeps. With --mock the
+ * clock is frozen between steps, which makes the output deterministic. */
 #ifndef CONSOLE_APP_SCRIPT_H
 #define CONSOLE_APP_SCRIPT_H
 
@@ -16,23 +16,25 @@ struct script_verb {
     const char *words;
     const char *help;
 };
-/* What a line may say; ends with a name of NULL. */
+/* Returns the script commands, terminated by an entry whose name is NULL. */
 const struct script_verb *script_verbs(void);
 
-/* The whole file is looked at: ERR_INVALID names the line and what was expected. */
+/* Reads and validates a script. Returns ERR_NOT_FOUND if it cannot be opened, or ERR_INVALID with
+ * the line number of a syntax error. Free the result with script_free. */
 enum err script_open(const char *path, struct script **out, struct err_text *text);
-void script_free(struct script *s); /* NULL is allowed */
+void script_free(struct script *s); /* Accepts NULL. */
 
 enum script_state {
-    SCRIPT_GOES_ON, /* a step was taken: the ui may want something now */
-    SCRIPT_WAITS,   /* for what the cluster is to become: ask again when it has said more */
+    SCRIPT_RUNNING, /* A step ran; the caller must process the UI's output. */
+    SCRIPT_WAITING, /* The step is waiting for a condition; retry after the next snapshot. */
     SCRIPT_ENDED,
-    SCRIPT_FAILED /* `text` has the line and the reason */
+    SCRIPT_FAILED /* `text` holds the line number and the error. */
 };
-/* When nothing is under way. The ui has been drawn since the step before. */
+/* Runs the next step. No request may be pending, and the UI must have been drawn since the last
+ * step. */
 enum script_state script_step(struct script *s, struct ui *ui, struct screen *screen,
                               struct err_text *text);
-/* Why it cannot go on, with the line it is at. */
-void script_blame(const struct script *s, const char *why, struct err_text *text);
+/* Formats an error message prefixed with the script's path and current line. */
+void script_format_error(const struct script *s, const char *why, struct err_text *text);
 
 #endif

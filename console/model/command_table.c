@@ -6,59 +6,67 @@
 
 static const struct command table[] = {
     {"elect ", COMMAND_ELECT, 0, 1, "[TOPIC[:PARTITION]]",
-     "elect the preferred leader, or those of a topic, or all", NULL},
+     "elect preferred leaders for a partition, a topic or the whole cluster", NULL},
     {"unclean-elect ", COMMAND_UNCLEAN, 1, 1, "TOPIC:PARTITION",
-     "elect a leader that was not in the ISR: records are lost", "TOPIC-PARTITION"},
+     "elect a leader from outside the ISR; records may be lost", "TOPIC-PARTITION"},
     {"reassign ", COMMAND_REASSIGN, 2, 2, "TOPIC:PARTITION BROKERS",
-     "move its replicas: 2,3,1 with the preferred leader first; or cancel", NULL},
+     "reassign replicas; BROKERS is a list such as 2,3,1 (preferred leader first), or cancel",
+     NULL},
     {"reset-offsets ", COMMAND_RESET, 2, 3, "GROUP TO [TOPIC[:P]]",
-     "to earliest, latest, an offset, +N, -N, a time as 2h (ago) or 14:30, @FILE, or none at all",
+     "reset committed offsets to earliest, latest, an offset, +N, -N, a time such as 2h (ago) or "
+     "14:30, or @FILE; none deletes them",
      NULL},
     {"evacuate ", COMMAND_EVACUATE, 1, 1, "BROKER",
-     "take its leaders away before maintenance; no data moves", NULL},
-    {"restore ", COMMAND_RESTORE, 1, 1, "BROKER", "give them back, as it was before", NULL},
+     "move leadership off a broker without moving data", NULL},
+    {"restore ", COMMAND_RESTORE, 1, 1, "BROKER", "return leadership to an evacuated broker", NULL},
     {"lead ", COMMAND_LEAD, 2, 2, "TOPIC:PARTITION BROKER",
-     "make the broker the leader: it is put first of the replicas, and elected", NULL},
-    {"drain ", COMMAND_PLACE, 1, 1, "BROKER", "move all its replicas to others", NULL},
-    {"spread ", COMMAND_PLACE, 1, 1, "BROKER", "move its share of replicas to a new broker", NULL},
-    {"balance leaders", COMMAND_PLACE, 1, 1, "", "let each broker lead as much", NULL},
-    {"balance bytes", COMMAND_PLACE, 1, 1, "", "let each broker hold as much", NULL},
+     "make a broker the preferred leader of a partition and elect it", NULL},
+    {"drain ", COMMAND_PLACE, 1, 1, "BROKER", "move all replicas off a broker", NULL},
+    {"spread ", COMMAND_PLACE, 1, 1, "BROKER", "move an even share of replicas to a new broker",
+     NULL},
+    {"balance leaders", COMMAND_PLACE, 1, 1, "", "even out partition leaders across brokers", NULL},
+    {"balance bytes", COMMAND_PLACE, 1, 1, "", "even out stored bytes across brokers", NULL},
     {"throttle ", COMMAND_THROTTLE, 1, 1, "RATE|off",
-     "bound the copying of replicas, to 20MB a second; off takes away what was left over", NULL},
-    {"topic create ", COMMAND_OBJECT, 3, 4, "NAME PARTITIONS [REPLICAS]", "make a topic", NULL},
-    {"topic grow ", COMMAND_OBJECT, 3, 3, "NAME PARTITIONS", "give it more partitions", "NAME"},
-    {"topic replicas ", COMMAND_OBJECT, 3, 3, "NAME COUNT",
-     "give each of its partitions so many replicas", NULL},
-    {"topic delete ", COMMAND_OBJECT, 2, 2, "NAME", "delete it, records and all", "NAME"},
+     "limit replication to RATE per second (for example 20MB); off removes all throttles", NULL},
+    {"topic create ", COMMAND_OBJECT, 3, 4, "NAME PARTITIONS [REPLICAS]", "create a topic", NULL},
+    {"topic grow ", COMMAND_OBJECT, 3, 3, "NAME PARTITIONS", "increase a topic's partition count",
+     "NAME"},
+    {"topic replicas ", COMMAND_OBJECT, 3, 3, "NAME COUNT", "change a topic's replication factor",
+     NULL},
+    {"topic delete ", COMMAND_OBJECT, 2, 2, "NAME", "delete a topic and all its records", "NAME"},
     {"config topic ", COMMAND_OBJECT, 3, 10, "NAME KEY[=VALUE]...",
-     "change settings; KEY alone takes back what was set", "NAME if less is to be kept"},
-    {"config broker ", COMMAND_OBJECT, 3, 10, "BROKER KEY[=VALUE]...", "the same of a broker",
-     "BROKER if less is to be kept"},
+     "change topic settings; KEY without a value removes the override",
+     "NAME when reducing retention"},
+    {"config broker ", COMMAND_OBJECT, 3, 10, "BROKER KEY[=VALUE]...",
+     "change broker settings; KEY without a value removes the override",
+     "BROKER when reducing retention"},
     {"group delete ", COMMAND_OBJECT, 2, 2, "NAME",
-     "delete a group without members and what it committed", "NAME"},
-    {"unregister ", COMMAND_OBJECT, 1, 1, "BROKER", "let the cluster forget a broker that is down",
+     "delete an empty group and its committed offsets", "NAME"},
+    {"unregister ", COMMAND_OBJECT, 1, 1, "BROKER", "remove the registration of a stopped broker",
      "BROKER"},
-    {"plans", COMMAND_PLANS, 0, 0, "", "list the changes made from here, the newest first", NULL},
-    {"undo ", COMMAND_UNDO, 1, 1, "ID|last", "take a change back", NULL},
-    {"resume ", COMMAND_RESUME, 1, 1, "ID|last", "go on with a change that was cut off", NULL},
-    {"forget ", COMMAND_FORGET, 1, 1, "ID|last", "leave a change that was cut off as it stands",
+    {"plans", COMMAND_PLANS, 0, 0, "", "list the changes made from this machine, newest first",
+     NULL},
+    {"undo ", COMMAND_UNDO, 1, 1, "ID|last", "undo a change", NULL},
+    {"resume ", COMMAND_RESUME, 1, 1, "ID|last", "resume an interrupted change", NULL},
+    {"forget ", COMMAND_FORGET, 1, 1, "ID|last", "dismiss an interrupted change without undoing it",
      NULL},
     {"messages ", COMMAND_MESSAGES, 1, 2, "TOPIC:PARTITION [FROM]",
-     "read records, from: earliest, latest, an offset, -N for the last N, 2h (ago), 14:30", NULL},
-    {"topic ", COMMAND_OPEN, 1, 1, "NAME", "show its partitions", NULL},
-    {"broker ", COMMAND_OPEN, 1, 1, "BROKER", "show the partitions that it holds", NULL},
-    {"group ", COMMAND_OPEN, 1, 1, "NAME", "show its members and offsets", NULL},
-    {"from ", COMMAND_FROM, 1, 1, "FROM", "of messages: begin there", NULL},
-    {"at ", COMMAND_AT, 1, 1, "TIME", "how it was then: 20m (ago), or 02:40", NULL},
-    {"write ", COMMAND_WRITE, 1, 1, "FILE", "write the rows into it: as text, .csv or .json", NULL},
-    {"urp", COMMAND_URP, 0, 0, "", "partitions that lack replicas in the ISR", NULL},
+     "read records from earliest, latest, an offset, -N (the last N), 2h (ago) or 14:30", NULL},
+    {"topic ", COMMAND_OPEN, 1, 1, "NAME", "show a topic's partitions", NULL},
+    {"broker ", COMMAND_OPEN, 1, 1, "BROKER", "show the partitions hosted on a broker", NULL},
+    {"group ", COMMAND_OPEN, 1, 1, "NAME", "show a group's members and offsets", NULL},
+    {"from ", COMMAND_FROM, 1, 1, "FROM", "set the start position of the messages screen", NULL},
+    {"at ", COMMAND_AT, 1, 1, "TIME", "show the recorded state at 20m (ago), 02:40, etc.", NULL},
+    {"write ", COMMAND_WRITE, 1, 1, "FILE", "export the rows as text, .csv or .json", NULL},
+    {"urp", COMMAND_URP, 0, 0, "", "show under-replicated partitions", NULL},
     {"internal", COMMAND_INTERNAL, 0, 0, "", "show or hide internal topics", NULL},
-    {"interval ", COMMAND_INTERVAL, 1, 1, "SECONDS", "ask the cluster so often", NULL},
-    {"pause", COMMAND_PAUSE, 0, 0, "", "stop asking the cluster, or go on", NULL},
-    {"refresh", COMMAND_REFRESH, 0, 0, "", "ask the cluster now", NULL},
-    {"contexts", COMMAND_CONTEXTS, 0, 0, "", "the clusters of console.ini; Enter goes there", NULL},
-    {"help", COMMAND_HELP, 0, 0, "", "this help", NULL},
-    {"quit", COMMAND_QUIT, 0, 0, "", "leave", NULL},
+    {"interval ", COMMAND_INTERVAL, 1, 1, "SECONDS", "set the refresh interval", NULL},
+    {"pause", COMMAND_PAUSE, 0, 0, "", "pause or resume automatic refresh", NULL},
+    {"refresh", COMMAND_REFRESH, 0, 0, "", "refresh now", NULL},
+    {"contexts", COMMAND_CONTEXTS, 0, 0, "", "list and switch between the clusters in console.ini",
+     NULL},
+    {"help", COMMAND_HELP, 0, 0, "", "show this help", NULL},
+    {"quit", COMMAND_QUIT, 0, 0, "", "quit the console", NULL},
 };
 
 const struct command *commands_table(int *count)
@@ -72,7 +80,7 @@ bool commands_in_shell(const struct command *c)
     return c->id < COMMAND_MESSAGES;
 }
 
-bool commands_on_screens(const struct command *c)
+bool commands_in_prompt(const struct command *c)
 {
     return c->id != COMMAND_PLANS;
 }
@@ -98,15 +106,15 @@ const struct command *commands_find(const char *word, const char *next)
 
 bool commands_usage(const char *word, const char *next, struct err_text *text)
 {
-    char say[TEXT_MAX] = "";
-    const struct command *only = commands_find(word, next);
-    only = only != NULL && only->id == COMMAND_OPEN ? NULL : only;
+    char usage[TEXT_MAX] = "";
+    const struct command *match = commands_find(word, next);
+    match = match != NULL && match->id == COMMAND_OPEN ? NULL : match;
     for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
         const struct command *c = &table[i];
-        if (only == NULL ? begins_with(c, word) && c->id != COMMAND_OPEN : c == only) {
-            text_add(say, "%s%s%s", say[0] == '\0' ? "" : ", ", c->name, c->words);
+        if (match == NULL ? begins_with(c, word) && c->id != COMMAND_OPEN : c == match) {
+            text_add(usage, "%s%s%s", usage[0] == '\0' ? "" : ", ", c->name, c->words);
         }
     }
-    err_set(text, "say: %s", say);
-    return say[0] != '\0';
+    err_set(text, "usage: %s", usage);
+    return usage[0] != '\0';
 }

@@ -1,5 +1,5 @@
-/* commands: one table of what can be typed, after `:` on the screens and behind barnabas in a
- * shell: from it both are read, and Tab, `?`, --help and the manual are made. */
+/* The table of commands for the `:` prompt and the shell. It drives both parsers, Tab completion,
+ * the help screen, --help and the manual page. */
 #ifndef CONSOLE_MODEL_COMMAND_TABLE_H
 #define CONSOLE_MODEL_COMMAND_TABLE_H
 
@@ -19,13 +19,13 @@ enum command_id {
     COMMAND_FORGET,
     COMMAND_PLANS,
     COMMAND_LEAD,
-    COMMAND_OBJECT, /* topic, config, group, unregister */
+    COMMAND_OBJECT, /* The topic, config, group and unregister commands. */
     COMMAND_UNCLEAN,
     COMMAND_THROTTLE,
-    COMMAND_PLACE,    /* drain, spread, balance */
-    COMMAND_MESSAGES, /* from here on they are of the screens */
+    COMMAND_PLACE,    /* The drain, spread and balance commands. */
+    COMMAND_MESSAGES, /* This and the following commands are interactive only. */
     COMMAND_FROM,
-    COMMAND_OPEN, /* topic, broker, group: what they are called */
+    COMMAND_OPEN, /* Opens a topic, broker or group by name. */
     COMMAND_AT,
     COMMAND_WRITE,
     COMMAND_URP,
@@ -39,25 +39,26 @@ enum command_id {
 };
 
 struct command {
-    const char *name; /* a word or two; a blank ends it where more may follow */
+    const char *name; /* One or two words, with a trailing space if arguments may follow. */
     enum command_id id;
-    int least; /* words after the first */
+    int least; /* Minimum number of words after the first word of the name. */
     int most;
-    const char *words; /* what they are; in [] what may be left out */
+    const char *words; /* Argument synopsis; optional arguments are in brackets. */
     const char *help;
-    const char *confirm; /* what a shell has to type in advance; NULL: nothing */
+    const char *confirm; /* Describes the required --confirm value, or NULL if none is required. */
 };
 
-enum { COMMANDS_MAX_WORDS = 13 }; /* of any of them, the first one too */
+enum { COMMANDS_MAX_WORDS = 13 }; /* Maximum words in a command, including its name. */
 
 const struct command *commands_table(int *count);
-/* It can be typed after `:`, or in a shell. */
-bool commands_on_screens(const struct command *c);
+/* These report whether a command is available at the `:` prompt and in the shell, respectively. */
+bool commands_in_prompt(const struct command *c);
 bool commands_in_shell(const struct command *c);
-/* NULL: there is none. `next` is the word after it, or "": "topic" alone is no command. */
+/* Finds a command by its first two words; `next` is "" if there is only one. Returns NULL if none
+ * matches. */
 const struct command *commands_find(const char *word, const char *next);
-/* "say: topic create NAME PARTITIONS [REPLICAS]"; with `next` of none of them, all that begin with
- * the word. False: none does. */
+/* Writes the usage message of the matching command to `text`. If `next` matches no subcommand,
+ * lists all commands that start with `word`. Returns false if there are none. */
 bool commands_usage(const char *word, const char *next, struct err_text *text);
 
 #endif

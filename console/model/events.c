@@ -1,8 +1,8 @@
-/* What differs between two snapshots, in words.
+/* Compares two snapshots and describes the differences as events.
  *
- * Brokers, topics, groups and the quorum by name; partitions by leader, ISR and replicas. A change
- * that befalls many partitions at once is told as one: the third and further of a kind for a topic
- * or a broker are counted, not listed, so that a restart does not push out the hour before. */
+ * Brokers, topics, groups, the quorum, and each partition's leader, ISR and replicas are compared.
+ * Partition changes beyond MAX_LISTED of one kind are summarized in a single event, so that a
+ * broker restart does not evict all earlier events. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 #include "common/base/assert.h"
 #include "console/model/trends.h"
 
-enum { LISTED = 8 }; /* of one kind, in one comparison */
+enum { MAX_LISTED = 8 }; /* Partition events listed per kind of change and comparison. */
 
 enum change { CHANGE_LEADER, CHANGE_ISR, CHANGE_MOVE, CHANGE_KINDS };
 
@@ -19,14 +19,15 @@ struct comparison {
     struct model *after;
     int added;
     int counts[CHANGE_KINDS];
-    enum model_verdict rest[CHANGE_KINDS]; /* the worst of those that are counted only */
+    enum model_verdict
+        unlisted_severity[CHANGE_KINDS]; /* Worst severity among the summarized changes. */
 };
 
-static void add(struct comparison *c, enum model_verdict severity, const char *object,
-                const char *fmt, ...) __attribute__((format(printf, 4, 5)));
+static void add_event(struct comparison *c, enum model_verdict severity, const char *object,
+                      const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 
-static void add(struct comparison *c, enum model_verdict severity, const char *object,
-                const char *fmt, ...)
+static void add_event(struct comparison *c, enum model_verdict severity, const char *object,
+                      const char *fmt, ...)
 {
     struct model *m = c->after;
     char what[256];
@@ -38,7 +39,7 @@ static void add(struct comparison *c, enum model_verdict severity, const char *o
         return;
     }
     int after = m->event_count - c->added;
-    after -= m->event_count == MODEL_MAX_EVENTS; /* the oldest goes */
+    after -= m->event_count == MODEL_MAX_EVENTS; /* When full, evict the oldest event. */
     struct model_event *grown =
         arena_array(&m->arena, (size_t)(c->added + 1 + after), sizeof *grown);
     if (m->event_count > 0) {
@@ -53,12 +54,9 @@ static void add(struct comparison *c, enum model_verdict severity, const char *o
     m->events = grown;
 }
 
-/* ---- brokers ------------------------------------------------------------------------------------
- */
-
 static const char *broker_state(const struct model_broker *b)
 {
-    return b == NULL ? "not there" : model_broker_state(b);
+    return b == NULL ? "absent" : model_broker_state(b);
 }
 
 static void compare_brokers(struct comparison *c)
@@ -66,26 +64,23 @@ static void compare_brokers(struct comparison *c)
     char name[32];
     for (int i = 0; i < c->after->broker_count; i++) {
         const struct model_broker *b = &c->after->brokers[i];
-        const struct model_broker *was = model_find_broker(c->before, b->id);
-        if (strcmp(broker_state(was), broker_state(b)) != 0) {
+        const struct model_broker *previous = model_find_broker(c->before, b->id);
+        if (strcmp(broker_state(previous), broker_state(b)) != 0) {
             snprintf(name, sizeof name, "broker %d", (int)b->id);
-            add(c, b->alive && b->silent_ms == 0 ? MODEL_VERDICT_OK : MODEL_VERDICT_WARNING, name,
-                "%s -> %s", broker_state(was), broker_state(b));
+            add_event(c, b->alive && b->silent_ms == 0 ? MODEL_VERDICT_OK : MODEL_VERDICT_WARNING,
+                      name, "%s -> %s", broker_state(previous), broker_state(b));
         }
     }
     for (int i = 0; i < c->before->broker_count; i++) {
-        const struct model_broker *was = &c->before->brokers[i];
-        if (model_find_broker(c->after, was->id) == NULL) {
-            snprintf(name, sizeof name, "broker %d", (int)was->id);
-            add(c, MODEL_VERDICT_WARNING, name, "%s -> gone", broker_state(was));
+        const struct model_broker *previous = &c->before->brokers[i];
+        if (model_find_broker(c->after, previous->id) == NULL) {
+            snprintf(name, sizeof name, "broker %d", (int)previous->id);
+            add_event(c, MODEL_VERDICT_WARNING, name, "%s -> removed", broker_state(previous));
         }
     }
 }
 
-/* ---- partitions ---------------------------------------------------------------------------------
- */
-
-static char *ids(const struct model_partition *p, bool in_sync_only, char out[64])
+static char *format_replica_ids(const struct model_partition *p, bool in_sync_only, char out[64])
 {
     size_t at = 0;
     out[0] = '\0';
@@ -119,12 +114,13 @@ static bool same_ids(const struct model_partition *a, const struct model_partiti
     return in_a == in_b;
 }
 
-static bool listed(struct comparison *c, enum change kind, enum model_verdict severity)
+static bool should_list(struct comparison *c, enum change kind, enum model_verdict severity)
 {
-    if (c->counts[kind]++ < LISTED) {
+    if (c->counts[kind]++ < MAX_LISTED) {
         return true;
     }
-    c->rest[kind] = severity > c->rest[kind] ? severity : c->rest[kind];
+    c->unlisted_severity[kind] =
+        severity > c->unlisted_severity[kind] ? severity : c->unlisted_severity[kind];
     return false;
 }
 
@@ -138,50 +134,51 @@ static char *broker_name(int32_t id, char out[16])
     return out;
 }
 
-static void compare_leader(struct comparison *c, const struct model_partition *was,
+static void compare_leader(struct comparison *c, const struct model_partition *previous,
                            const struct model_partition *p, const char *name)
 {
     char from[16];
     char to[16];
     enum model_verdict severity =
         p->leader == MODEL_NO_BROKER ? MODEL_VERDICT_CRITICAL : MODEL_VERDICT_OK;
-    if (was->leader != p->leader && listed(c, CHANGE_LEADER, severity)) {
-        add(c, severity, name, "leader %s -> %s", broker_name(was->leader, from),
-            broker_name(p->leader, to));
+    if (previous->leader != p->leader && should_list(c, CHANGE_LEADER, severity)) {
+        add_event(c, severity, name, "leader %s -> %s", broker_name(previous->leader, from),
+                  broker_name(p->leader, to));
     }
 }
 
-/* As nearly all are, from one snapshot to the next. */
-static bool unchanged(const struct model_partition *was, const struct model_partition *p)
+/* Fast path: most partitions do not change between two snapshots. */
+static bool unchanged(const struct model_partition *previous, const struct model_partition *p)
 {
-    bool same = was->leader == p->leader && was->replica_count == p->replica_count;
+    bool same = previous->leader == p->leader && previous->replica_count == p->replica_count;
     for (int i = 0; same && i < p->replica_count; i++) {
-        same = was->replicas[i].broker == p->replicas[i].broker &&
-               was->replicas[i].in_sync == p->replicas[i].in_sync;
+        same = previous->replicas[i].broker == p->replicas[i].broker &&
+               previous->replicas[i].in_sync == p->replicas[i].in_sync;
     }
     return same;
 }
 
-static void compare_partition(struct comparison *c, const struct model_partition *was,
+static void compare_partition(struct comparison *c, const struct model_partition *previous,
                               const struct model_partition *p)
 {
     char name[320];
     char from[64];
     char to[64];
     snprintf(name, sizeof name, "%s/%d", p->topic->name, (int)p->partition);
-    compare_leader(c, was, p, name);
-    if (!same_ids(was, p, false) && listed(c, CHANGE_MOVE, MODEL_VERDICT_OK)) {
-        add(c, MODEL_VERDICT_OK, name, "replicas %s -> %s", ids(was, false, from),
-            ids(p, false, to));
+    compare_leader(c, previous, p, name);
+    if (!same_ids(previous, p, false) && should_list(c, CHANGE_MOVE, MODEL_VERDICT_OK)) {
+        add_event(c, MODEL_VERDICT_OK, name, "replicas %s -> %s",
+                  format_replica_ids(previous, false, from), format_replica_ids(p, false, to));
     }
-    bool shrank = model_in_sync_count(p) < model_in_sync_count(was);
+    bool shrank = model_in_sync_count(p) < model_in_sync_count(previous);
     enum model_verdict severity = shrank ? MODEL_VERDICT_WARNING : MODEL_VERDICT_OK;
-    if (!same_ids(was, p, true) && listed(c, CHANGE_ISR, severity)) {
-        add(c, severity, name, "ISR %s -> %s", ids(was, true, from), ids(p, true, to));
+    if (!same_ids(previous, p, true) && should_list(c, CHANGE_ISR, severity)) {
+        add_event(c, severity, name, "ISR %s -> %s", format_replica_ids(previous, true, from),
+                  format_replica_ids(p, true, to));
     }
 }
 
-/* The topic of that name. Both lists are in one order, so that it mostly is the next one. */
+/* Finds a topic by name. Both snapshots are sorted, so the topic is usually at index *next. */
 static const struct model_topic *next_topic(const struct model *m, int *next, const char *name)
 {
     const struct model_topic *t = *next < m->topic_count && strcmp(m->topics[*next].name, name) == 0
@@ -196,20 +193,22 @@ static void compare_topics(struct comparison *c)
     int next = 0;
     for (int i = 0; i < c->after->topic_count; i++) {
         const struct model_topic *t = &c->after->topics[i];
-        const struct model_topic *was = next_topic(c->before, &next, t->name);
-        if (was == NULL || !uuid_equal(&was->id, &t->id)) {
-            add(c, MODEL_VERDICT_OK, t->name,
-                was == NULL ? "created, %d partitions" : "deleted and created, %d partitions",
-                t->partition_count);
+        const struct model_topic *previous = next_topic(c->before, &next, t->name);
+        if (previous == NULL || !uuid_equal(&previous->id, &t->id)) {
+            add_event(c, MODEL_VERDICT_OK, t->name,
+                      previous == NULL ? "created with partition count %d"
+                                       : "recreated with partition count %d",
+                      t->partition_count);
             continue;
         }
-        if (was->partition_count != t->partition_count && was->error == NULL && t->error == NULL) {
-            add(c, MODEL_VERDICT_OK, t->name, "partitions %d -> %d", was->partition_count,
-                t->partition_count);
+        if (previous->partition_count != t->partition_count && previous->error == NULL &&
+            t->error == NULL) {
+            add_event(c, MODEL_VERDICT_OK, t->name, "partitions %d -> %d",
+                      previous->partition_count, t->partition_count);
         }
         for (int j = 0; j < t->partition_count; j++) {
             const struct model_partition *p = &t->partitions[j];
-            const struct model_partition *old = model_partition_of(was, p->partition);
+            const struct model_partition *old = model_partition_of(previous, p->partition);
             if (old != NULL && !unchanged(old, p)) {
                 compare_partition(c, old, p);
             }
@@ -219,24 +218,21 @@ static void compare_topics(struct comparison *c)
     for (int i = 0; i < c->before->topic_count; i++) {
         const char *name = c->before->topics[i].name;
         if (next_topic(c->after, &next, name) == NULL) {
-            add(c, MODEL_VERDICT_OK, name, "deleted");
+            add_event(c, MODEL_VERDICT_OK, name, "deleted");
         }
     }
 }
 
-static void count_the_rest(struct comparison *c)
+static void summarize_unlisted(struct comparison *c)
 {
-    static const char *const words[CHANGE_KINDS] = {"leaders", "ISRs", "replica lists"};
+    static const char *const labels[CHANGE_KINDS] = {"leader", "ISR", "replicas"};
     for (int i = 0; i < CHANGE_KINDS; i++) {
-        if (c->counts[i] > LISTED) {
-            add(c, c->rest[i], "partitions", "%d more %s changed at the same time",
-                c->counts[i] - LISTED, words[i]);
+        if (c->counts[i] > MAX_LISTED) {
+            add_event(c, c->unlisted_severity[i], "partitions",
+                      "%d more changed %s at the same time", c->counts[i] - MAX_LISTED, labels[i]);
         }
     }
 }
-
-/* ---- groups, quorum -----------------------------------------------------------------------------
- */
 
 static bool differ(const char *a, const char *b)
 {
@@ -248,42 +244,44 @@ static void compare_groups(struct comparison *c)
     char name[320];
     for (int i = 0; i < c->after->group_count; i++) {
         const struct model_group *g = &c->after->groups[i];
-        const struct model_group *was = model_find_group(c->before, g->group);
+        const struct model_group *previous = model_find_group(c->before, g->group);
         snprintf(name, sizeof name, "group %s", g->group);
-        if (was == NULL) {
+        if (previous == NULL) {
             if (c->before->parts[MODEL_GROUPS].read_ms != 0) {
-                add(c, MODEL_VERDICT_OK, name, "is there");
+                add_event(c, MODEL_VERDICT_OK, name, "appeared");
             }
             continue;
         }
-        if (differ(was->state, g->state)) {
-            add(c, MODEL_VERDICT_OK, name, "%s -> %s", was->state, g->state);
+        if (differ(previous->state, g->state)) {
+            add_event(c, MODEL_VERDICT_OK, name, "%s -> %s", previous->state, g->state);
         }
-        if (was->members_state == MODEL_READ && g->members_state == MODEL_READ &&
-            was->member_count != g->member_count) {
-            add(c, MODEL_VERDICT_OK, name, "members %d -> %d", was->member_count, g->member_count);
+        if (previous->members_state == MODEL_READ && g->members_state == MODEL_READ &&
+            previous->member_count != g->member_count) {
+            add_event(c, MODEL_VERDICT_OK, name, "members %d -> %d", previous->member_count,
+                      g->member_count);
         }
-        if (was->progress != g->progress && g->progress > MODEL_KEEPS_UP) {
-            add(c, MODEL_VERDICT_WARNING, name, "%s", model_progress_name(g->progress));
+        if (previous->progress != g->progress && g->progress > MODEL_KEEPS_UP) {
+            add_event(c, MODEL_VERDICT_WARNING, name, "%s", model_progress_name(g->progress));
         }
     }
     for (int i = 0; i < c->before->group_count; i++) {
         if (model_find_group(c->after, c->before->groups[i].group) == NULL) {
             snprintf(name, sizeof name, "group %s", c->before->groups[i].group);
-            add(c, MODEL_VERDICT_OK, name, "gone");
+            add_event(c, MODEL_VERDICT_OK, name, "deleted");
         }
     }
 }
 
 static void compare_quorum(struct comparison *c)
 {
-    const struct model_quorum *was = &c->before->quorum;
+    const struct model_quorum *previous = &c->before->quorum;
     const struct model_quorum *q = &c->after->quorum;
     char from[16];
     char to[16];
-    if (c->before->parts[MODEL_QUORUM].read_ms != 0 && was->leader != q->leader) {
-        add(c, q->leader == MODEL_NO_BROKER ? MODEL_VERDICT_CRITICAL : MODEL_VERDICT_OK, "quorum",
-            "leader %s -> %s", broker_name(was->leader, from), broker_name(q->leader, to));
+    if (c->before->parts[MODEL_QUORUM].read_ms != 0 && previous->leader != q->leader) {
+        add_event(c, q->leader == MODEL_NO_BROKER ? MODEL_VERDICT_CRITICAL : MODEL_VERDICT_OK,
+                  "quorum", "leader %s -> %s", broker_name(previous->leader, from),
+                  broker_name(q->leader, to));
     }
 }
 
@@ -294,9 +292,9 @@ void events_compare(const struct model *before, struct model *draft)
     if (before->parts[MODEL_CLUSTER].read_ms == 0 || draft->parts[MODEL_CLUSTER].read_ms == 0) {
         return;
     }
-    compare_brokers(&c); /* the cause above what comes of it */
+    compare_brokers(&c); /* Broker events come first, since they usually cause the others. */
     compare_quorum(&c);
     compare_topics(&c);
-    count_the_rest(&c);
+    summarize_unlisted(&c);
     compare_groups(&c);
 }

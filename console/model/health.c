@@ -1,7 +1,7 @@
-/* The verdict on a cluster, and its reasons.
+/* Evaluates the health of a cluster and lists the reasons for the result.
  *
- * Each reason is a question to one thing of the cluster; what it counts, and what a screen shows
- * behind it, are the things that say yes. */
+ * Each reason is a predicate on a partition, topic, broker, log directory, group or voter. The same
+ * predicate produces the count on the overview and filters the detail view, so the two agree. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,7 +9,8 @@
 #include "console/model/model.h"
 
 enum {
-    SILENT_MS = 10000, /* a voter that has not fetched for so long is no help to the quorum */
+    VOTER_TIMEOUT_MS =
+        10000, /* A voter that has not fetched for this long is considered unresponsive. */
     FULL_PERCENT = 90
 };
 
@@ -21,50 +22,54 @@ static const struct {
     const char *advice;
 } table[MODEL_REASON_COUNT] = {
     [MODEL_REASON_NONE] = {"", MODEL_VERDICT_OK, "", "", ""},
-    [MODEL_REASON_NO_ANSWER] = {"", MODEL_VERDICT_CRITICAL, "no broker answers", "",
-                                "start one; check the network"},
+    [MODEL_REASON_NO_ANSWER] = {"", MODEL_VERDICT_CRITICAL, "no broker is responding", "",
+                                "check brokers and network"},
     [MODEL_REASON_OFFLINE] = {"offline", MODEL_VERDICT_CRITICAL, "partitions offline",
-                              "every broker of their ISR is down", "start a broker of their ISR"},
+                              "all in-sync replicas are down", "start a broker from the ISR"},
     [MODEL_REASON_UNDER_MIN_ISR] = {"under min ISR", MODEL_VERDICT_CRITICAL,
                                     "partitions under min ISR",
-                                    "followers are down or slow; acks=all is refused",
-                                    "bring their followers back"},
+                                    "followers are down or slow; acks=all writes fail",
+                                    "restore the missing followers"},
     [MODEL_REASON_NO_QUORUM] = {"", MODEL_VERDICT_CRITICAL, "no quorum leader",
-                                "too few controllers run; nothing can be changed",
+                                "too few controllers are running; metadata cannot change",
                                 "start controllers"},
     [MODEL_REASON_DIR_FAILED] = {"failed", MODEL_VERDICT_WARNING, "log dirs failed",
-                                 "a disk is broken, or full", "see the broker's log"},
+                                 "a disk has failed or is full", "check the broker's log"},
     [MODEL_REASON_MISSING] = {"missing", MODEL_VERDICT_WARNING, "brokers missing",
-                              "replicas are placed on them, and they are not there", "start them"},
+                              "replicas are assigned to a broker that is not in the cluster",
+                              "start the missing brokers"},
     [MODEL_REASON_FENCED] = {"fenced", MODEL_VERDICT_WARNING, "brokers fenced",
-                             "their heartbeats do not come", "start them, or see their logs"},
-    [MODEL_REASON_SILENT] = {"silent", MODEL_VERDICT_WARNING, "brokers silent",
-                             "they are listed, and do not answer this console",
-                             "start them; check the network"},
+                             "the controller is not receiving broker heartbeats",
+                             "start brokers or check logs"},
+    [MODEL_REASON_SILENT] = {"unresponsive", MODEL_VERDICT_WARNING, "brokers unresponsive",
+                             "a registered broker is not responding to this console",
+                             "check brokers and network"},
     [MODEL_REASON_AT_MIN_ISR] = {"at min ISR", MODEL_VERDICT_WARNING, "partitions at min ISR",
-                                 "one replica more lost, and acks=all is refused",
-                                 "stop no broker now"},
+                                 "acks=all writes will fail if one more replica is lost",
+                                 "do not stop any broker"},
     [MODEL_REASON_OUT_OF_SYNC] = {"out of sync", MODEL_VERDICT_WARNING, "partitions out of sync",
-                                  "a follower is down, or slower than its leader",
-                                  "see if its lag shrinks"},
-    [MODEL_REASON_VOTER_SILENT] = {"silent", MODEL_VERDICT_WARNING, "quorum voters silent",
-                                   "they are down or stuck; one more may leave no majority",
+                                  "a follower is down or cannot keep up with its leader",
+                                  "check the follower lag"},
+    [MODEL_REASON_VOTER_SILENT] = {"unresponsive", MODEL_VERDICT_WARNING, "voters unresponsive",
+                                   "a controller is down or stuck; the quorum is at risk",
                                    "start these controllers"},
-    [MODEL_REASON_VOTER_BEHIND] = {"behind", MODEL_VERDICT_WARNING, "quorum voters behind",
-                                   "a slow disk or network", "see their disks"},
+    [MODEL_REASON_VOTER_BEHIND] = {"lagging", MODEL_VERDICT_WARNING, "quorum voters lagging",
+                                   "a slow disk or network", "check the controllers' disks"},
     [MODEL_REASON_DIR_FULL] = {"nearly full", MODEL_VERDICT_WARNING, "disks nearly full",
-                               "over 90% of a volume is used; nobody writes to a full one",
-                               "make room, or move replicas"},
+                               "a volume is over 90% full; writes fail when it fills up",
+                               "free space or move replicas"},
     [MODEL_REASON_GROUP_BEHIND] = {"falling behind", MODEL_VERDICT_OK, "groups falling behind",
-                                   "consumers hang, or are slower than producers",
-                                   "see in which partitions"},
+                                   "consumers are stuck or slower than producers",
+                                   "check the lag per partition"},
     [MODEL_REASON_NOT_PREFERRED] = {"moved", MODEL_VERDICT_OK, "leaders not preferred",
-                                    "they moved when a broker was down", "e elects the preferred"},
+                                    "leadership moved while a broker was down",
+                                    "elect preferred leaders (e)"},
     [MODEL_REASON_THROTTLED] = {"throttled", MODEL_VERDICT_OK, "topics throttled",
-                                "a bound on copying is set; it holds up followers, too",
-                                ":throttle off, after a move"},
+                                "a replication throttle is set and slows follower recovery",
+                                "remove with `throttle off`"},
     [MODEL_REASON_MOVING] = {"moving", MODEL_VERDICT_OK, "partitions moving",
-                             "replicas are on their way to other brokers", "see how far they are"},
+                             "a partition reassignment is in progress",
+                             "see the reassignments view"},
     [MODEL_REASON_UNREAD] = {"", MODEL_VERDICT_UNKNOWN, "", "", ""},
 };
 
@@ -74,14 +79,11 @@ const char *model_reason_name(enum model_reason_id id)
     return table[id].name;
 }
 
-/* ---- questions ----------------------------------------------------------------------------------
- */
-
 static bool is_at_min_isr(const struct model_partition *p)
 {
-    int64_t need = p->topic->min_insync;
-    return model_under_replicated(p) && p->leader != MODEL_NO_BROKER && model_known(need) &&
-           model_in_sync_count(p) == need;
+    int64_t min_isr = p->topic->min_insync;
+    return model_under_replicated(p) && p->leader != MODEL_NO_BROKER && model_known(min_isr) &&
+           model_in_sync_count(p) == min_isr;
 }
 
 bool model_reason_of_partition(enum model_reason_id id, const struct model_partition *p)
@@ -96,7 +98,7 @@ bool model_reason_of_partition(enum model_reason_id id, const struct model_parti
     case MODEL_REASON_OUT_OF_SYNC:
         return model_under_replicated(p);
     case MODEL_REASON_NOT_PREFERRED:
-        /* Who is down, or not in sync yet, cannot be elected. */
+        /* Count the partition only if its preferred replica is in sync and can be elected. */
         return p->leader != MODEL_NO_BROKER && !model_leader_is_preferred(p) &&
                p->replica_count > 0 && p->replicas[0].in_sync;
     case MODEL_REASON_MOVING:
@@ -130,7 +132,7 @@ bool model_reason_of_dir(enum model_reason_id id, const struct model_dir *d)
     }
 }
 
-/* One that nobody reads with any more is not behind: it has stopped. */
+/* A group without consumers counts as stopped, not as falling behind. */
 bool model_reason_of_group(enum model_reason_id id, const struct model_group *g)
 {
     return id == MODEL_REASON_NONE ||
@@ -138,7 +140,8 @@ bool model_reason_of_group(enum model_reason_id id, const struct model_group *g)
             (g->progress == MODEL_FALLS_BEHIND || g->progress == MODEL_STALLED));
 }
 
-/* By the clock of the leader, who heard himself just now: ours may go otherwise. */
+/* Returns the current time by the quorum leader's clock, which may differ from the local clock. The
+ * leader reports the current time as its own last fetch time. */
 static int64_t quorum_now_ms(const struct model *m)
 {
     for (int i = 0; i < m->quorum.node_count; i++) {
@@ -150,14 +153,14 @@ static int64_t quorum_now_ms(const struct model *m)
     return m->parts[MODEL_QUORUM].read_ms;
 }
 
-/* One that no leader has heard as long as this console looks on has no end either. Where only the
- * times are missing, an older broker tells none. */
+/* A voter that has never fetched has neither a fetch time nor a log end offset. If only the time is
+ * missing, the broker is too old to report it, and the voter is assumed to be alive. */
 bool model_voter_is_heard(const struct model *m, const struct model_voter *v)
 {
     if (v->node == m->quorum.leader) {
         return true;
     }
-    return model_known(v->last_fetch_ms) ? quorum_now_ms(m) - v->last_fetch_ms <= SILENT_MS
+    return model_known(v->last_fetch_ms) ? quorum_now_ms(m) - v->last_fetch_ms <= VOTER_TIMEOUT_MS
                                          : model_known(v->end_offset);
 }
 
@@ -176,25 +179,23 @@ bool model_reason_of_voter(enum model_reason_id id, const struct model *m,
                            const struct model_voter *v)
 {
     bool follows = v->voter && v->node != m->quorum.leader;
-    bool silent = follows && !model_voter_is_heard(m, v);
+    bool unresponsive = follows && !model_voter_is_heard(m, v);
     if (id == MODEL_REASON_VOTER_SILENT) {
-        return silent;
+        return unresponsive;
     }
-    return id == MODEL_REASON_NONE || (id == MODEL_REASON_VOTER_BEHIND && follows && !silent &&
-                                       model_known(v->last_caught_ms) && v->last_caught_ms > 0 &&
-                                       quorum_now_ms(m) - v->last_caught_ms > SILENT_MS);
+    return id == MODEL_REASON_NONE ||
+           (id == MODEL_REASON_VOTER_BEHIND && follows && !unresponsive &&
+            model_known(v->last_caught_ms) && v->last_caught_ms > 0 &&
+            quorum_now_ms(m) - v->last_caught_ms > VOTER_TIMEOUT_MS);
 }
-
-/* ---- answers ------------------------------------------------------------------------------------
- */
 
 static bool was_read(const struct model *m, enum model_part_id part)
 {
     return m->parts[part].read_ms != 0;
 }
 
-/* Most are: then no question needs to be put to them. */
-static bool is_well(const struct model_partition *p)
+/* Fast path: most partitions are healthy and need not be tested against every reason. */
+static bool is_healthy(const struct model_partition *p)
 {
     for (int i = 0; i < p->replica_count; i++) {
         const struct model_replica *r = &p->replicas[i];
@@ -211,7 +212,7 @@ static void count_partitions(const struct model *m, int64_t counts[MODEL_REASON_
         counts[MODEL_REASON_THROTTLED] += m->topics[i].throttled;
         for (int j = 0; j < m->topics[i].partition_count; j++) {
             const struct model_partition *p = &m->topics[i].partitions[j];
-            if (is_well(p)) {
+            if (is_healthy(p)) {
                 continue;
             }
             for (int id = MODEL_REASON_OFFLINE; id < MODEL_REASON_UNREAD; id++) {
@@ -243,25 +244,26 @@ static void count_all(const struct model *m, int64_t counts[MODEL_REASON_COUNT])
     }
 }
 
-/* Who they are says more than how many. */
+/* If a reason affects at most three nodes, lists their ids in r->named: "brokers 1, 2 fenced". */
 static void name_brokers(const struct model *m, struct model_reason *r)
 {
-    enum { MOST = 3 };
-    int32_t ids[MOST] = {0};
+    enum { MAX_LISTED = 3 };
+    int32_t ids[MAX_LISTED] = {0};
     int count = 0;
-    for (int i = 0; i < m->broker_count && count < MOST; i++) {
+    for (int i = 0; i < m->broker_count && count < MAX_LISTED; i++) {
         ids[count] = m->brokers[i].id;
         count += model_reason_of_broker(r->id, &m->brokers[i]);
     }
-    for (int i = 0; i < m->quorum.node_count && count < MOST; i++) {
+    for (int i = 0; i < m->quorum.node_count && count < MAX_LISTED; i++) {
         ids[count] = m->quorum.nodes[i].node;
         count += model_reason_of_voter(r->id, m, &m->quorum.nodes[i]);
     }
-    if (count == 0 || count != r->count) { /* something else is counted, or there are too many */
+    /* The reason is not about nodes, or affects too many to list. */
+    if (count == 0 || count != r->count) {
         return;
     }
     const char *state = strrchr(r->what, ' ');
-    int noun = (int)(state - r->what) - (count == 1); /* "brokers", "quorum voter" */
+    int noun = (int)(state - r->what) - (count == 1); /* Drop the plural "s" for a single node. */
     int at = snprintf(r->named, sizeof r->named, "%.*s", noun, r->what);
     for (int i = 0; i < count; i++) {
         at += snprintf(r->named + at, sizeof r->named - (size_t)at, "%s%d", i == 0 ? " " : ", ",
@@ -282,24 +284,25 @@ char *model_reason_text(const struct model_reason *r, char *out, size_t size)
 
 static int add_unread(const struct model *m, struct model_reason *out)
 {
-    static const char *const unanswered[MODEL_PART_COUNT] = {
+    static const char *const unread_messages[MODEL_PART_COUNT] = {
         [MODEL_CLUSTER] = "cluster not read yet",
         [MODEL_CONFIGS] = "settings not read yet",
         [MODEL_QUORUM] = "quorum not read yet"};
     int count = 0;
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
         const struct model_part *p = &m->parts[i];
-        bool nothing = (i == MODEL_CONFIGS && p->state == MODEL_UNREAD && m->topic_count == 0) ||
-                       (i == MODEL_CLUSTER && m->unanswered_ms != 0); /* is said already */
-        const char *what = p->error != NULL ? p->error : unanswered[i];
-        if (p->state != MODEL_READ && !nothing && what != NULL) {
-            bool refused = p->state == MODEL_REFUSED;
+        /* MODEL_REASON_NO_ANSWER already reports an unreachable cluster. */
+        bool skip = (i == MODEL_CONFIGS && p->state == MODEL_UNREAD && m->topic_count == 0) ||
+                    (i == MODEL_CLUSTER && m->unanswered_ms != 0);
+        const char *what = p->error != NULL ? p->error : unread_messages[i];
+        if (p->state != MODEL_READ && !skip && what != NULL) {
+            bool denied = p->state == MODEL_REFUSED;
             out[count++] = (struct model_reason){
                 .id = MODEL_REASON_UNREAD,
                 .severity = MODEL_VERDICT_UNKNOWN,
                 .what = what,
-                .cause = refused ? "this user lacks a right" : "",
-                .advice = refused ? "barnabas --help=man says which" : "",
+                .cause = denied ? "this user lacks a required ACL" : "",
+                .advice = denied ? "see barnabas --help=man" : "",
             };
         }
     }
@@ -359,15 +362,15 @@ enum model_verdict model_judge(const struct model *m)
         return MODEL_VERDICT_UNKNOWN;
     }
     int count = model_reasons(m, reasons);
-    bool silent = false;
+    bool unresponsive = false;
     for (int i = 0; i < count; i++) {
         worst = reasons[i].severity > worst ? reasons[i].severity : worst;
-        silent = silent || reasons[i].id == MODEL_REASON_SILENT;
+        unresponsive = unresponsive || reasons[i].id == MODEL_REASON_SILENT;
     }
-    /* Without controllers nobody tells brokers who has died: they name all as they were. */
+    /* Without a controller, brokers serve stale metadata that can hide failures. */
     enum model_state quorum = m->parts[MODEL_QUORUM].state;
-    bool told = quorum != MODEL_FAILED && !(quorum == MODEL_UNREAD && silent);
-    return worst != MODEL_VERDICT_CRITICAL && !told ? MODEL_VERDICT_UNKNOWN : worst;
+    bool metadata_current = quorum != MODEL_FAILED && !(quorum == MODEL_UNREAD && unresponsive);
+    return worst != MODEL_VERDICT_CRITICAL && !metadata_current ? MODEL_VERDICT_UNKNOWN : worst;
 }
 
 const char *model_verdict_name(enum model_verdict v)

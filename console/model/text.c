@@ -28,8 +28,8 @@ bool text_is_utf8(void)
 const char *glyph(enum glyph g)
 {
     static const struct {
-        const char *plain;
-        const char *fine;
+        const char *ascii;
+        const char *unicode;
     } table[GLYPH_COUNT] = {
         [GLYPH_MISSING] = {"?", "\u2014"},   [GLYPH_DENIED] = {"denied", "\u2298"},
         [GLYPH_NONE] = {"none", "none"},     [GLYPH_ELLIPSIS] = {"~", "\u2026"},
@@ -39,11 +39,11 @@ const char *glyph(enum glyph g)
         [GLYPH_SHRINKING] = {"v", "\u2193"},
     };
     ASSERT((int)g >= 0 && g < GLYPH_COUNT);
-    return utf8 ? table[g].fine : table[g].plain;
+    return utf8 ? table[g].unicode : table[g].ascii;
 }
 
-/* One character of `s`, made safe: its bytes in `out`, its width in *cells. Returns the bytes of
- * `s` it took, 0 at the end. */
+/* Writes the first character of `s`, sanitized, to `out` and its width to *cells. Returns the
+ * number of bytes consumed, or 0 at the end of the string. */
 static size_t next_char(const char *s, mbstate_t *state, char out[8], int *cells)
 {
     if (*s == '\0') {
@@ -71,31 +71,31 @@ static size_t next_char(const char *s, mbstate_t *state, char out[8], int *cells
 int text_cells(const char *s)
 {
     mbstate_t state = {0};
-    char one[8];
+    char character[8];
     int cells = 0;
     int total = 0;
-    for (size_t used = 0; (used = next_char(s, &state, one, &cells)) > 0; s += used) {
+    for (size_t used = 0; (used = next_char(s, &state, character, &cells)) > 0; s += used) {
         total += cells;
     }
     return total;
 }
 
-/* Copies characters of `s` while they fit in `limit` cells and the buffer. Returns the cells taken;
- * *whole tells whether all of `s` went in. */
+/* Copies as much of `s` as fits in `limit` cells and in the buffer. Returns the width copied, and
+ * sets *whole if nothing was truncated. */
 static int copy_cells(const char *s, int limit, char *out, size_t size, bool *whole)
 {
     mbstate_t state = {0};
-    char one[8];
+    char character[8];
     int cells = 0;
     int total = 0;
     size_t at = 0;
     size_t used = 0;
-    while ((used = next_char(s, &state, one, &cells)) > 0) {
-        size_t bytes = strlen(one);
+    while ((used = next_char(s, &state, character, &cells)) > 0) {
+        size_t bytes = strlen(character);
         if (total + cells > limit || at + bytes + 1 > size) {
             break;
         }
-        memcpy(out + at, one, bytes);
+        memcpy(out + at, character, bytes);
         at += bytes;
         total += cells;
         s += used;
@@ -105,7 +105,7 @@ static int copy_cells(const char *s, int limit, char *out, size_t size, bool *wh
     return total;
 }
 
-/* How `s` begins and how it ends. */
+/* Copies the start and the end of `s` with an ellipsis between them. Returns the width. */
 static int copy_ends(const char *s, int cells, char *out, size_t size)
 {
     char safe[TEXT_MAX];
@@ -117,21 +117,21 @@ static int copy_ends(const char *s, int cells, char *out, size_t size)
     return taken + 1 + copy_cells(end, cells / 2, out + at, size - at, &whole);
 }
 
-enum { ROOM_FOR_PAD = 8 };
+enum { RESERVED_BYTES = 8 };
 
 char *text_fit(const char *s, int cells, enum text_align align, char out[TEXT_MAX])
 {
     ASSERT(cells >= 0);
-    if (cells > TEXT_MAX - ROOM_FOR_PAD) {
-        cells = TEXT_MAX - ROOM_FOR_PAD;
+    if (cells > TEXT_MAX - RESERVED_BYTES) {
+        cells = TEXT_MAX - RESERVED_BYTES;
     }
     char body[TEXT_MAX];
     bool whole = true;
-    int taken = copy_cells(s, cells, body, sizeof body - ROOM_FOR_PAD, &whole);
+    int taken = copy_cells(s, cells, body, sizeof body - RESERVED_BYTES, &whole);
     if (!whole && cells > 0 && align == TEXT_NAME) {
-        taken = copy_ends(s, cells, body, sizeof body - ROOM_FOR_PAD);
+        taken = copy_ends(s, cells, body, sizeof body - RESERVED_BYTES);
     } else if (!whole && cells > 0) {
-        taken = copy_cells(s, cells - 1, body, sizeof body - ROOM_FOR_PAD, &whole);
+        taken = copy_cells(s, cells - 1, body, sizeof body - RESERVED_BYTES, &whole);
         strcat(body, glyph(GLYPH_ELLIPSIS));
         taken++;
     }
@@ -165,10 +165,10 @@ char *text_safe(const char *s, char out[TEXT_MAX])
 const char *text_end(const char *s, int cells)
 {
     mbstate_t state = {0};
-    char one[8];
+    char character[8];
     int width = 0;
     for (int excess = text_cells(s) - cells; excess > 0; excess -= width) {
-        s += next_char(s, &state, one, &width);
+        s += next_char(s, &state, character, &width);
     }
     return s;
 }
@@ -176,24 +176,24 @@ const char *text_end(const char *s, int cells)
 size_t text_line(const char *safe, int cells)
 {
     mbstate_t state = {0};
-    char one[8];
+    char character[8];
     int width = 0;
     int total = 0;
     size_t at = 0;
     size_t blank = 0;
     size_t used = 0;
-    while ((used = next_char(safe + at, &state, one, &width)) > 0) {
+    while ((used = next_char(safe + at, &state, character, &width)) > 0) {
         if (total + width > cells && at > 0) {
             return blank > 0 ? blank : at;
         }
         at += used;
         total += width;
-        blank = one[0] == ' ' ? at : blank;
+        blank = character[0] == ' ' ? at : blank;
     }
     return at;
 }
 
-static const char *mark_text(int64_t value)
+static const char *placeholder_text(int64_t value)
 {
     if (value == MODEL_DENIED) {
         return glyph(GLYPH_DENIED);
@@ -206,7 +206,7 @@ char *text_number(int64_t value, char out[TEXT_MAX])
     if (model_known(value)) {
         snprintf(out, TEXT_MAX, "%" PRId64, value);
     } else {
-        snprintf(out, TEXT_MAX, "%s", mark_text(value));
+        snprintf(out, TEXT_MAX, "%s", placeholder_text(value));
     }
     return out;
 }
@@ -251,26 +251,26 @@ char *text_rate(int64_t rate_milli, char out[TEXT_MAX])
     if (!model_known(rate_milli)) {
         return text_number(rate_milli, out);
     }
-    double a_second = (double)rate_milli / 1000;
+    double per_second = (double)rate_milli / 1000;
     if (rate_milli == 0) {
         snprintf(out, TEXT_MAX, "0");
-    } else if (a_second < 9.95) {
-        snprintf(out, TEXT_MAX, "%.1f", a_second);
-    } else if (a_second < 9999.5) {
-        snprintf(out, TEXT_MAX, "%.0f", a_second);
-    } else if (a_second < 999950) {
-        snprintf(out, TEXT_MAX, "%.1fk", a_second / 1e3);
+    } else if (per_second < 9.95) {
+        snprintf(out, TEXT_MAX, "%.1f", per_second);
+    } else if (per_second < 9999.5) {
+        snprintf(out, TEXT_MAX, "%.0f", per_second);
+    } else if (per_second < 999950) {
+        snprintf(out, TEXT_MAX, "%.1fk", per_second / 1e3);
     } else {
-        snprintf(out, TEXT_MAX, "%.1fM", a_second / 1e6);
+        snprintf(out, TEXT_MAX, "%.1fM", per_second / 1e6);
     }
     return out;
 }
 
 char *text_spark(const int64_t *values, int count, int cells, char out[TEXT_MAX])
 {
-    static const char *const fine[] = {" ",      "\u2581", "\u2582", "\u2583", "\u2584",
-                                       "\u2585", "\u2586", "\u2587", "\u2588"};
-    static const char *const plain[] = {" ", ".", ":", "-", "=", "+", "*", "#", "@"};
+    static const char *const unicode[] = {" ",      "\u2581", "\u2582", "\u2583", "\u2584",
+                                          "\u2585", "\u2586", "\u2587", "\u2588"};
+    static const char *const ascii[] = {" ", ".", ":", "-", "=", "+", "*", "#", "@"};
     enum { LEVELS = 8 };
     int first = count > cells ? count - cells : 0;
     int64_t largest = 1;
@@ -281,14 +281,14 @@ char *text_spark(const int64_t *values, int count, int cells, char out[TEXT_MAX]
     for (int i = first; i < count; i++) {
         double share = values[i] <= 0 ? 0 : (double)values[i] / (double)largest;
         int level = (int)(share * LEVELS + 0.999);
-        text_add(out, "%s", (utf8 ? fine : plain)[level > LEVELS ? LEVELS : level]);
+        text_add(out, "%s", (utf8 ? unicode : ascii)[level > LEVELS ? LEVELS : level]);
     }
     return out;
 }
 
 bool text_partition(const char *word, char *topic, size_t size, int32_t *partition)
 {
-    const char *colon = strrchr(word, ':'); /* no topic's name has one */
+    const char *colon = strrchr(word, ':'); /* Topic names cannot contain a colon. */
     char *end = NULL;
     if (colon == NULL || colon == word || (size_t)(colon - word) >= size || colon[1] < '0' ||
         colon[1] > '9') {
@@ -300,8 +300,8 @@ bool text_partition(const char *word, char *topic, size_t size, int32_t *partiti
     return *end == '\0' && number <= INT32_MAX;
 }
 
-/* Takes away the first bytes of a character whose last ones had no room. */
-static void drop_torn(char *text)
+/* Removes an incomplete UTF-8 sequence from the end of truncated text. */
+static void drop_partial_char(char *text)
 {
     size_t end = strlen(text);
     size_t lead = end;
@@ -324,6 +324,6 @@ void text_add(char out[TEXT_MAX], const char *fmt, ...)
     int size = vsnprintf(out + at, TEXT_MAX - at, fmt, args);
     va_end(args);
     if (size >= (int)(TEXT_MAX - at)) {
-        drop_torn(out + at);
+        drop_partial_char(out + at);
     }
 }

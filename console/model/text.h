@@ -1,9 +1,9 @@
-/* text: strings as cells of a terminal.
+/* Sanitizes, measures and formats text for display. Widths are in terminal cells (columns).
  *
- * Everything that came from a cluster passes here before it is drawn or printed: control
- * characters, invalid bytes, and characters without a width of their own (bidirectional marks,
- * combining ones) become '?', so that no name can move the cursor, change colours or shift a
- * column. */
+ * Every string from a cluster must be sanitized before it is drawn or printed. Control characters,
+ * invalid bytes and zero-width characters (bidirectional and combining marks) become '?', so that a
+ * name cannot move the cursor, change colours or shift a column. Functions that take `out` and
+ * return a string return `out`. */
 #ifndef CONSOLE_MODEL_TEXT_H
 #define CONSOLE_MODEL_TEXT_H
 
@@ -11,65 +11,67 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { TEXT_MAX = 512 }; /* bytes that any one cell's text takes, NUL included */
+enum { TEXT_MAX = 512 }; /* Size of a text buffer in bytes, including the NUL. */
 
-/* Reads the locale that setlocale made current. Before that, plain ASCII is assumed. */
+/* Detects UTF-8 from the current locale; call it after setlocale. The default is ASCII. */
 void text_init(void);
 bool text_is_utf8(void);
 
 enum glyph {
-    GLYPH_MISSING,  /* could not be learnt */
-    GLYPH_DENIED,   /* the cluster refused to tell */
-    GLYPH_NONE,     /* there is none */
-    GLYPH_ELLIPSIS, /* one cell: text was cut here */
-    GLYPH_UP,       /* sorted ascending */
+    GLYPH_MISSING,  /* The value is unknown. */
+    GLYPH_DENIED,   /* The user is not authorized to read the value. */
+    GLYPH_NONE,     /* The value is known not to exist. */
+    GLYPH_ELLIPSIS, /* Marks truncated text; one cell wide. */
+    GLYPH_UP,       /* Indicates ascending sort order. */
     GLYPH_DOWN,
-    GLYPH_MARK, /* beside a marked row */
-    GLYPH_BAR,  /* one cell of a rule */
-    GLYPH_DOT,  /* between parts of a line */
+    GLYPH_MARK, /* Drawn beside a marked row. */
+    GLYPH_BAR,  /* One cell of a horizontal line. */
+    GLYPH_DOT,  /* Separates the items of a status line. */
     GLYPH_GROWING,
     GLYPH_SHRINKING,
     GLYPH_COUNT
 };
 const char *glyph(enum glyph g);
 
-/* Cells that `s` takes once made safe. */
+/* Returns the display width of `s` after sanitizing. */
 int text_cells(const char *s);
 
 enum text_align {
     TEXT_LEFT,
     TEXT_RIGHT,
-    TEXT_NAME /* to the left, and cut in the middle: long names begin alike and differ at the end */
+    /* Left-aligned and truncated in the middle, because long names often share a prefix. */
+    TEXT_NAME
 };
-/* Writes `s`, made safe, as exactly `cells` cells: cut with an ellipsis or padded with blanks.
- * Returns `out`, which must hold TEXT_MAX bytes; cells beyond what fits are left off. */
+/* Sanitizes `s` and fits it to exactly `cells` cells, by truncating it with an ellipsis or padding
+ * it with spaces. The result is narrower only if it would overflow `out`. */
 char *text_fit(const char *s, int cells, enum text_align align, char out[TEXT_MAX]);
-/* The same without padding or a limit other than the buffer. */
+/* Sanitizes `s` without padding it. The result is truncated to fit `out`. */
 char *text_safe(const char *s, char out[TEXT_MAX]);
-/* Where the last `cells` cells of `s` begin. */
+/* Returns the longest suffix of `s` that fits in `cells` cells. */
 const char *text_end(const char *s, int cells);
 
-/* Of text made safe: the bytes of its first line when lines have `cells` cells, broken at a blank
- * where there is one. At least one character, so that whoever goes on from there ends. 0 at the end
- * of the text. */
+/* Word-wraps sanitized text: returns the length in bytes of the first line that fits in `cells`
+ * cells, or 0 for empty text. A line has at least one character, so a loop always makes
+ * progress. */
 size_t text_line(const char *safe, int cells);
 
-/* A number or its mark (model.h). */
+/* Formats a number, or the placeholder for MODEL_UNKNOWN, MODEL_DENIED or MODEL_NONE. */
 char *text_number(int64_t value, char out[TEXT_MAX]);
-/* 1023 B, 1.0 KiB, 4.2 GiB; or a mark. */
+/* Formats a size as "1023 B" or "4.2 GiB", or a placeholder if it is unknown. */
 char *text_size(int64_t bytes, char out[TEXT_MAX]);
-/* 0s, 59s, 12m, 3h, 9d. */
+/* Formats a duration as "59s", "12m", "3h" or "9d". */
 char *text_age(int64_t age_ms, char out[TEXT_MAX]);
 
-/* Thousandths a second: 0.5, 12, 1234, 45.6k, 7.8M; or a mark. */
+/* Formats a rate given in thousandths per second as "0.5", "1234" or "45.6k". */
 char *text_rate(int64_t rate_milli, char out[TEXT_MAX]);
-/* One character a value, from nothing to the largest of them; the latest `cells`. */
+/* Draws the last `cells` values as a sparkline, scaled from zero to their maximum. */
 char *text_spark(const int64_t *values, int count, int cells, char out[TEXT_MAX]);
 
-/* "orders:3" in two. False: it is not like that, or the topic's name is longer than `size`. */
+/* Parses "TOPIC:PARTITION". Returns false if it is malformed or the topic does not fit in `size`
+ * bytes. */
 bool text_partition(const char *word, char *topic, size_t size, int32_t *partition);
 
-/* Appends with printf, cutting at TEXT_MAX, and no character in two. */
+/* Appends printf-style text to `out`. On overflow, truncates at a character boundary. */
 void text_add(char out[TEXT_MAX], const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
 #endif

@@ -9,7 +9,7 @@
 
 enum { DAY_S = 86400, MAX_AGO = 100000 };
 
-static bool read_ago(const char *word, int64_t now_ms, int64_t *at_ms)
+static bool parse_relative(const char *word, int64_t now_ms, int64_t *at_ms)
 {
     static const struct {
         const char *unit;
@@ -26,14 +26,14 @@ static bool read_ago(const char *word, int64_t now_ms, int64_t *at_ms)
     return false;
 }
 
-/* What may stand after the time of day. False: something else does. */
-static bool read_zone(const char *rest, bool *local, int *ahead_s)
+/* Parses the optional time zone suffix. Returns false if it is malformed. */
+static bool parse_zone(const char *rest, bool *local, int *utc_offset_s)
 {
     int hours = 0;
     int minutes = 0;
     char end = '\0';
     *local = rest[0] == '\0';
-    *ahead_s = 0;
+    *utc_offset_s = 0;
     if (*local || strcmp(rest, "Z") == 0) {
         return true;
     }
@@ -41,12 +41,12 @@ static bool read_zone(const char *rest, bool *local, int *ahead_s)
         sscanf(rest + 1, "%2d:%2d%c", &hours, &minutes, &end) != 2) {
         return false;
     }
-    *ahead_s = (rest[0] == '-' ? -1 : 1) * (hours * 3600 + minutes * 60);
+    *utc_offset_s = (rest[0] == '-' ? -1 : 1) * (hours * 3600 + minutes * 60);
     return true;
 }
 
-/* "14:30" or "14:30:05"; NULL when it begins with something else, else what comes after it. */
-static const char *read_clock(const char *word, struct tm *tm)
+/* Parses "14:30" or "14:30:05". Returns the remaining text, or NULL if the time is malformed. */
+static const char *parse_time_of_day(const char *word, struct tm *tm)
 {
     int used = 0;
     tm->tm_sec = 0;
@@ -57,13 +57,14 @@ static const char *read_clock(const char *word, struct tm *tm)
     if (word[0] == ':' && sscanf(word, ":%2d%n", &tm->tm_sec, &used) == 1) {
         word += used;
     }
-    bool sane = tm->tm_hour >= 0 && tm->tm_hour < 24 && tm->tm_min >= 0 && tm->tm_min < 60 &&
-                tm->tm_sec >= 0 && tm->tm_sec < 60;
-    return sane ? word : NULL;
+    bool valid = tm->tm_hour >= 0 && tm->tm_hour < 24 && tm->tm_min >= 0 && tm->tm_min < 60 &&
+                 tm->tm_sec >= 0 && tm->tm_sec < 60;
+    return valid ? word : NULL;
 }
 
-/* "2026-12-18T": the bytes it takes; 0 when it begins with something else. */
-static int read_date(const char *word, struct tm *tm)
+/* Parses a date prefix such as "2026-12-18T". Returns its length, or 0 if there is no valid
+ * date. */
+static int parse_date(const char *word, struct tm *tm)
 {
     int used = 0;
     struct tm read = *tm;
@@ -83,20 +84,20 @@ bool moment_read(const char *word, int64_t now_ms, int64_t *at_ms)
     time_t now = (time_t)(now_ms / 1000);
     struct tm tm;
     bool local = true;
-    int ahead_s = 0;
-    if (read_ago(word, now_ms, at_ms)) {
+    int utc_offset_s = 0;
+    if (parse_relative(word, now_ms, at_ms)) {
         return true;
     }
     if (localtime_r(&now, &tm) == NULL) {
         return false;
     }
-    int date = read_date(word, &tm);
-    const char *rest = read_clock(word + date, &tm);
-    if (rest == NULL || !read_zone(rest, &local, &ahead_s)) {
+    int date = parse_date(word, &tm);
+    const char *rest = parse_time_of_day(word + date, &tm);
+    if (rest == NULL || !parse_zone(rest, &local, &utc_offset_s)) {
         return false;
     }
     tm.tm_isdst = -1;
-    time_t at = local ? mktime(&tm) : timegm(&tm) - ahead_s;
+    time_t at = local ? mktime(&tm) : timegm(&tm) - utc_offset_s;
     if (date == 0 && at > now) {
         at -= DAY_S;
     }

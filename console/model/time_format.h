@@ -1,4 +1,5 @@
-/* moment: a time as an operator types it, and as the screens show it. */
+/* Parses times typed by the operator and formats times for display. All values are Unix time in
+ * milliseconds. */
 #ifndef CONSOLE_MODEL_TIME_FORMAT_H
 #define CONSOLE_MODEL_TIME_FORMAT_H
 
@@ -9,13 +10,16 @@
 
 #define MOMENT_USAGE "2h (ago), 14:30, 2026-12-18T14:30"
 
-/* "90s", "30m", "2h", "3d": so long before `now_ms`. "14:30", "14:30:05": the last time it was that
- * late. "2026-12-18T14:30", ":05" after it or not. Local time, unless Z or +01:00 ends it. False:
- * none of these, or after `now_ms`. */
+/* Parses a time in one of these forms:
+ * - "90s", "30m", "2h", "3d": that long before `now_ms`;
+ * - "14:30[:05]": the most recent occurrence of that time of day;
+ * - "2026-12-18T14:30[:05]".
+ * Times are local unless they end in Z or an offset such as +01:00. Returns false if the text is
+ * malformed or the time is after `now_ms`. */
 bool moment_read(const char *word, int64_t now_ms, int64_t *at_ms);
-/* "2026-12-18 14:30:05", local time; or a mark. */
+/* Formats local time as "2026-12-18 14:30:05", or a placeholder if the time is unknown. */
 char *moment_text(int64_t at_ms, char out[TEXT_MAX]);
-/* "2026-12-18T13:30:05.000", UTC: what Apache Kafka's tools take. */
+/* Formats UTC as "2026-12-18T13:30:05.000", the form that Apache Kafka's tools accept. */
 char *moment_utc(int64_t at_ms, char out[TEXT_MAX]);
 
 #endif

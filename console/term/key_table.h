@@ -1,7 +1,7 @@
-/* keys: one table of keys, from which dispatch, the hint bar, `?` and the manual are made.
+/* The table of key bindings. It drives key dispatch, the hint bar, the help screen and the manual.
  *
- * A key is a code of our own: a Unicode character, KEY_CTRL(letter), or one of the names below.
- * screen.c translates from the terminal. */
+ * A key code is a Unicode character, KEY_CTRL(letter) or a KEY_CODE constant. screen.c translates
+ * curses input into these codes. */
 #ifndef CONSOLE_TERM_KEY_TABLE_H
 #define CONSOLE_TERM_KEY_TABLE_H
 
@@ -13,7 +13,7 @@ enum {
     KEY_CODE_TAB = '\t',
     KEY_CODE_ENTER = '\n',
     KEY_CODE_BACKSPACE = 127,
-    KEY_CODE_FIRST_NAMED = 0x110000, /* after the last Unicode character */
+    KEY_CODE_FIRST_NAMED = 0x110000, /* The first value beyond Unicode. */
     KEY_CODE_UP = KEY_CODE_FIRST_NAMED,
     KEY_CODE_DOWN,
     KEY_CODE_LEFT,
@@ -42,7 +42,7 @@ enum request {
     REQUEST_OPEN,
     REQUEST_BACK,
     REQUEST_PREVIOUS,
-    REQUEST_VIEW_1, /* the screens in the order of enum view_id */
+    REQUEST_VIEW_1, /* These nine follow the order of enum view_id. */
     REQUEST_VIEW_2,
     REQUEST_VIEW_3,
     REQUEST_VIEW_4,
@@ -53,10 +53,10 @@ enum request {
     REQUEST_VIEW_9,
     REQUEST_DESCRIBE,
     REQUEST_FORMAT,
-    REQUEST_FROM,
+    REQUEST_SEEK,
     REQUEST_COMMAND,
     REQUEST_FILTER,
-    REQUEST_WRONG,
+    REQUEST_PROBLEM_FILTER,
     REQUEST_INTERNAL,
     REQUEST_SORT,
     REQUEST_SORT_BACK,
@@ -65,7 +65,7 @@ enum request {
     REQUEST_MARK_RANGE,
     REQUEST_UNMARK,
     REQUEST_NEXT_MATCH,
-    REQUEST_MATCH_BEFORE,
+    REQUEST_PREVIOUS_MATCH,
     REQUEST_COPY,
     REQUEST_WRITE,
     REQUEST_ELECT,
@@ -82,8 +82,8 @@ enum request {
     REQUEST_MINUTE_LATER,
     REQUEST_INTERVAL,
     REQUEST_REPAINT,
-    REQUEST_OTHERS,
-    REQUEST_BARE,
+    REQUEST_SWAP_COLUMNS,
+    REQUEST_TOGGLE_TITLE,
     REQUEST_HELP,
     REQUEST_QUIT
 };
@@ -92,19 +92,20 @@ enum { KEYS_HINT_ALWAYS = 90 };
 
 struct key_binding {
     enum request request;
-    const char *label; /* a word or two, for the hint bar; never empty */
-    const char *help;  /* a sentence, for `?` and the manual; never empty */
-    int keys[4];       /* the first is the one shown in the hint bar; 0 ends the list */
-    int hint; /* order in the hint bar, 0 = not there; KEYS_HINT_ALWAYS and more: at its end,
-                 however short it is */
+    const char *label; /* Short label for the hint bar; never empty. */
+    const char *help;  /* Description for the help screen and the manual; never empty. */
+    int keys[4];       /* Zero-terminated. The hint bar shows the first key. */
+    /* Position in the hint bar, or 0 to omit the key. Positions from KEYS_HINT_ALWAYS up are shown
+     * even on a narrow screen. */
+    int hint;
 };
 
-/* Every binding, in the order of the help. */
+/* Returns all bindings in the order that the help lists them. */
 const struct key_binding *keys_table(int *count);
 enum request keys_lookup(int key);
-/* "Ctrl+L", "Enter", "j". `out` holds at least 16 bytes. */
+/* Writes a key's name, such as "Ctrl+L", "Enter" or "j", and returns `out`. */
 char *keys_name(int key, char out[16]);
-/* The key of that name; 0: there is none. */
-int keys_named(const char *name);
+/* Returns the key code for a name, or 0 if the name is unknown. */
+int keys_parse_name(const char *name);
 
 #endif

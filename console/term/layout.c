@@ -9,22 +9,22 @@ static int total_cells(const struct table *t)
     return total > 0 ? total - LAYOUT_GAP_CELLS : 0;
 }
 
-/* A number is shown whole or not at all. */
+/* Returns how far a column can shrink. Right-aligned columns hold numbers and never shrink. */
 static int spare_cells(const struct table *t, int c)
 {
     return t->columns[c].align == TEXT_RIGHT ? 0 : t->widths[c] - t->columns[c].min_cells;
 }
 
-/* What it takes while others need room, too. */
-static int fair_cells(const struct table *t, int c)
+/* Returns the width of a column's content, capped at its max_cells. */
+static int capped_width(const struct table *t, int c)
 {
     int max = t->columns[c].max_cells;
     return max > 0 && t->widest[c] > max ? max : t->widest[c];
 }
 
-/* Takes away what does not fit: first columns of rank 5 and more, then width, then other columns.
- */
-static bool give_way(struct table *t, int excess)
+/* Narrows the table by one step: hides a column of rank 5 or higher, else shrinks a column, else
+ * hides a column of lower rank. Returns false if none of these is possible. */
+static bool narrow_table(struct table *t, int excess)
 {
     int last = -1;
     int wide = -1;
@@ -51,53 +51,54 @@ static bool give_way(struct table *t, int excess)
     return false;
 }
 
-/* What is left over goes to whoever lacks most, cell by cell. */
-static void share_room(struct table *t, int columns, int (*wanted)(const struct table *t, int c))
+/* Distributes spare width one cell at a time to the column furthest below its wanted width. */
+static void distribute_spare_width(struct table *t, int columns,
+                                   int (*wanted)(const struct table *t, int c))
 {
-    for (int room = columns - total_cells(t); room > 0; room--) {
-        int most = -1;
-        int lacks = 0;
+    for (int spare = columns - total_cells(t); spare > 0; spare--) {
+        int neediest = -1;
+        int shortfall = 0;
         for (int c = 0; c < t->column_count; c++) {
-            if (t->widths[c] > 0 && wanted(t, c) - t->widths[c] > lacks) {
-                lacks = wanted(t, c) - t->widths[c];
-                most = c;
+            if (t->widths[c] > 0 && wanted(t, c) - t->widths[c] > shortfall) {
+                shortfall = wanted(t, c) - t->widths[c];
+                neediest = c;
             }
         }
-        if (most < 0) {
+        if (neediest < 0) {
             return;
         }
-        t->widths[most]++;
+        t->widths[neediest]++;
     }
 }
 
-static int all_cells(const struct table *t, int c)
+static int full_width(const struct table *t, int c)
 {
     return t->widest[c];
 }
 
-/* Those that did not fit take the place of those that did, beside the first two. */
+/* Swaps the hidden and the visible columns, except for the first two. */
 static void swap_columns(struct table *t, int columns)
 {
     for (int c = 2; c < t->column_count; c++) {
-        t->widths[c] = t->widths[c] == 0 ? fair_cells(t, c) : 0;
+        t->widths[c] = t->widths[c] == 0 ? capped_width(t, c) : 0;
     }
-    for (int excess = 0; (excess = total_cells(t) - columns) > 0 && give_way(t, excess);) {
+    for (int excess = 0; (excess = total_cells(t) - columns) > 0 && narrow_table(t, excess);) {
     }
 }
 
 void layout_columns(struct table *t, int columns)
 {
     for (int c = 0; c < t->column_count; c++) {
-        t->widths[c] = fair_cells(t, c);
+        t->widths[c] = capped_width(t, c);
     }
     for (int excess = 0; (excess = total_cells(t) - columns) > 0;) {
-        if (!give_way(t, excess)) {
+        if (!narrow_table(t, excess)) {
             return;
         }
     }
-    if (t->others) {
+    if (t->swap_columns) {
         swap_columns(t, columns);
     }
-    share_room(t, columns, fair_cells);
-    share_room(t, columns, all_cells);
+    distribute_spare_width(t, columns, capped_width);
+    distribute_spare_width(t, columns, full_width);
 }

@@ -1,4 +1,4 @@
-/* layout: which columns of a table fit, and how wide they are. */
+/* Decides which table columns fit on the screen and how wide they are. */
 #ifndef CONSOLE_TERM_LAYOUT_H
 #define CONSOLE_TERM_LAYOUT_H
 
@@ -6,7 +6,7 @@
 
 enum { LAYOUT_GAP_CELLS = 2 };
 
-/* From t->widest makes t->widths, for so many columns of the screen. */
+/* Computes t->widths from t->widest for a screen that is `columns` cells wide. */
 void layout_columns(struct table *t, int columns);
 
 #endif

@@ -13,7 +13,7 @@ void prompt_open(struct prompt *p, char lead, const char *text, const char *(*wo
     p->open = true;
     p->lead = lead;
     p->word = word;
-    p->turn = -1;
+    p->completion = -1;
     snprintf(p->text, sizeof p->text, "%s", text);
 }
 
@@ -55,57 +55,57 @@ static bool insert_char(struct prompt *p, int key)
     return true;
 }
 
-enum { MAX_FITS = 64 };
+enum { MAX_MATCHES = 64 };
 
-/* Lines that begin with what was typed, and go on. */
-static int fitting_words(const struct prompt *p, const char *fits[MAX_FITS])
+/* Collects the whole-line completions that extend the typed text, and returns their count. */
+static int match_lines(const struct prompt *p, const char *matches[MAX_MATCHES])
 {
     int count = 0;
     size_t size = strlen(p->stem);
     const char *word = NULL;
-    for (int i = 0; p->word != NULL && count < MAX_FITS && (word = p->word(i)) != NULL; i++) {
+    for (int i = 0; p->word != NULL && count < MAX_MATCHES && (word = p->word(i)) != NULL; i++) {
         if (strncmp(word, p->stem, size) == 0 && word[size] != '\0') {
-            fits[count++] = word;
+            matches[count++] = word;
         }
     }
     return count;
 }
 
-static int fitting_names(const struct prompt *p, const char *begun, const char *fits[MAX_FITS])
+static int match_names(const struct prompt *p, const char *prefix, const char *matches[MAX_MATCHES])
 {
     int count = 0;
     const char *name = NULL;
-    for (int i = 0; count < MAX_FITS && (name = p->name(p->names, i)) != NULL; i++) {
-        if (name[0] != '\0' && strncmp(name, begun, strlen(begun)) == 0) {
-            fits[count++] = name;
+    for (int i = 0; count < MAX_MATCHES && (name = p->name(p->names, i)) != NULL; i++) {
+        if (name[0] != '\0' && strncmp(name, prefix, strlen(prefix)) == 0) {
+            matches[count++] = name;
         }
     }
     return count;
 }
 
-/* Shows the next completion, or the one before; then the typed text again. */
+/* Cycles forwards or backwards through the completions and back to the typed text. */
 static bool complete(struct prompt *p, int step)
 {
-    const char *fits[MAX_FITS];
-    if (p->turn < 0) {
+    const char *matches[MAX_MATCHES];
+    if (p->completion < 0) {
         memcpy(p->stem, p->text, sizeof p->stem);
     }
-    int kept = 0; /* bytes before the word that is completed */
-    int count = fitting_words(p, fits);
+    int kept = 0; /* Length of the text before the word being completed. */
+    int count = match_lines(p, matches);
     const char *blank = strrchr(p->stem, ' ');
     if (count == 0 && blank != NULL && p->name != NULL) {
         kept = (int)(blank - p->stem) + 1;
-        count = fitting_names(p, blank + 1, fits);
+        count = match_names(p, blank + 1, matches);
     }
     if (count == 0) {
         return false;
     }
-    int turn = p->turn < 0 && step < 0 ? count - 1 : p->turn + step;
-    p->turn = turn >= count || turn < 0 ? -1 : turn;
-    if (p->turn < 0) {
+    int next = p->completion < 0 && step < 0 ? count - 1 : p->completion + step;
+    p->completion = next >= count || next < 0 ? -1 : next;
+    if (p->completion < 0) {
         memcpy(p->text, p->stem, sizeof p->text);
     } else {
-        snprintf(p->text, sizeof p->text, "%.*s%s", kept, p->stem, fits[p->turn]);
+        snprintf(p->text, sizeof p->text, "%.*s%s", kept, p->stem, matches[p->completion]);
     }
     return true;
 }
@@ -116,7 +116,7 @@ enum prompt_event prompt_key(struct prompt *p, int key)
     if (key == KEY_CODE_TAB || key == KEY_CODE_BACKTAB) {
         return complete(p, key == KEY_CODE_TAB ? 1 : -1) ? PROMPT_EDITED : PROMPT_IGNORED;
     }
-    p->turn = -1;
+    p->completion = -1;
     switch (key) {
     case KEY_CODE_ENTER:
         p->open = false;

@@ -1,6 +1,4 @@
-/* prompt: a line being typed at the bottom of the screen: `:` a command, `/` a filter.
- *
- * A state machine without a terminal: keys in, text out. */
+/* The line editor for `:` commands and `/` filters. It does no terminal I/O. */
 #ifndef CONSOLE_TERM_PROMPT_H
 #define CONSOLE_TERM_PROMPT_H
 
@@ -10,24 +8,25 @@ enum { PROMPT_MAX_BYTES = 512 };
 
 struct prompt {
     bool open;
-    char lead;                       /* ':' or '/' */
-    char text[PROMPT_MAX_BYTES + 1]; /* UTF-8 */
-    /* What Tab completes a line to, by index: "" = not this one, NULL after the last. NULL: to
-     * nothing. */
+    char lead;                       /* The prompt character: ':' or '/'. */
+    char text[PROMPT_MAX_BYTES + 1]; /* The current input, in UTF-8. */
+    /* Optional source of Tab completions for the whole line. Returns candidate `index`, "" to skip
+     * that index, or NULL after the last candidate. */
     const char *(*word)(int index);
-    /* What the last word of a line completes to when no whole line does: likewise, of those in
-     * `names`. To be set before a key. */
+    /* Optional source of completions for the last word, used if no whole-line candidate matches. It
+     * works like `word` and receives `names`. Set both before calling prompt_key. */
     const char *(*name)(const void *names, int index);
     const void *names;
-    char stem[PROMPT_MAX_BYTES + 1]; /* what was typed before the first Tab */
-    int turn;                        /* which completion of the stem is shown, -1 = none */
+    char stem[PROMPT_MAX_BYTES + 1]; /* The input before the first Tab. */
+    int completion;                  /* Index of the completion shown, or -1. */
 };
 
 enum prompt_event { PROMPT_EDITED, PROMPT_IGNORED, PROMPT_ACCEPTED, PROMPT_CANCELLED };
 
-/* `text` is what stands there at first. */
+/* Opens the prompt with `text` as its initial input. */
 void prompt_open(struct prompt *p, char lead, const char *text, const char *(*word)(int index));
-/* The prompt must be open. After ACCEPTED and CANCELLED it is closed; the text stays readable. */
+/* Handles a key; the prompt must be open. PROMPT_ACCEPTED and PROMPT_CANCELLED close the prompt but
+ * leave its text intact. */
 enum prompt_event prompt_key(struct prompt *p, int key);
 
 #endif

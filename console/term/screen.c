@@ -1,10 +1,9 @@
-/* The terminal through ncursesw.
+/* Implements the screen with ncursesw.
  *
- * Happy path: newterm on a paper (tty.h), keys without waiting, Esc told from a sequence within
- * 25 ms (or $ESCDELAY); each frame is drawn on the paper and sent as far as the terminal takes it.
- * Failure modes: no terminal (said, with the way out); TERM unknown (fallbacks); the terminal goes
- * away (read gives EIO, EBADF, EPIPE or end of file: SCREEN_GONE); one that does not read (frames
- * are left out). */
+ * Happy path: curses draws each frame into a buffer (tty.h), which is sent without blocking. Keys
+ * are read without blocking; Esc is distinguished from an escape sequence after 25 ms or $ESCDELAY.
+ * Failure modes: no terminal (the error suggests --once); unknown TERM (a fallback is used); the
+ * terminal disconnects (SCREEN_GONE); the terminal stops reading (frames are skipped). */
 #include "console/term/screen.h"
 
 #include <curses.h>
@@ -21,21 +20,18 @@
 #include "console/model/text.h"
 #include "console/term/tty.h"
 
-/* Of curses, for what tty.c asks the terminal to send round pasted text. */
+/* Curses key codes for the bracketed-paste delimiters that tty.c enables. */
 enum { PASTE_BEGINS = KEY_MAX + 1, PASTE_ENDS };
 
 struct screen {
     SCREEN *curses;
-    struct tty *tty; /* NULL: it goes nowhere */
-    FILE *nowhere;
+    struct tty *tty; /* NULL for a headless screen. */
+    FILE *null_device;
     enum theme_palette palette;
     bool pasting;
     int cursor_row;
     int cursor_column;
 };
-
-/* ---- opening ----------------------------------------------------------------------------------
- */
 
 static void set_up_colors(const struct screen *s)
 {
@@ -45,7 +41,7 @@ static void set_up_colors(const struct screen *s)
     start_color();
     use_default_colors();
     for (int style = 0; style < STYLE_COUNT; style++) {
-        struct theme_look look = theme_look_of(s->palette, (enum style)style);
+        struct theme_style look = theme_get_style(s->palette, (enum style)style);
         init_pair((short)(style + 1), (short)look.foreground, (short)look.background);
     }
 }
@@ -83,7 +79,7 @@ static SCREEN *new_terminal(FILE *in, FILE *out, struct err_text *notice)
     for (size_t i = 0; i < sizeof fallbacks / sizeof *fallbacks; i++) {
         SCREEN *curses = newterm(fallbacks[i], out, in);
         if (curses != NULL) {
-            err_set(notice, "this system does not know TERM=%.60s; drawing for %s",
+            err_set(notice, "unknown terminal type TERM=%.60s; using %s",
                     wanted == NULL ? "" : wanted, fallbacks[i]);
             return curses;
         }
@@ -91,10 +87,10 @@ static SCREEN *new_terminal(FILE *in, FILE *out, struct err_text *notice)
     return NULL;
 }
 
-/* NULL: there is none. */
+/* Returns a terminfo string capability, or NULL if the terminal lacks it. */
 static const char *capability_of(const char *capability)
 {
-    /* tigetstr wants a plain char pointer and gives (char *)-1 for what is no string capability. */
+    /* tigetstr takes a non-const name and returns (char *)-1 for a non-string capability. */
     char name[16];
     snprintf(name, sizeof name, "%s", capability);
     const char *s = tigetstr(name);
@@ -109,7 +105,7 @@ static void add_capability(struct bytes *to, const char *capability)
     }
 }
 
-static void begin(struct screen *s)
+static void start_tty(struct screen *s)
 {
     struct bytes off = {0};
     add_capability(&off, "sgr0");
@@ -130,51 +126,51 @@ enum err screen_open(enum theme_palette palette, struct screen **out, struct err
     err_set(notice, "%s", "");
     if (s->tty == NULL) {
         err_set(text,
-                "no terminal to draw on (/dev/tty: %s); `barnabas --once overview` prints instead",
+                "no terminal available (/dev/tty: %s); use `barnabas --once overview` instead",
                 strerror(errno));
         screen_close(s);
         return ERR_NOT_FOUND;
     }
-    s->curses = new_terminal(tty_in(s->tty), tty_paper(s->tty), notice);
+    s->curses = new_terminal(tty_in(s->tty), tty_output_buffer(s->tty), notice);
     if (s->curses == NULL) {
         err_set(text,
-                "neither TERM=%.60s nor xterm-256color nor vt100 is known to this system; "
-                "install ncurses-base, or use `barnabas --once overview`",
+                "no terminfo entry for TERM=%.60s, xterm-256color or vt100; install ncurses-base, "
+                "or use `barnabas --once overview`",
                 getenv("TERM") == NULL ? "" : getenv("TERM"));
         screen_close(s);
         return ERR_UNSUPPORTED;
     }
     if (capability_of("cup") == NULL) {
         err_set(text,
-                "TERM=%.60s cannot place a cursor; if this terminal can, try TERM=vt100, else "
-                "`barnabas --once overview`",
+                "TERM=%.60s does not support cursor positioning; try TERM=vt100, or use `barnabas "
+                "--once overview`",
                 getenv("TERM"));
         screen_close(s);
         return ERR_UNSUPPORTED;
     }
     set_up(s);
-    begin(s);
+    start_tty(s);
     screen_resized(s);
     *out = s;
     return ERR_NONE;
 }
 
-struct screen *screen_open_nowhere(enum theme_palette palette, int rows, int columns)
+struct screen *screen_open_headless(enum theme_palette palette, int rows, int columns)
 {
     struct screen *s = mem_zalloc(sizeof *s);
     s->palette = palette;
-    s->nowhere = fopen("/dev/null", "r+e");
-    s->curses =
-        newterm(palette == THEME_COLOR ? "xterm-256color" : "vt100", s->nowhere, s->nowhere);
+    s->null_device = fopen("/dev/null", "r+e");
+    s->curses = newterm(palette == THEME_COLOR ? "xterm-256color" : "vt100", s->null_device,
+                        s->null_device);
     ASSERT(s->curses != NULL);
     set_up(s);
     resizeterm(rows, columns);
     return s;
 }
 
-void screen_resize_nowhere(struct screen *s, int rows, int columns)
+void screen_resize_headless(struct screen *s, int rows, int columns)
 {
-    ASSERT(s->nowhere != NULL);
+    ASSERT(s->null_device != NULL);
     resizeterm(rows, columns);
 }
 
@@ -192,22 +188,22 @@ void screen_close(struct screen *s)
     if (s->curses != NULL) {
         delscreen(s->curses);
     }
-    if (s->nowhere != NULL) {
-        fclose(s->nowhere);
+    if (s->null_device != NULL) {
+        fclose(s->null_device);
     }
     mem_free(s);
 }
 
-void screen_leave(struct screen *s)
+void screen_suspend(struct screen *s)
 {
     curs_set(1);
     endwin();
     tty_pause(s->tty);
 }
 
-void screen_return(struct screen *s)
+void screen_resume(struct screen *s)
 {
-    tty_go_on(s->tty);
+    tty_resume(s->tty);
     screen_repaint(s);
 }
 
@@ -227,9 +223,6 @@ int screen_columns(const struct screen *s)
     (void)s;
     return getmaxx(stdscr);
 }
-
-/* ---- input ------------------------------------------------------------------------------------
- */
 
 static int translate(wint_t code)
 {
@@ -265,7 +258,7 @@ enum screen_input screen_next_key(struct screen *s, int *key)
             return gone ? SCREEN_GONE : SCREEN_EMPTY;
         }
         if (got == KEY_CODE_YES && code == KEY_RESIZE) {
-            continue; /* SIGWINCH has told us already */
+            continue; /* The SIGWINCH handler deals with resizing. */
         }
         if (got == KEY_CODE_YES && (code == PASTE_BEGINS || code == PASTE_ENDS)) {
             s->pasting = code == PASTE_BEGINS;
@@ -282,22 +275,19 @@ void screen_resized(struct screen *s)
     int columns = 0;
     if (s->tty != NULL && tty_size(s->tty, &rows, &columns)) {
         resizeterm(rows, columns);
-        /* It may have been smaller in between, and have lost what we believe is there. */
+        /* The window may have shrunk and grown again, losing content, so repaint it all. */
         clearok(curscr, TRUE);
     }
 }
 
-bool screen_is_behind(const struct screen *s)
+bool screen_has_pending_output(const struct screen *s)
 {
-    return s->tty != NULL && tty_is_behind(s->tty);
+    return s->tty != NULL && tty_has_pending_output(s->tty);
 }
-
-/* ---- output -----------------------------------------------------------------------------------
- */
 
 static attr_t attributes_of(const struct screen *s, enum style style)
 {
-    struct theme_look look = theme_look_of(s->palette, style);
+    struct theme_style look = theme_get_style(s->palette, style);
     attr_t a = A_NORMAL;
     a |= look.attributes & THEME_BOLD ? A_BOLD : A_NORMAL;
     a |= look.attributes & THEME_REVERSE ? A_REVERSE : A_NORMAL;
@@ -368,7 +358,7 @@ void screen_bell(struct screen *s)
 void screen_title(struct screen *s, const char *text)
 {
     char title[TEXT_MAX + 8];
-    if (s->tty != NULL && tty_is_rich()) {
+    if (s->tty != NULL && tty_has_xterm_extensions()) {
         snprintf(title, sizeof title, "\033]2;%s\033\\", text);
         tty_put(s->tty, title);
     }
@@ -393,12 +383,12 @@ static void put_base64(struct bytes *to, const char *text)
 bool screen_copy(struct screen *s, const char *text)
 {
     struct bytes sequence = {0};
-    if (s->tty == NULL || !tty_is_rich()) {
+    if (s->tty == NULL || !tty_has_xterm_extensions()) {
         return s->tty == NULL;
     }
     bytes_printf(&sequence, "\033]52;c;");
     put_base64(&sequence, text);
-    bytes_append(&sequence, "\033\\", 3); /* with its end */
+    bytes_append(&sequence, "\033\\", 3); /* Includes the terminating NUL. */
     tty_put(s->tty, (const char *)sequence.data);
     bytes_free(&sequence);
     return true;
@@ -410,7 +400,7 @@ void screen_repaint(struct screen *s)
     clearok(curscr, TRUE);
 }
 
-static char look_mark(const cchar_t *cell)
+static char style_code(const cchar_t *cell)
 {
     wchar_t wide[CCHARW_MAX + 1];
     attr_t a = 0;
@@ -438,7 +428,7 @@ static void print_trimmed(FILE *to, const char *line, size_t size)
     fprintf(to, "%.*s\n", (int)size, line);
 }
 
-static void dump(FILE *to, bool looks)
+static void dump(FILE *to, bool with_styles)
 {
     for (int row = 0; row < getmaxy(stdscr); row++) {
         char line[4 * TEXT_MAX] = "";
@@ -455,7 +445,7 @@ static void dump(FILE *to, bool looks)
             mvwin_wch(stdscr, row, column, &cell);
             getcchar(&cell, wide, &attributes, &pair, NULL);
             if (mark_count < TEXT_MAX) {
-                marks[mark_count] = look_mark(&cell);
+                marks[mark_count] = style_code(&cell);
                 plain = plain && marks[mark_count] == ' ';
                 mark_count++;
             }
@@ -468,7 +458,7 @@ static void dump(FILE *to, bool looks)
             column += wide[0] != 0 && wcwidth(wide[0]) == 2;
         }
         print_trimmed(to, line, at);
-        if (looks && !plain) {
+        if (with_styles && !plain) {
             print_trimmed(to, marks, (size_t)mark_count);
         }
     }
@@ -480,7 +470,7 @@ void screen_dump(struct screen *s, FILE *to)
     dump(to, false);
 }
 
-void screen_dump_looks(struct screen *s, FILE *to)
+void screen_dump_styles(struct screen *s, FILE *to)
 {
     ASSERT(s->curses != NULL);
     dump(to, true);

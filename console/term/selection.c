@@ -8,7 +8,7 @@
 struct mark {
     UT_hash_handle hh;
     unsigned seen;
-    char key[]; /* the number's bytes, then the name */
+    char key[]; /* The row id: the bytes of its number, followed by its name. */
 };
 
 /* Allocates a mark that is not in any set yet. */
@@ -83,7 +83,7 @@ void marks_begin(struct marks *m)
     m->round++;
 }
 
-void marks_see(struct marks *m, const char *name, int64_t number)
+void marks_keep(struct marks *m, const char *name, int64_t number)
 {
     struct mark *mark = find(m, name, number);
     if (mark != NULL) {

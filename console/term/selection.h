@@ -1,4 +1,4 @@
-/* marks: rows that the operator has marked, by what they are about and not by where they stand. */
+/* The set of rows that the operator has marked, keyed by row id rather than by position. */
 #ifndef CONSOLE_TERM_SELECTION_H
 #define CONSOLE_TERM_SELECTION_H
 
@@ -9,17 +9,18 @@
 struct mark;
 
 struct marks {
-    struct mark *set; /* NULL: none */
-    unsigned round;   /* of marks_begin */
+    struct mark *set; /* Hash set; NULL when empty. */
+    unsigned round;   /* Generation counter that identifies stale marks. */
 };
 
 size_t marks_count(const struct marks *m);
 bool marks_has(const struct marks *m, const char *name, int64_t number);
 void marks_set(struct marks *m, const char *name, int64_t number, bool marked);
 void marks_clear(struct marks *m);
-/* What is not seen between the two has gone, and its mark with it. */
+/* To drop the marks of rows that no longer exist, call marks_begin, then marks_keep for every
+ * current row, then marks_end. */
 void marks_begin(struct marks *m);
-void marks_see(struct marks *m, const char *name, int64_t number);
+void marks_keep(struct marks *m, const char *name, int64_t number);
 void marks_end(struct marks *m);
 
 #endif

@@ -19,17 +19,17 @@ void table_init(struct table *t, const struct column *columns, int column_count)
     t->sort_column = -1;
 }
 
-static void forget_sought(struct table *t)
+static void clear_search(struct table *t)
 {
-    if (t->has_sought) {
-        regfree(&t->sought);
+    if (t->has_search) {
+        regfree(&t->search);
     }
-    t->has_sought = false;
+    t->has_search = false;
 }
 
 void table_free(struct table *t)
 {
-    forget_sought(t);
+    clear_search(t);
     marks_clear(&t->marks);
     if (t->has_regex) {
         regfree(&t->regex);
@@ -48,13 +48,10 @@ static void get_cell(const struct table *t, int column, const struct row *row, s
     cell->names = false;
     cell->plain = false;
     cell->milli = false;
-    cell->newest_last = false;
+    cell->truncate_start = false;
     cell->style = STYLE_NORMAL;
     t->columns[column].value(row, cell);
 }
-
-/* ---- what is shown ----------------------------------------------------------------------------
- */
 
 static bool matches(const struct table *t, const struct row *row, const regex_t *regex,
                     bool inverse)
@@ -65,8 +62,8 @@ static bool matches(const struct table *t, const struct row *row, const regex_t 
     for (int c = 0; c < t->column_count; c++) {
         get_cell(t, c, row, &cell);
         size_t size = strlen(cell.text);
-        size_t room = sizeof line - 2 - at;
-        size = size > room ? room : size;
+        size_t available = sizeof line - 2 - at;
+        size = size > available ? available : size;
         memcpy(line + at, cell.text, size);
         at += size;
         line[at++] = ' ';
@@ -81,7 +78,7 @@ static bool matches(const struct table *t, const struct row *row, const regex_t 
 struct sort_item {
     size_t row;
     int64_t number;
-    char *text; /* NULL when numeric */
+    char *text; /* NULL for a numeric cell. */
 };
 
 static int compare_items(const void *a, const void *b)
@@ -190,25 +187,25 @@ void table_add(struct table *t, struct row row)
     *MEM_PUSH(t->rows, t->row_count, t->row_capacity) = row;
 }
 
-static void forget_marks(struct table *t)
+static void prune_marks(struct table *t)
 {
     if (marks_count(&t->marks) == 0) {
         return;
     }
     marks_begin(&t->marks);
     for (size_t i = 0; i < t->row_count; i++) {
-        marks_see(&t->marks, t->rows[i].id.name, t->rows[i].id.number);
+        marks_keep(&t->marks, t->rows[i].id.name, t->rows[i].id.number);
     }
     marks_end(&t->marks);
 }
 
 void table_end(struct table *t)
 {
-    forget_marks(t);
+    prune_marks(t);
     refresh_shown(t);
 }
 
-void table_rest(struct table *t)
+void table_release_rows(struct table *t)
 {
     mem_free(t->rows);
     mem_free(t->shown);
@@ -223,10 +220,10 @@ enum err table_filter(struct table *t, const char *expression, struct err_text *
     bool inverse = expression[0] == '!';
     const char *pattern = expression + (inverse ? 1 : 0);
     if (pattern[0] != '\0') {
-        int wrong = regcomp(&regex, pattern, REG_EXTENDED | REG_ICASE | REG_NOSUB);
-        if (wrong != 0) {
+        int status = regcomp(&regex, pattern, REG_EXTENDED | REG_ICASE | REG_NOSUB);
+        if (status != 0) {
             char why[100];
-            regerror(wrong, &regex, why, sizeof why);
+            regerror(status, &regex, why, sizeof why);
             err_set(text, "filter %s: %s", pattern, why);
             return ERR_INVALID;
         }
@@ -238,17 +235,17 @@ enum err table_filter(struct table *t, const char *expression, struct err_text *
     t->inverse = inverse;
     if (t->has_regex) {
         t->regex = regex;
-        forget_sought(t);
-        t->has_sought = regcomp(&t->sought, pattern, REG_EXTENDED | REG_ICASE | REG_NOSUB) == 0;
-        t->sought_inverse = inverse;
+        clear_search(t);
+        t->has_search = regcomp(&t->search, pattern, REG_EXTENDED | REG_ICASE | REG_NOSUB) == 0;
+        t->search_inverse = inverse;
     }
     snprintf(t->filter, sizeof t->filter, "%s", pattern[0] == '\0' ? "" : expression);
     refresh_shown(t);
     return ERR_NONE;
 }
 
-/* Of amounts the largest are looked for, of names the first. */
-static bool has_amounts(const struct table *t, int column)
+/* Returns true if the column holds quantities, which sort in descending order by default. */
+static bool holds_quantities(const struct table *t, int column)
 {
     struct cell cell = {.numeric = false};
     if (t->row_count > 0) {
@@ -260,13 +257,13 @@ static bool has_amounts(const struct table *t, int column)
 void table_sort_step(struct table *t, int step)
 {
     int to = t->sort_column;
-    bool drawn = t->widths[0] > 0; /* the first column always is */
+    bool drawn = t->widths[0] > 0; /* Once drawn, the first column always has a width. */
     do {
         to += step;
         to = to >= t->column_count ? -1 : to < -1 ? t->column_count - 1 : to;
     } while (drawn && to >= 0 && t->widths[to] == 0);
     t->sort_column = to;
-    t->sort_descending = to >= 0 && has_amounts(t, to);
+    t->sort_descending = to >= 0 && holds_quantities(t, to);
     refresh_shown(t);
 }
 
@@ -278,9 +275,6 @@ void table_sort_invert(struct table *t)
     t->sort_descending = !t->sort_descending;
     refresh_shown(t);
 }
-
-/* ---- the cursor -------------------------------------------------------------------------------
- */
 
 const struct row *table_selected(const struct table *t)
 {
@@ -329,16 +323,14 @@ bool table_move(struct table *t, enum request request, int page)
     return true;
 }
 
-/* ---- marks and matches ------------------------------------------------------------------------
- */
-
 static bool is_marked(const struct table *t, size_t index)
 {
     const struct row_id *id = &t->rows[t->shown[index]].id;
     return marks_has(&t->marks, id->name, id->number);
 }
 
-/* From the marked row above the cursor, or else below it. */
+/* Marks the rows between the cursor and the nearest marked row above it or, failing that, below
+ * it. */
 static void mark_range(struct table *t)
 {
     size_t from = t->selected;
@@ -361,9 +353,9 @@ static void mark_range(struct table *t)
 
 static void go_to_match(struct table *t, size_t step)
 {
-    for (size_t i = 1; t->has_sought && i <= t->shown_count; i++) {
+    for (size_t i = 1; t->has_search && i <= t->shown_count; i++) {
         size_t at = (t->selected + i * step) % t->shown_count;
-        if (matches(t, &t->rows[t->shown[at]], &t->sought, t->sought_inverse)) {
+        if (matches(t, &t->rows[t->shown[at]], &t->search, t->search_inverse)) {
             t->moved = true;
             t->selected = at;
             remember_selected(t);
@@ -394,7 +386,7 @@ bool table_mark(struct table *t, enum request request)
     case REQUEST_NEXT_MATCH:
         go_to_match(t, 1);
         return true;
-    case REQUEST_MATCH_BEFORE:
+    case REQUEST_PREVIOUS_MATCH:
         go_to_match(t, t->shown_count - 1);
         return true;
     default:
@@ -402,10 +394,7 @@ bool table_mark(struct table *t, enum request request)
     }
 }
 
-/* ---- layout and drawing -----------------------------------------------------------------------
- */
-
-/* A column for the marks, while there are any. */
+/* Returns the width of the left margin, which appears only while rows are marked. */
 static int gutter(const struct table *t)
 {
     return marks_count(&t->marks) > 0 ? LAYOUT_GAP_CELLS : 0;
@@ -427,7 +416,7 @@ static void measure(struct table *t, size_t first, size_t count)
     }
 }
 
-/* The sort mark takes no room from the title: it may stand in the gap behind it. */
+/* The sort arrow may extend into the gap after the column, so it never truncates the title. */
 static void draw_titles(struct table *t, struct screen *s, int y)
 {
     char fitted[TEXT_MAX];
@@ -461,9 +450,9 @@ static void draw_row(struct table *t, struct screen *s, int y, size_t index)
             continue;
         }
         get_cell(t, c, &t->rows[t->shown[index]], &cell);
-        const char *text = cell.newest_last ? text_end(cell.text, t->widths[c]) : cell.text;
-        bool well = cell.style == STYLE_NORMAL || cell.style == STYLE_GOOD;
-        screen_put(s, y, x, t->old && well ? STYLE_DIM : cell.style,
+        const char *text = cell.truncate_start ? text_end(cell.text, t->widths[c]) : cell.text;
+        bool healthy = cell.style == STYLE_NORMAL || cell.style == STYLE_GOOD;
+        screen_put(s, y, x, t->stale && healthy ? STYLE_DIM : cell.style,
                    text_fit(text, t->widths[c], t->columns[c].align, fitted));
         x += t->widths[c] + LAYOUT_GAP_CELLS;
     }
@@ -487,15 +476,16 @@ void table_draw(struct table *t, struct screen *s, int row, int rows)
         t->top = t->shown_count > page ? t->shown_count - page : 0;
     }
     measure(t, t->top, page);
-    int mark = t->sort_column >= 0; /* of the last column, which has no gap behind it */
-    layout_columns(t, screen_columns(s) - gutter(t) - mark);
+    int arrow_cells =
+        t->sort_column >= 0; /* Reserve a cell for a sort arrow after the last column. */
+    layout_columns(t, screen_columns(s) - gutter(t) - arrow_cells);
     draw_titles(t, s, row);
     for (size_t i = t->top; i < t->shown_count && i - t->top < page; i++) {
         draw_row(t, s, row + 1 + (int)(i - t->top), i);
     }
 }
 
-/* A line without the blanks after its last word. */
+/* Prints a line without its trailing spaces. */
 static void print_line(FILE *to, char *line)
 {
     size_t size = strlen(line);
@@ -505,7 +495,7 @@ static void print_line(FILE *to, char *line)
     fprintf(to, "%.*s\n", (int)size, line);
 }
 
-/* RFC 4180: quoted where it must be. */
+/* Prints a CSV field, quoting it where RFC 4180 requires. */
 static void print_field(FILE *to, const char *text)
 {
     if (strpbrk(text, ",\"\n") == NULL) {
@@ -519,14 +509,14 @@ static void print_field(FILE *to, const char *text)
     fputc('"', to);
 }
 
-/* "1.4 MiB" is for people. */
+/* Prints a CSV cell, using the raw number instead of text such as "1.4 MiB". */
 static void print_cell(FILE *to, const struct cell *cell)
 {
     char safe[TEXT_MAX];
     if (!cell->plain) {
         print_field(to, text_safe(cell->text, safe));
     } else if (!model_known(cell->number)) {
-        return; /* as JSON has null: the marks are for people, too */
+        return; /* An unknown number is an empty field. */
     } else if (cell->milli) {
         fprintf(to, "%.3f", (double)cell->number / 1000);
     } else {
@@ -611,7 +601,7 @@ void cell_rate(struct cell *c, int64_t rate_milli)
     text_rate(rate_milli, c->text);
 }
 
-void cell_about(struct cell *c, int64_t time_ms)
+void cell_estimate(struct cell *c, int64_t time_ms)
 {
     char age[TEXT_MAX];
     cell_number(c, time_ms);

@@ -1,7 +1,7 @@
-/* table: rows of things, shown through columns that are data.
+/* A table widget with filtering, sorting, scrolling and row marking.
  *
- * The cursor belongs to a thing, not to a position: when rows come, go or change places it stays on
- * the thing it was on, and only when that has gone does it take what stands in its place. */
+ * The cursor follows a row's id rather than its position, so it stays on the same object when rows
+ * are added, removed or reordered. If that row disappears, the cursor keeps its position. */
 #ifndef CONSOLE_TERM_TABLE_H
 #define CONSOLE_TERM_TABLE_H
 
@@ -19,33 +19,33 @@
 struct screen;
 
 struct row_id {
-    const char *name; /* borrowed as long as the rows are loaded; never NULL */
+    const char *name; /* Never NULL. Borrowed while the rows are loaded. */
     int64_t number;
 };
 
 struct row {
     struct row_id id;
-    const void *item;  /* what it shows */
-    const void *owner; /* what that belongs to, where the item does not say */
+    const void *item;  /* The object that the row displays. */
+    const void *owner; /* The item's parent object, for columns that need it. */
 };
 
 struct cell {
-    char text[TEXT_MAX]; /* may be hostile: made safe when shown */
-    int64_t number;      /* what it is sorted by when `numeric` */
+    char text[TEXT_MAX]; /* Untrusted; sanitized when displayed. */
+    int64_t number;      /* The sort key if `numeric` is set. */
     bool numeric;
-    bool names;       /* `number` is a name, and no amount */
-    bool plain;       /* `number` is all that `text` tells: programs read that */
-    bool milli;       /* `number` is in thousandths */
-    bool newest_last; /* what has no room is left off at the beginning */
+    bool names;          /* `number` is an identifier rather than a quantity. */
+    bool plain;          /* CSV output prints `number` instead of `text`. */
+    bool milli;          /* `number` is in thousandths. */
+    bool truncate_start; /* Text that does not fit is truncated at the start. */
     enum style style;
 };
 
 struct column {
     const char *title;
     int min_cells;
-    int max_cells; /* 0 = as wide as what it shows; more only where others need no room */
+    int max_cells; /* Width limit, exceeded only if there is spare space. 0 means no limit. */
     enum text_align align;
-    int rank; /* 0 = always shown; of the others the highest goes first when space is short */
+    int rank; /* On a narrow screen the highest rank is hidden first. Rank 0 is never hidden. */
     void (*value)(const struct row *row, struct cell *cell);
 };
 
@@ -57,71 +57,76 @@ struct table {
     struct row *rows;
     size_t row_count;
     size_t row_capacity;
-    size_t *shown; /* indexes of rows, filtered and sorted */
+    size_t *shown; /* Indexes into `rows`, filtered and sorted. */
     size_t shown_count;
-    size_t selected; /* index into shown */
-    bool moved;      /* by somebody: until then the cursor stays on the first row */
-    bool strayed; /* the cursor's row is gone, and it stands on another; the user's to take back */
-    bool (*keep)(const struct row *row); /* what is shown at all, from the next end on; NULL: all */
-    bool at_end;                         /* ... or on the last, where new rows come */
-    char *selected_name;                 /* NULL before anything is selected */
+    size_t selected; /* The cursor, as an index into `shown`. */
+    bool moved;      /* The user has moved the cursor; until then it stays on the first row. */
+    /* The selected row disappeared, so the cursor is on another. The caller clears this. */
+    bool strayed;
+    bool (*keep)(const struct row *row); /* Optional row filter, applied by table_end. */
+    /* Until the user moves it, the cursor follows the last row instead of the first. */
+    bool at_end;
+    char *selected_name; /* Id of the selected row; NULL until a row is selected. */
     int64_t selected_number;
-    size_t top;      /* first row drawn */
-    int sort_column; /* -1 = in the order loaded */
+    size_t top;      /* Index into `shown` of the first visible row. */
+    int sort_column; /* -1 keeps the rows in load order. */
     bool sort_descending;
     char filter[TABLE_FILTER_BYTES];
     regex_t regex;
     bool has_regex;
     bool inverse;
-    regex_t sought; /* of the last filter, which may be gone */
-    bool has_sought;
-    bool sought_inverse;
+    regex_t search; /* The most recent filter, kept for next-match searches after it is cleared. */
+    bool has_search;
+    bool search_inverse;
     struct marks marks;
-    bool old;                      /* its rows tell how it was: what looked well is dim */
-    bool others;                   /* the columns that usually do not fit are shown */
-    int widest[TABLE_MAX_COLUMNS]; /* of all that was shown so far: columns do not jump about */
-    int widths[TABLE_MAX_COLUMNS]; /* as laid out; 0 = left out */
+    bool stale;        /* The data is stale, so cells that look healthy are dimmed. */
+    bool swap_columns; /* Show the columns that normally do not fit. */
+    /* Widest value seen per column. It never shrinks, which keeps the layout stable. */
+    int widest[TABLE_MAX_COLUMNS];
+    int widths[TABLE_MAX_COLUMNS]; /* Width of each column; 0 if hidden. */
 };
 
 void table_init(struct table *t, const struct column *columns, int column_count);
 void table_free(struct table *t);
 
-/* Loading: begin, add every row, end. What rows point at must live until the next begin or free. */
+/* To load rows, call table_begin, table_add for each row, then table_end. The objects that rows
+ * point to must remain valid until the next table_begin or table_free. */
 void table_begin(struct table *t);
 void table_add(struct table *t, struct row row);
 void table_end(struct table *t);
-/* Without rows until it is loaded again, which finds cursor and marks where they were. */
-void table_rest(struct table *t);
+/* Frees the rows but keeps the cursor and the marks for the next load. */
+void table_release_rows(struct table *t);
 
-/* "" shows all. An expression that does not compile changes nothing and says why. */
+/* Filters rows by a case-insensitive extended regular expression. A leading '!' inverts it, and ""
+ * clears it. An invalid expression returns ERR_INVALID and leaves the filter unchanged. */
 enum err table_filter(struct table *t, const char *expression, struct err_text *text);
-/* By the next of the columns that were drawn or, with -1, the one before, amounts from the largest;
- * after the last none. */
+/* Sorts by the next (step 1) or previous (step -1) visible column. Quantities sort in descending
+ * order. Stepping past the last column restores the load order. */
 void table_sort_step(struct table *t, int step);
 void table_sort_invert(struct table *t);
-/* Moves the cursor; `page` is the number of rows on the screen. False: not a request of movement.
- */
+/* Moves the cursor; `page` is the number of visible rows. Returns false if `request` is not a
+ * movement. */
 bool table_move(struct table *t, enum request request, int page);
-/* Marks rows, or none any more; to the next or last match. False: not a request of these. */
+/* Handles the keys that mark rows or jump to a match. Returns false for any other key. */
 bool table_mark(struct table *t, enum request request);
-/* NULL when no row is shown. */
+/* Returns the row under the cursor, or NULL if no row is shown. */
 const struct row *table_selected(const struct table *t);
 
-/* Draws titles in the first line and rows below. */
+/* Draws the column titles and rows in `rows` screen lines, starting at line `row`. */
 void table_draw(struct table *t, struct screen *s, int row, int rows);
-/* Prints everything that is shown, as wide as it is. */
+/* Prints all rows that pass the filter, with every column at full width. */
 void table_print(struct table *t, FILE *to);
-/* The same as comma-separated values, titles first, and numbers in full: bytes, milliseconds,
- * records a second; nothing where one is not known. */
+/* Prints the filtered rows as CSV with a header line. Numbers are raw bytes, milliseconds or
+ * records per second. Unknown numbers are empty fields. */
 void table_print_csv(struct table *t, FILE *to);
 
-/* For value functions. */
-void cell_text(struct cell *c, const char *text); /* NULL = could not be learnt */
+/* Helpers with which a column's value function fills its cell. */
+void cell_text(struct cell *c, const char *text); /* NULL is shown as unknown. */
 void cell_number(struct cell *c, int64_t number);
-void cell_id(struct cell *c, int64_t id); /* a broker, a partition: a number that is a name */
+void cell_id(struct cell *c, int64_t id); /* For identifiers such as a broker id. */
 void cell_size(struct cell *c, int64_t bytes);
 void cell_rate(struct cell *c, int64_t rate_milli);
-/* "~12s": a time that is a guess. */
-void cell_about(struct cell *c, int64_t time_ms);
+/* Formats an estimated duration, such as "~12s". */
+void cell_estimate(struct cell *c, int64_t time_ms);
 
 #endif

@@ -4,7 +4,7 @@
 
 enum { RED = 1, YELLOW = 3, CYAN = 6, NONE = THEME_DEFAULT };
 
-static const struct theme_look color[STYLE_COUNT] = {
+static const struct theme_style color[STYLE_COUNT] = {
     [STYLE_NORMAL] = {NONE, NONE, 0},
     [STYLE_DIM] = {NONE, NONE, THEME_DIM},
     [STYLE_TITLE] = {CYAN, NONE, THEME_BOLD},
@@ -17,7 +17,7 @@ static const struct theme_look color[STYLE_COUNT] = {
     [STYLE_BAR] = {NONE, NONE, 0},
 };
 
-static const struct theme_look mono[STYLE_COUNT] = {
+static const struct theme_style mono[STYLE_COUNT] = {
     [STYLE_NORMAL] = {NONE, NONE, 0},
     [STYLE_DIM] = {NONE, NONE, THEME_DIM},
     [STYLE_TITLE] = {NONE, NONE, THEME_BOLD},
@@ -30,7 +30,7 @@ static const struct theme_look mono[STYLE_COUNT] = {
     [STYLE_BAR] = {NONE, NONE, 0},
 };
 
-struct theme_look theme_look_of(enum theme_palette palette, enum style style)
+struct theme_style theme_get_style(enum theme_palette palette, enum style style)
 {
     ASSERT((int)style >= 0 && style < STYLE_COUNT);
     return palette == THEME_COLOR ? color[style] : mono[style];

@@ -14,55 +14,55 @@
 #include "common/base/buf.h"
 #include "common/base/mem.h"
 
-enum { RESCUE_BYTES = 256, LAST_WAIT_MS = 500 };
+enum { RESET_SEQUENCE_BYTES = 256, DRAIN_TIMEOUT_MS = 500 };
 
 struct tty {
     FILE *in;
-    FILE *paper;
+    FILE *buffer;
     int out;
     struct termios saved;
     bool begun;
-    struct bytes left; /* that the terminal has not taken */
+    struct bytes pending; /* Output that the terminal has not accepted yet. */
 };
 
-/* Whatever ends a process that does not look, but for what the loop handles. */
+/* Signals that terminate the process by default and that the event loop does not handle. */
 static const int crash_signals[] = {SIGSEGV, SIGBUS,  SIGFPE,  SIGILL,    SIGABRT, SIGQUIT,
                                     SIGTRAP, SIGSYS,  SIGXCPU, SIGXFSZ,   SIGPIPE, SIGALRM,
                                     SIGUSR1, SIGUSR2, SIGPROF, SIGVTALRM, SIGPOLL};
 enum { CRASH_SIGNALS = sizeof crash_signals / sizeof *crash_signals };
 
-/* What a crash handler needs; it can be handed nothing. */
+/* State for the crash handler. It is global because signal handlers have no context argument. */
 static struct {
     volatile sig_atomic_t armed;
     int fd;
     struct termios saved;
     struct sigaction before[CRASH_SIGNALS];
-    char text[RESCUE_BYTES];
+    char text[RESET_SEQUENCE_BYTES];
     size_t size;
-} rescue;
+} crash_state;
 
 static void on_crash(int number)
 {
-    if (rescue.armed) {
-        rescue.armed = 0;
-        ssize_t ignored = write(rescue.fd, rescue.text, rescue.size);
+    if (crash_state.armed) {
+        crash_state.armed = 0;
+        ssize_t ignored = write(crash_state.fd, crash_state.text, crash_state.size);
         (void)ignored;
-        tcsetattr(rescue.fd, TCSANOW, &rescue.saved);
+        tcsetattr(crash_state.fd, TCSANOW, &crash_state.saved);
     }
-    raise(number); /* the handler was reset on entry: the default action follows */
+    raise(number); /* SA_RESETHAND has restored the default action. */
 }
 
-static void rescue_add(const char *text)
+static void append_reset_sequence(const char *text)
 {
     size_t size = strlen(text);
-    if (rescue.size + size <= RESCUE_BYTES) {
-        memcpy(rescue.text + rescue.size, text, size);
-        rescue.size += size;
+    if (crash_state.size + size <= RESET_SEQUENCE_BYTES) {
+        memcpy(crash_state.text + crash_state.size, text, size);
+        crash_state.size += size;
     }
 }
 
-/* Those that keep a title, and a stack of them (XTWINOPS 22 and 23), begin their names so. */
-bool tty_is_rich(void)
+/* Terminals with these name prefixes support a title stack (XTWINOPS 22 and 23). */
+bool tty_has_xterm_extensions(void)
 {
     static const char *const kinds[] = {"xterm",     "tmux", "screen", "rxvt",
                                         "alacritty", "foot", "wezterm"};
@@ -75,41 +75,37 @@ bool tty_is_rich(void)
     return false;
 }
 
-/* The title is kept, and pasted text comes in brackets; and back. */
-#define RICH_ON  "\033[22;2t\033[?2004h"
-#define RICH_OFF "\033[?2004l\033[23;2t"
+/* ON saves the window title and enables bracketed paste. OFF reverses both. */
+#define EXTENSIONS_ON  "\033[22;2t\033[?2004h"
+#define EXTENSIONS_OFF "\033[?2004l\033[23;2t"
 
-static void rescue_arm(const struct tty *t, const char *off)
+static void install_crash_handler(const struct tty *t, const char *off)
 {
-    rescue.fd = t->out;
-    rescue.saved = t->saved;
-    rescue.size = 0;
-    rescue_add(off);
-    rescue_add(tty_is_rich() ? RICH_OFF : "");
-    rescue.armed = 1;
+    crash_state.fd = t->out;
+    crash_state.saved = t->saved;
+    crash_state.size = 0;
+    append_reset_sequence(off);
+    append_reset_sequence(tty_has_xterm_extensions() ? EXTENSIONS_OFF : "");
+    crash_state.armed = 1;
     struct sigaction action = {.sa_handler = on_crash, .sa_flags = (int)SA_RESETHAND | SA_NODEFER};
     for (int i = 0; i < CRASH_SIGNALS; i++) {
-        sigaction(crash_signals[i], NULL, &rescue.before[i]);
-        if (rescue.before[i].sa_handler != SIG_IGN) {
+        sigaction(crash_signals[i], NULL, &crash_state.before[i]);
+        if (crash_state.before[i].sa_handler != SIG_IGN) {
             sigaction(crash_signals[i], &action, NULL);
         }
     }
 }
 
-static void rescue_disarm(void)
+static void remove_crash_handler(void)
 {
-    rescue.armed = 0;
+    crash_state.armed = 0;
     for (int i = 0; i < CRASH_SIGNALS; i++) {
-        sigaction(crash_signals[i], &rescue.before[i], NULL);
+        sigaction(crash_signals[i], &crash_state.before[i], NULL);
     }
 }
 
-/* ---- life ---------------------------------------------------------------------------------------
- */
-
-/* A file without a name; in memory where the system has such, so that a full disk does not matter.
- */
-static int open_paper(void)
+/* Creates an anonymous file, in memory where possible so that it works with a full disk. */
+static int open_buffer_file(void)
 {
 #ifdef MFD_CLOEXEC
     return memfd_create("barnabas-screen", MFD_CLOEXEC);
@@ -127,14 +123,14 @@ struct tty *tty_open(void)
 {
     struct tty *t = mem_zalloc(sizeof *t);
     int in = open("/dev/tty", O_RDONLY | O_CLOEXEC | O_NOCTTY);
-    int paper = open_paper();
+    int buffer_fd = open_buffer_file();
     t->out = open("/dev/tty", O_WRONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
     t->in = in < 0 ? NULL : fdopen(in, "r");
-    t->paper = paper < 0 ? NULL : fdopen(paper, "w");
-    if (t->in == NULL || t->out < 0 || t->paper == NULL || tcgetattr(t->out, &t->saved) != 0) {
-        int why = errno;
+    t->buffer = buffer_fd < 0 ? NULL : fdopen(buffer_fd, "w");
+    if (t->in == NULL || t->out < 0 || t->buffer == NULL || tcgetattr(t->out, &t->saved) != 0) {
+        int saved_errno = errno;
         tty_close(t);
-        errno = why;
+        errno = saved_errno;
         return NULL;
     }
     return t;
@@ -145,17 +141,18 @@ FILE *tty_in(const struct tty *t)
     return t->in;
 }
 
-FILE *tty_paper(const struct tty *t)
+FILE *tty_output_buffer(const struct tty *t)
 {
-    return t->paper;
+    return t->buffer;
 }
 
-static void take_modes(const struct tty *t)
+static void apply_modes(const struct tty *t)
 {
     struct termios modes = t->saved;
     modes.c_lflag &= ~(tcflag_t)(ICANON | ECHO | ECHONL);
     modes.c_iflag &= ~(tcflag_t)(ICRNL | INLCR | IGNCR);
-    modes.c_oflag &= ~(tcflag_t)(ONLCR | TABDLY); /* curses moves by line feeds and tabs */
+    /* Curses moves the cursor with raw line feeds and tabs. */
+    modes.c_oflag &= ~(tcflag_t)(ONLCR | TABDLY);
     modes.c_cc[VMIN] = 1;
     modes.c_cc[VTIME] = 0;
     tcsetattr(t->out, TCSANOW, &modes);
@@ -164,21 +161,22 @@ static void take_modes(const struct tty *t)
 void tty_begin(struct tty *t, const char *off)
 {
     t->begun = true;
-    rescue_arm(t, off);
-    tty_go_on(t);
+    install_crash_handler(t, off);
+    tty_resume(t);
 }
 
-void tty_go_on(struct tty *t)
+void tty_resume(struct tty *t)
 {
-    take_modes(t);
-    tty_put(t, tty_is_rich() ? RICH_ON : "");
+    apply_modes(t);
+    tty_put(t, tty_has_xterm_extensions() ? EXTENSIONS_ON : "");
 }
 
 void tty_pause(struct tty *t)
 {
-    tty_put(t, tty_is_rich() ? RICH_OFF : "");
-    struct pollfd room = {.fd = t->out, .events = POLLOUT};
-    while (tty_is_behind(t) && poll(&room, 1, LAST_WAIT_MS) > 0 && (room.revents & POLLOUT) != 0) {
+    tty_put(t, tty_has_xterm_extensions() ? EXTENSIONS_OFF : "");
+    struct pollfd writable = {.fd = t->out, .events = POLLOUT};
+    while (tty_has_pending_output(t) && poll(&writable, 1, DRAIN_TIMEOUT_MS) > 0 &&
+           (writable.revents & POLLOUT) != 0) {
     }
     tcsetattr(t->out, TCSANOW, &t->saved);
 }
@@ -190,62 +188,59 @@ void tty_close(struct tty *t)
     }
     if (t->begun) {
         tty_pause(t);
-        rescue_disarm();
+        remove_crash_handler();
     }
     if (t->in != NULL) {
         fclose(t->in);
     }
-    if (t->paper != NULL) {
-        fclose(t->paper);
+    if (t->buffer != NULL) {
+        fclose(t->buffer);
     }
     if (t->out >= 0) {
         close(t->out);
     }
-    bytes_free(&t->left);
+    bytes_free(&t->pending);
     mem_free(t);
 }
 
-/* ---- bytes --------------------------------------------------------------------------------------
- */
-
-bool tty_is_behind(struct tty *t)
+bool tty_has_pending_output(struct tty *t)
 {
-    while (t->left.size > 0) {
-        ssize_t taken = write(t->out, t->left.data, t->left.size);
-        if (taken < 0 && errno == EINTR) {
+    while (t->pending.size > 0) {
+        ssize_t written = write(t->out, t->pending.data, t->pending.size);
+        if (written < 0 && errno == EINTR) {
             continue;
         }
-        if (taken < 0 && errno != EAGAIN) {
-            t->left.size = 0; /* it is gone, as whoever reads its keys hears */
+        if (written < 0 && errno != EAGAIN) {
+            t->pending.size = 0; /* The terminal is gone; the input path reports that. */
         }
-        if (taken <= 0) {
+        if (written <= 0) {
             break;
         }
-        t->left.size -= (size_t)taken;
-        memmove(t->left.data, t->left.data + taken, t->left.size);
+        t->pending.size -= (size_t)written;
+        memmove(t->pending.data, t->pending.data + written, t->pending.size);
     }
-    return t->left.size > 0;
+    return t->pending.size > 0;
 }
 
 void tty_send(struct tty *t)
 {
-    int paper = fileno(t->paper);
-    off_t size = lseek(paper, 0, SEEK_CUR);
+    int buffer_fd = fileno(t->buffer);
+    off_t size = lseek(buffer_fd, 0, SEEK_CUR);
     if (size > 0) {
-        size_t before = t->left.size;
-        uint8_t *to = bytes_extend(&t->left, (size_t)size);
-        ssize_t got = pread(paper, to, (size_t)size, 0);
-        t->left.size = before + (got > 0 ? (size_t)got : 0);
-        lseek(paper, 0, SEEK_SET);
+        size_t before = t->pending.size;
+        uint8_t *to = bytes_extend(&t->pending, (size_t)size);
+        ssize_t got = pread(buffer_fd, to, (size_t)size, 0);
+        t->pending.size = before + (got > 0 ? (size_t)got : 0);
+        lseek(buffer_fd, 0, SEEK_SET);
     }
-    tty_is_behind(t);
+    tty_has_pending_output(t);
 }
 
 void tty_put(struct tty *t, const char *text)
 {
     tty_send(t);
-    bytes_append(&t->left, text, strlen(text));
-    tty_is_behind(t);
+    bytes_append(&t->pending, text, strlen(text));
+    tty_has_pending_output(t);
 }
 
 bool tty_size(const struct tty *t, int *rows, int *columns)

@@ -1,11 +1,10 @@
-/* tty: the terminal as a device: its modes, bytes to it, and how it is put back.
+/* The terminal device: its modes, non-blocking output, and restoring it on exit.
  *
- * It is opened anew (/dev/tty, twice), so that nothing done to these descriptors shows on those
- * that the shell shares with us. Nothing here waits for a terminal that does not read, except at
- * the very end, and then for half a second: what it does not take is kept. What curses draws goes
- * to a paper, a file in memory, and from there to the terminal. Whatever way the process ends, the
- * modes are put back: tty_close on the ordinary ways, a handler of its own on every signal that
- * ends a process. One exists at a time. */
+ * /dev/tty is opened separately, so that O_NONBLOCK does not affect descriptors shared with the
+ * shell. Curses writes to an in-memory file whose contents are then queued for the terminal. Only
+ * tty_pause and tty_close wait for output, and they give up after 500 ms without progress.
+ * tty_close restores the terminal on a normal exit, and a signal handler does so on a fatal signal.
+ * Only one tty may exist at a time. */
 #ifndef CONSOLE_TERM_TTY_H
 #define CONSOLE_TERM_TTY_H
 
@@ -14,26 +13,26 @@
 
 struct tty;
 
-/* NULL with errno: there is none. */
+/* Opens the controlling terminal. Returns NULL and sets errno on failure. */
 struct tty *tty_open(void);
-/* For curses: to read keys from, and to draw on. */
+/* The input and output streams to pass to newterm. The tty owns both. */
 FILE *tty_in(const struct tty *t);
-FILE *tty_paper(const struct tty *t);
-/* Keys come one by one, unseen. After newterm; `off` is what a crash sends to leave curses' screen.
- */
+FILE *tty_output_buffer(const struct tty *t);
+/* Disables line buffering and echo. Call it after newterm. `off` is the escape sequence that the
+ * crash handler sends to leave curses mode. */
 void tty_begin(struct tty *t, const char *off);
-/* Sends what was drawn. */
+/* Queues the pending curses output and writes as much as possible without blocking. */
 void tty_send(struct tty *t);
-/* The terminal has not yet taken all of it. */
-bool tty_is_behind(struct tty *t);
-/* Beside what curses draws; `text` must be one that moves nothing on the screen. */
+/* Tries to write the queued output. Returns true if some remains. */
+bool tty_has_pending_output(struct tty *t);
+/* Sends an escape sequence, bypassing curses. It must not move the cursor or draw anything. */
 void tty_put(struct tty *t, const char *text);
 bool tty_size(const struct tty *t, int *rows, int *columns);
-/* It is of a kind that keeps a title and a clipboard, and tells what is pasted. */
-bool tty_is_rich(void);
-/* Puts the modes back, after endwin; and takes them again. */
+/* Returns true if $TERM is known to support window titles, the clipboard and bracketed paste. */
+bool tty_has_xterm_extensions(void);
+/* Restores the original terminal modes; call it after endwin. tty_resume reverses this. */
 void tty_pause(struct tty *t);
-void tty_go_on(struct tty *t);
-void tty_close(struct tty *t); /* NULL is allowed */
+void tty_resume(struct tty *t);
+void tty_close(struct tty *t); /* Accepts NULL. */
 
 #endif

@@ -6,7 +6,7 @@
 
 #include "console/ui/action_dialog.h"
 
-const char *command_word(int index)
+const char *command_complete_line(int index)
 {
     int count = 0;
     const struct command *table = commands_table(&count);
@@ -14,11 +14,11 @@ const char *command_word(int index)
         return view_ops_of((enum view_id)index)->name;
     }
     index -= VIEW_NAMED_COUNT;
-    return index >= count ? NULL : commands_on_screens(&table[index]) ? table[index].name : "";
+    return index >= count ? NULL : commands_in_prompt(&table[index]) ? table[index].name : "";
 }
 
-/* Topics, then groups; what cannot be typed is left out. */
-const char *command_name(const void *names, int index)
+/* Yields topic names, then group names. Names with spaces or unprintable characters are skipped. */
+const char *command_complete_name(const void *names, int index)
 {
     const struct model *m = names;
     char safe[TEXT_MAX];
@@ -33,18 +33,20 @@ const char *command_name(const void *names, int index)
 void command_ask(struct ui *ui, const char *text)
 {
     struct table *t = &ui_view(ui)->table;
-    t->moved = t->moved || !t->at_end; /* what is typed is about the row that the cursor is on */
-    prompt_open(&ui->prompt, ':', text, command_word);
+    /* Pin the cursor to its row, since the command may apply to that row. */
+    t->moved = t->moved || !t->at_end;
+    prompt_open(&ui->prompt, ':', text, command_complete_line);
 }
 
-static void read_from(struct ui *ui, const char *word)
+static void seek_messages(struct ui *ui, const char *word)
 {
     struct view *v = ui_view(ui);
     struct messages_from from;
     if (v->id != VIEW_MESSAGES) {
-        ui_say(ui, STYLE_NORMAL, "from is of messages: Enter on a partition (4) shows them");
+        ui_say(ui, STYLE_NORMAL,
+               "from applies to messages; press Enter on a partition (4) to view them");
     } else if (!messages_read_from(word, ui->now_ms, &from)) {
-        ui_say(ui, STYLE_WARNING, "from takes %s", MESSAGES_USAGE);
+        ui_say(ui, STYLE_WARNING, ":from expects %s", MESSAGES_USAGE);
     } else {
         v->from = from;
         v->wants_messages = true;
@@ -52,7 +54,7 @@ static void read_from(struct ui *ui, const char *word)
     }
 }
 
-/* "orders:3 -20" */
+/* Runs :messages. `rest` holds its arguments, such as "orders:3 -20". */
 static void open_messages(struct ui *ui, const char *rest)
 {
     struct view_target to = {.id = VIEW_MESSAGES, .broker = MODEL_NO_BROKER};
@@ -63,19 +65,19 @@ static void open_messages(struct ui *ui, const char *rest)
     rest += size + strspn(rest + size, " ");
     if (!text_partition(object, topic, sizeof topic, &to.partition) ||
         !messages_read_from(rest, ui->now_ms, &to.from)) {
-        ui_say(ui, STYLE_WARNING, "messages takes TOPIC:PARTITION and where from: %s",
+        ui_say(ui, STYLE_WARNING, "usage: messages TOPIC:PARTITION [FROM]; FROM is %s",
                MESSAGES_USAGE);
         return;
     }
     if (ui_shown(ui) != NULL && model_find_partition(ui_shown(ui), topic, to.partition) == NULL) {
-        ui_say(ui, STYLE_WARNING, "the cluster lists no partition %s-%d", topic, (int)to.partition);
+        ui_say(ui, STYLE_WARNING, "unknown partition %s-%d", topic, (int)to.partition);
         return;
     }
     to.topic = topic;
-    screens_open_target(ui, &to);
+    view_stack_open_target(ui, &to);
 }
 
-/* "group readers": what Enter on its row opens. */
+/* Runs :topic, :broker or :group, which open the named object as Enter on its row would. */
 static void open_named(struct ui *ui, const char *kind, const char *name)
 {
     const struct model *m = ui_shown(ui);
@@ -83,37 +85,37 @@ static void open_named(struct ui *ui, const char *kind, const char *name)
     struct err_text why;
     char safe[TEXT_MAX];
     char *end = NULL;
-    bool there = false;
+    bool exists = false;
     if (strcmp(kind, "group") == 0) {
         to.id = VIEW_GROUP;
         to.group = name;
-        there = m != NULL && model_find_group(m, name) != NULL;
+        exists = m != NULL && model_find_group(m, name) != NULL;
     } else if (strcmp(kind, "topic") == 0) {
         to.topic = name;
-        there = m != NULL && model_find_topic(m, name) != NULL;
+        exists = m != NULL && model_find_topic(m, name) != NULL;
     } else {
         long long id = strtoll(name, &end, 10);
         to.broker = (int32_t)id;
-        there = m != NULL && end != name && *end == '\0' && id >= 0 && id <= INT32_MAX &&
-                model_find_broker(m, to.broker) != NULL;
+        exists = m != NULL && end != name && *end == '\0' && id >= 0 && id <= INT32_MAX &&
+                 model_find_broker(m, to.broker) != NULL;
     }
     if (name[0] == '\0') {
         if (!commands_usage(kind, "", &why)) {
-            err_set(&why, "say: %s BROKER", kind);
+            err_set(&why, "usage: %s BROKER", kind);
         }
         ui_say(ui, STYLE_WARNING, "%s", why.text);
-    } else if (!there) {
-        ui_say(ui, STYLE_WARNING, "the cluster lists no %s %s", kind, text_safe(name, safe));
+    } else if (!exists) {
+        ui_say(ui, STYLE_WARNING, "unknown %s %s", kind, text_safe(name, safe));
     } else {
-        screens_open_target(ui, &to);
+        view_stack_open_target(ui, &to);
     }
 }
 
-/* "orders" or "/orders" */
+/* Opens a view with an optional filter, written as "orders" or "/orders". */
 static void open_filtered(struct ui *ui, enum view_id id, const char *filter)
 {
     struct err_text why;
-    screens_open(ui, id);
+    view_stack_open(ui, id);
     if (filter[0] != '\0' && table_filter(&ui_view(ui)->table, filter + (filter[0] == '/'), &why)) {
         ui_say(ui, STYLE_WARNING, "%s", why.text);
     }
@@ -124,14 +126,14 @@ static void set_interval(struct ui *ui, const char *word)
     char *end = NULL;
     double seconds = strtod(word, &end);
     if (end == word || *end != '\0' || !(seconds > 0 && seconds <= 600)) {
-        ui_say(ui, STYLE_WARNING, "interval takes seconds, 0.5 to 600, as in: interval 5");
+        ui_say(ui, STYLE_WARNING, "usage: interval SECONDS (0.5 to 600)");
     } else {
-        time_set_interval(ui, (int64_t)(seconds * 1000));
+        ui_set_interval(ui, (int64_t)(seconds * 1000));
     }
 }
 
-/* What changes nothing in the cluster; `rest` is what stands after `word`, its name. */
-static void run_here(struct ui *ui, enum command_id id, const char *word, const char *rest)
+/* Runs a command that does not change the cluster. `word` is its name and `rest` its arguments. */
+static void run_local_command(struct ui *ui, enum command_id id, const char *word, const char *rest)
 {
     switch ((int)id) {
     case COMMAND_OPEN:
@@ -141,7 +143,7 @@ static void run_here(struct ui *ui, enum command_id id, const char *word, const 
         open_messages(ui, rest);
         break;
     case COMMAND_FROM:
-        read_from(ui, rest);
+        seek_messages(ui, rest);
         break;
     case COMMAND_AT:
         snprintf(ui->at, sizeof ui->at, "%s", rest[0] == '\0' ? "?" : rest);
@@ -150,12 +152,12 @@ static void run_here(struct ui *ui, enum command_id id, const char *word, const 
         snprintf(ui->write_to, sizeof ui->write_to, "%s", rest);
         break;
     case COMMAND_URP:
-        screens_push(ui, &(struct view_target){.id = VIEW_PARTITIONS,
-                                               .broker = MODEL_NO_BROKER,
-                                               .reason = MODEL_REASON_OUT_OF_SYNC});
+        view_stack_push(ui, &(struct view_target){.id = VIEW_PARTITIONS,
+                                                  .broker = MODEL_NO_BROKER,
+                                                  .reason = MODEL_REASON_OUT_OF_SYNC});
         break;
     case COMMAND_INTERNAL:
-        screens_toggle_internal(ui);
+        view_stack_toggle_internal(ui);
         break;
     case COMMAND_INTERVAL:
         set_interval(ui, rest);
@@ -167,10 +169,10 @@ static void run_here(struct ui *ui, enum command_id id, const char *word, const 
         ui->refresh = true;
         break;
     case COMMAND_CONTEXTS:
-        screens_open(ui, VIEW_CONTEXTS);
+        view_stack_open(ui, VIEW_CONTEXTS);
         break;
     case COMMAND_HELP:
-        screens_open(ui, VIEW_HELP);
+        view_stack_open(ui, VIEW_HELP);
         break;
     case COMMAND_QUIT:
         change_leave(ui);
@@ -180,8 +182,8 @@ static void run_here(struct ui *ui, enum command_id id, const char *word, const 
     }
 }
 
-/* What other consoles call it. */
-static const char *full_name(const char *word)
+/* Expands the aliases "q" and "ctx". */
+static const char *expand_alias(const char *word)
 {
     return strcmp(word, "q") == 0 ? "quit" : strcmp(word, "ctx") == 0 ? "contexts" : word;
 }
@@ -202,22 +204,21 @@ void command_run(struct ui *ui, const char *text)
     const char *rest = text + strspn(text, " ");
     rest += strcspn(rest, " ");
     rest += strspn(rest, " ");
-    const char *word = full_name(words[0]);
+    const char *word = expand_alias(words[0]);
     const struct command *c = commands_find(word, words[1]);
     if (count == 0) {
         return;
     }
     if (view_by_name(word, &id)) {
         open_filtered(ui, id, rest);
-    } else if (c != NULL && commands_in_shell(c) && commands_on_screens(c)) {
+    } else if (c != NULL && commands_in_shell(c) && commands_in_prompt(c)) {
         change_command(ui, c, words, count);
-    } else if (c != NULL && commands_on_screens(c)) {
-        run_here(ui, c->id, word, rest);
+    } else if (c != NULL && commands_in_prompt(c)) {
+        run_local_command(ui, c->id, word, rest);
     } else if (c == NULL && commands_usage(word, "", &why)) {
         ui_say(ui, STYLE_WARNING, "%s", why.text);
     } else {
         char safe[TEXT_MAX];
-        ui_say(ui, STYLE_WARNING, "no command %s; Tab after : shows what there is",
-               text_safe(word, safe));
+        ui_say(ui, STYLE_WARNING, "unknown command %s; press ? for a list", text_safe(word, safe));
     }
 }

@@ -1,4 +1,5 @@
-/* The frame round a view: two lines of status above it, messages and the hint bar below. */
+/* Draws a frame: the title and status lines, the current view, and below it either the action
+ * dialog or the message line and hint bar. */
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -16,7 +17,7 @@ static void draw_title(const struct ui *ui, struct screen *s)
     const struct model *shown = ui_shown(ui);
     const char *cluster = shown == NULL ? NULL : shown->cluster_id;
     text_add(right, "cluster ");
-    if (ui->context != NULL) { /* its id tells nobody which one it is */
+    if (ui->context != NULL) { /* The context name is easier to recognize than the cluster id. */
         text_add(right, "%s %s ", text_safe(ui->context, safe), glyph(GLYPH_DOT));
     }
     text_add(right, "%s", cluster == NULL ? glyph(GLYPH_MISSING) : text_safe(cluster, safe));
@@ -26,8 +27,9 @@ static void draw_title(const struct ui *ui, struct screen *s)
     screen_put(s, 0, start > at + 2 ? start : at + 2, STYLE_NORMAL, right);
 }
 
-/* "THE PAST 06:40:12, 3m ago, 12 of 1800". */
-static int draw_moment(const struct ui *ui, struct screen *s, int row, int at, int64_t now_ms)
+/* Draws the playback position, such as "PLAYBACK 06:40:12, 3m ago, 12 of 1800". */
+static int draw_playback_position(const struct ui *ui, struct screen *s, int row, int at,
+                                  int64_t now_ms)
 {
     char text[TEXT_MAX] = "";
     char age[TEXT_MAX];
@@ -37,7 +39,7 @@ static int draw_moment(const struct ui *ui, struct screen *s, int row, int at, i
     if (localtime_r(&seconds, &local) != NULL) {
         strftime(clock, sizeof clock, "%H:%M:%S", &local);
     }
-    text_add(text, " THE PAST %s, %s ago, %d of %d ", clock,
+    text_add(text, " PLAYBACK %s, %s ago, %d of %d ", clock,
              text_age(now_ms - ui->past->taken_ms, age), ui->past_index, ui->past_count);
     return screen_put(s, row, at + 1, STYLE_WARNING, text);
 }
@@ -49,11 +51,11 @@ static void draw_status(const struct ui *ui, struct screen *s, int row, int64_t 
     char age[TEXT_MAX];
     char safe[TEXT_MAX];
     const struct model *shown = ui_shown(ui);
-    enum model_verdict verdict = shown == NULL ? MODEL_VERDICT_UNKNOWN : model_judge(shown);
-    int at = screen_put(s, row, 0, view_severity_style(verdict), model_verdict_name(verdict));
+    enum model_verdict health = shown == NULL ? MODEL_VERDICT_UNKNOWN : model_judge(shown);
+    int at = screen_put(s, row, 0, view_severity_style(health), model_verdict_name(health));
     const char *dot = glyph(GLYPH_DOT);
     if (ui->past != NULL) {
-        at = draw_moment(ui, s, row, at, now_ms);
+        at = draw_playback_position(ui, s, row, at, now_ms);
     } else if (shown == NULL) {
         text_add(text, " %s no data yet", dot);
     } else {
@@ -62,7 +64,7 @@ static void draw_status(const struct ui *ui, struct screen *s, int row, int64_t 
     if (ui->past == NULL || ui->paused) {
         text_add(text, "%s%s%s", ui->read_only ? " " : "", ui->read_only ? dot : "",
                  ui->read_only ? " read-only" : "");
-        text_add(text, " %s %s%g s", dot, ui->paused ? "PAUSED, else every " : "every ",
+        text_add(text, " %s %s%g s", dot, ui->paused ? "PAUSED, interval " : "every ",
                  ui->interval_ms / 1000.0);
     }
     text_add(text, " %s %zu of %zu rows", dot, v->table.shown_count, v->table.row_count);
@@ -78,8 +80,8 @@ static void draw_status(const struct ui *ui, struct screen *s, int row, int64_t 
     screen_put(s, row, at, STYLE_NORMAL, text);
 }
 
-/* The first part of those the view shows that could not be read. */
-static const char *part_trouble(const struct ui *ui)
+/* Returns the first error among the snapshot parts that the view displays, or NULL. */
+static const char *first_part_error(const struct ui *ui)
 {
     const struct view *v = ui_view(ui);
     const struct model *shown = ui_shown(ui);
@@ -91,20 +93,20 @@ static const char *part_trouble(const struct ui *ui)
     return NULL;
 }
 
-/* Why there is no row. */
-static const char *emptiness(const struct view *v)
+/* Returns the text that explains why the table is empty. */
+static const char *empty_table_text(const struct view *v)
 {
     if (v->model != NULL && v->table.row_count == 0 && v->ops->parts != 0 &&
         v->model->parts[v->ops->rows_from].read_ms == 0) {
         return v->model->parts[v->ops->rows_from].error == NULL ? "(not read yet)"
-                                                                : "(it could not be read)";
+                                                                : "(failed to load)";
     }
     return v->table.row_count == 0      ? "(nothing to show)"
-           : v->table.filter[0] == '\0' ? "(nothing is wrong)"
+           : v->table.filter[0] == '\0' ? "(no problems)"
                                         : "(no row matches the filter)";
 }
 
-/* Nothing is known yet that the view could show. */
+/* Returns true if the view needs a snapshot and none has arrived yet. */
 static bool is_waiting(const struct ui *ui)
 {
     const struct view *v = ui_view(ui);
@@ -115,21 +117,22 @@ static void draw_message(const struct ui *ui, struct screen *s, int row)
 {
     char safe[TEXT_MAX];
     char text[TEXT_MAX] = "";
-    const char *trouble = part_trouble(ui);
+    const char *part_error = first_part_error(ui);
     if (ui->asks_interval) {
         ui_interval_text(ui, text);
         screen_put(s, row, 0, STYLE_NORMAL, text);
-    } else if (ui->prompt.open) { /* of a long line its end, where it is typed */
+    } else if (ui->prompt.open) { /* If the input is too long, show its end, where the cursor is. */
         const char *end = text_end(ui->prompt.text, screen_columns(s) - 3);
         text_add(text, "%c%s%s", ui->prompt.lead,
                  end == ui->prompt.text ? "" : glyph(GLYPH_ELLIPSIS), end);
         screen_cursor(s, row, screen_put(s, row, 0, STYLE_NORMAL, text));
     } else if (ui->message[0] != '\0') {
         screen_put(s, row, 0, ui->message_style, text_safe(ui->message, safe));
-    } else if (ui->trouble[0] != '\0' && !is_waiting(ui)) { /* which tells all of it */
-        screen_put(s, row, 0, STYLE_CRITICAL, text_safe(ui->trouble, safe));
-    } else if (trouble != NULL) {
-        screen_put(s, row, 0, STYLE_WARNING, text_safe(trouble, safe));
+    } else if (ui->poll_error[0] != '\0' && !is_waiting(ui)) {
+        /* While waiting for the first snapshot, draw_waiting shows the error instead. */
+        screen_put(s, row, 0, STYLE_CRITICAL, text_safe(ui->poll_error, safe));
+    } else if (part_error != NULL) {
+        screen_put(s, row, 0, STYLE_WARNING, text_safe(part_error, safe));
     }
 }
 
@@ -146,26 +149,26 @@ static const struct key_binding *next_hint(const struct view_ops *ops, int after
     const struct key_binding *next = NULL;
     for (int i = 0; i < count; i++) {
         bool later = table[i].hint > after && (next == NULL || table[i].hint < next->hint);
-        next = later && view_takes(ops, table[i].request) ? &table[i] : next;
+        next = later && view_supports_key(ops, table[i].request) ? &table[i] : next;
     }
     return next;
 }
 
 struct hint {
-    const char *key; /* NULL after the last */
+    const char *key; /* NULL terminates a list of hints. */
     const char *label;
 };
 
-/* Where keys do something else than the view's table says; NULL: they do as it says. */
+/* Returns the hints for a menu, a prompt or playback, or NULL if the view's normal keys apply. */
 static const struct hint *special_hints(const struct ui *ui)
 {
-    static const struct hint interval[] = {{"1, 2...", "choose"}, {"Esc", "leave it"}, {0}};
-    static const struct hint filter[] = {{"Enter", "keep"}, {"Esc", "as before"}, {0}};
+    static const struct hint interval[] = {{"1, 2...", "choose"}, {"Esc", "cancel"}, {0}};
+    static const struct hint filter[] = {{"Enter", "apply"}, {"Esc", "cancel"}, {0}};
     static const struct hint command[] = {
-        {"Enter", "run"}, {"Esc", "leave it"}, {"Tab", "complete"}, {0}};
-    /* Nothing can be changed there, and Esc leads out of it before it leads anywhere else. */
+        {"Enter", "run"}, {"Esc", "cancel"}, {"Tab", "complete"}, {0}};
+    /* During playback, actions are disabled and Esc returns to live data. */
     static const struct hint past[] = {{"Enter", "open"},
-                                       {"Esc", "to now"},
+                                       {"Esc", "go live"},
                                        {"[ ]", "step"},
                                        {"{ }", "minute"},
                                        {"?", "help"},
@@ -187,7 +190,7 @@ static const struct hint *special_hints(const struct ui *ui)
     return ui->past == NULL ? NULL : ui->model == NULL ? replayed : past;
 }
 
-/* As many as there is room for; how to get help and out, always. */
+/* Draws as many key hints as fit. Help and quit are always included. */
 static void draw_hints(const struct ui *ui, struct screen *s, int row)
 {
     const struct hint *special = special_hints(ui);
@@ -200,34 +203,31 @@ static void draw_hints(const struct ui *ui, struct screen *s, int row)
         return;
     }
     const struct view_ops *ops = ui_view(ui)->ops;
-    int room = screen_columns(s) + 2;
+    int available = screen_columns(s) + 2;
     for (const struct key_binding *b = next_hint(ops, KEYS_HINT_ALWAYS - 1); b != NULL;
          b = next_hint(ops, b->hint)) {
-        room -= hint_cells(b);
+        available -= hint_cells(b);
     }
     for (const struct key_binding *b = next_hint(ops, 0); b != NULL; b = next_hint(ops, b->hint)) {
         char name[16];
-        if (b->hint < KEYS_HINT_ALWAYS && at + hint_cells(b) > room) {
+        if (b->hint < KEYS_HINT_ALWAYS && at + hint_cells(b) > available) {
             b = next_hint(ops, KEYS_HINT_ALWAYS - 1);
-            room = screen_columns(s) + 2;
+            available = screen_columns(s) + 2;
         }
         at = screen_put(s, row, at, STYLE_KEY, keys_name(b->keys[0], name));
         at = screen_put(s, row, at + 1, STYLE_BAR, b->label) + 2;
     }
 }
 
-/* ---- the action's panel, below the table -----------------------------------------------------
- */
+enum { LABEL_CELLS = 11, MIN_VISIBLE_CHANGES = 3 };
 
-enum { LABEL_CELLS = 11, LEAST_CHANGES = 3 };
-
-/* Where the panel is being drawn; `s` is NULL while its rows are only counted. */
+/* Drawing state of the action dialog. `s` is NULL when only measuring its height. */
 struct panel {
     struct screen *s;
     int row;
     int columns;
-    bool brief; /* without what is optional, and shorter */
-    bool whole; /* each change in as many lines as it takes, else in one */
+    bool brief; /* Omit optional lines and truncate long ones. */
+    bool wrap;  /* Wrap long changes instead of truncating them to one line. */
 };
 
 static void panel_text(struct panel *p, const char *label, const char *text, enum style style)
@@ -246,19 +246,21 @@ static void panel_text(struct panel *p, const char *label, const char *text, enu
     }
 }
 
-/* A long name must not hide what becomes of it, which stands two blanks behind. */
+/* Fits "NAME  CHANGE" in `cells` cells, shortening the name first so that the change stays
+ * visible. */
 static char *fit_change(const char *text, int cells, char out[TEXT_MAX])
 {
-    enum { LEAST_NAME = 16 };
+    enum { MIN_NAME_CELLS = 16 };
     char name[TEXT_MAX];
     char shorter[TEXT_MAX] = "";
     const char *rest = strstr(text, "  ");
     if (rest != NULL && text_cells(text) > cells) {
-        int room = cells - text_cells(rest);
+        int available = cells - text_cells(rest);
         snprintf(name, sizeof name, "%.*s", (int)(rest - text), text);
-        room = room < LEAST_NAME ? LEAST_NAME : room;
+        available = available < MIN_NAME_CELLS ? MIN_NAME_CELLS : available;
         text_add(shorter, "%s%s",
-                 text_cells(name) > room ? text_fit(name, room, TEXT_NAME, out) : name, rest);
+                 text_cells(name) > available ? text_fit(name, available, TEXT_NAME, out) : name,
+                 rest);
         text = shorter;
     }
     return text_fit(text, cells, TEXT_LEFT, out);
@@ -278,15 +280,15 @@ static void panel_change(struct panel *p, const char *text)
     }
 }
 
-/* `room` rows of what changes. */
-static void panel_changes(struct panel *p, const struct action *a, int room)
+/* Draws `available` of the planned changes, and a scroll hint if there are more. */
+static void panel_changes(struct panel *p, const struct action *a, int available)
 {
     char text[TEXT_MAX];
     char fitted[TEXT_MAX];
     int count = action_row_count(a);
-    for (int i = 0; i < room; i++) {
+    for (int i = 0; i < available; i++) {
         int row = a->row_top + i;
-        if (p->whole) { /* there is no need to have scrolled */
+        if (p->wrap) { /* All changes fit, so ignore the scroll position. */
             panel_change(p, action_row_text(a, i, text));
             continue;
         }
@@ -296,15 +298,15 @@ static void panel_changes(struct panel *p, const struct action *a, int room)
         }
         p->row++;
     }
-    if (room < count) {
+    if (available < count) {
         text[0] = '\0';
-        text_add(text, "rows %d to %d of %d; Down, Up, PgDn, PgUp, End", a->row_top + 1,
-                 a->row_top + room < count ? a->row_top + room : count, count);
+        text_add(text, "rows %d to %d of %d; scroll: Down, Up, PgDn, PgUp, End", a->row_top + 1,
+                 a->row_top + available < count ? a->row_top + available : count, count);
         panel_text(p, "", text, STYLE_DIM);
     }
 }
 
-static void panel_lines(struct panel *p, const struct action *a, int room)
+static void panel_lines(struct panel *p, const struct action *a, int available)
 {
     struct action_line lines[ACTION_MAX_LINES];
     char fitted[TEXT_MAX];
@@ -312,7 +314,7 @@ static void panel_lines(struct panel *p, const struct action *a, int room)
     int count = action_lines(a, lines, &rows_at);
     for (int i = 0; i < count; i++) {
         if (i == rows_at) {
-            panel_changes(p, a, room);
+            panel_changes(p, a, available);
         }
         if (p->brief && lines[i].one_line) {
             text_fit(lines[i].text, p->columns - LABEL_CELLS, TEXT_LEFT, fitted);
@@ -323,58 +325,59 @@ static void panel_lines(struct panel *p, const struct action *a, int room)
     }
 }
 
-/* The rows that it takes with `room` changes, drawn like `how`. */
-static int panel_height(const struct action *a, struct panel how, int room)
+/* Returns the dialog's height when it shows `available` changes with the options in `layout`. */
+static int panel_height(const struct action *a, struct panel layout, int available)
 {
-    struct panel p = {.columns = how.columns, .brief = how.brief, .whole = how.whole};
-    panel_lines(&p, a, room);
+    struct panel p = {.columns = layout.columns, .brief = layout.brief, .wrap = layout.wrap};
+    panel_lines(&p, a, available);
     return p.row;
 }
 
-/* Returns the first row that it takes; the rest of the screen is its own. */
+/* Draws the action dialog at the bottom of the screen and returns its first row. */
 static int draw_panel(struct ui *ui, struct screen *s, int top)
 {
     const struct action *a = &ui->action;
     int rows = screen_rows(s);
     int count = action_row_count(a);
-    int room = count < rows ? count : rows; /* of thousands no more can have any */
-    int least = room < LEAST_CHANGES ? room : LEAST_CHANGES;
-    struct panel p = {.s = s, .columns = screen_columns(s), .whole = count < rows};
-    int need = panel_height(a, p, room);
-    if (rows - need - 1 < top) {
+    int available = count < rows ? count : rows; /* At most one change fits per screen row. */
+    int min_changes = available < MIN_VISIBLE_CHANGES ? available : MIN_VISIBLE_CHANGES;
+    struct panel p = {.s = s, .columns = screen_columns(s), .wrap = count < rows};
+    int height = panel_height(a, p, available);
+    if (rows - height - 1 < top) {
         p.brief = true;
-        need = panel_height(a, p, room);
+        height = panel_height(a, p, available);
     }
-    if (rows - need - 1 < top && p.whole) {
-        p.whole = false;
-        need = panel_height(a, p, room);
+    if (rows - height - 1 < top && p.wrap) {
+        p.wrap = false;
+        height = panel_height(a, p, available);
     }
-    while (rows - need - 1 < top && room > least) {
-        need = panel_height(a, p, --room);
+    while (rows - height - 1 < top && available > min_changes) {
+        height = panel_height(a, p, --available);
     }
-    if (rows - need - 1 < 1) { /* what cannot be read whole cannot be agreed to */
-        screen_put(s, rows - 2, 0, STYLE_WARNING, "What will be done does not fit in this window.");
-        screen_put(s, rows - 1, 0, STYLE_WARNING, "Enlarge it, or Esc.");
+    if (rows - height - 1 <
+        1) { /* The user must not confirm a preview that is not fully visible. */
+        screen_put(s, rows - 2, 0, STYLE_WARNING, "The preview does not fit in this window.");
+        screen_put(s, rows - 1, 0, STYLE_WARNING, "Enlarge the window, or press Esc.");
         action_drawn(&ui->action, false, 0);
         return rows - 2;
     }
-    action_drawn(&ui->action, true, room);
-    int at = rows - panel_height(a, p, room); /* its last words may be others now */
+    action_drawn(&ui->action, true, available);
+    /* Measure again, because action_drawn may have changed the dialog's last line. */
+    int at = rows - panel_height(a, p, available);
     for (int i = 0; i < p.columns; i++) {
         screen_put(s, at - 1, i, STYLE_DIM, glyph(GLYPH_BAR));
     }
     p.row = at;
-    panel_lines(&p, a, room);
+    panel_lines(&p, a, available);
     return at - 1;
 }
 
-/* The whole reason, in as many lines as it takes: it is all that there is to go by. Returns the row
- * below it. */
-static int draw_trouble(const struct ui *ui, struct screen *s, int row)
+/* Draws the connection error, wrapped rather than truncated. Returns the row below it. */
+static int draw_connection_error(const struct ui *ui, struct screen *s, int row)
 {
     char safe[TEXT_MAX];
     char part[TEXT_MAX];
-    const char *text = text_safe(ui->trouble, safe);
+    const char *text = text_safe(ui->poll_error, safe);
     int last = screen_rows(s) - 3;
     for (size_t size = 0; row <= last && (size = text_line(text, screen_columns(s) - 4)) > 0;) {
         snprintf(part, sizeof part, "%.*s", (int)size, text);
@@ -388,23 +391,24 @@ static void draw_waiting(const struct ui *ui, struct screen *s)
 {
     char text[TEXT_MAX] = "";
     char safe[TEXT_MAX];
-    text_add(text, "asking %s", text_safe(ui->where, safe));
+    text_add(text, "connecting to %s", text_safe(ui->where, safe));
     screen_put(s, 4, 2, STYLE_NORMAL, text);
-    if (ui->trouble[0] == '\0') {
+    if (ui->poll_error[0] == '\0') {
         return;
     }
     const char *const named[] = {
-        "It goes on trying. These clusters have names:", text_safe(ui->named, safe),
-        ":contexts shows how they do, and goes there"};
+        "Retrying. These clusters are defined in console.ini:", text_safe(ui->named, safe),
+        "Type :contexts to see their health or switch to one."};
     static const char *const others[] = {
-        "It goes on trying. Another cluster, one behind",
-        "ssh -D 1080, or a broker of your own here:", "barnabas -b kafka-1:9092",
+        "Retrying. To use another cluster, connect through",
+        "a proxy (ssh -D 1080), or start a local broker, run:", "barnabas -b kafka-1:9092",
         "barnabas -b kafka-1:9092 --socks5 127.0.0.1:1080", "barnabasd"};
     bool has_names = ui->named[0] != '\0';
-    int row = draw_trouble(ui, s, 6) + 1;
+    int row = draw_connection_error(ui, s, 6) + 1;
     for (int i = 0; i < (has_names ? 3 : 5) && row <= screen_rows(s) - 3; i++, row++) {
-        bool typed = has_names ? i == 1 : i >= 2;
-        screen_put(s, row, 2, typed ? STYLE_TITLE : STYLE_NORMAL, has_names ? named[i] : others[i]);
+        bool highlighted = has_names ? i == 1 : i >= 2;
+        screen_put(s, row, 2, highlighted ? STYLE_TITLE : STYLE_NORMAL,
+                   has_names ? named[i] : others[i]);
     }
 }
 
@@ -416,7 +420,7 @@ static void draw_too_small(struct screen *s)
     text[0] = '\0';
     text_add(text, "barnabas needs %dx%d.", UI_MIN_COLUMNS, UI_MIN_ROWS);
     screen_put(s, 1, 0, STYLE_NORMAL, text);
-    screen_put(s, 2, 0, STYLE_NORMAL, "Enlarge it, or q to quit.");
+    screen_put(s, 2, 0, STYLE_NORMAL, "Enlarge the window, or press q to quit.");
 }
 
 void ui_draw(struct ui *ui, struct screen *s, int64_t now_ms)
@@ -434,13 +438,13 @@ void ui_draw(struct ui *ui, struct screen *s, int64_t now_ms)
         screen_end(s);
         return;
     }
-    int at = ui->bare ? 1 : 3;
-    draw_status(ui, s, ui->bare ? 0 : 1, now_ms);
-    if (!ui->bare) {
+    int at = ui->hide_title ? 1 : 3;
+    draw_status(ui, s, ui->hide_title ? 0 : 1, now_ms);
+    if (!ui->hide_title) {
         draw_title(ui, s);
     }
-    bool asks = action_is_open(&ui->action);
-    int bottom = asks ? draw_panel(ui, s, at) : rows - 2;
+    bool dialog_open = action_is_open(&ui->action);
+    int bottom = dialog_open ? draw_panel(ui, s, at) : rows - 2;
     if (is_waiting(ui)) {
         draw_waiting(ui, s);
     } else {
@@ -453,10 +457,10 @@ void ui_draw(struct ui *ui, struct screen *s, int64_t now_ms)
         }
         table_draw(&v->table, s, at, bottom - at);
         if (v->table.shown_count == 0 && bottom > at + 1) {
-            screen_put(s, at + 1, 0, STYLE_DIM, emptiness(v));
+            screen_put(s, at + 1, 0, STYLE_DIM, empty_table_text(v));
         }
     }
-    if (!asks) {
+    if (!dialog_open) {
         draw_message(ui, s, rows - 2);
         draw_hints(ui, s, rows - 1);
     }

@@ -11,12 +11,12 @@
 #include "console/ui/action_dialog.h"
 #include "console/ui/ui_internal.h"
 
-enum { UNSEEN_MS = 5000 };
+enum { RESULT_DISPLAY_MS = 5000 };
 
-void ui_init(struct ui *ui, const char *where, int interval_ms)
+void ui_init(struct ui *ui, const char *bootstrap, int interval_ms)
 {
     memset(ui, 0, sizeof *ui);
-    ui->where = where;
+    ui->where = bootstrap;
     ui->interval_ms = interval_ms;
     ui->stack[0] = view_new(&(struct view_target){.id = VIEW_OVERVIEW, .broker = MODEL_NO_BROKER});
     ui->depth = 1;
@@ -48,41 +48,42 @@ void ui_say(struct ui *ui, enum style style, const char *fmt, ...)
     vsnprintf(ui->message, sizeof ui->message, fmt, args);
     va_end(args);
     ui->message_style = style;
-    ui->message_kept_ms = 0;
+    ui->message_expiry_ms = 0;
 }
 
-/* Of a change that the user did not wait for, who may be typing something else. */
-static void say_outcome(struct ui *ui)
+/* Reports the result of a background action. The message survives key presses for a few seconds,
+ * because the user may be typing. */
+static void show_action_result(struct ui *ui)
 {
     bool done = ui->action.result == ACTION_DONE;
     ui_say(ui, done ? STYLE_GOOD : STYLE_WARNING, "%s", ui->action.headline);
-    ui->message_kept_ms = ui->now_ms + UNSEEN_MS;
+    ui->message_expiry_ms = ui->now_ms + RESULT_DISPLAY_MS;
     ui->bell = ui->bell || !done;
 }
 
-/* A prompt stands in its place. */
+/* Clears the message line. While a prompt hides an action's result, its expiry is postponed. */
 static void drop_message(struct ui *ui)
 {
-    if (ui->message_kept_ms > 0 && ui->prompt.open) {
-        ui->message_kept_ms = ui->now_ms + UNSEEN_MS;
-    } else if (ui->now_ms >= ui->message_kept_ms) {
+    if (ui->message_expiry_ms > 0 && ui->prompt.open) {
+        ui->message_expiry_ms = ui->now_ms + RESULT_DISPLAY_MS;
+    } else if (ui->now_ms >= ui->message_expiry_ms) {
         ui->message[0] = '\0';
     }
 }
 
-void ui_set_trouble(struct ui *ui, const char *why)
+void ui_set_poll_error(struct ui *ui, const char *why)
 {
-    snprintf(ui->trouble, sizeof ui->trouble, "%s", why);
+    snprintf(ui->poll_error, sizeof ui->poll_error, "%s", why);
     if (why[0] != '\0' && !action_trouble(&ui->action, why, ui->now_ms)) {
-        say_outcome(ui);
+        show_action_result(ui);
     }
     ui->refresh = ui->refresh || action_wants_snapshot(&ui->action, ui->now_ms);
 }
 
-void ui_answered(struct ui *ui, const struct action_answer *answer)
+void ui_deliver_response(struct ui *ui, const struct action_answer *response)
 {
-    if (!action_answered(&ui->action, answer, ui->now_ms)) {
-        say_outcome(ui);
+    if (!action_answered(&ui->action, response, ui->now_ms)) {
+        show_action_result(ui);
     }
     ui->refresh = true;
 }
@@ -99,7 +100,7 @@ void ui_show(struct ui *ui, const struct model *m)
         view_show(ui_view(ui), m);
     }
     if (m->unanswered_ms == 0 && !action_show(&ui->action, m)) {
-        say_outcome(ui);
+        show_action_result(ui);
     }
     model_unref(before);
 }
@@ -109,7 +110,7 @@ const struct model *ui_shown(const struct ui *ui)
     return ui->past != NULL ? ui->past : ui->model;
 }
 
-void ui_show_past(struct ui *ui, const struct model *m, int index, int count)
+void ui_show_recorded(struct ui *ui, const struct model *m, int index, int count)
 {
     const struct model *before = ui->past;
     ui->past = m == NULL ? NULL : model_ref(m);
@@ -129,12 +130,12 @@ void ui_show_contexts(struct ui *ui, const struct view_contexts *contexts)
     }
 }
 
-void time_set_interval(struct ui *ui, int64_t interval_ms)
+void ui_set_interval(struct ui *ui, int64_t interval_ms)
 {
     interval_ms = interval_ms < UI_MIN_INTERVAL_MS ? UI_MIN_INTERVAL_MS : interval_ms;
     interval_ms = interval_ms > UI_MAX_INTERVAL_MS ? UI_MAX_INTERVAL_MS : interval_ms;
     ui->interval_ms = (int)interval_ms;
-    ui_say(ui, STYLE_NORMAL, "asking every %g s", ui->interval_ms / 1000.0);
+    ui_say(ui, STYLE_NORMAL, "refreshing every %g s", ui->interval_ms / 1000.0);
 }
 
 static const int intervals_ms[] = {1000, 2000, 5000, 10000, 30000, 60000};
@@ -142,27 +143,28 @@ enum { INTERVAL_COUNT = sizeof intervals_ms / sizeof *intervals_ms };
 
 void ui_interval_text(const struct ui *ui, char out[TEXT_MAX])
 {
-    text_add(out, "every %g s now;", ui->interval_ms / 1000.0);
+    text_add(out, "refresh %g s;", ui->interval_ms / 1000.0);
     for (int i = 0; i < INTERVAL_COUNT; i++) {
         text_add(out, "  %d: %d s", i + 1, intervals_ms[i] / 1000);
     }
 }
 
-static void time_choose(struct ui *ui, int key)
+static void choose_interval(struct ui *ui, int key)
 {
     ui->asks_interval = false;
     if (key > '0' && key <= '0' + INTERVAL_COUNT) {
-        time_set_interval(ui, intervals_ms[key - '1']);
+        ui_set_interval(ui, intervals_ms[key - '1']);
     }
 }
 
-static bool time_request(struct ui *ui, enum request request)
+/* Handles the keys for playback, seeking and refresh timing. Returns false for any other key. */
+static bool handle_time_key(struct ui *ui, enum request request)
 {
     switch ((int)request) {
     case REQUEST_PAUSE:
         ui->paused = !ui->paused;
         break;
-    case REQUEST_FROM:
+    case REQUEST_SEEK:
         command_ask(ui, "from ");
         break;
     case REQUEST_EARLIER:
@@ -174,7 +176,7 @@ static bool time_request(struct ui *ui, enum request request)
     case REQUEST_LATER:
     case REQUEST_MINUTE_LATER:
         if (ui->past == NULL && ui->step >= 0 && ui->minutes >= 0) {
-            ui_say(ui, STYLE_NORMAL, "this is how it is now; [ steps back");
+            ui_say(ui, STYLE_NORMAL, "already showing live data; [ steps back");
         } else if (request == REQUEST_LATER) {
             ui->step++;
         } else {
@@ -190,9 +192,9 @@ static bool time_request(struct ui *ui, enum request request)
     return true;
 }
 
-enum { MAX_COPY_BYTES = 48 << 10 }; /* xterm takes no more than some 100 kB, coded */
+enum { MAX_COPY_BYTES = 48 << 10 }; /* xterm accepts about 100 kB after base64 encoding. */
 
-/* As one would type it: orders, orders-3, or a broker's id. */
+/* Appends a row's name on a new line: "orders", "orders-3" or a broker id. */
 static void add_name(struct bytes *to, const struct view *v, const struct row *row)
 {
     char safe[TEXT_MAX];
@@ -207,7 +209,8 @@ static void add_name(struct bytes *to, const struct view *v, const struct row *r
     }
 }
 
-static void take_names(struct ui *ui)
+/* Puts the names of the marked rows, or else of the selected row, in ui->copy. */
+static void copy_names(struct ui *ui)
 {
     const struct view *v = ui_view(ui);
     const struct table *t = &v->table;
@@ -226,7 +229,7 @@ static void take_names(struct ui *ui)
     if (names.size == 0) {
         ui_say(ui, STYLE_NORMAL, "there is nothing to copy");
     } else if (names.size > MAX_COPY_BYTES) {
-        ui_say(ui, STYLE_WARNING, "too much for a clipboard: w writes it into a file");
+        ui_say(ui, STYLE_WARNING, "too large for the clipboard; press w to export to a file");
     } else {
         bytes_append(&names, "", 1);
         mem_free(ui->copy);
@@ -234,13 +237,13 @@ static void take_names(struct ui *ui)
         if (count == 1) {
             ui_say(ui, STYLE_NORMAL, "copied: %s", ui->copy);
         } else {
-            ui_say(ui, STYLE_NORMAL, "copied %zu names, a line each", count);
+            ui_say(ui, STYLE_NORMAL, "copied %zu names, one per line", count);
         }
     }
     bytes_free(&names);
 }
 
-static void take_rows(struct ui *ui)
+static void prompt_for_export(struct ui *ui)
 {
     char command[PROMPT_MAX_BYTES];
     snprintf(command, sizeof command, "write %s.txt", ui_view(ui)->ops->name);
@@ -249,16 +252,17 @@ static void take_rows(struct ui *ui)
 
 static void prompt_input(struct ui *ui, int key)
 {
-    ui->prompt.name = command_name;
+    ui->prompt.name = command_complete_name;
     ui->prompt.names = ui_shown(ui);
     struct table *t = &ui_view(ui)->table;
     struct err_text why;
     enum prompt_event event = prompt_key(&ui->prompt, key);
     if (ui->prompt.lead == '/') {
         if (event == PROMPT_EDITED) {
-            table_filter(t, ui->prompt.text, NULL); /* half an expression may not compile yet */
+            /* Ignore errors while the user is still typing. */
+            table_filter(t, ui->prompt.text, NULL);
         } else if (event == PROMPT_CANCELLED) {
-            table_filter(t, ui->before_filter, NULL);
+            table_filter(t, ui->saved_filter, NULL);
         } else if (event == PROMPT_ACCEPTED && table_filter(t, ui->prompt.text, &why)) {
             ui_say(ui, STYLE_WARNING, "%s", why.text);
         }
@@ -267,77 +271,78 @@ static void prompt_input(struct ui *ui, int key)
     }
 }
 
-/* Empty: another filter is typed more often than the same one longer. */
+/* The prompt starts empty, because users replace a filter more often than they extend it. */
 static void open_filter(struct ui *ui)
 {
-    memcpy(ui->before_filter, ui_view(ui)->table.filter, sizeof ui->before_filter);
+    memcpy(ui->saved_filter, ui_view(ui)->table.filter, sizeof ui->saved_filter);
     prompt_open(&ui->prompt, '/', "", NULL);
 }
 
-static void toggle_wrong(struct ui *ui)
+static void toggle_problem_filter(struct ui *ui)
 {
     struct view *v = ui_view(ui);
-    if (v->ops->wrong == NULL) {
-        ui_say(ui, STYLE_NORMAL, "nothing on this screen can be wrong");
+    if (v->ops->has_problem == NULL) {
+        ui_say(ui, STYLE_NORMAL, "this screen has no problem filter");
         return;
     }
-    v->only_wrong = !v->only_wrong;
+    v->problems_only = !v->problems_only;
     view_reload(v);
 }
 
 static void next_format(struct ui *ui)
 {
     struct view *v = ui_view(ui);
-    if (!v->ops->peeks) {
-        ui_say(ui, STYLE_NORMAL, "f is of messages: Enter on a partition (4) shows them");
+    if (!v->ops->shows_records) {
+        ui_say(ui, STYLE_NORMAL,
+               "f applies to messages; press Enter on a partition (4) to view them");
         return;
     }
     ui->format = (enum messages_format)((ui->format + 1) % MESSAGES_FORMATS);
     v->format = ui->format;
     view_reload(v);
     ui_say(ui, STYLE_NORMAL, "format %s%s", messages_format_name(ui->format),
-           ui->format == MESSAGES_AUTO ? ": JSON, text or hex, as each is" : "");
+           ui->format == MESSAGES_AUTO ? ": detects JSON, text or binary for each record" : "");
 }
 
-static void sort_message(struct ui *ui)
+static void show_sort_order(struct ui *ui)
 {
     const struct table *t = &ui_view(ui)->table;
     ui_say(ui, STYLE_NORMAL, "sorted by %s%s",
-           t->sort_column < 0 ? "the order of the cluster" : t->columns[t->sort_column].title,
+           t->sort_column < 0 ? "the default order" : t->columns[t->sort_column].title,
            t->sort_column >= 0 && t->sort_descending ? ", largest first" : "");
 }
 
-/* Which rows are shown, in what order, and what becomes of them. False: it is about neither. */
-static bool act_on_rows(struct ui *ui, enum request request)
+/* Handles the keys that sort, filter or export rows. Returns false for any other key. */
+static bool handle_row_key(struct ui *ui, enum request request)
 {
     struct table *t = &ui_view(ui)->table;
     switch ((int)request) {
     case REQUEST_SORT:
         table_sort_step(t, 1);
-        sort_message(ui);
+        show_sort_order(ui);
         break;
     case REQUEST_SORT_BACK:
         table_sort_step(t, -1);
-        sort_message(ui);
+        show_sort_order(ui);
         break;
     case REQUEST_SORT_INVERT:
         table_sort_invert(t);
-        sort_message(ui);
+        show_sort_order(ui);
         break;
     case REQUEST_COPY:
-        take_names(ui);
+        copy_names(ui);
         break;
     case REQUEST_WRITE:
-        take_rows(ui);
+        prompt_for_export(ui);
         break;
-    case REQUEST_OTHERS:
-        t->others = !t->others;
+    case REQUEST_SWAP_COLUMNS:
+        t->swap_columns = !t->swap_columns;
         break;
-    case REQUEST_WRONG:
-        toggle_wrong(ui);
+    case REQUEST_PROBLEM_FILTER:
+        toggle_problem_filter(ui);
         break;
     case REQUEST_INTERNAL:
-        screens_toggle_internal(ui);
+        view_stack_toggle_internal(ui);
         break;
     default:
         return false;
@@ -345,20 +350,20 @@ static bool act_on_rows(struct ui *ui, enum request request)
     return true;
 }
 
-static void act(struct ui *ui, enum request request)
+static void handle_key(struct ui *ui, enum request request)
 {
     switch ((int)request) {
     case REQUEST_OPEN:
-        screens_open_selected(ui);
+        view_stack_open_selected(ui);
         break;
     case REQUEST_DESCRIBE:
-        screens_describe(ui);
+        view_stack_describe(ui);
         break;
     case REQUEST_BACK:
-        screens_back(ui);
+        view_stack_back(ui);
         break;
     case REQUEST_PREVIOUS:
-        screens_pop(ui);
+        view_stack_pop(ui);
         break;
     case REQUEST_COMMAND:
         command_ask(ui, "");
@@ -368,16 +373,16 @@ static void act(struct ui *ui, enum request request)
         break;
     case REQUEST_REFRESH:
         ui->refresh = true;
-        ui_say(ui, STYLE_NORMAL, "asking the cluster");
+        ui_say(ui, STYLE_NORMAL, "refreshing");
         break;
-    case REQUEST_BARE:
-        ui->bare = !ui->bare;
+    case REQUEST_TOGGLE_TITLE:
+        ui->hide_title = !ui->hide_title;
         break;
     case REQUEST_REPAINT:
         ui->repaint = true;
         break;
     case REQUEST_HELP:
-        screens_toggle_help(ui);
+        view_stack_toggle_help(ui);
         break;
     case REQUEST_FORMAT:
         next_format(ui);
@@ -386,7 +391,7 @@ static void act(struct ui *ui, enum request request)
         change_leave(ui);
         break;
     default:
-        if (!time_request(ui, request) && !act_on_rows(ui, request)) {
+        if (!handle_time_key(ui, request) && !handle_row_key(ui, request)) {
             change_request(ui, request);
         }
         break;
@@ -395,15 +400,15 @@ static void act(struct ui *ui, enum request request)
 
 static int page_rows(const struct ui *ui, int screen_rows_count)
 {
-    int around = ui->bare ? 4 : 6;
-    return screen_rows_count > around + 2 ? screen_rows_count - around : 1;
+    int frame_rows = ui->hide_title ? 4 : 6;
+    return screen_rows_count > frame_rows + 2 ? screen_rows_count - frame_rows : 1;
 }
 
-/* Pasted text is text: it is typed where something is typed, and presses nothing. */
+/* Pasted text goes only to an open prompt, so it can never trigger key bindings. */
 void ui_paste(struct ui *ui, int key)
 {
     if (!ui->prompt.open) {
-        ui_say(ui, STYLE_WARNING, "pasted text is not taken for keys; after / or : it is typed");
+        ui_say(ui, STYLE_WARNING, "pasted text ignored; press / or : before pasting");
     } else if (key >= ' ' && key != KEY_CODE_BACKSPACE && key < KEY_CODE_FIRST_NAMED) {
         prompt_input(ui, key);
     }
@@ -412,12 +417,12 @@ void ui_paste(struct ui *ui, int key)
 void ui_key(struct ui *ui, int key, int screen_rows_count)
 {
     drop_message(ui);
-    bool typing = ui->prompt.open || key == ':'; /* perhaps :quit, once more */
+    bool typing = ui->prompt.open || key == ':'; /* The user may be repeating :quit. */
     ui->told_of_more = ui->told_of_more && (typing || key == ui->last_key);
     ui->last_key = key;
     if (action_is_open(&ui->action)) {
-        /* What closes it and begins to type does both: what follows is text, and presses nothing.
-         */
+        /* If ':' or '/' closes the dialog, it also opens the prompt. Otherwise the text typed next
+         * would trigger key bindings. */
         change_key(ui, key);
         if (action_is_open(&ui->action) || (key != ':' && key != '/')) {
             return;
@@ -427,21 +432,21 @@ void ui_key(struct ui *ui, int key, int screen_rows_count)
         prompt_input(ui, key);
         return;
     }
-    ui_view(ui)->table.strayed = false; /* whoever presses a key sees where the cursor is */
+    ui_view(ui)->table.strayed = false; /* The user has now seen the cursor's new position. */
     if (ui->asks_interval) {
-        time_choose(ui, key);
+        choose_interval(ui, key);
         return;
     }
     enum request request = keys_lookup(key);
     if (request >= REQUEST_VIEW_1 && request <= REQUEST_VIEW_9) {
-        screens_open(ui, (enum view_id)(request - REQUEST_VIEW_1));
+        view_stack_open(ui, (enum view_id)(request - REQUEST_VIEW_1));
     } else if (!table_move(&ui_view(ui)->table, request, page_rows(ui, screen_rows_count)) &&
                !table_mark(&ui_view(ui)->table, request)) {
-        act(ui, request);
+        handle_key(ui, request);
     }
 }
 
-size_t ui_visible(const struct ui *ui, int screen_rows_count, size_t *first)
+size_t ui_visible_rows(const struct ui *ui, int screen_rows_count, size_t *first)
 {
     const struct table *t = &ui_view(ui)->table;
     size_t page = (size_t)page_rows(ui, screen_rows_count);

@@ -1,8 +1,8 @@
-/* ui: the console without terminal, loop or network: keys and snapshots in, frames out.
+/* The console's user interface as a state machine: it takes keys and snapshots and draws frames. It
+ * has no event loop and does no network or file I/O.
  *
- * What the world should do is left in the fields `quit`, `refresh`, `repaint`, `paused`,
- * `interval_ms` and in the action's state for whoever drives it to look at after every call. Times
- * are handed in: `now_ms` before every call. */
+ * The application sets `now_ms` before each call. Afterwards it acts on the output fields, such as
+ * `quit`, `refresh`, `paused`, `interval_ms` and the state of `action`. */
 #ifndef CONSOLE_UI_UI_H
 #define CONSOLE_UI_UI_H
 
@@ -26,94 +26,95 @@ enum {
     UI_MAX_INTERVAL_MS = 600000
 };
 
-/* What only who drives it can look up: what was written down. */
+/* Operations that need the action journal, which the application reads on behalf of the UI. */
 enum ui_ask {
     UI_ASK_NOTHING,
-    UI_ASK_EVACUATE, /* ask_broker: restore it if it was evacuated, else ui_evacuate */
-    UI_ASK_RESTORE,  /* ask_broker */
-    UI_ASK_UNDO,     /* ask_id */
+    UI_ASK_EVACUATE, /* Restore the broker if it is evacuated; otherwise call ui_evacuate. */
+    UI_ASK_RESTORE,  /* Restore the evacuated broker. */
+    UI_ASK_UNDO,     /* Undo, resume and forget apply to the entry in ask_id. */
     UI_ASK_RESUME,
     UI_ASK_FORGET
 };
 
 struct ui {
-    struct view *stack[UI_MAX_DEPTH]; /* the last one is on the screen */
+    struct view *stack[UI_MAX_DEPTH]; /* Open views; the last one is visible. */
     int depth;
-    const struct model *model; /* a reference; NULL before the first */
-    const struct model *past;  /* a reference; what the screens show instead, or NULL */
-    int past_index;            /* which of past_count, from 1 */
+    const struct model *model; /* Reference to the latest snapshot; NULL until one arrives. */
+    const struct model *past;  /* Reference to the snapshot being played back; NULL when live. */
+    int past_index;            /* Position in the recording, from 1 to past_count. */
     int past_count;
     enum messages_format format;
-    const struct view_contexts *contexts; /* borrowed; NULL until somebody wants to see them */
-    char switch_to[64];                   /* the context to go to, with `quit`; "" none */
+    const struct view_contexts *contexts; /* Borrowed; NULL until the contexts view opens. */
+    char switch_to[64]; /* With `quit`: the context to switch to, or "" to exit. */
     struct prompt prompt;
     struct action action;
-    int64_t now_ms;                         /* wall time */
-    char before_filter[TABLE_FILTER_BYTES]; /* to go back to when the prompt is cancelled */
-    char message[512]; /* about the last thing the user did; goes with the next key ... */
+    int64_t now_ms;                        /* Current Unix time. */
+    char saved_filter[TABLE_FILTER_BYTES]; /* The filter to restore if the prompt is cancelled. */
+    char message[512]; /* Text of the message line; the next key press clears it. */
     enum style message_style;
-    int64_t message_kept_ms; /* ... from then on: who looks elsewhere has not seen it yet */
-    char trouble[512];       /* why the cluster cannot be asked at present; "" = it can */
-    const char *where;       /* the addresses it was started with; borrowed */
-    char named[TEXT_MAX];    /* the clusters of console.ini, to choose another while this one does
-                                not answer; "" */
-    const char *context;     /* under which name of console.ini it was opened; NULL. Borrowed */
-    bool read_only;          /* nothing may be changed */
-    const char *command_config; /* as of an action. Borrowed */
-    const char *protect; /* the cluster's name, to be typed for every change; NULL. Borrowed */
+    int64_t message_expiry_ms; /* Key presses before this time do not clear the message. */
+    char poll_error[512];      /* Why the last poll failed, or "" if it succeeded. */
+    const char *where;         /* The bootstrap servers; borrowed. */
+    /* Context names from console.ini, suggested while the cluster is unreachable. */
+    char named[TEXT_MAX];
+    const char *context;        /* The current context's name, or NULL; borrowed. */
+    bool read_only;             /* Changes to the cluster are rejected. */
+    const char *command_config; /* The --command-config path, or NULL; borrowed. */
+    /* For a protected cluster, the name that confirms each change; otherwise NULL. Borrowed. */
+    const char *protect;
     bool hide_internal;
-    bool bare; /* without the title line */
+    bool hide_title; /* The title line is hidden. */
     bool paused;
     int interval_ms;
     bool quit;
     int last_key;
-    bool told_of_more;  /* the last wish was to leave, and a change is still under way */
-    bool refresh;       /* ask the cluster now */
-    bool bell;          /* something has become worse; whoever rings sets it back */
-    int step;           /* through time, by snapshots; for whoever has the tape, who sets it back */
-    int minutes;        /* likewise */
-    char at[32];        /* likewise: to when, as it was typed; "" */
-    bool repaint;       /* send the whole screen again */
-    bool asks_interval; /* the next key chooses */
-    char *copy;         /* for the terminal's clipboard; whoever sends it frees it. NULL: nothing */
-    char write_to[PROMPT_MAX_BYTES + 1]; /* a file for the rows; whoever writes it sets it back */
+    bool told_of_more; /* The user tried to quit and was warned that a change is in progress. */
+    bool refresh;      /* Output: poll the cluster now. */
+    bool bell;         /* Output: ring the bell. The application clears this. */
+    int step;          /* Output: snapshots to step in the recording; negative is backwards. */
+    int minutes;       /* Output: minutes to step in the recording. */
+    char at[32];       /* Output: the time typed after :at, or "". */
+    bool repaint;      /* Repaint the whole screen with the next frame. */
+    bool asks_interval; /* The next key selects a refresh interval. */
+    char *copy;              /* Output: clipboard text, or NULL. The application frees it. */
+    char write_to[PROMPT_MAX_BYTES + 1]; /* Output: the file to export the rows to, or "". */
     enum ui_ask ask;
     int32_t ask_broker;
     char ask_id[ACTION_RECORD_ID_BYTES];
 };
 
-/* Opens the overview. `where` must live as long. */
-void ui_init(struct ui *ui, const char *where, int interval_ms);
+/* Initializes the UI on the overview. `bootstrap` must outlive the UI. */
+void ui_init(struct ui *ui, const char *bootstrap, int interval_ms);
 void ui_free(struct ui *ui);
 void ui_key(struct ui *ui, int key, int screen_rows_count);
 void ui_paste(struct ui *ui, int key);
-/* Takes its own reference. */
+/* Installs the latest snapshot. The UI takes its own reference. */
 void ui_show(struct ui *ui, const struct model *m);
-/* Shows a recorded snapshot instead of the newest, number `index` of `count` from 1; NULL: the
- * newest again. Nothing can be changed meanwhile. Takes its own reference. */
-void ui_show_past(struct ui *ui, const struct model *m, int index, int count);
-/* Borrows them. */
+/* Shows recorded snapshot `index` (from 1) of `count`, or returns to live data if `m` is NULL.
+ * Changes to the cluster are rejected during playback. The UI takes its own reference. */
+void ui_show_recorded(struct ui *ui, const struct model *m, int index, int count);
+/* Sets the rows of the contexts view. `contexts` is borrowed. */
 void ui_show_contexts(struct ui *ui, const struct view_contexts *contexts);
-/* What the screens show. NULL before the first snapshot. */
+/* Returns the displayed snapshot, live or recorded, or NULL if there is none yet. */
 const struct model *ui_shown(const struct ui *ui);
 /* Replaces the message line. */
 void ui_say(struct ui *ui, enum style style, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
-/* A round of questions ended: `why` the cluster cannot be asked at present, or "". */
-void ui_set_trouble(struct ui *ui, const char *why);
-/* The cluster's answer to the action that was under way. */
-void ui_answered(struct ui *ui, const struct action_answer *answer);
-/* Previews it. */
+/* Reports the end of a poll. `why` is the error message, or "" on success. */
+void ui_set_poll_error(struct ui *ui, const char *why);
+/* Delivers the cluster's response to the action in progress. */
+void ui_deliver_response(struct ui *ui, const struct action_answer *response);
+/* Opens the preview for evacuating a broker's leaders. */
 void ui_evacuate(struct ui *ui, int32_t broker);
-/* Previews going on with what was written down, or taking it back. Takes the record over. */
-void ui_replay(struct ui *ui, struct action_record *record, bool back);
-/* What is asked while asks_interval is set. */
+/* Opens the preview for resuming or undoing a journal entry. Takes ownership of the entry. */
+void ui_replay(struct ui *ui, struct action_record *record, bool undo);
+/* Appends the menu of refresh intervals to `out`. */
 void ui_interval_text(const struct ui *ui, char out[TEXT_MAX]);
 void ui_draw(struct ui *ui, struct screen *s, int64_t now_ms);
 struct view *ui_view(const struct ui *ui);
 
-/* The rows on the screen, or that will be: as many as one page. Returns the index after the last.
- */
-size_t ui_visible(const struct ui *ui, int screen_rows_count, size_t *first);
+/* Computes the range of table rows that the next frame will show. Stores the first index in *first
+ * and returns the index after the last. */
+size_t ui_visible_rows(const struct ui *ui, int screen_rows_count, size_t *first);
 
 #endif

@@ -126,20 +126,20 @@ same_flags 'Ctrl-\'
 
 # ncurses 6.4 itself loses a block when it is asked for a terminal it does not know.
 start "TERM=no-such-terminal ASAN_OPTIONS=detect_leaks=0" ""
-expect 'does not know TERM=no-such-terminal'
+expect 'unknown terminal type TERM=no-such-terminal'
 keys C-c
 expect 'left-with-0'
 
 # What has no cursor to place shows one line over another.
 keys "clear; TERM=dumb $console -b $where; echo left-with-\$?" Enter
 expect 'left-with-2'
-expect 'TERM=dumb cannot place a cursor'
+expect 'TERM=dumb does not support cursor positioning'
 flags after
 same_flags "TERM=dumb"
 
 # Whether this system knows it or not.
 start "TERM=xterm-kitty ASAN_OPTIONS=detect_leaks=0" ""
-infocmp xterm-kitty >/dev/null 2>&1 || expect 'does not know TERM=xterm-kitty; drawing for xterm-256color'
+infocmp xterm-kitty >/dev/null 2>&1 || expect 'unknown terminal type TERM=xterm-kitty; using xterm-256color'
 keys 4
 expect 'barnabas partitions'
 keys q
@@ -151,7 +151,7 @@ same_flags "TERM=xterm-kitty"
 start "TERM=xterm-256color" ""
 mux set-buffer 'q4'
 mux paste-buffer -p -t test
-expect 'pasted text is not taken for keys'
+expect 'pasted text ignored'
 keys :
 mux set-buffer 'topics'
 mux paste-buffer -p -t test
@@ -180,7 +180,7 @@ expect 'left-with-0'
 
 if [ -n "$cluster" ]; then
     start "" ""
-    expect 'verdict'
+    expect 'health'
     keys 2
     expect ' up '
     keys 3

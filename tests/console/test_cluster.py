@@ -255,7 +255,7 @@ class ConsoleOnThree(unittest.TestCase):
         terminal.expect('^%s +0 +\\d.* 0 ' % TOPIC)
         time.sleep(1.5)  # for two snapshots at least to be recorded
         terminal.keys('[')
-        terminal.expect('THE PAST \\d\\d:\\d\\d:\\d\\d, \\d+s ago, \\d+ of \\d+')
+        terminal.expect('PLAYBACK \\d\\d:\\d\\d:\\d\\d, \\d+s ago, \\d+ of \\d+')
         terminal.expect('^%s +0 +\\d' % TOPIC)
         terminal.keys('e')
         terminal.expect('actions are disabled during playback')
@@ -269,10 +269,10 @@ class ConsoleOnThree(unittest.TestCase):
         names = {p['topic'] for p in json.loads(again.stdout)}
         self.assertIn(TOPIC, names)
         replay = Terminal('%s --replay last' % cluster.BARNABAS)
-        replay.expect('THE PAST .* 1 of \\d+')
+        replay.expect('PLAYBACK .* 1 of \\d+')
         replay.keys('4')
         replay.expect('^%s +0 +\\d' % TOPIC)
-        replay.expect('THE PAST .* 2 of \\d+')  # it plays by itself
+        replay.expect('PLAYBACK .* 2 of \\d+')  # it plays by itself
         replay.keys('g', 'e')
         replay.expect('actions are disabled in a recording')
         replay.close()
@@ -282,7 +282,7 @@ class ConsoleOnThree(unittest.TestCase):
         words = json.dumps({'order': 7, 'by': 'Olga', 'pad': 'x' * 300})  # worth compressing
         self.servers.kcat('-P', '-t', TOPIC, '-p', '0', '-k', 'peeked', '-z', 'lz4', '-H', 'trace=9', data=words.encode())
         terminal.keys('g', 'Enter')
-        terminal.expect('^the last 100, as they come; the log has 0 to \\d+')
+        terminal.expect('^last 100, following; log offsets 0 to \\d+')
         terminal.expect(r'^ +\d+ .* peeked +\{"order": 7')
         terminal.keys('G', 'Enter')
         terminal.expect('^offset \\d+, .* compressed: lz4')
@@ -307,17 +307,17 @@ class ConsoleOnThree(unittest.TestCase):
             once = subprocess.run([cluster.BARNABAS, '--once', 'contexts', '--format', 'json', '--timeout', '20'], capture_output=True, text=True, env=environment)
             self.assertEqual([(c['context'], c['answers']) for c in json.loads(once.stdout)], [('castle', True), ('far', False)])
             other = Terminal('env XDG_CONFIG_HOME=%s %s -b %s' % (home, cluster.BARNABAS, self.servers.broker(1).address))
-            other.expect('^verdict +\\w')
+            other.expect('^health +\\w')
             other.keys(*':ctx', 'Enter')
             other.expect('^castle +(ok|warning) +\\d+s')
             other.expect('^far +no answer .* refused')
             other.keys('j', 'Enter')
-            other.expect('asking 127.0.0.1:1$')
+            other.expect('connecting to 127.0.0.1:1$')
             other.expect('^barnabas .* cluster far')
             other.keys(*':ctx', 'Enter')
             other.expect('^castle +(ok|warning)')
             other.keys('g', 'Enter')
-            other.expect('^verdict +\\w')
+            other.expect('^health +\\w')
             other.expect('^barnabas .* cluster castle . [A-Za-z0-9_-]{22}$')
             other.close()
 
@@ -376,7 +376,7 @@ class ConsoleOnThree(unittest.TestCase):
         follower = next(r['broker'] for r in self.row()['replicas'] if r['broker'] != self.row()['leader'])
         self.servers.broker(follower).stop()
         status, said = self.check('--check')
-        self.assertRegex(said, '^warning .*\nwarning +broker %d (fenced|missing); .*: start them' % follower)
+        self.assertRegex(said, '^warning .*\nwarning +broker %d (fenced|missing); .*: start (the missing )?brokers' % follower)
         self.assertEqual(status, 1)
         document = json.loads(self.check('--check', '--format', 'json')[1])
         self.assertEqual(document['verdict'], 'warning')
@@ -436,13 +436,13 @@ class ConsoleOnThree(unittest.TestCase):
                                     (('reassign', place, '1,9'), 1, 'broker 9 does not exist'),
                                     (('reassign', place, 'x'), 2, 'expected distinct broker ids'),
                                     (('elect', TOPIC + ':x'), 2, 'expected TOPIC:PARTITION'),
-                                    (('reset-offsets', name), 2, 'say: reset-offsets GROUP TO'),
+                                    (('reset-offsets', name), 2, 'usage: reset-offsets GROUP TO'),
                                     (('reset-offsets', name, 'soon'), 2, 'expected earliest, latest'),
-                                    (('evict', place), 2, 'evict is no command; --help'),
-                                    (('topics',), 2, '--once topics prints it'),
-                                    (('messages', place), 2, '--once messages prints it'),
-                                    (('127.0.0.1:9092',), 2, 'a broker is named by -b 127.0.0.1:9092'),
-                                    (('--dry-run',), 2, '--dry-run is of a command'),
+                                    (('evict', place), 2, 'unknown command evict; see --help'),
+                                    (('topics',), 2, 'use --once topics'),
+                                    (('messages', place), 2, 'use --once messages'),
+                                    (('127.0.0.1:9092',), 2, 'to connect to a broker, use -b 127.0.0.1:9092'),
+                                    (('--dry-run',), 2, '--dry-run requires a command'),
                                     (('elect', place, '-b', '127.0.0.1:1', '--timeout', '0.5'), 3, 'nothing was sent: ')):
             self.assertRegex(self.check(*words)[1], said)
             self.assertEqual(self.check(*words)[0], status, words)

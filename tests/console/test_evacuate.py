@@ -243,7 +243,7 @@ class Maintenance(unittest.TestCase):
         drain = subprocess.Popen([cluster.BARNABAS, '-b', self.servers.bootstrap, 'drain', '1', '--format', 'json'],
                                  stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         try:
-            terminal.expect('^copying; 100.0 KiB a second at most')
+            terminal.expect('^copying; throttled to 100.0 KiB/s')
             terminal.expect(r'^carts +\d ')
         except AssertionError as error:
             drain.send_signal(signal.SIGINT)  # it says how far it came
@@ -253,8 +253,8 @@ class Maintenance(unittest.TestCase):
         self.assertEqual((drain.returncode, drained['result'], drained['done']), (0, 'done', leaving), drained)
         for change in drained['changes']:  # nobody leads without a replica
             self.assertIn(change['after'], change['replicas_after'] + [None], change)
-        terminal.expect('no replica is on its way')
-        terminal.expect(r'^\d topics are throttled; :throttle off takes that away$')
+        terminal.expect('no reassignments in progress')
+        terminal.expect(r'^throttled topics: \d; remove with :throttle off$')
         for number, row in self.servers.partitions('carts').items():
             replicas = [r['broker'] for r in row['replicas']]
             self.assertEqual((1 in replicas, len(replicas), all(r['in_sync'] for r in row['replicas'])), (False, 2, True), row)

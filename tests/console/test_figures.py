@@ -135,7 +135,7 @@ class Figures(unittest.TestCase):
             console.press(b'2')
             console.expect(b'brokers')
             os.write(console.fd, b'E')  # which any key but those that scroll would close
-            console.expect(b' of 13334; Down')
+            console.expect(b' of 13334; scroll')
             times = []
             for _ in range(9):
                 while console.read():

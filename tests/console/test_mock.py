@@ -80,10 +80,10 @@ class ConsoleOnAMock(unittest.TestCase):
 
     def test_what_is_not_there_is_no_empty_table(self):
         with Mock() as mock:
-            for words, said in ((('partitions', 'nosuch'), 'topic nosuch: there is none'), (('group', 'nosuch'), 'group nosuch: there is none'),
-                                (('configs', 'nosuch'), 'topic nosuch: there is none'), (('configs', '77'), 'broker 77: there is none'),
+            for words, said in ((('partitions', 'nosuch'), 'topic nosuch: not found'), (('group', 'nosuch'), 'group nosuch: not found'),
+                                (('configs', 'nosuch'), 'topic nosuch: not found'), (('configs', '77'), 'broker 77: not found'),
                                 (('partitions', 'audit'), 'topic audit: TOPIC_AUTHORIZATION_FAILED'),
-                                (('messages', 'nosuch:0'), 'topic nosuch: there is none')):
+                                (('messages', 'nosuch:0'), 'topic nosuch: not found')):
                 for form in 'table', 'json', 'csv':
                     status, shown, errors = once(mock, *words, '--format', form)
                     self.assertEqual((status, shown), (3, ''), words)
@@ -110,7 +110,7 @@ class ConsoleOnAMock(unittest.TestCase):
                 for words in ('group', 'readers'), ('groups',):
                     errors = once(mock, *words)[2]
                     self.assertIn(why, errors, words)
-                    self.assertNotIn('there is none', errors)
+                    self.assertNotIn('not found', errors)
                 for words in ('reset-offsets', 'readers', 'earliest'), ('group', 'delete', 'readers'):
                     done = command(mock, folder, *words)
                     self.assertIn('not all groups could be listed', done.stderr)
@@ -120,7 +120,7 @@ class ConsoleOnAMock(unittest.TestCase):
         with Mock(brokers=brokers, topics=[offsets], groups=[]) as mock:
             errors = once(mock, 'group', 'readers')[2]
             self.assertIn('__consumer_offsets-2 is offline', errors)
-            self.assertNotIn('there is none', errors)
+            self.assertNotIn('not found', errors)
 
     def test_errors_are_named_by_api_and_error(self):
         with Mock(faults=[{'api': 'ListGroups', 'error': 30}, {'api': 'DescribeLogDirs', 'error': 31}]) as mock:
@@ -131,7 +131,7 @@ class ConsoleOnAMock(unittest.TestCase):
         for fault in {'error': 31}, {'absent': True}:
             with Mock(faults=[{'api': 'ListPartitionReassignments', **fault}]) as mock:
                 status, table, errors = once(mock, 'reassignments')
-                self.assertIn('it is not known which replicas are on their way', table)
+                self.assertIn('reassignment status is unknown', table)
                 self.assertIn('barnabas: ListPartitionReassignments: ', errors)
 
     def test_a_sum_of_some_replicas_is_not_the_size(self):
@@ -213,7 +213,7 @@ class ConsoleOnAMock(unittest.TestCase):
         topics = [{'name': 'orders', 'partitions': 3, 'min_insync': 2}]
         for broker in 1, 3:
             for fault, said in (({'mute': True}, 'DescribeLogDirs, broker %d: ' % broker),
-                                ({'error': 31}, 'DescribeLogDirs: CLUSTER_AUTHORIZATION_FAILED; this user lacks a right')):
+                                ({'error': 31}, 'DescribeLogDirs: CLUSTER_AUTHORIZATION_FAILED; this user lacks a required ACL')):
                 with Mock(topics=topics, groups=[], faults=[{'api': 'DescribeLogDirs', 'broker': broker, **fault}]) as mock, \
                         tempfile.TemporaryDirectory() as folder:
                     done = command(mock, folder, '--check')
@@ -222,7 +222,7 @@ class ConsoleOnAMock(unittest.TestCase):
     def test_the_verdict_on_a_named_cluster_is_that_of_its_overview(self):
         topics = [{'name': 'orders', 'partitions': 3, 'min_insync': 2}]
         for faults, why in (([], ''), ([{'api': 'DescribeLogDirs', 'broker': 2, 'error': 56}], 'log dirs failed: 1'),
-                            ([{'broker': 2, 'mute': True}], 'broker 2 silent')):
+                            ([{'broker': 2, 'mute': True}], 'broker 2 unresponsive')):
             with Mock(topics=topics, groups=[], faults=faults) as mock, tempfile.TemporaryDirectory() as folder:
                 os.mkdir(os.path.join(folder, 'barnabas'))
                 with open(os.path.join(folder, 'barnabas', 'console.ini'), 'w') as file:
@@ -256,7 +256,7 @@ class ConsoleOnAMock(unittest.TestCase):
             with Mock() as mock, tempfile.TemporaryDirectory() as folder:
                 done = command(mock, folder, *option, 'evacuate', '1')
                 self.assertIn(done.returncode, (2, 3))
-                self.assertIn('no command', done.stderr)
+                self.assertIn('cannot be combined with a command', done.stderr)
                 self.assertEqual(mock.counts(), {})
 
     def test_nothing_is_ok_that_could_not_be_read(self):
@@ -300,7 +300,7 @@ class ConsoleOnAMock(unittest.TestCase):
     def test_every_screen_can_be_written(self):
         with Mock() as mock, tempfile.TemporaryDirectory() as folder:
             terminal = Terminal('%s -b %s' % (BARNABAS, mock.bootstrap), 120)
-            terminal.expect('verdict +ok')
+            terminal.expect('health +ok')
             for view in VIEWS + ['contexts', 'group readers', 'messages orders:0']:
                 terminal.keys(*':%s' % view, 'Enter')
                 terminal.expect('^barnabas ' + view.split()[0])
@@ -309,7 +309,7 @@ class ConsoleOnAMock(unittest.TestCase):
                 for ending in 'txt', 'csv', 'json':
                     path = '%s/%s.%s' % (folder, view.split()[0], ending)
                     terminal.keys(*':write %s' % path, 'Enter')
-                    terminal.expect('^written: ' + path)
+                    terminal.expect('^exported to ' + path)
                     with open(path) as file:
                         if ending == 'json':
                             json.load(file)
@@ -333,7 +333,7 @@ class ConsoleOnAMock(unittest.TestCase):
     def test_the_title_tells_the_verdict(self):
         with Mock() as mock:
             terminal = Terminal('TERM=xterm-256color %s -b %s' % (BARNABAS, mock.bootstrap))
-            terminal.expect('verdict +ok')
+            terminal.expect('health +ok')
             for _ in range(100):
                 title = terminal.tmux('display', '-p', '-t', 'test', '#{pane_title}')
                 if 'barnabas: ok, mock' in title:

@@ -95,7 +95,7 @@ class Questions(unittest.TestCase):
         try:
             self.servers.until('an ISR without it', lambda: all(
                 not r['in_sync'] for row in self.servers.partitions('letters').values() for r in row['replicas'] if r['broker'] == 3))
-            self.terminal.expect('^verdict +(warning|critical)')
+            self.terminal.expect('^health +(warning|critical)')
             seconds = self.ask('which follower lags', 2, ('4', 'barnabas partitions'), ('!', r'^letters .*\b3:<?[1-9][0-9]*.*$'))
             self.assertLess(seconds, 5)
         finally:

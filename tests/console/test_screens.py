@@ -79,9 +79,9 @@ class Scripts(unittest.TestCase):
             return done.returncode, done.stderr
 
     def test_a_wrong_line_is_named(self):
-        for line, expected in (('frobnicate', 'a script does not know frobnicate'), ('keys Hyper+X', 'keys takes keys as the help names them'),
-                               ('size big', 'size takes COLUMNSxROWS'), ('wait for nothing', 'wait takes for SCREEN'),
-                               ('pass -1', 'pass takes seconds'), ('save-screen', 'save-screen takes the name of a file')):
+        for line, expected in (('frobnicate', 'unknown script command frobnicate'), ('keys Hyper+X', 'keys expects key names from the help screen'),
+                               ('size big', 'size expects COLUMNSxROWS'), ('wait for nothing', 'wait expects for SCREEN'),
+                               ('pass -1', 'pass expects seconds'), ('save-screen', 'save-screen expects the name of a file')):
             status, errors = self.said('# first\n%s\n' % line)
             self.assertEqual(status, 2, errors)
             self.assertIn('script:2: ' + expected, errors)
@@ -94,7 +94,7 @@ class Scripts(unittest.TestCase):
     def test_what_does_not_come_fails(self):
         status, errors = self.said('wait for partitions topic=orders leader=9\n')
         self.assertEqual(status, 1)
-        self.assertIn('script:1: a minute has gone by', errors)
+        self.assertIn('script:1: the wait condition was not met', errors)
         status, errors = self.said('\nsave-screen no-such-folder/screen\n')
         self.assertEqual(status, 1)
         self.assertIn('script:2: No such file or directory', errors)

@@ -21,8 +21,8 @@ static void state_value(const struct row *row, struct cell *c)
 {
     const struct model_broker *b = row->item;
     const struct model *m = row->owner;
-    bool silent =
-        b->alive && m->unanswered_ms != 0; /* it was up, and that is all there is to say */
+    /* If no broker responds, a last known state of "up" cannot be trusted. */
+    bool silent = b->alive && m->unanswered_ms != 0;
     cell_text(c, silent ? "silent" : model_broker_state(b));
     c->style = b->alive && !silent && b->silent_ms == 0 ? STYLE_GOOD : STYLE_CRITICAL;
 }
@@ -40,7 +40,7 @@ static void leaders_value(const struct row *row, struct cell *c)
     cell_number(c, b->leaders);
 }
 
-/* How far from an even share of the leaders: "+50%". */
+/* Shows how far the broker's leader count is from an even share, such as "+50%". */
 static void skew_value(const struct row *row, struct cell *c)
 {
     const struct model_broker *b = row->item;
@@ -60,7 +60,7 @@ static void skew_value(const struct row *row, struct cell *c)
     snprintf(c->text, sizeof c->text, "%+d%%", (int)percent);
 }
 
-/* "45%, 93%": how full the volume of each log directory is. */
+/* Shows the disk usage of each log directory, such as "45%, 93%". */
 static void dirs_value(const struct row *row, struct cell *c)
 {
     const struct model_broker *b = row->item;
@@ -107,7 +107,7 @@ static void free_value(const struct row *row, struct cell *c)
     cell_size(c, b->usable_bytes);
 }
 
-/* Whether it may be restarted without harm to anybody. */
+/* Shows whether the broker can restart without making partitions or the quorum unavailable. */
 static void restart_value(const struct row *row, struct cell *c)
 {
     const struct model_broker *b = row->item;
@@ -116,18 +116,19 @@ static void restart_value(const struct row *row, struct cell *c)
     c->number = b->stop_no_quorum ? INT64_MAX : b->stop_offline * 1000000 + b->stop_under_min_isr;
     c->numeric = true;
     c->style = STYLE_WARNING;
-    if (!b->alive && !b->fenced) { /* nobody is there who could be */
+    /* The broker is not registered, so there is nothing to restart. */
+    if (!b->alive && !b->fenced) {
         cell_text(c, glyph(GLYPH_NONE));
         c->style = STYLE_DIM;
     } else if (m->unanswered_ms != 0) {
         cell_text(c, NULL);
     } else if (b->silent_ms != 0) {
-        text_add(c->text, "silent %s", text_age(model_now_ms(m) - b->silent_ms, age));
+        text_add(c->text, "no reply for %s", text_age(model_now_ms(m) - b->silent_ms, age));
     } else if (b->stop_no_quorum) {
-        cell_text(c, "no: quorum");
+        cell_text(c, "no: quorum loss");
         c->style = STYLE_CRITICAL;
     } else if (b->stop_offline > 0) {
-        text_add(c->text, "no: %lld offline", (long long)b->stop_offline);
+        text_add(c->text, "no: %lld would go offline", (long long)b->stop_offline);
         c->style = STYLE_CRITICAL;
     } else if (b->stop_under_min_isr > 0) {
         text_add(c->text, "no: %lld at min ISR", (long long)b->stop_under_min_isr);
@@ -164,7 +165,7 @@ static void load(struct view *v)
     }
 }
 
-static bool wrong(const struct row *row)
+static bool has_problem(const struct row *row)
 {
     const struct model_broker *b = row->item;
     return !b->alive || b->silent_ms != 0 || b->out_of_sync > 0;
@@ -185,9 +186,9 @@ const struct view_ops view_brokers = {
     .column_count = sizeof columns / sizeof *columns,
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_LOG_DIRS | 1u << MODEL_QUORUM,
     .elects = VIEW_ELECTS_BROKER,
-    .describes = true,
+    .has_settings = true,
     .deletes = true,
     .load = load,
-    .wrong = wrong,
+    .has_problem = has_problem,
     .open = open_row,
 };

@@ -1,15 +1,14 @@
-/* Settings: of a topic, of a broker, or of all brokers side by side, where what differs stands out.
- */
+/* The configs view: the settings of one topic or broker, or a comparison across all brokers. */
 #include <string.h>
 
 #include "common/base/mem.h"
 #include "console/ui/views/view.h"
 
 struct line {
-    const struct model_setting *setting; /* the first broker's, where there are several */
+    const struct model_setting *setting; /* When comparing brokers, the first broker's setting. */
     bool differs;
-    bool own;              /* of course it does */
-    char values[TEXT_MAX]; /* of several brokers, when they differ */
+    bool per_broker;       /* The setting is expected to differ between brokers. */
+    char values[TEXT_MAX]; /* Each broker's value, shown if they differ. */
 };
 
 static void name_value(const struct row *row, struct cell *c)
@@ -29,7 +28,7 @@ static void value_value(const struct row *row, struct cell *c)
     const struct line *l = row->item;
     if (l->differs) {
         cell_text(c, l->values);
-        c->style = l->own ? STYLE_NORMAL : STYLE_WARNING;
+        c->style = l->per_broker ? STYLE_NORMAL : STYLE_WARNING;
         return;
     }
     add_value(c, l->setting);
@@ -65,13 +64,14 @@ static const struct column columns[] = {
     {"change", 7, 0, TEXT_LEFT, 5, change_value},
 };
 
-/* What each broker has: nothing is said of brokers that agree. */
+/* Collects each broker's value of a setting and notes whether the values differ. */
 static void compare_brokers(const struct model *m, const char *name, struct line *l)
 {
     const struct model_setting *first = NULL;
     for (int i = 0; i < m->settings_count; i++) {
-        const struct model_settings *of = &m->settings[i];
-        const struct model_setting *s = of->topic == NULL ? model_find_setting(of, name) : NULL;
+        const struct model_settings *resource = &m->settings[i];
+        const struct model_setting *s =
+            resource->topic == NULL ? model_find_setting(resource, name) : NULL;
         if (s == NULL) {
             continue;
         }
@@ -79,25 +79,26 @@ static void compare_brokers(const struct model *m, const char *name, struct line
         const char *value = s->value == NULL ? glyph(GLYPH_NONE) : s->value;
         const char *other = first->value == NULL ? glyph(GLYPH_NONE) : first->value;
         l->differs |= strcmp(value, other) != 0;
-        text_add(l->values, "%s%d: %s", l->values[0] == '\0' ? "" : ", ", (int)of->broker, value);
+        text_add(l->values, "%s%d: %s", l->values[0] == '\0' ? "" : ", ", (int)resource->broker,
+                 value);
     }
 }
 
-/* What no two brokers can have in common. */
-static bool is_own(const char *name)
+/* Returns true for settings that normally differ between brokers. */
+static bool is_per_broker(const char *name)
 {
-    static const char *const own[] = {
+    static const char *const per_broker[] = {
         "node.id",     "broker.id", "listeners", "advertised.listeners",
         "broker.rack", "log.dirs",  "log.dir",   "metadata.log.dir"};
-    for (size_t i = 0; i < sizeof own / sizeof *own; i++) {
-        if (strcmp(own[i], name) == 0) {
+    for (size_t i = 0; i < sizeof per_broker / sizeof *per_broker; i++) {
+        if (strcmp(per_broker[i], name) == 0) {
             return true;
         }
     }
     return false;
 }
 
-static const struct model_settings *shown(const struct view *v)
+static const struct model_settings *find_settings(const struct view *v)
 {
     const struct model *m = v->model;
     if (v->scope.topic != NULL || v->scope.broker != MODEL_NO_BROKER) {
@@ -113,8 +114,8 @@ static const struct model_settings *shown(const struct view *v)
 
 static void load(struct view *v)
 {
-    const struct model_settings *s = shown(v);
-    bool whole = v->scope.topic == NULL && v->scope.broker == MODEL_NO_BROKER;
+    const struct model_settings *s = find_settings(v);
+    bool all_brokers = v->scope.topic == NULL && v->scope.broker == MODEL_NO_BROKER;
     if (s == NULL) {
         return;
     }
@@ -122,24 +123,24 @@ static void load(struct view *v)
     v->extra = lines;
     for (int i = 0; i < s->count; i++) {
         lines[i].setting = &s->settings[i];
-        lines[i].own = is_own(s->settings[i].name);
-        if (whole) {
+        lines[i].per_broker = is_per_broker(s->settings[i].name);
+        if (all_brokers) {
             compare_brokers(v->model, s->settings[i].name, &lines[i]);
         }
         table_add(&v->table, (struct row){{s->settings[i].name, 0}, &lines[i], v->model});
     }
 }
 
-/* Set by somebody, or not the same everywhere: what one looks for first. */
-static bool wrong(const struct row *row)
+/* The problem filter keeps overrides and settings that unexpectedly differ between brokers. */
+static bool has_problem(const struct row *row)
 {
     const struct line *l = row->item;
-    return l->setting->set || (l->differs && !l->own);
+    return l->setting->set || (l->differs && !l->per_broker);
 }
 
-static bool head(const struct view *v, int index, struct cell *line)
+static bool header_line(const struct view *v, int index, struct cell *line)
 {
-    const struct model_settings *s = shown(v);
+    const struct model_settings *s = find_settings(v);
     if (index > 0 || (s != NULL && s->error == NULL && s->read_ms != 0)) {
         return false;
     }
@@ -154,6 +155,6 @@ const struct view_ops view_configs = {
     .column_count = sizeof columns / sizeof *columns,
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_SETTINGS,
     .load = load,
-    .wrong = wrong,
-    .head = head,
+    .has_problem = has_problem,
+    .head = header_line,
 };

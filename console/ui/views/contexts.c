@@ -1,4 +1,4 @@
-/* Every cluster that the console knows by name. Enter goes there. */
+/* The contexts view: the health of each cluster in console.ini. Enter switches to a cluster. */
 #include "console/ui/views/view.h"
 
 static void name_value(const struct row *row, struct cell *c)
@@ -7,12 +7,12 @@ static void name_value(const struct row *row, struct cell *c)
     cell_text(c, x->name);
 }
 
-static void verdict_value(const struct row *row, struct cell *c)
+static void health_value(const struct row *row, struct cell *c)
 {
     const struct view_context *x = row->item;
-    bool told = model_known(x->age_ms);
-    cell_text(c, x->silent ? "no answer" : told ? model_verdict_name(x->verdict) : NULL);
-    c->style = x->silent ? STYLE_CRITICAL : told ? view_severity_style(x->verdict) : STYLE_DIM;
+    bool has_data = model_known(x->age_ms);
+    cell_text(c, x->silent ? "no answer" : has_data ? model_verdict_name(x->verdict) : NULL);
+    c->style = x->silent ? STYLE_CRITICAL : has_data ? view_severity_style(x->verdict) : STYLE_DIM;
 }
 
 static void age_value(const struct row *row, struct cell *c)
@@ -24,22 +24,24 @@ static void age_value(const struct row *row, struct cell *c)
     }
 }
 
-static void where_value(const struct row *row, struct cell *c)
+static void bootstrap_value(const struct row *row, struct cell *c)
 {
     const struct view_context *x = row->item;
     cell_text(c, x->where);
 }
 
-static void why_value(const struct row *row, struct cell *c)
+static void problem_value(const struct row *row, struct cell *c)
 {
     const struct view_context *x = row->item;
     cell_text(c, x->why);
 }
 
 static const struct column columns[] = {
-    {"context", 12, 0, TEXT_LEFT, 0, name_value},   {"verdict", 9, 0, TEXT_LEFT, 0, verdict_value},
-    {"data age", 8, 0, TEXT_RIGHT, 0, age_value},   {"why", 20, 0, TEXT_LEFT, 1, why_value},
-    {"asked at", 14, 0, TEXT_LEFT, 5, where_value},
+    {"context", 12, 0, TEXT_LEFT, 0, name_value},
+    {"verdict", 9, 0, TEXT_LEFT, 0, health_value},
+    {"data age", 8, 0, TEXT_RIGHT, 0, age_value},
+    {"why", 20, 0, TEXT_LEFT, 1, problem_value},
+    {"asked at", 14, 0, TEXT_LEFT, 5, bootstrap_value},
 };
 
 static void load(struct view *v)
@@ -50,21 +52,22 @@ static void load(struct view *v)
     }
 }
 
-static bool wrong(const struct row *row)
+static bool has_problem(const struct row *row)
 {
     const struct view_context *x = row->item;
     return x->silent || x->verdict != MODEL_VERDICT_OK;
 }
 
-static bool head(const struct view *v, int index, struct cell *line)
+static bool header_line(const struct view *v, int index, struct cell *line)
 {
     if (index > 0 || (v->contexts != NULL && v->contexts->count > 0)) {
         return false;
     }
     text_add(line->text, "%s",
-             v->contexts == NULL ? "reading console.ini"
-                                 : "no clusters have names: ~/.config/barnabas/console.ini gives "
-                                   "them, as [prod], bootstrap.servers = HOST:PORT");
+             v->contexts == NULL
+                 ? "reading console.ini"
+                 : "no contexts defined; add a section such as [prod] with bootstrap.servers = "
+                   "HOST:PORT to ~/.config/barnabas/console.ini");
     return true;
 }
 
@@ -74,6 +77,6 @@ const struct view_ops view_contexts = {
     .column_count = sizeof columns / sizeof *columns,
     .parts = 0,
     .load = load,
-    .wrong = wrong,
-    .head = head,
+    .has_problem = has_problem,
+    .head = header_line,
 };

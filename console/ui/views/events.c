@@ -1,10 +1,10 @@
-/* What has changed since the console began to look, the latest first. */
+/* The events view: changes observed since the console started, newest first. */
 #include <string.h>
 
 #include "console/model/time_format.h"
 #include "console/ui/views/view.h"
 
-/* By the clock, as logs have it; no more than an hour is kept, so that it needs no date. */
+/* Shows the local time of day without a date, for comparison with broker logs. */
 static void time_value(const struct row *row, struct cell *c)
 {
     const struct model_event *e = row->item;
@@ -45,30 +45,30 @@ static const struct column columns[] = {
 
 static void load(struct view *v)
 {
-    int64_t same_ms = 0;
+    int64_t sequence = 0;
     for (int i = 0; i < v->model->event_count; i++) {
         const struct model_event *e = &v->model->events[i];
-        same_ms = i > 0 && e[-1].at_ms == e->at_ms ? same_ms + 1 : 0;
-        /* Events of one moment are told apart by their order. */
-        table_add(&v->table, (struct row){{e->object, e->at_ms * 1000 + same_ms}, e, v->model});
+        sequence = i > 0 && e[-1].at_ms == e->at_ms ? sequence + 1 : 0;
+        /* A sequence number keeps row ids unique among events with the same timestamp. */
+        table_add(&v->table, (struct row){{e->object, e->at_ms * 1000 + sequence}, e, v->model});
     }
 }
 
-static bool wrong(const struct row *row)
+static bool has_problem(const struct row *row)
 {
     const struct model_event *e = row->item;
     return e->severity != MODEL_VERDICT_OK;
 }
 
-static bool head(const struct view *v, int index, struct cell *line)
+static bool header_line(const struct view *v, int index, struct cell *line)
 {
     if (index > 0 || v->model->event_count > 0) {
         return false;
     }
     bool first = v->model->first_ms == 0 || v->model->first_ms >= v->model->taken_ms;
     text_add(line->text, "%s",
-             first ? "changes are seen from the second look on; --replay last has earlier ones"
-                   : "nothing has changed since this console began to look");
+             first ? "events need at least two snapshots; use --replay last for earlier events"
+                   : "nothing has changed since the console started");
     return true;
 }
 
@@ -78,6 +78,6 @@ const struct view_ops view_events = {
     .column_count = sizeof columns / sizeof *columns,
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS | 1u << MODEL_QUORUM,
     .load = load,
-    .wrong = wrong,
-    .head = head,
+    .has_problem = has_problem,
+    .head = header_line,
 };

@@ -1,12 +1,13 @@
-/* One group: a row for every partition it has an offset in or a member on, and for idle members. */
+/* The view of one group. It has a row for each assigned or committed partition and each idle
+ * member. */
 #include <stdio.h>
 
 #include "common/base/mem.h"
 #include "console/ui/views/view.h"
 
 struct line {
-    const struct model_offset *offset; /* NULL: a member without partitions */
-    const struct model_member *member; /* NULL: nobody consumes the partition */
+    const struct model_offset *offset; /* NULL for a member without partitions. */
+    const struct model_member *member; /* NULL if the partition is unassigned. */
 };
 
 static void topic_value(const struct row *row, struct cell *c)
@@ -43,8 +44,9 @@ static void lag_value(const struct row *row, struct cell *c)
 static void behind_value(const struct row *row, struct cell *c)
 {
     const struct line *l = row->item;
-    cell_about(c, l->offset == NULL ? MODEL_NONE : l->offset->lag_ms);
-    if (l->offset != NULL && l->offset->lag_read) { /* by a timestamp: no guess */
+    cell_estimate(c, l->offset == NULL ? MODEL_NONE : l->offset->lag_ms);
+    /* The lag comes from a record timestamp, so omit the "~" of an estimate. */
+    if (l->offset != NULL && l->offset->lag_read) {
         text_age(l->offset->lag_ms, c->text);
     }
 }
@@ -55,8 +57,8 @@ static void rate_value(const struct row *row, struct cell *c)
     cell_rate(c, l->offset == NULL ? MODEL_NONE : l->offset->rate_milli);
 }
 
-/* How it gets on, or why it cannot. */
-static void why_value(const struct row *row, struct cell *c)
+/* Shows the group's progress on the partition, or the condition that blocks it. */
+static void status_value(const struct row *row, struct cell *c)
 {
     const struct line *l = row->item;
     const struct model_offset *o = l->offset;
@@ -108,7 +110,7 @@ static const struct column columns[] = {
     {"lag", 6, 0, TEXT_RIGHT, 0, lag_value},
     {"behind", 6, 0, TEXT_RIGHT, 2, behind_value},
     {"rec/s", 5, 0, TEXT_RIGHT, 3, rate_value},
-    {"verdict", 12, 15, TEXT_LEFT, 0, why_value},
+    {"verdict", 12, 15, TEXT_LEFT, 0, status_value},
     {"client", 8, 32, TEXT_LEFT, 1, client_value},
     {"host", 8, 32, TEXT_LEFT, 5, host_value},
     {"member", 8, 64, TEXT_LEFT, 4, member_value},
@@ -139,7 +141,7 @@ static void load(struct view *v)
     }
 }
 
-static bool wrong(const struct row *row)
+static bool has_problem(const struct row *row)
 {
     const struct line *l = row->item;
     return l->offset != NULL && l->offset->lag > 0;
@@ -157,64 +159,62 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
     return true;
 }
 
-/* Why it does not get on: the worst of its offsets, in words. NULL: it does. */
-static const char *why_stuck(const struct model_group *g)
+/* Explains the group's most serious problem. Returns NULL if it has none. */
+static const char *describe_problem(const struct model_group *g)
 {
-    bool none = false;
-    bool waits = false;
+    bool uncommitted = false;
+    bool blocked = false;
     for (int i = 0; i < g->offset_count; i++) {
         const struct model_offset *o = &g->offsets[i];
         if (model_below_log_start(o)) {
-            return "what it was to read next was deleted: it goes on where its consumers' "
-                   "auto.offset.reset says";
+            return "unread records were deleted; consumers will fall back to auto.offset.reset";
         }
-        none = none || o->committed == MODEL_NONE;
-        waits = waits || (o->progress != MODEL_KEEPS_UP && model_at_open_transaction(o));
+        uncommitted = uncommitted || o->committed == MODEL_NONE;
+        blocked = blocked || (o->progress != MODEL_KEEPS_UP && model_at_open_transaction(o));
     }
-    if (waits) {
-        return "a transaction is open: who reads committed records waits for its end";
+    if (blocked) {
+        return "an open transaction is blocking read_committed consumers";
     }
     if (model_group_is_rebalancing(g)) {
-        return "a rebalance is under way: nobody reads until members cease to come and go";
+        return "rebalance in progress: consumption is paused until membership is stable";
     }
     switch (g->progress) {
     case MODEL_BEYOND_END:
-        return "the log ends before what it has committed, as where records were lost: it goes on "
-               "where its consumers' auto.offset.reset says";
+        return "a committed offset is past the log end (data loss?); auto.offset.reset applies";
     case MODEL_STOPPED:
-        return "nobody consumes, and the lag stays: start its consumers";
+        return "partitions have lag but no consumer; start the group's consumers";
     case MODEL_STALLED:
-        return "a member holds partitions and commits nothing: see whether it hangs";
+        return "a member has partitions but is not committing; check whether it is stuck";
     case MODEL_FALLS_BEHIND:
-        return "it commits, more slowly than records are written";
+        return "the group is consuming more slowly than records are produced";
     case MODEL_REWOUND:
-        return "it has gone back, and reads again";
+        return "committed offsets moved backwards; the group is rereading records";
     case MODEL_KEEPS_UP:
     case MODEL_PROGRESS_UNKNOWN:
         break;
     }
     if (g->epoch != g->assigned_epoch) {
-        return "its members or topics changed: partitions are about to be assigned anew";
+        return "members or subscriptions changed; a new assignment is pending";
     }
     if (g->members_behind > 0) {
-        return "a rebalance is under way: members have yet to give up or take over partitions";
+        return "rebalance in progress: members are still revoking or acquiring partitions";
     }
-    return none ? "it has never committed in some partitions" : NULL;
+    return uncommitted ? "some partitions have no committed offset" : NULL;
 }
 
-static bool head(const struct view *v, int index, struct cell *line)
+static bool header_line(const struct view *v, int index, struct cell *line)
 {
     const struct model_group *g = model_find_group(v->model, v->scope.group);
     char number[TEXT_MAX];
     struct cell age = {.text = ""};
     if (index == 1 && g != NULL && view_add_age(&age, g->offsets_read_ms, v->model)) {
-        text_add(line->text, "this is how it was %s ago: its coordinator does not answer",
+        text_add(line->text, "data is %s old: the group coordinator is not responding",
                  age.text + 1);
         line->style = STYLE_WARNING;
         return true;
     }
-    if (index == 1 && g != NULL && why_stuck(g) != NULL) {
-        text_add(line->text, "%s", why_stuck(g));
+    if (index == 1 && g != NULL && describe_problem(g) != NULL) {
+        text_add(line->text, "%s", describe_problem(g));
         line->style = STYLE_WARNING;
         return true;
     }
@@ -224,7 +224,8 @@ static bool head(const struct view *v, int index, struct cell *line)
     if (g == NULL) {
         bool all = v->model->parts[MODEL_GROUPS].state == MODEL_READ;
         text_add(line->text, "%s",
-                 all ? "no such group any more" : "not listed; not all groups could be");
+                 all ? "the group no longer exists"
+                     : "group not found, but the group list is incomplete");
         line->style = STYLE_WARNING;
         return true;
     }
@@ -255,7 +256,7 @@ const struct view_ops view_group = {
     .rows_from = MODEL_GROUPS,
     .resets = true,
     .load = load,
-    .wrong = wrong,
+    .has_problem = has_problem,
     .open = open_row,
-    .head = head,
+    .head = header_line,
 };

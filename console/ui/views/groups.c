@@ -43,7 +43,7 @@ static void lag_value(const struct row *row, struct cell *c)
     const struct model_group *g = row->item;
     cell_number(c, model_group_lag(g));
     if (model_known(c->number) && c->number > 0) {
-        text_add(c->text, "%s", view_trend_mark(g->lag_trend));
+        text_add(c->text, "%s", view_trend_arrow(g->lag_trend));
     }
     if (model_known(c->number)) {
         view_add_age(c, g->offsets_read_ms, row->owner);
@@ -59,21 +59,22 @@ static void rate_value(const struct row *row, struct cell *c)
 static void behind_value(const struct row *row, struct cell *c)
 {
     const struct model_group *g = row->item;
-    cell_about(c, g->lag_ms);
+    cell_estimate(c, g->lag_ms);
 }
 
 static void eta_value(const struct row *row, struct cell *c)
 {
     const struct model_group *g = row->item;
-    cell_about(c, g->eta_ms);
+    cell_estimate(c, g->eta_ms);
 }
 
 static void progress_value(const struct row *row, struct cell *c)
 {
     const struct model_group *g = row->item;
     struct cell age = {.text = ""};
-    bool old = view_add_age(&age, g->offsets_read_ms, row->owner); /* how it was is not how it is */
-    enum model_progress progress = old ? MODEL_PROGRESS_UNKNOWN : g->progress;
+    /* Stale offsets say nothing about the group's current progress. */
+    bool stale = view_add_age(&age, g->offsets_read_ms, row->owner);
+    enum model_progress progress = stale ? MODEL_PROGRESS_UNKNOWN : g->progress;
     cell_text(c, model_progress_name(progress));
     c->number = (int64_t)progress;
     c->numeric = true;
@@ -104,7 +105,7 @@ static void load(struct view *v)
     }
 }
 
-static bool wrong(const struct row *row)
+static bool has_problem(const struct row *row)
 {
     const struct model_group *g = row->item;
     return g->progress > MODEL_KEEPS_UP || g->error != NULL ||
@@ -129,6 +130,6 @@ const struct view_ops view_groups = {
     .resets = true,
     .deletes = true,
     .load = load,
-    .wrong = wrong,
+    .has_problem = has_problem,
     .open = open_row,
 };

@@ -1,9 +1,9 @@
-/* The tables of keys and commands as a screen. */
+/* The help view, generated from the key and command tables. */
 #include "console/model/command_table.h"
 #include "console/term/key_table.h"
 #include "console/ui/views/view.h"
 
-enum { IS_KEY, IS_COMMAND }; /* the number in a row's id */
+enum { IS_KEY, IS_COMMAND }; /* The kind of row, stored in row_id.number. */
 
 static void keys_value(const struct row *row, struct cell *c)
 {
@@ -37,8 +37,8 @@ static const struct column columns[] = {
     {"what it does", 20, 0, TEXT_LEFT, 0, help_value},
 };
 
-/* First the keys that are special to the screen below, then those that go everywhere, then, dim,
- * the rest; then the commands. */
+/* Lists the keys specific to the previous view, then the global keys, then the keys of other views
+ * (dimmed), and finally the commands. */
 static void load(struct view *v)
 {
     int count = 0;
@@ -46,9 +46,9 @@ static void load(struct view *v)
     for (int group = 0; group < 3; group++) {
         for (int i = 0; i < count; i++) {
             enum request request = table[i].request;
-            bool special = view_is_special(request);
-            bool taken = v->of != NULL && view_takes(v->of, request);
-            if (group == (!special ? 1 : taken ? 0 : 2)) {
+            bool special = view_is_specific_key(request);
+            bool supported = v->opened_from != NULL && view_supports_key(v->opened_from, request);
+            if (group == (!special ? 1 : supported ? 0 : 2)) {
                 const void *elsewhere = group == 2 ? table : NULL;
                 table_add(&v->table, (struct row){{table[i].label, IS_KEY}, &table[i], elsewhere});
             }
@@ -56,7 +56,7 @@ static void load(struct view *v)
     }
     const struct command *commands = commands_table(&count);
     for (int i = 0; i < count; i++) {
-        if (commands_on_screens(&commands[i])) {
+        if (commands_in_prompt(&commands[i])) {
             table_add(&v->table, (struct row){{commands[i].name, IS_COMMAND}, &commands[i], NULL});
         }
     }

@@ -1,4 +1,4 @@
-/* Log directories, of every broker or of one. */
+/* The log-dirs view: size, free space and state of each broker's log directories. */
 #include "console/ui/views/view.h"
 
 static void broker_value(const struct row *row, struct cell *c)
@@ -78,7 +78,7 @@ static void load(struct view *v)
     }
 }
 
-static bool wrong(const struct row *row)
+static bool has_problem(const struct row *row)
 {
     const struct model_dir *d = row->item;
     return d->error != NULL || model_reason_of_dir(MODEL_REASON_DIR_FULL, d);
@@ -91,5 +91,5 @@ const struct view_ops view_log_dirs = {
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
     .rows_from = MODEL_LOG_DIRS,
     .load = load,
-    .wrong = wrong,
+    .has_problem = has_problem,
 };

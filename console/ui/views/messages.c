@@ -1,6 +1,6 @@
-/* Records of one partition, and one of them whole.
+/* The message views: a page of records from one partition, and a single record in full.
  *
- * They are not in the snapshot, so that nothing of them is ever written down. */
+ * Records are kept out of snapshots, so their contents never end up in a recording. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -94,18 +94,18 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
     return true;
 }
 
-static void add_where(const struct view *v, char out[TEXT_MAX])
+static void add_start_position(const struct view *v, char out[TEXT_MAX])
 {
     char when[TEXT_MAX];
     switch (v->from.kind) {
     case MESSAGES_TAIL:
-        text_add(out, "the last %" PRId64 ", as they come", v->from.value);
+        text_add(out, "last %" PRId64 ", following", v->from.value);
         break;
     case MESSAGES_EARLIEST:
-        text_add(out, "from the earliest on");
+        text_add(out, "from the earliest offset");
         break;
     case MESSAGES_OFFSET:
-        text_add(out, "from offset %" PRId64 " on", v->from.value);
+        text_add(out, "from offset %" PRId64 " onwards", v->from.value);
         break;
     case MESSAGES_TIME:
         text_add(out, "since %s", moment_text(v->from.value, when));
@@ -118,16 +118,16 @@ static bool head(const struct view *v, int index, struct cell *line)
     char number[TEXT_MAX];
     const struct messages *m = v->messages;
     if (index == 0) {
-        add_where(v, line->text);
+        add_start_position(v, line->text);
         if (m != NULL) {
-            text_add(line->text, "; the log has %s", text_number(m->log_start, number));
+            text_add(line->text, "; log offsets %s", text_number(m->log_start, number));
             text_add(line->text, " to %s", text_number(m->log_end, number));
         }
         text_add(line->text, "; format %s", messages_format_name(v->format));
         return true;
     }
     if (index == 1 && (m == NULL || m->error != NULL)) {
-        text_add(line->text, "%s", m == NULL ? "asking the leader" : m->error);
+        text_add(line->text, "%s", m == NULL ? "fetching from the leader" : m->error);
         line->style = m == NULL ? STYLE_DIM : STYLE_WARNING;
         return true;
     }
@@ -139,16 +139,13 @@ const struct view_ops view_messages = {
     .columns = columns,
     .column_count = sizeof columns / sizeof *columns,
     .parts = 1u << MODEL_CLUSTER,
-    .peeks = true,
+    .shows_records = true,
     .load = load,
     .open = open_row,
     .head = head,
 };
 
-/* ---- one, whole ---------------------------------------------------------------------------------
- */
-
-enum { LINE_BYTES = 76, MOST_LINES = 20000 }; /* a hex line has 76, and fits everywhere */
+enum { LINE_BYTES = 76, MAX_LINES = 20000 }; /* A hex dump line is 76 bytes long. */
 
 struct lines {
     size_t count;
@@ -168,26 +165,25 @@ static void line_value(const struct row *row, struct cell *c)
 
 static const struct column line_columns[] = {{"", 20, 0, TEXT_LEFT, 0, line_value}};
 
-/* The bytes of the first line of `text`: to its newline, or as many as fit, and whole characters.
- */
+/* Returns the length of the first line: up to a newline or LINE_BYTES, on a character boundary. */
 static size_t line_size(const uint8_t *text, size_t size)
 {
     const uint8_t *end = memchr(text, '\n', size);
-    size_t most = end == NULL ? size : (size_t)(end - text);
-    if (most > LINE_BYTES) {
-        most = LINE_BYTES;
-        while (most > LINE_BYTES - 4 && (text[most] & 0xc0) == 0x80) {
-            most--;
+    size_t length = end == NULL ? size : (size_t)(end - text);
+    if (length > LINE_BYTES) {
+        length = LINE_BYTES;
+        while (length > LINE_BYTES - 4 && (text[length] & 0xc0) == 0x80) {
+            length--;
         }
     }
-    return most;
+    return length;
 }
 
 static void add_text(struct lines *lines, enum style style, const uint8_t *text, size_t size)
 {
     do {
         size_t used = line_size(text, size);
-        if (lines->count >= MOST_LINES) {
+        if (lines->count >= MAX_LINES) {
             return;
         }
         struct line *l = MEM_PUSH(lines->items, lines->count, lines->capacity);
@@ -209,7 +205,7 @@ static void add_part(struct lines *lines, const struct view *v, const char *titl
         text_add(head, ": null");
     } else {
         text_add(head, ", %d bytes%s", (int)part.whole,
-                 part.whole > part.size ? ", of which the first are shown" : "");
+                 part.whole > part.size ? " (truncated)" : "");
     }
     add_text(lines, STYLE_HEADING, (const uint8_t *)head, strlen(head));
     if (part.size > 0) {
@@ -219,7 +215,7 @@ static void add_part(struct lines *lines, const struct view *v, const char *titl
     bytes_free(&body);
 }
 
-static const struct message *shown(const struct view *v)
+static const struct message *find_message(const struct view *v)
 {
     for (size_t i = 0; v->messages != NULL && i < v->messages->count; i++) {
         if (v->messages->items[i].offset == v->scope.offset) {
@@ -231,7 +227,7 @@ static const struct message *shown(const struct view *v)
 
 static void load_lines(struct view *v)
 {
-    const struct message *m = shown(v);
+    const struct message *m = find_message(v);
     struct lines lines = {0};
     if (m == NULL) {
         return;
@@ -251,7 +247,7 @@ static void load_lines(struct view *v)
 
 static bool message_head(const struct view *v, int index, struct cell *line)
 {
-    const struct message *m = shown(v);
+    const struct message *m = find_message(v);
     char when[TEXT_MAX];
     if (index > 0 || m == NULL) {
         return false;
@@ -268,7 +264,7 @@ const struct view_ops view_message = {
     .columns = line_columns,
     .column_count = sizeof line_columns / sizeof *line_columns,
     .parts = 1u << MODEL_CLUSTER,
-    .peeks = true,
+    .shows_records = true,
     .load = load_lines,
     .head = message_head,
 };

@@ -1,6 +1,6 @@
-/* What is wrong, since when, and what to do; then what the cluster is.
+/* The overview: health problems with their age and remedy, followed by summary figures.
  *
- * The reasons of the verdict are rows, and Enter shows exactly what each of them counts. */
+ * Pressing Enter on a problem lists exactly the objects that it counts. */
 #include <stdio.h>
 
 #include "common/base/assert.h"
@@ -8,13 +8,13 @@
 #include "console/ui/views/view.h"
 
 struct line {
-    struct model_reason reason; /* of a vital sign: `what`, `count`, and MODEL_REASON_NONE */
+    struct model_reason reason; /* A summary row sets only the label and the count. */
     char note[160];
-    bool spark; /* ... which is one */
+    bool spark; /* `note` is a sparkline. */
     enum view_id opens;
 };
 
-enum { VITALS = 6, SPARK_CELLS = 40 };
+enum { SUMMARY_ROWS = 6, SPARK_CELLS = 40 };
 
 static bool is_reason(const struct line *l)
 {
@@ -33,8 +33,9 @@ static void severity_value(const struct row *row, struct cell *c)
     c->numeric = true;
 }
 
-/* What makes all else old is not dim with it. */
-static enum style words_style(const struct line *l)
+/* When no broker responds, the table is dimmed as stale, but the row that says so must stand
+ * out. */
+static enum style text_style(const struct line *l)
 {
     return l->reason.id == MODEL_REASON_NO_ANSWER ? STYLE_CRITICAL : STYLE_NORMAL;
 }
@@ -43,7 +44,7 @@ static void what_value(const struct row *row, struct cell *c)
 {
     const struct line *l = row->item;
     cell_text(c, l->reason.named[0] != '\0' ? l->reason.named : l->reason.what);
-    c->style = words_style(l);
+    c->style = text_style(l);
 }
 
 static void count_value(const struct row *row, struct cell *c)
@@ -54,7 +55,7 @@ static void count_value(const struct row *row, struct cell *c)
     }
 }
 
-/* ">3m": it was so when this console began to look. */
+/* Shows how long a problem has lasted. ">3m" means that it predates the first snapshot. */
 static void since_value(const struct row *row, struct cell *c)
 {
     const struct line *l = row->item;
@@ -73,15 +74,15 @@ static void cause_value(const struct row *row, struct cell *c)
 {
     const struct line *l = row->item;
     cell_text(c, l->reason.cause == NULL ? "" : l->reason.cause);
-    c->style = words_style(l);
+    c->style = text_style(l);
 }
 
 static void advice_value(const struct row *row, struct cell *c)
 {
     const struct line *l = row->item;
     cell_text(c, is_reason(l) ? l->reason.advice : l->note);
-    c->newest_last = l->spark;
-    c->style = words_style(l);
+    c->truncate_start = l->spark;
+    c->style = text_style(l);
 }
 
 static const struct column columns[] = {
@@ -92,9 +93,6 @@ static const struct column columns[] = {
     {"probable cause", 14, 0, TEXT_LEFT, 7, cause_value},
     {"what to do", 12, 28, TEXT_LEFT, 1, advice_value},
 };
-
-/* ---- vital signs --------------------------------------------------------------------------------
- */
 
 static void quorum_line(const struct model *m, struct line *l)
 {
@@ -111,16 +109,16 @@ static void quorum_line(const struct model *m, struct line *l)
     }
     if (q->leader != MODEL_NO_BROKER) {
         const struct model_voters n = model_count_voters(m);
-        char heard[40] = "";
+        char voters_up[40] = "";
         if (n.heard < n.all) {
-            snprintf(heard, sizeof heard, "%d of %d heard, ", n.heard, n.all);
+            snprintf(voters_up, sizeof voters_up, "%d of %d up, ", n.heard, n.all);
         }
-        snprintf(l->note, sizeof l->note, "led by %d, %slag %lld", (int)q->leader, heard,
+        snprintf(l->note, sizeof l->note, "leader %d, %slag %lld", (int)q->leader, voters_up,
                  (long long)behind);
     }
 }
 
-/* The largest sum of lags, and whose it is. */
+/* Notes the group with the largest total lag. */
 static void group_line(const struct model *m, struct line *l)
 {
     int64_t worst = -1;
@@ -128,7 +126,7 @@ static void group_line(const struct model *m, struct line *l)
         int64_t lag = model_group_lag(&m->groups[i]);
         if (lag > worst) {
             worst = lag;
-            snprintf(l->note, sizeof l->note, "lag %lld at most: %.100s", (long long)lag,
+            snprintf(l->note, sizeof l->note, "max lag %lld: %.100s", (long long)lag,
                      m->groups[i].group);
         }
     }
@@ -143,14 +141,14 @@ static void rate_line(const struct model *m, struct line *l)
     l->spark = true;
 }
 
-static void add_vitals(const struct model *m, struct line *lines)
+static void add_summary_rows(const struct model *m, struct line *lines)
 {
     struct model_counts n = model_count(m);
     const struct {
         const char *what;
         int64_t count;
         enum view_id opens;
-    } vitals[VITALS] = {
+    } summary[SUMMARY_ROWS] = {
         {"brokers", n.brokers, VIEW_BROKERS},
         {"topics", n.topics, VIEW_TOPICS},
         {"partitions", n.partitions, VIEW_PARTITIONS},
@@ -158,21 +156,18 @@ static void add_vitals(const struct model *m, struct line *lines)
         {"groups", n.groups, VIEW_GROUPS},
         {"quorum nodes", 0, VIEW_QUORUM},
     };
-    for (int i = 0; i < VITALS; i++) {
-        lines[i].reason.what = vitals[i].what;
-        lines[i].reason.count = vitals[i].count;
-        lines[i].opens = vitals[i].opens;
+    for (int i = 0; i < SUMMARY_ROWS; i++) {
+        lines[i].reason.what = summary[i].what;
+        lines[i].reason.count = summary[i].count;
+        lines[i].opens = summary[i].opens;
     }
     rate_line(m, &lines[3]);
     group_line(m, &lines[4]);
     quorum_line(m, &lines[5]);
 }
 
-/* ---- the screen ---------------------------------------------------------------------------------
- */
-
-/* Where what it counts is shown. */
-static enum view_id view_behind(enum model_reason_id id)
+/* Returns the view that lists the objects affected by a health problem. */
+static enum view_id detail_view(enum model_reason_id id)
 {
     switch (id) {
     case MODEL_REASON_NONE:
@@ -202,7 +197,7 @@ static enum view_id view_behind(enum model_reason_id id)
     case MODEL_REASON_THROTTLED:
         return VIEW_TOPICS;
     case MODEL_REASON_MOVING:
-        return VIEW_MOVES;
+        return VIEW_REASSIGNMENTS;
     }
     UNREACHABLE("no such reason");
 }
@@ -211,20 +206,20 @@ static void load(struct view *v)
 {
     struct model_reason reasons[MODEL_MAX_REASONS];
     int count = model_reasons(v->model, reasons);
-    struct line *lines = mem_array((size_t)count + VITALS, sizeof *lines);
+    struct line *lines = mem_array((size_t)count + SUMMARY_ROWS, sizeof *lines);
     v->extra = lines;
     for (int i = 0; i < count; i++) {
         lines[i].reason = reasons[i];
-        lines[i].opens = view_behind(reasons[i].id);
+        lines[i].opens = detail_view(reasons[i].id);
     }
-    add_vitals(v->model, lines + count);
-    for (int i = 0; i < count + VITALS; i++) {
+    add_summary_rows(v->model, lines + count);
+    for (int i = 0; i < count + SUMMARY_ROWS; i++) {
         table_add(&v->table,
                   (struct row){{lines[i].reason.what, is_reason(&lines[i])}, &lines[i], v->model});
     }
 }
 
-static bool wrong(const struct row *row)
+static bool has_problem(const struct row *row)
 {
     return is_reason(row->item);
 }
@@ -238,23 +233,25 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
     return l->opens != VIEW_OVERVIEW;
 }
 
-static bool head(const struct view *v, int index, struct cell *line)
+static bool header_line(const struct view *v, int index, struct cell *line)
 {
     const struct row *row = table_selected(&v->table);
     if (index == 0) {
-        enum model_verdict verdict = model_judge(v->model);
-        text_add(line->text, "verdict  %s", model_verdict_name(verdict));
+        enum model_verdict health = model_judge(v->model);
+        text_add(line->text, "health   %s", model_verdict_name(health));
         line->style =
-            verdict == MODEL_VERDICT_UNKNOWN ? STYLE_CRITICAL : view_severity_style(verdict);
+            health == MODEL_VERDICT_UNKNOWN ? STYLE_CRITICAL : view_severity_style(health);
         return true;
     }
-    if (index == 1) { /* what a narrow window has no column for; the row does not move */
+    /* Show the selected problem's cause, since a narrow window hides that column. The line is
+     * always present so that the table does not shift. */
+    if (index == 1) {
         const struct line *l = row == NULL ? NULL : row->item;
         if (l != NULL && is_reason(l) && l->reason.cause[0] != '\0') {
             text_add(line->text, "%-8s %s", model_severity_name(l->reason.severity),
                      l->reason.cause);
         } else if (l != NULL && l->reason.id == MODEL_REASON_UNREAD) {
-            char safe[TEXT_MAX]; /* an error, which its column has no room for */
+            char safe[TEXT_MAX]; /* The error may be too long for its column. */
             text_add(line->text, "%-8s %s", "unknown", text_safe(l->reason.what, safe));
         } else {
             text_add(line->text, " ");
@@ -272,7 +269,7 @@ const struct view_ops view_overview = {
              1u << MODEL_OFFSETS | 1u << MODEL_MEMBERS | 1u << MODEL_LOG_DIRS,
     .elects = VIEW_ELECTS_ALL,
     .load = load,
-    .wrong = wrong,
+    .has_problem = has_problem,
     .open = open_row,
-    .head = head,
+    .head = header_line,
 };

@@ -23,7 +23,7 @@ static void leader_value(const struct row *row, struct cell *c)
     if (p->leader == MODEL_NO_BROKER) {
         c->style = STYLE_CRITICAL;
     } else if (!model_leader_is_preferred(p)) {
-        /* "3 not 2": led by 3, and 2 is the preferred leader. */
+        /* "3 not 2" means that broker 3 is the leader and broker 2 the preferred leader. */
         if (p->replica_count > 0) {
             text_add(c->text, " not %d", (int)p->replicas[0].broker);
         }
@@ -63,7 +63,7 @@ static void isr_value(const struct row *row, struct cell *c)
     if (comma[0] == '\0') {
         cell_text(c, glyph(GLYPH_NONE));
     }
-    /* "1,2 elr 3": 3 may be elected, too. */
+    /* Append the eligible leader replicas (KIP-966), as in "1,2 elr 3". */
     const char *eligible = " elr ";
     for (int i = 0; i < p->replica_count; i++) {
         if (p->replicas[i].eligible && !p->replicas[i].in_sync) {
@@ -74,52 +74,53 @@ static void isr_value(const struct row *row, struct cell *c)
     c->style = model_under_replicated(p) ? STYLE_WARNING : STYLE_NORMAL;
 }
 
-/* A lag within what was written between the two samples may be none at all, and of a follower that
- * died in the ISR only the most is known. */
+/* Appends one follower's lag. It is shown as an upper bound ("<N") if it is within the sampling
+ * error, or if the follower died while in the ISR and its exact offset is unknown. */
 static void add_lag(struct cell *c, const struct model_replica *r, struct model_lag lag)
 {
     char text[TEXT_MAX];
     bool behind = model_known(lag.records) && lag.records > 0;
-    bool vague = behind && model_known(lag.noise) && lag.records <= lag.noise;
-    text_add(c->text, "%d:%s%s", (int)r->broker, vague ? "<" : "",
-             text_number(vague ? lag.noise + 1 : lag.records, text));
-    if (behind && !vague) {
+    bool upper_bound = behind && model_known(lag.noise) && lag.records <= lag.noise;
+    text_add(c->text, "%d:%s%s", (int)r->broker, upper_bound ? "<" : "",
+             text_number(upper_bound ? lag.noise + 1 : lag.records, text));
+    if (behind && !upper_bound) {
         const struct model_pace *pace = model_pace_of(r);
-        text_add(c->text, "%s", view_trend_mark(pace->lag_trend));
+        text_add(c->text, "%s", view_trend_arrow(pace->lag_trend));
         if (model_known(pace->lag_ms) && pace->lag_ms >= 1000) {
             text_add(c->text, "~%s", text_age(pace->lag_ms, text));
         }
     }
 }
 
-/* "2:0 3:1500^~12s!@9s": how far each follower is behind the leader, growing, in time about; '!' is
- * out of the ISR, '@' how old the sample is where it is not fresh. */
+/* Shows each follower's lag. "3:1500^~12s!@9s" means that broker 3 is 1500 records behind, the lag
+ * is growing (^) and is about 12 s, the replica is out of the ISR (!), and the sample is 9 s
+ * old. */
 static void lag_value(const struct row *row, struct cell *c)
 {
     const struct model_partition *p = row->item;
-    const char *blank = "";
+    const char *separator = "";
     for (int i = 0; i < p->replica_count; i++) {
         const struct model_replica *r = &p->replicas[i];
         if (r->broker != p->leader) {
             const struct model_lag lag = model_lag_of(p, r);
-            text_add(c->text, "%s", blank);
+            text_add(c->text, "%s", separator);
             add_lag(c, r, lag);
             text_add(c->text, "%s", r->in_sync ? "" : "!");
-            blank = " ";
+            separator = " ";
             c->style = r->in_sync ? c->style : STYLE_WARNING;
-            /* Of a replica that has stopped answering it is counted from what it said last. */
+            /* The lag of an unresponsive replica is based on its last reported offset. */
             view_add_age(c, model_known(lag.records) ? lag.taken_ms : 0, row->owner);
         }
     }
     c->number = model_worst_lag(p);
     c->numeric = true;
-    if (blank[0] == '\0') {
+    if (separator[0] == '\0') {
         cell_text(c, glyph(GLYPH_NONE));
         c->style = STYLE_DIM;
     }
 }
 
-/* Of the furthest follower, by what a record takes on the average. */
+/* Estimates the largest follower lag in bytes from the average record size. */
 static void bytes_value(const struct row *row, struct cell *c)
 {
     const struct model_partition *p = row->item;
@@ -178,8 +179,8 @@ static void age_value(const struct row *row, struct cell *c)
     }
 }
 
-/* The cluster has not noticed yet, or cannot without a quorum. */
-static bool leader_is_silent(const struct row *row)
+/* Returns true if the leader is listed as alive but does not respond to the console. */
+static bool leader_is_unresponsive(const struct row *row)
 {
     const struct model_partition *p = row->item;
     const struct model_broker *b = model_find_broker(row->owner, p->leader);
@@ -190,7 +191,7 @@ static void state_value(const struct row *row, struct cell *c)
 {
     const struct model_partition *p = row->item;
     enum model_fault fault = model_partition_fault(p);
-    bool silent = fault < MODEL_UNDER_MIN_ISR && leader_is_silent(row);
+    bool silent = fault < MODEL_UNDER_MIN_ISR && leader_is_unresponsive(row);
     cell_text(c, silent ? "leader silent" : view_fault_name(fault));
     c->number = (int64_t)fault;
     c->numeric = true;
@@ -244,9 +245,9 @@ static void load(struct view *v)
     }
 }
 
-static bool wrong(const struct row *row)
+static bool has_problem(const struct row *row)
 {
-    return model_partition_fault(row->item) != MODEL_HEALTHY || leader_is_silent(row);
+    return model_partition_fault(row->item) != MODEL_HEALTHY || leader_is_unresponsive(row);
 }
 
 static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
@@ -265,8 +266,8 @@ const struct view_ops view_partitions = {
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_OFFSETS | 1u << MODEL_LOG_DIRS,
     .row_partitions = true,
     .elects = VIEW_ELECTS_PARTITION,
-    .describes = true,
+    .has_settings = true,
     .load = load,
-    .wrong = wrong,
+    .has_problem = has_problem,
     .open = open_row,
 };

@@ -71,13 +71,13 @@ static void load(struct view *v)
     }
 }
 
-static bool wrong(const struct row *row)
+static bool has_problem(const struct row *row)
 {
     const struct model_voter *n = row->item;
     return !model_known(n->lag) || n->lag > 0;
 }
 
-static bool head(const struct view *v, int index, struct cell *line)
+static bool header_line(const struct view *v, int index, struct cell *line)
 {
     const struct model_quorum *q = &v->model->quorum;
     char number[TEXT_MAX];
@@ -100,6 +100,6 @@ const struct view_ops view_quorum = {
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_QUORUM,
     .rows_from = MODEL_QUORUM,
     .load = load,
-    .wrong = wrong,
-    .head = head,
+    .has_problem = has_problem,
+    .head = header_line,
 };

@@ -1,4 +1,4 @@
-/* Replicas on their way to other brokers: how much has come, how fast, how long it will take. */
+/* The reassignments view: progress, copy rate and estimated time left for each moving partition. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,7 +16,7 @@ static void partition_value(const struct row *row, struct cell *c)
     cell_id(c, p->partition);
 }
 
-static void list(const struct model_partition *p, bool adding, struct cell *c)
+static void list_replicas(const struct model_partition *p, bool adding, struct cell *c)
 {
     const char *comma = "";
     for (int i = 0; i < p->replica_count; i++) {
@@ -33,21 +33,21 @@ static void list(const struct model_partition *p, bool adding, struct cell *c)
 
 static void adding_value(const struct row *row, struct cell *c)
 {
-    list(row->item, true, c);
+    list_replicas(row->item, true, c);
 }
 
 static void removing_value(const struct row *row, struct cell *c)
 {
-    list(row->item, false, c);
+    list_replicas(row->item, false, c);
 }
 
-/* What the replicas that are coming have, of what the leader has. */
+/* Combined progress of the replicas being added, relative to the leader. */
 struct progress {
-    int64_t have_bytes;
-    int64_t want_bytes;
-    int64_t rate;   /* bytes a second, all together */
-    int64_t lag;    /* in records, all together */
-    int64_t lag_ms; /* the largest */
+    int64_t copied_bytes;
+    int64_t total_bytes;
+    int64_t rate;   /* Total bytes per second. */
+    int64_t lag;    /* Total lag in records. */
+    int64_t lag_ms; /* Largest time lag of any new replica. */
 };
 
 static struct progress progress_of(const struct model_partition *p)
@@ -65,21 +65,21 @@ static struct progress progress_of(const struct model_partition *p)
         sum.rate = model_sum(sum.rate, pace->size_rate);
         sum.lag_ms = pace->lag_ms > sum.lag_ms ? pace->lag_ms : sum.lag_ms;
         if (leader != NULL && model_known(leader->size_bytes)) {
-            sum.want_bytes = model_sum(sum.want_bytes, leader->size_bytes);
-            sum.have_bytes = model_sum(sum.have_bytes, r->size_bytes);
+            sum.total_bytes = model_sum(sum.total_bytes, leader->size_bytes);
+            sum.copied_bytes = model_sum(sum.copied_bytes, r->size_bytes);
         }
     }
     return sum;
 }
 
-static void have_value(const struct row *row, struct cell *c)
+static void copied_value(const struct row *row, struct cell *c)
 {
-    cell_size(c, progress_of(row->item).have_bytes);
+    cell_size(c, progress_of(row->item).copied_bytes);
 }
 
-static void want_value(const struct row *row, struct cell *c)
+static void total_value(const struct row *row, struct cell *c)
 {
-    cell_size(c, progress_of(row->item).want_bytes);
+    cell_size(c, progress_of(row->item).total_bytes);
 }
 
 static void rate_value(const struct row *row, struct cell *c)
@@ -92,12 +92,12 @@ static void rate_value(const struct row *row, struct cell *c)
 static void eta_value(const struct row *row, struct cell *c)
 {
     struct progress p = progress_of(row->item);
-    bool told = model_known(p.want_bytes) && model_known(p.have_bytes) && model_known(p.rate);
-    int64_t left = told ? p.want_bytes - p.have_bytes : 0;
-    if (told && left > 0 && p.rate > 0) {
-        cell_about(c, (int64_t)((double)left / (double)p.rate * 1000));
+    bool known = model_known(p.total_bytes) && model_known(p.copied_bytes) && model_known(p.rate);
+    int64_t left = known ? p.total_bytes - p.copied_bytes : 0;
+    if (known && left > 0 && p.rate > 0) {
+        cell_estimate(c, (int64_t)((double)left / (double)p.rate * 1000));
     } else {
-        cell_about(c, told && left <= 0 ? 0 : MODEL_UNKNOWN);
+        cell_estimate(c, known && left <= 0 ? 0 : MODEL_UNKNOWN);
     }
 }
 
@@ -108,7 +108,7 @@ static void left_value(const struct row *row, struct cell *c)
 
 static void behind_value(const struct row *row, struct cell *c)
 {
-    cell_about(c, progress_of(row->item).lag_ms);
+    cell_estimate(c, progress_of(row->item).lag_ms);
 }
 
 static const struct column columns[] = {
@@ -116,8 +116,8 @@ static const struct column columns[] = {
     {"part", 4, 0, TEXT_RIGHT, 0, partition_value},
     {"adding", 6, 16, TEXT_LEFT, 0, adding_value},
     {"removing", 8, 16, TEXT_LEFT, 0, removing_value},
-    {"has", 9, 0, TEXT_RIGHT, 1, have_value},
-    {"of", 9, 0, TEXT_RIGHT, 1, want_value},
+    {"has", 9, 0, TEXT_RIGHT, 1, copied_value},
+    {"of", 9, 0, TEXT_RIGHT, 1, total_value},
     {"rate", 9, 0, TEXT_RIGHT, 2, rate_value},
     {"ETA", 5, 0, TEXT_RIGHT, 0, eta_value},
     {"records left", 12, 0, TEXT_RIGHT, 5, left_value},
@@ -138,7 +138,7 @@ static void load(struct view *v)
     }
 }
 
-/* "; throttled to 20.0 MiB a second (1, 2, 3)": the brokers that are. */
+/* Appends the brokers' replication throttles: "; throttled to 20.0 MiB/s on broker 1, 2, 3". */
 static void add_throttles(const struct model *m, char out[TEXT_MAX])
 {
     char size[TEXT_MAX];
@@ -151,7 +151,7 @@ static void add_throttles(const struct model *m, char out[TEXT_MAX])
             continue;
         }
         if (before == NULL || strcmp(before, rate->value) != 0) {
-            text_add(out, "; %s a second at most on broker",
+            text_add(out, "; throttled to %s/s on broker",
                      text_size(strtoll(rate->value, NULL, 10), size));
         }
         text_add(out, "%s %d", before != NULL && strcmp(before, rate->value) == 0 ? "," : "",
@@ -160,7 +160,7 @@ static void add_throttles(const struct model *m, char out[TEXT_MAX])
     }
 }
 
-static bool head(const struct view *v, int index, struct cell *line)
+static bool header_line(const struct view *v, int index, struct cell *line)
 {
     int topics = 0;
     for (int i = 0; i < v->model->topic_count; i++) {
@@ -168,23 +168,24 @@ static bool head(const struct view *v, int index, struct cell *line)
     }
     line->style = topics > 0 ? STYLE_WARNING : STYLE_NORMAL;
     if (index == 0) {
-        bool told = v->model->parts[MODEL_MOVES].state == MODEL_READ;
+        bool known = v->model->parts[MODEL_MOVES].state == MODEL_READ;
         text_add(line->text, "%s",
                  v->table.row_count > 0 ? "copying"
-                 : told                 ? "no replica is on its way"
-                                        : "it is not known which replicas are on their way");
+                 : known                ? "no reassignments in progress"
+                                        : "reassignment status is unknown");
         add_throttles(v->model, line->text);
         return true;
     }
-    if (index == 1 && topics > 0) { /* not behind the brokers, where a narrow window cuts it off */
-        text_add(line->text, "%d topics are throttled%s", topics,
-                 v->table.row_count > 0 ? "" : "; :throttle off takes that away");
+    /* Use a second line, so that a narrow window does not truncate the warning. */
+    if (index == 1 && topics > 0) {
+        text_add(line->text, "throttled topics: %d%s", topics,
+                 v->table.row_count > 0 ? "" : "; remove with :throttle off");
         return true;
     }
     return false;
 }
 
-const struct view_ops view_moves = {
+const struct view_ops view_reassignments = {
     .name = "reassignments",
     .columns = columns,
     .column_count = sizeof columns / sizeof *columns,
@@ -195,5 +196,5 @@ const struct view_ops view_moves = {
     .elects = VIEW_ELECTS_PARTITION,
     .load = load,
     .open = view_open_topic,
-    .head = head,
+    .head = header_line,
 };

@@ -30,7 +30,7 @@ static void min_isr_value(const struct row *row, struct cell *c)
     cell_number(c, t->min_insync);
 }
 
-/* The worst fault of its partitions and how many have one. */
+/* Returns the worst fault among the topic's partitions, and counts the faulty partitions. */
 static enum model_fault worst_fault(const struct model_topic *t, int *faulty)
 {
     enum model_fault worst = MODEL_HEALTHY;
@@ -64,7 +64,7 @@ static void size_value(const struct row *row, struct cell *c)
 {
     const struct model_topic *t = row->item;
     int64_t sum = 0;
-    int64_t mark = MODEL_UNKNOWN;
+    int64_t placeholder = MODEL_UNKNOWN;
     bool any = false;
     bool all = true;
     for (int i = 0; i < t->partition_count; i++) {
@@ -74,14 +74,14 @@ static void size_value(const struct row *row, struct cell *c)
             any |= model_known(size);
             all &= model_known(size);
             sum = model_sum(sum, model_known(size) ? size : 0);
-            mark = size == MODEL_DENIED ? size : mark;
+            placeholder = size == MODEL_DENIED ? size : placeholder;
         }
     }
-    cell_size(c, any ? sum : mark);
-    if (any && !all) { /* so much at least: not every replica's broker has told */
-        char least[TEXT_MAX];
+    cell_size(c, any ? sum : placeholder);
+    if (any && !all) { /* Some replica sizes are unknown, so the sum is a lower bound. */
+        char lower_bound[TEXT_MAX];
         c->text[0] = '\0';
-        text_add(c->text, ">%s", text_size(sum, least));
+        text_add(c->text, ">%s", text_size(sum, lower_bound));
         c->plain = false;
     }
 }
@@ -96,13 +96,13 @@ static void rate_value(const struct row *row, struct cell *c)
     cell_rate(c, sum);
 }
 
-/* Of the follower that is furthest behind. */
+/* Shows the largest follower lag in the topic. */
 static void lag_value(const struct row *row, struct cell *c)
 {
     cell_number(c, model_worst_lag_of_topic(row->item));
 }
 
-/* "cleanup.policy=compact, retention.ms=3600000": what was set on the topic itself. */
+/* Lists the topic's config overrides, such as "cleanup.policy=compact, retention.ms=3600000". */
 static void overrides_value(const struct row *row, struct cell *c)
 {
     const struct model_topic *t = row->item;
@@ -145,7 +145,7 @@ static void load(struct view *v)
     }
 }
 
-static bool wrong(const struct row *row)
+static bool has_problem(const struct row *row)
 {
     const struct model_topic *t = row->item;
     int faulty = 0;
@@ -159,9 +159,9 @@ const struct view_ops view_topics = {
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_LOG_DIRS |
              1u << MODEL_OFFSETS | 1u << MODEL_SETTINGS,
     .elects = VIEW_ELECTS_TOPIC,
-    .describes = true,
+    .has_settings = true,
     .deletes = true,
     .load = load,
-    .wrong = wrong,
+    .has_problem = has_problem,
     .open = view_open_topic,
 };

@@ -5,11 +5,11 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-static const struct view_ops *const all[VIEW_COUNT] = {
+static const struct view_ops *const views[VIEW_COUNT] = {
     [VIEW_OVERVIEW] = &view_overview, [VIEW_BROKERS] = &view_brokers,
     [VIEW_TOPICS] = &view_topics,     [VIEW_PARTITIONS] = &view_partitions,
     [VIEW_GROUPS] = &view_groups,     [VIEW_QUORUM] = &view_quorum,
-    [VIEW_EVENTS] = &view_events,     [VIEW_MOVES] = &view_moves,
+    [VIEW_EVENTS] = &view_events,     [VIEW_REASSIGNMENTS] = &view_reassignments,
     [VIEW_CONFIGS] = &view_configs,   [VIEW_LOG_DIRS] = &view_log_dirs,
     [VIEW_GROUP] = &view_group,       [VIEW_MESSAGES] = &view_messages,
     [VIEW_MESSAGE] = &view_message,   [VIEW_CONTEXTS] = &view_contexts,
@@ -19,30 +19,30 @@ static const struct view_ops *const all[VIEW_COUNT] = {
 const struct view_ops *view_ops_of(enum view_id id)
 {
     ASSERT((int)id >= 0 && id < VIEW_COUNT);
-    return all[id];
+    return views[id];
 }
 
-bool view_is_special(enum request request)
+bool view_is_specific_key(enum request request)
 {
     return request == REQUEST_ELECT || request == REQUEST_MOVE || request == REQUEST_RESET ||
            request == REQUEST_EVACUATE || request == REQUEST_DESCRIBE ||
-           request == REQUEST_DELETE || request == REQUEST_CANCEL || request == REQUEST_FROM ||
+           request == REQUEST_DELETE || request == REQUEST_CANCEL || request == REQUEST_SEEK ||
            request == REQUEST_FORMAT;
 }
 
-bool view_takes(const struct view_ops *ops, enum request request)
+bool view_supports_key(const struct view_ops *ops, enum request request)
 {
     switch ((int)request) {
     case REQUEST_OPEN:
         return ops->open != NULL || ops == &view_configs || ops == &view_contexts;
-    case REQUEST_WRONG:
-        return ops->wrong != NULL;
+    case REQUEST_PROBLEM_FILTER:
+        return ops->has_problem != NULL;
     case REQUEST_ELECT:
         return ops->elects != VIEW_ELECTS_NONE;
     case REQUEST_MOVE:
         return ops->elects == VIEW_ELECTS_PARTITION;
     case REQUEST_CANCEL:
-        return ops == &view_moves;
+        return ops == &view_reassignments;
     case REQUEST_RESET:
         return ops->resets;
     case REQUEST_EVACUATE:
@@ -50,28 +50,29 @@ bool view_takes(const struct view_ops *ops, enum request request)
     case REQUEST_DELETE:
         return ops->deletes;
     case REQUEST_DESCRIBE:
-        return ops->describes;
-    case REQUEST_FROM:
+        return ops->has_settings;
+    case REQUEST_SEEK:
     case REQUEST_FORMAT:
-        return ops->peeks;
+        return ops->shows_records;
     default:
         return true;
     }
 }
 
-const char *view_part_needs(enum model_part_id part)
+const char *view_required_acls(enum model_part_id part)
 {
     static const char *const needs[MODEL_PART_COUNT] = {
-        [MODEL_CLUSTER] = "Metadata (DESCRIBE of topics; others are left out), DescribeCluster",
-        [MODEL_CONFIGS] = "DescribeConfigs (DESCRIBE_CONFIGS of topics)",
-        [MODEL_SETTINGS] = "DescribeConfigs (DESCRIBE_CONFIGS of topics, or of the cluster)",
-        [MODEL_OFFSETS] = "ListOffsets (DESCRIBE of topics)",
-        [MODEL_GROUPS] = "ListGroups (DESCRIBE of groups, or of the cluster)",
-        [MODEL_MEMBERS] = ("DescribeGroups, ConsumerGroupDescribe, OffsetFetch "
-                           "(DESCRIBE of groups and topics)"),
-        [MODEL_LOG_DIRS] = "DescribeLogDirs (DESCRIBE of the cluster)",
-        [MODEL_QUORUM] = "DescribeQuorum (DESCRIBE of the cluster)",
-        [MODEL_MOVES] = "ListPartitionReassignments (DESCRIBE of the cluster)",
+        [MODEL_CLUSTER] =
+            "Metadata (DESCRIBE on topics; unauthorized topics are omitted), DescribeCluster",
+        [MODEL_CONFIGS] = "DescribeConfigs (DESCRIBE_CONFIGS on topics)",
+        [MODEL_SETTINGS] = "DescribeConfigs (DESCRIBE_CONFIGS on topics or the cluster)",
+        [MODEL_OFFSETS] = "ListOffsets (DESCRIBE on topics)",
+        [MODEL_GROUPS] = "ListGroups (DESCRIBE on groups or the cluster)",
+        [MODEL_MEMBERS] =
+            ("DescribeGroups, ConsumerGroupDescribe, OffsetFetch (DESCRIBE on groups and topics)"),
+        [MODEL_LOG_DIRS] = "DescribeLogDirs (DESCRIBE on the cluster)",
+        [MODEL_QUORUM] = "DescribeQuorum (DESCRIBE on the cluster)",
+        [MODEL_MOVES] = "ListPartitionReassignments (DESCRIBE on the cluster)",
     };
     ASSERT((int)part >= 0 && part < MODEL_PART_COUNT && needs[part] != NULL);
     return needs[part];
@@ -80,7 +81,7 @@ const char *view_part_needs(enum model_part_id part)
 bool view_by_name(const char *name, enum view_id *id)
 {
     for (int i = 0; i < VIEW_NAMED_COUNT; i++) {
-        if (strcmp(all[i]->name, name) == 0) {
+        if (strcmp(views[i]->name, name) == 0) {
             *id = (enum view_id)i;
             return true;
         }
@@ -88,11 +89,11 @@ bool view_by_name(const char *name, enum view_id *id)
     return false;
 }
 
-bool view_of_one(const char *name, enum view_id *id)
+bool view_extra_by_name(const char *name, enum view_id *id)
 {
     static const enum view_id ids[] = {VIEW_GROUP, VIEW_MESSAGES, VIEW_CONTEXTS};
     for (size_t i = 0; i < sizeof ids / sizeof *ids; i++) {
-        if (strcmp(all[ids[i]]->name, name) == 0) {
+        if (strcmp(views[ids[i]]->name, name) == 0) {
             *id = ids[i];
             return true;
         }
@@ -135,7 +136,7 @@ void view_free(struct view *v)
 void view_reload(struct view *v)
 {
     table_begin(&v->table);
-    v->table.keep = v->only_wrong ? v->ops->wrong : NULL;
+    v->table.keep = v->problems_only ? v->ops->has_problem : NULL;
     mem_free(v->extra);
     v->extra = NULL;
     if (v->model != NULL || v->ops->parts == 0) {
@@ -148,21 +149,21 @@ void view_show(struct view *v, const struct model *m)
 {
     const struct model *before = v->model;
     v->model = m == NULL ? NULL : model_ref(m);
-    v->table.old = m != NULL && m->unanswered_ms != 0 && v->ops->parts != 0;
+    v->table.stale = m != NULL && m->unanswered_ms != 0 && v->ops->parts != 0;
     view_reload(v);
     model_unref(before);
 }
 
-void view_rest(struct view *v)
+void view_release_snapshot(struct view *v)
 {
-    table_rest(&v->table);
+    table_release_rows(&v->table);
     mem_free(v->extra);
     v->extra = NULL;
     model_unref(v->model);
     v->model = NULL;
 }
 
-void view_take_messages(struct view *v, const struct messages *m)
+void view_set_messages(struct view *v, const struct messages *m)
 {
     if (v->id != VIEW_MESSAGES || strcmp(v->scope.topic, m->topic) != 0 ||
         v->scope.partition != m->partition || v->from.kind != m->from.kind ||
@@ -195,8 +196,8 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
     if (v->scope.broker != MODEL_NO_BROKER) {
         text_add(out, " on broker %d", (int)v->scope.broker);
     }
-    if (v->only_wrong) {
-        text_add(out, ", only what is wrong");
+    if (v->problems_only) {
+        text_add(out, ", problems only");
     }
     if (v->hide_internal) {
         text_add(out, ", without internal topics");
@@ -208,15 +209,15 @@ bool view_add_age(struct cell *c, int64_t read_ms, const struct model *m)
 {
     char age[TEXT_MAX];
     int64_t age_ms = model_now_ms(m) - read_ms;
-    bool old = read_ms != 0 && age_ms > MODEL_SILENT_MS;
-    if (old) {
+    bool stale = read_ms != 0 && age_ms > MODEL_SILENT_MS;
+    if (stale) {
         text_add(c->text, "@%s", text_age(age_ms, age));
         c->style = STYLE_WARNING;
     }
-    return old;
+    return stale;
 }
 
-const char *view_trend_mark(enum model_trend trend)
+const char *view_trend_arrow(enum model_trend trend)
 {
     return trend == MODEL_GROWING     ? glyph(GLYPH_GROWING)
            : trend == MODEL_SHRINKING ? glyph(GLYPH_SHRINKING)

@@ -1,9 +1,7 @@
-/* view: a screen of the console: a table of some part of the model, with a way to what lies behind
- * a row.
+/* A view is one screen of the console: a table over part of a cluster snapshot.
  *
- * One table of operations per screen (view_ops); an open screen is a struct view, with its own
- * cursor, filter and sort, so that going back finds all as it was. A view knows nothing of the
- * cluster but the snapshot it was last shown, and nothing of the terminal beyond its table. */
+ * struct view_ops defines each kind of view. struct view is an open instance with its own cursor,
+ * filter and sort order, which are preserved while another view covers it. Views do no I/O. */
 #ifndef CONSOLE_UI_VIEWS_VIEW_H
 #define CONSOLE_UI_VIEWS_VIEW_H
 
@@ -15,43 +13,44 @@
 #include "console/term/table.h"
 
 enum view_id {
-    VIEW_OVERVIEW, /* the first are the screens with a digit and a name */
+    VIEW_OVERVIEW, /* The first nine views are opened by the keys 1 to 9, or by name. */
     VIEW_BROKERS,
     VIEW_TOPICS,
     VIEW_PARTITIONS,
     VIEW_GROUPS,
     VIEW_QUORUM,
-    VIEW_EVENTS, /* what has changed since the console began to look */
-    VIEW_MOVES,
+    VIEW_EVENTS, /* Changes observed since the console started. */
+    VIEW_REASSIGNMENTS,
     VIEW_CONFIGS,
-    VIEW_LOG_DIRS, /* from here on without a digit */
-    VIEW_GROUP,    /* one group's members and offsets; opened from groups */
-    VIEW_MESSAGES, /* some records of one partition; opened from partitions */
-    VIEW_MESSAGE,  /* one of them, whole */
-    VIEW_CONTEXTS, /* other clusters, in no snapshot either */
+    VIEW_LOG_DIRS, /* This and the following views have no digit key. */
+    VIEW_GROUP,    /* One group's members and offsets. */
+    VIEW_MESSAGES, /* A page of records from one partition. */
+    VIEW_MESSAGE,  /* One record in full. */
+    VIEW_CONTEXTS, /* The clusters defined in console.ini. */
     VIEW_HELP,
     VIEW_COUNT,
     VIEW_NAMED_COUNT = VIEW_LOG_DIRS + 1
 };
 
-/* What part of the cluster a view is about. */
+/* Restricts a view to part of the cluster. */
 struct view_scope {
-    char *topic;       /* NULL = all; owned by the view */
-    int32_t partition; /* of messages */
-    int64_t offset;    /* of one message */
+    char *topic;       /* NULL for all topics. Owned by the view. */
+    int32_t partition; /* The partition, in the message views. */
+    int64_t offset;    /* The record's offset, in VIEW_MESSAGE. */
     char *group;
-    int32_t broker;              /* MODEL_NO_BROKER = all */
-    enum model_reason_id reason; /* only what it counts; MODEL_REASON_NONE = all */
+    int32_t broker; /* MODEL_NO_BROKER for all brokers. */
+    /* Show only objects with this health problem; MODEL_REASON_NONE shows all. */
+    enum model_reason_id reason;
 };
 
-/* One cluster of console.ini, as it was found last. */
+/* The last known state of one cluster from console.ini. */
 struct view_context {
     const char *name;
     const char *where;
-    const char *why; /* "" */
+    const char *why; /* The connection error or the worst health problem, or "". */
     enum model_verdict verdict;
-    int64_t age_ms; /* MODEL_UNKNOWN: it has told nothing yet */
-    bool silent;    /* it does not answer at present */
+    int64_t age_ms; /* Age of the data; MODEL_UNKNOWN before the first response. */
+    bool silent;    /* The cluster is currently unreachable. */
 };
 struct view_contexts {
     const struct view_context *items;
@@ -63,38 +62,39 @@ struct view {
     const struct view_ops *ops;
     struct view_scope scope;
     struct table table;
-    const struct model *model; /* a reference; NULL before the first snapshot */
+    const struct model *model; /* Reference to the displayed snapshot, or NULL. */
     bool hide_internal;
-    bool only_wrong;
-    const struct view_ops *of; /* of the help: the screen it was asked for on; else NULL */
-    void *extra; /* rows that are not in the model; one block, renewed at every load */
-    /* Of messages, which are in no snapshot: whoever drives the ui reads them (peek.h). */
-    const struct messages *messages; /* a reference; NULL before they are read */
+    bool problems_only;
+    /* The view that this one was opened from, whose keys the help lists first. May be NULL. */
+    const struct view_ops *opened_from;
+    void *extra; /* Storage for rows that are not model objects; freed on every reload. */
+    /* Records are not part of a snapshot. The application fetches them (record_loader.h). */
+    const struct messages *messages; /* A reference; NULL until the records arrive. */
     struct messages_from from;
-    bool wants_messages; /* to be read, from there on */
+    bool wants_messages; /* The application should fetch records starting at `from`. */
     enum messages_format format;
-    const struct view_contexts *contexts; /* borrowed; NULL before they are looked at */
+    const struct view_contexts *contexts; /* Borrowed; NULL until the contexts are loaded. */
 };
 
-/* Where Enter leads. The names are borrowed. */
+/* Identifies a view to open and its scope. The strings are borrowed. */
 struct view_target {
     enum view_id id;
     const char *topic;
     int32_t partition;
     int64_t offset;
-    const struct messages *messages; /* borrowed; NULL = to be read */
+    const struct messages *messages; /* Borrowed; NULL if they must be fetched. */
     struct messages_from from;
     const char *group;
     int32_t broker;
     enum model_reason_id reason;
 };
 
-/* Whose preferred leaders `e` elects. */
+/* The scope of the preferred leader election that the `e` key starts on a row. */
 enum view_elects {
     VIEW_ELECTS_NONE,
-    VIEW_ELECTS_PARTITION, /* the row's, {topic, partition}; whose replicas `m` moves, too */
-    VIEW_ELECTS_TOPIC,     /* {topic, 0} */
-    VIEW_ELECTS_BROKER,    /* {"", broker}: where it is the first replica */
+    VIEW_ELECTS_PARTITION, /* One partition; row ids are {topic, partition}. Also enables `m`. */
+    VIEW_ELECTS_TOPIC,     /* One topic; row ids are {topic, 0}. */
+    VIEW_ELECTS_BROKER,    /* Partitions that prefer the broker; row ids are {"", broker}. */
     VIEW_ELECTS_ALL
 };
 
@@ -102,22 +102,23 @@ struct view_ops {
     const char *name;
     const struct column *columns;
     int column_count;
-    unsigned parts;               /* 1u << model_part_id of each part it shows */
-    enum model_part_id rows_from; /* the part that tells which rows there are */
-    bool row_partitions;          /* its rows' ids are {topic, partition} */
-    bool row_groups;              /* its rows' ids are {group, 0} */
+    unsigned parts; /* Bit mask (1u << model_part_id) of the data that the view needs. */
+    enum model_part_id rows_from; /* The snapshot part that supplies the rows. */
+    bool row_partitions;          /* Row ids are {topic, partition}. */
+    bool row_groups;              /* Row ids are {group, 0}. */
     enum view_elects elects;
-    bool describes; /* its rows are topics, or partitions, or brokers, whose settings `d` shows */
-    bool deletes;   /* what the row is about may be deleted, or forgotten */
-    bool peeks;     /* it shows records, as text, JSON or hex */
-    bool resets;    /* its rows are groups, or of one group, whose offsets may be reset */
-    /* Adds the rows between table_begin and table_end. v->model is not NULL unless the view has no
-     * parts. */
+    bool has_settings;  /* The `d` key shows the settings of the row's topic or broker. */
+    bool deletes;       /* The row's object can be deleted or unregistered. */
+    bool shows_records; /* The view displays records. */
+    bool resets;        /* The `o` key resets the offsets of the row's group. */
+    /* Adds the rows with table_add. v->model is non-NULL unless `parts` is 0. */
     void (*load)(struct view *v);
-    bool (*wrong)(const struct row *row); /* NULL = nothing ever is */
-    /* False: nothing lies behind the row. May be NULL. */
+    bool (*has_problem)(
+        const struct row *row); /* Predicate of the problem filter (`!`); may be NULL. */
+    /* Sets `to` to the view that Enter opens, or returns false if there is none. May be NULL. */
     bool (*open)(const struct view *v, const struct row *row, struct view_target *to);
-    /* Lines above the table: fills `line` number `index`, false when there is none. May be NULL. */
+    /* Fills in header line `index`, shown above the table. Returns false after the last. May be
+     * NULL. */
     bool (*head)(const struct view *v, int index, struct cell *line);
 };
 
@@ -128,7 +129,7 @@ extern const struct view_ops view_partitions;
 extern const struct view_ops view_groups;
 extern const struct view_ops view_quorum;
 extern const struct view_ops view_events;
-extern const struct view_ops view_moves;
+extern const struct view_ops view_reassignments;
 extern const struct view_ops view_configs;
 extern const struct view_ops view_log_dirs;
 extern const struct view_ops view_group;
@@ -138,36 +139,38 @@ extern const struct view_ops view_contexts;
 extern const struct view_ops view_help;
 
 const struct view_ops *view_ops_of(enum view_id id);
-/* What the key asks for can be done on this screen. */
-bool view_takes(const struct view_ops *ops, enum request request);
-/* ... and not on every other. */
-bool view_is_special(enum request request);
-/* "ListOffsets (DESCRIBE of topics)": what is asked for a part, and the rights that takes. */
-const char *view_part_needs(enum model_part_id part);
-/* "overview", "brokers", ...; false when no named screen has that name. */
+/* Returns true if the key's operation is available in this view. */
+bool view_supports_key(const struct view_ops *ops, enum request request);
+/* Returns true if the key's operation is specific to certain views. */
+bool view_is_specific_key(enum request request);
+/* Names the APIs and ACLs needed to read a snapshot part, for the manual page. */
+const char *view_required_acls(enum model_part_id part);
+/* Finds a cluster-wide view, such as "brokers", by name. Returns false if there is none. */
 bool view_by_name(const char *name, enum view_id *id);
-/* "group", "messages", which are of one object that must be named too, and "contexts". */
-bool view_of_one(const char *name, enum view_id *id);
+/* Finds the other views that --once accepts: "group", "messages" and "contexts". */
+bool view_extra_by_name(const char *name, enum view_id *id);
 
-/* `to` says which screen and of what; its names are copied. */
+/* Creates the view described by `to`, copying its strings. Free it with view_free. */
 struct view *view_new(const struct view_target *to);
-void view_free(struct view *v); /* NULL is allowed */
-/* Shows another snapshot (takes its own reference), keeping cursor, filter and sort. */
+void view_free(struct view *v); /* Accepts NULL. */
+/* Displays a snapshot, keeping the cursor, filter and sort order. The view takes its own
+ * reference. */
 void view_show(struct view *v, const struct model *m);
-/* Another screen covers it: lets go of the snapshot, and keeps the rest, until view_show. */
-void view_rest(struct view *v);
-/* Loads the rows anew, after a change of hide_internal, only_wrong or format. */
+/* Releases the snapshot and rows of a covered view. The next view_show reloads them. */
+void view_release_snapshot(struct view *v);
+/* Reloads the rows after a change to hide_internal, problems_only or format. */
 void view_reload(struct view *v);
-/* Takes its own reference, if they are what the view is about; else does nothing. */
-void view_take_messages(struct view *v, const struct messages *m);
-/* "partitions of orders". */
+/* Displays fetched records and takes a reference. Ignores them if the view now shows a different
+ * partition or start position. */
+void view_set_messages(struct view *v, const struct messages *m);
+/* Formats the view's title, such as "partitions of orders", and returns `out`. */
 char *view_title(const struct view *v, char out[TEXT_MAX]);
 
-/* Appends "@53s" to what was read that long before the newest answer: who told it has stopped
- * answering. False: it is as new as the rest, and nothing is appended. */
+/* If a value read at `read_ms` is stale compared with the snapshot, appends its age ("@53s") to the
+ * cell and returns true. */
 bool view_add_age(struct cell *c, int64_t read_ms, const struct model *m);
-/* For value functions of partitions and for partitions elsewhere. */
-const char *view_trend_mark(enum model_trend trend); /* "" when steady */
+/* Formatting helpers shared by several views. */
+const char *view_trend_arrow(enum model_trend trend); /* An arrow, or "" if steady. */
 enum style view_progress_style(enum model_progress progress);
 enum style view_severity_style(enum model_verdict severity);
 const char *view_fault_name(enum model_fault fault);

@@ -32,7 +32,7 @@ char *dump(void)
     return text;
 }
 
-static char *slurp(const char *path)
+static char *read_file(const char *path)
 {
     FILE *in = fopen(path, "re");
     char *text = calloc(1, 1 << 16);
@@ -63,7 +63,7 @@ void check(const char *name)
         fputs(actual, out);
         fclose(out);
     }
-    char *expected = slurp(path);
+    char *expected = read_file(path);
     if (strcmp(actual, expected) != 0) {
         fprintf(stderr, "---- %s, expected:\n%s---- drawn:\n%s", path, expected, actual);
         mismatches++;
@@ -104,7 +104,7 @@ bool shows(const char *what)
     return found;
 }
 
-int drawing_run(int (*run)(const char *name))
+int screen_fixture_run(int (*run)(const char *name))
 {
     static const struct size {
         int rows;
@@ -116,7 +116,7 @@ int drawing_run(int (*run)(const char *name))
     for (int locale = 0; locale < 2; locale++) {
         charset = locale == 0 ? "C" : "UTF-8";
         if (setlocale(LC_ALL, locale == 0 ? "C" : "C.UTF-8") == NULL) {
-            fprintf(stderr, "no locale C.UTF-8 here: half of the screens cannot be drawn\n");
+            fprintf(stderr, "the C.UTF-8 locale is missing; cannot test UTF-8 screens\n");
             failed++;
             continue;
         }
@@ -125,7 +125,7 @@ int drawing_run(int (*run)(const char *name))
             char name[64];
             snprintf(name, sizeof name, "screens %dx%d %s", sizes[i].columns, sizes[i].rows,
                      charset);
-            screen = screen_open_nowhere(THEME_MONO, sizes[i].rows, sizes[i].columns);
+            screen = screen_open_headless(THEME_MONO, sizes[i].rows, sizes[i].columns);
             failed += run(name);
             screen_close(screen);
         }

@@ -1,7 +1,7 @@
-/* Screens for tests: drawn by curses on terminals that go nowhere, and read back.
+/* Test fixture that draws the UI on a headless curses screen and reads the text back.
  *
- * The expected ones are the files in golden/. With REGENERATE=1 in the environment they are written
- * instead of compared; look at the difference before committing it. */
+ * The expected screens are in golden/. Set REGENERATE=1 to rewrite them, and review the diff before
+ * committing it. */
 #ifndef TESTS_UNIT_CONSOLE_DRAWING_H
 #define TESTS_UNIT_CONSOLE_DRAWING_H
 
@@ -11,21 +11,21 @@
 
 extern struct screen *screen;
 extern struct ui ui;
-extern const struct model *model; /* the fixture's */
+extern const struct model *model; /* The snapshot from fixture_model. */
 extern int mismatches;
 
-/* In each locale and size; the test's own arrays of tests are run by `run`. */
-int drawing_run(int (*run)(const char *name));
+/* Calls `run` for each combination of locale and screen size. Returns the number of failures. */
+int screen_fixture_run(int (*run)(const char *name));
 /* Setup and teardown of each test. */
 int start(void **state);
 int stop(void **state);
 
-/* What is on the screen now; free it. */
+/* Draws a frame and returns its text, which the caller frees. */
 char *dump(void);
 bool shows(const char *what);
 void keys(const char *text);
-/* Compares it with golden/NAME-SIZE.txt; counts in `mismatches`. Larger screens, and ASCII ones,
- * are compared in tests/console. */
+/* Compares the screen with golden/NAME-SIZE.txt and increments `mismatches` if they differ. Wide
+ * screens and ASCII screens are compared in tests/console instead. */
 void check(const char *name);
 
 #endif

@@ -42,12 +42,13 @@ static void add_topics(struct model *m)
     t[1].name = "orders";
     t[1].min_insync = 2;
     struct model_partition *p = model_set_partitions(m, &t[1], 3);
-    add_partition(m, &p[0], 2, 3, 200); /* out of order on purpose: model_sort puts it right */
+    /* The partitions are deliberately out of order, to exercise model_sort. */
+    add_partition(m, &p[0], 2, 3, 200);
     add_partition(m, &p[1], 0, 1, 100);
     add_partition(m, &p[2], 1, 3, 150);
     p[0].leader = MODEL_NO_BROKER;
     p[0].high_watermark = MODEL_UNKNOWN;
-    p[2].replicas[2].in_sync = false; /* broker 1 */
+    p[2].replicas[2].in_sync = false; /* This replica is on broker 1. */
     p[2].replicas[2].end_offset = 90;
     p[2].replicas[2].sampled_ms = FIXTURE_NOW_MS - 9000;
     t[2].name = "evil\033[2Jname\xff";
@@ -120,7 +121,7 @@ static void add_dirs(struct model *m)
 
 static void add_settings(struct model *m)
 {
-    static struct model_setting of_broker[2][4] = {
+    static struct model_setting broker_settings[2][4] = {
         {{"background.threads", "10", NULL, "default", false, false, false},
          {"log.retention.ms", "3600000", "604800000", "cluster", true, false, false},
          {"node.id", "1", NULL, "file", true, false, true},
@@ -129,15 +130,15 @@ static void add_settings(struct model *m)
          {"log.retention.ms", "3600000", "604800000", "cluster", true, false, false},
          {"node.id", "2", NULL, "file", true, false, true},
          {"ssl.keystore.password", NULL, NULL, "file", true, true, false}}};
-    static struct model_setting of_topic[] = {
+    static struct model_setting topic_settings[] = {
         {"cleanup.policy", "compact", "delete", "topic", true, false, false},
         {"retention.ms", "3600000", "604800000", "cluster", false, false, false}};
     m->settings = arena_array(&m->arena, 3, sizeof *m->settings);
     m->settings_count = 3;
-    m->settings[0] = (struct model_settings){NULL, 1, NULL, FIXTURE_NOW_MS, of_broker[0], 4};
-    m->settings[1] = (struct model_settings){NULL, 2, NULL, FIXTURE_NOW_MS, of_broker[1], 4};
+    m->settings[0] = (struct model_settings){NULL, 1, NULL, FIXTURE_NOW_MS, broker_settings[0], 4};
+    m->settings[1] = (struct model_settings){NULL, 2, NULL, FIXTURE_NOW_MS, broker_settings[1], 4};
     m->settings[2] =
-        (struct model_settings){"orders", MODEL_NO_BROKER, NULL, FIXTURE_NOW_MS, of_topic, 2};
+        (struct model_settings){"orders", MODEL_NO_BROKER, NULL, FIXTURE_NOW_MS, topic_settings, 2};
 }
 
 const struct model *fixture_model(void)
@@ -156,7 +157,8 @@ const struct model *fixture_model(void)
     add_dirs(m);
     add_settings(m);
     model_sort(m);
-    struct model *copy = model_copy(m); /* so that every test rests on the copy being whole */
+    /* Return a copy, so that every test also checks that model_copy is complete. */
+    struct model *copy = model_copy(m);
     model_unref(m);
     model_freeze(copy);
     return copy;

@@ -1,4 +1,4 @@
-/* A small cluster made by hand, with one of everything that can be wrong. */
+/* A hand-built snapshot of a small cluster with many kinds of health problem. */
 #ifndef TESTS_UNIT_CONSOLE_FIXTURE_H
 #define TESTS_UNIT_CONSOLE_FIXTURE_H
 
@@ -6,7 +6,7 @@
 
 enum { FIXTURE_NOW_MS = 1700000000 };
 
-/* Frozen; the caller's reference. */
+/* Returns a frozen snapshot. The caller releases it with model_unref. */
 const struct model *fixture_model(void);
 
 #endif

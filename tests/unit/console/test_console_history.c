@@ -566,7 +566,7 @@ static void test_a_thousand_changes_at_once_are_summed_up(void **state)
     assert_string_equal(after->events[0].object, "orders/0");
     assert_string_equal(after->events[0].what, "leader 1 -> none");
     assert_int_equal(after->events[0].severity, MODEL_VERDICT_CRITICAL);
-    assert_string_equal(after->events[8].what, "992 more leaders changed at the same time");
+    assert_string_equal(after->events[8].what, "992 more changed leader at the same time");
     assert_int_equal(after->events[8].severity, MODEL_VERDICT_CRITICAL);
     model_unref(after);
     model_unref(before);

@@ -1,4 +1,4 @@
-/* What keys do to the ui, without a screen. */
+/* Tests how keys and commands change the UI's state, without drawing. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -37,7 +37,7 @@ static int stop(void **state)
     return 0;
 }
 
-/* Marks belong to things, as the cursor does, and go with them. */
+/* A mark follows its row through sorting and filtering, and is dropped when the row disappears. */
 static void test_marked_rows(void **state)
 {
     (void)state;
@@ -46,18 +46,18 @@ static void test_marked_rows(void **state)
     const struct table *t = &ui_view(&ui)->table;
     assert_int_equal(t->selected, 1);
     assert_true(marks_has(&t->marks, "orders", 0));
-    keys("jv"); /* orders-1 and orders-2, too */
+    keys("jv"); /* Also marks orders-1 and orders-2. */
     assert_int_equal(marks_count(&t->marks), 3);
     keys("c");
     assert_string_equal(ui.copy, "orders-0\norders-1\norders-2");
-    keys("sssS"); /* by leader, largest first */
+    keys("sssS"); /* Sort by leader, descending. */
     assert_true(marks_has(&t->marks, "orders", 0));
-    keys("!"); /* out of sight, and marked still */
+    keys("!"); /* Rows hidden by the filter stay marked. */
     assert_true(t->shown_count < t->row_count);
     assert_int_equal(marks_count(&t->marks), 3);
     keys("!e");
     assert_string_equal(ui.action.plan.title, "Elect the preferred leaders of the marked rows");
-    assert_int_equal(ui.action.plan.row_count, 2); /* orders-0 is led as it ought to be */
+    assert_int_equal(ui.action.plan.row_count, 2); /* orders-0 already has its preferred leader. */
     keys("n");
     struct model *fewer = model_copy(model);
     fewer->topics[1].partition_count = 1;
@@ -71,8 +71,8 @@ static void test_marked_rows(void **state)
     model_unref(fewer);
 }
 
-/* Space steps on: the row under the cursor is the one that was not marked. */
-static void test_what_is_of_one_row_is_refused_while_several_are_marked(void **state)
+/* Space moves the cursor down, so acting on the cursor's row would affect an unmarked row. */
+static void test_single_row_actions_reject_multiple_marks(void **state)
 {
     (void)state;
     static const char *const tries[] = {"3Ug  \004",
@@ -96,11 +96,11 @@ static void test_what_is_of_one_row_is_refused_while_several_are_marked(void **s
     }
 }
 
-static void test_the_one_marked_row_is_meant(void **state)
+static void test_single_mark_overrides_cursor(void **state)
 {
     (void)state;
     ui_show(&ui, model);
-    keys("3gj \004"); /* the cursor is elsewhere */
+    keys("3gj \004"); /* The cursor has moved past the marked row. */
     assert_string_equal(ui.prompt.text, "topic delete orders");
     ui_key(&ui, KEY_CODE_ESCAPE, ROWS);
     keys("2g E");
@@ -111,7 +111,7 @@ static void test_the_one_marked_row_is_meant(void **state)
     ui.ask = UI_ASK_NOTHING;
 }
 
-static void test_what_can_be_of_many_is_of_the_marked_rows(void **state)
+static void test_bulk_actions_use_marked_rows(void **state)
 {
     (void)state;
     static const struct {
@@ -129,7 +129,7 @@ static void test_what_can_be_of_many_is_of_the_marked_rows(void **state)
         keys("n");
     }
     keys("5G\ng  :reset-offsets earliest\n");
-    assert_int_equal(ui.action.plan.row_count, 2); /* of three */
+    assert_int_equal(ui.action.plan.row_count, 2); /* Two of the three partitions are marked. */
     assert_string_equal(ui.action.plan.rows[1].topic, "orders");
     assert_int_equal(ui.action.plan.rows[1].partition, 1);
     keys("n3gjdg  \n");
@@ -137,7 +137,7 @@ static void test_what_can_be_of_many_is_of_the_marked_rows(void **state)
                         "config topic orders cleanup.policy=compact retention.ms=3600000");
 }
 
-/* Shows the fixture with the topic by another name. */
+/* Shows a copy of the fixture in which one topic is renamed. */
 static void rename_topic(const char *topic, const char *name)
 {
     struct model *next = model_copy(model);
@@ -148,8 +148,8 @@ static void rename_topic(const char *topic, const char *name)
     model_unref(next);
 }
 
-/* Rows come and go while somebody types. */
-static void test_a_command_is_of_the_row_it_was_begun_on(void **state)
+/* Rows can appear and disappear while the user is typing a command. */
+static void test_command_keeps_its_row_while_typing(void **state)
 {
     (void)state;
     ui_show(&ui, model);
@@ -162,18 +162,18 @@ static void test_a_command_is_of_the_row_it_was_begun_on(void **state)
     keys("\n");
     assert_int_equal(ui.action.state, ACTION_CLOSED);
     assert_non_null(strstr(ui.message, "reassign needs TOPIC:PARTITION"));
-    keys("m\n"); /* whoever presses it now sees where the cursor is */
+    keys("m\n"); /* A new command uses the cursor's new row. */
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     keys("n");
 }
 
-/* Of a large cluster a snapshot is megabytes: one that is on no screen must not be kept. */
+/* Snapshots can take megabytes, so a covered view must not keep one alive. */
 static void test_covered_screens_keep_no_snapshot(void **state)
 {
     (void)state;
     ui_show(&ui, model);
     keys("4gj 5");
-    assert_int_equal(model->refs, 3); /* ours, the newest, and what is on the screen */
+    assert_int_equal(model->refs, 3); /* Held by the test, the UI and the visible view. */
     struct model *next = model_copy(model);
     model_freeze(next);
     ui_show(&ui, next);
@@ -183,7 +183,8 @@ static void test_covered_screens_keep_no_snapshot(void **state)
     assert_int_equal(ui_view(&ui)->id, VIEW_PARTITIONS);
     assert_string_equal(table_selected(t)->id.name, "orders");
     assert_int_equal(table_selected(t)->id.number, 2);
-    assert_true(marks_has(&t->marks, "orders", 1)); /* the cursor went on from it */
+    /* The mark on the row above the cursor survived. */
+    assert_true(marks_has(&t->marks, "orders", 1));
     model_unref(next);
 }
 
@@ -202,7 +203,7 @@ static void test_half_a_page(void **state)
     assert_int_equal(t->selected, 0);
 }
 
-static void test_matches_are_found_again(void **state)
+static void test_next_match_after_clearing_filter(void **state)
 {
     (void)state;
     ui_show(&ui, model);
@@ -223,7 +224,7 @@ static void test_another_filter_begins_empty(void **state)
     keys("3/ord\n/");
     const struct table *t = &ui_view(&ui)->table;
     assert_string_equal(ui.prompt.text, "");
-    assert_string_equal(t->filter, "ord"); /* until something is typed */
+    assert_string_equal(t->filter, "ord"); /* The old filter applies until the user types. */
     keys("_");
     assert_string_equal(t->filter, "_");
     ui_key(&ui, KEY_CODE_ESCAPE, ROWS);
@@ -232,23 +233,23 @@ static void test_another_filter_begins_empty(void **state)
     assert_int_equal(t->shown_count, t->row_count);
 }
 
-/* Keys that begin a command, to be looked at and sent by Enter. */
+/* These keys prefill the prompt with a command but do not run it. */
 static void test_keys_that_begin_a_command(void **state)
 {
     (void)state;
     static const struct {
         const char *keys;
         const char *text;
-    } begun[] = {{"3Gk\004", "topic delete "},
+    } cases[] = {{"3Gk\004", "topic delete "},
                  {"5G\004", "group delete workers"},
                  {"2g\004", "unregister 1"},
                  {"4w", "write partitions.txt"},
                  {"3/orders\nd\n", "config topic orders cleanup.policy=compact"}};
     ui_show(&ui, model);
-    for (size_t i = 0; i < sizeof begun / sizeof *begun; i++) {
-        keys(begun[i].keys);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        keys(cases[i].keys);
         assert_true(ui.prompt.open);
-        assert_int_equal(strncmp(ui.prompt.text, begun[i].text, strlen(begun[i].text)), 0);
+        assert_int_equal(strncmp(ui.prompt.text, cases[i].text, strlen(cases[i].text)), 0);
         ui_key(&ui, KEY_CODE_ESCAPE, ROWS);
     }
     keys("9\n");
@@ -262,9 +263,8 @@ static void test_keys_that_begin_a_command(void **state)
     assert_int_equal(ui_view(&ui)->id, VIEW_CONFIGS);
 }
 
-/* What is to be agreed to is about what it was opened on, wherever that stands by now; and when it
- * has gone, nothing is sent. */
-static void test_a_question_keeps_its_object(void **state)
+/* A preview keeps its target when the rows move. If the target disappears, no request is sent. */
+static void test_preview_keeps_its_target(void **state)
 {
     (void)state;
     ui_show(&ui, model);
@@ -279,7 +279,7 @@ static void test_a_question_keeps_its_object(void **state)
     }
     model_sort(more);
     model_freeze(more);
-    ui_show(&ui, more); /* orders has no partitions any more, and another topic stands before it */
+    ui_show(&ui, more); /* Now orders has no partitions, and a new topic sorts before it. */
     assert_string_equal(ui.action.plan.title, "Elect the preferred leader of orders-1");
     action_drawn(&ui.action, true, 0);
     ui.now_ms = FIXTURE_NOW_MS;
@@ -291,7 +291,7 @@ static void test_a_question_keeps_its_object(void **state)
     model_unref(more);
 }
 
-/* On whatever screen it is asked for. */
+/* The help is complete whichever view it is opened from. */
 static void test_the_help_has_every_key_and_command(void **state)
 {
     (void)state;
@@ -317,13 +317,14 @@ static void test_names_are_completed(void **state)
     assert_string_equal(ui.prompt.text, "topic delete orders");
     keys("\t");
     assert_string_equal(ui.prompt.text, "topic delete o");
-    keys("\025group delete \t\t\t"); /* the fixture's other topic has a name that nobody can type */
+    /* Completion skips the topic whose name has control characters. */
+    keys("\025group delete \t\t\t");
     assert_string_equal(ui.prompt.text, "group delete audit");
     keys("\025par\t");
     assert_string_equal(ui.prompt.text, "partitions");
 }
 
-static void test_what_is_named_is_opened(void **state)
+static void test_open_by_name(void **state)
 {
     (void)state;
     ui_show(&ui, model);
@@ -338,7 +339,7 @@ static void test_what_is_named_is_opened(void **state)
     assert_int_equal(ui_view(&ui)->scope.broker, 2);
 }
 
-static void test_a_move_is_called_off_where_it_is_shown(void **state)
+static void test_cancel_from_reassignments_view(void **state)
 {
     (void)state;
     struct model *m = model_copy(model);
@@ -350,8 +351,8 @@ static void test_a_move_is_called_off_where_it_is_shown(void **state)
     assert_string_equal(ui.action.plan.title, "Cancel the reassignment of orders-1");
 }
 
-/* As in a shell, wherever one is; and shorter, of the row. */
-static void test_commands_name_what_they_are_about_or_take_the_row(void **state)
+/* Commands take an explicit target as in the shell, or default to the selected row. */
+static void test_explicit_and_default_command_targets(void **state)
 {
     (void)state;
     static const struct {
@@ -382,28 +383,28 @@ static void test_commands_name_what_they_are_about_or_take_the_row(void **state)
     keys(":restore 2\n");
     assert_int_equal(ui.ask_broker, 2);
     ui.ask = UI_ASK_NOTHING;
-    static const char *const wrong[][2] = {
+    static const char *const invalid[][2] = {
         {"1:lead 2\n", "lead needs TOPIC:PARTITION"},
         {"1:reset-offsets latest\n", "reset-offsets needs a group id"},
-        {"1:lead orders:0\n", "say: lead TOPIC:PARTITION BROKER"},
-        {"1:topic\n", "say: topic create NAME PARTITIONS [REPLICAS], topic grow NAME"},
-        {"1:topic delete\n", "say: topic delete NAME"},
-        {"1:balance\n", "say: balance leaders, balance bytes"},
-        {"1:messages orders:99\n", "the cluster lists no partition orders-99"},
-        {"1:topic nosuch\n", "the cluster lists no topic nosuch"},
-        {"1:broker 77\n", "the cluster lists no broker 77"},
-        {"1:broker\n", "say: broker BROKER"},
-        {"1:group delete\n", "say: group delete NAME"},
-        {"1:plans\n", "no command plans"},
-        {"1:nonsense\n", "no command nonsense"}};
-    for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
-        keys(wrong[i][0]);
-        assert_int_equal(strncmp(ui.message, wrong[i][1], strlen(wrong[i][1])), 0);
+        {"1:lead orders:0\n", "usage: lead TOPIC:PARTITION BROKER"},
+        {"1:topic\n", "usage: topic create NAME PARTITIONS [REPLICAS], topic grow NAME"},
+        {"1:topic delete\n", "usage: topic delete NAME"},
+        {"1:balance\n", "usage: balance leaders, balance bytes"},
+        {"1:messages orders:99\n", "unknown partition orders-99"},
+        {"1:topic nosuch\n", "unknown topic nosuch"},
+        {"1:broker 77\n", "unknown broker 77"},
+        {"1:broker\n", "usage: broker BROKER"},
+        {"1:group delete\n", "usage: group delete NAME"},
+        {"1:plans\n", "unknown command plans"},
+        {"1:nonsense\n", "unknown command nonsense"}};
+    for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++) {
+        keys(invalid[i][0]);
+        assert_int_equal(strncmp(ui.message, invalid[i][1], strlen(invalid[i][1])), 0);
     }
 }
 
-/* "Any other key closes": the letters after : would have been keys. */
-static void test_a_command_is_typed_right_after_a_change(void **state)
+/* If ':' only closed the preview, the rest of the command would trigger key bindings. */
+static void test_prompt_key_closes_preview(void **state)
 {
     (void)state;
     ui_show(&ui, model);
@@ -418,16 +419,15 @@ static void test_a_command_is_typed_right_after_a_change(void **state)
     assert_string_equal(ui.prompt.text, "eye");
 }
 
-/* What Tab offers is understood. */
 static void test_every_completion_is_a_command(void **state)
 {
     (void)state;
     ui_show(&ui, model);
-    for (int i = 0; command_word(i) != NULL; i++) {
+    for (int i = 0; command_complete_line(i) != NULL; i++) {
         keys(":");
-        keys(command_word(i));
+        keys(command_complete_line(i));
         keys("\n");
-        assert_null(strstr(ui.message, "no command"));
+        assert_null(strstr(ui.message, "unknown command"));
         ui_key(&ui, KEY_CODE_ESCAPE, ROWS);
     }
 }
@@ -458,25 +458,22 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_marked_rows, start, stop),
         cmocka_unit_test_setup_teardown(test_long_group_id_is_not_truncated, start, stop),
-        cmocka_unit_test_setup_teardown(test_what_is_of_one_row_is_refused_while_several_are_marked,
-                                        start, stop),
-        cmocka_unit_test_setup_teardown(test_the_one_marked_row_is_meant, start, stop),
-        cmocka_unit_test_setup_teardown(test_a_command_is_of_the_row_it_was_begun_on, start, stop),
-        cmocka_unit_test_setup_teardown(test_what_can_be_of_many_is_of_the_marked_rows, start,
-                                        stop),
+        cmocka_unit_test_setup_teardown(test_single_row_actions_reject_multiple_marks, start, stop),
+        cmocka_unit_test_setup_teardown(test_single_mark_overrides_cursor, start, stop),
+        cmocka_unit_test_setup_teardown(test_command_keeps_its_row_while_typing, start, stop),
+        cmocka_unit_test_setup_teardown(test_bulk_actions_use_marked_rows, start, stop),
         cmocka_unit_test_setup_teardown(test_covered_screens_keep_no_snapshot, start, stop),
         cmocka_unit_test_setup_teardown(test_half_a_page, start, stop),
-        cmocka_unit_test_setup_teardown(test_matches_are_found_again, start, stop),
+        cmocka_unit_test_setup_teardown(test_next_match_after_clearing_filter, start, stop),
         cmocka_unit_test_setup_teardown(test_another_filter_begins_empty, start, stop),
         cmocka_unit_test_setup_teardown(test_keys_that_begin_a_command, start, stop),
-        cmocka_unit_test_setup_teardown(test_a_question_keeps_its_object, start, stop),
+        cmocka_unit_test_setup_teardown(test_preview_keeps_its_target, start, stop),
         cmocka_unit_test_setup_teardown(test_the_help_has_every_key_and_command, start, stop),
         cmocka_unit_test_setup_teardown(test_names_are_completed, start, stop),
-        cmocka_unit_test_setup_teardown(test_commands_name_what_they_are_about_or_take_the_row,
-                                        start, stop),
-        cmocka_unit_test_setup_teardown(test_what_is_named_is_opened, start, stop),
-        cmocka_unit_test_setup_teardown(test_a_move_is_called_off_where_it_is_shown, start, stop),
-        cmocka_unit_test_setup_teardown(test_a_command_is_typed_right_after_a_change, start, stop),
+        cmocka_unit_test_setup_teardown(test_explicit_and_default_command_targets, start, stop),
+        cmocka_unit_test_setup_teardown(test_open_by_name, start, stop),
+        cmocka_unit_test_setup_teardown(test_cancel_from_reassignments_view, start, stop),
+        cmocka_unit_test_setup_teardown(test_prompt_key_closes_preview, start, stop),
         cmocka_unit_test_setup_teardown(test_every_completion_is_a_command, start, stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,4 @@
-/* Which columns of a table are shown, and how wide. */
+/* Tests which table columns are shown and how wide they are. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,26 +13,26 @@ static const struct column columns[] = {
     {"why", 6, 12, TEXT_LEFT, 0, NULL},
 };
 
-/* The widths of a table whose widest texts are these. */
-static struct table laid_out(int name, int size, int why, int cells)
+/* Lays out a table in `cells` cells, given the content width of each column. */
+static struct table laid_out(int name, int size, int note, int cells)
 {
     struct table t;
     table_init(&t, columns, 3);
     t.widest[0] = name;
     t.widest[1] = size;
-    t.widest[2] = why;
+    t.widest[2] = note;
     layout_columns(&t, cells);
     return t;
 }
 
-static void expect(struct table t, int name, int size, int why)
+static void expect(struct table t, int name, int size, int note)
 {
     assert_int_equal(t.widths[0], name);
     assert_int_equal(t.widths[1], size);
-    assert_int_equal(t.widths[2], why);
+    assert_int_equal(t.widths[2], note);
 }
 
-static void test_nothing_is_cut_where_there_is_room(void **state)
+static void test_spare_width_avoids_truncation(void **state)
 {
     (void)state;
     expect(laid_out(10, 4, 30, 48), 10, 4, 30);
@@ -40,15 +40,15 @@ static void test_nothing_is_cut_where_there_is_room(void **state)
     expect(laid_out(10, 4, 30, 100), 10, 4, 30);
 }
 
-static void test_whoever_wants_much_leaves_the_others_theirs(void **state)
+static void test_wide_column_does_not_squeeze_others(void **state)
 {
     (void)state;
     expect(laid_out(20, 4, 90, 44), 20, 4, 16);
     expect(laid_out(20, 4, 90, 40), 20, 4, 12);
 }
 
-/* The number goes, and what it took is shared out to the last cell. */
-static void test_what_a_column_leaves_is_shared(void **state)
+/* The size column is hidden, and all of its width goes to the other columns. */
+static void test_hidden_column_width_is_redistributed(void **state)
 {
     (void)state;
     expect(laid_out(20, 4, 90, 39), 20, 0, 17);
@@ -60,9 +60,9 @@ static void test_what_a_column_leaves_is_shared(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_nothing_is_cut_where_there_is_room),
-        cmocka_unit_test(test_whoever_wants_much_leaves_the_others_theirs),
-        cmocka_unit_test(test_what_a_column_leaves_is_shared),
+        cmocka_unit_test(test_spare_width_avoids_truncation),
+        cmocka_unit_test(test_wide_column_does_not_squeeze_others),
+        cmocka_unit_test(test_hidden_column_width_is_redistributed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,3 +1,5 @@
+/* Tests the building blocks of the console: model queries, health evaluation, text formatting, key
+ * bindings, the prompt, and JSON and CSV output. */
 #include <locale.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -34,7 +36,7 @@ static void test_model_order_and_search(void **state)
     model_unref(m);
 }
 
-/* A cluster may have refused to tell of some. */
+/* Partition numbers can have gaps if the cluster did not report every partition. */
 static void test_model_finds_partitions_behind_a_gap(void **state)
 {
     (void)state;
@@ -59,7 +61,7 @@ static struct model_lag lag_of(const struct model_partition *p, int32_t broker)
     return model_lag_of(p, model_find_replica(p, broker));
 }
 
-static void test_model_lag_and_marks(void **state)
+static void test_model_lag_and_unknown_values(void **state)
 {
     (void)state;
     const struct model *m = fixture_model();
@@ -67,7 +69,7 @@ static void test_model_lag_and_marks(void **state)
     assert_int_equal(lag_of(p, 1).records, 60);
     assert_int_equal(lag_of(p, 3).records, 0);
     assert_int_equal(model_worst_lag(p), 60);
-    /* Without a leader there is nothing to measure by. */
+    /* Lag is unknown for a partition without a leader. */
     p = model_find_partition(m, "orders", 2);
     assert_int_equal(lag_of(p, 1).records, MODEL_UNKNOWN);
     const struct model_group *g = model_find_group(m, "workers");
@@ -80,7 +82,8 @@ static void test_model_lag_and_marks(void **state)
     model_unref(m);
 }
 
-/* A follower of which nothing is known may be behind; one that is known to be makes the number. */
+/* If one follower's lag is unknown, the worst lag is unknown unless another follower is known to
+ * lag. */
 static void test_an_unknown_lag_is_not_0(void **state)
 {
     (void)state;
@@ -88,7 +91,7 @@ static void test_an_unknown_lag_is_not_0(void **state)
     struct model *m = model_copy(before);
     struct model_topic *t = model_find_topic(m, "orders");
     struct model_partition *p = &t->partitions[0];
-    t->partition_count = 2; /* without the one that is offline */
+    t->partition_count = 2; /* Exclude the offline partition. */
     assert_int_equal(model_worst_lag(p), 0);
     model_find_replica(p, 2)->end_offset = MODEL_UNKNOWN;
     assert_int_equal(model_worst_lag(p), MODEL_UNKNOWN);
@@ -96,7 +99,7 @@ static void test_an_unknown_lag_is_not_0(void **state)
     model_find_replica(&t->partitions[1], 1)->end_offset = 150;
     assert_int_equal(model_worst_lag(&t->partitions[1]), 0);
     assert_int_equal(model_worst_lag_of_topic(t), MODEL_UNKNOWN);
-    t->partitions[0].replica_count = 1; /* its leader alone */
+    t->partitions[0].replica_count = 1; /* Only the leader remains. */
     assert_int_equal(model_worst_lag(p), MODEL_NONE);
     assert_int_equal(model_worst_lag_of_topic(t), 0);
     t->partition_count = 1;
@@ -105,7 +108,7 @@ static void test_an_unknown_lag_is_not_0(void **state)
     model_unref(before);
 }
 
-/* A lag is as old as the older of the two ends it is counted from: the leader's counts too. */
+/* A lag's timestamp is the older of the leader's and the follower's sample times. */
 static void test_model_age_of_a_lag(void **state)
 {
     (void)state;
@@ -123,8 +126,8 @@ static void test_model_age_of_a_lag(void **state)
     model_unref(before);
 }
 
-/* What is counted at once for all partitions is what the questions to each of them add up to. */
-static void test_model_counts_what_it_is_asked(void **state)
+/* The counting fast path must agree with the per-partition predicates in every replica state. */
+static void test_health_counts_match_predicates(void **state)
 {
     (void)state;
     for (unsigned bits = 0; bits < 1U << 9; bits++) {
@@ -195,7 +198,7 @@ static bool reason_is(const struct model_reason *r, enum model_verdict severity,
            r->advice != NULL;
 }
 
-static void test_a_verdict_has_its_reasons(void **state)
+static void test_health_reasons(void **state)
 {
     (void)state;
     struct model_reason r[MODEL_MAX_REASONS];
@@ -209,7 +212,7 @@ static void test_a_verdict_has_its_reasons(void **state)
     assert_true(reason_is(&r[5], MODEL_VERDICT_WARNING, 2, "disks nearly full"));
     assert_true(reason_is(&r[6], MODEL_VERDICT_OK, 1, "not preferred"));
 
-    /* All is well with the topics; then with the quorum it is not. */
+    /* Start from a healthy cluster, then introduce quorum problems one at a time. */
     struct model *draft = model_copy(m);
     model_unref(m);
     draft->topic_count = 0;
@@ -225,14 +228,14 @@ static void test_a_verdict_has_its_reasons(void **state)
     }
     voter->last_fetch_ms = FIXTURE_NOW_MS - 10001;
     assert_int_equal(model_reasons(draft, r), 1);
-    assert_true(reason_is(&r[0], MODEL_VERDICT_WARNING, 1, "quorum voters silent"));
-    assert_string_equal(r[0].named, "quorum voter 2 silent");
+    assert_true(reason_is(&r[0], MODEL_VERDICT_WARNING, 1, "voters unresponsive"));
+    assert_string_equal(r[0].named, "voter 2 unresponsive");
     assert_int_equal(model_judge(draft), MODEL_VERDICT_WARNING);
     voter->last_fetch_ms = FIXTURE_NOW_MS;
-    voter->last_caught_ms = FIXTURE_NOW_MS - 10001; /* it fetches, and does not keep up */
+    voter->last_caught_ms = FIXTURE_NOW_MS - 10001; /* The voter fetches but is not caught up. */
     assert_int_equal(model_reasons(draft, r), 1);
-    assert_true(reason_is(&r[0], MODEL_VERDICT_WARNING, 1, "quorum voters behind"));
-    voter->voter = false; /* an observer may be as slow as it likes */
+    assert_true(reason_is(&r[0], MODEL_VERDICT_WARNING, 1, "quorum voters lagging"));
+    voter->voter = false; /* A lagging observer is not a health problem. */
     assert_int_equal(model_judge(draft), MODEL_VERDICT_OK);
     draft->quorum.leader = MODEL_NO_BROKER;
     assert_true(
@@ -243,26 +246,28 @@ static void test_a_verdict_has_its_reasons(void **state)
     draft->parts[MODEL_CONFIGS].error = "DescribeConfigs: no";
     assert_int_equal(model_reasons(draft, r), 1);
     assert_true(reason_is(&r[0], MODEL_VERDICT_UNKNOWN, 0, "DescribeConfigs: no"));
-    assert_int_equal(model_judge(draft), MODEL_VERDICT_OK); /* as far as it was read */
+    assert_int_equal(model_judge(draft), MODEL_VERDICT_OK); /* The readable data is healthy. */
     draft->parts[MODEL_CONFIGS].state = MODEL_READ;
     draft->parts[MODEL_QUORUM] = (struct model_part){MODEL_UNREAD, 0, NULL};
     assert_int_equal(model_reasons(draft, r), 1);
     assert_true(reason_is(&r[0], MODEL_VERDICT_UNKNOWN, 0, "quorum not read yet"));
     assert_int_equal(model_judge(draft), MODEL_VERDICT_OK);
-    draft->brokers[0].silent_ms = 1; /* nor will it be, perhaps */
+    /* With an unresponsive broker, the unread quorum may be down. */
+    draft->brokers[0].silent_ms = 1;
     assert_int_equal(model_judge(draft), MODEL_VERDICT_UNKNOWN);
     draft->brokers[0].silent_ms = 0;
     draft->parts[MODEL_QUORUM].state = MODEL_FAILED;
-    assert_int_equal(model_judge(draft), MODEL_VERDICT_UNKNOWN); /* who died is not known then */
+    /* Without the quorum, broker liveness cannot be trusted. */
+    assert_int_equal(model_judge(draft), MODEL_VERDICT_UNKNOWN);
     draft->parts[MODEL_QUORUM].state = MODEL_READ;
-    draft->parts[MODEL_CONFIGS].state = MODEL_UNREAD; /* there are no topics to have any */
+    /* Without topics there are no topic configs to read. */
+    draft->parts[MODEL_CONFIGS].state = MODEL_UNREAD;
     assert_int_equal(model_reasons(draft, r), 0);
     model_freeze(draft);
     model_unref(draft);
 }
 
-/* Of orders, min.insync.replicas 2: 0 has all three in sync; 1 has 2 and 3; 2 is offline. */
-/* A few are named, many are counted, and things that are no brokers, too. */
+/* Up to three brokers are listed by id; more are only counted. */
 static void test_reasons_name_the_brokers(void **state)
 {
     (void)state;
@@ -312,7 +317,7 @@ static void test_an_unread_cluster_is_not_a_healthy_one(void **state)
     model_unref(m);
 }
 
-static void test_text_is_made_safe(void **state)
+static void test_text_is_sanitized(void **state)
 {
     (void)state;
     char out[TEXT_MAX];
@@ -326,7 +331,7 @@ static void test_text_is_made_safe(void **state)
     }
 }
 
-static void test_no_character_is_cut_in_two(void **state)
+static void test_truncation_keeps_whole_characters(void **state)
 {
     (void)state;
     char text[TEXT_MAX] = "";
@@ -381,10 +386,10 @@ static bool binds(const struct key_binding *b, int key)
 static const char *check_pair(const struct key_binding *a, const struct key_binding *b)
 {
     if (a->request == b->request) {
-        return "a request is bound twice";
+        return "an operation is bound twice";
     }
     if (a->hint != 0 && a->hint == b->hint) {
-        return "two hints claim one place";
+        return "two hints have the same position";
     }
     for (int k = 0; k < 4 && a->keys[k] != 0; k++) {
         if (binds(b, a->keys[k])) {
@@ -402,19 +407,19 @@ static const char *keys_check(const struct key_binding *bindings, int count)
             return "a label or help is empty";
         }
         if (bindings[i].request == REQUEST_NONE || bindings[i].keys[0] == 0) {
-            return "a binding lacks its request or its key";
+            return "a binding has no operation or no key";
         }
         for (int j = i + 1; j < count; j++) {
-            const char *wrong = check_pair(&bindings[i], &bindings[j]);
-            if (wrong != NULL) {
-                return wrong;
+            const char *defect = check_pair(&bindings[i], &bindings[j]);
+            if (defect != NULL) {
+                return defect;
             }
         }
     }
     return NULL;
 }
 
-static void test_keys_table_is_sound(void **state)
+static void test_key_table_is_valid(void **state)
 {
     (void)state;
     int count = 0;
@@ -424,12 +429,13 @@ static void test_keys_table_is_sound(void **state)
     assert_int_equal(keys_lookup(KEY_CODE_UNKNOWN), REQUEST_NONE);
     char name[16];
     assert_string_equal(keys_name(KEY_CTRL('l'), name), "Ctrl+L");
-    assert_int_equal(keys_named("Ctrl+L"), KEY_CTRL('l'));
-    assert_int_equal(keys_named("Hyper+L"), 0);
+    assert_int_equal(keys_parse_name("Ctrl+L"), KEY_CTRL('l'));
+    assert_int_equal(keys_parse_name("Hyper+L"), 0);
     for (int i = 0; i < count; i++) {
-        assert_true(strlen(table[i].help) <= 64); /* beside its keys, on 80 columns */
+        /* The text must fit beside its keys in 80 columns. */
+        assert_true(strlen(table[i].help) <= 64);
         for (int k = 0; k < 4 && table[i].keys[k] != 0; k++) {
-            assert_int_equal(keys_named(keys_name(table[i].keys[k], name)), table[i].keys[k]);
+            assert_int_equal(keys_parse_name(keys_name(table[i].keys[k], name)), table[i].keys[k]);
         }
     }
 }
@@ -447,10 +453,10 @@ static void test_keys_check_finds_faults(void **state)
     assert_string_equal(keys_check(two, 2), "a label or help is empty");
     two[0].label = "up";
     two[1].hint = 1;
-    assert_string_equal(keys_check(two, 2), "two hints claim one place");
+    assert_string_equal(keys_check(two, 2), "two hints have the same position");
     two[1].hint = 2;
     two[1].request = REQUEST_UP;
-    assert_string_equal(keys_check(two, 2), "a request is bound twice");
+    assert_string_equal(keys_check(two, 2), "an operation is bound twice");
 }
 
 static void test_every_request_has_a_key(void **state)
@@ -549,7 +555,7 @@ static void csv_value(const struct row *row, struct cell *c)
     cell_text(c, row->id.name);
 }
 
-static void test_csv_quotes_what_it_must(void **state)
+static void test_csv_quoting(void **state)
 {
     (void)state;
     static const struct column columns[] = {{"name", 4, 0, TEXT_LEFT, 0, csv_value},
@@ -585,7 +591,7 @@ static void rate_value(const struct row *row, struct cell *c)
 
 static void about_value(const struct row *row, struct cell *c)
 {
-    cell_about(c, row->id.number);
+    cell_estimate(c, row->id.number);
 }
 
 static void test_csv_holds_numbers_in_full(void **state)
@@ -614,33 +620,33 @@ static void test_csv_holds_numbers_in_full(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_csv_quotes_what_it_must),
+        cmocka_unit_test(test_csv_quoting),
         cmocka_unit_test(test_csv_holds_numbers_in_full),
         cmocka_unit_test(test_model_order_and_search),
         cmocka_unit_test(test_model_finds_partitions_behind_a_gap),
-        cmocka_unit_test(test_model_lag_and_marks),
+        cmocka_unit_test(test_model_lag_and_unknown_values),
         cmocka_unit_test(test_an_unknown_lag_is_not_0),
         cmocka_unit_test(test_model_age_of_a_lag),
-        cmocka_unit_test(test_model_counts_what_it_is_asked),
+        cmocka_unit_test(test_health_counts_match_predicates),
         cmocka_unit_test(test_model_never_shows_a_negative_lag),
         cmocka_unit_test(test_model_faults),
-        cmocka_unit_test(test_a_verdict_has_its_reasons),
+        cmocka_unit_test(test_health_reasons),
         cmocka_unit_test(test_reasons_name_the_brokers),
         cmocka_unit_test(test_min_isr_is_bounded_by_replicas),
         cmocka_unit_test(test_an_unread_cluster_is_not_a_healthy_one),
-        cmocka_unit_test(test_text_is_made_safe),
-        cmocka_unit_test(test_no_character_is_cut_in_two),
+        cmocka_unit_test(test_text_is_sanitized),
+        cmocka_unit_test(test_truncation_keeps_whole_characters),
         cmocka_unit_test(test_text_fits_exactly),
-        cmocka_unit_test(test_keys_table_is_sound),
+        cmocka_unit_test(test_key_table_is_valid),
         cmocka_unit_test(test_keys_check_finds_faults),
         cmocka_unit_test(test_every_request_has_a_key),
         cmocka_unit_test(test_prompt_edits_and_completes),
         cmocka_unit_test(test_json_holds_null_for_the_unknown),
     };
-    int failed = cmocka_run_group_tests_name("console parts, C locale", tests, NULL, NULL);
+    int failed = cmocka_run_group_tests_name("C locale", tests, NULL, NULL);
     if (setlocale(LC_ALL, "C.UTF-8") != NULL) {
         text_init();
-        failed += cmocka_run_group_tests_name("console parts, UTF-8", tests, NULL, NULL);
+        failed += cmocka_run_group_tests_name("UTF-8 locale", tests, NULL, NULL);
     }
     return failed;
 }

@@ -1,4 +1,4 @@
-/* The screens of messages. */
+/* Tests the message views and the contexts view. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,7 +10,7 @@
 #include "tests/unit/console/drawing.h"
 #include "tests/unit/console/fixture.h"
 
-/* What the driver does: the leader was asked. */
+/* Delivers three records to the view, as the record loader would. */
 static void read_messages(void)
 {
     static const uint8_t key[] = "k1";
@@ -22,7 +22,7 @@ static void read_messages(void)
     struct messages *m = messages_new(v->scope.topic, v->scope.partition, v->from);
     m->log_start = 0;
     m->log_end = 100;
-    m->items = calloc(3, sizeof *m->items); /* freed as mem_free does */
+    m->items = calloc(3, sizeof *m->items); /* Released with mem_free, which wraps free. */
     m->count = 3;
     m->items[0] = (struct message){.offset = 97,
                                    .timestamp_ms = FIXTURE_NOW_MS - 2000,
@@ -35,7 +35,7 @@ static void read_messages(void)
                                    .value = {raw, sizeof raw - 1, sizeof raw - 1}};
     m->items[2] = (struct message){
         .offset = 99, .timestamp_ms = FIXTURE_NOW_MS, .marker = "commit of a transaction"};
-    view_take_messages(v, m);
+    view_set_messages(v, m);
     messages_unref(m);
     v->wants_messages = false;
 }
@@ -49,15 +49,15 @@ static void test_messages(void **state)
     check("messages");
     keys("g\n");
     check("message");
-    keys("ff-"); /* as JSON, here too */
+    keys("ff-"); /* The JSON format carries over to the list view. */
     check("messages-json");
     keys("fj\n");
     check("message-hex");
     assert_int_equal(mismatches, 0);
 }
 
-/* Only what was asked for, from where it was asked for. */
-static void test_messages_that_nobody_waits_for_any_more_are_dropped(void **state)
+/* The view ignores records that were fetched for an earlier start position. */
+static void test_outdated_fetch_is_ignored(void **state)
 {
     (void)state;
     ui_show(&ui, model);
@@ -65,26 +65,26 @@ static void test_messages_that_nobody_waits_for_any_more_are_dropped(void **stat
     struct view *v = ui_view(&ui);
     struct messages *late = messages_new("orders", 0, v->from);
     keys(":from soon\n");
-    assert_true(shows("from takes earliest, latest"));
+    assert_true(shows(":from expects earliest, latest"));
     keys("a-20\n");
     assert_int_equal(v->from.value, 20);
-    view_take_messages(v, late);
+    view_set_messages(v, late);
     assert_null(v->messages);
     messages_unref(late);
     keys("-:messages orders:2 earliest\n");
     assert_int_equal(ui_view(&ui)->scope.partition, 2);
     assert_int_equal(ui_view(&ui)->from.kind, MESSAGES_EARLIEST);
     keys("-:messages orders\n");
-    assert_true(shows("messages takes TOPIC:PARTITION"));
+    assert_true(shows("usage: messages TOPIC:PARTITION"));
     keys("f");
-    assert_true(shows("f is of messages"));
-    ui_show_past(&ui, model, 1, 2);
-    keys("4g\n"); /* there is no recording of them */
+    assert_true(shows("f applies to messages"));
+    ui_show_recorded(&ui, model, 1, 2);
+    keys("4g\n"); /* Messages cannot be opened during playback. */
     assert_int_equal(ui_view(&ui)->id, VIEW_PARTITIONS);
     assert_true(shows("messages are never recorded"));
 }
 
-static void test_other_clusters(void **state)
+static void test_contexts_view(void **state)
 {
     (void)state;
     static const struct view_context items[] = {
@@ -107,9 +107,8 @@ static int run(const char *name)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_messages, start, stop),
-        cmocka_unit_test_setup_teardown(test_other_clusters, start, stop),
-        cmocka_unit_test_setup_teardown(test_messages_that_nobody_waits_for_any_more_are_dropped,
-                                        start, stop),
+        cmocka_unit_test_setup_teardown(test_contexts_view, start, stop),
+        cmocka_unit_test_setup_teardown(test_outdated_fetch_is_ignored, start, stop),
     };
     return screen_rows(screen) < UI_MIN_ROWS ? 0
                                              : cmocka_run_group_tests_name(name, tests, NULL, NULL);
@@ -117,5 +116,5 @@ static int run(const char *name)
 
 int main(void)
 {
-    return drawing_run(run);
+    return screen_fixture_run(run);
 }

@@ -67,8 +67,8 @@ static void test_parsing(void **state)
     struct err_text why;
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
         assert_int_equal(action_spec_rebalance(&spec, bad[i], 2, &why), ERR_INVALID);
-        assert_int_equal(strncmp(why.text, "say: ", 5), 0);
-        assert_int_equal(strncmp(why.text + 5, bad[i][0], strlen(bad[i][0])), 0);
+        assert_int_equal(strncmp(why.text, "usage: ", 7), 0);
+        assert_int_equal(strncmp(why.text + 7, bad[i][0], strlen(bad[i][0])), 0);
     }
 }
 

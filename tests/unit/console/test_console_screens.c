@@ -1,4 +1,4 @@
-/* Whole screens, and what the keys do on them. */
+/* Tests the drawn screens and their response to keys. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,8 +13,8 @@
 #include "tests/unit/console/drawing.h"
 #include "tests/unit/console/fixture.h"
 
-/* What the driver does: nothing was written down. */
-static void look_up(void)
+/* Completes the journal lookup as the application would if the broker has not been evacuated. */
+static void complete_journal_lookup(void)
 {
     assert_int_equal(ui.ask, UI_ASK_EVACUATE);
     assert_int_equal(ui.ask_broker, 1);
@@ -22,7 +22,7 @@ static void look_up(void)
     ui_evacuate(&ui, ui.ask_broker);
 }
 
-static void offer(void)
+static void offer_resume(void)
 {
     struct action_record *record = record_new();
     snprintf(record->id, sizeof record->id, "20261123-065131-00");
@@ -36,28 +36,28 @@ static void offer(void)
 static void test_golden(void **state)
 {
     (void)state;
-    ui_set_trouble(&ui, "127.0.0.1:9092: connection refused");
+    ui_set_poll_error(&ui, "127.0.0.1:9092: connection refused");
     check("waiting");
-    snprintf(ui.trouble, sizeof ui.trouble, "%0100d: is TLS right?", 0);
-    assert_true(shows("right?")); /* however long it is */
-    ui_set_trouble(&ui, "127.0.0.1:9092: connection refused");
+    snprintf(ui.poll_error, sizeof ui.poll_error, "%0100d: is TLS right?", 0);
+    assert_true(shows("right?")); /* A long error is wrapped, not truncated. */
+    ui_set_poll_error(&ui, "127.0.0.1:9092: connection refused");
     snprintf(ui.named, sizeof ui.named, "prod, test");
     check("waiting-named");
-    ui_set_trouble(&ui, "");
+    ui_set_poll_error(&ui, "");
     ui_show(&ui, model);
     check("overview");
     keys("2");
     check("brokers");
     keys("3");
     check("topics");
-    keys("2gje"); /* of all that broker 2 is to lead */
+    keys("2gje"); /* Elect on all partitions whose preferred leader is broker 2. */
     check("elect-many");
     keys("n");
     keys("2gE");
-    look_up();
+    complete_journal_lookup();
     check("evacuate");
     keys("n");
-    offer();
+    offer_resume();
     check("cut-off");
     keys("n3");
     keys("4");
@@ -69,7 +69,7 @@ static void test_golden(void **state)
     keys("je"); /* orders-2 is offline, and its preferred leader is down */
     check("elect-impossible");
     keys("n");
-    keys("gjm"); /* what there is, to be edited */
+    keys("gjm"); /* The prompt is prefilled with the current replicas. */
     check("reassign-prompt");
     keys("\177\177\1771,3\n");
     check("reassign");
@@ -89,7 +89,7 @@ static void test_golden(void **state)
     check("groups");
     keys("G\n");
     check("group");
-    keys("oearliest\n"); /* it has members */
+    keys("oearliest\n"); /* The reset is impossible because the group has members. */
     check("reset-impossible");
     keys("n");
     keys("6");
@@ -101,7 +101,7 @@ static void test_golden(void **state)
     assert_int_equal(mismatches, 0);
 }
 
-static void test_its_own_rate_is_shown(void **state)
+static void test_request_rate_is_shown(void **state)
 {
     (void)state;
     struct model *m = model_copy(model);
@@ -124,7 +124,7 @@ static void test_the_newest_rate_is_shown(void **state)
     ui_show(&ui, m);
     keys("1G");
     assert_true(shows(text_is_utf8() ? "\u2588" : "@"));
-    /* However long it has grown, it takes no column's place. */
+    /* A full-length sparkline must not push other columns off the screen. */
     assert_true((shows("severity") && shows("since")) || screen_columns(screen) < 80);
     model_unref(m);
 }
@@ -135,9 +135,9 @@ static void test_a_sort_mark_leaves_the_title_whole(void **state)
     ui_show(&ui, model);
     keys("4");
     const struct table *t = &ui_view(&ui)->table;
-    assert_true(shows("follower lag")); /* which lays it out */
+    assert_true(shows("follower lag")); /* Drawing also computes the column widths. */
     for (int c = 0; c < t->column_count; c++) {
-        if (t->widths[c] > 0) { /* by the others nothing is sorted */
+        if (t->widths[c] > 0) { /* Sorting skips hidden columns. */
             char title[TEXT_MAX];
             keys("s");
             assert_int_equal(t->sort_column, c);
@@ -157,19 +157,20 @@ static void test_amounts_are_sorted_from_the_largest(void **state)
     keys("4");
     assert_true(shows("follower lag"));
     const struct table *t = &ui_view(&ui)->table;
-    keys("ss"); /* part: a name */
+    keys("ss"); /* The partition number is an identifier, so it sorts ascending. */
     assert_false(t->sort_descending);
     assert_int_equal(t->rows[t->shown[0]].id.number, 0);
     while (strcmp(t->columns[t->sort_column].title, "follower lag") != 0) {
         keys("s");
     }
     assert_true(t->sort_descending);
-    assert_int_equal(t->rows[t->shown[0]].id.number, 1); /* 60 behind */
-    assert_int_equal(t->rows[t->shown[3]].id.number, 2); /* nobody knows */
+    assert_int_equal(t->rows[t->shown[0]].id.number, 1); /* Its lag is 60. */
+    assert_int_equal(t->rows[t->shown[3]].id.number, 2); /* Its lag is unknown. */
 }
 
-/* In a window of 80, whatever the first answers lacked: columns keep the width that they needed. */
-static void test_what_to_do_is_read_whole(void **state)
+/* Columns never shrink, so the advice must fit in 80 columns even beside the longest problem
+ * names. */
+static void test_advice_is_not_truncated(void **state)
 {
     (void)state;
     if (screen_columns(screen) < 80) {
@@ -187,21 +188,22 @@ static void test_what_to_do_is_read_whole(void **state)
     keys("1");
     assert_true(shows("settings not read yet"));
     assert_true(shows("partitions under min ISR"));
-    assert_true(shows("bring their followers back"));
-    assert_true(shows("start them, or see their logs"));
-    assert_true(shows("start one; check the network"));
+    assert_true(shows("restore the missing followers"));
+    assert_true(shows("start brokers or check logs"));
+    assert_true(shows("check brokers and network"));
     keys("/settings\n");
-    assert_true(shows("unknown  settings not read yet")); /* above the table, too */
+    /* The selected problem is repeated above the table. */
+    assert_true(shows("unknown  settings not read yet"));
 }
 
-/* --once looks but once: that nothing has changed would be no news. */
-static void test_one_look_sees_no_change(void **state)
+/* With a single snapshot, as under --once, "nothing has changed" would be misleading. */
+static void test_events_need_two_snapshots(void **state)
 {
     (void)state;
     struct model *m = model_copy(model);
     ui_show(&ui, model);
     keys("7");
-    assert_true(shows("changes are seen from the second look on"));
+    assert_true(shows("events need at least two snapshots"));
     m->first_ms = m->taken_ms - 2000;
     model_freeze(m);
     ui_show(&ui, m);
@@ -209,15 +211,15 @@ static void test_one_look_sees_no_change(void **state)
     model_unref(m);
 }
 
-static void test_a_notice_is_no_cause_of_the_verdict(void **state)
+static void test_cause_line_shows_its_own_severity(void **state)
 {
     (void)state;
     ui_show(&ui, model);
     keys("1");
-    assert_true(shows("critical every broker of their ISR is down"));
+    assert_true(shows("critical all in-sync replicas are down"));
     keys("jjjjjj");
-    assert_true(shows("notice   they moved when a broker was down"));
-    assert_false(shows("critical every"));
+    assert_true(shows("notice   leadership moved while a broker was down"));
+    assert_false(shows("critical all"));
 }
 
 static void test_too_small(void **state)
@@ -227,7 +229,7 @@ static void test_too_small(void **state)
     check("small");
     assert_int_equal(mismatches, 0);
     assert_true(shows("barnabas needs 60x15"));
-    keys("4je"); /* what it asks was read, and then the window was made small */
+    keys("4je"); /* Simulate a preview that was drawn before the window shrank. */
     ui.action.drawn = true;
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     assert_true(shows("barnabas needs 60x15"));
@@ -235,8 +237,8 @@ static void test_too_small(void **state)
     assert_int_equal(ui.action.state, ACTION_CLOSED);
 }
 
-/* Another time on every screen, and actions are disabled in a recording. */
-static void test_the_past(void **state)
+/* During playback, every view shows the recorded snapshot and actions are rejected. */
+static void test_playback(void **state)
 {
     (void)state;
     struct model *old = model_copy(model);
@@ -250,10 +252,10 @@ static void test_the_past(void **state)
     keys("[");
     assert_int_equal(ui.step, -1);
     ui.step = 0;
-    ui_show_past(&ui, old, 12, 1800);
+    ui_show_recorded(&ui, old, 12, 1800);
     check("past");
-    assert_true(shows("Esc to now"));
-    ui_show(&ui, model); /* what comes in meanwhile does not push it away */
+    assert_true(shows("Esc go live"));
+    ui_show(&ui, model); /* A new live snapshot does not end playback. */
     assert_ptr_equal(ui_view(&ui)->model, old);
     keys("5G\n");
     assert_ptr_equal(ui_view(&ui)->model, old);
@@ -271,52 +273,52 @@ static void test_the_past(void **state)
     model_unref(old);
 }
 
-static void test_the_bell_rings_when_it_gets_worse(void **state)
+static void test_bell_rings_when_health_degrades(void **state)
 {
     (void)state;
-    struct model *well = model_copy(model);
-    for (int i = 0; i < well->topics[1].partition_count; i++) {
-        struct model_partition *p = &well->topics[1].partitions[i];
+    struct model *healthy = model_copy(model);
+    for (int i = 0; i < healthy->topics[1].partition_count; i++) {
+        struct model_partition *p = &healthy->topics[1].partitions[i];
         p->leader = p->replicas[0].broker;
         for (int k = 0; k < p->replica_count; k++) {
             p->replicas[k].in_sync = true;
         }
     }
-    well->brokers[2].alive = true;
-    for (int i = 0; i < well->broker_count; i++) {
-        well->brokers[i].dir_count = 0;
+    healthy->brokers[2].alive = true;
+    for (int i = 0; i < healthy->broker_count; i++) {
+        healthy->brokers[i].dir_count = 0;
     }
-    model_freeze(well);
-    assert_int_equal(model_judge(well), MODEL_VERDICT_OK);
-    ui_show(&ui, model); /* how it was found is no news */
+    model_freeze(healthy);
+    assert_int_equal(model_judge(healthy), MODEL_VERDICT_OK);
+    ui_show(&ui, model); /* The first snapshot never rings the bell. */
     assert_false(ui.bell);
-    ui_show(&ui, well);
+    ui_show(&ui, healthy);
     assert_false(ui.bell);
     ui_show(&ui, model);
     assert_true(ui.bell);
     ui.bell = false;
-    ui_show(&ui, model); /* as bad as before */
+    ui_show(&ui, model); /* Health is unchanged. */
     assert_false(ui.bell);
-    model_unref(well);
+    model_unref(healthy);
 }
 
-/* All brokers are dead: no screen shows the last good news as if it were new. */
-static void test_nothing_is_well_when_nobody_answers(void **state)
+/* When no broker responds, no screen may present the last healthy state as current. */
+static void test_unreachable_cluster_is_not_shown_healthy(void **state)
 {
     (void)state;
-    struct model *silent = model_copy(model);
-    silent->unanswered_ms = silent->taken_ms + 31000;
-    silent->unanswered = "127.0.0.1:9092: connection refused";
-    model_freeze(silent);
+    struct model *unreachable = model_copy(model);
+    unreachable->unanswered_ms = unreachable->taken_ms + 31000;
+    unreachable->unanswered = "127.0.0.1:9092: connection refused";
+    model_freeze(unreachable);
     ui_show(&ui, model);
-    assert_true(shows("verdict  critical")); /* of an offline partition */
-    ui_show(&ui, silent);
+    assert_true(shows("health   critical")); /* The fixture has an offline partition. */
+    ui_show(&ui, unreachable);
     check("silent");
     keys("4je");
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     free(dump());
     keys("y");
-    ui_show(&ui, silent); /* which proves nothing */
+    ui_show(&ui, unreachable); /* A stale snapshot cannot validate the plan. */
     assert_int_equal(ui.action.state, ACTION_CHECKING);
     ui_key(&ui, KEY_CODE_ESCAPE, 24);
     keys("2");
@@ -324,7 +326,7 @@ static void test_nothing_is_well_when_nobody_answers(void **state)
     assert_false(shows(" up "));
     assert_false(shows("yes"));
     assert_int_equal(mismatches, 0);
-    model_unref(silent);
+    model_unref(unreachable);
 }
 
 static void test_cursor_stays_on_its_object(void **state)
@@ -335,11 +337,11 @@ static void test_cursor_stays_on_its_object(void **state)
     const struct row *row = table_selected(&ui_view(&ui)->table);
     assert_string_equal(row->id.name, "orders");
     assert_int_equal(row->id.number, 2);
-    keys("<"); /* by state, the last column; the worst first */
+    keys("<"); /* Sort by the last column, state, with the worst first. */
     row = table_selected(&ui_view(&ui)->table);
     assert_int_equal(row->id.number, 2);
     assert_int_equal(ui_view(&ui)->table.selected, 0);
-    /* A new snapshot with a topic before it. */
+    /* Show a new snapshot with an extra topic that sorts before the selected one. */
     struct model *more = model_copy(model);
     struct model_topic *t = model_set_topics(more, 2);
     t[0].name = "aaa";
@@ -383,14 +385,14 @@ static void test_filter_and_back(void **state)
     keys("i");
     assert_false(shows("__consumer_offsets"));
     keys(":partitions audit\n:nonsense\n");
-    assert_true(shows("no command nonsense"));
+    assert_true(shows("unknown command nonsense"));
     keys(":interval 5\n");
     assert_int_equal(ui.interval_ms, 5000);
     keys("!");
-    assert_true(shows("only what is wrong"));
+    assert_true(shows("problems only"));
 }
 
-static void test_overview_opens_what_is_behind(void **state)
+static void test_overview_opens_affected_objects(void **state)
 {
     (void)state;
     ui_show(&ui, model);
@@ -400,7 +402,7 @@ static void test_overview_opens_what_is_behind(void **state)
     assert_int_equal(ui_view(&ui)->id, VIEW_PARTITIONS);
     assert_true(shows("offline partitions"));
     keys("-");
-    for (int i = 0; i < count; i++) { /* exactly what each of them counts */
+    for (int i = 0; i < count; i++) { /* Each problem opens exactly the rows that it counts. */
         keys("\n");
         assert_int_equal(ui_view(&ui)->scope.reason, reasons[i].id);
         assert_int_equal(ui_view(&ui)->table.row_count, reasons[i].count);
@@ -418,24 +420,24 @@ static void test_overview_opens_what_is_behind(void **state)
     assert_true(ui.quit);
 }
 
-/* Only once it has been on the screen; and later is another day. */
-static void test_what_was_cut_off_is_offered(void **state)
+/* The resume dialog accepts a choice only after it has been drawn; an earlier key postpones it. */
+static void test_interrupted_change_is_offered(void **state)
 {
     (void)state;
     ui_show(&ui, model);
-    offer();
+    offer_resume();
     keys("c");
     assert_int_equal(ui.ask, UI_ASK_NOTHING);
     assert_true(shows("postponed; use :resume, :undo or :forget 20261123"));
-    offer();
+    offer_resume();
     assert_true(shows("r: resume   b: undo   c: forget"));
     keys("c");
     assert_int_equal(ui.ask, UI_ASK_FORGET);
     assert_string_equal(ui.ask_id, "20261123-065131-00");
     ui.ask = UI_ASK_NOTHING;
-    offer();
+    offer_resume();
     free(dump());
-    keys("r"); /* on another cluster than this */
+    keys("r"); /* The entry belongs to a different cluster. */
     assert_true(shows("20261123-065131-00 was run on another cluster"));
     keys(":undo 20261123-065131-00\n");
     assert_int_equal(ui.ask, UI_ASK_UNDO);
@@ -466,8 +468,8 @@ static void test_a_read_only_console_changes_nothing(void **state)
     }
 }
 
-/* Pasted or typed ahead, `e` and `y` do nothing: the question has not been on the screen. */
-static void test_only_a_question_that_was_seen_is_agreed_to(void **state)
+/* Typing ahead `e` and `y` changes nothing, because the preview has not been drawn. */
+static void test_undrawn_preview_cannot_be_confirmed(void **state)
 {
     (void)state;
     ui_show(&ui, model);
@@ -481,29 +483,30 @@ static void test_only_a_question_that_was_seen_is_agreed_to(void **state)
     keys("y");
     assert_int_equal(ui.action.state, ACTION_CHECKING);
     assert_true(ui.refresh);
-    keys("q"); /* while it is open, no key means anything else */
+    keys("q"); /* While the dialog is open, q cancels it instead of quitting. */
     assert_false(ui.quit);
     assert_true(shows("nothing was changed"));
     keys("5e");
     assert_true(shows("to elect, select a row in overview (1), brokers (2)"));
 }
 
-/* Scrolled down in a window that was smaller. */
-static void test_all_changes_are_shown_where_there_is_room(void **state)
+/* A scroll position left over from a smaller window must not hide any change. */
+static void test_all_changes_are_shown_if_they_fit(void **state)
 {
     (void)state;
     ui_show(&ui, model);
     keys("2gE");
-    look_up();
+    complete_journal_lookup();
     ui.action.row_top = 1;
     assert_true(shows("orders-0  leader 1 -> 2"));
     assert_true(shows("offsets-0  leader 1 -> 2"));
 }
 
-static void test_what_does_not_fit_is_not_agreed_to(void **state)
+static void test_oversized_preview_cannot_be_confirmed(void **state)
 {
     (void)state;
-    static char name[ACTION_TOPIC_BYTES]; /* the screen keeps the model */
+    /* Static, because the UI holds the snapshot until teardown. */
+    static char name[ACTION_TOPIC_BYTES];
     memset(name, 'x', sizeof name - 1);
     name[sizeof name - 1] = '\0';
     struct model *m = model_copy(model);
@@ -515,31 +518,32 @@ static void test_what_does_not_fit_is_not_agreed_to(void **state)
     keys("4gje");
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     bool fits = screen_rows(screen) >= 24;
-    ui.action.drawn = true; /* before the window was made so small */
+    ui.action.drawn = true; /* Simulate a preview that was drawn before the window shrank. */
     assert_true(shows("y: elect") == fits);
-    assert_true(shows("Enlarge it, or Esc.") == !fits);
+    assert_true(shows("Enlarge the window, or press Esc.") == !fits);
     assert_true(ui.action.drawn == fits);
     keys("y");
     assert_int_equal(ui.action.state, fits ? ACTION_CHECKING : ACTION_CLOSED);
     model_unref(m);
 }
 
-static void test_an_answer_after_one_went_on_is_said_in_the_message_line(void **state)
+static void test_background_result_appears_in_message_line(void **state)
 {
     (void)state;
     ui_show(&ui, model);
     keys("4je");
     assert_true(shows("y: elect"));
     keys("y");
-    ui_show(&ui, model); /* times are 0 here: it counts as newer */
+    /* ui.now_ms is 0, so the snapshot counts as newer than the confirmation. */
+    ui_show(&ui, model);
     assert_int_equal(ui.action.state, ACTION_READY);
     action_sent(&ui.action);
     ui_key(&ui, KEY_CODE_ESCAPE, 24);
     assert_false(shows("nothing was changed"));
     keys("e");
     assert_true(shows("still running: Elect the preferred leader of orders-1"));
-    ui_answered(&ui, &(struct action_answer){.why = ""});
-    keys("j"); /* pressed before it could be read */
+    ui_deliver_response(&ui, &(struct action_answer){.why = ""});
+    keys("j"); /* An immediate key press must not clear the result. */
     assert_true(shows("Elected: broker 2 leads orders-1."));
     assert_true(ui.refresh);
     ui.now_ms += 10000;
@@ -562,28 +566,26 @@ static int run(const char *name)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_golden, start, stop),
-        cmocka_unit_test_setup_teardown(test_its_own_rate_is_shown, start, stop),
+        cmocka_unit_test_setup_teardown(test_request_rate_is_shown, start, stop),
         cmocka_unit_test_setup_teardown(test_the_newest_rate_is_shown, start, stop),
         cmocka_unit_test_setup_teardown(test_a_sort_mark_leaves_the_title_whole, start, stop),
         cmocka_unit_test_setup_teardown(test_amounts_are_sorted_from_the_largest, start, stop),
-        cmocka_unit_test_setup_teardown(test_what_to_do_is_read_whole, start, stop),
-        cmocka_unit_test_setup_teardown(test_one_look_sees_no_change, start, stop),
-        cmocka_unit_test_setup_teardown(test_a_notice_is_no_cause_of_the_verdict, start, stop),
-        cmocka_unit_test_setup_teardown(test_the_past, start, stop),
-        cmocka_unit_test_setup_teardown(test_the_bell_rings_when_it_gets_worse, start, stop),
-        cmocka_unit_test_setup_teardown(test_nothing_is_well_when_nobody_answers, start, stop),
+        cmocka_unit_test_setup_teardown(test_advice_is_not_truncated, start, stop),
+        cmocka_unit_test_setup_teardown(test_events_need_two_snapshots, start, stop),
+        cmocka_unit_test_setup_teardown(test_cause_line_shows_its_own_severity, start, stop),
+        cmocka_unit_test_setup_teardown(test_playback, start, stop),
+        cmocka_unit_test_setup_teardown(test_bell_rings_when_health_degrades, start, stop),
+        cmocka_unit_test_setup_teardown(test_unreachable_cluster_is_not_shown_healthy, start, stop),
         cmocka_unit_test_setup_teardown(test_cursor_stays_on_its_object, start, stop),
         cmocka_unit_test_setup_teardown(test_filter_and_back, start, stop),
-        cmocka_unit_test_setup_teardown(test_overview_opens_what_is_behind, start, stop),
-        cmocka_unit_test_setup_teardown(test_what_was_cut_off_is_offered, start, stop),
+        cmocka_unit_test_setup_teardown(test_overview_opens_affected_objects, start, stop),
+        cmocka_unit_test_setup_teardown(test_interrupted_change_is_offered, start, stop),
         cmocka_unit_test_setup_teardown(test_a_read_only_console_changes_nothing, start, stop),
-        cmocka_unit_test_setup_teardown(test_only_a_question_that_was_seen_is_agreed_to, start,
+        cmocka_unit_test_setup_teardown(test_undrawn_preview_cannot_be_confirmed, start, stop),
+        cmocka_unit_test_setup_teardown(test_all_changes_are_shown_if_they_fit, start, stop),
+        cmocka_unit_test_setup_teardown(test_oversized_preview_cannot_be_confirmed, start, stop),
+        cmocka_unit_test_setup_teardown(test_background_result_appears_in_message_line, start,
                                         stop),
-        cmocka_unit_test_setup_teardown(test_all_changes_are_shown_where_there_is_room, start,
-                                        stop),
-        cmocka_unit_test_setup_teardown(test_what_does_not_fit_is_not_agreed_to, start, stop),
-        cmocka_unit_test_setup_teardown(
-            test_an_answer_after_one_went_on_is_said_in_the_message_line, start, stop),
         cmocka_unit_test_setup_teardown(test_no_hostile_name_reaches_the_screen, start, stop),
     };
     const struct CMUnitTest small[] = {
@@ -595,5 +597,5 @@ static int run(const char *name)
 
 int main(void)
 {
-    return drawing_run(run);
+    return screen_fixture_run(run);
 }

@@ -1,5 +1,5 @@
-/* Whether a broker may be stopped: what follows from the model, and what its screen says. And what
- * the others say of one that does not answer. */
+/* Tests the assessment of whether a broker is safe to stop, and how the views present unresponsive
+ * brokers. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,7 +9,7 @@
 #include "tests/unit/console/drawing.h"
 #include "tests/unit/console/fixture.h"
 
-static void test_what_stopping_a_broker_would_do(void **state)
+static void test_impact_of_stopping_a_broker(void **state)
 {
     (void)state;
     const struct model *m = fixture_model();
@@ -24,7 +24,8 @@ static void test_what_stopping_a_broker_would_do(void **state)
 
     struct model *worse = model_copy(draft);
     model_unref(draft);
-    model_find_topic(worse, "orders")->partitions[1].replicas[0].in_sync = false; /* 2 */
+    /* Remove broker 2 from the ISR. */
+    model_find_topic(worse, "orders")->partitions[1].replicas[0].in_sync = false;
     model_freeze(worse);
     assert_int_equal(model_find_broker(worse, 3)->stop_offline, 1);
     assert_int_equal(model_find_broker(worse, 3)->stop_under_min_isr, 0);
@@ -37,8 +38,8 @@ static void test_what_stopping_a_broker_would_do(void **state)
     model_unref(unknown);
 }
 
-/* One of three may go, where the others are heard. */
-static void test_what_stopping_a_voter_would_do(void **state)
+/* One of three voters may stop only while the other two are alive. */
+static void test_impact_of_stopping_a_voter(void **state)
 {
     (void)state;
     const struct model *three = fixture_model();
@@ -52,20 +53,21 @@ static void test_what_stopping_a_voter_would_do(void **state)
     model_freeze(two);
     assert_true(model_find_broker(two, 1)->stop_no_quorum);
     assert_true(model_find_broker(two, 2)->stop_no_quorum);
-    assert_false(model_find_broker(two, 3)->stop_no_quorum); /* it is no help as it is */
-    struct model *elsewhere = model_copy(two);               /* its controllers are no brokers */
+    /* Voter 3 is already unresponsive, so stopping it changes nothing. */
+    assert_false(model_find_broker(two, 3)->stop_no_quorum);
+    struct model *dedicated = model_copy(two); /* Now use dedicated controllers. */
     model_unref(two);
     for (int i = 0; i < 3; i++) {
-        elsewhere->quorum.nodes[i].node += 100;
+        dedicated->quorum.nodes[i].node += 100;
     }
-    elsewhere->quorum.leader += 100;
-    model_freeze(elsewhere);
-    assert_false(model_find_broker(elsewhere, 2)->stop_no_quorum);
-    model_unref(elsewhere);
+    dedicated->quorum.leader += 100;
+    model_freeze(dedicated);
+    assert_false(model_find_broker(dedicated, 2)->stop_no_quorum);
+    model_unref(dedicated);
 }
 
-/* The cluster has not noticed, as it does not without a quorum. */
-static void test_who_does_not_answer_is_no_help(void **state)
+/* Without a quorum, dead brokers stay in the ISR. They must not count as available replicas. */
+static void test_unresponsive_brokers_do_not_count(void **state)
 {
     (void)state;
     const struct model *m = fixture_model();
@@ -86,16 +88,16 @@ static void test_whether_a_broker_may_be_restarted(void **state)
     (void)state;
     struct model *m = model_copy(model);
     m->brokers[0].alive = false;
-    m->brokers[0].fenced = true; /* and harms nobody by being started again */
+    m->brokers[0].fenced = true; /* A fenced broker is safe to restart. */
     model_freeze(m);
     ui_show(&ui, m);
     model_unref(m);
     keys("2");
-    assert_true(shows("no: 1 at min")); /* 1 is no minimum: it counts */
+    assert_true(shows("no: 1 at min")); /* The 1 counts partitions; it is not the min ISR. */
     assert_true(shows("  yes"));
 }
 
-static void test_a_broker_that_does_not_answer_is_not_up(void **state)
+static void test_unresponsive_broker_is_not_up(void **state)
 {
     (void)state;
     if (screen_columns(screen) < 80) {
@@ -110,13 +112,13 @@ static void test_a_broker_that_does_not_answer_is_not_up(void **state)
     keys("2");
     assert_true(shows("no answer "));
     assert_false(shows("  up"));
-    assert_true(shows("silent 12s"));
+    assert_true(shows("no reply for 12s"));
     assert_false(shows("  yes"));
     keys("1");
-    assert_true(shows("brokers 1, 2 silent"));
+    assert_true(shows("brokers 1, 2 unresponsive"));
 }
 
-static void test_a_leader_that_does_not_answer_is_not_ok(void **state)
+static void test_unresponsive_leader_is_not_ok(void **state)
 {
     (void)state;
     struct model *m = model_copy(model);
@@ -129,10 +131,10 @@ static void test_a_leader_that_does_not_answer_is_not_ok(void **state)
     model_unref(m);
     assert_true(shows("leader silent") || screen_columns(screen) < 80);
     keys("!");
-    assert_true(shows(" 1 of ")); /* it is something wrong */
+    assert_true(shows(" 1 of ")); /* The problem filter keeps the partition. */
 }
 
-static void test_a_group_whose_coordinator_is_silent_is_old(void **state)
+static void test_unresponsive_coordinator_makes_group_stale(void **state)
 {
     (void)state;
     struct model *m = model_copy(model);
@@ -152,13 +154,13 @@ static void test_a_group_whose_coordinator_is_silent_is_old(void **state)
     assert_true(shows("40@53s"));
     assert_false(shows(" ok\n"));
     keys("G\n");
-    assert_true(shows("this is how it was 53s ago"));
+    assert_true(shows("data is 53s old"));
     model_unref(later);
     model_unref(m);
 }
 
-/* The first snapshot tells of brokers and topics alone. */
-static void test_what_was_not_read_is_not_nothing(void **state)
+/* The first snapshot has no groups yet, which must not look like an empty list. */
+static void test_unread_list_is_not_shown_empty(void **state)
 {
     (void)state;
     struct model *m = model_copy(model);
@@ -172,32 +174,32 @@ static void test_what_was_not_read_is_not_nothing(void **state)
     assert_false(shows("(nothing to show)"));
 }
 
-/* Nobody looks there again for what is left out with all that is well. */
-static void test_a_cluster_that_cannot_be_judged_is_not_well(void **state)
+/* The problem filter must not hide a cluster whose health is unknown. */
+static void test_unknown_health_is_a_problem(void **state)
 {
     (void)state;
     struct view_context x = {.name = "prod", .verdict = MODEL_VERDICT_UNKNOWN, .age_ms = 1000};
     struct row row = {.item = &x};
-    assert_true(view_contexts.wrong(&row));
+    assert_true(view_contexts.has_problem(&row));
     x.verdict = MODEL_VERDICT_OK;
-    assert_false(view_contexts.wrong(&row));
+    assert_false(view_contexts.has_problem(&row));
     x.silent = true;
-    assert_true(view_contexts.wrong(&row));
+    assert_true(view_contexts.has_problem(&row));
 }
 
 static int run(const char *name)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_stopping_a_broker_would_do),
-        cmocka_unit_test(test_what_stopping_a_voter_would_do),
-        cmocka_unit_test(test_who_does_not_answer_is_no_help),
+        cmocka_unit_test(test_impact_of_stopping_a_broker),
+        cmocka_unit_test(test_impact_of_stopping_a_voter),
+        cmocka_unit_test(test_unresponsive_brokers_do_not_count),
         cmocka_unit_test_setup_teardown(test_whether_a_broker_may_be_restarted, start, stop),
-        cmocka_unit_test_setup_teardown(test_a_broker_that_does_not_answer_is_not_up, start, stop),
-        cmocka_unit_test_setup_teardown(test_a_leader_that_does_not_answer_is_not_ok, start, stop),
-        cmocka_unit_test_setup_teardown(test_a_group_whose_coordinator_is_silent_is_old, start,
+        cmocka_unit_test_setup_teardown(test_unresponsive_broker_is_not_up, start, stop),
+        cmocka_unit_test_setup_teardown(test_unresponsive_leader_is_not_ok, start, stop),
+        cmocka_unit_test_setup_teardown(test_unresponsive_coordinator_makes_group_stale, start,
                                         stop),
-        cmocka_unit_test_setup_teardown(test_what_was_not_read_is_not_nothing, start, stop),
-        cmocka_unit_test(test_a_cluster_that_cannot_be_judged_is_not_well),
+        cmocka_unit_test_setup_teardown(test_unread_list_is_not_shown_empty, start, stop),
+        cmocka_unit_test(test_unknown_health_is_a_problem),
     };
     return screen_rows(screen) < UI_MIN_ROWS ? 0
                                              : cmocka_run_group_tests_name(name, tests, NULL, NULL);
@@ -205,5 +207,5 @@ static int run(const char *name)
 
 int main(void)
 {
-    return drawing_run(run);
+    return screen_fixture_run(run);
 }
