@@ -29,69 +29,70 @@ enum {
 };
 #define KEY_CTRL(letter) ((letter)&0x1f)
 
-enum request {
-    REQUEST_NONE,
-    REQUEST_UP,
-    REQUEST_DOWN,
-    REQUEST_PAGE_UP,
-    REQUEST_PAGE_DOWN,
-    REQUEST_HALF_UP,
-    REQUEST_HALF_DOWN,
-    REQUEST_FIRST,
-    REQUEST_LAST,
-    REQUEST_OPEN,
-    REQUEST_BACK,
-    REQUEST_PREVIOUS,
-    REQUEST_VIEW_1, /* These nine follow the order of enum view_id. */
-    REQUEST_VIEW_2,
-    REQUEST_VIEW_3,
-    REQUEST_VIEW_4,
-    REQUEST_VIEW_5,
-    REQUEST_VIEW_6,
-    REQUEST_VIEW_7,
-    REQUEST_VIEW_8,
-    REQUEST_VIEW_9,
-    REQUEST_DESCRIBE,
-    REQUEST_FORMAT,
-    REQUEST_SEEK,
-    REQUEST_COMMAND,
-    REQUEST_FILTER,
-    REQUEST_PROBLEM_FILTER,
-    REQUEST_INTERNAL,
-    REQUEST_SORT,
-    REQUEST_SORT_BACK,
-    REQUEST_SORT_INVERT,
-    REQUEST_MARK,
-    REQUEST_MARK_RANGE,
-    REQUEST_UNMARK,
-    REQUEST_NEXT_MATCH,
-    REQUEST_PREVIOUS_MATCH,
-    REQUEST_COPY,
-    REQUEST_WRITE,
-    REQUEST_ELECT,
-    REQUEST_MOVE,
-    REQUEST_CANCEL,
-    REQUEST_RESET,
-    REQUEST_EVACUATE,
-    REQUEST_DELETE,
-    REQUEST_REFRESH,
-    REQUEST_PAUSE,
-    REQUEST_EARLIER,
-    REQUEST_LATER,
-    REQUEST_MINUTE_EARLIER,
-    REQUEST_MINUTE_LATER,
-    REQUEST_INTERVAL,
-    REQUEST_REPAINT,
-    REQUEST_SWAP_COLUMNS,
-    REQUEST_TOGGLE_TITLE,
-    REQUEST_HELP,
-    REQUEST_QUIT
+/* The operations that keys are bound to. */
+enum input {
+    INPUT_NONE,
+    INPUT_UP,
+    INPUT_DOWN,
+    INPUT_PAGE_UP,
+    INPUT_PAGE_DOWN,
+    INPUT_HALF_UP,
+    INPUT_HALF_DOWN,
+    INPUT_FIRST,
+    INPUT_LAST,
+    INPUT_OPEN,
+    INPUT_BACK,
+    INPUT_PREVIOUS,
+    INPUT_VIEW_1, /* These nine follow the order of enum view_id. */
+    INPUT_VIEW_2,
+    INPUT_VIEW_3,
+    INPUT_VIEW_4,
+    INPUT_VIEW_5,
+    INPUT_VIEW_6,
+    INPUT_VIEW_7,
+    INPUT_VIEW_8,
+    INPUT_VIEW_9,
+    INPUT_DESCRIBE,
+    INPUT_FORMAT,
+    INPUT_SEEK,
+    INPUT_COMMAND,
+    INPUT_FILTER,
+    INPUT_PROBLEM_FILTER,
+    INPUT_INTERNAL,
+    INPUT_SORT,
+    INPUT_SORT_BACK,
+    INPUT_SORT_INVERT,
+    INPUT_MARK,
+    INPUT_MARK_RANGE,
+    INPUT_UNMARK,
+    INPUT_NEXT_MATCH,
+    INPUT_PREVIOUS_MATCH,
+    INPUT_COPY,
+    INPUT_WRITE,
+    INPUT_ELECT,
+    INPUT_MOVE,
+    INPUT_CANCEL,
+    INPUT_RESET,
+    INPUT_EVACUATE,
+    INPUT_DELETE,
+    INPUT_REFRESH,
+    INPUT_PAUSE,
+    INPUT_EARLIER,
+    INPUT_LATER,
+    INPUT_MINUTE_EARLIER,
+    INPUT_MINUTE_LATER,
+    INPUT_INTERVAL,
+    INPUT_REPAINT,
+    INPUT_SWAP_COLUMNS,
+    INPUT_TOGGLE_TITLE,
+    INPUT_HELP,
+    INPUT_QUIT
 };
 
 enum { KEYS_HINT_ALWAYS = 90 };
 
 struct key_binding {
-    enum request request;
+    enum input input;
     const char *label; /* Short label for the hint bar; never empty. */
     const char *help;  /* Description for the help screen and the manual; never empty. */
     int keys[4];       /* Zero-terminated. The hint bar shows the first key. */
@@ -102,7 +103,7 @@ struct key_binding {
 
 /* Returns all bindings in the order that the help lists them. */
 const struct key_binding *keys_table(int *count);
-enum request keys_lookup(int key);
+enum input keys_lookup(int key);
 /* Writes a key's name, such as "Ctrl+L", "Enter" or "j", and returns `out`. */
 char *keys_name(int key, char out[16]);
 /* Returns the key code for a name, or 0 if the name is unknown. */

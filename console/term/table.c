@@ -281,37 +281,37 @@ const struct row *table_selected(const struct table *t)
     return t->selected < t->shown_count ? &t->rows[t->shown[t->selected]] : NULL;
 }
 
-bool table_move(struct table *t, enum request request, int page)
+bool table_move(struct table *t, enum input input, int page)
 {
     size_t step = page > 0 ? (size_t)page : 1;
     size_t last = t->shown_count == 0 ? 0 : t->shown_count - 1;
     size_t to = t->selected;
-    if (request == REQUEST_HALF_UP || request == REQUEST_HALF_DOWN) {
+    if (input == INPUT_HALF_UP || input == INPUT_HALF_DOWN) {
         step = (step + 1) / 2;
     }
-    switch ((int)request) {
-    case REQUEST_UP:
+    switch ((int)input) {
+    case INPUT_UP:
         to = to > 0 ? to - 1 : 0;
         break;
-    case REQUEST_DOWN:
+    case INPUT_DOWN:
         to++;
         break;
-    case REQUEST_HALF_UP:
-    case REQUEST_PAGE_UP:
+    case INPUT_HALF_UP:
+    case INPUT_PAGE_UP:
         to = to > step ? to - step : 0;
         t->top = t->top > step ? t->top - step : 0;
         break;
-    case REQUEST_HALF_DOWN:
-    case REQUEST_PAGE_DOWN:
+    case INPUT_HALF_DOWN:
+    case INPUT_PAGE_DOWN:
         to += step;
         t->top = t->top + 2 * step < t->shown_count ? t->top + step
                  : t->shown_count > step            ? t->shown_count - step
                                                     : 0;
         break;
-    case REQUEST_FIRST:
+    case INPUT_FIRST:
         to = 0;
         break;
-    case REQUEST_LAST:
+    case INPUT_LAST:
         to = last;
         break;
     default:
@@ -364,29 +364,29 @@ static void go_to_match(struct table *t, size_t step)
     }
 }
 
-bool table_mark(struct table *t, enum request request)
+bool table_mark(struct table *t, enum input input)
 {
     const struct row *row = table_selected(t);
-    switch ((int)request) {
-    case REQUEST_MARK:
+    switch ((int)input) {
+    case INPUT_MARK:
         if (row != NULL) {
             bool marked = marks_has(&t->marks, row->id.name, row->id.number);
             marks_set(&t->marks, row->id.name, row->id.number, !marked);
-            table_move(t, REQUEST_DOWN, 1);
+            table_move(t, INPUT_DOWN, 1);
         }
         return true;
-    case REQUEST_MARK_RANGE:
+    case INPUT_MARK_RANGE:
         if (row != NULL) {
             mark_range(t);
         }
         return true;
-    case REQUEST_UNMARK:
+    case INPUT_UNMARK:
         marks_clear(&t->marks);
         return true;
-    case REQUEST_NEXT_MATCH:
+    case INPUT_NEXT_MATCH:
         go_to_match(t, 1);
         return true;
-    case REQUEST_PREVIOUS_MATCH:
+    case INPUT_PREVIOUS_MATCH:
         go_to_match(t, t->shown_count - 1);
         return true;
     default:

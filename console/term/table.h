@@ -104,11 +104,11 @@ enum err table_filter(struct table *t, const char *expression, struct err_text *
  * order. Stepping past the last column restores the load order. */
 void table_sort_step(struct table *t, int step);
 void table_sort_invert(struct table *t);
-/* Moves the cursor; `page` is the number of visible rows. Returns false if `request` is not a
+/* Moves the cursor; `page` is the number of visible rows. Returns false if `input` is not a
  * movement. */
-bool table_move(struct table *t, enum request request, int page);
+bool table_move(struct table *t, enum input input, int page);
 /* Handles the keys that mark rows or jump to a match. Returns false for any other key. */
-bool table_mark(struct table *t, enum request request);
+bool table_mark(struct table *t, enum input input);
 /* Returns the row under the cursor, or NULL if no row is shown. */
 const struct row *table_selected(const struct table *t);
 

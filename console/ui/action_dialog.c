@@ -453,25 +453,25 @@ static void cancel_reassignment(struct ui *ui)
     change_command(ui, commands_find(words[0], ""), words, 2);
 }
 
-void change_request(struct ui *ui, enum request request)
+void change_request(struct ui *ui, enum input input)
 {
-    switch ((int)request) {
-    case REQUEST_ELECT:
+    switch ((int)input) {
+    case INPUT_ELECT:
         elect(ui);
         break;
-    case REQUEST_MOVE:
+    case INPUT_MOVE:
         prompt_reassign(ui);
         break;
-    case REQUEST_CANCEL:
+    case INPUT_CANCEL:
         cancel_reassignment(ui);
         break;
-    case REQUEST_RESET:
+    case INPUT_RESET:
         prompt_reset(ui);
         break;
-    case REQUEST_DELETE:
+    case INPUT_DELETE:
         prompt_delete(ui);
         break;
-    case REQUEST_EVACUATE:
+    case INPUT_EVACUATE:
         queue_broker_lookup(ui, UI_ASK_EVACUATE, NULL);
         break;
     default:

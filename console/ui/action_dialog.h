@@ -6,7 +6,7 @@
 #include "console/ui/ui.h"
 
 /* Starts the action that is bound to a key, if any. */
-void change_request(struct ui *ui, enum request request);
+void change_request(struct ui *ui, enum input input);
 /* Opens the prompt with a command that alters the selected configs. */
 void change_setting(struct ui *ui);
 /* Starts the action for a typed command. `words` must have capacity for one more element, because

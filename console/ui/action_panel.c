@@ -207,22 +207,22 @@ static bool scroll(struct action *a, int key)
     int last = action_row_count(a) - page;
     int top = a->row_top;
     switch ((int)keys_lookup(key)) {
-    case REQUEST_DOWN:
+    case INPUT_DOWN:
         top++;
         break;
-    case REQUEST_UP:
+    case INPUT_UP:
         top--;
         break;
-    case REQUEST_PAGE_DOWN:
+    case INPUT_PAGE_DOWN:
         top += page;
         break;
-    case REQUEST_PAGE_UP:
+    case INPUT_PAGE_UP:
         top -= page;
         break;
-    case REQUEST_FIRST:
+    case INPUT_FIRST:
         top = 0;
         break;
-    case REQUEST_LAST:
+    case INPUT_LAST:
         top = last;
         break;
     default:

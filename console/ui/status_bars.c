@@ -149,7 +149,7 @@ static const struct key_binding *next_hint(const struct view_ops *ops, int after
     const struct key_binding *next = NULL;
     for (int i = 0; i < count; i++) {
         bool later = table[i].hint > after && (next == NULL || table[i].hint < next->hint);
-        next = later && view_supports_key(ops, table[i].request) ? &table[i] : next;
+        next = later && view_supports_key(ops, table[i].input) ? &table[i] : next;
     }
     return next;
 }

@@ -158,32 +158,32 @@ static void choose_interval(struct ui *ui, int key)
 }
 
 /* Handles the keys for playback, seeking and refresh timing. Returns false for any other key. */
-static bool handle_time_key(struct ui *ui, enum request request)
+static bool handle_time_key(struct ui *ui, enum input input)
 {
-    switch ((int)request) {
-    case REQUEST_PAUSE:
+    switch ((int)input) {
+    case INPUT_PAUSE:
         ui->paused = !ui->paused;
         break;
-    case REQUEST_SEEK:
+    case INPUT_SEEK:
         command_ask(ui, "from ");
         break;
-    case REQUEST_EARLIER:
+    case INPUT_EARLIER:
         ui->step--;
         break;
-    case REQUEST_MINUTE_EARLIER:
+    case INPUT_MINUTE_EARLIER:
         ui->minutes--;
         break;
-    case REQUEST_LATER:
-    case REQUEST_MINUTE_LATER:
+    case INPUT_LATER:
+    case INPUT_MINUTE_LATER:
         if (ui->past == NULL && ui->step >= 0 && ui->minutes >= 0) {
             ui_say(ui, STYLE_NORMAL, "already showing live data; [ steps back");
-        } else if (request == REQUEST_LATER) {
+        } else if (input == INPUT_LATER) {
             ui->step++;
         } else {
             ui->minutes++;
         }
         break;
-    case REQUEST_INTERVAL:
+    case INPUT_INTERVAL:
         ui->asks_interval = true;
         break;
     default:
@@ -313,35 +313,35 @@ static void show_sort_order(struct ui *ui)
 }
 
 /* Handles the keys that sort, filter or export rows. Returns false for any other key. */
-static bool handle_row_key(struct ui *ui, enum request request)
+static bool handle_row_key(struct ui *ui, enum input input)
 {
     struct table *t = &ui_view(ui)->table;
-    switch ((int)request) {
-    case REQUEST_SORT:
+    switch ((int)input) {
+    case INPUT_SORT:
         table_sort_step(t, 1);
         show_sort_order(ui);
         break;
-    case REQUEST_SORT_BACK:
+    case INPUT_SORT_BACK:
         table_sort_step(t, -1);
         show_sort_order(ui);
         break;
-    case REQUEST_SORT_INVERT:
+    case INPUT_SORT_INVERT:
         table_sort_invert(t);
         show_sort_order(ui);
         break;
-    case REQUEST_COPY:
+    case INPUT_COPY:
         copy_names(ui);
         break;
-    case REQUEST_WRITE:
+    case INPUT_WRITE:
         prompt_for_export(ui);
         break;
-    case REQUEST_SWAP_COLUMNS:
+    case INPUT_SWAP_COLUMNS:
         t->swap_columns = !t->swap_columns;
         break;
-    case REQUEST_PROBLEM_FILTER:
+    case INPUT_PROBLEM_FILTER:
         toggle_problem_filter(ui);
         break;
-    case REQUEST_INTERNAL:
+    case INPUT_INTERNAL:
         view_stack_toggle_internal(ui);
         break;
     default:
@@ -350,49 +350,49 @@ static bool handle_row_key(struct ui *ui, enum request request)
     return true;
 }
 
-static void handle_key(struct ui *ui, enum request request)
+static void handle_key(struct ui *ui, enum input input)
 {
-    switch ((int)request) {
-    case REQUEST_OPEN:
+    switch ((int)input) {
+    case INPUT_OPEN:
         view_stack_open_selected(ui);
         break;
-    case REQUEST_DESCRIBE:
+    case INPUT_DESCRIBE:
         view_stack_describe(ui);
         break;
-    case REQUEST_BACK:
+    case INPUT_BACK:
         view_stack_back(ui);
         break;
-    case REQUEST_PREVIOUS:
+    case INPUT_PREVIOUS:
         view_stack_pop(ui);
         break;
-    case REQUEST_COMMAND:
+    case INPUT_COMMAND:
         command_ask(ui, "");
         break;
-    case REQUEST_FILTER:
+    case INPUT_FILTER:
         open_filter(ui);
         break;
-    case REQUEST_REFRESH:
+    case INPUT_REFRESH:
         ui->refresh = true;
         ui_say(ui, STYLE_NORMAL, "refreshing");
         break;
-    case REQUEST_TOGGLE_TITLE:
+    case INPUT_TOGGLE_TITLE:
         ui->hide_title = !ui->hide_title;
         break;
-    case REQUEST_REPAINT:
+    case INPUT_REPAINT:
         ui->repaint = true;
         break;
-    case REQUEST_HELP:
+    case INPUT_HELP:
         view_stack_toggle_help(ui);
         break;
-    case REQUEST_FORMAT:
+    case INPUT_FORMAT:
         next_format(ui);
         break;
-    case REQUEST_QUIT:
+    case INPUT_QUIT:
         change_leave(ui);
         break;
     default:
-        if (!handle_time_key(ui, request) && !handle_row_key(ui, request)) {
-            change_request(ui, request);
+        if (!handle_time_key(ui, input) && !handle_row_key(ui, input)) {
+            change_request(ui, input);
         }
         break;
     }
@@ -437,12 +437,12 @@ void ui_key(struct ui *ui, int key, int screen_rows_count)
         choose_interval(ui, key);
         return;
     }
-    enum request request = keys_lookup(key);
-    if (request >= REQUEST_VIEW_1 && request <= REQUEST_VIEW_9) {
-        view_stack_open(ui, (enum view_id)(request - REQUEST_VIEW_1));
-    } else if (!table_move(&ui_view(ui)->table, request, page_rows(ui, screen_rows_count)) &&
-               !table_mark(&ui_view(ui)->table, request)) {
-        handle_key(ui, request);
+    enum input input = keys_lookup(key);
+    if (input >= INPUT_VIEW_1 && input <= INPUT_VIEW_9) {
+        view_stack_open(ui, (enum view_id)(input - INPUT_VIEW_1));
+    } else if (!table_move(&ui_view(ui)->table, input, page_rows(ui, screen_rows_count)) &&
+               !table_mark(&ui_view(ui)->table, input)) {
+        handle_key(ui, input);
     }
 }
 

@@ -68,15 +68,15 @@ struct ui {
     int interval_ms;
     bool quit;
     int last_key;
-    bool told_of_more; /* The user tried to quit and was warned that a change is in progress. */
-    bool refresh;      /* Output: poll the cluster now. */
-    bool bell;         /* Output: ring the bell. The application clears this. */
-    int step;          /* Output: snapshots to step in the recording; negative is backwards. */
-    int minutes;       /* Output: minutes to step in the recording. */
-    char at[32];       /* Output: the time typed after :at, or "". */
-    bool repaint;      /* Repaint the whole screen with the next frame. */
+    bool told_of_more;  /* The user tried to quit and was warned that a change is in progress. */
+    bool refresh;       /* Output: poll the cluster now. */
+    bool bell;          /* Output: ring the bell. The application clears this. */
+    int step;           /* Output: snapshots to step in the recording; negative is backwards. */
+    int minutes;        /* Output: minutes to step in the recording. */
+    char at[32];        /* Output: the time typed after :at, or "". */
+    bool repaint;       /* Repaint the whole screen with the next frame. */
     bool asks_interval; /* The next key selects a refresh interval. */
-    char *copy;              /* Output: clipboard text, or NULL. The application frees it. */
+    char *copy;         /* Output: clipboard text, or NULL. The application frees it. */
     char write_to[PROMPT_MAX_BYTES + 1]; /* Output: the file to export the rows to, or "". */
     enum ui_ask ask;
     int32_t ask_broker;

@@ -23,8 +23,8 @@ RUNS = [
     ('groups', '80x24', 'C.UTF-8', ''),
     ('hostile', '80x24', 'C.UTF-8', ''),
     ('hostile', '80x24', 'C', ''),
-    ('looks', '80x24', 'C.UTF-8', ''),
-    ('looks', '80x24', 'C.UTF-8', '1'),
+    ('styles', '80x24', 'C.UTF-8', ''),
+    ('styles', '80x24', 'C.UTF-8', '1'),
 ]
 
 

@@ -45,9 +45,9 @@ static void load(struct view *v)
     const struct key_binding *table = keys_table(&count);
     for (int group = 0; group < 3; group++) {
         for (int i = 0; i < count; i++) {
-            enum request request = table[i].request;
-            bool special = view_is_specific_key(request);
-            bool supported = v->opened_from != NULL && view_supports_key(v->opened_from, request);
+            enum input input = table[i].input;
+            bool special = view_is_specific_key(input);
+            bool supported = v->opened_from != NULL && view_supports_key(v->opened_from, input);
             if (group == (!special ? 1 : supported ? 0 : 2)) {
                 const void *elsewhere = group == 2 ? table : NULL;
                 table_add(&v->table, (struct row){{table[i].label, IS_KEY}, &table[i], elsewhere});

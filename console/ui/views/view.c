@@ -22,37 +22,36 @@ const struct view_ops *view_ops_of(enum view_id id)
     return views[id];
 }
 
-bool view_is_specific_key(enum request request)
+bool view_is_specific_key(enum input input)
 {
-    return request == REQUEST_ELECT || request == REQUEST_MOVE || request == REQUEST_RESET ||
-           request == REQUEST_EVACUATE || request == REQUEST_DESCRIBE ||
-           request == REQUEST_DELETE || request == REQUEST_CANCEL || request == REQUEST_SEEK ||
-           request == REQUEST_FORMAT;
+    return input == INPUT_ELECT || input == INPUT_MOVE || input == INPUT_RESET ||
+           input == INPUT_EVACUATE || input == INPUT_DESCRIBE || input == INPUT_DELETE ||
+           input == INPUT_CANCEL || input == INPUT_SEEK || input == INPUT_FORMAT;
 }
 
-bool view_supports_key(const struct view_ops *ops, enum request request)
+bool view_supports_key(const struct view_ops *ops, enum input input)
 {
-    switch ((int)request) {
-    case REQUEST_OPEN:
+    switch ((int)input) {
+    case INPUT_OPEN:
         return ops->open != NULL || ops == &view_configs || ops == &view_contexts;
-    case REQUEST_PROBLEM_FILTER:
+    case INPUT_PROBLEM_FILTER:
         return ops->has_problem != NULL;
-    case REQUEST_ELECT:
+    case INPUT_ELECT:
         return ops->elects != VIEW_ELECTS_NONE;
-    case REQUEST_MOVE:
+    case INPUT_MOVE:
         return ops->elects == VIEW_ELECTS_PARTITION;
-    case REQUEST_CANCEL:
+    case INPUT_CANCEL:
         return ops == &view_reassignments;
-    case REQUEST_RESET:
+    case INPUT_RESET:
         return ops->resets;
-    case REQUEST_EVACUATE:
+    case INPUT_EVACUATE:
         return ops->elects == VIEW_ELECTS_BROKER;
-    case REQUEST_DELETE:
+    case INPUT_DELETE:
         return ops->deletes;
-    case REQUEST_DESCRIBE:
+    case INPUT_DESCRIBE:
         return ops->has_settings;
-    case REQUEST_SEEK:
-    case REQUEST_FORMAT:
+    case INPUT_SEEK:
+    case INPUT_FORMAT:
         return ops->shows_records;
     default:
         return true;

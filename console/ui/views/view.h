@@ -140,9 +140,9 @@ extern const struct view_ops view_help;
 
 const struct view_ops *view_ops_of(enum view_id id);
 /* Returns true if the key's operation is available in this view. */
-bool view_supports_key(const struct view_ops *ops, enum request request);
+bool view_supports_key(const struct view_ops *ops, enum input input);
 /* Returns true if the key's operation is specific to certain views. */
-bool view_is_specific_key(enum request request);
+bool view_is_specific_key(enum input input);
 /* Names the APIs and ACLs needed to read a snapshot part, for the manual page. */
 const char *view_required_acls(enum model_part_id part);
 /* Finds a cluster-wide view, such as "brokers", by name. Returns false if there is none. */

@@ -1,14 +1,18 @@
 add_compile_definitions(GOLDEN_DIR="${CMAKE_CURRENT_SOURCE_DIR}/golden")
 
-unit_test(test_console_parts
-  SOURCES test_console_parts.c fixture.c
+unit_test(test_console_input_output
+  SOURCES test_console_input_output.c fixture.c
   USES console_app console_ui console_views console_term console_model base)
 
-foreach(test test_console_screens test_console_peeking test_console_stopping)
+foreach(test test_console_screens test_console_record_views test_console_safe_to_stop)
   unit_test(${test}
-    SOURCES ${test}.c drawing.c fixture.c
+    SOURCES ${test}.c screen_fixture.c fixture.c
     USES console_ui console_views console_term console_model base)
 endforeach()
+
+unit_test(test_console_health
+  SOURCES test_console_health.c fixture.c
+  USES console_model base)
 
 unit_test(test_console_options
   SOURCES test_console_options.c
@@ -81,8 +85,8 @@ unit_test(test_console_reset_offsets
 unit_test(test_console_reset_targets
   SOURCES test_console_reset_targets.c action_fixture.c group_fixture.c
   USES console_requests console_actions console_ui console_model client wire base)
-unit_test(test_console_rewind
-  SOURCES test_console_rewind.c fixture.c
+unit_test(test_console_playback
+  SOURCES test_console_playback.c fixture.c
   USES console_app console_recording console_ui console_model base)
 
 unit_test(test_console_history

@@ -10,7 +10,7 @@
 #include "console/actions/journal_entry.h"
 #include "console/term/screen.h"
 #include "console/model/text.h"
-#include "tests/unit/console/drawing.h"
+#include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/fixture.h"
 
 /* Completes the journal lookup as the application would if the broker has not been evacuated. */
@@ -37,12 +37,12 @@ static void test_golden(void **state)
 {
     (void)state;
     ui_set_poll_error(&ui, "127.0.0.1:9092: connection refused");
-    check("waiting");
+    check("connecting");
     snprintf(ui.poll_error, sizeof ui.poll_error, "%0100d: is TLS right?", 0);
     assert_true(shows("right?")); /* A long error is wrapped, not truncated. */
     ui_set_poll_error(&ui, "127.0.0.1:9092: connection refused");
     snprintf(ui.named, sizeof ui.named, "prod, test");
-    check("waiting-named");
+    check("connecting-with-contexts");
     ui_set_poll_error(&ui, "");
     ui_show(&ui, model);
     check("overview");
@@ -58,7 +58,7 @@ static void test_golden(void **state)
     check("evacuate");
     keys("n");
     offer_resume();
-    check("cut-off");
+    check("interrupted-change");
     keys("n3");
     keys("4");
     check("partitions");
@@ -253,7 +253,7 @@ static void test_playback(void **state)
     assert_int_equal(ui.step, -1);
     ui.step = 0;
     ui_show_recorded(&ui, old, 12, 1800);
-    check("past");
+    check("playback");
     assert_true(shows("Esc go live"));
     ui_show(&ui, model); /* A new live snapshot does not end playback. */
     assert_ptr_equal(ui_view(&ui)->model, old);
@@ -313,7 +313,7 @@ static void test_unreachable_cluster_is_not_shown_healthy(void **state)
     ui_show(&ui, model);
     assert_true(shows("health   critical")); /* The fixture has an offline partition. */
     ui_show(&ui, unreachable);
-    check("silent");
+    check("unreachable");
     keys("4je");
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     free(dump());
@@ -322,7 +322,7 @@ static void test_unreachable_cluster_is_not_shown_healthy(void **state)
     assert_int_equal(ui.action.state, ACTION_CHECKING);
     ui_key(&ui, KEY_CODE_ESCAPE, 24);
     keys("2");
-    check("silent-brokers");
+    check("unreachable-brokers");
     assert_false(shows(" up "));
     assert_false(shows("yes"));
     assert_int_equal(mismatches, 0);

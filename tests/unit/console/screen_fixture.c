@@ -1,4 +1,4 @@
-#include "tests/unit/console/drawing.h"
+#include "tests/unit/console/screen_fixture.h"
 
 #include <locale.h>
 #include <setjmp.h>

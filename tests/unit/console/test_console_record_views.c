@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "console/term/screen.h"
-#include "tests/unit/console/drawing.h"
+#include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/fixture.h"
 
 /* Delivers three records to the view, as the record loader would. */

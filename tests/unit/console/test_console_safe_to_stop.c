@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "console/term/screen.h"
-#include "tests/unit/console/drawing.h"
+#include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/fixture.h"
 
 static void test_impact_of_stopping_a_broker(void **state)

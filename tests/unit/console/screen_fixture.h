@@ -2,8 +2,8 @@
  *
  * The expected screens are in golden/. Set REGENERATE=1 to rewrite them, and review the diff before
  * committing it. */
-#ifndef TESTS_UNIT_CONSOLE_DRAWING_H
-#define TESTS_UNIT_CONSOLE_DRAWING_H
+#ifndef TESTS_UNIT_CONSOLE_SCREEN_FIXTURE_H
+#define TESTS_UNIT_CONSOLE_SCREEN_FIXTURE_H
 
 #include <stdbool.h>
 

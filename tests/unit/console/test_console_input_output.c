@@ -1,0 +1,337 @@
+/* Tests text formatting, key bindings, the prompt, and JSON and CSV output. */
+#include <locale.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+#include <cmocka.h>
+
+#include "console/term/key_table.h"
+#include "console/term/prompt.h"
+#include "console/model/text.h"
+#include "console/app/json_output.h"
+#include "console/ui/views/view.h"
+#include "tests/unit/console/fixture.h"
+
+static void test_text_is_sanitized(void **state)
+{
+    (void)state;
+    char out[TEXT_MAX];
+    assert_string_equal(text_safe("a\033[2Jb\r\n\t\x7f", out), "a?[2Jb????");
+    assert_string_equal(text_safe("\xff\xc3", out), "??");
+    if (text_is_utf8()) {
+        assert_string_equal(text_safe("\u202ea\u200d", out), "?a?");
+        assert_string_equal(text_safe("\u00e9\u6f22", out), "\u00e9\u6f22");
+        assert_int_equal(text_cells("\u00e9\u6f22"), 3);
+        assert_string_equal(text_fit("\u6f22\u6f22\u6f22", 4, TEXT_LEFT, out), "\u6f22\u2026 ");
+    }
+}
+
+static void test_truncation_keeps_whole_characters(void **state)
+{
+    (void)state;
+    char text[TEXT_MAX] = "";
+    text_add(text, "%509s", "");
+    text_add(text, "\u7d44");
+    assert_int_equal(strlen(text), 509);
+    text_add(text, "\u00fc");
+    assert_int_equal(strlen(text), 511);
+}
+
+static void test_text_fits_exactly(void **state)
+{
+    (void)state;
+    char out[TEXT_MAX];
+    assert_string_equal(text_fit("ab", 4, TEXT_LEFT, out), "ab  ");
+    assert_string_equal(text_fit("ab", 4, TEXT_RIGHT, out), "  ab");
+    assert_string_equal(text_fit("abcd", 4, TEXT_RIGHT, out), "abcd");
+    assert_string_equal(text_fit("abcde", 4, TEXT_LEFT, out),
+                        text_is_utf8() ? "abc\u2026" : "abc~");
+    assert_string_equal(text_fit("abc", 0, TEXT_LEFT, out), "");
+    assert_string_equal(text_fit("orders.eu-1", 8, TEXT_NAME, out),
+                        text_is_utf8() ? "ord\u2026eu-1" : "ord~eu-1");
+    assert_string_equal(text_fit("ab", 3, TEXT_NAME, out), "ab ");
+    assert_string_equal(text_fit("abc", 0, TEXT_NAME, out), "");
+    char huge[2000];
+    memset(huge, 'x', sizeof huge - 1);
+    huge[sizeof huge - 1] = '\0';
+    assert_true(strlen(text_fit(huge, 5000, TEXT_LEFT, out)) < TEXT_MAX);
+    assert_true(strlen(text_fit(huge, 5000, TEXT_NAME, out)) < TEXT_MAX);
+    assert_string_equal(text_size(1536, out), "1.5 KiB");
+    assert_string_equal(text_size(1023, out), "1023 B");
+    assert_string_equal(text_size(1048575, out), "1.0 MiB");
+    assert_string_equal(text_number(0, out), "0");
+    assert_string_not_equal(text_number(MODEL_DENIED, out), glyph(GLYPH_MISSING));
+}
+
+static bool is_empty(const char *s)
+{
+    return s == NULL || s[strspn(s, " ")] == '\0';
+}
+
+static bool binds(const struct key_binding *b, int key)
+{
+    for (int k = 0; k < 4 && b->keys[k] != 0; k++) {
+        if (b->keys[k] == key) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static const char *check_pair(const struct key_binding *a, const struct key_binding *b)
+{
+    if (a->input == b->input) {
+        return "an operation is bound twice";
+    }
+    if (a->hint != 0 && a->hint == b->hint) {
+        return "two hints have the same position";
+    }
+    for (int k = 0; k < 4 && a->keys[k] != 0; k++) {
+        if (binds(b, a->keys[k])) {
+            return "a key is bound twice";
+        }
+    }
+    return NULL;
+}
+
+/* Returns a description of the first defect in the bindings, or NULL if they are valid. */
+static const char *keys_check(const struct key_binding *bindings, int count)
+{
+    for (int i = 0; i < count; i++) {
+        if (is_empty(bindings[i].label) || is_empty(bindings[i].help)) {
+            return "a label or help is empty";
+        }
+        if (bindings[i].input == INPUT_NONE || bindings[i].keys[0] == 0) {
+            return "a binding has no operation or no key";
+        }
+        for (int j = i + 1; j < count; j++) {
+            const char *defect = check_pair(&bindings[i], &bindings[j]);
+            if (defect != NULL) {
+                return defect;
+            }
+        }
+    }
+    return NULL;
+}
+
+static void test_key_table_is_valid(void **state)
+{
+    (void)state;
+    int count = 0;
+    const struct key_binding *table = keys_table(&count);
+    assert_null(keys_check(table, count));
+    assert_int_equal(keys_lookup('j'), INPUT_DOWN);
+    assert_int_equal(keys_lookup(KEY_CODE_UNKNOWN), INPUT_NONE);
+    char name[16];
+    assert_string_equal(keys_name(KEY_CTRL('l'), name), "Ctrl+L");
+    assert_int_equal(keys_parse_name("Ctrl+L"), KEY_CTRL('l'));
+    assert_int_equal(keys_parse_name("Hyper+L"), 0);
+    for (int i = 0; i < count; i++) {
+        /* The text must fit beside its keys in 80 columns. */
+        assert_true(strlen(table[i].help) <= 64);
+        for (int k = 0; k < 4 && table[i].keys[k] != 0; k++) {
+            assert_int_equal(keys_parse_name(keys_name(table[i].keys[k], name)), table[i].keys[k]);
+        }
+    }
+}
+
+static void test_keys_check_finds_faults(void **state)
+{
+    (void)state;
+    struct key_binding two[] = {{INPUT_UP, "up", "go up", {'k'}, 1},
+                                {INPUT_DOWN, "down", "go down", {'j'}, 2}};
+    assert_null(keys_check(two, 2));
+    two[1].keys[1] = 'k';
+    assert_string_equal(keys_check(two, 2), "a key is bound twice");
+    two[1].keys[1] = 0;
+    two[0].label = " ";
+    assert_string_equal(keys_check(two, 2), "a label or help is empty");
+    two[0].label = "up";
+    two[1].hint = 1;
+    assert_string_equal(keys_check(two, 2), "two hints have the same position");
+    two[1].hint = 2;
+    two[1].input = INPUT_UP;
+    assert_string_equal(keys_check(two, 2), "an operation is bound twice");
+}
+
+static void test_every_input_has_a_key(void **state)
+{
+    (void)state;
+    int count = 0;
+    const struct key_binding *table = keys_table(&count);
+    for (int input = INPUT_UP; input <= INPUT_QUIT; input++) {
+        bool bound = false;
+        for (int i = 0; i < count; i++) {
+            bound |= (int)table[i].input == input;
+        }
+        assert_true(bound);
+    }
+}
+
+static void type(struct prompt *p, const char *text)
+{
+    for (; *text != '\0'; text++) {
+        assert_int_equal(prompt_key(p, *text), PROMPT_EDITED);
+    }
+}
+
+static const char *some_word(int index)
+{
+    static const char *const words[] = {"topics", "partitions", "", "pause", NULL};
+    return words[index];
+}
+
+static void test_prompt_edits_and_completes(void **state)
+{
+    (void)state;
+    struct prompt p;
+    prompt_open(&p, ':', "", some_word);
+    type(&p, "pa");
+    prompt_key(&p, KEY_CODE_TAB);
+    assert_string_equal(p.text, "partitions");
+    prompt_key(&p, KEY_CODE_TAB);
+    assert_string_equal(p.text, "pause");
+    prompt_key(&p, KEY_CODE_TAB);
+    assert_string_equal(p.text, "pa");
+    prompt_key(&p, KEY_CODE_BACKTAB);
+    assert_string_equal(p.text, "pause");
+    prompt_key(&p, KEY_CODE_BACKSPACE);
+    assert_string_equal(p.text, "paus");
+    prompt_key(&p, KEY_CTRL('w'));
+    assert_string_equal(p.text, "");
+    assert_int_equal(prompt_key(&p, KEY_CODE_UP), PROMPT_IGNORED);
+    assert_int_equal(prompt_key(&p, KEY_CODE_BACKSPACE), PROMPT_CANCELLED);
+    assert_false(p.open);
+    prompt_open(&p, '/', "", NULL);
+    for (int i = 0; i < 600; i++) {
+        prompt_key(&p, 'x');
+    }
+    assert_int_equal(strlen(p.text), PROMPT_MAX_BYTES);
+    assert_int_equal(prompt_key(&p, KEY_CODE_ENTER), PROMPT_ACCEPTED);
+}
+
+static void test_json_holds_null_for_the_unknown(void **state)
+{
+    (void)state;
+    const struct model *m = fixture_model();
+    char *text = NULL;
+    size_t size = 0;
+    FILE *to = open_memstream(&text, &size);
+    json_print(m, &(struct view_target){.id = VIEW_PARTITIONS, .broker = MODEL_NO_BROKER}, to);
+    fclose(to);
+    assert_non_null(strstr(text, "\"leader\": null"));
+    assert_non_null(strstr(text, "\"high_watermark\": null"));
+    assert_non_null(strstr(text, "\"lag\": 60"));
+    assert_null(strstr(text, "-92233720"));
+    free(text);
+    to = open_memstream(&text, &size);
+    json_print(m, &(struct view_target){.id = VIEW_GROUPS, .broker = MODEL_NO_BROKER}, to);
+    fclose(to);
+    assert_non_null(strstr(text, "\"members\": null"));
+    assert_non_null(strstr(text, "\"committed\": null"));
+    assert_non_null(strstr(text, "\"committed\": 60"));
+    free(text);
+    to = open_memstream(&text, &size);
+    json_print(m, &(struct view_target){.id = VIEW_TOPICS, .broker = MODEL_NO_BROKER}, to);
+    fclose(to);
+    assert_non_null(strstr(text, "evil\\u001B[2Jname\xef\xbf\xbd"));
+    free(text);
+    for (int id = 0; id < VIEW_NAMED_COUNT; id++) {
+        to = open_memstream(&text, &size);
+        json_print(m, &(struct view_target){.id = (enum view_id)id, .broker = MODEL_NO_BROKER}, to);
+        fclose(to);
+        free(text);
+    }
+    model_unref(m);
+}
+
+static void csv_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, row->id.name);
+}
+
+static void test_csv_quoting(void **state)
+{
+    (void)state;
+    static const struct column columns[] = {{"name", 4, 0, TEXT_LEFT, 0, csv_value},
+                                            {"a, b", 4, 0, TEXT_LEFT, 0, csv_value}};
+    struct table t;
+    char *text = NULL;
+    size_t size = 0;
+    FILE *to = open_memstream(&text, &size);
+    table_init(&t, columns, 2);
+    table_begin(&t);
+    table_add(&t, (struct row){{"plain", 0}, NULL, NULL});
+    table_add(&t, (struct row){{"say \"a,b\"", 0}, NULL, NULL});
+    table_add(&t, (struct row){{"up\nand\033[2J", 0}, NULL, NULL});
+    table_end(&t);
+    table_print_csv(&t, to);
+    fclose(to);
+    assert_string_equal(text, "name,\"a, b\"\r\nplain,plain\r\n"
+                              "\"say \"\"a,b\"\"\",\"say \"\"a,b\"\"\"\r\n"
+                              "up?and?[2J,up?and?[2J\r\n");
+    free(text);
+    table_free(&t);
+}
+
+static void size_value(const struct row *row, struct cell *c)
+{
+    cell_size(c, row->id.number);
+}
+
+static void rate_value(const struct row *row, struct cell *c)
+{
+    cell_rate(c, row->id.number);
+}
+
+static void about_value(const struct row *row, struct cell *c)
+{
+    cell_estimate(c, row->id.number);
+}
+
+static void test_csv_holds_numbers_in_full(void **state)
+{
+    (void)state;
+    static const struct column columns[] = {{"size", 4, 0, TEXT_LEFT, 0, size_value},
+                                            {"rec/s", 4, 0, TEXT_LEFT, 0, rate_value},
+                                            {"ETA", 4, 0, TEXT_LEFT, 0, about_value}};
+    struct table t;
+    char *text = NULL;
+    size_t size = 0;
+    FILE *to = open_memstream(&text, &size);
+    table_init(&t, columns, 3);
+    table_begin(&t);
+    table_add(&t, (struct row){{"", 1468006}, NULL, NULL});
+    table_add(&t, (struct row){{"", MODEL_DENIED}, NULL, NULL});
+    table_end(&t);
+    table_print_csv(&t, to);
+    fclose(to);
+    assert_string_equal(text, "size,rec/s,ETA\r\n1468006,1468.006,1468006\r\n"
+                              ",,\r\n");
+    free(text);
+    table_free(&t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_csv_quoting),
+        cmocka_unit_test(test_csv_holds_numbers_in_full),
+        cmocka_unit_test(test_text_is_sanitized),
+        cmocka_unit_test(test_truncation_keeps_whole_characters),
+        cmocka_unit_test(test_text_fits_exactly),
+        cmocka_unit_test(test_key_table_is_valid),
+        cmocka_unit_test(test_keys_check_finds_faults),
+        cmocka_unit_test(test_every_input_has_a_key),
+        cmocka_unit_test(test_prompt_edits_and_completes),
+        cmocka_unit_test(test_json_holds_null_for_the_unknown),
+    };
+    int failed = cmocka_run_group_tests_name("C locale", tests, NULL, NULL);
+    if (setlocale(LC_ALL, "C.UTF-8") != NULL) {
+        text_init();
+        failed += cmocka_run_group_tests_name("UTF-8 locale", tests, NULL, NULL);
+    }
+    return failed;
+}
