@@ -82,6 +82,18 @@ static struct rejection check_batches(const struct log *log, const uint8_t *data
     return accepted;
 }
 
+static void append_batch(struct log *log, struct buf *buf, size_t at, const struct batch *batch)
+{
+    log->epoch_file.dirty =
+        epochs_assign(&log->epochs, batch->partition_leader_epoch, batch->base_offset) ||
+        log->epoch_file.dirty;
+    write_queue_add(log, buf, at, batch);
+    if (batch->producer_id >= 0) {
+        struct producer_append append = producer_append_of(batch, buf->data + at);
+        producers_update(&log->producers, &append);
+    }
+}
+
 static void append_leader_batch(struct log *log, struct buf *buf, size_t at, int32_t leader_epoch,
                                 int64_t append_time_ms)
 {
@@ -97,13 +109,7 @@ static void append_leader_batch(struct log *log, struct buf *buf, size_t at, int
     batch_set_leader_epoch(buf->data + at, leader_epoch);
     batch.base_offset = log->assigned;
     batch.partition_leader_epoch = leader_epoch;
-    log->epoch_file.dirty =
-        epochs_assign(&log->epochs, leader_epoch, batch.base_offset) || log->epoch_file.dirty;
-    write_queue_add(log, buf, at, &batch);
-    if (batch.producer_id >= 0) {
-        struct producer_append append = producer_append_of(&batch, buf->data + at);
-        producers_update(&log->producers, &append);
-    }
+    append_batch(log, buf, at, &batch);
 }
 
 void log_append_as_leader(struct log *log, struct buf *buf, size_t offset, size_t size,
@@ -171,19 +177,6 @@ static enum err check_follower_batch(const struct log *log, const uint8_t *data,
     return ERR_NONE;
 }
 
-static void append_follower_batch(struct log *log, struct buf *buf, size_t at,
-                                  const struct batch *batch)
-{
-    log->epoch_file.dirty =
-        epochs_assign(&log->epochs, batch->partition_leader_epoch, batch->base_offset) ||
-        log->epoch_file.dirty;
-    write_queue_add(log, buf, at, batch);
-    if (batch->producer_id >= 0) {
-        struct producer_append append = producer_append_of(batch, buf->data + at);
-        producers_update(&log->producers, &append);
-    }
-}
-
 enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset, size_t size,
                                 int64_t *next_offset, struct err_text *text)
 {
@@ -215,7 +208,7 @@ enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset,
                 /* The unread records may be newer. Overestimating only delays their expiry. */
                 batch.max_timestamp = env_wall_ms(log->env);
             }
-            append_follower_batch(log, buf, at, &batch);
+            append_batch(log, buf, at, &batch);
             at += batch.size;
         }
     }

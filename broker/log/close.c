@@ -12,7 +12,6 @@ struct flush_file {
 
 struct flush_task {
     struct task task;
-    char *path;
     int64_t end_offset;
     struct flush_file *files; /* the segments that are not flushed yet */
     size_t file_count;
@@ -31,7 +30,6 @@ static void flush_release(struct task *task)
         bytes_free(&t->files[i].txns);
     }
     mem_free(t->files);
-    mem_free(t->path);
     bytes_free(&t->snapshot);
     bytes_free(&t->epochs);
 }
@@ -46,25 +44,23 @@ static void flush_run(struct task *task, struct env_fs *fs)
             e = segment_sync(fs, file->file, &task->text);
         }
         if (e == ERR_NONE) {
-            e = segment_write_indexes(fs, t->path, file->base_offset, &file->index, t->sync,
+            e = segment_write_indexes(fs, t->task.path, file->base_offset, &file->index, t->sync,
                                       &task->text);
         }
         if (e == ERR_NONE) {
-            e = txns_write(fs, t->path, file->base_offset, &file->txns, &task->text);
+            e = txns_write(fs, t->task.path, file->base_offset, &file->txns, &task->text);
         }
     }
     if (e == ERR_NONE) {
-        char *path = segment_path(t->path, t->end_offset, ".snapshot");
+        char *path = segment_path(t->task.path, t->end_offset, ".snapshot");
         e = file_put(fs, path, t->snapshot.data, t->snapshot.size, t->sync, &task->text);
         mem_free(path);
     }
     if (e == ERR_NONE && t->epochs.size > 0) {
-        char *path = path_join(t->path, "leader-epoch-checkpoint");
-        e = env_fs_replace(fs, path, t->epochs.data, t->epochs.size, &task->text);
-        mem_free(path);
+        e = file_replace_in(fs, t->task.path, "leader-epoch-checkpoint", &t->epochs, &task->text);
     }
     task->error =
-        e == ERR_NONE && (t->sync || t->names) ? env_fs_sync_dir(fs, t->path, &task->text) : e;
+        e == ERR_NONE && (t->sync || t->names) ? env_fs_sync_dir(fs, t->task.path, &task->text) : e;
 }
 
 static void flush_finished(struct task *task)
@@ -89,11 +85,11 @@ static void flush_finished(struct task *task)
 
 static void submit_final_flush(struct log *log)
 {
+    static const struct task_ops task_ops = {flush_run, flush_finished, flush_release};
     ASSERT(log->written == log->assigned && log->closing.state == CLOSING_IDLE);
     log->closing.state = CLOSING_FLUSHING;
     group_commit_cancel(log);
-    struct flush_task *task = task_new(sizeof *task, log->dir, log);
-    task->path = mem_strdup(log->path);
+    struct flush_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
     task->end_offset = log->assigned;
     for (size_t i = log_first_unsettled(log); i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
@@ -118,9 +114,6 @@ static void submit_final_flush(struct log *log)
     }
     task->sync = !dir_prefers_sync_all(log->dir, HASH_COUNT(log->dir->entries));
     log->dir->close.needs_sync = log->dir->close.needs_sync || !task->sync;
-    task->task.run = flush_run;
-    task->task.finished = flush_finished;
-    task->task.release = flush_release;
     task_submit(&task->task, log->writer.queue);
 }
 
@@ -271,14 +264,12 @@ static void delete_finished(struct task *task)
 
 static void delete_submit(struct log *log)
 {
-    struct delete_task *task = task_new(sizeof *task, log->dir, log);
+    static const struct task_ops task_ops = {delete_run, delete_finished, delete_release};
+    struct delete_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
     task->from = mem_strdup(log->path);
     task->to = dir_unique_path(log->dir, log->entry->topic, log->entry->partition, "-delete");
     task->renamed = log->closing.renamed;
     task->gone = log->closing.renamed;
-    task->task.run = delete_run;
-    task->task.finished = delete_finished;
-    task->task.release = delete_release;
     log->state = LOG_BROKEN; /* This prevents a second deletion job. */
     cleaner_discard(log);
     task_submit(&task->task, log->jobs.bulk_queue);

@@ -6,8 +6,8 @@ static void task_release(void *self)
 {
     struct task *task = self;
     list_remove(&task->delay_node);
-    if (task->release != NULL) {
-        task->release(task);
+    if (task->ops->release != NULL) {
+        task->ops->release(task);
     }
 }
 
@@ -25,7 +25,11 @@ static void mark_write_failure(struct env_fs *fs, const char *dir_path)
 static void task_run(void *self, struct env_fs *fs)
 {
     struct task *task = self;
-    task->run(task, fs);
+    if (task->skip_run) {
+        task->error = ERR_CANCELLED;
+        return;
+    }
+    task->ops->run(task, fs);
     if (task->error == ERR_IO) {
         mark_write_failure(fs, task->dir->path);
     }
@@ -42,25 +46,27 @@ static void task_done(void *self)
     if (log == NULL && dir->close.state != DIR_CLOSE_NONE) {
         env_post(dir->env, &dir->close.post);
     }
-    task->finished(task);
+    task->ops->finished(task);
 }
 
 static const struct env_task_ops task_ops = {task_run, task_done, task_release};
 
-void *task_new(size_t size, struct log_dir *dir, struct log *log)
+void *task_new(size_t size, struct log_dir *dir, struct log *log, const struct task_ops *ops)
 {
     ASSERT(size >= sizeof(struct task));
     ASSERT(dir != NULL);
     struct task *task = env_task_new(size, log != NULL ? &log->tasks : &dir->tasks, &task_ops);
     task->dir = dir;
     task->log = log;
+    task->ops = ops;
+    task->path = log != NULL ? log->path : dir->path;
     list_init(&task->delay_node);
     return task;
 }
 
 void task_submit(struct task *task, struct env_lane *lane)
 {
-    ASSERT(task->run != NULL && task->finished != NULL);
+    ASSERT(task->ops->run != NULL && task->ops->finished != NULL);
     ASSERT(lane != NULL);
     env_job_submit(task->dir->env, lane, &task->base.job);
 }
@@ -71,14 +77,8 @@ void task_cancel(struct task *task)
     task->base.job.done(&task->base.job);
 }
 
-static void run_cancelled(struct task *task, struct env_fs *fs)
-{
-    (void)fs;
-    task->error = ERR_CANCELLED;
-}
-
 void log_wait_for_truncation(struct log *log, struct task *task)
 {
-    task->run = run_cancelled;
+    task->skip_run = true;
     task_submit(task, log->writer.queue);
 }

@@ -6,19 +6,25 @@
 
 struct task {
     struct env_task base;
+    const struct task_ops *ops;
     struct list delay_node; /* in dir_cleaner.delayed_reads */
     struct log_dir *dir;
-    struct log *log;                                   /* NULL if the directory owns the task */
-    void (*run)(struct task *task, struct env_fs *fs); /* on a worker; sets error and text */
-    void (*finished)(struct task *task);               /* on the event loop */
-    void (*release)(struct task *task);                /* frees the task's data; may be NULL */
+    struct log *log;  /* NULL if the directory owns the task */
+    const char *path; /* the owner's directory; worker threads may read it */
+    bool skip_run;    /* complete with ERR_CANCELLED instead of running */
     enum err error;
     struct err_text text;
 };
 
+struct task_ops {
+    void (*run)(struct task *task, struct env_fs *fs); /* on a worker; sets error and text */
+    void (*finished)(struct task *task);               /* applies the result on the event loop */
+    void (*release)(struct task *task);                /* frees the task's data; may be NULL */
+};
+
 /* Allocates `size` zeroed bytes that begin with a struct task. The task belongs to `log`, or to
  * `dir` if `log` is NULL. It is freed after `finished`, or with its owner. */
-void *task_new(size_t size, struct log_dir *dir, struct log *log);
+void *task_new(size_t size, struct log_dir *dir, struct log *log, const struct task_ops *ops);
 void task_submit(struct task *task, struct env_lane *lane);
 /* Completes a task that was never submitted, with ERR_CANCELLED. */
 void task_cancel(struct task *task);

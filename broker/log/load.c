@@ -17,9 +17,6 @@ static void free_names(char **names, size_t count)
 void load_release(struct task *task)
 {
     struct load *load = CONTAINER_OF(task, struct load, task);
-    mem_free(load->path);
-    mem_free(load->dir_path);
-    mem_free(load->name);
     for (size_t i = 0; i < load->segment_count; i++) {
         index_free(&load->segments[i].index);
     }
@@ -82,7 +79,7 @@ static enum err list_names(struct load *load, struct env_fs *fs)
     load->snapshot_count = 0;
     load->index_count = 0;
     load->time_index_count = 0;
-    enum err e = env_fs_list(fs, load->path, on_name, load, &load->task.text);
+    enum err e = env_fs_list(fs, load->task.path, on_name, load, &load->task.text);
     if (load->base_count > 1) {
         qsort(load->bases, load->base_count, sizeof *load->bases, by_offset);
     }
@@ -97,9 +94,8 @@ static enum err write_metadata(struct load *load, struct env_fs *fs)
 {
     struct bytes content = {0};
     partition_metadata_format(&load->topic_id, &content);
-    char *path = path_join(load->path, "partition.metadata");
-    enum err e = env_fs_replace(fs, path, content.data, content.size, &load->task.text);
-    mem_free(path);
+    enum err e =
+        file_replace_in(fs, load->task.path, "partition.metadata", &content, &load->task.text);
     bytes_free(&content);
     return e;
 }
@@ -108,14 +104,8 @@ static enum err write_metadata(struct load *load, struct env_fs *fs)
  * a durable directory entry. After a crash in between, the next open repeats both steps. */
 static enum err init_directory(struct load *load, struct env_fs *fs)
 {
-    enum err e = env_fs_sync_dir(fs, load->dir_path, &load->task.text);
+    enum err e = env_fs_sync_dir(fs, load->task.dir->path, &load->task.text);
     return e == ERR_NONE && !uuid_is_zero(&load->topic_id) ? write_metadata(load, fs) : e;
-}
-
-static enum err create(struct load *load, struct env_fs *fs)
-{
-    load->opened.created = true;
-    return init_directory(load, fs);
 }
 
 static enum err check_metadata(struct load *load, struct env_fs *fs)
@@ -126,7 +116,7 @@ static enum err check_metadata(struct load *load, struct env_fs *fs)
     bool used = load->base_count > 0 || load->snapshot_count > 0;
     struct bytes content = {0};
     struct uuid found = uuid_zero();
-    char *path = path_join(load->path, "partition.metadata");
+    char *path = path_join(load->task.path, "partition.metadata");
     enum err e = env_fs_slurp(fs, path, 4096, &content, &load->task.text);
     if (e == ERR_NONE) {
         e = partition_metadata_parse(content.data, content.size, &found, &load->task.text);
@@ -142,7 +132,7 @@ static enum err check_metadata(struct load *load, struct env_fs *fs)
     if (e == ERR_NONE && !uuid_equal(&found, &load->topic_id) && !uuid_is_zero(&load->topic_id)) {
         char actual[UUID_TEXT_BYTES];
         char expected[UUID_TEXT_BYTES];
-        err_set(&load->task.text, "%s belongs to topic id %s, not to %s", load->path,
+        err_set(&load->task.text, "%s belongs to topic id %s, not to %s", load->task.path,
                 uuid_format(&found, actual), uuid_format(&load->topic_id, expected));
         e = ERR_STALE;
     }
@@ -155,12 +145,10 @@ static enum err remove_leftovers(struct load *load, struct env_fs *fs)
 {
     enum err e = ERR_NONE;
     for (size_t i = 0; e == ERR_NONE && i < load->leftover_count; i++) {
-        char *path = path_join(load->path, load->leftovers[i]);
-        e = file_remove(fs, path, &load->task.text);
-        mem_free(path);
+        e = file_remove_in(fs, load->task.path, load->leftovers[i], &load->task.text);
     }
     if (e == ERR_NONE && load->leftover_count > 0) {
-        e = env_fs_sync_dir(fs, load->path, &load->task.text);
+        e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
     }
     return e;
 }
@@ -171,8 +159,8 @@ static enum err finish_swap(struct load *load, struct env_fs *fs, const char *na
     int64_t base = 0;
     bool named = segment_name_parse(name, ".log.swap", &base);
     ASSERT(named);
-    char *from = path_join(load->path, name);
-    char *to = segment_path(load->path, base, ".log");
+    char *from = path_join(load->task.path, name);
+    char *to = segment_path(load->task.path, base, ".log");
     struct env_file *file = NULL;
     struct segment_summary summary = {.base_offset = base};
     int64_t size = 0;
@@ -194,13 +182,13 @@ static enum err finish_swap(struct load *load, struct env_fs *fs, const char *na
     }
     if (e == ERR_NONE) {
         /* The removals must be durable before the rename, or segments could overlap. */
-        e = env_fs_sync_dir(fs, load->path, &load->task.text);
+        e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
     }
     if (e == ERR_NONE) {
         e = env_fs_rename(fs, from, to, &load->task.text);
     }
     if (e == ERR_NONE) {
-        e = env_fs_sync_dir(fs, load->path, &load->task.text);
+        e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
     }
     index_free(&summary.index);
     env_file_unref(file);
@@ -233,9 +221,10 @@ void load_run(struct task *task, struct env_fs *fs)
     }
     enum err e = list_names(load, fs);
     if (e == ERR_NOT_FOUND) {
-        e = env_fs_mkdir(fs, load->path, &task->text);
+        e = env_fs_mkdir(fs, load->task.path, &task->text);
         if (e == ERR_NONE) {
-            e = create(load, fs);
+            load->opened.created = true;
+            e = init_directory(load, fs);
         }
     } else if (e == ERR_NONE) {
         e = check_metadata(load, fs);

@@ -8,9 +8,6 @@
 struct load {
     struct task task;
     /* Inputs. */
-    char *path;
-    char *dir_path;
-    char *name;
     struct uuid topic_id;
     bool fresh; /* the directory is created later, by the first write */
     bool clean;

@@ -280,7 +280,6 @@ struct log_read {
     bool more_segments;  /* another segment starts below limit_offset */
     struct err_text text;
     /* The remaining fields are private to the log. */
-    struct log *log;
     void *log_task;
     bool must_copy;         /* the file could not be pinned, so the range is copied */
     bool awaits_truncation; /* the read must wait for a running truncation */
@@ -304,7 +303,6 @@ struct log_lookup {
     int64_t found_timestamp_ms;
     int32_t leader_epoch;
     struct err_text text;
-    struct log *log;
     bool awaits_truncation; /* private: the lookup must wait for a running truncation */
 };
 /* Finds the first record whose timestamp is at least timestamp_ms, for ListOffsets. The resulting

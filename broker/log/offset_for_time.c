@@ -12,7 +12,6 @@
 struct lookup_task {
     struct task task;
     struct log_lookup *lookup;
-    char *path;
     int64_t base_offset;
     int64_t file_size;
     struct env_file *file;
@@ -35,7 +34,6 @@ static void lookup_release(struct task *task)
 {
     struct lookup_task *t = CONTAINER_OF(task, struct lookup_task, task);
     env_file_unref(t->file);
-    mem_free(t->path);
 }
 
 /* A malformed batch, stored before produce validated records, matches from its first offset, so
@@ -194,14 +192,14 @@ static int64_t time_floor_on_disk(const struct lookup_task *t, struct env_fs *fs
     struct bytes none = {0};
     struct bytes times = {0};
     struct segment_index index = {0};
-    char *path = segment_path(t->path, t->base_offset, ".timeindex");
+    char *path = segment_path(t->task.path, t->base_offset, ".timeindex");
     enum err e = env_fs_slurp(fs, path, 256 << 20, &times, NULL);
     if (e == ERR_NONE) {
         e = index_decode(&index, &none, &times, t->base_offset, t->file_size, NULL);
     }
     if (e == ERR_NONE) {
         int64_t offset = index_time_floor(&index, t->base_offset, t->timestamp_ms);
-        position = index_file_floor(fs, t->path, t->base_offset, offset, t->file_size);
+        position = index_file_floor(fs, t->task.path, t->base_offset, offset, t->file_size);
     }
     index_free(&index);
     bytes_free(&times);
@@ -218,19 +216,19 @@ static void lookup_run(struct task *task, struct env_fs *fs)
         return; /* No segment is left to search. */
     }
     if (t->file == NULL) {
-        e = segment_open_file(fs, t->path, t->base_offset, ".log", ENV_OPEN_READ, &t->file,
+        e = segment_open_file(fs, t->task.path, t->base_offset, ".log", ENV_OPEN_READ, &t->file,
                               &task->text);
     }
     if (e == ERR_NONE && t->from < 0) {
-        t->from = t->largest
-                      ? index_file_floor(fs, t->path, t->base_offset, t->from_offset, t->file_size)
-                      : time_floor_on_disk(t, fs);
+        t->from = t->largest ? index_file_floor(fs, t->task.path, t->base_offset, t->from_offset,
+                                                t->file_size)
+                             : time_floor_on_disk(t, fs);
     }
     if (e == ERR_NONE) {
         e = t->largest ? search_max_timestamp(t, fs) : search_by_timestamp(t, fs);
     }
     if (e == ERR_CORRUPT) {
-        err_wrap(&task->text, "%s/%020lld.log is corrupt", t->path, (long long)t->base_offset);
+        err_wrap(&task->text, "%s/%020lld.log is corrupt", t->task.path, (long long)t->base_offset);
     }
     task->error = e;
 }
@@ -340,7 +338,8 @@ static size_t latest_segment(const struct log *log, size_t i, int64_t limit)
 
 static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_base)
 {
-    struct lookup_task *task = task_new(sizeof *task, log->dir, log);
+    static const struct task_ops task_ops = {lookup_run, lookup_finished, lookup_release};
+    struct lookup_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
     if (lookup->limit_offset > log->written) {
         lookup->limit_offset = log->written; /* Records appended during the search are ignored. */
     }
@@ -355,7 +354,6 @@ static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_ba
         i++;
     }
     task->lookup = lookup;
-    task->path = mem_strdup(log->path);
     task->generation = log->generation;
     task->layout = log->layout;
     task->timestamp_ms = lookup->timestamp_ms;
@@ -379,9 +377,6 @@ static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_ba
                                      floor < limit ? floor : limit - 1);
         }
     }
-    task->task.run = lookup_run;
-    task->task.finished = lookup_finished;
-    task->task.release = lookup_release;
     if (log->jobs.read_queue == NULL) {
         log->jobs.read_queue = env_lane_open(log->env, ENV_WORKER_READ);
     }
@@ -396,7 +391,6 @@ void log_lookup(struct log *log, struct log_lookup *lookup)
 {
     ASSERT(lookup->done != NULL);
     ASSERT(log->state == LOG_OPEN);
-    lookup->log = log;
     lookup->offset = -1;
     lookup->found_timestamp_ms = -1;
     lookup->leader_epoch = -1;

@@ -150,16 +150,11 @@ static void copy_entry(struct load *load, const struct log *log)
 
 static struct load *load_new(struct log *log)
 {
-    struct load *load = task_new(sizeof *load, log->dir, log);
-    load->path = mem_strdup(log->path);
-    load->dir_path = mem_strdup(log->dir->path);
-    load->name = mem_strdup(log->name);
+    static const struct task_ops task_ops = {load_run, load_finished, load_release};
+    struct load *load = task_new(sizeof *load, log->dir, log, &task_ops);
     load->topic_id = log->topic_id;
     load->verify = log->config.verify;
     load->index_interval_bytes = log->config.index_interval_bytes;
-    load->task.run = load_run;
-    load->task.finished = load_finished;
-    load->task.release = load_release;
     return load;
 }
 

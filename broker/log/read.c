@@ -16,7 +16,6 @@ struct read_task {
     struct task task;
     struct list waiting;   /* in file_cache.waiting_reads */
     struct log_read *read; /* NULL once the read is cancelled */
-    char *path;
     int64_t base_offset;
     struct env_file *file; /* if NULL, the job opens the file */
     bool opening;          /* counted in file_cache.reads_opening */
@@ -48,7 +47,6 @@ static void read_release(struct task *task)
     list_remove(&t->waiting);
     env_file_unref(t->file);
     buf_unref(t->bytes);
-    mem_free(t->path);
 }
 
 /* Reads the next batch and checks its CRC. The CRC does not cover the base offset, so the offsets
@@ -95,7 +93,7 @@ static enum err locate(struct read_task *t, struct env_fs *fs)
     struct scanned_batch found;
     int64_t next = -1;
     if (t->index_on_disk) {
-        t->from = index_file_floor(fs, t->path, t->base_offset, t->offset, t->file_size);
+        t->from = index_file_floor(fs, t->task.path, t->base_offset, t->offset, t->file_size);
     }
     batch_scanner_init(&scan, fs, t->file, t->from, t->file_size);
     enum err e = ERR_NONE;
@@ -131,7 +129,7 @@ static void read_run(struct task *task, struct env_fs *fs)
     struct read_task *t = CONTAINER_OF(task, struct read_task, task);
     enum err e = ERR_NONE;
     if (t->file == NULL) {
-        e = segment_open_file(fs, t->path, t->base_offset, ".log", ENV_OPEN_WRITE, &t->file,
+        e = segment_open_file(fs, t->task.path, t->base_offset, ".log", ENV_OPEN_WRITE, &t->file,
                               &task->text);
         t->opened = e == ERR_NONE;
     }
@@ -151,8 +149,8 @@ static void read_run(struct task *task, struct env_fs *fs)
         }
     }
     if (e == ERR_CORRUPT) {
-        err_wrap(&task->text, "%s/%020lld.log is corrupt at or shortly after offset %lld", t->path,
-                 (long long)t->base_offset, (long long)t->next_offset);
+        err_wrap(&task->text, "%s/%020lld.log is corrupt at or shortly after offset %lld",
+                 t->task.path, (long long)t->base_offset, (long long)t->next_offset);
     }
     task->error = e;
 }
@@ -259,11 +257,11 @@ static void read_finished(struct task *task)
 static struct read_task *read_task_new(struct log *log, struct log_read *read,
                                        struct segment *segment)
 {
-    struct read_task *task = task_new(sizeof *task, log->dir, log);
+    static const struct task_ops task_ops = {read_run, read_finished, read_release};
+    struct read_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
     list_init(&task->waiting);
     task->read = read;
     read->log_task = task;
-    task->path = mem_strdup(log->path);
     task->base_offset = segment->base_offset;
     task->file = segment->file == NULL ? NULL : env_file_ref(segment->file);
     task->generation = log->generation;
@@ -278,9 +276,6 @@ static struct read_task *read_task_new(struct log *log, struct log_read *read,
     task->max_bytes = read->max_bytes;
     task->whole_first = read->whole_first;
     task->copy_max_bytes = read->copy_max_bytes;
-    task->task.run = read_run;
-    task->task.finished = read_finished;
-    task->task.release = read_release;
     if (log->jobs.read_queue == NULL) {
         log->jobs.read_queue = env_lane_open(log->env, ENV_WORKER_READ);
     }
@@ -425,7 +420,6 @@ bool log_read(struct log *log, struct log_read *read)
 {
     ASSERT(read->done != NULL);
     ASSERT(log->state != LOG_OPENING);
-    read->log = log;
     read->log_task = NULL;
     read->must_copy = false;
     read->awaits_truncation = false;

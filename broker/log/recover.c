@@ -39,14 +39,14 @@ static enum err load_producers(struct load *load, struct env_fs *fs, int64_t end
         int64_t offset = load->snapshots[i - 1];
         if (offset <= end_offset && offset >= first && best < 0) {
             bool empty = load->no_producers && offset == end_offset;
-            if (empty || producers_read_snapshot(&load->producers, fs, load->path, offset, NULL) ==
-                             ERR_NONE) {
+            if (empty || producers_read_snapshot(&load->producers, fs, load->task.path, offset,
+                                                 NULL) == ERR_NONE) {
                 best = offset;
             } else {
                 producers_free(&load->producers);
             }
         } else if (offset > end_offset || !begins_segment(load, offset)) {
-            e = segment_remove_file(fs, load->path, offset, ".snapshot", &load->task.text);
+            e = segment_remove_file(fs, load->task.path, offset, ".snapshot", &load->task.text);
         }
     }
     load->best_snapshot = best;
@@ -56,7 +56,7 @@ static enum err load_producers(struct load *load, struct env_fs *fs, int64_t end
         for (size_t i = 0; i < count; i++) {
             bases[i] = load->segments[i].base_offset;
         }
-        e = producers_rebuild(&load->producers, fs, load->path, best, bases, count, load->txns,
+        e = producers_rebuild(&load->producers, fs, load->task.path, best, bases, count, load->txns,
                               load->opened.start_offset, end_offset, &load->task.text);
         mem_free(bases);
     }
@@ -73,7 +73,7 @@ static enum err read_index_file(struct load *load, struct env_fs *fs, int64_t ba
                                 const char *suffix, struct bytes *out)
 {
     enum { INDEX_LIMIT_BYTES = 256 << 20 };
-    char *path = segment_path(load->path, base, suffix);
+    char *path = segment_path(load->task.path, base, suffix);
     enum err e = env_fs_slurp(fs, path, INDEX_LIMIT_BYTES, out, &load->task.text);
     mem_free(path);
     return e;
@@ -114,13 +114,10 @@ static enum err summarize_from_index(struct load *load, struct env_fs *fs, struc
     if (summary->index.offset_count > 0) {
         last = summary->index.offsets[summary->index.offset_count - 1];
     }
-    *summary = (struct segment_summary){.base_offset = base,
-                                        .end_offset = base,
-                                        .size = size,
-                                        .max_timestamp = -1,
-                                        .max_timestamp_offset = base,
-                                        .first_timestamp = -1,
-                                        .index = summary->index};
+    struct segment_index index = summary->index;
+    *summary = segment_summary_empty(base);
+    summary->size = size;
+    summary->index = index;
     if (summary->index.time_count > 0) {
         const struct index_time *time = &summary->index.times[summary->index.time_count - 1];
         summary->max_timestamp = time->timestamp;
@@ -165,9 +162,9 @@ static enum err write_index(struct load *load, struct env_fs *fs, struct segment
 {
     index_add_time(&summary->index, summary->base_offset, summary->max_timestamp,
                    summary->max_timestamp_offset);
-    enum err e = segment_write_indexes(fs, load->path, summary->base_offset, &summary->index, true,
-                                       &load->task.text);
-    return e == ERR_NONE ? env_fs_sync_dir(fs, load->path, &load->task.text) : e;
+    enum err e = segment_write_indexes(fs, load->task.path, summary->base_offset, &summary->index,
+                                       true, &load->task.text);
+    return e == ERR_NONE ? env_fs_sync_dir(fs, load->task.path, &load->task.text) : e;
 }
 
 static void on_batch(void *ctx, const struct batch *batch)
@@ -199,8 +196,8 @@ static enum err check_segment(struct load *load, struct env_fs *fs, struct env_f
             err_set(&load->task.text,
                     "%s/%020lld.log is corrupt at offset %lld, although the log was synced up to "
                     "offset %lld; nothing was changed: %s",
-                    load->path, (long long)summary->base_offset, (long long)summary->end_offset,
-                    (long long)checkpointed_end(load), reason.text);
+                    load->task.path, (long long)summary->base_offset,
+                    (long long)summary->end_offset, (long long)checkpointed_end(load), reason.text);
             return ERR_CORRUPT;
         }
         return ERR_NONE;
@@ -234,7 +231,7 @@ static enum err remove_after(struct load *load, struct env_fs *fs, size_t keep)
     enum err e = ERR_NONE;
     for (size_t i = load->base_count; e == ERR_NONE && i > keep; i--) {
         for (int k = 0; e == ERR_NONE && segment_suffixes[k] != NULL; k++) {
-            char *path = segment_path(load->path, load->bases[i - 1], segment_suffixes[k]);
+            char *path = segment_path(load->task.path, load->bases[i - 1], segment_suffixes[k]);
             struct env_file *file = NULL;
             int64_t size = 0;
             if (strcmp(segment_suffixes[k], ".log") == 0 &&
@@ -247,7 +244,7 @@ static enum err remove_after(struct load *load, struct env_fs *fs, size_t keep)
             mem_free(path);
         }
         if (e == ERR_NONE) {
-            e = env_fs_sync_dir(fs, load->path, &load->task.text);
+            e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
         }
     }
     load->base_count = keep;
@@ -276,7 +273,7 @@ static enum err check_gap(struct load *load, size_t i)
     err_set(&load->task.text,
             "%s/%020lld.log ends at offset %lld, although the log was synced up to offset %lld; "
             "nothing was changed",
-            load->path, (long long)load->bases[i - 1], (long long)end,
+            load->task.path, (long long)load->bases[i - 1], (long long)end,
             (long long)checkpointed_end(load));
     return ERR_CORRUPT;
 }
@@ -291,7 +288,8 @@ static enum err check_overlap(struct load *load, size_t i, bool trusted)
     }
     err_set(&load->task.text,
             "%s/%020lld.log ends at offset %lld and overlaps the next segment, %020lld.log",
-            load->path, (long long)load->bases[i - 1], (long long)end, (long long)load->bases[i]);
+            load->task.path, (long long)load->bases[i - 1], (long long)end,
+            (long long)load->bases[i]);
     return ERR_CORRUPT;
 }
 
@@ -303,7 +301,7 @@ static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, boo
     struct segment_summary *summary =
         MEM_PUSH(load->segments, load->segment_count, load->segment_capacity);
     *summary = (struct segment_summary){.base_offset = base, .end_offset = base};
-    char *path = segment_path(load->path, base, ".log");
+    char *path = segment_path(load->task.path, base, ".log");
     struct env_file *file = NULL;
     int64_t size = 0;
     *intact = true;
@@ -344,7 +342,7 @@ static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, boo
         e = segment_sync(fs, file, &load->task.text);
     }
     if (e == ERR_NONE && check && (last || !*intact)) {
-        e = segment_remove_indexes(fs, load->path, base, &load->task.text);
+        e = segment_remove_indexes(fs, load->task.path, base, &load->task.text);
     }
     /* On a full disk the index stays in memory until it can be written. So do the indexes of all
      * later segments, because segments are flushed in order. */
@@ -365,7 +363,7 @@ static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, boo
 static enum err load_epochs(struct load *load, struct env_fs *fs)
 {
     struct bytes content = {0};
-    char *path = path_join(load->path, "leader-epoch-checkpoint");
+    char *path = path_join(load->task.path, "leader-epoch-checkpoint");
     enum err e = env_fs_slurp(fs, path, CHECKPOINT_LIMIT_BYTES, &content, &load->task.text);
     if (e == ERR_NONE) {
         e = epochs_parse(content.data, content.size, &load->epochs, &load->task.text);
@@ -445,12 +443,12 @@ static enum err restart_at_log_start(struct load *load, struct env_fs *fs)
     load->segment_count = 0;
     if (e == ERR_NONE) {
         struct env_file *file = NULL;
-        e = segment_open_file(fs, load->path, load->start_offset, ".log",
+        e = segment_open_file(fs, load->task.path, load->start_offset, ".log",
                               ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &load->task.text);
         env_file_unref(file);
     }
     if (e == ERR_NONE) {
-        e = env_fs_sync_dir(fs, load->path, &load->task.text);
+        e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
     }
     *MEM_PUSH(load->segments, load->segment_count, load->segment_capacity) =
         segment_summary_empty(load->start_offset);
@@ -467,7 +465,7 @@ static enum err check_end(struct load *load)
     err_set(&load->task.text,
             "%s ends at offset %lld, although it was synced up to offset %lld; restore the missing "
             "segment files, or delete the partition",
-            load->path, (long long)load->opened.end_offset, (long long)checkpointed_end(load));
+            load->task.path, (long long)load->opened.end_offset, (long long)checkpointed_end(load));
     return ERR_CORRUPT;
 }
 
@@ -483,7 +481,7 @@ static enum err save_txns(struct load *load, struct env_fs *fs)
         int64_t end = load->segments[i].end_offset;
         if (end > load->best_snapshot) {
             txns_encode(aborted, base, end, &content);
-            e = txns_write(fs, load->path, base, &content, &load->task.text);
+            e = txns_write(fs, load->task.path, base, &content, &load->task.text);
         }
         bytes_free(&content);
     }
@@ -500,14 +498,14 @@ static enum err renew_snapshot(struct load *load, struct env_fs *fs, bool *disk_
         return ERR_NONE;
     }
     struct bytes content = {0};
-    char *path = segment_path(load->path, load->opened.end_offset, ".snapshot");
+    char *path = segment_path(load->task.path, load->opened.end_offset, ".snapshot");
     producers_snapshot(&load->producers, &content);
     enum err e = save_txns(load, fs);
     if (e == ERR_NONE) {
-        e = file_write_synced(fs, path, content.data, content.size, &load->task.text);
+        e = file_put(fs, path, content.data, content.size, true, &load->task.text);
     }
     if (e == ERR_NONE) {
-        e = env_fs_sync_dir(fs, load->path, &load->task.text);
+        e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
     }
     mem_free(path);
     bytes_free(&content);
@@ -546,7 +544,7 @@ static bool files_match_manifest(const struct load *load, struct env_fs *fs)
         const struct known_segment *k = &load->manifest[i];
         struct env_file *file = NULL;
         int64_t size = -1;
-        char *path = segment_path(load->path, load->bases[i], ".log");
+        char *path = segment_path(load->task.path, load->bases[i], ".log");
         same = k->base_offset == load->bases[i] &&
                env_fs_open(fs, path, ENV_OPEN_READ, &file, NULL) == ERR_NONE &&
                env_fs_size(fs, file, &size, NULL) == ERR_NONE && size == k->size &&
@@ -650,7 +648,7 @@ enum err load_segments(struct load *load, struct env_fs *fs)
         e = drop_below_start(load, fs);
     }
     if (e == ERR_NONE && !load->clean && !load->opened.created) {
-        e = env_fs_sync_dir(fs, load->path, &load->task.text);
+        e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
     }
     return e;
 }
@@ -664,7 +662,8 @@ enum err load_remove_segment(struct load *load, struct env_fs *fs, int64_t base_
             (keep_txns && strcmp(segment_suffixes[i], ".txnindex") == 0)) {
             continue; /* These files stay valid without the segment. */
         }
-        e = segment_remove_file(fs, load->path, base_offset, segment_suffixes[i], &load->task.text);
+        e = segment_remove_file(fs, load->task.path, base_offset, segment_suffixes[i],
+                                &load->task.text);
     }
     return e;
 }

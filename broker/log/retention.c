@@ -10,7 +10,6 @@
 
 struct drop_task {
     struct task task;
-    char *path;
     int64_t *bases;
     size_t base_count;
     size_t base_capacity;
@@ -21,7 +20,6 @@ struct drop_task {
 static void drop_release(struct task *task)
 {
     struct drop_task *t = CONTAINER_OF(task, struct drop_task, task);
-    mem_free(t->path);
     mem_free(t->bases);
 }
 
@@ -34,8 +32,8 @@ static enum err rename_to_deleted(struct drop_task *t, struct env_fs *fs, int64_
         size_t length = strlen(segment_suffixes[i]);
         memcpy(suffix, segment_suffixes[i], length);
         memcpy(suffix + length, ".deleted", sizeof ".deleted");
-        char *from = segment_path(t->path, base_offset, segment_suffixes[i]);
-        char *to = segment_path(t->path, base_offset, suffix);
+        char *from = segment_path(t->task.path, base_offset, segment_suffixes[i]);
+        char *to = segment_path(t->task.path, base_offset, suffix);
         e = env_fs_rename(fs, from, to, &t->task.text);
         if (e == ERR_NO_SPACE) {
             /* There is no space even for a rename, so delete immediately. */
@@ -55,11 +53,11 @@ static void drop_run(struct task *task, struct env_fs *fs)
     if (t->active_base >= 0) {
         /* If no other segment remains, this file's name preserves the log end offset. */
         struct env_file *file = NULL;
-        e = segment_open_file(fs, t->path, t->active_base, ".log", ENV_OPEN_WRITE | ENV_OPEN_CREATE,
-                              &file, &task->text);
+        e = segment_open_file(fs, t->task.path, t->active_base, ".log",
+                              ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &task->text);
         env_file_unref(file);
         if (e == ERR_NONE) {
-            e = env_fs_sync_dir(fs, t->path, &task->text);
+            e = env_fs_sync_dir(fs, t->task.path, &task->text);
         }
     }
     for (size_t i = 0; e == ERR_NONE && i < t->base_count; i++) {
@@ -67,7 +65,7 @@ static void drop_run(struct task *task, struct env_fs *fs)
         if (e == ERR_NONE && !t->checkpointed) {
             /* Keep the deletions in order. If an older segment reappeared after a crash, recovery
              * would treat the gap after it as data loss. */
-            e = env_fs_sync_dir(fs, t->path, &t->task.text);
+            e = env_fs_sync_dir(fs, t->task.path, &t->task.text);
         }
     }
     task->error = e;
@@ -94,7 +92,7 @@ static void drop_finished(struct task *task)
     for (size_t i = 0; i < t->base_count; i++) {
         struct segment *first = log->segments[0];
         ASSERT(first->base_offset == t->bases[i] && first->working);
-        char *path = segment_path(t->path, first->base_offset, "");
+        char *path = segment_path(t->task.path, first->base_offset, "");
         dir_remove_segment_later(log->dir, path,
                                  log->dir->space.full ? 0 : log->config.file_delete_delay_ms);
         mem_free(path);
@@ -126,6 +124,7 @@ static bool is_deletable(const struct log *log, const struct segment *segment)
 
 void retention_step(struct log *log)
 {
+    static const struct task_ops task_ops = {drop_run, drop_finished, drop_release};
     if (log->retention.checkpoint == 0 || log_is_truncating(log) || log->failed ||
         log->state != LOG_OPEN) {
         return;
@@ -145,8 +144,7 @@ void retention_step(struct log *log)
         log->retention.checkpoint = more ? log->retention.checkpoint : 0;
         return;
     }
-    struct drop_task *task = task_new(sizeof *task, log->dir, log);
-    task->path = mem_strdup(log->path);
+    struct drop_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
     task->active_base = -1;
     task->checkpointed = checkpointed;
     for (size_t i = 0; i < count; i++) {
@@ -159,9 +157,6 @@ void retention_step(struct log *log)
     }
     log->retention.checkpoint = more ? log->retention.checkpoint : 0;
     log->jobs.segment_changes++;
-    task->task.run = drop_run;
-    task->task.finished = drop_finished;
-    task->task.release = drop_release;
     task_submit(&task->task, log->jobs.bulk_queue);
 }
 

@@ -5,8 +5,6 @@
 
 struct roll_task {
     struct task task;
-    char *path;
-    char *file_path;
     struct env_file *file;
     int64_t base_offset;
     int64_t end_offset;
@@ -22,33 +20,32 @@ static void roll_release(struct task *task)
     env_file_unref(t->file);
     bytes_free(&t->snapshot);
     bytes_free(&t->txns);
-    mem_free(t->path);
-    mem_free(t->file_path);
 }
 
 static void roll_run(struct task *task, struct env_fs *fs)
 {
     struct roll_task *t = CONTAINER_OF(task, struct roll_task, task);
     if (t->file == NULL) {
-        task->error = env_fs_open(fs, t->file_path, ENV_OPEN_WRITE, &t->file, &task->text);
+        task->error = segment_open_file(fs, task->path, t->base_offset, ".log", ENV_OPEN_WRITE,
+                                        &t->file, &task->text);
     }
     if (task->error == ERR_NONE) {
         task->error = segment_sync(fs, t->file, &task->text);
     }
     if (task->error == ERR_NONE) {
-        task->error = txns_write(fs, t->path, t->base_offset, &t->txns, &task->text);
+        task->error = txns_write(fs, t->task.path, t->base_offset, &t->txns, &task->text);
     }
     if (task->error == ERR_NONE && t->snapshot.size > 0) {
-        char *path = segment_path(t->path, t->end_offset, ".snapshot");
-        task->error = file_write_synced(fs, path, t->snapshot.data, t->snapshot.size, &task->text);
+        char *path = segment_path(t->task.path, t->end_offset, ".snapshot");
+        task->error = file_put(fs, path, t->snapshot.data, t->snapshot.size, true, &task->text);
         mem_free(path);
     }
     if (task->error == ERR_NONE) {
         task->error =
-            segment_write_indexes(fs, t->path, t->base_offset, &t->index, true, &task->text);
+            segment_write_indexes(fs, t->task.path, t->base_offset, &t->index, true, &task->text);
     }
     if (task->error == ERR_NONE) {
-        task->error = env_fs_sync_dir(fs, t->path, &task->text);
+        task->error = env_fs_sync_dir(fs, t->task.path, &task->text);
     }
 }
 
@@ -98,11 +95,10 @@ static void roll_finished(struct task *task)
 
 void roll_submit(struct log *log, struct segment *segment)
 {
+    static const struct task_ops task_ops = {roll_run, roll_finished, roll_release};
     ASSERT(segment->sealed && !segment->settled && !segment->working);
     ASSERT(segment->end_offset <= log->written);
-    struct roll_task *task = task_new(sizeof *task, log->dir, log);
-    task->path = mem_strdup(log->path);
-    task->file_path = segment_path(log->path, segment->base_offset, ".log");
+    struct roll_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
     task->file = segment->file == NULL ? NULL : env_file_ref(segment->file);
     task->base_offset = segment->base_offset;
     task->end_offset = segment->end_offset;
@@ -113,8 +109,5 @@ void roll_submit(struct log *log, struct segment *segment)
     segment->working = true;
     log->jobs.segment_changes++;
     log->entry->clean = false;
-    task->task.run = roll_run;
-    task->task.finished = roll_finished;
-    task->task.release = roll_release;
     task_submit(&task->task, log->jobs.bulk_queue);
 }

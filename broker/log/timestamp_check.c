@@ -77,11 +77,12 @@ static void check_release(struct task *task)
 
 void timestamp_check_start(struct log *log, const struct segment *segment, int64_t high_watermark)
 {
+    static const struct task_ops task_ops = {check_run, check_finished, check_release};
     if (log->retention.checking_timestamps) {
         return;
     }
     log->retention.checking_timestamps = true;
-    struct check_task *t = task_new(sizeof *t, log->dir, log);
+    struct check_task *t = task_new(sizeof *t, log->dir, log, &task_ops);
     t->path = segment_path(log->path, segment->base_offset, ".log");
     t->base_offset = segment->base_offset;
     t->size = segment->written;
@@ -89,8 +90,5 @@ void timestamp_check_start(struct log *log, const struct segment *segment, int64
     t->high_watermark = high_watermark;
     t->generation = log->generation;
     t->layout = log->layout;
-    t->task.run = check_run;
-    t->task.finished = check_finished;
-    t->task.release = check_release;
     task_submit(&t->task, log->jobs.bulk_queue);
 }

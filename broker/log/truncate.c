@@ -15,7 +15,6 @@
 
 struct truncate_task {
     struct task task;
-    char *path;
     int64_t offset;
     bool fully;
     uint32_t generation;
@@ -50,7 +49,6 @@ static int64_t min_i64(int64_t a, int64_t b)
 static void truncate_release(struct task *task)
 {
     struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
-    mem_free(t->path);
     mem_free(t->bases);
     mem_free(t->kept_bases);
     mem_free(t->snapshots);
@@ -69,14 +67,14 @@ static enum err remove_segment(struct truncate_task *t, struct env_fs *fs, int64
         if (strcmp(segment_suffixes[i], ".log") == 0 && base_offset == t->summary.base_offset) {
             continue; /* This file is emptied instead, since its name records the log end offset. */
         }
-        e = segment_remove_file(fs, t->path, base_offset, segment_suffixes[i], &t->task.text);
+        e = segment_remove_file(fs, t->task.path, base_offset, segment_suffixes[i], &t->task.text);
     }
-    return e == ERR_NONE ? env_fs_sync_dir(fs, t->path, &t->task.text) : e;
+    return e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
 }
 
 static enum err truncate_segment(struct truncate_task *t, struct env_fs *fs)
 {
-    char *path = segment_path(t->path, t->summary.base_offset, ".log");
+    char *path = segment_path(t->task.path, t->summary.base_offset, ".log");
     int flags = ENV_OPEN_WRITE | (t->keep ? 0 : ENV_OPEN_CREATE);
     enum err e = env_fs_open(fs, path, flags, &t->file, &t->task.text);
     mem_free(path);
@@ -99,7 +97,7 @@ static enum err truncate_segment(struct truncate_task *t, struct env_fs *fs)
     if (e == ERR_NONE) {
         e = segment_sync(fs, t->file, &t->task.text);
     }
-    return e == ERR_NONE ? env_fs_sync_dir(fs, t->path, &t->task.text) : e;
+    return e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
 }
 
 static void on_snapshot(void *ctx, const char *name, bool is_dir)
@@ -120,11 +118,12 @@ static void on_snapshot(void *ctx, const char *name, bool is_dir)
 static enum err remove_snapshots(struct truncate_task *t, struct env_fs *fs)
 {
     t->best_snapshot = -1;
-    enum err e = env_fs_list(fs, t->path, on_snapshot, t, &t->task.text);
+    enum err e = env_fs_list(fs, t->task.path, on_snapshot, t, &t->task.text);
     for (size_t i = 0; e == ERR_NONE && i < t->snapshot_count; i++) {
-        e = segment_remove_file(fs, t->path, t->snapshots[i], ".snapshot", &t->task.text);
+        e = segment_remove_file(fs, t->task.path, t->snapshots[i], ".snapshot", &t->task.text);
     }
-    return e == ERR_NONE && t->snapshot_count > 0 ? env_fs_sync_dir(fs, t->path, &t->task.text) : e;
+    return e == ERR_NONE && t->snapshot_count > 0 ? env_fs_sync_dir(fs, t->task.path, &t->task.text)
+                                                  : e;
 }
 
 /* Truncates the transaction index. A corrupt index is ignored here and rebuilt when it is
@@ -133,12 +132,14 @@ static enum err truncate_txn_index(struct truncate_task *t, struct env_fs *fs)
 {
     struct txns kept = {0};
     struct bytes content = {0};
-    enum err e = txns_read(fs, t->path, t->summary.base_offset, t->offset, &kept, &t->task.text);
+    enum err e =
+        txns_read(fs, t->task.path, t->summary.base_offset, t->offset, &kept, &t->task.text);
     txns_encode(&kept, 0, t->offset, &content);
     if (e == ERR_NONE && content.size > 0) {
-        e = txns_write(fs, t->path, t->summary.base_offset, &content, &t->task.text);
+        e = txns_write(fs, t->task.path, t->summary.base_offset, &content, &t->task.text);
     } else if (e == ERR_NONE) {
-        e = segment_remove_file(fs, t->path, t->summary.base_offset, ".txnindex", &t->task.text);
+        e = segment_remove_file(fs, t->task.path, t->summary.base_offset, ".txnindex",
+                                &t->task.text);
     }
     txns_free(&kept);
     bytes_free(&content);
@@ -150,18 +151,18 @@ static enum err rebuild_producers(struct truncate_task *t, struct env_fs *fs)
     /* A snapshot below the first segment is unusable, as the batches after it have been deleted. */
     int64_t first = t->kept_count > 0 ? t->kept_bases[0] : t->offset;
     int64_t best = t->best_snapshot >= first ? t->best_snapshot : -1;
-    enum err e = best < 0
-                     ? ERR_NONE
-                     : producers_read_snapshot(&t->producers, fs, t->path, best, &t->task.text);
+    enum err e =
+        best < 0 ? ERR_NONE
+                 : producers_read_snapshot(&t->producers, fs, t->task.path, best, &t->task.text);
     if (e == ERR_CORRUPT || e == ERR_UNSUPPORTED || e == ERR_NOT_FOUND) {
         producers_free(&t->producers);
         best = -1; /* Without a snapshot, the whole log is replayed. */
         e = ERR_NONE;
     }
-    return e != ERR_NONE
-               ? e
-               : producers_rebuild(&t->producers, fs, t->path, best, t->kept_bases, t->kept_count,
-                                   t->txns, t->start_offset, t->offset, &t->task.text);
+    return e != ERR_NONE ? e
+                         : producers_rebuild(&t->producers, fs, t->task.path, best, t->kept_bases,
+                                             t->kept_count, t->txns, t->start_offset, t->offset,
+                                             &t->task.text);
 }
 
 static void truncate_run(struct task *task, struct env_fs *fs)
@@ -175,7 +176,7 @@ static void truncate_run(struct task *task, struct env_fs *fs)
         e = remove_segment(t, fs, t->bases[i - 1]);
     }
     if (e == ERR_NONE && t->keep) {
-        e = segment_remove_indexes(fs, t->path, t->summary.base_offset, &task->text);
+        e = segment_remove_indexes(fs, t->task.path, t->summary.base_offset, &task->text);
     }
     if (e == ERR_NONE && t->keep && t->txns) {
         e = truncate_txn_index(t, fs);
@@ -282,8 +283,8 @@ static void truncate_finished(struct task *task)
 
 static void truncate_submit(struct log *log)
 {
-    struct truncate_task *task = task_new(sizeof *task, log->dir, log);
-    task->path = mem_strdup(log->path);
+    static const struct task_ops task_ops = {truncate_run, truncate_finished, truncate_release};
+    struct truncate_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
     task->offset = log->truncation.offset;
     task->fully = log->truncation.state == TRUNCATION_FULL;
     task->generation = log->generation;
@@ -306,9 +307,6 @@ static void truncate_submit(struct log *log)
     task->summary.base_offset = task->keep ? keep : min_i64(log->truncation.offset, log->start);
     log->writer.busy = true;
     log->entry->clean = false;
-    task->task.run = truncate_run;
-    task->task.finished = truncate_finished;
-    task->task.release = truncate_release;
     task_submit(&task->task, log->writer.queue);
 }
 

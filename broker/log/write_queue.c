@@ -319,7 +319,8 @@ static void add_to_run(struct write_task *t, struct log *log, struct pending_bat
 
 static void submit_write(struct log *log)
 {
-    struct write_task *task = task_new(sizeof *task, log->dir, log);
+    static const struct task_ops task_ops = {write_run_job, write_finished, write_release};
+    struct write_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
     list_init(&task->batches);
     LIST_FOREACH(node, &log->writer.batches) {
         add_to_run(task, log, CONTAINER_OF(node, struct pending_batch, node));
@@ -328,9 +329,6 @@ static void submit_write(struct log *log)
     task->checks_space = disk_space_charge(log, task->bytes);
     log->writer.busy = true;
     log->entry->clean = false;
-    task->task.run = write_run_job;
-    task->task.finished = write_finished;
-    task->task.release = write_release;
     task_submit(&task->task, log->writer.queue);
 }
 

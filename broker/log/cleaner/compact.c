@@ -390,7 +390,7 @@ static enum err write_index(struct compaction *c, struct env_fs *fs, const struc
                             const char *suffix, struct err_text *text)
 {
     char *path = cleaned_path(c, suffix);
-    enum err e = file_write_synced(fs, path, content->data, content->size, text);
+    enum err e = file_put(fs, path, content->data, content->size, true, text);
     mem_free(path);
     return e;
 }

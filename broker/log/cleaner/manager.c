@@ -123,18 +123,16 @@ static void remove_release(struct task *task)
  * before the next compaction starts. */
 static void end_compaction(struct log *log)
 {
+    static const struct task_ops task_ops = {remove_run, remove_finished, remove_release};
     struct log_dir *dir = log->dir;
     struct compaction *c = detach_compaction(log);
     if (c->to == NULL) {
         compaction_free(c);
         return;
     }
-    struct compaction_task *task = task_new(sizeof *task, dir, NULL);
+    struct compaction_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
     keymap_free(&c->map); /* Free the map now, so that two never exist at once. */
     task->clean = c;
-    task->task.run = remove_run;
-    task->task.finished = remove_finished;
-    task->task.release = remove_release;
     task_submit(&task->task, dir->cleaner.queue);
 }
 
@@ -401,11 +399,10 @@ static void step_run(struct task *task, struct env_fs *fs)
 
 static void submit_step(struct log *log)
 {
+    static const struct task_ops task_ops = {step_run, step_finished, NULL};
     struct log_dir *dir = log->dir;
-    struct compaction_task *task = task_new(sizeof *task, dir, log);
+    struct compaction_task *task = task_new(sizeof *task, dir, log, &task_ops);
     task->clean = log->cleaning.compaction;
-    task->task.run = step_run;
-    task->task.finished = step_finished;
     ASSERT(log->cleaning.state == CLEANING_PAUSED || log->cleaning.state == CLEANING_SWAP_PAUSED);
     log->cleaning.state = log_is_swapping(log) ? CLEANING_SWAP_RUNNING : CLEANING_RUNNING;
     if (dir->cleaner.queue == NULL) {

@@ -33,15 +33,6 @@ static void on_name(void *ctx, const char *name, bool is_dir)
     }
 }
 
-static enum err remove_in(struct env_fs *fs, const char *path, const char *name,
-                          struct err_text *text)
-{
-    char *file = path_join(path, name);
-    enum err e = file_remove(fs, file, text);
-    mem_free(file);
-    return e;
-}
-
 enum err dir_remove_tree(struct env_fs *fs, const char *path, bool in_use, struct err_text *text)
 {
     static const char metadata[] = "partition.metadata";
@@ -49,7 +40,7 @@ enum err dir_remove_tree(struct env_fs *fs, const char *path, bool in_use, struc
     enum err e = env_fs_list(fs, path, on_name, &names, text);
     for (size_t i = names.count; i > 0; i--) {
         if (e == ERR_NONE && strcmp(names.names[i - 1], metadata) != 0) {
-            e = remove_in(fs, path, names.names[i - 1], text);
+            e = file_remove_in(fs, path, names.names[i - 1], text);
         }
         mem_free(names.names[i - 1]);
     }
@@ -58,7 +49,7 @@ enum err dir_remove_tree(struct env_fs *fs, const char *path, bool in_use, struc
         e = env_fs_sync_dir(fs, path, text);
     }
     if (e == ERR_NONE) {
-        e = remove_in(fs, path, metadata, text);
+        e = file_remove_in(fs, path, metadata, text);
     }
     return e == ERR_NONE ? env_fs_rmdir(fs, path, text) : e;
 }
@@ -115,14 +106,12 @@ static void removal_free(struct removal *removal)
 
 static void removal_due(struct env_timer *timer)
 {
+    static const struct task_ops task_ops = {remove_run, remove_finished, remove_release};
     struct removal *removal = CONTAINER_OF(timer, struct removal, timer);
-    struct remove_task *task = task_new(sizeof *task, removal->dir, NULL);
+    struct remove_task *task = task_new(sizeof *task, removal->dir, NULL, &task_ops);
     task->path = removal->path;
     task->segment = removal->segment;
     removal->path = NULL;
-    task->task.run = remove_run;
-    task->task.finished = remove_finished;
-    task->task.release = remove_release;
     task_submit(&task->task, removal->dir->bulk_queue);
     removal_free(removal);
 }

@@ -54,7 +54,6 @@ void dir_entry_drop(struct log_dir *dir, struct dir_entry *entry)
 
 struct format_task {
     struct task task;
-    char *path;
     struct bytes content;
     struct log_dir_meta meta;
     void (*done)(void *ctx, enum err error, const struct err_text *text);
@@ -64,7 +63,7 @@ struct format_task {
 static void format_run(struct task *task, struct env_fs *fs)
 {
     struct format_task *t = CONTAINER_OF(task, struct format_task, task);
-    task->error = env_fs_replace(fs, t->path, t->content.data, t->content.size, &task->text);
+    task->error = file_replace_in(fs, task->path, DIR_META_FILE, &t->content, &task->text);
 }
 
 static void format_finished(struct task *task)
@@ -79,24 +78,20 @@ static void format_finished(struct task *task)
 static void format_release(struct task *task)
 {
     struct format_task *t = CONTAINER_OF(task, struct format_task, task);
-    mem_free(t->path);
     bytes_free(&t->content);
 }
 
 void log_dir_format(struct log_dir *dir, const struct log_dir_meta *meta,
                     void (*done)(void *ctx, enum err error, const struct err_text *text), void *ctx)
 {
+    static const struct task_ops task_ops = {format_run, format_finished, format_release};
     ASSERT(dir->ready && done != NULL);
     ASSERT(!uuid_is_zero(&meta->directory_id));
-    struct format_task *task = task_new(sizeof *task, dir, NULL);
-    task->path = path_join(dir->path, DIR_META_FILE);
+    struct format_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
     task->meta = *meta;
     meta_format(meta, &task->content);
     task->done = done;
     task->ctx = ctx;
-    task->task.run = format_run;
-    task->task.finished = format_finished;
-    task->task.release = format_release;
     task_submit(&task->task, dir->bulk_queue);
 }
 

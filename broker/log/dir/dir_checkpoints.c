@@ -99,9 +99,7 @@ enum err dir_checkpoint_write(struct env_fs *fs, const char *dir_path,
     enum err e = ERR_NONE;
     for (int i = 0; e == ERR_NONE && i < CHECKPOINTS; i++) {
         if (mask & (1 << i)) {
-            char *path = path_join(dir_path, dir_checkpoint_names[i]);
-            e = env_fs_replace(fs, path, texts[i].data, texts[i].size, text);
-            mem_free(path);
+            e = file_replace_in(fs, dir_path, dir_checkpoint_names[i], &texts[i], text);
         }
     }
     return e;
@@ -165,21 +163,20 @@ static void checkpoint_release(struct task *task)
 
 static void checkpoint_start(struct env_post *post)
 {
+    static const struct task_ops task_ops = {checkpoint_run, checkpoint_finished,
+                                             checkpoint_release};
     struct log_dir *dir = CONTAINER_OF(post, struct log_dir, checkpoints.post);
     if (dir->checkpoints.running || dir->failed || (dir->space.full && !dir->checkpoints.urgent) ||
         dir->checkpoints.pending_mask == 0) {
         return;
     }
     dir->checkpoints.urgent = false;
-    struct checkpoint_task *task = task_new(sizeof *task, dir, NULL);
+    struct checkpoint_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
     task->mask = dir->checkpoints.pending_mask;
     task->number = dir->checkpoints.requested;
     dir_format_checkpoints(dir, task->mask, task->texts);
     dir->checkpoints.pending_mask = 0;
     dir->checkpoints.running = true;
-    task->task.run = checkpoint_run;
-    task->task.finished = checkpoint_finished;
-    task->task.release = checkpoint_release;
     task_submit(&task->task, dir->checkpoint_queue);
 }
 

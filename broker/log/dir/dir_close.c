@@ -30,21 +30,16 @@ static void close_run(struct task *task, struct env_fs *fs)
             dir_checkpoint_write(fs, task->dir->path, t->texts, CHECKPOINT_ALL, &task->text);
     }
     if (task->error == ERR_NONE && t->clean) {
-        char *path = path_join(task->dir->path, DIR_KNOWN_FILE);
-        task->error = env_fs_replace(fs, path, t->manifest.data, t->manifest.size, &task->text);
-        mem_free(path);
+        task->error =
+            file_replace_in(fs, task->dir->path, DIR_KNOWN_FILE, &t->manifest, &task->text);
     }
     if (task->error == ERR_NONE && t->clean) {
-        char *path = path_join(task->dir->path, DIR_DOUBT_FILE);
-        task->error = file_remove(fs, path, &task->text);
-        mem_free(path);
+        task->error = file_remove_in(fs, task->dir->path, DIR_DOUBT_FILE, &task->text);
     }
     if (task->error == ERR_NONE && t->clean) {
         struct bytes marker = {0};
-        char *path = path_join(task->dir->path, DIR_CLEAN_FILE);
         clean_shutdown_format(t->broker_epoch, &marker);
-        task->error = env_fs_replace(fs, path, marker.data, marker.size, &task->text);
-        mem_free(path);
+        task->error = file_replace_in(fs, task->dir->path, DIR_CLEAN_FILE, &marker, &task->text);
         bytes_free(&marker);
     }
 }
@@ -71,15 +66,13 @@ static bool all_clean(const struct log_dir *dir)
 
 static void close_start(struct log_dir *dir)
 {
-    struct close_task *task = task_new(sizeof *task, dir, NULL);
+    static const struct task_ops task_ops = {close_run, close_finished, close_release};
+    struct close_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
     task->broker_epoch = dir->close.broker_epoch;
     task->clean = all_clean(dir);
     task->lock = dir->close.needs_sync ? env_file_ref(dir->lock) : NULL;
     dir_format_checkpoints(dir, CHECKPOINT_ALL, task->texts);
     manifest_format(dir, dir->close.broker_epoch, &task->manifest);
-    task->task.run = close_run;
-    task->task.finished = close_finished;
-    task->task.release = close_release;
     task_submit(&task->task, dir->checkpoint_queue);
 }
 

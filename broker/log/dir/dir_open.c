@@ -20,7 +20,6 @@ struct open_entry {
 
 struct open_task {
     struct task task;
-    char *path;
     struct env_file *lock;
     struct log_dir_found found;
     struct checkpoint checkpoints[CHECKPOINTS];
@@ -54,7 +53,6 @@ static void open_release(struct task *task)
     }
     mem_free(t->deletions);
     bytes_free(&t->content);
-    mem_free(t->path);
 }
 
 static enum err sync_parent(struct env_fs *fs, char *path, struct err_text *text)
@@ -119,7 +117,8 @@ static void on_name(void *ctx, const char *name, bool is_dir)
         return;
     }
     if (length > 7 && strcmp(name + length - 7, "-delete") == 0) {
-        *MEM_PUSH(t->deletions, t->deletion_count, t->deletion_capacity) = path_join(t->path, name);
+        *MEM_PUSH(t->deletions, t->deletion_count, t->deletion_capacity) =
+            path_join(t->task.path, name);
     } else if (partition_name_parse(name, topic, sizeof topic, &partition)) {
         *MEM_PUSH(t->entries, t->entry_count, t->entry_capacity) =
             (struct open_entry){.name = mem_strdup(name)};
@@ -140,7 +139,7 @@ static enum err read_small(struct open_task *t, struct env_fs *fs, const char *d
 static enum err read_checkpoints(struct open_task *t, struct env_fs *fs)
 {
     for (int i = 0; i < CHECKPOINTS; i++) {
-        enum err e = read_small(t, fs, t->path, dir_checkpoint_names[i]);
+        enum err e = read_small(t, fs, t->task.path, dir_checkpoint_names[i]);
         if (e == ERR_NOT_FOUND) {
             continue;
         }
@@ -148,7 +147,7 @@ static enum err read_checkpoints(struct open_task *t, struct env_fs *fs)
             e = checkpoint_parse(t->content.data, t->content.size, &t->checkpoints[i],
                                  &t->task.text);
             if (e != ERR_NONE) {
-                err_wrap(&t->task.text, "%s/%s is corrupt", t->path, dir_checkpoint_names[i]);
+                err_wrap(&t->task.text, "%s/%s is corrupt", t->task.path, dir_checkpoint_names[i]);
             }
         }
         if (e != ERR_NONE) {
@@ -161,7 +160,7 @@ static enum err read_checkpoints(struct open_task *t, struct env_fs *fs)
 /* The write failure marker stays until a clean shutdown, when all data is known to be on disk. */
 static enum err read_write_failure_marker(struct open_task *t, struct env_fs *fs)
 {
-    enum err e = read_small(t, fs, t->path, DIR_DOUBT_FILE);
+    enum err e = read_small(t, fs, t->task.path, DIR_DOUBT_FILE);
     t->had_write_failure = e == ERR_NONE;
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
@@ -169,7 +168,7 @@ static enum err read_write_failure_marker(struct open_task *t, struct env_fs *fs
 /* The durability marker is not removed, as it applies only to the broker epoch that it names. */
 static enum err read_durability_marker(struct open_task *t, struct env_fs *fs)
 {
-    enum err e = read_small(t, fs, t->path, DIR_SYNCED_FILE);
+    enum err e = read_small(t, fs, t->task.path, DIR_SYNCED_FILE);
     t->found.whole_broker_epoch =
         e == ERR_NONE ? clean_shutdown_parse(t->content.data, t->content.size) : -1;
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
@@ -178,7 +177,7 @@ static enum err read_durability_marker(struct open_task *t, struct env_fs *fs)
 static enum err read_clean_marker(struct open_task *t, struct env_fs *fs)
 {
     t->found.clean_shutdown_broker_epoch = -1;
-    enum err e = read_small(t, fs, t->path, DIR_CLEAN_FILE);
+    enum err e = read_small(t, fs, t->task.path, DIR_CLEAN_FILE);
     if (e == ERR_NOT_FOUND) {
         return ERR_NONE;
     }
@@ -197,11 +196,9 @@ static enum err remove_clean_marker(struct open_task *t, struct env_fs *fs)
     static const char *const names[] = {DIR_CLEAN_FILE, DIR_KNOWN_FILE};
     enum err e = ERR_NONE;
     for (size_t i = 0; e == ERR_NONE && i < sizeof names / sizeof *names; i++) {
-        char *path = path_join(t->path, names[i]);
-        e = file_remove(fs, path, &t->task.text);
-        mem_free(path);
+        e = file_remove_in(fs, t->task.path, names[i], &t->task.text);
     }
-    return e == ERR_NONE ? env_fs_sync_dir(fs, t->path, &t->task.text) : e;
+    return e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
 }
 
 /* Compares in the order that env_fs_list uses. */
@@ -226,7 +223,7 @@ static void on_manifest_entry(void *ctx, const char *name, const struct uuid *to
 static void read_manifest(struct open_task *t, struct env_fs *fs)
 {
     struct bytes text = {0};
-    char *path = path_join(t->path, DIR_KNOWN_FILE);
+    char *path = path_join(t->task.path, DIR_KNOWN_FILE);
     if (t->entry_count > 0 &&
         env_fs_slurp(fs, path, CHECKPOINT_LIMIT_BYTES, &text, NULL) == ERR_NONE) {
         t->old_time_indexes = manifest_is_version_1(&text);
@@ -238,7 +235,7 @@ static void read_manifest(struct open_task *t, struct env_fs *fs)
 
 static enum err read_partitions(struct open_task *t, struct env_fs *fs)
 {
-    enum err e = env_fs_list(fs, t->path, on_name, t, &t->task.text);
+    enum err e = env_fs_list(fs, t->task.path, on_name, t, &t->task.text);
     if (e == ERR_NONE && t->found.clean_shutdown) {
         read_manifest(t, fs);
     }
@@ -246,7 +243,7 @@ static enum err read_partitions(struct open_task *t, struct env_fs *fs)
         if (t->entries[i].manifest_count > 0) {
             continue;
         }
-        char *path = path_join(t->path, t->entries[i].name);
+        char *path = path_join(t->task.path, t->entries[i].name);
         struct err_text ignored = {{0}};
         e = read_small(t, fs, path, "partition.metadata");
         if (e == ERR_NONE) {
@@ -266,7 +263,7 @@ static enum err read_partitions(struct open_task *t, struct env_fs *fs)
 
 static enum err lock_directory(struct open_task *t, struct env_fs *fs)
 {
-    char *path = path_join(t->path, DIR_LOCK_FILE);
+    char *path = path_join(t->task.path, DIR_LOCK_FILE);
     enum err e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &t->lock, &t->task.text);
     if (e == ERR_NONE) {
         e = env_fs_lock(fs, t->lock, &t->task.text);
@@ -275,10 +272,10 @@ static enum err lock_directory(struct open_task *t, struct env_fs *fs)
         err_set(&t->task.text,
                 "another process uses log directory %s (it has locked %s): stop that process, or "
                 "change log.dirs",
-                t->path, path);
+                t->task.path, path);
     }
     if (e == ERR_ACCESS) {
-        err_wrap(&t->task.text, "log directory %s must be writable by this process", t->path);
+        err_wrap(&t->task.text, "log directory %s must be writable by this process", t->task.path);
     }
     mem_free(path);
     return e;
@@ -286,7 +283,7 @@ static enum err lock_directory(struct open_task *t, struct env_fs *fs)
 
 static enum err read_meta(struct open_task *t, struct env_fs *fs)
 {
-    enum err e = read_small(t, fs, t->path, DIR_META_FILE);
+    enum err e = read_small(t, fs, t->task.path, DIR_META_FILE);
     if (e == ERR_NOT_FOUND) {
         return ERR_NONE;
     }
@@ -295,7 +292,7 @@ static enum err read_meta(struct open_task *t, struct env_fs *fs)
         e = meta_parse(t->content.data, t->content.size, &t->found.meta, &t->task.text);
         if (e != ERR_NONE) {
             t->found.formatted = false;
-            err_wrap(&t->task.text, "%s/%s cannot be used", t->path, DIR_META_FILE);
+            err_wrap(&t->task.text, "%s/%s cannot be used", t->task.path, DIR_META_FILE);
         }
     }
     return e;
@@ -304,27 +301,12 @@ static enum err read_meta(struct open_task *t, struct env_fs *fs)
 static void open_run(struct task *task, struct env_fs *fs)
 {
     struct open_task *t = CONTAINER_OF(task, struct open_task, task);
-    enum err e = create_directories(fs, t->path, &task->text);
-    if (e == ERR_NONE) {
-        e = lock_directory(t, fs);
-    }
-    if (e == ERR_NONE) {
-        e = read_meta(t, fs);
-    }
-    if (e == ERR_NONE) {
-        e = read_checkpoints(t, fs);
-    }
-    if (e == ERR_NONE) {
-        e = read_write_failure_marker(t, fs);
-    }
-    if (e == ERR_NONE) {
-        e = read_durability_marker(t, fs);
-    }
-    if (e == ERR_NONE) {
-        e = read_clean_marker(t, fs);
-    }
-    if (e == ERR_NONE) {
-        e = read_partitions(t, fs);
+    enum err e = create_directories(fs, t->task.path, &task->text);
+    static enum err (*const steps[])(struct open_task *, struct env_fs *) = {
+        lock_directory,         read_meta,         read_checkpoints, read_write_failure_marker,
+        read_durability_marker, read_clean_marker, read_partitions};
+    for (size_t i = 0; e == ERR_NONE && i < sizeof steps / sizeof *steps; i++) {
+        e = steps[i](t, fs);
     }
     if (e == ERR_NONE && t->found.clean_shutdown) {
         e = remove_clean_marker(t, fs);
@@ -332,7 +314,7 @@ static void open_run(struct task *task, struct env_fs *fs)
     t->free_bytes = -1;
     t->total_bytes = -1;
     if (e == ERR_NONE) {
-        e = env_fs_space(fs, t->path, &t->free_bytes, &t->total_bytes, &task->text);
+        e = env_fs_space(fs, t->task.path, &t->free_bytes, &t->total_bytes, &task->text);
     }
     task->error = e;
 }
@@ -439,11 +421,8 @@ static void open_finished(struct task *task)
 
 static void dir_submit_open(struct log_dir *dir)
 {
-    struct open_task *task = task_new(sizeof *task, dir, NULL);
-    task->path = mem_strdup(dir->path);
-    task->task.run = open_run;
-    task->task.finished = open_finished;
-    task->task.release = open_release;
+    static const struct task_ops task_ops = {open_run, open_finished, open_release};
+    struct open_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
     task_submit(&task->task, dir->bulk_queue);
 }
 

@@ -159,11 +159,10 @@ static void poll_finished(struct task *task)
 
 static void poll_due(struct env_timer *timer)
 {
+    static const struct task_ops task_ops = {poll_run, poll_finished, NULL};
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, space.poll_timer);
     ASSERT(dir->space.full);
-    struct poll_task *task = task_new(sizeof *task, dir, NULL);
-    task->task.run = poll_run;
-    task->task.finished = poll_finished;
+    struct poll_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
     task_submit(&task->task, dir->checkpoint_queue);
 }
 

@@ -5,7 +5,6 @@
 
 struct synced_task {
     struct task task;
-    char *path;
     int64_t broker_epoch; /* -1 removes the marker */
     void (*done)(void *ctx, enum err error);
     void *ctx;
@@ -15,7 +14,7 @@ static void synced_run(struct task *task, struct env_fs *fs)
 {
     struct synced_task *t = CONTAINER_OF(task, struct synced_task, task);
     if (t->broker_epoch < 0) {
-        task->error = file_remove(fs, t->path, &task->text);
+        task->error = file_remove_in(fs, task->path, DIR_SYNCED_FILE, &task->text);
         if (task->error == ERR_NONE) {
             task->error = env_fs_sync_dir(fs, task->dir->path, &task->text);
         }
@@ -23,7 +22,7 @@ static void synced_run(struct task *task, struct env_fs *fs)
     }
     struct bytes content = {0};
     clean_shutdown_format(t->broker_epoch, &content);
-    task->error = env_fs_replace(fs, t->path, content.data, content.size, &task->text);
+    task->error = file_replace_in(fs, task->path, DIR_SYNCED_FILE, &content, &task->text);
     bytes_free(&content);
 }
 
@@ -40,24 +39,15 @@ static void synced_finished(struct task *task)
     }
 }
 
-static void synced_release(struct task *task)
-{
-    struct synced_task *t = CONTAINER_OF(task, struct synced_task, task);
-    mem_free(t->path);
-}
-
 static void submit(struct log_dir *dir, int64_t broker_epoch,
                    void (*done)(void *ctx, enum err error), void *ctx)
 {
+    static const struct task_ops task_ops = {synced_run, synced_finished, NULL};
     ASSERT(dir->ready && dir->close.state == DIR_CLOSE_NONE);
-    struct synced_task *task = task_new(sizeof *task, dir, NULL);
-    task->path = path_join(dir->path, DIR_SYNCED_FILE);
+    struct synced_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
     task->broker_epoch = broker_epoch;
     task->done = done;
     task->ctx = ctx;
-    task->task.run = synced_run;
-    task->task.finished = synced_finished;
-    task->task.release = synced_release;
     task_submit(&task->task, dir->checkpoint_queue);
 }
 

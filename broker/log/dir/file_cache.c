@@ -19,7 +19,7 @@ static bool is_evictable(const struct log *log, const struct segment *segment)
            (!segment->dirty && !log->writer.busy && log->durable >= log->written);
 }
 
-static void remove_from_idle(struct segment *segment)
+void file_cache_mark_busy(struct segment *segment)
 {
     if (!list_empty(&segment->lru)) {
         list_remove(&segment->lru);
@@ -53,7 +53,7 @@ void file_cache_evict(struct segment *segment)
     if (segment->file == NULL) {
         return;
     }
-    remove_from_idle(segment);
+    file_cache_mark_busy(segment);
     ASSERT(dir->files.open_count > 0);
     dir->files.open_count--;
     file_pins_on_evict(dir, segment);
@@ -82,7 +82,7 @@ static void mark_idle(struct log_dir *dir, struct segment *segment)
     if (!list_empty(&segment->pin_node)) {
         return; /* Evicting a pinned file would not release its descriptor. */
     }
-    remove_from_idle(segment);
+    file_cache_mark_busy(segment);
     list_push(&dir->files.idle, &segment->lru);
     segment->idle = false;
     dir->files.idle_count++;
@@ -125,11 +125,6 @@ void file_cache_on_sync(struct log *log)
         }
     }
     wake_waiting_logs(log->dir);
-}
-
-void file_cache_mark_busy(struct segment *segment)
-{
-    remove_from_idle(segment);
 }
 
 /* Returns true if writing the queued batches requires opening a file. */

@@ -43,10 +43,8 @@ static void remove_directories(const struct sync_item *items, size_t count, stru
 {
     for (size_t i = 0; i < count; i++) {
         if (!items[i].has_segments) {
-            char *path = path_join(items[i].path, "partition.metadata");
-            (void)file_remove(fs, path, NULL);
+            (void)file_remove_in(fs, items[i].path, "partition.metadata", NULL);
             (void)env_fs_rmdir(fs, items[i].path, NULL);
-            mem_free(path);
         }
     }
 }

@@ -98,19 +98,17 @@ void log_dir_set_aside(struct log_dir *dir, const char *topic, int32_t partition
                        void (*done)(void *ctx, enum err error, const struct err_text *text),
                        void *ctx)
 {
+    static const struct task_ops task_ops = {rename_run, rename_finished, rename_release};
     ASSERT(dir->ready && dir->close.state == DIR_CLOSE_NONE);
     struct dir_entry *entry = dir_find_or_add_entry(dir, topic, partition);
     ASSERT(entry->on_disk && entry->log == NULL && !entry->renaming);
     entry->renaming = true;
-    struct rename_task *task = task_new(sizeof *task, dir, NULL);
+    struct rename_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
     task->entry = entry;
     task->from = path_join(dir->path, entry->name);
     task->to = dir_unique_path(dir, topic, partition, "-stray");
     task->reason = mem_strdup(reason);
     task->done = done;
     task->ctx = ctx;
-    task->task.run = rename_run;
-    task->task.finished = rename_finished;
-    task->task.release = rename_release;
     task_submit(&task->task, dir->bulk_queue);
 }

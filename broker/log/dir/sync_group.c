@@ -60,6 +60,7 @@ static void round_finished(struct task *task)
 
 static void start_round(struct env_post *post)
 {
+    static const struct task_ops task_ops = {round_run, round_finished, round_release};
     struct sync_group *group = CONTAINER_OF(post, struct sync_group, post);
     const struct sync_group_ops *ops = group->ops;
     struct log_dir *dir = group->dir;
@@ -70,7 +71,7 @@ static void start_round(struct env_post *post)
     if (group->lane == NULL) {
         group->lane = env_lane_open(dir->env, group->worker);
     }
-    struct sync_round *round = task_new(sizeof *round, dir, NULL);
+    struct sync_round *round = task_new(sizeof *round, dir, NULL, &task_ops);
     size_t sync_count = 0;
     while (!list_empty(&group->waiting) && round->item_count < ops->max_items) {
         struct sync_member *member = CONTAINER_OF(group->waiting.next, struct sync_member, node);
@@ -85,9 +86,6 @@ static void start_round(struct env_post *post)
     round->group = group;
     round->lock = dir_prefers_sync_all(dir, sync_count) ? env_file_ref(dir->lock) : NULL;
     group->running = true;
-    round->task.run = round_run;
-    round->task.finished = round_finished;
-    round->task.release = round_release;
     task_submit(&round->task, group->lane);
 }
 

@@ -13,40 +13,22 @@
 
 enum { VERSION = 1, CRC_AT = 2, COUNT_AT = 6, ENTRIES_AT = 10, ENTRY_BYTES = 46 };
 
-static void put_i16(struct bytes *out, int16_t v)
-{
-    uint16_t be = htobe16((uint16_t)v);
-    bytes_append(out, &be, sizeof be);
-}
-
-static void put_i32(struct bytes *out, int32_t v)
-{
-    uint32_t be = htobe32((uint32_t)v);
-    bytes_append(out, &be, sizeof be);
-}
-
-static void put_i64(struct bytes *out, int64_t v)
-{
-    uint64_t be = htobe64((uint64_t)v);
-    bytes_append(out, &be, sizeof be);
-}
-
 static int by_id(struct producer *a, struct producer *b)
 {
     return a->id < b->id ? -1 : a->id > b->id;
 }
 
 static void put_entry(const struct producer *producer, const struct producer_batch *batch,
-                      bool newest, struct bytes *out)
+                      bool newest, struct wire_out *out)
 {
-    put_i64(out, producer->id);
-    put_i16(out, producer->epoch);
-    put_i32(out, batch->last_sequence);
-    put_i64(out, batch->last_offset);
-    put_i32(out, (int32_t)(batch->last_offset - batch->first_offset));
-    put_i64(out, newest ? producer->last_timestamp : batch->timestamp);
-    put_i32(out, producer->coordinator_epoch);
-    put_i64(out, newest ? producer->txn_first_offset : -1);
+    wire_put_i64(out, producer->id);
+    wire_put_i16(out, producer->epoch);
+    wire_put_i32(out, batch->last_sequence);
+    wire_put_i64(out, batch->last_offset);
+    wire_put_i32(out, (int32_t)(batch->last_offset - batch->first_offset));
+    wire_put_i64(out, newest ? producer->last_timestamp : batch->timestamp);
+    wire_put_i32(out, producer->coordinator_epoch);
+    wire_put_i64(out, newest ? producer->txn_first_offset : -1);
 }
 
 void producers_snapshot(struct producers *p, struct bytes *out)
@@ -55,22 +37,24 @@ void producers_snapshot(struct producers *p, struct bytes *out)
         .last_sequence = -1, .first_offset = -1, .last_offset = -1};
     size_t start = out->size;
     uint32_t count = 0;
-    put_i16(out, VERSION);
-    put_i32(out, 0);
-    put_i32(out, 0);
+    struct wire_out writer = {.bytes = *out};
+    wire_put_i16(&writer, VERSION);
+    wire_put_i32(&writer, 0);
+    wire_put_i32(&writer, 0);
     /* Sort by producer ID, so that the output is deterministic. */
     HASH_SORT(p->by_id, by_id);
     for (const struct producer *producer = p->by_id; producer != NULL;
          producer = producer->hh.next) {
         for (int i = 0; i < producer->count; i++) {
-            put_entry(producer, &producer->batches[i], i == producer->count - 1, out);
+            put_entry(producer, &producer->batches[i], i == producer->count - 1, &writer);
         }
         if (producer->count == 0) {
-            put_entry(producer, &none, true, out);
+            put_entry(producer, &none, true, &writer);
         }
         int entries = producer->count > 0 ? producer->count : 1;
         count += (uint32_t)entries;
     }
+    *out = writer.bytes;
     uint8_t *head = out->data + start;
     ASSERT(out->size - start == ENTRIES_AT + (size_t)count * ENTRY_BYTES);
     uint32_t count_be = htobe32(count);

@@ -90,12 +90,6 @@ enum err segment_scan(struct env_fs *fs, struct env_file *file, int64_t size, in
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
-enum err file_write_synced(struct env_fs *fs, const char *path, const void *data, size_t size,
-                           struct err_text *text)
-{
-    return file_put(fs, path, data, size, true, text);
-}
-
 enum err file_put(struct env_fs *fs, const char *path, const void *data, size_t size, bool sync,
                   struct err_text *text)
 {
@@ -213,6 +207,24 @@ enum err segment_open_file(struct env_fs *fs, const char *dir_path, int64_t base
 {
     char *path = segment_path(dir_path, base_offset, suffix);
     enum err e = env_fs_open(fs, path, flags, file, text);
+    mem_free(path);
+    return e;
+}
+
+enum err file_remove_in(struct env_fs *fs, const char *dir_path, const char *name,
+                        struct err_text *text)
+{
+    char *path = path_join(dir_path, name);
+    enum err e = file_remove(fs, path, text);
+    mem_free(path);
+    return e;
+}
+
+enum err file_replace_in(struct env_fs *fs, const char *dir_path, const char *name,
+                         const struct bytes *content, struct err_text *text)
+{
+    char *path = path_join(dir_path, name);
+    enum err e = env_fs_replace(fs, path, content->data, content->size, text);
     mem_free(path);
     return e;
 }

@@ -77,10 +77,8 @@ enum err segment_open_file(struct env_fs *fs, const char *dir_path, int64_t base
                            const char *suffix, int flags, struct env_file **file,
                            struct err_text *text);
 
-/* Creates or overwrites a file and syncs its content. The caller syncs the directory. */
-enum err file_write_synced(struct env_fs *fs, const char *path, const void *data, size_t size,
-                           struct err_text *text);
-/* Creates or overwrites a file, and syncs its content only if `sync` is set. */
+/* Creates or overwrites a file, and syncs its content if `sync` is set. The caller syncs the
+ * directory. */
 enum err file_put(struct env_fs *fs, const char *path, const void *data, size_t size, bool sync,
                   struct err_text *text);
 /* Syncs a .log file. ENOSPC is reported as ERR_IO, because a failed sync may have lost data and
@@ -89,6 +87,12 @@ enum err segment_sync(struct env_fs *fs, struct env_file *file, struct err_text 
 /* Syncs the whole file system, and reports ENOSPC as ERR_IO. `file` must be the directory's lock
  * file: syncfs reports only the errors that occurred after its descriptor was opened. */
 enum err sync_all(struct env_fs *fs, struct env_file *file, struct err_text *text);
+/* Replaces a file in a directory atomically and durably. */
+enum err file_replace_in(struct env_fs *fs, const char *dir_path, const char *name,
+                         const struct bytes *content, struct err_text *text);
+/* Removes a file from a directory. A missing file is not an error. */
+enum err file_remove_in(struct env_fs *fs, const char *dir_path, const char *name,
+                        struct err_text *text);
 /* Removes a file. A missing file is not an error. */
 enum err file_remove(struct env_fs *fs, const char *path, struct err_text *text);
 

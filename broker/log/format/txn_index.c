@@ -44,12 +44,6 @@ void txns_keep(struct txns *t, int64_t from, int64_t to)
     t->count = kept;
 }
 
-static void put(struct bytes *out, int64_t value)
-{
-    uint64_t be = htobe64((uint64_t)value);
-    bytes_append(out, &be, sizeof be);
-}
-
 static int64_t get(const uint8_t *at)
 {
     uint64_t be = 0;
@@ -59,17 +53,18 @@ static int64_t get(const uint8_t *at)
 
 void txns_encode(const struct txns *t, int64_t from, int64_t to, struct bytes *out)
 {
-    static const uint8_t version[2] = {0, VERSION};
+    struct wire_out writer = {.bytes = *out};
     for (size_t i = 0; i < t->count; i++) {
         const struct txn *txn = &t->items[i];
         if (txn->last_offset >= from && txn->last_offset < to) {
-            bytes_append(out, version, sizeof version);
-            put(out, txn->producer_id);
-            put(out, txn->first_offset);
-            put(out, txn->last_offset);
-            put(out, txn->stable_offset);
+            wire_put_i16(&writer, VERSION);
+            wire_put_i64(&writer, txn->producer_id);
+            wire_put_i64(&writer, txn->first_offset);
+            wire_put_i64(&writer, txn->last_offset);
+            wire_put_i64(&writer, txn->stable_offset);
         }
     }
+    *out = writer.bytes;
 }
 
 enum err txns_decode(const uint8_t *data, size_t size, int64_t below, struct txns *out,
