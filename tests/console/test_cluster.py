@@ -290,7 +290,7 @@ class ConsoleOnThree(unittest.TestCase):
         terminal.expect('^  "by": "Olga",$')
         terminal.keys('Escape', 'a')
         terminal.keys('e', 'a', 'r', 'l', 'i', 'e', 's', 't', 'Enter')
-        terminal.expect('^from the earliest on; ')
+        terminal.expect('^from the earliest offset; ')
         terminal.keys('q')
         once = subprocess.run([cluster.BARNABAS, '-b', self.servers.bootstrap, '--once', 'messages', TOPIC + ':0', '-1', '--format', 'json'],
                               capture_output=True, text=True)
