@@ -1,6 +1,7 @@
-/* Happy path: frame -> queue -> job {write, sync} -> done: answer the frames of that job, start the
- * next. Failure: a write or sync that fails stops the echo; it closes what is open and answers no
- * more. */
+/* Happy path: frames are queued, a job writes and syncs them, and its completion echoes them and
+ * starts the next job.
+ * Failure modes: after a failed write or sync, the server drops queued frames and closes any
+ * connection that sends another. */
 #include "tests/env_contract/echo.h"
 
 #include <stdio.h>
@@ -26,17 +27,17 @@ struct echo {
     uint16_t port;
     void (*ready)(void *ctx, const char *error);
     void *ctx;
-    struct env_lane *lane;
+    struct env_lane *queue;
     struct env_job job;
     bool job_busy;
     struct env_file *file;
     int64_t size;
-    struct list queue;   /* not yet in a job */
-    struct list writing; /* in the job */
-    struct bytes out;    /* their records */
+    struct list pending; /* Frames waiting for the next job. */
+    struct list writing; /* Frames that the current job is writing. */
+    struct bytes out;    /* The encoded records of the current job. */
     enum err error;
     struct err_text text;
-    enum err job_error; /* the job's own until it is done */
+    enum err job_error; /* Only the job may access this until it completes. */
 };
 
 static void put_u32(uint8_t *to, uint32_t v)
@@ -70,8 +71,6 @@ size_t echo_scan(const uint8_t *data, size_t size,
     }
     return at;
 }
-
-/* ---- starting ---- */
 
 static enum err recover(struct echo *echo, struct env_fs *fs)
 {
@@ -141,16 +140,14 @@ struct echo *echo_new(struct env *env, const char *path, const char *host, uint1
     echo->port = port;
     echo->ready = ready;
     echo->ctx = ctx;
-    list_init(&echo->queue);
+    list_init(&echo->pending);
     list_init(&echo->writing);
-    echo->lane = env_lane_open(env, ENV_WORKER_APPEND);
+    echo->queue = env_lane_open(env, ENV_WORKER_APPEND);
     echo->job = (struct env_job){.run = open_run, .done = open_done};
     echo->job_busy = true;
-    env_job_submit(env, echo->lane, &echo->job);
+    env_job_submit(env, echo->queue, &echo->job);
     return echo;
 }
-
-/* ---- frames ---- */
 
 static void append_run(struct env_job *job, struct env_fs *fs)
 {
@@ -164,10 +161,10 @@ static void append_done(struct env_job *job);
 
 static void append(struct echo *echo)
 {
-    if (echo->job_busy || list_empty(&echo->queue) || echo->error != ERR_NONE) {
+    if (echo->job_busy || list_empty(&echo->pending) || echo->error != ERR_NONE) {
         return;
     }
-    list_splice(&echo->writing, &echo->queue);
+    list_splice(&echo->writing, &echo->pending);
     echo->out.size = 0;
     LIST_FOREACH(node, &echo->writing) {
         const struct waiting *waiting = CONTAINER_OF(node, struct waiting, node);
@@ -178,7 +175,7 @@ static void append(struct echo *echo)
     }
     echo->job = (struct env_job){.run = append_run, .done = append_done};
     echo->job_busy = true;
-    env_job_submit(echo->env, echo->lane, &echo->job);
+    env_job_submit(echo->env, echo->queue, &echo->job);
 }
 
 static void drop(struct list *list)
@@ -198,7 +195,7 @@ static void append_done(struct env_job *job)
     echo->error = echo->job_error;
     if (echo->error != ERR_NONE) {
         drop(&echo->writing);
-        drop(&echo->queue);
+        drop(&echo->pending);
         return;
     }
     echo->size += (int64_t)echo->out.size;
@@ -226,7 +223,7 @@ static void on_frame(void *ctx, env_conn conn, struct buf *frame)
     }
     struct waiting *waiting = mem_zalloc(sizeof *waiting);
     *waiting = (struct waiting){.conn = conn, .frame = frame};
-    list_push(&echo->queue, &waiting->node);
+    list_push(&echo->pending, &waiting->node);
     append(echo);
 }
 
@@ -247,7 +244,7 @@ uint16_t echo_port(const struct echo *echo)
 
 bool echo_idle(const struct echo *echo)
 {
-    return !echo->job_busy && list_empty(&echo->queue);
+    return !echo->job_busy && list_empty(&echo->pending);
 }
 
 const char *echo_failed(const struct echo *echo)
@@ -260,9 +257,9 @@ void echo_free(struct echo *echo)
     if (echo->listening) {
         env_unlisten(echo->env, &echo->listener);
     }
-    env_lane_close(echo->env, echo->lane);
+    env_lane_close(echo->env, echo->queue);
     env_file_unref(echo->file);
-    drop(&echo->queue);
+    drop(&echo->pending);
     drop(&echo->writing);
     bytes_free(&echo->out);
     mem_free(echo->path);

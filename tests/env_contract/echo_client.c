@@ -4,11 +4,11 @@
 #include "common/base/mem.h"
 #include "tests/env_contract/echo.h"
 
-enum { WINDOW = 16, AGAIN_MS = 20 };
+enum { WINDOW = 16, RECONNECT_MS = 20 };
 
 size_t echo_frame(uint32_t n, uint8_t to[ECHO_FRAME_MAX])
 {
-    size_t size = 4 + (size_t)(n * 2654435761U >> 19); /* up to 8 KiB more */
+    size_t size = 4 + (size_t)(n * 2654435761U >> 19); /* The frame number plus up to 8 KiB. */
     ASSERT(size <= ECHO_FRAME_MAX);
     for (size_t i = 0; i < size; i++) {
         to[i] = (uint8_t)(n + i * 7);
@@ -56,7 +56,7 @@ static void on_frame(void *ctx, env_conn conn, struct buf *frame)
     } else {
         c->acked++;
     }
-    c->over = c->acked == c->total;
+    c->finished = c->acked == c->total;
     buf_unref(frame);
     send_more(c);
 }
@@ -69,16 +69,16 @@ static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why
     (void)why;
     c->open = false;
     c->conn = (env_conn){0, 0};
-    env_timer_after(c->env, &c->again, AGAIN_MS);
+    env_timer_after(c->env, &c->again, RECONNECT_MS);
 }
 
 static const struct env_conn_events client_events = {
     .connected = on_connected, .frame = on_frame, .closed = on_closed};
 
-static void dial(struct env_timer *timer)
+static void start_connect(struct env_timer *timer)
 {
     struct echo_client *c = CONTAINER_OF(timer, struct echo_client, again);
-    c->dials++;
+    c->connects++;
     c->conn = env_dial(c->env, c->host, c->port, ECHO_FRAME_MAX, &client_events, c);
 }
 
@@ -86,7 +86,7 @@ void echo_client_start(struct echo_client *c, struct env *env, const char *host,
                        uint32_t total)
 {
     *c = (struct echo_client){.env = env, .host = host, .port = port, .total = total};
-    c->again.fire = dial;
+    c->again.fire = start_connect;
     env_timer_set(env, &c->again, env_now_ms(env));
 }
 

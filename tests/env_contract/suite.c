@@ -4,20 +4,18 @@
 
 int suite_depth;
 
-/* ---- waiting ---- */
-
 static bool flag_set(void *ctx)
 {
     return *(const bool *)ctx;
 }
 
-void suite_wait_for(struct env_world *w, bool (*reached)(void *ctx), void *ctx)
+void suite_wait_for(struct env_fixture *w, bool (*reached)(void *ctx), void *ctx)
 {
     assert_int_equal(suite_depth, 0);
-    assert_true(w->run_until(w, reached, ctx, SUITE_PATIENCE_MS));
+    assert_true(w->run_until(w, reached, ctx, SUITE_TIMEOUT_MS));
 }
 
-void suite_wait(struct env_world *w, const bool *flag)
+void suite_wait(struct env_fixture *w, const bool *flag)
 {
     bool *seen = (bool *)(uintptr_t)flag;
     suite_wait_for(w, flag_set, seen);
@@ -25,22 +23,20 @@ void suite_wait(struct env_world *w, const bool *flag)
 
 struct pass {
     struct env_timer timer;
-    bool over;
+    bool finished;
 };
 
 static void pass_fire(struct env_timer *timer)
 {
-    CONTAINER_OF(timer, struct pass, timer)->over = true;
+    CONTAINER_OF(timer, struct pass, timer)->finished = true;
 }
 
-void suite_pass(struct env_world *w, int64_t ms)
+void suite_run_for(struct env_fixture *w, int64_t ms)
 {
     struct pass pass = {.timer = {.fire = pass_fire}};
     SUITE_CALL(env_timer_after(w->env, &pass.timer, ms));
-    suite_wait(w, &pass.over);
+    suite_wait(w, &pass.finished);
 }
-
-/* ---- jobs ---- */
 
 static void job_run(struct env_job *job, struct env_fs *fs)
 {
@@ -55,31 +51,29 @@ static void job_done(struct env_job *job)
     SUITE_LEAVE();
 }
 
-void suite_job_init(struct suite_job *job, struct env_world *w,
+void suite_job_init(struct suite_job *job, struct env_fixture *w,
                     void (*body)(struct suite_job *job, struct env_fs *fs), void *ctx)
 {
     *job = (struct suite_job){
-        .job = {.run = job_run, .done = job_done}, .body = body, .world = w, .ctx = ctx};
+        .job = {.run = job_run, .done = job_done}, .body = body, .fixture = w, .ctx = ctx};
 }
 
-void suite_do(struct env_world *w, void (*body)(struct suite_job *job, struct env_fs *fs),
-              void *ctx)
+void suite_run_job(struct env_fixture *w, void (*body)(struct suite_job *job, struct env_fs *fs),
+                   void *ctx)
 {
     struct suite_job job;
     suite_job_init(&job, w, body, ctx);
-    SUITE_CALL(struct env_lane *lane = env_lane_open(w->env, ENV_WORKER_BULK);
-               env_job_submit(w->env, lane, &job.job); env_lane_close(w->env, lane));
+    SUITE_CALL(struct env_lane *queue = env_lane_open(w->env, ENV_WORKER_BULK);
+               env_job_submit(w->env, queue, &job.job); env_lane_close(w->env, queue));
     suite_wait(w, &job.done);
     assert_string_equal(job.failed, "");
 }
 
 const char *suite_path(struct suite_job *job, const char *name)
 {
-    snprintf(job->path, sizeof job->path, "%s/%s", job->world->dir, name);
+    snprintf(job->path, sizeof job->path, "%s/%s", job->fixture->dir, name);
     return job->path;
 }
-
-/* ---- the runner ---- */
 
 static const struct suite_test *const tables[] = {suite_time_tests, suite_file_tests,
                                                   suite_net_tests, suite_echo_tests};
@@ -93,7 +87,7 @@ static void run_bound(void **state)
 {
     const struct bound_test *bound = *state;
     suite_depth = 0;
-    struct env_world *w = bound->factory->make();
+    struct env_fixture *w = bound->factory->make();
     assert_non_null(w);
     bound->test->run(w);
     w->free(w);

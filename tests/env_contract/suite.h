@@ -1,30 +1,29 @@
-/* suite: what broker/env/env.h promises, sentence by sentence, asked of any implementation.
+/* Contract tests for broker/env/env.h, run against both the real and the simulated implementation.
  *
- * An implementation hands in a factory; suite_run makes a fresh world for every test. Nothing here
- * depends on how long anything takes: a test waits for what must come, and the world says when it
- * has waited too long. */
+ * Each implementation supplies a factory, and suite_run creates a fresh fixture per test. Tests
+ * wait for conditions with a generous timeout instead of assuming how long an operation takes. */
 #ifndef TESTS_ENV_CONTRACT_SUITE_H
 #define TESTS_ENV_CONTRACT_SUITE_H
 
 #include "broker/env/env.h"
 
-struct env_world {
+struct env_fixture {
     struct env *env;
-    const char *host; /* numeric address that leads back to this env */
-    char dir[200];    /* an empty directory of this world's own */
-    /* Runs turns until `reached` or until `for_ms` of the env's time are over; true when
-     * reached. */
-    bool (*run_until)(struct env_world *world, bool (*reached)(void *ctx), void *ctx,
+    const char *host; /* The IP address at which this env can reach itself. */
+    char dir[200];    /* An empty directory private to this fixture. */
+    /* Runs the event loop until `reached` returns true. Returns false after for_ms on the env's
+     * clock. */
+    bool (*run_until)(struct env_fixture *fixture, bool (*reached)(void *ctx), void *ctx,
                       int64_t for_ms);
-    void (*free)(struct env_world *world);
+    void (*free)(struct env_fixture *fixture);
 };
 
 struct env_factory {
     const char *name;
-    struct env_world *(*make)(void);
+    struct env_fixture *(*make)(void);
 };
 
-/* Every test on worlds of this factory. Returns the number that failed. */
+/* Runs every contract test against one implementation. Returns the number of failures. */
 int suite_run(const struct env_factory *factory);
 
 #endif

@@ -1,4 +1,4 @@
-/* The echo core, with clients, all in one env. */
+/* Runs the echo server and several clients in a single env. */
 #include "tests/env_contract/echo.h"
 #include "tests/env_contract/suite_internal.h"
 
@@ -18,11 +18,11 @@ static void on_ready(void *ctx, const char *error)
     run->ready = true;
 }
 
-static bool all_over(void *ctx)
+static bool all_finished(void *ctx)
 {
     const struct run *run = ctx;
     for (int i = 0; i < CLIENTS; i++) {
-        if (!run->clients[i].over) {
+        if (!run->clients[i].finished) {
             return false;
         }
     }
@@ -48,12 +48,12 @@ static void scan_file(struct suite_job *j, struct env_fs *fs)
     JOB_CHECK(j, !cut);
 }
 
-static void echo_answers_what_it_keeps(struct env_world *w)
+static void echoed_frames_are_stored(struct env_fixture *w)
 {
     struct run *run = mem_zalloc(sizeof *run);
     char path[256];
     snprintf(path, sizeof path, "%s/echo.log", w->dir);
-    for (int round = 1; round <= 2; round++) { /* the second finds what the first left */
+    for (int round = 1; round <= 2; round++) { /* Round 2 recovers the file from round 1. */
         SUITE_CALL(run->echo = echo_new(w->env, path, w->host, 0, on_ready, run));
         run->ready = false;
         suite_wait(w, &run->ready);
@@ -61,22 +61,22 @@ static void echo_answers_what_it_keeps(struct env_world *w)
             SUITE_CALL(
                 echo_client_start(&run->clients[i], w->env, w->host, echo_port(run->echo), FRAMES));
         }
-        suite_wait_for(w, all_over, run);
+        suite_wait_for(w, all_finished, run);
         for (int i = 0; i < CLIENTS; i++) {
             assert_false(run->clients[i].broken);
-            assert_int_equal(run->clients[i].dials, 1);
+            assert_int_equal(run->clients[i].connects, 1);
             SUITE_CALL(echo_client_stop(&run->clients[i]));
         }
-        suite_pass(w, 20);
+        suite_run_for(w, 20);
         SUITE_CALL(echo_free(run->echo));
         run->scanned = 0;
-        suite_do(w, scan_file, run);
+        suite_run_job(w, scan_file, run);
         assert_int_equal(run->scanned, round * CLIENTS * FRAMES);
     }
     mem_free(run);
 }
 
 const struct suite_test suite_echo_tests[] = {
-    {"echo_answers_what_it_keeps", echo_answers_what_it_keeps},
+    {"echo_answers_what_it_keeps", echoed_frames_are_stored},
     {NULL, NULL},
 };

@@ -1,4 +1,4 @@
-/* What the suite's files share. */
+/* Helpers shared by the env contract tests. */
 #ifndef TESTS_ENV_CONTRACT_SUITE_INTERNAL_H
 #define TESTS_ENV_CONTRACT_SUITE_INTERNAL_H
 
@@ -16,7 +16,7 @@
 
 struct suite_test {
     const char *name;
-    void (*run)(struct env_world *w);
+    void (*run)(struct env_fixture *w);
 };
 
 extern const struct suite_test suite_time_tests[];
@@ -24,12 +24,12 @@ extern const struct suite_test suite_file_tests[];
 extern const struct suite_test suite_net_tests[];
 extern const struct suite_test suite_echo_tests[];
 
-/* How deep we are in callbacks and in calls into env. A callback that begins at a depth other than
- * 0 was made from inside a call: SUITE_ENTER fails the test. */
+/* Nesting depth of callbacks and env calls. The env must never invoke a callback from inside a
+ * call, so SUITE_ENTER fails the test unless the depth is 0. */
 extern int suite_depth;
 #define SUITE_ENTER() assert_int_equal(suite_depth++, 0)
 #define SUITE_LEAVE() (suite_depth--)
-/* A call into env from the test's body. */
+/* Wraps an env call so that a reentrant callback is detected. */
 #define SUITE_CALL(call)                                                                           \
     do {                                                                                           \
         suite_depth++;                                                                             \
@@ -37,19 +37,19 @@ extern int suite_depth;
         suite_depth--;                                                                             \
     } while (0)
 
-enum { SUITE_PATIENCE_MS = 20000 };
+enum { SUITE_TIMEOUT_MS = 20000 };
 
-/* Runs until *flag; fails the test when it does not come. */
-void suite_wait(struct env_world *w, const bool *flag);
-void suite_wait_for(struct env_world *w, bool (*reached)(void *ctx), void *ctx);
-/* Lets `ms` of the env's time pass. */
-void suite_pass(struct env_world *w, int64_t ms);
+/* Runs the event loop until *flag is true. Fails the test on timeout. */
+void suite_wait(struct env_fixture *w, const bool *flag);
+void suite_wait_for(struct env_fixture *w, bool (*reached)(void *ctx), void *ctx);
+/* Runs the event loop for `ms` milliseconds on the env's clock. */
+void suite_run_for(struct env_fixture *w, int64_t ms);
 
-/* A job whose body notes its first failed check instead of jumping out of a worker. */
+/* A job that stores its first failed check, since cmocka cannot longjmp out of a worker thread. */
 struct suite_job {
     struct env_job job;
     void (*body)(struct suite_job *job, struct env_fs *fs);
-    struct env_world *world;
+    struct env_fixture *fixture;
     void *ctx;
     bool done;
     char failed[400];
@@ -64,12 +64,12 @@ struct suite_job {
         }                                                                                          \
     } while (0)
 
-void suite_job_init(struct suite_job *job, struct env_world *w,
+void suite_job_init(struct suite_job *job, struct env_fixture *w,
                     void (*body)(struct suite_job *job, struct env_fs *fs), void *ctx);
-/* Runs `body` on a lane of its own and waits for it. */
-void suite_do(struct env_world *w, void (*body)(struct suite_job *job, struct env_fs *fs),
-              void *ctx);
-/* dir/name, valid until the job's next call. */
+/* Runs `body` as a job on a new queue, waits for it and asserts that its checks passed. */
+void suite_run_job(struct env_fixture *w, void (*body)(struct suite_job *job, struct env_fs *fs),
+                   void *ctx);
+/* Returns the path of `name` in the test directory, valid until the next call for this job. */
 const char *suite_path(struct suite_job *job, const char *name);
 
 #endif

@@ -1,11 +1,10 @@
-/* Listening, dialling, frames. One side of each test is `home` (accepted), the other `away`
- * (dialled); both live in the same env. */
+/* Contract tests for listening, connecting and framing. The client and server share one env. */
 #include "tests/env_contract/suite_internal.h"
 
 enum { MAX_FRAME = 8 << 20, FRAMES_KEPT = 512 };
 
 struct side {
-    struct env_world *w;
+    struct env_fixture *w;
     env_conn conn;
     bool connected;
     bool closed;
@@ -17,22 +16,22 @@ struct side {
     int frame_count;
     int frames_wanted;
     bool have_wanted;
-    bool echo;        /* send every frame back */
-    bool close_first; /* env_close from inside the first frame's call */
-    bool after_close; /* called after the last call */
+    bool echo;        /* Send every received frame back. */
+    bool close_first; /* Call env_close from the first frame callback. */
+    bool after_close; /* env_close was called, so any further callback fails the test. */
 };
 
 struct pair {
-    struct env_world *w;
+    struct env_fixture *w;
     struct env_listener listener;
     struct env_peer peer;
-    struct side home;
-    struct side away;
+    struct side server;
+    struct side client;
     bool accepted;
     bool listening;
 };
 
-static void send_bytes(struct env_world *w, env_conn conn, const void *data, size_t size)
+static void send_bytes(struct env_fixture *w, env_conn conn, const void *data, size_t size)
 {
     struct buf *b = buf_copy(data, size);
     struct env_piece piece = {.bytes = slice_of(b, 0, size)};
@@ -48,7 +47,7 @@ static void put_length(uint8_t to[4], uint32_t size)
     to[3] = (uint8_t)size;
 }
 
-static void send_frame(struct env_world *w, env_conn conn, const void *data, size_t size)
+static void send_frame(struct env_fixture *w, env_conn conn, const void *data, size_t size)
 {
     uint8_t *frame = mem_alloc(size + 4);
     put_length(frame, (uint32_t)size);
@@ -58,8 +57,6 @@ static void send_frame(struct env_world *w, env_conn conn, const void *data, siz
     send_bytes(w, conn, frame, size + 4);
     mem_free(frame);
 }
-
-/* ---- events ---- */
 
 static struct side *begin_event(void *ctx, env_conn conn)
 {
@@ -111,7 +108,7 @@ static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why
     side->closes++;
     side->reason = reason;
     snprintf(side->why, sizeof side->why, "%s", why);
-    env_close(side->w->env, conn, true); /* harmless on what is gone */
+    env_close(side->w->env, conn, true); /* Calls on a closed connection have no effect. */
     send_frame(side->w, conn, "x", 1);
     assert_int_equal(env_conn_queued(side->w->env, conn), 0);
     SUITE_LEAVE();
@@ -125,29 +122,27 @@ static void *on_accepted(void *ctx, env_conn conn, const struct env_peer *peer)
     struct pair *pair = ctx;
     SUITE_ENTER();
     assert_true(conn.generation != 0 || conn.index != 0);
-    pair->home.conn = conn;
-    pair->home.connected = true;
+    pair->server.conn = conn;
+    pair->server.connected = true;
     pair->peer = *peer;
     pair->accepted = true;
     SUITE_LEAVE();
-    return &pair->home;
+    return &pair->server;
 }
-
-/* ---- a pair ---- */
 
 static bool pair_open(void *ctx)
 {
     const struct pair *pair = ctx;
-    return pair->accepted && pair->away.connected;
+    return pair->accepted && pair->client.connected;
 }
 
-static struct pair *pair_listen(struct env_world *w, uint32_t max_frame_bytes)
+static struct pair *pair_listen(struct env_fixture *w, uint32_t max_frame_bytes)
 {
     struct pair *pair = mem_zalloc(sizeof *pair);
     struct err_text text;
     pair->w = w;
-    pair->home.w = w;
-    pair->away.w = w;
+    pair->server.w = w;
+    pair->client.w = w;
     pair->listener = (struct env_listener){.events = &events,
                                            .max_frame_bytes = max_frame_bytes,
                                            .accepted = on_accepted,
@@ -160,20 +155,20 @@ static struct pair *pair_listen(struct env_world *w, uint32_t max_frame_bytes)
     return pair;
 }
 
-static void dial(struct side *side, uint16_t port)
+static void start_connect(struct side *side, uint16_t port)
 {
-    struct env_world *w = side->w;
+    struct env_fixture *w = side->w;
     SUITE_CALL(side->conn = env_dial(w->env, w->host, port, MAX_FRAME, &events, side));
     assert_true(side->conn.generation != 0 || side->conn.index != 0);
-    assert_false(side->connected || side->closed); /* in a later turn */
+    assert_false(side->connected || side->closed); /* The result must arrive asynchronously. */
 }
 
-static struct pair *pair_new(struct env_world *w, uint32_t max_frame_bytes)
+static struct pair *pair_new(struct env_fixture *w, uint32_t max_frame_bytes)
 {
     struct pair *pair = pair_listen(w, max_frame_bytes);
-    dial(&pair->away, pair->listener.bound_port);
+    start_connect(&pair->client, pair->listener.bound_port);
     suite_wait_for(w, pair_open, pair);
-    assert_false(env_conn_equal(pair->home.conn, pair->away.conn));
+    assert_false(env_conn_equal(pair->server.conn, pair->client.conn));
     return pair;
 }
 
@@ -198,32 +193,30 @@ static void unlisten(struct pair *pair)
 static void pair_free(struct pair *pair)
 {
     unlisten(pair);
-    side_free(&pair->home);
-    side_free(&pair->away);
-    suite_pass(pair->w, 5); /* nothing may come after the close */
+    side_free(&pair->server);
+    side_free(&pair->client);
+    suite_run_for(pair->w, 5); /* No callback may run after the close. */
     mem_free(pair);
 }
 
-static void want(struct side *side, int frames)
+static void await_frames(struct side *side, int frames)
 {
     side->frames_wanted = frames;
     side->have_wanted = side->frame_count >= frames;
     suite_wait(side->w, &side->have_wanted);
 }
 
-/* ---- listening and dialling ---- */
-
-static void a_listener_accepts_dials(struct env_world *w)
+static void listener_accepts_connections(struct env_fixture *w)
 {
     struct pair *pair = pair_new(w, MAX_FRAME);
     assert_string_equal(pair->peer.host, w->host);
     assert_int_not_equal(pair->peer.port, 0);
     assert_int_not_equal(pair->peer.port, pair->listener.bound_port);
-    assert_int_equal(env_conn_queued(w->env, pair->home.conn), 0);
+    assert_int_equal(env_conn_queued(w->env, pair->server.conn), 0);
     pair_free(pair);
 }
 
-static void a_taken_port_is_in_use(struct env_world *w)
+static void a_taken_port_is_in_use(struct env_fixture *w)
 {
     struct pair *pair = pair_listen(w, MAX_FRAME);
     struct env_listener second = pair->listener;
@@ -237,30 +230,28 @@ static void a_taken_port_is_in_use(struct env_world *w)
     pair_free(pair);
 }
 
-static void a_dial_to_nobody_is_refused(struct env_world *w)
+static void connect_to_closed_port_is_refused(struct env_fixture *w)
 {
     struct pair *pair = pair_listen(w, MAX_FRAME);
     uint16_t port = pair->listener.bound_port;
     unlisten(pair);
-    dial(&pair->away, port);
-    suite_wait(w, &pair->away.closed);
-    assert_int_equal(pair->away.reason, ERR_REFUSED);
-    assert_true(strlen(pair->away.why) > 0);
-    assert_false(pair->away.connected);
+    start_connect(&pair->client, port);
+    suite_wait(w, &pair->client.closed);
+    assert_int_equal(pair->client.reason, ERR_REFUSED);
+    assert_true(strlen(pair->client.why) > 0);
+    assert_false(pair->client.connected);
     pair_free(pair);
 }
 
-static void connections_outlive_their_listener(struct env_world *w)
+static void connections_outlive_their_listener(struct env_fixture *w)
 {
     struct pair *pair = pair_new(w, MAX_FRAME);
     unlisten(pair);
-    SUITE_CALL(send_frame(w, pair->away.conn, "hello", 5));
-    want(&pair->home, 1);
-    assert_memory_equal(pair->home.frames[0]->data, "hello", 5);
+    SUITE_CALL(send_frame(w, pair->client.conn, "hello", 5));
+    await_frames(&pair->server, 1);
+    assert_memory_equal(pair->server.frames[0]->data, "hello", 5);
     pair_free(pair);
 }
-
-/* ---- frames ---- */
 
 static void fill(uint8_t *to, size_t size, uint32_t seed)
 {
@@ -270,58 +261,56 @@ static void fill(uint8_t *to, size_t size, uint32_t seed)
     }
 }
 
-static void frames_go_both_ways(struct env_world *w)
+static void frames_go_both_ways(struct env_fixture *w)
 {
     static const size_t sizes[] = {0, 1, 5, 1000, 0, 70000, 3, 4096, 3 << 20, 17, 65536, 65535};
     enum { COUNT = sizeof sizes / sizeof *sizes };
     struct pair *pair = pair_new(w, MAX_FRAME);
-    pair->home.echo = true;
+    pair->server.echo = true;
     uint8_t *data = mem_alloc(3 << 20);
     for (int i = 0; i < COUNT; i++) {
         fill(data, sizes[i], (uint32_t)i);
-        SUITE_CALL(send_frame(w, pair->away.conn, data, sizes[i]));
+        SUITE_CALL(send_frame(w, pair->client.conn, data, sizes[i]));
     }
-    want(&pair->away, COUNT);
-    assert_int_equal(pair->home.frame_count, COUNT);
+    await_frames(&pair->client, COUNT);
+    assert_int_equal(pair->server.frame_count, COUNT);
     for (int i = 0; i < COUNT; i++) {
         fill(data, sizes[i], (uint32_t)i);
-        assert_int_equal(pair->away.frames[i]->size, sizes[i]);
-        assert_memory_equal(pair->away.frames[i]->data, data, sizes[i]);
+        assert_int_equal(pair->client.frames[i]->size, sizes[i]);
+        assert_memory_equal(pair->client.frames[i]->data, data, sizes[i]);
     }
     mem_free(data);
     pair_free(pair);
 }
 
-static void what_is_sent_before_the_way_is_open_follows(struct env_world *w)
+static void send_before_connect_is_delivered(struct env_fixture *w)
 {
     struct pair *pair = pair_listen(w, MAX_FRAME);
-    dial(&pair->away, pair->listener.bound_port);
-    SUITE_CALL(send_frame(w, pair->away.conn, "early", 5));
-    want(&pair->home, 1);
-    assert_memory_equal(pair->home.frames[0]->data, "early", 5);
+    start_connect(&pair->client, pair->listener.bound_port);
+    SUITE_CALL(send_frame(w, pair->client.conn, "early", 5));
+    await_frames(&pair->server, 1);
+    assert_memory_equal(pair->server.frames[0]->data, "early", 5);
     suite_wait_for(w, pair_open, pair);
     pair_free(pair);
 }
 
-static void many_frames_keep_their_order(struct env_world *w)
+static void many_frames_keep_their_order(struct env_fixture *w)
 {
     struct pair *pair = pair_new(w, MAX_FRAME);
     for (uint32_t i = 0; i < 500; i++) {
         uint8_t data[300] = {0};
         put_length(data, i);
-        SUITE_CALL(send_frame(w, pair->home.conn, data, 4 + i % 290));
+        SUITE_CALL(send_frame(w, pair->server.conn, data, 4 + i % 290));
     }
-    want(&pair->away, 500);
+    await_frames(&pair->client, 500);
     for (uint32_t i = 0; i < 500; i++) {
         uint8_t number[4];
         put_length(number, i);
-        assert_int_equal(pair->away.frames[i]->size, 4 + i % 290);
-        assert_memory_equal(pair->away.frames[i]->data, number, 4);
+        assert_int_equal(pair->client.frames[i]->size, 4 + i % 290);
+        assert_memory_equal(pair->client.frames[i]->data, number, 4);
     }
     pair_free(pair);
 }
-
-/* ---- file ranges ---- */
 
 enum { RANGE_BYTES = 600000 };
 
@@ -337,13 +326,14 @@ static void make_range_file(struct suite_job *j, struct env_fs *fs)
     enum err e = env_fs_write(fs, *out, &iov, 1, 0, &text);
     mem_free(data);
     JOB_CHECK(j, e == ERR_NONE);
-    JOB_CHECK(j, env_fs_unlink(fs, path, &text) == ERR_NONE); /* the reference keeps it */
+    /* The open handle keeps the file readable. */
+    JOB_CHECK(j, env_fs_unlink(fs, path, &text) == ERR_NONE);
 }
 
-static void a_file_range_is_sent_between_bytes(struct env_world *w)
+static void a_file_range_is_sent_between_bytes(struct env_fixture *w)
 {
     struct env_file *file = NULL;
-    suite_do(w, make_range_file, &file);
+    suite_run_job(w, make_range_file, &file);
     struct pair *pair = pair_new(w, MAX_FRAME);
     enum { AT = 12345, SIZE = 500000, TOTAL = 2 + SIZE + 10 + 3 };
     uint8_t head[6] = {0};
@@ -359,53 +349,54 @@ static void a_file_range_is_sent_between_bytes(struct env_world *w)
     };
     buf_unref(front);
     buf_unref(back);
-    SUITE_CALL(env_send(w->env, pair->home.conn, pieces, 4);
-               send_frame(w, pair->home.conn, "next", 4));
-    want(&pair->away, 2);
+    SUITE_CALL(env_send(w->env, pair->server.conn, pieces, 4);
+               send_frame(w, pair->server.conn, "next", 4));
+    await_frames(&pair->client, 2);
     uint8_t *data = mem_alloc(RANGE_BYTES);
     fill(data, RANGE_BYTES, 99);
-    const struct buf *frame = pair->away.frames[0];
+    const struct buf *frame = pair->client.frames[0];
     assert_int_equal(frame->size, TOTAL);
     assert_memory_equal(frame->data, "<<", 2);
     assert_memory_equal(frame->data + 2, data + AT, SIZE);
     assert_memory_equal(frame->data + 2 + SIZE, data + 7, 10);
     assert_memory_equal(frame->data + 2 + SIZE + 10, ">>>", 3);
-    assert_memory_equal(pair->away.frames[1]->data, "next", 4);
+    assert_memory_equal(pair->client.frames[1]->data, "next", 4);
     mem_free(data);
     pair_free(pair);
 }
 
-static void a_file_shorter_than_its_range_ends_it(struct env_world *w)
+static void short_file_range_closes_connection(struct env_fixture *w)
 {
     struct env_file *file = NULL;
-    suite_do(w, make_range_file, &file);
+    suite_run_job(w, make_range_file, &file);
     struct pair *pair = pair_new(w, MAX_FRAME);
     uint8_t head[4];
     put_length(head, RANGE_BYTES);
-    SUITE_CALL(send_bytes(w, pair->home.conn, head, 4));
+    SUITE_CALL(send_bytes(w, pair->server.conn, head, 4));
     struct env_piece piece = {.file = file, .at = 1000, .size = RANGE_BYTES};
-    SUITE_CALL(env_send(w->env, pair->home.conn, &piece, 1));
-    suite_wait(w, &pair->home.closed);
-    assert_int_not_equal(pair->home.reason, ERR_NONE);
-    assert_true(strlen(pair->home.why) > 0);
-    suite_wait(w, &pair->away.closed);
-    assert_int_equal(pair->away.frame_count, 0);
+    SUITE_CALL(env_send(w->env, pair->server.conn, &piece, 1));
+    suite_wait(w, &pair->server.closed);
+    assert_int_not_equal(pair->server.reason, ERR_NONE);
+    assert_true(strlen(pair->server.why) > 0);
+    suite_wait(w, &pair->client.closed);
+    assert_int_equal(pair->client.frame_count, 0);
     pair_free(pair);
 }
 
-static void pieces_to_a_stale_handle_are_dropped(struct env_world *w)
+static void send_to_stale_handle_releases_buffers(struct env_fixture *w)
 {
     struct env_file *file = NULL;
-    suite_do(w, make_range_file, &file);
+    suite_run_job(w, make_range_file, &file);
     struct pair *pair = pair_new(w, MAX_FRAME);
-    env_conn stale = pair->away.conn;
+    env_conn stale = pair->client.conn;
     SUITE_CALL(env_close(w->env, stale, false));
-    pair->away.connected = false; /* ours no more */
-    suite_wait(w, &pair->home.closed);
+    pair->client.connected = false; /* Prevents pair_free from closing the connection again. */
+    suite_wait(w, &pair->server.closed);
     struct buf *b = buf_copy("abc", 3);
     struct env_piece pieces[2] = {{.bytes = slice_of(b, 0, 3)},
                                   {.file = file, .at = 0, .size = 10}};
-    /* The last reference to the file: the sanitizers tell if it is not dropped. */
+    /* This passes the last reference to the file; LeakSanitizer reports it if it is not
+     * released. */
     SUITE_CALL(env_send(w->env, stale, pieces, 2); env_conn_pause(w->env, stale, true);
                env_close(w->env, stale, false));
     assert_int_equal(env_conn_queued(w->env, stale), 0);
@@ -414,148 +405,146 @@ static void pieces_to_a_stale_handle_are_dropped(struct env_world *w)
     pair_free(pair);
 }
 
-/* ---- flow ---- */
-
-static void a_paused_connection_delivers_nothing(struct env_world *w)
+static void a_paused_connection_delivers_nothing(struct env_fixture *w)
 {
     struct pair *pair = pair_new(w, MAX_FRAME);
-    SUITE_CALL(env_conn_pause(w->env, pair->home.conn, true));
+    SUITE_CALL(env_conn_pause(w->env, pair->server.conn, true));
     enum { SIZE = 256 * 1024, COUNT = 64 };
     uint8_t *data = mem_zalloc(SIZE);
     for (int i = 0; i < COUNT; i++) {
-        SUITE_CALL(send_frame(w, pair->away.conn, data, SIZE));
+        SUITE_CALL(send_frame(w, pair->client.conn, data, SIZE));
     }
-    suite_pass(w, 50);
-    assert_int_equal(pair->home.frame_count, 0);
-    assert_false(pair->away.drained);
-    assert_true(env_conn_queued(w->env, pair->away.conn) > ENV_QUEUE_HIGH);
-    SUITE_CALL(env_conn_pause(w->env, pair->home.conn, false));
-    want(&pair->home, COUNT);
-    suite_wait(w, &pair->away.drained);
-    assert_int_equal(env_conn_queued(w->env, pair->away.conn), 0);
+    suite_run_for(w, 50);
+    assert_int_equal(pair->server.frame_count, 0);
+    assert_false(pair->client.drained);
+    assert_true(env_conn_queued(w->env, pair->client.conn) > ENV_QUEUE_HIGH);
+    SUITE_CALL(env_conn_pause(w->env, pair->server.conn, false));
+    await_frames(&pair->server, COUNT);
+    suite_wait(w, &pair->client.drained);
+    assert_int_equal(env_conn_queued(w->env, pair->client.conn), 0);
     mem_free(data);
     pair_free(pair);
 }
 
-static void a_pause_within_a_burst_holds_the_rest(struct env_world *w)
+static void a_pause_within_a_burst_holds_the_rest(struct env_fixture *w)
 {
     struct pair *pair = pair_new(w, MAX_FRAME);
-    SUITE_CALL(send_frame(w, pair->away.conn, "one", 3));
-    want(&pair->home, 1);
-    SUITE_CALL(env_conn_pause(w->env, pair->home.conn, true);
-               send_frame(w, pair->away.conn, "two", 3); env_close(w->env, pair->away.conn, true));
-    pair->away.connected = false;
-    suite_pass(w, 30);
-    assert_int_equal(pair->home.frame_count, 1);
-    assert_false(pair->home.closed); /* not before what was sent before it */
-    SUITE_CALL(env_conn_pause(w->env, pair->home.conn, false));
-    suite_wait(w, &pair->home.closed);
-    assert_int_equal(pair->home.frame_count, 2);
+    SUITE_CALL(send_frame(w, pair->client.conn, "one", 3));
+    await_frames(&pair->server, 1);
+    SUITE_CALL(env_conn_pause(w->env, pair->server.conn, true);
+               send_frame(w, pair->client.conn, "two", 3);
+               env_close(w->env, pair->client.conn, true));
+    pair->client.connected = false;
+    suite_run_for(w, 30);
+    assert_int_equal(pair->server.frame_count, 1);
+    assert_false(pair->server.closed); /* The close is reported only after the earlier frames. */
+    SUITE_CALL(env_conn_pause(w->env, pair->server.conn, false));
+    suite_wait(w, &pair->server.closed);
+    assert_int_equal(pair->server.frame_count, 2);
     pair_free(pair);
 }
 
-/* ---- endings ---- */
-
-static void a_close_is_told_to_the_peer_only(struct env_world *w)
+static void close_notifies_only_the_peer(struct env_fixture *w)
 {
     struct pair *pair = pair_new(w, MAX_FRAME);
-    SUITE_CALL(env_close(w->env, pair->away.conn, false));
-    pair->away.after_close = true;
-    pair->away.connected = false;
-    suite_wait(w, &pair->home.closed);
-    assert_int_equal(pair->home.reason, ERR_CLOSED);
-    assert_true(strlen(pair->home.why) > 0);
-    suite_pass(w, 10);
-    assert_int_equal(pair->home.closes, 1);
-    assert_int_equal(pair->away.closes, 0);
+    SUITE_CALL(env_close(w->env, pair->client.conn, false));
+    pair->client.after_close = true;
+    pair->client.connected = false;
+    suite_wait(w, &pair->server.closed);
+    assert_int_equal(pair->server.reason, ERR_CLOSED);
+    assert_true(strlen(pair->server.why) > 0);
+    suite_run_for(w, 10);
+    assert_int_equal(pair->server.closes, 1);
+    assert_int_equal(pair->client.closes, 0);
     pair_free(pair);
 }
 
-static void a_flush_sends_what_is_queued_then_closes(struct env_world *w)
+static void a_flush_sends_what_is_queued_then_closes(struct env_fixture *w)
 {
     struct pair *pair = pair_new(w, MAX_FRAME);
     enum { SIZE = 3 << 20 };
     uint8_t *data = mem_alloc(SIZE);
     fill(data, SIZE, 5);
-    SUITE_CALL(send_frame(w, pair->home.conn, data, SIZE);
-               env_close(w->env, pair->home.conn, true));
-    pair->home.after_close = true;
-    pair->home.connected = false;
-    suite_wait(w, &pair->away.closed);
-    assert_int_equal(pair->away.frame_count, 1);
-    assert_int_equal(pair->away.frames[0]->size, SIZE);
-    assert_memory_equal(pair->away.frames[0]->data, data, SIZE);
+    SUITE_CALL(send_frame(w, pair->server.conn, data, SIZE);
+               env_close(w->env, pair->server.conn, true));
+    pair->server.after_close = true;
+    pair->server.connected = false;
+    suite_wait(w, &pair->client.closed);
+    assert_int_equal(pair->client.frame_count, 1);
+    assert_int_equal(pair->client.frames[0]->size, SIZE);
+    assert_memory_equal(pair->client.frames[0]->data, data, SIZE);
     mem_free(data);
     pair_free(pair);
 }
 
-static void a_close_within_a_frame_is_the_end(struct env_world *w)
+static void close_in_frame_callback_stops_delivery(struct env_fixture *w)
 {
     struct pair *pair = pair_new(w, MAX_FRAME);
-    pair->home.close_first = true;
+    pair->server.close_first = true;
     for (int i = 0; i < 5; i++) {
-        SUITE_CALL(send_frame(w, pair->away.conn, "x", 1));
+        SUITE_CALL(send_frame(w, pair->client.conn, "x", 1));
     }
-    suite_wait(w, &pair->away.closed);
-    assert_int_equal(pair->home.frame_count, 1);
-    pair->home.connected = false;
+    suite_wait(w, &pair->client.closed);
+    assert_int_equal(pair->server.frame_count, 1);
+    pair->server.connected = false;
     pair_free(pair);
 }
 
-static void bad_length(struct env_world *w, uint32_t length, enum err reason, const char *said)
+static void bad_length(struct env_fixture *w, uint32_t length, enum err reason,
+                       const char *expected_text)
 {
     struct pair *pair = pair_new(w, 1000);
     uint8_t bytes[4];
-    SUITE_CALL(send_frame(w, pair->away.conn, "good", 4));
+    SUITE_CALL(send_frame(w, pair->client.conn, "good", 4));
     put_length(bytes, length);
-    SUITE_CALL(send_bytes(w, pair->away.conn, bytes, 4));
-    suite_wait(w, &pair->home.closed);
-    assert_int_equal(pair->home.frame_count, 1);
-    assert_int_equal(pair->home.reason, reason);
-    assert_non_null(strstr(pair->home.why, said));
-    suite_wait(w, &pair->away.closed);
-    assert_int_equal(pair->away.reason, ERR_CLOSED);
+    SUITE_CALL(send_bytes(w, pair->client.conn, bytes, 4));
+    suite_wait(w, &pair->server.closed);
+    assert_int_equal(pair->server.frame_count, 1);
+    assert_int_equal(pair->server.reason, reason);
+    assert_non_null(strstr(pair->server.why, expected_text));
+    suite_wait(w, &pair->client.closed);
+    assert_int_equal(pair->client.reason, ERR_CLOSED);
     pair_free(pair);
 }
 
-static void a_frame_too_large_closes(struct env_world *w)
+static void a_frame_too_large_closes(struct env_fixture *w)
 {
     bad_length(w, 1001, ERR_TOO_LARGE, "1001");
     bad_length(w, INT32_MAX, ERR_TOO_LARGE, "2147483647");
 }
 
-static void a_negative_length_closes(struct env_world *w)
+static void a_negative_length_closes(struct env_fixture *w)
 {
     bad_length(w, UINT32_MAX, ERR_INVALID, "-1");
 }
 
-static void a_dial_may_be_taken_back(struct env_world *w)
+static void connect_can_be_cancelled(struct env_fixture *w)
 {
     struct pair *pair = pair_listen(w, MAX_FRAME);
-    dial(&pair->away, pair->listener.bound_port);
-    SUITE_CALL(env_close(w->env, pair->away.conn, false));
-    pair->away.after_close = true;
-    suite_pass(w, 30);
-    assert_false(pair->away.connected || pair->away.closed);
+    start_connect(&pair->client, pair->listener.bound_port);
+    SUITE_CALL(env_close(w->env, pair->client.conn, false));
+    pair->client.after_close = true;
+    suite_run_for(w, 30);
+    assert_false(pair->client.connected || pair->client.closed);
     pair_free(pair);
 }
 
-static void a_handle_is_not_used_again(struct env_world *w)
+static void a_handle_is_not_used_again(struct env_fixture *w)
 {
     struct pair *pair = pair_new(w, MAX_FRAME);
-    env_conn first = pair->away.conn;
+    env_conn first = pair->client.conn;
     SUITE_CALL(env_close(w->env, first, false));
-    pair->away.connected = false;
-    suite_wait(w, &pair->home.closed);
-    memset(&pair->home, 0, sizeof pair->home);
-    pair->home.w = w;
+    pair->client.connected = false;
+    suite_wait(w, &pair->server.closed);
+    memset(&pair->server, 0, sizeof pair->server);
+    pair->server.w = w;
     pair->accepted = false;
-    dial(&pair->away, pair->listener.bound_port);
+    start_connect(&pair->client, pair->listener.bound_port);
     suite_wait_for(w, pair_open, pair);
-    assert_false(env_conn_equal(first, pair->away.conn));
-    SUITE_CALL(env_close(w->env, first, false)); /* must not hit the new one */
-    SUITE_CALL(send_frame(w, pair->away.conn, "alive", 5));
-    want(&pair->home, 1);
+    assert_false(env_conn_equal(first, pair->client.conn));
+    SUITE_CALL(env_close(w->env, first, false)); /* Must not close the new connection. */
+    SUITE_CALL(send_frame(w, pair->client.conn, "alive", 5));
+    await_frames(&pair->server, 1);
     pair_free(pair);
 }
 
@@ -563,24 +552,24 @@ static void a_handle_is_not_used_again(struct env_world *w)
 #define TEST(name) {#name, name}
 /* clang-format on */
 const struct suite_test suite_net_tests[] = {
-    TEST(a_listener_accepts_dials),
+    TEST(listener_accepts_connections),
     TEST(a_taken_port_is_in_use),
-    TEST(a_dial_to_nobody_is_refused),
+    TEST(connect_to_closed_port_is_refused),
     TEST(connections_outlive_their_listener),
     TEST(frames_go_both_ways),
-    TEST(what_is_sent_before_the_way_is_open_follows),
+    TEST(send_before_connect_is_delivered),
     TEST(many_frames_keep_their_order),
     TEST(a_file_range_is_sent_between_bytes),
-    TEST(a_file_shorter_than_its_range_ends_it),
-    TEST(pieces_to_a_stale_handle_are_dropped),
+    TEST(short_file_range_closes_connection),
+    TEST(send_to_stale_handle_releases_buffers),
     TEST(a_paused_connection_delivers_nothing),
     TEST(a_pause_within_a_burst_holds_the_rest),
-    TEST(a_close_is_told_to_the_peer_only),
+    TEST(close_notifies_only_the_peer),
     TEST(a_flush_sends_what_is_queued_then_closes),
-    TEST(a_close_within_a_frame_is_the_end),
+    TEST(close_in_frame_callback_stops_delivery),
     TEST(a_frame_too_large_closes),
     TEST(a_negative_length_closes),
-    TEST(a_dial_may_be_taken_back),
+    TEST(connect_can_be_cancelled),
     TEST(a_handle_is_not_used_again),
     {NULL, NULL},
 };

@@ -1,11 +1,9 @@
-/* Time, chance, timers, posts, jobs. */
+/* Contract tests for clocks, randomness, timers, deferred callbacks and jobs. */
 #include <pthread.h>
 
 #include "tests/env_contract/suite_internal.h"
 
-/* ---- time and chance ---- */
-
-struct turn {
+struct clock_probe {
     struct env_post post;
     struct env *env;
     int64_t now_ms;
@@ -14,41 +12,41 @@ struct turn {
     bool ran;
 };
 
-static void look_at_clock(struct env_post *post)
+static void sample_clocks(struct env_post *post)
 {
-    struct turn *turn = CONTAINER_OF(post, struct turn, post);
+    struct clock_probe *clock_probe = CONTAINER_OF(post, struct clock_probe, post);
     SUITE_ENTER();
-    turn->now_ms = env_now_ms(turn->env);
-    turn->wall_ms = env_wall_ms(turn->env);
+    clock_probe->now_ms = env_now_ms(clock_probe->env);
+    clock_probe->wall_ms = env_wall_ms(clock_probe->env);
     for (int i = 0; i < 3000000; i++) {
-        turn->differing += env_now_ms(turn->env) != turn->now_ms;
-        turn->differing += env_wall_ms(turn->env) != turn->wall_ms;
+        clock_probe->differing += env_now_ms(clock_probe->env) != clock_probe->now_ms;
+        clock_probe->differing += env_wall_ms(clock_probe->env) != clock_probe->wall_ms;
     }
-    turn->ran = true;
+    clock_probe->ran = true;
     SUITE_LEAVE();
 }
 
-static void time_stands_within_a_turn(struct env_world *w)
+static void clocks_are_constant_within_a_callback(struct env_fixture *w)
 {
-    struct turn turn = {.env = w->env};
-    env_post_init(&turn.post, look_at_clock);
-    SUITE_CALL(env_post(w->env, &turn.post));
-    suite_wait(w, &turn.ran);
-    assert_int_equal(turn.differing, 0);
-    assert_true(turn.wall_ms > INT64_C(1577836800000)); /* later than 2020 */
+    struct clock_probe clock_probe = {.env = w->env};
+    env_post_init(&clock_probe.post, sample_clocks);
+    SUITE_CALL(env_post(w->env, &clock_probe.post));
+    suite_wait(w, &clock_probe.ran);
+    assert_int_equal(clock_probe.differing, 0);
+    assert_true(clock_probe.wall_ms > INT64_C(1577836800000)); /* 2020-01-01. */
 }
 
-static void time_never_goes_back(struct env_world *w)
+static void time_never_goes_back(struct env_fixture *w)
 {
     int64_t last_ms = env_now_ms(w->env);
     for (int i = 0; i < 20; i++) {
-        suite_pass(w, 1);
+        suite_run_for(w, 1);
         assert_true(env_now_ms(w->env) > last_ms);
         last_ms = env_now_ms(w->env);
     }
 }
 
-static void random_uuids_differ(struct env_world *w)
+static void random_uuids_differ(struct env_fixture *w)
 {
     struct uuid last = uuid_zero();
     for (int i = 0; i < 2000; i++) {
@@ -61,12 +59,10 @@ static void random_uuids_differ(struct env_world *w)
     assert_true(env_random(w->env) != env_random(w->env));
 }
 
-/* ---- timers ---- */
-
-struct bell {
+struct probe {
     struct env_timer timer;
     struct env *env;
-    int *rung; /* shared: order of firing */
+    int *fire_count; /* Counter shared between timers to record their firing order. */
     int at;
     int times;
     int64_t due_ms;
@@ -75,106 +71,105 @@ struct bell {
     bool armed_inside;
 };
 
-static void ring(struct env_timer *timer)
+static void on_timer(struct env_timer *timer)
 {
-    struct bell *bell = CONTAINER_OF(timer, struct bell, timer);
+    struct probe *probe = CONTAINER_OF(timer, struct probe, timer);
     SUITE_ENTER();
-    bell->fired = true;
-    bell->times++;
-    bell->at = ++*bell->rung;
-    bell->early = env_now_ms(bell->env) < bell->due_ms;
-    bell->armed_inside = env_timer_armed(timer);
+    probe->fired = true;
+    probe->times++;
+    probe->at = ++*probe->fire_count;
+    probe->early = env_now_ms(probe->env) < probe->due_ms;
+    probe->armed_inside = env_timer_armed(timer);
     SUITE_LEAVE();
 }
 
-static void set_bell(struct env_world *w, struct bell *bell, int *rung, int64_t in_ms)
+static void arm_probe(struct env_fixture *w, struct probe *probe, int *fire_count, int64_t in_ms)
 {
-    bell->timer.fire = ring;
-    bell->env = w->env;
-    bell->rung = rung;
-    bell->due_ms = env_now_ms(w->env) + in_ms;
-    SUITE_CALL(env_timer_set(w->env, &bell->timer, bell->due_ms));
+    probe->timer.fire = on_timer;
+    probe->env = w->env;
+    probe->fire_count = fire_count;
+    probe->due_ms = env_now_ms(w->env) + in_ms;
+    SUITE_CALL(env_timer_set(w->env, &probe->timer, probe->due_ms));
 }
 
-static void timers_fire_in_order_of_due_time(struct env_world *w)
+static void timers_fire_in_order_of_due_time(struct env_fixture *w)
 {
-    int rung = 0;
-    struct bell bells[3] = {0};
-    set_bell(w, &bells[0], &rung, 12);
-    set_bell(w, &bells[1], &rung, 10);
-    set_bell(w, &bells[2], &rung, 11);
-    assert_true(env_timer_armed(&bells[0].timer));
-    assert_int_equal(rung, 0);
-    suite_wait(w, &bells[0].fired);
-    assert_int_equal(bells[1].at, 1);
-    assert_int_equal(bells[2].at, 2);
-    assert_int_equal(bells[0].at, 3);
+    int fire_count = 0;
+    struct probe probes[3] = {0};
+    arm_probe(w, &probes[0], &fire_count, 12);
+    arm_probe(w, &probes[1], &fire_count, 10);
+    arm_probe(w, &probes[2], &fire_count, 11);
+    assert_true(env_timer_armed(&probes[0].timer));
+    assert_int_equal(fire_count, 0);
+    suite_wait(w, &probes[0].fired);
+    assert_int_equal(probes[1].at, 1);
+    assert_int_equal(probes[2].at, 2);
+    assert_int_equal(probes[0].at, 3);
     for (int i = 0; i < 3; i++) {
-        assert_false(bells[i].early);
-        assert_false(bells[i].armed_inside);
-        assert_false(env_timer_armed(&bells[i].timer));
+        assert_false(probes[i].early);
+        assert_false(probes[i].armed_inside);
+        assert_false(env_timer_armed(&probes[i].timer));
     }
 }
 
-static void a_timer_fires_once(struct env_world *w)
+static void a_timer_fires_once(struct env_fixture *w)
 {
-    int rung = 0;
-    struct bell bell = {0};
-    set_bell(w, &bell, &rung, 1);
-    suite_wait(w, &bell.fired);
-    suite_pass(w, 10);
-    assert_int_equal(bell.times, 1);
-    set_bell(w, &bell, &rung, 1);
-    suite_pass(w, 10);
-    assert_int_equal(bell.times, 2);
+    int fire_count = 0;
+    struct probe probe = {0};
+    arm_probe(w, &probe, &fire_count, 1);
+    suite_wait(w, &probe.fired);
+    suite_run_for(w, 10);
+    assert_int_equal(probe.times, 1);
+    arm_probe(w, &probe, &fire_count, 1);
+    suite_run_for(w, 10);
+    assert_int_equal(probe.times, 2);
 }
 
-static void rearming_moves_a_timer(struct env_world *w)
+static void rearming_moves_a_timer(struct env_fixture *w)
 {
-    int rung = 0;
-    struct bell moved = {0};
-    struct bell other = {0};
-    set_bell(w, &moved, &rung, 5);
-    set_bell(w, &other, &rung, 20);
-    set_bell(w, &moved, &rung, 40);
+    int fire_count = 0;
+    struct probe moved = {0};
+    struct probe other = {0};
+    arm_probe(w, &moved, &fire_count, 5);
+    arm_probe(w, &other, &fire_count, 20);
+    arm_probe(w, &moved, &fire_count, 40);
     suite_wait(w, &moved.fired);
     assert_int_equal(other.at, 1);
     assert_int_equal(moved.times, 1);
     assert_false(moved.early);
 }
 
-static void a_cancelled_timer_is_silent(struct env_world *w)
+static void a_cancelled_timer_is_silent(struct env_fixture *w)
 {
-    int rung = 0;
-    struct bell bell = {0};
-    SUITE_CALL(env_timer_cancel(w->env, &bell.timer)); /* harmless */
-    set_bell(w, &bell, &rung, 5);
-    SUITE_CALL(env_timer_cancel(w->env, &bell.timer));
-    assert_false(env_timer_armed(&bell.timer));
-    suite_pass(w, 20);
-    assert_false(bell.fired);
+    int fire_count = 0;
+    struct probe probe = {0};
+    /* Cancelling when nothing is scheduled is allowed. */
+    SUITE_CALL(env_timer_cancel(w->env, &probe.timer));
+    arm_probe(w, &probe, &fire_count, 5);
+    SUITE_CALL(env_timer_cancel(w->env, &probe.timer));
+    assert_false(env_timer_armed(&probe.timer));
+    suite_run_for(w, 20);
+    assert_false(probe.fired);
 }
 
-static void a_timer_of_the_past_waits_for_its_turn(struct env_world *w)
+static void overdue_timer_fires_asynchronously(struct env_fixture *w)
 {
-    int rung = 0;
-    struct bell bell = {0};
-    set_bell(w, &bell, &rung, -1000);
-    assert_false(bell.fired);
-    suite_wait(w, &bell.fired);
+    int fire_count = 0;
+    struct probe probe = {0};
+    arm_probe(w, &probe, &fire_count, -1000);
+    assert_false(probe.fired);
+    suite_wait(w, &probe.fired);
 }
-
-/* ---- posts ---- */
 
 struct note {
     struct env_post post;
     struct env *env;
-    struct env_post *again; /* posted from inside */
+    struct env_post *again; /* If set, the callback posts this one. */
     int times;
     bool ran;
 };
 
-static void take_note(struct env_post *post)
+static void on_post(struct env_post *post)
 {
     struct note *note = CONTAINER_OF(post, struct note, post);
     SUITE_ENTER();
@@ -187,38 +182,37 @@ static void take_note(struct env_post *post)
     SUITE_LEAVE();
 }
 
-static void a_post_runs_once_in_a_later_turn(struct env_world *w)
+static void post_runs_once_asynchronously(struct env_fixture *w)
 {
     struct note note = {.env = w->env};
-    env_post_init(&note.post, take_note);
+    env_post_init(&note.post, on_post);
     SUITE_CALL(env_post(w->env, &note.post); env_post(w->env, &note.post));
     assert_false(note.ran);
     suite_wait(w, &note.ran);
-    suite_pass(w, 5);
+    suite_run_for(w, 5);
     assert_int_equal(note.times, 1);
 }
 
-static void a_post_may_post_itself(struct env_world *w)
+static void a_post_may_post_itself(struct env_fixture *w)
 {
     struct note note = {.env = w->env};
-    env_post_init(&note.post, take_note);
+    env_post_init(&note.post, on_post);
     note.again = &note.post;
     SUITE_CALL(env_post(w->env, &note.post));
-    suite_pass(w, 5);
+    suite_run_for(w, 5);
     assert_int_equal(note.times, 2);
 }
 
-static void a_cancelled_post_does_not_run(struct env_world *w)
+static void a_cancelled_post_does_not_run(struct env_fixture *w)
 {
     struct note note = {.env = w->env};
-    env_post_init(&note.post, take_note);
+    env_post_init(&note.post, on_post);
     SUITE_CALL(env_post(w->env, &note.post); env_post_cancel(w->env, &note.post));
-    suite_pass(w, 5);
+    suite_run_for(w, 5);
     assert_false(note.ran);
-    SUITE_CALL(env_post_cancel(w->env, &note.post)); /* harmless */
+    /* Cancelling when nothing is scheduled is allowed. */
+    SUITE_CALL(env_post_cancel(w->env, &note.post));
 }
-
-/* ---- jobs ---- */
 
 enum { CHAIN = 20 };
 
@@ -227,10 +221,10 @@ struct chain {
     _Atomic int running;
     _Atomic int ran;
     _Atomic int overlaps;
-    int order[CHAIN]; /* of run */
+    int order[CHAIN]; /* Job indexes in execution order. */
     int done_order[CHAIN];
     int done_count;
-    pthread_t core;
+    pthread_t loop_thread;
     int wrong_thread;
     bool some_done;
     bool all_done;
@@ -245,10 +239,10 @@ static void chain_body(struct suite_job *job, struct env_fs *fs)
     int64_t free_bytes = 0;
     int64_t total_bytes = 0;
     struct err_text text;
-    int calls = (job - chain->jobs) % 3 == 0 ? 3 : 0; /* long ones and short ones */
+    int calls = (job - chain->jobs) % 3 == 0 ? 3 : 0; /* Make every third job slow. */
     for (int i = 0; i < calls; i++) {
-        JOB_CHECK(job,
-                  env_fs_space(fs, job->world->dir, &free_bytes, &total_bytes, &text) == ERR_NONE);
+        JOB_CHECK(job, env_fs_space(fs, job->fixture->dir, &free_bytes, &total_bytes, &text) ==
+                           ERR_NONE);
         JOB_CHECK(job, free_bytes > 0 && free_bytes <= total_bytes);
     }
     int place = atomic_fetch_add(&chain->ran, 1);
@@ -261,34 +255,34 @@ static void chain_done(struct env_job *env_job)
     struct suite_job *job = CONTAINER_OF(env_job, struct suite_job, job);
     struct chain *chain = job->ctx;
     SUITE_ENTER();
-    chain->wrong_thread += !pthread_equal(pthread_self(), chain->core);
+    chain->wrong_thread += !pthread_equal(pthread_self(), chain->loop_thread);
     chain->done_order[chain->done_count++] = (int)(job - chain->jobs);
-    chain->some_done = chain->done_count >= 3; /* the fourth is a long one */
+    chain->some_done = chain->done_count >= 3; /* The slow fourth job is probably still running. */
     chain->all_done = chain->done_count == CHAIN;
     SUITE_LEAVE();
 }
 
-static void submit_links(struct env_world *w, struct chain *chain, struct env_lane *lane, int from,
-                         int to)
+static void submit_links(struct env_fixture *w, struct chain *chain, struct env_lane *queue,
+                         int from, int to)
 {
     for (int i = from; i < to; i++) {
         suite_job_init(&chain->jobs[i], w, chain_body, chain);
         chain->jobs[i].job.done = chain_done;
-        env_job_submit(w->env, lane, &chain->jobs[i].job);
+        env_job_submit(w->env, queue, &chain->jobs[i].job);
     }
 }
 
-static void a_lane_keeps_order(struct env_world *w)
+static void queue_runs_jobs_in_order(struct env_fixture *w)
 {
     struct chain *chain = mem_zalloc(sizeof *chain);
-    struct env_lane *lane = NULL;
-    chain->core = pthread_self();
-    SUITE_CALL(lane = env_lane_open(w->env, ENV_WORKER_APPEND);
-               submit_links(w, chain, lane, 0, CHAIN / 2));
+    struct env_lane *queue = NULL;
+    chain->loop_thread = pthread_self();
+    SUITE_CALL(queue = env_lane_open(w->env, ENV_WORKER_APPEND);
+               submit_links(w, chain, queue, 0, CHAIN / 2));
     assert_int_equal(chain->done_count, 0);
     suite_wait(w, &chain->some_done);
-    /* The others while some are pending or run; closed with jobs pending, it goes with the last. */
-    SUITE_CALL(submit_links(w, chain, lane, CHAIN / 2, CHAIN); env_lane_close(w->env, lane));
+    /* Submit the remaining jobs while the queue is busy. Closing it must still let them all run. */
+    SUITE_CALL(submit_links(w, chain, queue, CHAIN / 2, CHAIN); env_lane_close(w->env, queue));
     suite_wait(w, &chain->all_done);
     assert_int_equal(atomic_load(&chain->overlaps), 0);
     assert_int_equal(chain->wrong_thread, 0);
@@ -300,12 +294,12 @@ static void a_lane_keeps_order(struct env_world *w)
     mem_free(chain);
 }
 
-static void an_idle_lane_closes(struct env_world *w)
+static void idle_queue_closes(struct env_fixture *w)
 {
     for (int i = 0; i < ENV_WORKERS; i++) {
         SUITE_CALL(env_lane_close(w->env, env_lane_open(w->env, (enum env_worker)i)));
     }
-    suite_pass(w, 2);
+    suite_run_for(w, 2);
 }
 
 struct meeting {
@@ -319,8 +313,8 @@ static void meet(struct suite_job *job, struct env_fs *fs, struct meeting *meeti
     int64_t total_bytes;
     struct err_text text;
     for (long i = 0; i < 3000000 && !atomic_load(&meeting->here[1 - me]); i++) {
-        JOB_CHECK(job,
-                  env_fs_space(fs, job->world->dir, &free_bytes, &total_bytes, &text) == ERR_NONE);
+        JOB_CHECK(job, env_fs_space(fs, job->fixture->dir, &free_bytes, &total_bytes, &text) ==
+                           ERR_NONE);
     }
     JOB_CHECK(job, atomic_load(&meeting->here[1 - me]));
 }
@@ -336,7 +330,7 @@ static void meet_second(struct suite_job *job, struct env_fs *fs)
 }
 
 /* Each of two jobs waits for the other to be running. */
-static void run_beside_each_other(struct env_world *w, enum env_worker a, enum env_worker b)
+static void assert_concurrent(struct env_fixture *w, enum env_worker a, enum env_worker b)
 {
     struct meeting meeting = {{false, false}};
     struct suite_job jobs[2];
@@ -353,22 +347,22 @@ static void run_beside_each_other(struct env_world *w, enum env_worker a, enum e
     assert_string_equal(jobs[1].failed, "");
 }
 
-static void workers_do_not_wait_for_each_other(struct env_world *w)
+static void workers_do_not_wait_for_each_other(struct env_fixture *w)
 {
-    run_beside_each_other(w, ENV_WORKER_COMMIT, ENV_WORKER_BULK);
+    assert_concurrent(w, ENV_WORKER_COMMIT, ENV_WORKER_BULK);
 }
 
-/* So that many logs are recovered at once. */
-static void bulk_lanes_do_not_wait_for_each_other(struct env_world *w)
+/* Parallel log recovery depends on this concurrency. */
+static void bulk_queues_run_concurrently(struct env_fixture *w)
 {
-    run_beside_each_other(w, ENV_WORKER_BULK, ENV_WORKER_BULK);
+    assert_concurrent(w, ENV_WORKER_BULK, ENV_WORKER_BULK);
 }
 
 struct relay {
     struct env_job job;
-    struct env_lane *lane;
+    struct env_lane *queue;
     int left;
-    bool over;
+    bool finished;
 };
 
 static void relay_run(struct env_job *job, struct env_fs *fs)
@@ -382,20 +376,20 @@ static void relay_done(struct env_job *job)
     struct relay *relay = CONTAINER_OF(job, struct relay, job);
     SUITE_ENTER();
     if (--relay->left > 0) {
-        env_job_submit(job->env, relay->lane, job); /* its memory is the owner's again */
+        env_job_submit(job->env, relay->queue, job); /* A job may be reused from its `done`. */
     } else {
-        env_lane_close(job->env, relay->lane);
-        relay->over = true;
+        env_lane_close(job->env, relay->queue);
+        relay->finished = true;
     }
     SUITE_LEAVE();
 }
 
-static void done_may_submit_and_close(struct env_world *w)
+static void done_may_submit_and_close(struct env_fixture *w)
 {
     struct relay relay = {.job = {.run = relay_run, .done = relay_done}, .left = 10};
-    SUITE_CALL(relay.lane = env_lane_open(w->env, ENV_WORKER_META);
-               env_job_submit(w->env, relay.lane, &relay.job));
-    suite_wait(w, &relay.over);
+    SUITE_CALL(relay.queue = env_lane_open(w->env, ENV_WORKER_META);
+               env_job_submit(w->env, relay.queue, &relay.job));
+    suite_wait(w, &relay.finished);
     assert_int_equal(relay.left, 0);
 }
 
@@ -403,21 +397,21 @@ static void done_may_submit_and_close(struct env_world *w)
 #define TEST(name) {#name, name}
 /* clang-format on */
 const struct suite_test suite_time_tests[] = {
-    TEST(time_stands_within_a_turn),
+    TEST(clocks_are_constant_within_a_callback),
     TEST(time_never_goes_back),
     TEST(random_uuids_differ),
     TEST(timers_fire_in_order_of_due_time),
     TEST(a_timer_fires_once),
     TEST(rearming_moves_a_timer),
     TEST(a_cancelled_timer_is_silent),
-    TEST(a_timer_of_the_past_waits_for_its_turn),
-    TEST(a_post_runs_once_in_a_later_turn),
+    TEST(overdue_timer_fires_asynchronously),
+    TEST(post_runs_once_asynchronously),
     TEST(a_post_may_post_itself),
     TEST(a_cancelled_post_does_not_run),
-    TEST(a_lane_keeps_order),
-    TEST(an_idle_lane_closes),
+    TEST(queue_runs_jobs_in_order),
+    TEST(idle_queue_closes),
     TEST(workers_do_not_wait_for_each_other),
-    TEST(bulk_lanes_do_not_wait_for_each_other),
+    TEST(bulk_queues_run_concurrently),
     TEST(done_may_submit_and_close),
     {NULL, NULL},
 };

@@ -1,5 +1,5 @@
-/* The echo core under crashes: every frame that was answered is in the file, and once more whole
- * after every kind of crash, at every file operation; and the same seed gives the same run. */
+/* Crashes the echo server in every way and at every file operation, and checks that all echoed
+ * frames survive. Also checks that runs are deterministic. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,7 +15,7 @@
 enum { CLIENTS = 2, PORT = 9092 };
 static const char *const path = "/data/echo.log";
 
-struct scene {
+struct fixture {
     struct sim *sim;
     struct sim_node *server;
     struct echo *echo;
@@ -24,7 +24,7 @@ struct scene {
     uint32_t frames;
     enum sim_crash how;
     int crashes;
-    uint8_t *found; /* per frame, while a file is scanned */
+    uint8_t *found; /* One flag per frame, set if the frame is in the file. */
     uint32_t total;
 };
 
@@ -34,14 +34,14 @@ static void on_ready(void *ctx, const char *error)
     assert_null(error);
 }
 
-static void start_echo(struct scene *s)
+static void start_echo(struct fixture *s)
 {
     s->echo = echo_new(sim_node_env(s->server), path, "", PORT, on_ready, s);
 }
 
 static void on_record(void *ctx, const uint8_t *record, size_t size)
 {
-    struct scene *s = ctx;
+    struct fixture *s = ctx;
     uint8_t expected[ECHO_FRAME_MAX];
     assert_true(size >= 4);
     uint32_t n = (uint32_t)record[0] << 24 | (uint32_t)record[1] << 16 | (uint32_t)record[2] << 8 |
@@ -52,8 +52,8 @@ static void on_record(void *ctx, const uint8_t *record, size_t size)
     s->found[n] = 1;
 }
 
-/* What was answered must be among the whole records of the file. */
-static void check(struct scene *s)
+/* Checks that every echoed frame is an intact record in the file. */
+static void check(struct fixture *s)
 {
     struct bytes all = {0};
     uint32_t acked = 0;
@@ -71,9 +71,9 @@ static void check(struct scene *s)
     }
 }
 
-static void open_scene(struct scene *s, uint64_t seed, uint32_t frames)
+static void open_fixture(struct fixture *s, uint64_t seed, uint32_t frames)
 {
-    *s = (struct scene){.frames = frames, .found = mem_zalloc(frames)};
+    *s = (struct fixture){.frames = frames, .found = mem_zalloc(frames)};
     s->sim = sim_new(&(struct sim_options){.seed = seed});
     s->server = sim_node_new(s->sim, "server", "10.0.0.1");
     start_echo(s);
@@ -87,7 +87,7 @@ static void open_scene(struct scene *s, uint64_t seed, uint32_t frames)
     }
 }
 
-static void close_scene(struct scene *s)
+static void close_fixture(struct fixture *s)
 {
     for (int i = 0; i < CLIENTS; i++) {
         echo_client_stop(&s->clients[i]);
@@ -98,60 +98,60 @@ static void close_scene(struct scene *s)
     mem_free(s->found);
 }
 
-static bool all_over(void *ctx)
+static bool all_finished(void *ctx)
 {
-    const struct scene *s = ctx;
+    const struct fixture *s = ctx;
     for (int i = 0; i < CLIENTS; i++) {
-        if (!s->clients[i].over) {
+        if (!s->clients[i].finished) {
             return false;
         }
     }
     return true;
 }
 
-static void come_back(void *ctx)
+static void restart_server(void *ctx)
 {
-    struct scene *s = ctx;
+    struct fixture *s = ctx;
     sim_node_restart(s->server);
     start_echo(s);
 }
 
 static void after_crash(void *ctx, struct sim_node *node)
 {
-    struct scene *s = ctx;
+    struct fixture *s = ctx;
     s->crashes++;
     check(s);
     echo_free(s->echo);
     s->echo = NULL;
-    sim_at(s->sim, sim_now_us(s->sim) + 300000, come_back, s);
+    sim_at(s->sim, sim_now_us(s->sim) + 300000, restart_server, s);
     (void)node;
 }
 
 static void every_file_operation_is_survived(void **state)
 {
     (void)state;
-    struct scene s;
-    open_scene(&s, 7, 25);
-    assert_true(sim_run_until(s.sim, all_over, &s, 60000, 0));
+    struct fixture s;
+    open_fixture(&s, 7, 25);
+    assert_true(sim_run_until(s.sim, all_finished, &s, 60000, 0));
     uint64_t ops = sim_disk_ops(s.server);
     assert_true(ops > 10);
-    close_scene(&s);
+    close_fixture(&s);
     for (uint64_t k = 1; k <= ops; k++) {
         for (int how = SIM_KILL; how <= SIM_POWER_CUT; how++) {
-            open_scene(&s, 7, 25);
+            open_fixture(&s, 7, 25);
             sim_node_crash_at_op(s.server, k, (enum sim_crash)how, after_crash, &s);
-            assert_true(sim_run_until(s.sim, all_over, &s, 600000, 0));
+            assert_true(sim_run_until(s.sim, all_finished, &s, 600000, 0));
             assert_int_equal(s.crashes, 1);
             check(&s);
-            close_scene(&s);
+            close_fixture(&s);
         }
     }
 }
 
 static void crash_now(void *ctx)
 {
-    struct scene *s = ctx;
-    if (s->echo != NULL && !all_over(s)) {
+    struct fixture *s = ctx;
+    if (s->echo != NULL && !all_finished(s)) {
         sim_node_crash(s->server, (enum sim_crash)rng_below(sim_rng(s->sim), 3));
         after_crash(s, s->server);
     }
@@ -159,18 +159,18 @@ static void crash_now(void *ctx)
 
 static void one_run(uint64_t seed, uint64_t *hash, uint64_t *events, int *crashes)
 {
-    struct scene s;
-    open_scene(&s, seed, 200);
+    struct fixture s;
+    open_fixture(&s, seed, 200);
     for (int64_t at = 0; at < 6; at++) {
         int64_t us = at * 600000 + (int64_t)rng_below(sim_rng(s.sim), 150000);
         sim_at(s.sim, us, crash_now, &s);
     }
-    assert_true(sim_run_until(s.sim, all_over, &s, 600000, 0));
+    assert_true(sim_run_until(s.sim, all_finished, &s, 600000, 0));
     check(&s);
     *hash = sim_hash(s.sim);
     *events = sim_events(s.sim);
     *crashes = s.crashes;
-    close_scene(&s);
+    close_fixture(&s);
 }
 
 static void crashes_at_any_time_are_survived(void **state)
@@ -190,7 +190,7 @@ static void crashes_at_any_time_are_survived(void **state)
     assert_true(crashes > 60);
 }
 
-static void a_run_repeats(void **state)
+static void runs_are_deterministic(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 5; seed++) {
@@ -198,7 +198,8 @@ static void a_run_repeats(void **state)
         uint64_t events[2];
         int crashes[2];
         one_run(seed, &hash[0], &events[0], &crashes[0]);
-        void *shift = mem_alloc(100000 + seed); /* other addresses must make no difference */
+        /* Shift heap addresses, which must not affect the run. */
+        void *shift = mem_alloc(100000 + seed);
         one_run(seed, &hash[1], &events[1], &crashes[1]);
         mem_free(shift);
         assert_true(hash[0] == hash[1]);
@@ -212,7 +213,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_file_operation_is_survived),
         cmocka_unit_test(crashes_at_any_time_are_survived),
-        cmocka_unit_test(a_run_repeats),
+        cmocka_unit_test(runs_are_deterministic),
     };
     return cmocka_run_group_tests_name("echo under crashes", tests, NULL, NULL);
 }

@@ -7,36 +7,36 @@
 
 #include "common/base/mem.h"
 
-struct sim_world {
-    struct env_world world; /* first */
+struct sim_fixture {
+    struct env_fixture fixture; /* Must be the first member. */
     struct sim *sim;
 };
 
 static uint64_t seed;
 
-static bool run_until(struct env_world *world, bool (*reached)(void *ctx), void *ctx,
+static bool run_until(struct env_fixture *fixture, bool (*reached)(void *ctx), void *ctx,
                       int64_t for_ms)
 {
-    return sim_run_until(((struct sim_world *)world)->sim, reached, ctx, for_ms, 0);
+    return sim_run_until(((struct sim_fixture *)fixture)->sim, reached, ctx, for_ms, 0);
 }
 
-static void world_free(struct env_world *world)
+static void fixture_free(struct env_fixture *fixture)
 {
-    struct sim_world *w = (struct sim_world *)world;
+    struct sim_fixture *w = (struct sim_fixture *)fixture;
     sim_free(w->sim);
     mem_free(w);
 }
 
-static struct env_world *make(void)
+static struct env_fixture *make(void)
 {
-    struct sim_world *w = mem_zalloc(sizeof *w);
+    struct sim_fixture *w = mem_zalloc(sizeof *w);
     w->sim = sim_new(&(struct sim_options){.seed = seed});
-    w->world.env = sim_node_env(sim_node_new(w->sim, "one", "10.0.0.1"));
-    w->world.host = "10.0.0.1";
-    strcpy(w->world.dir, "/data");
-    w->world.run_until = run_until;
-    w->world.free = world_free;
-    return &w->world;
+    w->fixture.env = sim_node_env(sim_node_new(w->sim, "one", "10.0.0.1"));
+    w->fixture.host = "10.0.0.1";
+    strcpy(w->fixture.dir, "/data");
+    w->fixture.run_until = run_until;
+    w->fixture.free = fixture_free;
+    return &w->fixture;
 }
 
 int main(void)

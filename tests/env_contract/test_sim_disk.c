@@ -1,4 +1,5 @@
-/* The simulated disk itself: what a power failure must keep, may lose, and must be seen to lose. */
+/* Tests the simulated disk: a power failure must keep synced data and must sometimes lose unsynced
+ * data. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -43,9 +44,9 @@ static void submit(struct sim_node *node, struct work *work,
 {
     struct env *env = sim_node_env(node);
     *work = (struct work){.job = {.run = work_run, .done = work_done}, .body = body};
-    struct env_lane *lane = env_lane_open(env, ENV_WORKER_BULK);
-    env_job_submit(env, lane, &work->job);
-    env_lane_close(env, lane);
+    struct env_lane *queue = env_lane_open(env, ENV_WORKER_BULK);
+    env_job_submit(env, queue, &work->job);
+    env_lane_close(env, queue);
 }
 
 static enum err perform(struct sim *sim, struct sim_node *node,
@@ -94,22 +95,22 @@ static void sync_dir(struct work *work, struct env_fs *fs, const char *path)
     note(work, env_fs_sync_dir(fs, path, &work->text));
 }
 
-/* A universe for one script: run, power failure, look. */
-struct scene {
+/* A simulator with a single node. */
+struct fixture {
     struct sim *sim;
     struct sim_node *node;
 };
 
-static struct scene open_scene(uint64_t seed)
+static struct fixture open_fixture(uint64_t seed)
 {
     struct sim *sim = sim_new(&(struct sim_options){.seed = seed});
-    return (struct scene){.sim = sim, .node = sim_node_new(sim, "node", "10.0.0.1")};
+    return (struct fixture){.sim = sim, .node = sim_node_new(sim, "node", "10.0.0.1")};
 }
 
-static struct scene after_power_failure(uint64_t seed,
-                                        void (*body)(struct work *work, struct env_fs *fs))
+static struct fixture after_power_failure(uint64_t seed,
+                                          void (*body)(struct work *work, struct env_fs *fs))
 {
-    struct scene s = open_scene(seed);
+    struct fixture s = open_fixture(seed);
     assert_int_equal(perform(s.sim, s.node, body), ERR_NONE);
     sim_node_crash(s.node, SIM_POWER);
     return s;
@@ -123,8 +124,6 @@ static size_t count_bytes(const struct bytes *b, uint8_t value)
     }
     return count;
 }
-
-/* ---- content ---- */
 
 static void half_synced(struct work *work, struct env_fs *fs)
 {
@@ -150,7 +149,7 @@ static void synced_bytes_survive_and_others_may_not(void **state)
     int part = 0;
     int holes = 0;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct scene s = after_power_failure(seed, half_synced);
+        struct fixture s = after_power_failure(seed, half_synced);
         struct bytes b = {0};
         assert_true(sim_disk_get(s.node, "/data/f", &b));
         assert_true(b.size >= BIG && b.size <= 2 * BIG);
@@ -162,7 +161,7 @@ static void synced_bytes_survive_and_others_may_not(void **state)
         whole += kept == BIG;
         none += kept == 0;
         part += kept > 0 && kept < BIG;
-        holes += BIG + kept < b.size; /* zeros where blocks were lost before others */
+        holes += BIG + kept < b.size; /* Lost blocks inside the file read as zeros. */
         bytes_free(&b);
         sim_free(s.sim);
     }
@@ -187,12 +186,12 @@ static void synced_by_one_call(struct work *work, struct env_fs *fs)
     env_file_unref(late);
 }
 
-static void one_call_syncs_all_that_was_before(void **state)
+static void syncfs_covers_earlier_changes(void **state)
 {
     (void)state;
     int late = 0;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct scene s = after_power_failure(seed, synced_by_one_call);
+        struct fixture s = after_power_failure(seed, synced_by_one_call);
         for (int i = 0; i < 2; i++) {
             struct bytes b = {0};
             assert_true(sim_disk_get(s.node, i == 0 ? "/data/d/a" : "/data/d/b", &b));
@@ -205,7 +204,7 @@ static void one_call_syncs_all_that_was_before(void **state)
     assert_true(late > 0 && late < SEEDS);
 }
 
-static void overwrite_and_cut(struct work *work, struct env_fs *fs)
+static void write_and_truncate(struct work *work, struct env_fs *fs)
 {
     struct env_file *file = open_file(work, fs, "/data/f", ENV_OPEN_CREATE);
     put(work, fs, file, 'a', 1000, 0);
@@ -221,7 +220,7 @@ static void an_unsynced_truncation_may_revert(void **state)
     int kept = 0;
     int lost = 0;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct scene s = after_power_failure(seed, overwrite_and_cut);
+        struct fixture s = after_power_failure(seed, write_and_truncate);
         struct bytes b = {0};
         assert_true(sim_disk_get(s.node, "/data/f", &b));
         assert_true(b.size == 400 || b.size == 1000);
@@ -237,7 +236,7 @@ static void a_killed_process_loses_nothing(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 20; seed++) {
-        struct scene s = open_scene(seed);
+        struct fixture s = open_fixture(seed);
         assert_int_equal(perform(s.sim, s.node, half_synced), ERR_NONE);
         sim_node_crash(s.node, SIM_KILL);
         struct bytes b = {0};
@@ -247,8 +246,6 @@ static void a_killed_process_loses_nothing(void **state)
         sim_free(s.sim);
     }
 }
-
-/* ---- names ---- */
 
 static void new_names(struct work *work, struct env_fs *fs)
 {
@@ -267,7 +264,7 @@ static void unsynced_names_survive_as_a_prefix(void **state)
     (void)state;
     int count[4] = {0};
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct scene s = after_power_failure(seed, new_names);
+        struct fixture s = after_power_failure(seed, new_names);
         bool a = sim_disk_exists(s.node, "/data/a");
         bool b = sim_disk_exists(s.node, "/data/b");
         bool c = sim_disk_exists(s.node, "/data/c");
@@ -275,7 +272,7 @@ static void unsynced_names_survive_as_a_prefix(void **state)
         assert_int_equal(sim_disk_exists(s.node, "/data/c/inside"), c);
         count[a + b + c]++;
         struct bytes bytes = {0};
-        if (a) { /* the name came late, the content was synced */
+        if (a) { /* If the directory entry survived, so did the synced content. */
             assert_true(sim_disk_get(s.node, "/data/a", &bytes));
             assert_int_equal(bytes.size, 10);
         }
@@ -303,9 +300,10 @@ static void an_unsynced_rename_may_revert(void **state)
     int reverted = 0;
     int kept = 0;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct scene s = after_power_failure(seed, replace);
+        struct fixture s = after_power_failure(seed, replace);
         struct bytes b = {0};
-        assert_true(sim_disk_get(s.node, "/data/f", &b)); /* one or the other, always */
+        /* Either the old or the new file exists. */
+        assert_true(sim_disk_get(s.node, "/data/f", &b));
         reverted += b.size == 3;
         kept += b.size == 4;
         assert_false(b.size == 4 && sim_disk_exists(s.node, "/data/g"));
@@ -332,15 +330,15 @@ static void move_between_synced(struct work *work, struct env_fs *fs)
     sync_dir(work, fs, "/data");
     env_file_unref(open_file(work, fs, "/data/x/f", ENV_OPEN_CREATE));
     note(work, env_fs_rename(fs, "/data/x/f", "/data/y/f", &work->text));
-    sync_dir(work, fs, "/data/y"); /* one of the two is enough for both */
+    sync_dir(work, fs, "/data/y"); /* Syncing either directory makes the rename durable in both. */
 }
 
-static void a_move_between_directories_is_whole(void **state)
+static void rename_between_directories_is_atomic(void **state)
 {
     (void)state;
     int moved = 0;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct scene s = after_power_failure(seed, move_between);
+        struct fixture s = after_power_failure(seed, move_between);
         bool there = sim_disk_exists(s.node, "/data/y/f");
         assert_int_equal(sim_disk_exists(s.node, "/data/x/f"), !there);
         moved += there;
@@ -353,13 +351,11 @@ static void a_move_between_directories_is_whole(void **state)
     assert_true(moved > 20 && moved < SEEDS - 20);
 }
 
-/* ---- crash points, faults ---- */
-
 static void a_crash_point_ends_the_job_there(void **state)
 {
     (void)state;
     for (uint64_t k = 1; k <= 5; k++) {
-        struct scene s = open_scene(k);
+        struct fixture s = open_fixture(k);
         struct work work;
         uint64_t before = sim_disk_ops(s.node);
         submit(s.node, &work, half_synced);
@@ -367,8 +363,8 @@ static void a_crash_point_ends_the_job_there(void **state)
         sim_run_for(s.sim, 1000);
         assert_false(sim_node_up(s.node));
         assert_int_equal(sim_disk_ops(s.node) - before, k);
-        assert_true(work.ended); /* what its stack held was let go ... */
-        assert_false(work.done); /* ... and nobody is told */
+        assert_true(work.ended); /* The job ran to its end and released its resources. */
+        assert_false(work.done); /* The completion callback was not called. */
         assert_int_equal(work.error, ERR_CANCELLED);
         struct bytes b = {0};
         sim_disk_get(s.node, "/data/f", &b);
@@ -380,13 +376,13 @@ static void a_crash_point_ends_the_job_there(void **state)
     }
 }
 
-static void faults_come_as_ordered(void **state)
+static void injected_faults_take_effect(void **state)
 {
     (void)state;
-    struct scene s = open_scene(1);
+    struct fixture s = open_fixture(1);
     sim_disk_fail(s.node, 1U << SIM_SYNC, "/data/f", 1, ERR_IO, false);
     assert_int_equal(perform(s.sim, s.node, half_synced), ERR_IO);
-    sim_disk_remove(s.node, "/data/f"); /* its syncs would keep failing */
+    sim_disk_remove(s.node, "/data/f"); /* Syncs of the old file would keep failing. */
     assert_int_equal(perform(s.sim, s.node, half_synced), ERR_NONE);
     sim_disk_fail(s.node, 1U << SIM_WRITE, "/data/f", 2, ERR_IO, true);
     assert_int_equal(perform(s.sim, s.node, half_synced), ERR_IO);
@@ -429,16 +425,17 @@ static void failed_sync(struct work *work, struct env_fs *fs)
     sync_dir(work, fs, "/data");
     put(work, fs, file, 'x', 100, 0);
     ASSERT(env_fs_sync_data(fs, file, NULL) == ERR_IO);
-    ASSERT(env_fs_sync_data(fs, file, NULL) == ERR_IO); /* although the kernel returns 0 */
+    /* The error persists although the kernel reports it only once. */
+    ASSERT(env_fs_sync_data(fs, file, NULL) == ERR_IO);
     env_file_unref(file);
 }
 
-static void a_failed_sync_may_lose_for_good(void **state)
+static void failed_sync_may_lose_data(void **state)
 {
     (void)state;
     int lost = 0;
     for (uint64_t seed = 1; seed <= 100; seed++) {
-        struct scene s = open_scene(seed);
+        struct fixture s = open_fixture(seed);
         sim_disk_fail(s.node, 1U << SIM_SYNC, NULL, 1, ERR_IO, false);
         assert_int_equal(perform(s.sim, s.node, failed_sync), ERR_NONE);
         sim_node_crash(s.node, SIM_POWER);
@@ -458,7 +455,7 @@ static void same_seed_same_hash(void **state)
     for (uint64_t seed = 1; seed <= 20; seed++) {
         uint64_t hash[2];
         for (int i = 0; i < 2; i++) {
-            struct scene s = after_power_failure(seed, new_names);
+            struct fixture s = after_power_failure(seed, new_names);
             sim_node_restart(s.node);
             perform(s.sim, s.node, half_synced);
             hash[i] = sim_hash(s.sim);
@@ -474,15 +471,15 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(synced_bytes_survive_and_others_may_not),
-        cmocka_unit_test(one_call_syncs_all_that_was_before),
+        cmocka_unit_test(syncfs_covers_earlier_changes),
         cmocka_unit_test(an_unsynced_truncation_may_revert),
         cmocka_unit_test(a_killed_process_loses_nothing),
         cmocka_unit_test(unsynced_names_survive_as_a_prefix),
         cmocka_unit_test(an_unsynced_rename_may_revert),
-        cmocka_unit_test(a_move_between_directories_is_whole),
+        cmocka_unit_test(rename_between_directories_is_atomic),
         cmocka_unit_test(a_crash_point_ends_the_job_there),
-        cmocka_unit_test(faults_come_as_ordered),
-        cmocka_unit_test(a_failed_sync_may_lose_for_good),
+        cmocka_unit_test(injected_faults_take_effect),
+        cmocka_unit_test(failed_sync_may_lose_data),
         cmocka_unit_test(same_seed_same_hash),
     };
     return cmocka_run_group_tests_name("simulated disk", tests, NULL, NULL);

@@ -1,4 +1,4 @@
-/* The simulated network and clocks themselves: what several nodes see of each other. */
+/* Tests the simulated network and clocks with two nodes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,10 +9,10 @@
 #include "common/base/mem.h"
 #include "tests/sim/env/sim.h"
 
-struct scene {
+struct fixture {
     struct sim *sim;
-    struct sim_node *a; /* listens */
-    struct sim_node *b; /* dials */
+    struct sim_node *a; /* The server. */
+    struct sim_node *b; /* The client. */
     struct env_listener listener;
     env_conn at_a;
     env_conn at_b;
@@ -29,12 +29,12 @@ struct scene {
 static void on_connected(void *ctx, env_conn conn)
 {
     (void)conn;
-    ((struct scene *)ctx)->connected = true;
+    ((struct fixture *)ctx)->connected = true;
 }
 
 static void frame_at_b(void *ctx, env_conn conn, struct buf *frame)
 {
-    struct scene *s = ctx;
+    struct fixture *s = ctx;
     (void)conn;
     s->frames_b++;
     buf_unref(frame);
@@ -42,7 +42,7 @@ static void frame_at_b(void *ctx, env_conn conn, struct buf *frame)
 
 static void closed_at_a(void *ctx, env_conn conn, enum err reason, const char *why)
 {
-    struct scene *s = ctx;
+    struct fixture *s = ctx;
     (void)conn;
     (void)why;
     s->closed_a = true;
@@ -51,7 +51,7 @@ static void closed_at_a(void *ctx, env_conn conn, enum err reason, const char *w
 
 static void closed_at_b(void *ctx, env_conn conn, enum err reason, const char *why)
 {
-    struct scene *s = ctx;
+    struct fixture *s = ctx;
     (void)conn;
     (void)why;
     s->closed_b = true;
@@ -61,7 +61,7 @@ static void closed_at_b(void *ctx, env_conn conn, enum err reason, const char *w
 static void frame_at_a(void *ctx, env_conn conn, struct buf *frame)
 {
     (void)conn;
-    ((struct scene *)ctx)->frames_a++;
+    ((struct fixture *)ctx)->frames_a++;
     buf_unref(frame);
 }
 
@@ -71,23 +71,23 @@ static const struct env_conn_events events_b = {
 
 static void *on_accepted(void *ctx, env_conn conn, const struct env_peer *peer)
 {
-    struct scene *s = ctx;
+    struct fixture *s = ctx;
     assert_string_equal(peer->host, "10.0.0.2");
     s->accepted++;
     s->at_a = conn;
     return s;
 }
 
-static void dial(struct scene *s)
+static void start_connect(struct fixture *s)
 {
     s->closed_b = false;
     s->connected = false;
     s->at_b = env_dial(sim_node_env(s->b), "a", 9092, 1000, &events_b, s);
 }
 
-static struct scene *open_scene(uint64_t seed, bool connect)
+static struct fixture *open_fixture(uint64_t seed, bool connect)
 {
-    struct scene *s = mem_zalloc(sizeof *s);
+    struct fixture *s = mem_zalloc(sizeof *s);
     s->sim = sim_new(&(struct sim_options){.seed = seed});
     s->a = sim_node_new(s->sim, "a", "10.0.0.1");
     s->b = sim_node_new(s->sim, "b", "10.0.0.2");
@@ -96,14 +96,14 @@ static struct scene *open_scene(uint64_t seed, bool connect)
     assert_int_equal(env_listen(sim_node_env(s->a), &s->listener, "10.0.0.1", 9092, NULL),
                      ERR_NONE);
     if (connect) {
-        dial(s);
+        start_connect(s);
         sim_run_for(s->sim, 100);
         assert_true(s->connected && s->accepted == 1);
     }
     return s;
 }
 
-static void close_scene(struct scene *s)
+static void close_fixture(struct fixture *s)
 {
     sim_free(s->sim);
     mem_free(s);
@@ -117,55 +117,55 @@ static void send_one(struct sim_node *node, env_conn conn)
     env_send(sim_node_env(node), conn, &piece, 1);
 }
 
-static void a_kill_is_told_and_dials_are_refused(void **state)
+static void kill_resets_and_refuses_connections(void **state)
 {
     (void)state;
-    struct scene *s = open_scene(1, true);
+    struct fixture *s = open_fixture(1, true);
     sim_node_crash(s->a, SIM_KILL);
     sim_run_for(s->sim, 100);
     assert_true(s->closed_b && s->why_b == ERR_CLOSED);
     assert_false(s->closed_a);
-    dial(s);
+    start_connect(s);
     sim_run_for(s->sim, 100);
     assert_true(s->closed_b && s->why_b == ERR_REFUSED);
     assert_int_equal(sim_net_conns(s->a) + sim_net_conns(s->b), 0);
-    close_scene(s);
+    close_fixture(s);
 }
 
 static void a_power_cut_is_silent(void **state)
 {
     (void)state;
-    struct scene *s = open_scene(2, true);
+    struct fixture *s = open_fixture(2, true);
     sim_node_crash(s->a, SIM_POWER_CUT);
     sim_run_for(s->sim, 30000);
     assert_false(s->closed_b);
     sim_run_for(s->sim, 60000);
     assert_true(s->closed_b && s->why_b == ERR_TIMEOUT);
-    dial(s);
+    start_connect(s);
     sim_run_for(s->sim, 5000);
     assert_false(s->closed_b);
     sim_run_for(s->sim, 6000);
     assert_true(s->closed_b && s->why_b == ERR_TIMEOUT);
-    close_scene(s);
+    close_fixture(s);
 }
 
-static void what_comes_back_from_a_power_cut_resets(void **state)
+static void rebooted_host_resets_old_connections(void **state)
 {
     (void)state;
-    struct scene *s = open_scene(3, true);
+    struct fixture *s = open_fixture(3, true);
     sim_node_crash(s->a, SIM_POWER_CUT);
     sim_run_for(s->sim, 1000);
     sim_node_restart(s->a);
     send_one(s->b, s->at_b);
     sim_run_for(s->sim, 1000);
     assert_true(s->closed_b && s->why_b == ERR_CLOSED);
-    close_scene(s);
+    close_fixture(s);
 }
 
 static void a_partition_holds_and_heals(void **state)
 {
     (void)state;
-    struct scene *s = open_scene(4, true);
+    struct fixture *s = open_fixture(4, true);
     sim_partition(s->a, s->b, true);
     send_one(s->b, s->at_b);
     sim_run_for(s->sim, 20000);
@@ -181,13 +181,13 @@ static void a_partition_holds_and_heals(void **state)
     sim_run_for(s->sim, 61000);
     assert_true(s->closed_a && s->why_a == ERR_TIMEOUT);
     assert_int_equal(s->frames_a, 1);
-    close_scene(s);
+    close_fixture(s);
 }
 
 static void a_partition_may_be_one_way(void **state)
 {
     (void)state;
-    struct scene *s = open_scene(5, true);
+    struct fixture *s = open_fixture(5, true);
     sim_block(s->a, s->b, true);
     send_one(s->b, s->at_b);
     send_one(s->a, s->at_a);
@@ -197,18 +197,18 @@ static void a_partition_may_be_one_way(void **state)
     sim_block(s->a, s->b, false);
     sim_run_for(s->sim, 1000);
     assert_int_equal(s->frames_b, 1);
-    close_scene(s);
+    close_fixture(s);
 }
 
-static void dials_into_the_dark(void **state)
+static void connect_to_unreachable_host(void **state)
 {
     (void)state;
-    struct scene *s = open_scene(6, false);
+    struct fixture *s = open_fixture(6, false);
     s->at_b = env_dial(sim_node_env(s->b), "nowhere", 1, 1000, &events_b, s);
     sim_run_for(s->sim, 100);
     assert_true(s->closed_b && s->why_b == ERR_UNREACHABLE);
     sim_isolate(s->a, true);
-    dial(s);
+    start_connect(s);
     sim_run_for(s->sim, 4000);
     assert_false(s->closed_b || s->connected);
     sim_isolate(s->a, false);
@@ -218,13 +218,13 @@ static void dials_into_the_dark(void **state)
     sim_run_for(s->sim, 100);
     assert_true(s->closed_a && s->closed_b);
     assert_int_equal(s->why_a, ERR_CLOSED);
-    close_scene(s);
+    close_fixture(s);
 }
 
 static void a_slow_path_takes_its_time(void **state)
 {
     (void)state;
-    struct scene *s = open_scene(7, true);
+    struct fixture *s = open_fixture(7, true);
     struct sim_path path = sim_path_of(s->b, s->a);
     path.delay_min_us = 400000;
     path.delay_max_us = 400000;
@@ -234,28 +234,26 @@ static void a_slow_path_takes_its_time(void **state)
     assert_int_equal(s->frames_a, 0);
     sim_run_for(s->sim, 10);
     assert_int_equal(s->frames_a, 1);
-    close_scene(s);
+    close_fixture(s);
 }
 
-/* ---- clocks ---- */
-
-struct bell {
+struct probe {
     struct env_timer timer;
     bool fired;
 };
 
-static void ring(struct env_timer *timer)
+static void on_timer(struct env_timer *timer)
 {
-    CONTAINER_OF(timer, struct bell, timer)->fired = true;
+    CONTAINER_OF(timer, struct probe, timer)->fired = true;
 }
 
 static void clocks_differ_and_drift(void **state)
 {
     (void)state;
-    struct scene *s = open_scene(8, false);
+    struct fixture *s = open_fixture(8, false);
     struct env *a = sim_node_env(s->a);
     struct env *b = sim_node_env(s->b);
-    assert_true(env_now_ms(a) != env_now_ms(b)); /* each from a start of its own */
+    assert_true(env_now_ms(a) != env_now_ms(b)); /* Monotonic clocks have different origins. */
     assert_int_equal(env_wall_ms(a), env_wall_ms(b));
     sim_node_wall_offset(s->a, -5000);
     assert_int_equal(env_wall_ms(a) + 5000, env_wall_ms(b));
@@ -266,46 +264,46 @@ static void clocks_differ_and_drift(void **state)
     assert_true(env_now_ms(b) - b_ms >= 99999 && env_now_ms(b) - b_ms <= 100001);
     assert_true(env_now_ms(a) - a_ms >= 100999 && env_now_ms(a) - a_ms <= 101001);
     for (int drift = -400000; drift <= 400000; drift += 100000) {
-        struct bell bell = {.timer = {.fire = ring}};
+        struct probe probe = {.timer = {.fire = on_timer}};
         sim_node_drift(s->a, drift);
         int64_t due_ms = env_now_ms(a) + 10000;
-        env_timer_set(a, &bell.timer, due_ms);
+        env_timer_set(a, &probe.timer, due_ms);
         sim_run_for(s->sim, 30000);
-        assert_true(bell.fired);
+        assert_true(probe.fired);
     }
-    close_scene(s);
+    close_fixture(s);
 }
 
-static void a_stalled_node_stands_still(void **state)
+static void stalled_node_runs_no_events(void **state)
 {
     (void)state;
-    struct scene *s = open_scene(9, true);
-    struct bell bell = {.timer = {.fire = ring}};
+    struct fixture *s = open_fixture(9, true);
+    struct probe probe = {.timer = {.fire = on_timer}};
     struct env *a = sim_node_env(s->a);
-    env_timer_after(a, &bell.timer, 10);
+    env_timer_after(a, &probe.timer, 10);
     send_one(s->b, s->at_b);
     sim_node_stall(s->a, 2000000);
     sim_run_for(s->sim, 1999);
-    assert_false(bell.fired);
+    assert_false(probe.fired);
     assert_int_equal(s->frames_a, 0);
     sim_run_for(s->sim, 10);
-    assert_true(bell.fired);
+    assert_true(probe.fired);
     assert_int_equal(s->frames_a, 1);
-    close_scene(s);
+    close_fixture(s);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_kill_is_told_and_dials_are_refused),
+        cmocka_unit_test(kill_resets_and_refuses_connections),
         cmocka_unit_test(a_power_cut_is_silent),
-        cmocka_unit_test(what_comes_back_from_a_power_cut_resets),
+        cmocka_unit_test(rebooted_host_resets_old_connections),
         cmocka_unit_test(a_partition_holds_and_heals),
         cmocka_unit_test(a_partition_may_be_one_way),
-        cmocka_unit_test(dials_into_the_dark),
+        cmocka_unit_test(connect_to_unreachable_host),
         cmocka_unit_test(a_slow_path_takes_its_time),
         cmocka_unit_test(clocks_differ_and_drift),
-        cmocka_unit_test(a_stalled_node_stands_still),
+        cmocka_unit_test(stalled_node_runs_no_events),
     };
     return cmocka_run_group_tests_name("simulated network", tests, NULL, NULL);
 }

@@ -1,9 +1,14 @@
 add_subdirectory(env)
 
-# The whole server, simulated.
+# The deterministic cluster simulator; see README.md.
 program(sim
-  SOURCES main.c simulation.c server.c faults/faults.c faults/cluster.c faults/disk.c faults/bit_flip.c faults/restarts.c faults/phase.c result.c checkers/client_history.c checkers/offset_commits.c
-    fencing_checker.c checkers/replica_state.c checkers/log_agreement.c checkers/metadata.c checkers/isr.c workloads/client.c workloads/actor.c workloads/admin.c workloads/preferred_election.c workloads/reassignment.c workloads/min_isr.c workloads/unclean_election.c workloads/voter_change.c workloads/producer.c workloads/consumer.c workloads/group_member.c
+  SOURCES main.c simulation.c server.c faults/faults.c faults/cluster.c faults/disk.c
+    faults/bit_flip.c faults/restarts.c faults/phase.c result.c checkers/client_history.c
+    checkers/offset_commits.c checkers/fencing.c checkers/replica_state.c checkers/log_agreement.c
+    checkers/metadata.c checkers/isr.c workloads/client.c workloads/actor.c workloads/admin.c
+    workloads/preferred_election.c workloads/reassignment.c workloads/min_isr.c
+    workloads/unclean_election.c workloads/voter_change.c workloads/producer.c workloads/consumer.c
+    workloads/group_member.c
   USES metadata_inspect server config client simenv wire env base)
 
 add_test(NAME sim_short COMMAND sim --seed 1 --count 15)

@@ -1,4 +1,4 @@
-/* sim: runs universes, one per seed, and says which of them broke a promise. */
+/* The simulator's command line: runs one simulation per seed and reports invariant violations. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,31 +21,32 @@ struct arguments {
     bool twice;
     bool stop;
     bool phases;
-    uint64_t blackouts; /* of nothing else, until there were so many; 0: by the seeds */
-    uint64_t acked;     /* and so many records were acknowledged */
+    /* If nonzero, inject only cluster-wide power failures, at least this many. */
+    uint64_t blackouts;
+    uint64_t acked; /* With --blackouts, the minimum number of acknowledged records. */
 };
 
-static char running[64];
+static char abort_message[64];
 
-/* A broken ASSERT or a sanitizer's finding ends the process: say which seed it was. */
-static void say_seed(void)
+/* Prints the current seed when an assertion or sanitizer aborts the process. */
+static void print_abort_message(void)
 {
-    ssize_t written = write(STDERR_FILENO, running, strlen(running));
+    ssize_t written = write(STDERR_FILENO, abort_message, strlen(abort_message));
     (void)written;
 }
 
-static volatile sig_atomic_t told_to_end;
+static volatile sig_atomic_t interrupted;
 
 static void on_interrupt(int signum)
 {
     (void)signum;
-    told_to_end = 1;
+    interrupted = 1;
 }
 
 static void on_abort(int signum)
 {
     (void)signum;
-    say_seed();
+    print_abort_message();
 }
 
 static void print_line(void *ctx, const char *line)
@@ -56,27 +57,20 @@ static void print_line(void *ctx, const char *line)
 
 static int usage(void)
 {
-    fputs("usage: sim [--seed N] [--count M] [--verbose] [--events K] [--twice] [--stop]\n"
-          "           [--servers 1|2|3|4|5|6|8] [--quorum] [--phases]\n"
-          "           [--blackouts N [--acked M]]\n"
-          "  --seed N     the first seed (1)\n"
-          "  --count M    how many (1)\n"
-          "  --verbose    every event, on standard output\n"
-          "  --events K   ends each universe after K events, unjudged: to look at what led to a "
-          "failure\n"
-          "  --twice      runs every seed twice and compares\n"
-          "  --servers N  instead of what the seed draws: 1, 3 or 5 brokers, which are voters too, "
-          "or with\n"
-          "               controllers apart: 1 and 1 (2), 3 and 1 (4), 3 and 3 (6), 5 and 3 (8)\n"
-          "  --quorum     controllers only, three or five, each leader struck soon after it was "
-          "elected\n"
-          "  --phases     prints how often each kind of fault struck while what was going on, and "
-          "fails when\n"
-          "               one that can never did: for thousands of seeds\n"
-          "  --blackouts  no fault but the loss of all servers' power at once, until it came N "
-          "times and M\n"
-          "               records were acknowledged\n"
-          "  --stop       ends after the first seed that fails\n",
+    fputs("usage: sim [OPTION...]\n"
+          "  --seed N       first seed (default 1)\n"
+          "  --count N      number of seeds (default 1)\n"
+          "  --verbose      print every event\n"
+          "  --events N     stop each run after N events and skip the final checks\n"
+          "  --twice        run each seed twice to check determinism\n"
+          "  --servers N    cluster size (default: random): 1, 3 or 5 combined nodes, or\n"
+          "                 brokers+controllers: 2 (1+1), 4 (3+1), 6 (3+3), 8 (5+3)\n"
+          "  --quorum       run 3 or 5 controllers only, and fail newly elected leaders\n"
+          "  --phases       print fault counts by cluster phase, and fail if a possible\n"
+          "                 combination is missing (needs thousands of seeds)\n"
+          "  --blackouts N  inject only cluster-wide power failures, and stop after N\n"
+          "  --acked N      with --blackouts, also require N acknowledged records\n"
+          "  --stop         stop at the first failing seed\n",
           stderr);
     return 2;
 }
@@ -126,29 +120,27 @@ static bool parse(int argc, char **argv, struct arguments *a)
         }
         i++;
     }
-    bool crowd = a->servers == 0 || a->servers == 3 || a->servers == 5;
-    return a->servers <= 8 && a->servers != 7 && (!a->quorum || crowd);
+    bool valid_quorum_size = a->servers == 0 || a->servers == 3 || a->servers == 5;
+    return a->servers <= 8 && a->servers != 7 && (!a->quorum || valid_quorum_size);
 }
 
-static void print_summary(const struct tally *t, uint64_t failures)
+static void print_summary(const struct run_stats *t, uint64_t failures)
 {
-    printf("%llu seeds, %llu failed; %llu of clusters, %llu elections, %llu partition leaders, "
-           "%llu metadata snapshots, %llu logs begun at another's, "
-           "%llu answers about preferred ones, %llu begun anew, %llu reassignments, %llu changes "
-           "of voters of %llu "
-           "asked for; "
-           "%llu events, %llu server starts, %llu records acknowledged, %llu reads, %llu fetches "
-           "in racks, %llu offsets by time, %llu audits, "
-           "%llu commits, %llu rebalances, %llu topics, %llu flipped bits found; faults:",
+    printf("%llu seeds, %llu failed; %llu multi-node runs, %llu quorum elections, %llu partition "
+           "leaders, %llu metadata snapshots, %llu fetched snapshots, %llu preferred elections, "
+           "%llu unclean elections of empty partitions, %llu reassignments, %llu voter changes of "
+           "%llu requested; %llu events, %llu server starts, %llu records acknowledged, %llu "
+           "reads, %llu reads from followers, %llu timestamp lookups, %llu full rereads, %llu "
+           "commits, %llu rebalances, %llu topics, %llu bit flips detected; faults:",
            (unsigned long long)t->seeds, (unsigned long long)failures,
            (unsigned long long)t->clusters, (unsigned long long)t->elections,
            (unsigned long long)t->leader_changes, (unsigned long long)t->snapshots,
-           (unsigned long long)t->skips, (unsigned long long)t->preferred,
-           (unsigned long long)t->unclean, (unsigned long long)t->moves,
-           (unsigned long long)t->voter_changes, (unsigned long long)t->voter_asks,
+           (unsigned long long)t->fetched_snapshots, (unsigned long long)t->preferred,
+           (unsigned long long)t->unclean, (unsigned long long)t->reassignments,
+           (unsigned long long)t->voter_changes, (unsigned long long)t->voter_requests,
            (unsigned long long)t->events, (unsigned long long)t->starts,
            (unsigned long long)t->acked, (unsigned long long)t->reads,
-           (unsigned long long)t->led_away, (unsigned long long)t->offsets_by_time,
+           (unsigned long long)t->follower_reads, (unsigned long long)t->offsets_by_time,
            (unsigned long long)t->audits, (unsigned long long)t->commits,
            (unsigned long long)t->rebalances, (unsigned long long)t->topics,
            (unsigned long long)t->flips_found);
@@ -158,23 +150,25 @@ static void print_summary(const struct tally *t, uint64_t failures)
     putchar('\n');
 }
 
-/* False when a promise was broken, or two runs of the seed differ. */
-static bool run_seed(const struct arguments *a, uint64_t seed, struct tally *tally)
+/* Returns false if an invariant was violated or two runs of the seed differ. */
+static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats *stats)
 {
-    struct universe_result result;
-    struct universe_options options = {
+    struct simulation_result result;
+    struct simulation_options options = {
         .seed = seed, .max_events = a->max_events, .servers = a->servers, .quorum = a->quorum};
     options.blackouts = a->blackouts > 0;
     options.sink = a->verbose ? print_line : NULL;
-    snprintf(running, sizeof running, "sim: seed %llu broke off\n", (unsigned long long)seed);
-    universe_run(&options, tally, &result);
+    snprintf(abort_message, sizeof abort_message, "seed %llu FAILED: the simulator aborted\n",
+             (unsigned long long)seed);
+    simulation_run(&options, stats, &result);
     if (result.failed) {
         printf("seed %llu FAILED %s\n", (unsigned long long)seed, result.why);
     }
     if (a->twice) {
-        struct universe_result again;
-        void *shift = malloc(100000 + seed % 1000); /* addresses must make no difference */
-        universe_run(&options, tally, &again);
+        struct simulation_result again;
+        /* Shift heap addresses, which must not affect the run. */
+        void *shift = malloc(100000 + seed % 1000);
+        simulation_run(&options, stats, &again);
         free(shift);
         if (again.hash != result.hash || again.events != result.events) {
             printf("seed %llu FAILED two runs differ: %llu events and hash %016llx, %llu events "
@@ -196,24 +190,24 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct tally *tal
 int main(int argc, char **argv)
 {
     struct arguments a;
-    struct tally tally = {0};
+    struct run_stats stats = {0};
     uint64_t failures = 0;
     if (!parse(argc, argv, &a)) {
         return usage();
     }
     signal(SIGABRT, on_abort);
-    signal(SIGINT, on_interrupt); /* the seed under way is finished, and all are summed up */
+    signal(SIGINT, on_interrupt); /* Ctrl-C finishes the current seed and prints the summary. */
 #ifdef __SANITIZE_ADDRESS__
-    __sanitizer_set_death_callback(say_seed);
+    __sanitizer_set_death_callback(print_abort_message);
 #endif
     bool enough = false;
-    for (uint64_t i = 0; i < a.count && !enough && !told_to_end && !(a.stop && failures > 0); i++) {
-        failures += !run_seed(&a, a.seed + i, &tally);
-        enough = a.blackouts > 0 && tally.faults[FAULT_BLACKOUT] >= a.blackouts &&
-                 tally.acked >= a.acked;
+    for (uint64_t i = 0; i < a.count && !enough && !interrupted && !(a.stop && failures > 0); i++) {
+        failures += !run_seed(&a, a.seed + i, &stats);
+        enough = a.blackouts > 0 && stats.faults[FAULT_BLACKOUT] >= a.blackouts &&
+                 stats.acked >= a.acked;
     }
-    running[0] = '\0';
-    print_summary(&tally, failures);
-    bool met = !a.phases || phase_report(&tally);
+    abort_message[0] = '\0';
+    print_summary(&stats, failures);
+    bool met = !a.phases || phase_report(&stats);
     return failures > 0 || !met || (a.blackouts > 0 && !enough) ? 1 : 0;
 }

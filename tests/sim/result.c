@@ -3,14 +3,14 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-void verdict_fail(struct verdict *verdict, const char *fmt, ...)
+void report_violation(struct run_status *status, const char *fmt, ...)
 {
-    if (verdict->failed) {
+    if (status->failed) {
         return;
     }
     va_list args;
     va_start(args, fmt);
-    vsnprintf(verdict->why, sizeof verdict->why, fmt, args);
+    vsnprintf(status->why, sizeof status->why, fmt, args);
     va_end(args);
-    verdict->failed = true;
+    status->failed = true;
 }

@@ -1,15 +1,15 @@
-/* verdict: whether a universe has broken a promise, and which. The first reason wins. */
+/* The pass or fail status of a simulation run. Only the first invariant violation is kept. */
 #ifndef TESTS_SIM_RESULT_H
 #define TESTS_SIM_RESULT_H
 
 #include <stdbool.h>
 
-struct verdict {
+struct run_status {
     bool failed;
     char why[768];
 };
 
-void verdict_fail(struct verdict *verdict, const char *fmt, ...)
+void report_violation(struct run_status *status, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 
 #endif

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# Many seeds of the simulator by the release build, which simulates ten times as many a minute as the asan build; that
-# runs some of them in ctest.
+# Runs 600 simulator seeds with the release build, which is much faster than a sanitizer build.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 LOG=$(mktemp "${TMPDIR:-/tmp}/barnabas-seeds.XXXXXX") || exit 1

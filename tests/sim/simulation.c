@@ -5,155 +5,154 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-/* Whoever audits a large world with tiny segments, from a replica far away, needs most of it. */
-enum { CALM_MAX_MS = 180000, LAST_CRASH_PERCENT = 50, LEVEL_EVERY_US = 20000 };
+/* Rereading many tiny segments from a high-latency replica needs most of the recovery timeout. */
+enum { RECOVERY_TIMEOUT_MS = 180000, LAST_CRASH_PERCENT = 50, CONVERGENCE_CHECK_US = 20000 };
 
-int64_t universe_below(struct universe *u, int64_t bound)
+int64_t random_below(struct simulation *run, int64_t bound)
 {
-    return bound <= 1 ? 0 : (int64_t)rng_below(u->rng, (uint64_t)bound);
+    return bound <= 1 ? 0 : (int64_t)rng_below(run->rng, (uint64_t)bound);
 }
 
-bool universe_chance(struct universe *u, int percent)
+bool random_chance(struct simulation *run, int percent)
 {
-    return universe_below(u, 100) < percent;
+    return random_below(run, 100) < percent;
 }
 
-const struct topic_plan *universe_topic_of(const struct universe *u, int part, int32_t *partition)
+const struct topic_plan *simulation_topic_of(const struct simulation *run, int part,
+                                             int32_t *partition)
 {
-    for (int i = 0; i < u->topic_count; i++) {
-        const struct topic_plan *plan = &u->topics[i];
+    for (int i = 0; i < run->topic_count; i++) {
+        const struct topic_plan *plan = &run->topics[i];
         if (part >= plan->first_part && part < plan->first_part + plan->partitions) {
             *partition = part - plan->first_part;
             return plan;
         }
     }
-    UNREACHABLE("a part of no topic");
+    UNREACHABLE("partition index out of range");
 }
 
-/* ---- making one ---- */
-
-static void plan_topics(struct universe *u)
+static void plan_topics(struct simulation *run)
 {
-    u->topic_count = 1 + (int)universe_below(u, TOPICS_MAX);
-    for (int i = 0; i < u->topic_count; i++) {
-        struct topic_plan *plan = &u->topics[i];
+    run->topic_count = 1 + (int)random_below(run, TOPICS_MAX);
+    for (int i = 0; i < run->topic_count; i++) {
+        struct topic_plan *plan = &run->topics[i];
         snprintf(plan->name, sizeof plan->name, "numbers%d", i);
-        plan->partitions = 1 + (int32_t)universe_below(u, 3);
-        plan->segment_ms = universe_chance(u, 50) ? 100 + universe_below(u, 3000) : 604800000;
+        plan->partitions = 1 + (int32_t)random_below(run, 3);
+        plan->segment_ms = random_chance(run, 50) ? 100 + random_below(run, 3000) : 604800000;
         plan->segment_index_bytes =
-            universe_chance(u, 50) ? 24 + (int32_t)universe_below(u, 100) : 10485760;
-        plan->first_part = ledger_parts(u->ledger);
+            random_chance(run, 50) ? 24 + (int32_t)random_below(run, 100) : 10485760;
+        plan->first_part = history_partition_count(run->history);
         for (int32_t p = 0; p < plan->partitions; p++) {
-            ledger_add_part(u->ledger, plan->name, p);
+            history_add_part(run->history, plan->name, p);
         }
     }
 }
 
-static void slow_some_disks(struct universe *u)
+static void slow_some_disks(struct simulation *run)
 {
     static const enum sim_op ops[] = {SIM_WRITE, SIM_SYNC, SIM_READ, SIM_SYNC_DIR};
-    for (int i = 0; i < u->server_count; i++) {
+    for (int i = 0; i < run->server_count; i++) {
         for (size_t k = 0; k < sizeof ops / sizeof ops[0]; k++) {
-            if (universe_chance(u, 30)) {
-                int64_t most_us = universe_below(u, 20000) + 2;
+            if (random_chance(run, 30)) {
+                int64_t max_us = random_below(run, 20000) + 2;
                 struct sim_latency latency = {
-                    .min_us = 1, .max_us = most_us, .slow_one_in = 50, .slow_us = 10 * most_us};
-                sim_disk_latency(u->servers[i].node, ops[k], latency);
+                    .min_us = 1, .max_us = max_us, .slow_one_in = 50, .slow_us = 10 * max_us};
+                sim_disk_latency(run->servers[i].node, ops[k], latency);
             }
         }
     }
 }
 
-/* In half of the clusters some nodes are far from each other: then it is not the same to have told
- * one and to have told another. */
-static void stretch_some_paths(struct universe *u)
+/* In half of the clusters, adds latency to some links so that nodes receive updates at very
+ * different times. */
+static void slow_some_paths(struct simulation *run)
 {
-    bool stretched = universe_chance(u, 50);
-    for (int from = 0; stretched && from < u->server_count; from++) {
-        for (int to = 0; to < u->server_count; to++) {
-            if (from != to && universe_chance(u, 40)) {
-                struct sim_path path = sim_path_of(u->servers[from].node, u->servers[to].node);
-                path.delay_max_us = INT64_C(1) << (10 + universe_below(u, 8));
+    bool stretched = random_chance(run, 50);
+    for (int from = 0; stretched && from < run->server_count; from++) {
+        for (int to = 0; to < run->server_count; to++) {
+            if (from != to && random_chance(run, 40)) {
+                struct sim_path path = sim_path_of(run->servers[from].node, run->servers[to].node);
+                path.delay_max_us = INT64_C(1) << (10 + random_below(run, 8));
                 path.delay_min_us = path.delay_max_us / 2;
-                sim_path_set(u->servers[from].node, u->servers[to].node, path);
+                sim_path_set(run->servers[from].node, run->servers[to].node, path);
             }
         }
     }
 }
 
-/* Mostly every node is broker and voter; of five sometimes three vote; sometimes one broker (2
- * servers), three (4, 6) or five (8) have one controller or three apart from them. */
-static int draw_server_count(struct universe *u, const struct universe_options *options)
+/* Most runs use 1, 3 or 5 combined nodes. Totals of 2, 4, 6 and 8 mean brokers plus dedicated
+ * controllers: 1+1, 3+1, 3+3 and 5+3. */
+static int choose_server_count(struct simulation *run, const struct simulation_options *options)
 {
     static const int counts[] = {1, 1, 3, 3, 3, 3, 3, 5, 5, 6};
-    int drawn = counts[universe_below(u, 10)];
-    static const int apart[] = {2, 4, 6, 6, 8};
-    int64_t how = universe_below(u, 5);
+    int drawn = counts[random_below(run, 10)];
+    static const int dedicated[] = {2, 4, 6, 6, 8};
+    int64_t how = random_below(run, 5);
     if (options->servers > 0) {
         return (int)options->servers;
     }
     if (options->quorum) {
         return drawn < 5 ? 3 : 5;
     }
-    return drawn == 6 ? apart[how] : drawn;
+    return drawn == 6 ? dedicated[how] : drawn;
 }
 
-/* Mostly often, so that what is behind finds the log begun beyond it. */
-static void draw_snapshots(struct universe *u)
+/* Most runs take frequent metadata snapshots, so that a lagging node has to fetch one. */
+static void choose_snapshots(struct simulation *run)
 {
-    if (universe_chance(u, 20)) {
+    if (random_chance(run, 20)) {
         return;
     }
-    struct universe_snapshots *s = &u->snapshots;
-    int64_t most = u->quorum_only ? 2000 : 10000;
-    s->every_bytes = 300 + universe_below(u, most);
-    s->every_ms = universe_chance(u, 25) ? 300 + universe_below(u, 5000) : 0;
-    s->keep_bytes = universe_chance(u, 70) ? 1 + universe_below(u, 2 * most) : 0;
-    s->keep_ms = universe_chance(u, 25) ? 500 + universe_below(u, 10000) : 0;
-    /* No batch may be larger. */
-    int64_t least = u->quorum_only ? 1500 : 16000;
-    s->segment_bytes = universe_chance(u, 60) ? least + universe_below(u, most) : 0;
-    s->piece_bytes = universe_chance(u, 60) ? 100 + universe_below(u, 3000) : 0;
+    struct snapshot_config *s = &run->snapshots;
+    int64_t range_bytes = run->quorum_only ? 2000 : 10000;
+    s->every_bytes = 300 + random_below(run, range_bytes);
+    s->every_ms = random_chance(run, 25) ? 300 + random_below(run, 5000) : 0;
+    s->keep_bytes = random_chance(run, 70) ? 1 + random_below(run, 2 * range_bytes) : 0;
+    s->keep_ms = random_chance(run, 25) ? 500 + random_below(run, 10000) : 0;
+    /* A segment must be able to hold the largest batch. */
+    int64_t min_bytes = run->quorum_only ? 1500 : 16000;
+    s->segment_bytes = random_chance(run, 60) ? min_bytes + random_below(run, range_bytes) : 0;
+    s->fetch_max_bytes = random_chance(run, 60) ? 100 + random_below(run, 3000) : 0;
 }
 
-static void draw_pace(struct universe *u)
+static void choose_config(struct simulation *run)
 {
-    struct universe_pace *pace = &u->pace;
-    pace->election_ms = 200 + universe_below(u, 800);
-    pace->quorum_fetch_ms = 2 * pace->election_ms;
-    pace->session_ms = 1000 + universe_below(u, 4000);
-    pace->lag_ms = 1000 + universe_below(u, 5000);
-    pace->min_insync = universe_chance(u, 75) ? 2 : 1;
-    draw_snapshots(u);
-    u->racks = universe_chance(u, 50) ? 0 : 1 + (int)universe_below(u, 3);
+    struct cluster_config *config = &run->config;
+    config->election_ms = 200 + random_below(run, 800);
+    config->quorum_fetch_ms = 2 * config->election_ms;
+    config->session_ms = 1000 + random_below(run, 4000);
+    config->lag_ms = 1000 + random_below(run, 5000);
+    config->min_insync = random_chance(run, 75) ? 2 : 1;
+    choose_snapshots(run);
+    run->racks = random_chance(run, 50) ? 0 : 1 + (int)random_below(run, 3);
 }
 
-static void make_servers(struct universe *u, const struct universe_options *options)
+static void make_servers(struct simulation *run, const struct simulation_options *options)
 {
     char voters[SERVERS_MAX * 32];
     size_t used = 0;
     size_t used_voters = 0;
     char addresses[SERVERS_MAX * 32];
     size_t used_addresses = 0;
-    u->server_count = draw_server_count(u, options);
-    u->quorum_only = options->quorum;
+    run->server_count = choose_server_count(run, options);
+    run->quorum_only = options->quorum;
     static const int brokers[SERVERS_MAX + 1] = {0, 1, 1, 3, 3, 5, 3, 0, 5};
-    u->broker_count = u->quorum_only ? 0 : brokers[u->server_count];
-    u->replicas = u->broker_count < REPLICAS ? u->broker_count : REPLICAS;
-    bool apart = u->broker_count < u->server_count;
-    int voters_count = u->server_count == 5 && universe_chance(u, 50) ? 3 : u->server_count;
-    draw_pace(u);
-    u->pace.min_insync = u->replicas == 1 ? 1 : u->pace.min_insync;
-    for (int i = 0; i < u->server_count; i++) {
-        struct server *server = &u->servers[i];
-        bool serves = i < u->broker_count;
-        bool votes = apart ? !serves : i < voters_count;
-        server_init(server, u, i + 1, serves, votes);
+    run->broker_count = run->quorum_only ? 0 : brokers[run->server_count];
+    run->replicas = run->broker_count < REPLICAS ? run->broker_count : REPLICAS;
+    bool dedicated = run->broker_count < run->server_count;
+    int voters_count = run->server_count == 5 && random_chance(run, 50) ? 3 : run->server_count;
+    choose_config(run);
+    run->config.min_insync = run->replicas == 1 ? 1 : run->config.min_insync;
+    for (int i = 0; i < run->server_count; i++) {
+        struct server *server = &run->servers[i];
+        bool serves = i < run->broker_count;
+        bool is_controller = dedicated ? !serves : i < voters_count;
+        server_init(server, run, i + 1, serves, is_controller);
         if (serves) {
-            used += (size_t)snprintf(u->bootstrap + used, sizeof u->bootstrap - used, "%s%s:9092",
-                                     used > 0 ? "," : "", server->host);
+            used += (size_t)snprintf(run->bootstrap + used, sizeof run->bootstrap - used,
+                                     "%s%s:9092", used > 0 ? "," : "", server->host);
         }
-        if (votes) {
+        if (is_controller) {
             used_voters +=
                 (size_t)snprintf(voters + used_voters, sizeof voters - used_voters, "%s%d@%s:9093",
                                  used_voters > 0 ? "," : "", server->id, server->host);
@@ -162,115 +161,114 @@ static void make_servers(struct universe *u, const struct universe_options *opti
                                  "%s%s:9093", used_addresses > 0 ? "," : "", server->host);
         }
     }
-    voters_make(u);
-    for (int i = 0; i < u->server_count; i++) {
-        server_configure(&u->servers[i], u->dynamic ? addresses : voters);
+    voters_init(run);
+    for (int i = 0; i < run->server_count; i++) {
+        server_configure(&run->servers[i], run->dynamic ? addresses : voters);
     }
-    slow_some_disks(u);
-    stretch_some_paths(u);
+    slow_some_disks(run);
+    slow_some_paths(run);
 }
 
-static void add(struct universe *u, struct actor *actor)
+static void add(struct simulation *run, struct actor *actor)
 {
-    ASSERT(u->actor_count < ACTORS_MAX);
-    u->actors[u->actor_count++] = actor;
+    ASSERT(run->actor_count < ACTORS_MAX);
+    run->actors[run->actor_count++] = actor;
 }
 
-static void make_actors(struct universe *u)
+static void make_actors(struct simulation *run)
 {
-    if (u->quorum_only) {
+    if (run->quorum_only) {
         return;
     }
-    add(u, admin_new(u));
+    add(run, admin_new(run));
     for (int i = 0; i < 3; i++) {
-        add(u, producer_new(u, i));
+        add(run, producer_new(run, i));
     }
-    add(u, reader_new(u, 0, false));
-    add(u, reader_new(u, 0, true));
+    add(run, consumer_new(run, 0, false));
+    add(run, consumer_new(run, 0, true));
     for (int i = 0; i < GROUP_MEMBERS; i++) {
-        add(u, member_new(u, i));
+        add(run, member_new(run, i));
     }
-    if (u->server_count > 1) {
-        add(u, elector_new(u));
+    if (run->server_count > 1) {
+        add(run, preferred_election_new(run));
     }
-    if (u->broker_count > 1 && universe_chance(u, 60)) {
-        add(u, mover_new(u));
+    if (run->broker_count > 1 && random_chance(run, 60)) {
+        add(run, reassignment_workload_new(run));
     }
-    if (u->broker_count > 1 && universe_chance(u, 40)) {
-        add(u, tuner_new(u));
+    if (run->broker_count > 1 && random_chance(run, 40)) {
+        add(run, min_isr_workload_new(run));
     }
-    if (u->broker_count > 1 && universe_chance(u, 50)) {
-        add(u, gambler_new(u));
+    if (run->broker_count > 1 && random_chance(run, 50)) {
+        add(run, unclean_election_new(run));
     }
 }
 
-static void universe_init(struct universe *u, const struct universe_options *options,
-                          struct tally *tally)
+static void simulation_init(struct simulation *run, const struct simulation_options *options,
+                            struct run_stats *stats)
 {
     struct sim_options sim = {.seed = options->seed};
     if (options->sink != NULL) {
         sim.sink = options->sink;
     }
-    *u =
-        (struct universe){.seed = options->seed, .max_events = options->max_events, .tally = tally};
-    u->blackouts = options->blackouts;
-    u->sim = sim_new(&sim);
-    u->rng = sim_rng(u->sim);
-    u->ledger = ledger_new(&u->verdict);
-    sim_net_timeouts(u->sim, 8000, 3000);
-    plan_topics(u);
-    make_servers(u, options);
-    u->witness = witness_new(u);
-    make_actors(u);
-    for (int i = 0; i < u->server_count; i++) {
-        server_start(&u->servers[i]);
+    *run = (struct simulation){
+        .seed = options->seed, .max_events = options->max_events, .stats = stats};
+    run->blackouts = options->blackouts;
+    run->sim = sim_new(&sim);
+    run->rng = sim_rng(run->sim);
+    run->history = client_history_new(&run->status);
+    sim_net_timeouts(run->sim, 8000, 3000);
+    plan_topics(run);
+    make_servers(run, options);
+    run->checker = checker_new(run);
+    make_actors(run);
+    for (int i = 0; i < run->server_count; i++) {
+        server_start(&run->servers[i]);
     }
 }
 
-static void universe_fini(struct universe *u)
+static void simulation_fini(struct simulation *run)
 {
-    for (int i = 0; i < u->actor_count; i++) {
-        u->actors[i]->ops->free(u->actors[i]);
+    for (int i = 0; i < run->actor_count; i++) {
+        run->actors[i]->ops->free(run->actors[i]);
     }
-    for (int i = 0; i < u->server_count; i++) {
-        server_free(&u->servers[i]);
+    for (int i = 0; i < run->server_count; i++) {
+        server_free(&run->servers[i]);
     }
-    sim_free(u->sim);
-    witness_free(u->witness);
-    voters_end(u);
-    ledger_free(u->ledger);
+    sim_free(run->sim);
+    checker_free(run->checker);
+    voters_end(run);
+    client_history_free(run->history);
 }
 
-/* ---- the two phases ---- */
-
-/* Stopped by --events: nothing is judged. */
-static bool cut_short(const struct universe *u)
+/* Returns true if the --events limit was reached, in which case the final checks are skipped. */
+static bool event_limit_reached(const struct simulation *run)
 {
-    return u->max_events > 0 && sim_events(u->sim) >= u->max_events;
+    return run->max_events > 0 && sim_events(run->sim) >= run->max_events;
 }
 
-static bool failed(const struct universe *u)
+static bool failed(const struct simulation *run)
 {
-    return u->verdict.failed || cut_short(u);
+    return run->status.failed || event_limit_reached(run);
 }
 
-/* After every event. */
-static bool watch(void *ctx)
+/* Checks the invariants. Runs after every simulated event. */
+static bool check_invariants(void *ctx)
 {
-    struct universe *u = ctx;
-    witness_step(u->witness);
-    voters_step(u);
-    fencing_checker_step(u);
-    faults_disk_watch(u);
-    return failed(u);
+    struct simulation *run = ctx;
+    checker_step(run->checker);
+    voters_step(run);
+    fencing_checker_step(run);
+    faults_disk_watch(run);
+    return failed(run);
 }
 
-/* A writer, if there is one: the others wait until all is written. */
-static struct actor *unfinished(const struct universe *u)
+/* Returns an unfinished workload, or NULL. Producers come first because the others wait for
+ * them. */
+static struct actor *unfinished(const struct simulation *run)
 {
     struct actor *first = NULL;
-    for (int i = 0; i < u->actor_count; i++) {
-        struct actor *actor = u->actors[i];
+    for (int i = 0; i < run->actor_count; i++) {
+        struct actor *actor = run->actors[i];
         if (!actor->ops->finished(actor)) {
             if (actor->ops->writes) {
                 return actor;
@@ -281,100 +279,102 @@ static struct actor *unfinished(const struct universe *u)
     return first;
 }
 
-static bool over(void *ctx)
+static bool recovery_complete(void *ctx)
 {
-    struct universe *u = ctx;
-    if (watch(u)) {
+    struct simulation *run = ctx;
+    if (check_invariants(run)) {
         return true;
     }
-    const struct actor *actor = unfinished(u);
-    u->written = u->written || actor == NULL || !actor->ops->writes;
-    if (actor != NULL || sim_now_us(u->sim) < u->level_us) {
+    const struct actor *actor = unfinished(run);
+    run->producers_done = run->producers_done || actor == NULL || !actor->ops->writes;
+    if (actor != NULL || sim_now_us(run->sim) < run->next_convergence_check_us) {
         return false;
     }
-    u->level_us = sim_now_us(u->sim) + LEVEL_EVERY_US;
-    return witness_level(u->witness, NULL, 0);
+    run->next_convergence_check_us = sim_now_us(run->sim) + CONVERGENCE_CHECK_US;
+    return checker_converged(run->checker, NULL, 0);
 }
 
-/* False when something was still unfinished after all the time there was. */
-static void wait_for_all(struct universe *u)
+/* Runs until all workloads finish and the cluster converges. A timeout is a liveness violation. */
+static void wait_for_all(struct simulation *run)
 {
-    if (sim_run_until(u->sim, over, u, CALM_MAX_MS, 0) || failed(u)) {
+    if (sim_run_until(run->sim, recovery_complete, run, RECOVERY_TIMEOUT_MS, 0) || failed(run)) {
         return;
     }
-    struct actor *actor = unfinished(u);
+    struct actor *actor = unfinished(run);
     char what[256] = "";
-    for (int i = 0; i < u->server_count; i++) {
-        if (!u->servers[i].ready) {
-            verdict_fail(&u->verdict, "progress: server %d is not ready %d s after the last fault",
-                         u->servers[i].id, CALM_MAX_MS / 1000);
+    for (int i = 0; i < run->server_count; i++) {
+        if (!run->servers[i].ready) {
+            report_violation(&run->status,
+                             "progress: server %d is not ready %d s after the last fault",
+                             run->servers[i].id, RECOVERY_TIMEOUT_MS / 1000);
         }
     }
-    char level[256] = "";
-    bool is_level = witness_level(u->witness, level, sizeof level);
+    char reason[256] = "";
+    bool converged = checker_converged(run->checker, reason, sizeof reason);
     if (actor != NULL) {
         actor->ops->describe(actor, what, sizeof what);
-        verdict_fail(&u->verdict, "progress: %d s after the last fault %s is not finished: %s%s%s",
-                     CALM_MAX_MS / 1000, actor->name, what, is_level ? "" : "; ", level);
+        report_violation(
+            &run->status, "progress: %d s after the last fault %s is not finished: %s%s%s",
+            RECOVERY_TIMEOUT_MS / 1000, actor->name, what, converged ? "" : "; ", reason);
     }
-    if (!is_level) {
-        verdict_fail(&u->verdict, "progress: %d s after the last fault %s", CALM_MAX_MS / 1000,
-                     level);
-    }
-}
-
-static void crash_all(struct universe *u)
-{
-    for (int i = 0; i < u->server_count; i++) {
-        enum sim_crash how = (enum sim_crash)universe_below(u, 3);
-        phase_struck(u, how == SIM_KILL ? FAULT_KILL
-                                        : (how == SIM_POWER ? FAULT_POWER : FAULT_POWER_CUT));
-        server_crash(&u->servers[i], how);
+    if (!converged) {
+        report_violation(&run->status, "progress: %d s after the last fault %s",
+                         RECOVERY_TIMEOUT_MS / 1000, reason);
     }
 }
 
-static void run_phases(struct universe *u)
+static void crash_all(struct simulation *run)
 {
-    faults_begin(u);
-    int64_t most_ms = u->server_count > 1 ? 20000 : 12000;
-    sim_run_until(u->sim, watch, u, 2000 + universe_below(u, most_ms), 0);
-    if (failed(u)) {
+    for (int i = 0; i < run->server_count; i++) {
+        enum sim_crash how = (enum sim_crash)random_below(run, 3);
+        count_fault(run, how == SIM_KILL ? FAULT_KILL
+                                         : (how == SIM_POWER ? FAULT_POWER : FAULT_POWER_CUT));
+        server_crash(&run->servers[i], how);
+    }
+}
+
+static void run_phases(struct simulation *run)
+{
+    faults_begin(run);
+    int64_t max_ms = run->server_count > 1 ? 20000 : 12000;
+    sim_run_until(run->sim, check_invariants, run, 2000 + random_below(run, max_ms), 0);
+    if (failed(run)) {
         return;
     }
-    u->calm = true;
-    faults_end(u);
-    wait_for_all(u);
-    if (!failed(u) && universe_chance(u, LAST_CRASH_PERCENT)) {
-        crash_all(u);
-        u->last_call = true;
-        wait_for_all(u);
+    run->recovering = true;
+    faults_end(run);
+    wait_for_all(run);
+    if (!failed(run) && random_chance(run, LAST_CRASH_PERCENT)) {
+        crash_all(run);
+        run->final_crash_done = true;
+        wait_for_all(run);
     }
-    if (!failed(u)) {
-        ledger_check_end(u->ledger);
+    if (!failed(run)) {
+        history_check_end(run->history);
     }
 }
 
-void universe_run(const struct universe_options *options, struct tally *tally,
-                  struct universe_result *result)
+void simulation_run(const struct simulation_options *options, struct run_stats *stats,
+                    struct simulation_result *result)
 {
-    struct universe *u = mem_zalloc(sizeof *u);
-    universe_init(u, options, tally);
-    run_phases(u);
-    *result = (struct universe_result){
-        .failed = u->verdict.failed, .hash = sim_hash(u->sim), .events = sim_events(u->sim)};
+    struct simulation *run = mem_zalloc(sizeof *run);
+    simulation_init(run, options, stats);
+    run_phases(run);
+    *result = (struct simulation_result){
+        .failed = run->status.failed, .hash = sim_hash(run->sim), .events = sim_events(run->sim)};
     snprintf(result->why, sizeof result->why, "at %lld.%06lld s: %s",
-             (long long)(sim_now_us(u->sim) / 1000000), (long long)(sim_now_us(u->sim) % 1000000),
-             u->verdict.why);
-    tally->seeds++;
-    tally->events += result->events;
-    tally->clusters += u->server_count > 1;
-    tally->starts += u->starts;
-    tally->elections += witness_elections(u->witness);
-    tally->leader_changes += witness_leader_changes(u->witness);
-    tally->snapshots += witness_snapshots(u->witness);
-    tally->skips += witness_skips(u->witness);
-    tally->acked += ledger_acked_count(u->ledger);
-    tally->reads += ledger_read_count(u->ledger);
-    universe_fini(u);
-    mem_free(u);
+             (long long)(sim_now_us(run->sim) / 1000000),
+             (long long)(sim_now_us(run->sim) % 1000000), run->status.why);
+    stats->seeds++;
+    stats->events += result->events;
+    stats->clusters += run->server_count > 1;
+    stats->starts += run->starts;
+    stats->elections += checker_elections(run->checker);
+    stats->leader_changes += checker_leader_changes(run->checker);
+    stats->snapshots += checker_snapshots(run->checker);
+    stats->fetched_snapshots += checker_fetched_snapshots(run->checker);
+    stats->acked += history_acked_count(run->history);
+    stats->reads += history_read_count(run->history);
+    simulation_fini(run);
+    mem_free(run);
 }

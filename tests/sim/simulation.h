@@ -1,9 +1,10 @@
-/* universe: one simulated world: servers that run the whole node, clients, faults, promises.
+/* One simulation run: servers, client workloads, faults and invariant checkers, all driven by a
+ * seed.
  *
- * Two phases. In the first, faults strike while clients work; in the second they have stopped, and
- * within bounded virtual time everybody must finish: producers have every record acknowledged, a
- * last audit has read every partition from its beginning, the group is stable and has committed to
- * the ends, topics are as they were promised. Everything happens by the seed. */
+ * In the fault phase, clients work while faults are injected. In the recovery phase faults stop,
+ * and everything must finish within a virtual time limit: all records are acknowledged, every
+ * partition is reread from offset 0, the consumer group is stable and has committed the end
+ * offsets, and metadata shows the expected topics. */
 #ifndef TESTS_SIM_SIMULATION_H
 #define TESTS_SIM_SIMULATION_H
 
@@ -15,108 +16,103 @@
 #include "tests/sim/result.h"
 #include "tests/sim/checkers/replica_state.h"
 
-enum { SERVERS_MAX = 8, ACTORS_MAX = 12, TOPICS_MAX = 3, PARTS_MAX = LEDGER_PARTS_MAX };
+enum { SERVERS_MAX = 8, ACTORS_MAX = 12, TOPICS_MAX = 3, PARTS_MAX = HISTORY_PARTS_MAX };
 enum { GROUP_MEMBERS = 2, OFFSETS_PARTITIONS = 2, REPLICAS = 3 };
 #define SERVER_METADATA_DIR "/data/a"
 #define QUORUM_STATE_PATH   SERVER_METADATA_DIR "/" QUORUM_TOPIC "-0/quorum-state"
 
-struct universe;
+struct simulation;
 
-/* ---- servers (server.c) ---- */
-
-/* What befalls a server's disk (disk.c). */
-struct disk_trouble {
-    enum fault error;     /* of the kind that is on order */
-    bool error_due;       /* it has not come yet */
-    bool full_due;        /* nothing has been refused yet */
-    int64_t full_us;      /* there is no room until then; 0: there is */
-    bool was_full;        /* in this life */
-    bool lost_syncs;      /* what is seen may differ from what is stored: only power helps */
-    uint64_t failed;      /* operations so far, when last looked at */
-    uint64_t refused;     /* the same, for want of room */
-    uint64_t failed_born; /* when this life began */
-    int64_t repair_us;    /* when its operator will see to it; 0: nothing to see to */
+/* The state of the faults injected into one server's disk (faults/disk.c). */
+struct disk_faults {
+    enum fault error;         /* Kind of the scheduled I/O error. */
+    bool error_due;           /* The scheduled error has not occurred yet. */
+    bool full_due;            /* The full disk has not rejected an operation yet. */
+    int64_t full_us;          /* The disk is full until this time; 0 if it is not full. */
+    bool was_full;            /* The disk has been full since the process started. */
+    bool lost_syncs;          /* The page cache may differ from the disk until a reboot. */
+    uint64_t failed;          /* Number of I/O errors at the last check. */
+    uint64_t refused;         /* Number of out-of-space errors at the last check. */
+    uint64_t failed_at_start; /* Number of I/O errors when the process started. */
+    int64_t repair_us;        /* When the simulated operator repairs the disk, or 0. */
 };
 
 struct server {
-    struct universe *universe;
+    struct simulation *simulation;
     struct sim_node *node;
     struct broker_settings *settings;
-    struct broker *broker; /* NULL while down */
+    struct broker *broker; /* NULL while the server is down. */
     int32_t id;
-    int life; /* counts its starts */
+    int incarnation; /* Incremented at every start. */
     char host[24];
-    bool serves_clients; /* the broker's role */
-    bool votes;          /* the controller's */
-    bool initial;        /* one of the voters that a quorum of changing ones is formatted with */
-    bool formatted;      /* what it would be formatted with is on its disk */
+    bool is_broker;     /* Has the broker role. */
+    bool is_controller; /* Has the controller role. */
+    bool initial;       /* Is an initial voter of a dynamic quorum (KIP-853). */
+    bool formatted;     /* Storage needs no formatting before the next start. */
     bool formatting;
     bool ready;
-    bool stopping;    /* by our own order */
-    int64_t stop_us;  /* when that order was given */
-    enum fault at_op; /* why it crashes at a file operation, when it does */
-    struct disk_trouble trouble;
+    bool stopping;    /* A shutdown is in progress. */
+    int64_t stop_us;  /* When the shutdown was requested. */
+    enum fault at_op; /* The fault to count when a scheduled crash point is reached. */
+    struct disk_faults disk;
     /* As active controller, after the previous event: the epoch of each unfenced broker, or -1. */
     int64_t unfenced_epochs[SERVERS_MAX];
 };
 
-void server_init(struct server *server, struct universe *u, int32_t id, bool serves_clients,
-                 bool votes);
-/* Once it is known who is there; `voters` as controller.quorum.voters has it. */
+void server_init(struct server *server, struct simulation *run, int32_t id, bool is_broker,
+                 bool is_controller);
+/* Call after all servers are initialized. `voters` is the value of controller.quorum.voters, or of
+ * controller.quorum.bootstrap.servers for a dynamic quorum. */
 void server_configure(struct server *server, const char *voters);
 void server_start(struct server *server);
-/* Harmless when down. It comes back by itself. */
+/* Crashes the server and schedules its restart. Does nothing if it is down. */
 void server_crash(struct server *server, enum sim_crash how);
-/* k 0 takes the order back. */
+/* Schedules a crash at the k-th file operation from now; k = 0 cancels it. */
 void server_crash_at_op(struct server *server, uint64_t k, enum sim_crash how, enum fault why);
 void server_stop(struct server *server);
-/* Its machine dies and comes back with empty disks. */
+/* Crashes the machine, which restarts with empty disks. */
 void server_wipe(struct server *server);
 void server_free(struct server *server);
-
-/* ---- actors: clients with a task (actor.c and one file each) ---- */
 
 struct actor;
 
 struct actor_ops {
-    /* By the actor's timer, which it arms itself. */
+    /* Called when the actor's timer fires. The actor must rearm the timer. */
     void (*step)(struct actor *actor);
-    /* Whether nothing is left for it to do in the second phase. */
+    /* Returns true if the workload has nothing left to do in the recovery phase. */
     bool (*finished)(struct actor *actor);
-    bool writes; /* others wait for it to finish before they can */
-    /* What it waits for, in a few words. */
+    bool writes; /* The actor produces records; the others cannot finish before it. */
+    /* Describes what the workload is waiting for, for the timeout message. */
     void (*describe)(struct actor *actor, char *out, size_t size);
     void (*free)(struct actor *actor);
 };
 
 struct actor {
     const struct actor_ops *ops;
-    struct universe *universe;
+    struct simulation *simulation;
     struct sim_node *node;
     struct env *env;
-    struct caller *caller;
+    struct sim_client *client;
     struct env_timer timer;
     char name[16];
 };
 
-/* Gives it a node of its own and lets it step. */
-void actor_init(struct actor *actor, const struct actor_ops *ops, struct universe *u,
+/* An actor is a client that runs one workload. Creates its node and schedules its first step. */
+void actor_init(struct actor *actor, const struct actor_ops *ops, struct simulation *run,
                 const char *name);
 void actor_after(struct actor *actor, int64_t ms);
-/* After ms at most that, by chance. */
+/* Schedules the next step after a random delay of 1 to `ms` milliseconds. */
 void actor_within(struct actor *actor, int64_t ms);
 void actor_fini(struct actor *actor);
 
-struct actor *producer_new(struct universe *u, int index);
-struct actor *reader_new(struct universe *u, int index, bool audit);
-struct actor *member_new(struct universe *u, int index);
-struct actor *admin_new(struct universe *u);
-struct actor *elector_new(struct universe *u);
-struct actor *mover_new(struct universe *u);
-struct actor *tuner_new(struct universe *u);
-struct actor *gambler_new(struct universe *u);
-
-/* ---- the world ---- */
+struct actor *producer_new(struct simulation *run, int index);
+struct actor *consumer_new(struct simulation *run, int index, bool audit);
+struct actor *member_new(struct simulation *run, int index);
+struct actor *admin_new(struct simulation *run);
+struct actor *preferred_election_new(struct simulation *run);
+struct actor *reassignment_workload_new(struct simulation *run);
+struct actor *min_isr_workload_new(struct simulation *run);
+struct actor *unclean_election_new(struct simulation *run);
 
 struct topic_plan {
     char name[24];
@@ -126,14 +122,14 @@ struct topic_plan {
     int first_part;
 };
 
-/* A member's place in the group, as it sees it. */
+/* A consumer group member's view of its generation and assignment. */
 struct group_view {
-    int32_t generation; /* -1: out */
-    uint32_t parts;     /* a mask */
+    int32_t generation; /* -1 while not in the group. */
+    uint32_t parts;     /* Bit mask of assigned partition indexes. */
 };
 
-/* How patient a cluster is with its members. */
-struct universe_pace {
+/* Randomized timeouts and min.insync.replicas, shared by all servers. */
+struct cluster_config {
     int64_t election_ms;
     int64_t quorum_fetch_ms;
     int64_t session_ms;
@@ -141,177 +137,173 @@ struct universe_pace {
     int64_t min_insync;
 };
 
-/* How often the metadata is written as a snapshot, and how much of it is kept; 0: as by default. */
-struct universe_snapshots {
+/* Metadata snapshot frequency and retention. Zero selects the default. */
+struct snapshot_config {
     int64_t every_bytes;
     int64_t every_ms;
     int64_t keep_bytes;
     int64_t keep_ms;
     int64_t segment_bytes;
-    int64_t piece_bytes; /* of a fetched one */
+    int64_t fetch_max_bytes; /* Maximum bytes per FetchSnapshot response. */
 };
 
-/* Until when; 0: whole. */
+/* The times until which a network path is blocked or slow; 0 if it is not. */
 struct broken_path {
     int64_t blocked_us;
     int64_t slow_us;
-    struct sim_path plain; /* as it was */
+    struct sim_path original; /* The settings to restore. */
 };
 
 /* One damaged byte of a record below its partition's high watermark. */
 struct flipped_bit {
-    struct server *server; /* NULL: there is none */
-    struct server *due;    /* it strikes when this one is down */
-    int trail;             /* of the witness */
+    struct server *server; /* The corrupted server, or NULL. */
+    struct server *due;    /* The server to corrupt as soon as it is down. */
+    int tracked;           /* The checker's index of the log. */
     char path[256];
     int64_t at;
     uint8_t mask;
-    uint8_t value;    /* as damaged */
-    int64_t patience; /* until when it may stay undiscovered; virtual microseconds */
+    uint8_t value;     /* The byte's value after the flip. */
+    int64_t revert_us; /* Virtual time at which an undetected flip is reverted. */
 };
 
-struct universe {
+struct simulation {
     struct sim *sim;
     uint64_t seed;
-    uint64_t max_events; /* 0: no bound */
+    uint64_t max_events; /* 0 means no limit. */
     struct rng *rng;
-    struct verdict verdict;
-    struct ledger *ledger;
-    struct tally *tally;
+    struct run_status status;
+    struct client_history *history;
+    struct run_stats *stats;
     struct server servers[SERVERS_MAX];
     int server_count;
-    int broker_count; /* of these the first so many serve clients */
-    int replicas;     /* of a topic, mostly */
-    int racks;        /* 0: none named */
-    bool quorum_only; /* no brokers, no clients */
-    bool blackouts;   /* no other fault */
-    struct universe_pace pace;
-    struct universe_snapshots snapshots;
-    struct witness *witness;
+    int broker_count; /* The first broker_count servers are brokers. */
+    int replicas;     /* Replication factor of most topics. */
+    int racks;        /* Number of racks; 0 leaves broker.rack unset. */
+    bool quorum_only; /* Run controllers only, without brokers or clients. */
+    bool blackouts;   /* Inject only cluster-wide power failures. */
+    struct cluster_config config;
+    struct snapshot_config snapshots;
+    struct checker *checker;
     char bootstrap[160];
     struct actor *actors[ACTORS_MAX];
     int actor_count;
     struct topic_plan topics[TOPICS_MAX];
     int topic_count;
     struct group_view group[GROUP_MEMBERS];
-    bool dynamic;           /* the metadata log names the voters, which come and go */
-    struct voters *voters;  /* of such a world */
-    char initial[512];      /* those it is formatted with */
-    unsigned fault_kinds;   /* bits of enum fault that may strike */
-    int64_t fault_gap_ms;   /* mean */
-    int64_t trouble_us;     /* the last fault that a server feels is over by then */
-    struct server *wiped;   /* came back with empty disks and has not caught up; NULL: none */
-    int64_t wiped_goal;     /* metadata it must have again */
-    int64_t hunt_us;        /* new leaders are struck until then */
-    int hunted_trail;       /* of the witness: leaders of what; 0 of the metadata */
-    int64_t storm_us;       /* who comes back is killed until then */
-    struct server *stormed; /* always this one; NULL: any */
-    bool rolling;           /* servers are restarted in turn */
-    int rolled;             /* so many have been told to stop */
-    bool flipping;          /* `wiped` has a bit flipped instead */
+    bool dynamic;                   /* The quorum has a dynamic voter set (KIP-853). */
+    struct voters *voters;          /* The voter change workload; NULL for a static quorum. */
+    char initial[512];              /* The initial controllers, for formatting storage. */
+    unsigned fault_kinds;           /* Bit mask of enabled enum fault values. */
+    int64_t fault_gap_ms;           /* Mean interval between faults. */
+    int64_t faults_until_us;        /* When the last temporary server fault ends. */
+    struct server *wiped;           /* The server being wiped or catching up afterwards, or NULL. */
+    int64_t wiped_goal;             /* The metadata offset that the wiped server must reach. */
+    int64_t leader_faults_until_us; /* New leaders are crashed or isolated until this time. */
+    int leader_faults_log;          /* The log whose leaders are targeted; 0 is the metadata log. */
+    int64_t storm_until_us;         /* End time of the restart storm. */
+    struct server *storm_target;    /* The restart storm's target; NULL for random servers. */
+    bool rolling;                   /* A rolling restart is in progress. */
+    int rolled;                     /* Servers stopped so far in the rolling restart. */
+    bool flipping;                  /* Flip a bit on `wiped` instead of erasing its disks. */
     struct flipped_bit flip;
-    int64_t mend_us;   /* when to look for servers to repair next */
-    int wipe_patience; /* how often to look for the moment yet */
+    int64_t next_repair_check_us; /* Time of the next check for failed log directories. */
+    int wipe_attempts_left;       /* Remaining attempts to find a safe moment for the wipe. */
     struct broken_path broken[SERVERS_MAX][SERVERS_MAX];
-    uint64_t starts;  /* of servers, so far */
-    bool calm;        /* faults have ended; producers begin nothing new */
-    bool written;     /* in the second phase: every producer has finished */
-    int64_t level_us; /* when to ask the witness next */
-    bool last_call;   /* the second phase's own crash is over: audit once more */
+    uint64_t starts;     /* Server starts so far. */
+    bool recovering;     /* The recovery phase has begun; producers create no new batches. */
+    bool producers_done; /* Every producer has finished. */
+    int64_t next_convergence_check_us; /* Time of the next convergence check. */
+    bool final_crash_done; /* All servers were crashed after recovery, to verify the data again. */
 };
 
-/* One line for what failed; true when all promises were kept. */
-struct universe_result {
+/* The outcome of a run. If it failed, `why` describes the violation in one line. */
+struct simulation_result {
     bool failed;
     char why[1024];
     uint64_t hash;
     uint64_t events;
 };
-struct universe_options {
+struct simulation_options {
     uint64_t seed;
-    uint64_t max_events;                       /* 0: no bound */
-    uint64_t servers;                          /* 0: by the seed */
-    bool quorum;                               /* controllers only, whose leaders are hunted */
-    bool blackouts;                            /* no fault but the loss of all power at once */
-    void (*sink)(void *ctx, const char *line); /* NULL: silent */
+    uint64_t max_events;                       /* 0 means no limit. */
+    uint64_t servers;                          /* Cluster size; 0 picks one at random. */
+    bool quorum;                               /* Run controllers only and fail their leaders. */
+    bool blackouts;                            /* Inject only cluster-wide power failures. */
+    void (*sink)(void *ctx, const char *line); /* Receives the event trace; may be NULL. */
 };
-void universe_run(const struct universe_options *options, struct tally *tally,
-                  struct universe_result *result);
+void simulation_run(const struct simulation_options *options, struct run_stats *stats,
+                    struct simulation_result *result);
 
-/* Of a part: which topic and partition it is. */
-const struct topic_plan *universe_topic_of(const struct universe *u, int part, int32_t *partition);
-int64_t universe_below(struct universe *u, int64_t bound); /* chance in [0, bound) */
-bool universe_chance(struct universe *u, int percent);
+/* Maps a partition index from the client history to its topic and partition number. */
+const struct topic_plan *simulation_topic_of(const struct simulation *run, int part,
+                                             int32_t *partition);
+/* Returns a random number in [0, bound). */
+int64_t random_below(struct simulation *run, int64_t bound);
+bool random_chance(struct simulation *run, int percent);
 
 /* Fails the run if the last event fenced a running broker early. Call after every event. */
-void fencing_checker_step(struct universe *u);
+void fencing_checker_step(struct simulation *run);
 
-/* ---- phases (phase.c) ---- */
-
-/* Counts a fault that strikes now, by what is going on. */
-void phase_struck(struct universe *u, enum fault fault);
+/* Counts an injected fault under each phase that the cluster is currently in. */
+void count_fault(struct simulation *run, enum fault fault);
 const char *fault_name(enum fault fault);
-/* Prints how often each kind struck in each phase. False when one that can did not in one. */
-bool phase_report(const struct tally *t);
+/* Prints fault counts by phase. Returns false if a possible combination never occurred. */
+bool phase_report(const struct run_stats *t);
 
-/* ---- faults (faults.c) ---- */
+void faults_begin(struct simulation *run);
+/* Sometimes schedules an imminent power failure. Call when sending a request whose effect must be
+ * durable. */
+void faults_on_request(struct simulation *run);
+/* Sometimes schedules an imminent fault. Call when a server starts fetching a metadata snapshot. */
+void faults_on_snapshot_fetch(struct simulation *run);
+/* Reverts all lasting faults at the start of the recovery phase. */
+void faults_end(struct simulation *run);
 
-void faults_begin(struct universe *u);
-/* A request is being sent whose answer must be kept: sometimes the server loses power while it is
- * at it. */
-void faults_tempt(struct universe *u);
-/* A server begins to fetch a snapshot of the metadata: sometimes something strikes meanwhile. */
-void faults_fetching(struct universe *u);
-/* Undoes what lasts. */
-void faults_end(struct universe *u);
+/* Fills the server's disk for a while or schedules an I/O error. An offline log directory stays
+ * offline until the simulated operator restarts the server. */
+void faults_disk(struct simulation *run, struct server *server, enum fault fault);
+void faults_disk_on_start(struct server *server); /* Call before restarting a server. */
+/* Counts disk faults that took effect and schedules repairs. Call after every event. */
+void faults_disk_watch(struct simulation *run);
+/* Returns true if a disk fault explains an unexpected exit or a failed shutdown. */
+bool faults_disk_explains_exit(const struct server *server);
+void faults_disk_end(struct simulation *run); /* Repairs all disks and lifts their size limits. */
 
-/* ---- faults of disks (disk.c) ---- */
+void faults_restart_storm(
+    struct simulation *run); /* For a while, kills servers soon after they start. */
+void faults_rolling_restart(struct simulation *run); /* Restarts the servers one at a time. */
 
-/* A disk becomes full for a while, or fails an operation; a directory that went offline stays so
- * until the operator restarts the server. */
-void faults_disk(struct universe *u, struct server *server, enum fault fault);
-void faults_disk_born(struct server *server); /* a life begins */
-/* After every event: what was ordered has come. */
-void faults_disk_watch(struct universe *u);
-/* Whether a server may end by itself, or fail to stop cleanly. */
-bool faults_disk_excuse(const struct server *server);
-void faults_disk_end(struct universe *u); /* undoes what lasts */
+void faults_partition_network(struct simulation *run); /* Blocks some network paths for a while. */
+void faults_slow(struct simulation *run);              /* Slows one network path for a while. */
+void faults_reset_connections(
+    struct simulation *run); /* Resets random connections between servers. */
+/* For a while, crashes or isolates new leaders of the metadata log or of one partition. */
+void faults_target_leaders(struct simulation *run);
+/* Call when a server becomes leader in a new epoch. */
+void faults_on_new_leader(struct simulation *run, struct server *server, int tracked);
+void faults_blackout(struct simulation *run); /* Cuts power to every server. */
+/* Enables a dynamic voter set (KIP-853) in half of the controller-only runs. */
+void voters_init(struct simulation *run);
+void voters_step(struct simulation *run);
+void voters_wipe(struct simulation *run);
+void voters_on_server_exit(struct simulation *run, const struct server *server);
+void voters_end(struct simulation *run);
 
-/* ---- restarts (restarts.c) ---- */
-
-void faults_storm(struct universe *u); /* for a while, who has come back is killed soon */
-void faults_roll(struct universe *u);  /* servers are stopped in turn */
-
-/* ---- faults between servers (cluster.c) ---- */
-
-void faults_apart(struct universe *u); /* some paths are blocked, for a while */
-void faults_slow(struct universe *u);  /* a path becomes slow */
-void faults_cut(struct universe *u);   /* connections are reset */
-/* For a while, whoever comes to lead the metadata or a certain partition is struck soon after. */
-void faults_hunt(struct universe *u);
-void faults_led(struct universe *u, struct server *server, int trail); /* it leads a new epoch */
-void faults_blackout(struct universe *u); /* every server loses power */
-/* voter_change.c: worlds whose voters change */
-void voters_make(struct universe *u);
-void voters_step(struct universe *u);
-void voters_wipe(struct universe *u);
-void voters_buried(struct universe *u, const struct server *server);
-void voters_end(struct universe *u);
-
-void faults_wipe(struct universe *u); /* a server loses its disks, where that may be survived */
-void faults_reconnect(struct universe *u); /* undoes what lasts of these */
-/* A bit of a record turns over on a broker's disk while its process is away (bit_flip.c), under
- * the rules of a lost disk. */
-void faults_flip(struct universe *u);
-void faults_flip_strike(struct universe *u, struct server *server);
-void faults_flip_buried(struct universe *u, struct server *server); /* its process has ended */
-/* The damage is gone; what nobody came upon is taken back after a while. */
-bool faults_flip_over(struct universe *u);
-void faults_flip_end(struct universe *u);
-/* Whether that server's copy of the log may differ from the others'. */
-bool faults_flip_excuses(const struct universe *u, const struct server *server, int trail);
-/* What a wiped broker held is with the others only: nothing may happen to them. NULL: asks for
- * what would befall several. */
-bool faults_spare(struct universe *u, const struct server *server);
+void faults_wipe(struct simulation *run); /* Erases a server's disks once that cannot lose data. */
+void faults_reconnect(struct simulation *run); /* Restores all blocked and slow paths. */
+/* Stops a broker and flips a bit in one of its logs, under the same preconditions as a disk
+ * wipe. */
+void faults_flip(struct simulation *run);
+void faults_flip_prepare(struct simulation *run, struct server *server);
+/* Performs a pending bit flip once the server's process has exited. */
+void faults_flip_on_server_exit(struct simulation *run, struct server *server);
+/* Returns true if no corruption remains. Reverts a flip that has gone undetected for too long. */
+bool faults_flip_resolved(struct simulation *run);
+void faults_flip_end(struct simulation *run);
+/* Returns true if this server's replica of the log was corrupted on purpose. */
+bool faults_is_corrupted(const struct simulation *run, const struct server *server, int tracked);
+/* Returns true if the server must not be given faults because a wiped broker depends on its data.
+ * Pass NULL for a fault that affects several servers. */
+bool faults_is_protected(struct simulation *run, const struct server *server);
 
 #endif

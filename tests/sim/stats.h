@@ -1,4 +1,4 @@
-/* tally: what happened in all universes of a run, for the summary line. */
+/* Fault kinds, cluster phases and the counters that are summed over all seeds for the summary. */
 #ifndef TESTS_SIM_STATS_H
 #define TESTS_SIM_STATS_H
 
@@ -16,19 +16,19 @@
     X(DISK_STALL, "disk-stall")                                                                    \
     X(RESET, "reset")                                                                              \
     X(BLOCK, "block")                                                                              \
-    X(WALL_JUMP, "wall-jump")                                                                      \
+    X(WALL_JUMP, "clock-jump")                                                                     \
     X(DRIFT, "clock-drift")                                                                        \
     X(STORM, "restart-storm")                                                                      \
     X(FULL, "full-disk")                                                                           \
     X(WRITE_ERROR, "write-error")                                                                  \
     X(SYNC_ERROR, "sync-error")                                                                    \
     X(READ_ERROR, "read-error")                                                                    \
-    X(APART, "servers-apart")                                                                      \
+    X(PARTITION, "network-partition")                                                              \
     X(SLOW, "slow-path")                                                                           \
-    X(CUT, "servers-reset")                                                                        \
+    X(SERVER_RESET, "servers-reset")                                                               \
     X(ROLLING, "rolling-restart")                                                                  \
     X(BLACKOUT, "blackout")                                                                        \
-    X(HUNT, "hunted-leaders")                                                                      \
+    X(LEADER, "leader-failure")                                                                    \
     X(WIPE, "wiped-disks")                                                                         \
     X(FLIP, "flipped-bits")
 
@@ -39,20 +39,19 @@ enum fault {
         FAULTS
 };
 
-/* What was going on when a fault struck; several may hold, the first when none of the others
- * does. */
+/* The cluster's state when a fault is injected. Several phases can apply; QUIET means none does. */
 #define PHASE_TABLE(X)                                                                             \
     X(QUIET, "quiet")                                                                              \
-    X(STARTING, "starting")       /* a server that is up does not serve yet */                     \
-    X(AWAY, "away")               /* a server is down */                                           \
-    X(STOPPING, "stopping")       /* a server hands over and stops */                              \
-    X(STALLED, "stalled")         /* a machine stands still */                                     \
-    X(ELECTING, "electing")       /* a voter knows of no leader of the metadata */                 \
-    X(LEADERLESS, "leaderless")   /* a partition has no leader */                                  \
-    X(BEHIND, "behind")           /* a partition is not in sync on all its replicas */             \
-    X(MOVING, "moving")           /* a partition is being reassigned */                            \
-    X(REBALANCING, "rebalancing") /* members of the group are not of one generation */             \
-    X(SNAPSHOT, "snapshot")       /* a server fetches a snapshot of the metadata */
+    X(STARTING, "starting")       /* A server is running but not ready. */                         \
+    X(DOWN, "down")               /* A server is down. */                                          \
+    X(STOPPING, "stopping")       /* A server is shutting down. */                                 \
+    X(STALLED, "stalled")         /* A machine is paused. */                                       \
+    X(ELECTING, "electing")       /* A voter has no quorum leader. */                              \
+    X(LEADERLESS, "leaderless")   /* A partition has no leader. */                                 \
+    X(SHRUNK_ISR, "shrunk-isr")   /* A partition is under-replicated. */                           \
+    X(REASSIGNING, "reassigning") /* A partition is being reassigned. */                           \
+    X(REBALANCING, "rebalancing") /* The consumer group is rebalancing. */                         \
+    X(SNAPSHOT, "snapshot")       /* A server is fetching a metadata snapshot. */
 
 enum phase {
 #define X(name, text) PHASE_##name,
@@ -61,31 +60,31 @@ enum phase {
         PHASES
 };
 
-struct tally {
+struct run_stats {
     uint64_t seeds;
-    uint64_t clusters; /* of them, with more than one server */
+    uint64_t clusters; /* Runs with more than one server. */
     uint64_t elections;
     uint64_t leader_changes;
-    uint64_t snapshots; /* of the metadata, held against what is committed */
-    uint64_t skips;     /* logs of the metadata that went on from another's snapshot */
-    uint64_t preferred; /* answers to who asks that preferred replicas lead */
-    uint64_t unclean;   /* partitions that began again as an operator wished */
-    uint64_t voter_asks;
+    uint64_t snapshots;         /* Metadata snapshots verified. */
+    uint64_t fetched_snapshots; /* Metadata snapshots fetched from a leader and loaded. */
+    uint64_t preferred;         /* Responses to preferred leader elections. */
+    uint64_t unclean;           /* Unclean elections requested for empty partitions. */
+    uint64_t voter_requests;
     uint64_t voter_changes;
-    uint64_t moves; /* reassignments that were begun or taken back */
+    uint64_t reassignments; /* Reassignments started or cancelled. */
     uint64_t events;
     uint64_t starts;
     uint64_t acked;
     uint64_t reads;
     uint64_t audits;
-    uint64_t led_away; /* fetches with records of a replica that does not lead */
+    uint64_t follower_reads; /* Consumer fetches that got records from a follower. */
     uint64_t offsets_by_time;
     uint64_t commits;
     uint64_t topics;
     uint64_t rebalances;
-    uint64_t flips_found; /* of those bits: the replica was made anew or cut */
+    uint64_t flips_found; /* Bit flips removed by truncating or recreating the replica. */
     uint64_t faults[FAULTS];
-    uint64_t struck[FAULTS][PHASES];
+    uint64_t faults_by_phase[FAULTS][PHASES];
 };
 
 #endif

@@ -1,9 +1,9 @@
-/* ledger: what clients sent, were promised and saw; every promise of a log is checked here.
+/* Records what clients produced, consumed and committed, and checks that history for consistency.
  *
- * Records are numbered: a writer's stream in a partition is 0, 1, 2, ... and a record's whole value
- * follows from (writer, part, number). Acknowledgements and reads both say what stands at an
- * offset, and no two of them may disagree, ever: that is acknowledged-never-lost and
- * read-never-taken-back in one rule. Times are virtual microseconds. */
+ * Each producer (`writer`) numbers its records 0, 1, 2, ... per partition, and a record's value is
+ * derived from (writer, part, number). Acknowledgements and reads both state which record is at an
+ * offset. No two such statements may disagree, which detects both lost acknowledged records and
+ * consumed records that later change. Times are virtual microseconds. */
 #ifndef TESTS_SIM_CHECKERS_CLIENT_HISTORY_H
 #define TESTS_SIM_CHECKERS_CLIENT_HISTORY_H
 
@@ -14,62 +14,62 @@
 #include "common/base/buf.h"
 #include "tests/sim/result.h"
 
-enum { LEDGER_PARTS_MAX = 16, LEDGER_WRITERS_MAX = 8 };
+enum { HISTORY_PARTS_MAX = 16, HISTORY_WRITERS_MAX = 8 };
 
-struct ledger;
+struct client_history;
 
-struct ledger *ledger_new(struct verdict *verdict);
-void ledger_free(struct ledger *l);
+struct client_history *client_history_new(struct run_status *status);
+void client_history_free(struct client_history *history);
 
-/* Parts are 0, 1, ... in the order added. */
-int ledger_add_part(struct ledger *l, const char *topic, int32_t partition);
-/* `once`: an idempotent writer, whose records stand once and in order. `losable`: what it was
- * acknowledged may yet be lost with its leader (acks=1 in a cluster), so that an acknowledgement
- * says nothing of what stands where; what was read of it stands as anything else. */
-int ledger_add_writer(struct ledger *l, bool once, bool losable);
-int ledger_parts(const struct ledger *l);
-const char *ledger_part_name(const struct ledger *l, int part); /* "topic-0" */
+/* Registers a partition. Returns its index across all topics, which other calls take as `part`. */
+int history_add_part(struct client_history *history, const char *topic, int32_t partition);
+/* Registers a producer and returns its index. An idempotent producer's records must be stored once
+ * and in order. `losable` means that a leader failure may lose acknowledged records (acks=1 in a
+ * cluster), so only reads establish their offsets. */
+int history_add_producer(struct client_history *history, bool idempotent, bool losable);
+int history_partition_count(const struct client_history *history);
+const char *history_part_name(const struct client_history *history, int part); /* "topic-0" */
 
-/* An id that InitProducerId gave: no other client may have it. */
-void ledger_producer_id(struct ledger *l, int64_t id);
+/* Records an ID returned by InitProducerId and checks that it is unique. */
+void history_producer_id(struct client_history *history, int64_t id);
 
-/* ---- records ---- */
+/* Appends the deterministic value of the given record to `out`. */
+void history_value(int writer, int part, int64_t number, struct bytes *out);
+/* Registers records [first, first + count). Call before the first attempt to send them. */
+void history_sent(struct client_history *history, int writer, int part, int64_t first,
+                  int32_t count);
+/* Records an acknowledgement. base_offset is -1 for a duplicate acknowledged without an offset. */
+void history_acked(struct client_history *history, int writer, int part, int64_t first,
+                   int32_t count, int64_t base_offset);
+/* Call history_attempted before every produce attempt, and history_rejected if the error guarantees
+ * that nothing was written. The log may hold one copy of a record per attempt that was not
+ * rejected. */
+void history_attempted(struct client_history *history, int writer, int part, int64_t first,
+                       int32_t count);
+void history_rejected(struct client_history *history, int writer, int part, int64_t first,
+                      int32_t count);
+void history_read(struct client_history *history, int part, int64_t offset, const uint8_t *value,
+                  int32_t size);
+/* Returns the offset after the highest one that was acknowledged or consumed. */
+int64_t history_end_offset(const struct client_history *history, int part);
+/* Checks that every acknowledged record was found. Call after the final read of all partitions. */
+void history_check_end(struct client_history *history);
+/* These return the number of records acknowledged and the number read. */
+uint64_t history_acked_count(const struct client_history *history);
+uint64_t history_read_count(const struct client_history *history);
 
-/* Appends the record's value. */
-void ledger_value(int writer, int part, int64_t number, struct bytes *out);
-/* Before the first attempt to send. */
-void ledger_sent(struct ledger *l, int writer, int part, int64_t first, int32_t count);
-/* base_offset -1: acknowledged as a repeat, without saying where it stands. */
-void ledger_acked(struct ledger *l, int writer, int part, int64_t first, int32_t count,
-                  int64_t base_offset);
-/* Before every attempt; and when one was answered with an error that says that nothing was written:
- * a number stands no more often than it was sent otherwise. */
-void ledger_tried(struct ledger *l, int writer, int part, int64_t first, int32_t count);
-void ledger_refused(struct ledger *l, int writer, int part, int64_t first, int32_t count);
-void ledger_read(struct ledger *l, int part, int64_t offset, const uint8_t *value, int32_t size);
-/* One past the highest offset anybody was promised or has seen. */
-int64_t ledger_high(const struct ledger *l, int part);
-/* After everything up to ledger_high was read once more: every acknowledged number stands. */
-void ledger_check_end(struct ledger *l);
-/* Records acknowledged, and reads checked. */
-uint64_t ledger_acked_count(const struct ledger *l);
-uint64_t ledger_read_count(const struct ledger *l);
-
-/* ---- committed offsets of the one group ----
- *
- * A part's committed offset is a register that several clients write. A commit without an answer
- * may take effect until every server that may hold the request has gone. */
-
-/* Returns a name for the attempt. */
-uint64_t ledger_commit_sent(struct ledger *l, int part, int64_t offset, int64_t now_us);
-enum ledger_outcome { LEDGER_DONE, LEDGER_REFUSED, LEDGER_UNKNOWN };
-void ledger_commit_ended(struct ledger *l, int part, uint64_t attempt, enum ledger_outcome outcome,
-                         int64_t now_us);
-/* All servers have gone down: nothing unanswered is on its way any more. */
-void ledger_commits_cut(struct ledger *l, int64_t now_us);
-/* `offset` (-1: none) was told to a question asked at `asked_us`. `replaced`: perhaps by a
- * coordinator that had been replaced and did not know, who may tell what once stood. */
-void ledger_commit_seen(struct ledger *l, int part, int64_t offset, int64_t asked_us,
-                        bool replaced);
+/* Records an OffsetCommit request and returns an ID for the attempt. A commit without a response
+ * may still take effect until every server has gone down. */
+uint64_t history_commit_sent(struct client_history *history, int part, int64_t offset,
+                             int64_t now_us);
+enum commit_outcome { COMMIT_ACKED, COMMIT_REJECTED, COMMIT_UNKNOWN };
+void history_commit_ended(struct client_history *history, int part, uint64_t attempt,
+                          enum commit_outcome outcome, int64_t now_us);
+/* Call when all servers are down: in-flight commits can no longer take effect. */
+void history_end_pending_commits(struct client_history *history, int64_t now_us);
+/* Checks the offset (-1 for none) returned by an OffsetFetch sent at `sent_us`. `replaced` means
+ * that a stale coordinator may have responded, so superseded offsets are accepted too. */
+void history_check_fetched_offset(struct client_history *history, int part, int64_t offset,
+                                  int64_t sent_us, bool replaced);
 
 #endif

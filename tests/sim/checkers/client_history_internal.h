@@ -4,55 +4,55 @@
 
 #include "tests/sim/checkers/client_history.h"
 
-/* What stands at an offset; writer -1 while nobody has said. */
-struct ledger_entry {
+/* The record at an offset. `writer` is -1 until an acknowledgement or read identifies it. */
+struct history_entry {
     int32_t writer;
     int64_t number;
 };
 
-struct ledger_number {
-    int64_t offset;   /* -1 while not known */
-    int32_t attempts; /* to send it, that were not refused */
-    int32_t places;   /* where it stands */
+struct history_record {
+    int64_t offset;   /* -1 until the record's offset is known. */
+    int32_t attempts; /* Produce attempts that were not rejected. */
+    int32_t copies;   /* Number of offsets at which the record was seen. */
     bool acked;
 };
 
-/* One writer's numbers in one part. */
-struct ledger_stream {
-    struct ledger_number *numbers;
-    size_t count; /* sent so far */
+/* One producer's records in one partition. */
+struct history_stream {
+    struct history_record *numbers;
+    size_t count; /* Records sent so far. */
     size_t capacity;
 };
 
-struct ledger_commit {
+struct history_commit {
     uint64_t attempt;
     int64_t offset;
     int64_t sent_us;
-    int64_t end_us;        /* INT64_MAX while it may still take effect */
-    int64_t superseded_us; /* a later commit was acknowledged by then; INT64_MAX while none was */
+    int64_t end_us;        /* Completion time; INT64_MAX while the commit may still take effect. */
+    int64_t superseded_us; /* When a later commit was acknowledged, or INT64_MAX. */
     bool acked;
 };
 
-struct ledger_part {
+struct history_part {
     char name[80];
-    struct ledger_entry *entries; /* by offset */
+    struct history_entry *entries; /* Indexed by offset. */
     size_t count;
     size_t capacity;
     int64_t high;
-    struct ledger_stream streams[LEDGER_WRITERS_MAX];
-    struct ledger_commit *commits;
+    struct history_stream streams[HISTORY_WRITERS_MAX];
+    struct history_commit *commits;
     size_t commit_count;
     size_t commit_capacity;
 };
 
-struct ledger {
-    struct verdict *verdict;
-    struct ledger_part parts[LEDGER_PARTS_MAX];
+struct client_history {
+    struct run_status *status;
+    struct history_part parts[HISTORY_PARTS_MAX];
     int part_count;
-    bool once[LEDGER_WRITERS_MAX];
-    bool losable[LEDGER_WRITERS_MAX];
+    bool idempotent[HISTORY_WRITERS_MAX];
+    bool losable[HISTORY_WRITERS_MAX];
     int writer_count;
-    int64_t producer_ids[LEDGER_WRITERS_MAX * 2];
+    int64_t producer_ids[HISTORY_WRITERS_MAX * 2];
     int producer_id_count;
     uint64_t acked;
     uint64_t reads;

@@ -1,11 +1,11 @@
-/* Who is in sync: that the committed metadata makes sense of every partition, and that whoever it
- * says is in sync has on its disk what anybody ever took for committed.
+/* ISR invariants: each partition's committed metadata is consistent, and every ISR member has
+ * durably stored all committed records.
  *
- * Topics here are durable ones. A server whose disk failed, was lost or damaged is believed again
- * when it has everything. */
+ * The simulated topics fsync before acknowledging. A server with a failed, wiped or corrupted disk
+ * is exempt until it has caught up. */
 #include "tests/sim/checkers/replica_state_internal.h"
 
-static bool has(struct image_ids ids, int32_t id)
+static bool contains(struct image_ids ids, int32_t id)
 {
     int32_t i = 0;
     while (i < ids.count && ids.ids[i] != id) {
@@ -14,10 +14,10 @@ static bool has(struct image_ids ids, int32_t id)
     return i < ids.count;
 }
 
-static bool among(struct image_ids some, struct image_ids all)
+static bool is_subset(struct image_ids some, struct image_ids all)
 {
     int32_t i = 0;
-    while (i < some.count && has(all, some.ids[i])) {
+    while (i < some.count && contains(all, some.ids[i])) {
         i++;
     }
     return i == some.count;
@@ -25,65 +25,65 @@ static bool among(struct image_ids some, struct image_ids all)
 
 static bool check_topic(void *ctx, const struct image_topic *topic)
 {
-    struct verdict *verdict = ctx;
+    struct run_status *status = ctx;
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct image_partition *p = topic->partitions[i];
-        if (!among(p->isr, p->replicas) || !among(p->elr, p->replicas) ||
-            (p->leader >= 0 && !has(p->isr, p->leader))) {
-            verdict_fail(verdict,
-                         "in sync: %s-%d has %d replicas, leader %d and %d in sync, and not all of "
-                         "these are among those",
-                         topic->name, i, p->replicas.count, p->leader, p->isr.count);
+        if (!is_subset(p->isr, p->replicas) || !is_subset(p->elr, p->replicas) ||
+            (p->leader >= 0 && !contains(p->isr, p->leader))) {
+            report_violation(status,
+                             "%s-%d (%d replicas, leader %d, ISR size %d): the leader is outside "
+                             "the ISR, or an ISR or ELR member is not a replica",
+                             topic->name, i, p->replicas.count, p->leader, p->isr.count);
         }
     }
-    return !verdict->failed;
+    return !status->failed;
 }
 
-void in_sync_sound(const struct image *image, struct verdict *verdict)
+void isr_check_metadata(const struct image *image, struct run_status *status)
 {
-    image_each_topic(image, check_topic, verdict);
+    image_each_topic(image, check_topic, status);
 }
 
-void in_sync_note(struct in_sync *s, const struct server *server, int trail, int64_t durable)
+void isr_record_durable_end(struct isr_checker *s, const struct server *server, int tracked,
+                            int64_t durable)
 {
-    s->durable[server->id - 1][trail] = durable;
+    s->durable[server->id - 1][tracked] = durable;
 }
 
-static bool excused(struct in_sync *s, const struct universe *u, int at)
+static bool is_exempt(struct isr_checker *s, const struct simulation *run, int at)
 {
-    uint64_t failures = sim_disk_failed(u->servers[at].node);
-    if (failures > s->failures[at] || u->wiped == &u->servers[at]) {
+    uint64_t failures = sim_disk_failed(run->servers[at].node);
+    if (failures > s->failures[at] || run->wiped == &run->servers[at]) {
         s->failures[at] = failures;
-        s->unsound[at] = true;
+        s->lost_data[at] = true;
     }
-    return s->unsound[at];
+    return s->lost_data[at];
 }
 
-void in_sync_check(struct in_sync *s, struct universe *u, const struct image *image,
-                   const struct trail *trails, int trail_count)
+void isr_check_durability(struct isr_checker *s, struct simulation *run, const struct image *image,
+                          const struct tracked_log *logs, int log_count)
 {
     bool lacks[SERVERS_MAX] = {false};
-    for (int i = 1; i < trail_count; i++) {
-        const struct image_topic *topic = image_topic_by_name(image, trails[i].topic);
-        if (topic == NULL || trails[i].partition >= topic->partition_count) {
+    for (int i = 1; i < log_count; i++) {
+        const struct image_topic *topic = image_topic_by_name(image, logs[i].topic);
+        if (topic == NULL || logs[i].partition >= topic->partition_count) {
             continue;
         }
-        struct image_ids isr = topic->partitions[trails[i].partition]->isr;
+        struct image_ids isr = topic->partitions[logs[i].partition]->isr;
         for (int32_t k = 0; k < isr.count; k++) {
             int at = isr.ids[k] - 1;
-            bool lack = s->durable[at][i] < trails[i].high;
+            bool lack = s->durable[at][i] < logs[i].high;
             lacks[at] = lacks[at] || lack;
-            if (lack && !excused(s, u, at)) {
-                verdict_fail(
-                    &u->verdict,
-                    "in sync: server %d is so in %s and has %lld on its disk, and %lld was "
-                    "committed",
-                    at + 1, trails[i].name, (long long)s->durable[at][i],
-                    (long long)trails[i].high);
+            if (lack && !is_exempt(s, run, at)) {
+                report_violation(&run->status,
+                                 "server %d is in the ISR of %s, but its durable end offset %lld "
+                                 "is below the high watermark %lld",
+                                 at + 1, logs[i].name, (long long)s->durable[at][i],
+                                 (long long)logs[i].high);
             }
         }
     }
-    for (int at = 0; at < u->server_count; at++) {
-        s->unsound[at] = s->unsound[at] && (lacks[at] || !u->servers[at].ready);
+    for (int at = 0; at < run->server_count; at++) {
+        s->lost_data[at] = s->lost_data[at] && (lacks[at] || !run->servers[at].ready);
     }
 }

@@ -1,4 +1,5 @@
-/* Trails: what is committed of one log, as first seen, and whether everybody has the same. */
+/* Checks that all replicas of a log hold identical committed batches, and that each epoch has one
+ * leader. The first copy seen of a batch is the reference. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -7,23 +8,23 @@
 #include "common/wire/batch.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 
-static bool peek(const struct server *server, const char *dir, const struct trail *trail,
+static bool peek(const struct server *server, const char *dir, const struct tracked_log *tracked,
                  int64_t base, const uint8_t **data, size_t *size)
 {
     char path[256];
-    snprintf(path, sizeof path, "%s/%s/%020" PRId64 ".log", dir, trail->name, base);
+    snprintf(path, sizeof path, "%s/%s/%020" PRId64 ".log", dir, tracked->name, base);
     return sim_disk_peek(server->node, path, data, size);
 }
 
-/* Finds the file that holds the cursor's batch and its place in it. */
-static bool find_segment(const struct trail *trail, struct cursor *cursor,
+/* Finds the segment file and byte position of the cursor's next batch. */
+static bool find_segment(const struct tracked_log *tracked, struct cursor *cursor,
                          const struct server *server, const char *dir)
 {
     const uint8_t *data = NULL;
     size_t size = 0;
-    for (size_t i = cursor->mark + 1; i > 0; i--) {
-        int64_t base = i - 1 < trail->count ? trail->marks[i - 1].base_offset : cursor->next;
-        if (!peek(server, dir, trail, base, &data, &size)) {
+    for (size_t i = cursor->batch_index + 1; i > 0; i--) {
+        int64_t base = i - 1 < tracked->count ? tracked->batches[i - 1].base_offset : cursor->next;
+        if (!peek(server, dir, tracked, base, &data, &size)) {
             continue;
         }
         struct batch batch;
@@ -40,111 +41,117 @@ static bool find_segment(const struct trail *trail, struct cursor *cursor,
     return false;
 }
 
-/* The batch at the cursor; false after a verdict. */
-static bool batch_at(const struct trail *trail, struct cursor *cursor, const struct server *server,
-                     const char *dir, const uint8_t **data, struct batch *batch)
+/* Reads the batch at the cursor. If it is missing, returns false and reports a violation unless the
+ * replica was corrupted on purpose. */
+static bool batch_at(const struct tracked_log *tracked, struct cursor *cursor,
+                     const struct server *server, const char *dir, const uint8_t **data,
+                     struct batch *batch)
 {
     struct err_text text = {""};
     size_t size = 0;
-    bool found = peek(server, dir, trail, cursor->segment, data, &size);
-    if (!found && find_segment(trail, cursor, server, dir)) {
-        found = peek(server, dir, trail, cursor->segment, data, &size);
+    bool found = peek(server, dir, tracked, cursor->segment, data, &size);
+    if (!found && find_segment(tracked, cursor, server, dir)) {
+        found = peek(server, dir, tracked, cursor->segment, data, &size);
     }
     if (found && cursor->at == size && cursor->next > cursor->segment) {
         cursor->segment = cursor->next;
         cursor->at = 0;
-        found = peek(server, dir, trail, cursor->segment, data, &size);
+        found = peek(server, dir, tracked, cursor->segment, data, &size);
     }
     if (!found || cursor->at >= size ||
         batch_parse(*data + cursor->at, size - cursor->at, batch, &text) != ERR_NONE ||
         batch->base_offset != cursor->next) {
-        if (cursor->excused) {
+        if (cursor->corrupted) {
             return false;
         }
-        verdict_fail(&server->universe->verdict,
-                     "prefix: server %d takes %s for committed beyond offset %" PRId64
-                     " and has no batch there (%s)",
-                     server->id, trail->name, cursor->next, found ? text.text : "no file");
+        report_violation(&server->simulation->status,
+                         "server %d considers %s committed beyond offset %" PRId64
+                         " but has no batch there (%s)",
+                         server->id, tracked->name, cursor->next,
+                         found ? text.text : "segment file missing");
         return false;
     }
     *data += cursor->at;
     return true;
 }
 
-void trail_follow(struct trail *trail, struct cursor *cursor, const struct server *server,
-                  const char *dir, int64_t below)
+void tracked_log_verify(struct tracked_log *tracked, struct cursor *cursor,
+                        const struct server *server, const char *dir, int64_t below)
 {
-    struct verdict *verdict = &server->universe->verdict;
+    struct run_status *status = &server->simulation->status;
     const uint8_t *data = NULL;
     struct batch batch;
-    while (cursor->next < below && !verdict->failed) {
-        if (!batch_at(trail, cursor, server, dir, &data, &batch) ||
+    while (cursor->next < below && !status->failed) {
+        if (!batch_at(tracked, cursor, server, dir, &data, &batch) ||
             batch_next_offset(&batch) > below) {
             return;
         }
         uint32_t hash = crc32c(data, batch.size);
-        if (cursor->excused && !batch_crc_ok(data, &batch)) {
+        if (cursor->corrupted && !batch_crc_ok(data, &batch)) {
             return;
         }
-        if (cursor->mark == trail->count) {
-            struct mark *mark = MEM_PUSH(trail->marks, trail->count, trail->capacity);
-            *mark = (struct mark){batch.base_offset, batch_next_offset(&batch), hash, server->id};
-            if (trail->history != NULL) {
-                history_add(trail->history, verdict, data, batch.size);
+        if (cursor->batch_index == tracked->count) {
+            struct committed_batch *reference =
+                MEM_PUSH(tracked->batches, tracked->count, tracked->capacity);
+            *reference = (struct committed_batch){batch.base_offset, batch_next_offset(&batch),
+                                                  hash, server->id};
+            if (tracked->history != NULL) {
+                image_history_add(tracked->history, status, data, batch.size);
             }
         }
-        const struct mark *mark = &trail->marks[cursor->mark];
-        if (mark->next_offset != batch_next_offset(&batch) || mark->hash != hash) {
-            verdict_fail(verdict,
-                         "prefix: server %d takes for committed at offset %" PRId64
-                         " of %s what server %d, which also took it for committed, had otherwise",
-                         server->id, cursor->next, trail->name, mark->seen_by);
+        const struct committed_batch *reference = &tracked->batches[cursor->batch_index];
+        if (reference->next_offset != batch_next_offset(&batch) || reference->hash != hash) {
+            report_violation(status,
+                             "log divergence: server %d has a committed batch at offset %" PRId64
+                             " of %s that differs from the one on server %d",
+                             server->id, cursor->next, tracked->name, reference->seen_by);
         }
-        cursor->mark++;
+        cursor->batch_index++;
         cursor->next = batch_next_offset(&batch);
         cursor->at += batch.size;
     }
 }
 
-void trail_rejoin(struct trail *trail, struct cursor *cursor, const struct server *server,
-                  int64_t start)
+void tracked_log_skip_to(struct tracked_log *tracked, struct cursor *cursor,
+                         const struct server *server, int64_t start)
 {
-    size_t mark = cursor->mark;
-    while (mark < trail->count && trail->marks[mark].base_offset < start) {
-        mark++;
+    size_t reference = cursor->batch_index;
+    while (reference < tracked->count && tracked->batches[reference].base_offset < start) {
+        reference++;
     }
-    int64_t end = trail->count == 0 ? 0 : trail->marks[trail->count - 1].next_offset;
-    if (start != (mark < trail->count ? trail->marks[mark].base_offset : end)) {
-        verdict_fail(&server->universe->verdict,
-                     "prefix: %s of server %d begins at offset %" PRId64
-                     ", where no committed batch does",
-                     trail->name, server->id, start);
+    int64_t end = tracked->count == 0 ? 0 : tracked->batches[tracked->count - 1].next_offset;
+    if (start != (reference < tracked->count ? tracked->batches[reference].base_offset : end)) {
+        report_violation(&server->simulation->status,
+                         "log %s on server %d starts at offset %" PRId64
+                         ", which is not a committed batch boundary",
+                         tracked->name, server->id, start);
         return;
     }
     cursor->next = start;
-    cursor->mark = mark;
+    cursor->batch_index = reference;
     cursor->segment = -1;
     cursor->at = 0;
 }
 
-bool trail_led(struct trail *trail, const struct server *server, int32_t epoch)
+bool tracked_log_record_leader(struct tracked_log *tracked, const struct server *server,
+                               int32_t epoch)
 {
-    while (trail->epoch_count <= (size_t)epoch) {
-        int32_t *leader = MEM_PUSH(trail->leaders, trail->epoch_count, trail->epoch_capacity);
+    while (tracked->epoch_count <= (size_t)epoch) {
+        int32_t *leader = MEM_PUSH(tracked->leaders, tracked->epoch_count, tracked->epoch_capacity);
         *leader = -1;
     }
-    int32_t *leader = &trail->leaders[epoch];
-    int32_t who = trail_who(server);
+    int32_t *leader = &tracked->leaders[epoch];
+    int32_t process = process_key(server);
     if (*leader < 0) {
-        *leader = who;
+        *leader = process;
         return true;
     }
-    if (*leader != who) {
-        verdict_fail(&server->universe->verdict,
-                     "epoch: server %d in its life %d and server %d in its life %d both lead epoch "
-                     "%d of %s",
-                     *leader % (SERVERS_MAX * 2), *leader / (SERVERS_MAX * 2), server->id,
-                     server->life, epoch, trail->name);
+    if (*leader != process) {
+        report_violation(&server->simulation->status,
+                         "two leaders: server %d (incarnation %d) and server %d (incarnation %d) "
+                         "both led epoch %d of %s",
+                         *leader % (SERVERS_MAX * 2), *leader / (SERVERS_MAX * 2), server->id,
+                         server->incarnation, epoch, tracked->name);
     }
     return false;
 }

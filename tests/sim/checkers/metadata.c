@@ -1,5 +1,5 @@
-/* What the committed metadata says at every batch, and whether every snapshot of it says the same.
- */
+/* Keeps the metadata image after every committed batch and checks snapshots against those
+ * images. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -8,26 +8,26 @@
 #include "tests/sim/checkers/replica_state_internal.h"
 #include "tests/support/metadata_inspect.h"
 
-struct point {
-    int64_t next_offset; /* the image holds everything below it */
+struct checkpoint {
+    int64_t next_offset; /* The image contains all records below this offset. */
     struct image *image;
 };
 
-struct history {
+struct image_history {
     struct image *now;
-    struct point *points;
+    struct checkpoint *points;
     size_t count;
     size_t capacity;
 };
 
-struct history *history_new(void)
+struct image_history *image_history_new(void)
 {
-    struct history *history = mem_zalloc(sizeof *history);
+    struct image_history *history = mem_zalloc(sizeof *history);
     history->now = image_new();
     return history;
 }
 
-void history_free(struct history *history)
+void image_history_free(struct image_history *history)
 {
     if (history == NULL) {
         return;
@@ -40,25 +40,26 @@ void history_free(struct history *history)
     mem_free(history);
 }
 
-void history_add(struct history *history, struct verdict *verdict, const void *batch, size_t size)
+void image_history_add(struct image_history *history, struct run_status *status, const void *batch,
+                       size_t size)
 {
     struct err_text text = {""};
     if (image_apply_batches(history->now, NULL, batch, size, &text) != ERR_NONE) {
-        verdict_fail(verdict, "committed metadata cannot be read: %s", text.text);
+        report_violation(status, "committed metadata cannot be read: %s", text.text);
         return;
     }
-    in_sync_sound(history->now, verdict);
-    struct point *point = MEM_PUSH(history->points, history->count, history->capacity);
-    *point = (struct point){image_offset(history->now) + 1, image_clone(history->now)};
+    isr_check_metadata(history->now, status);
+    struct checkpoint *point = MEM_PUSH(history->points, history->count, history->capacity);
+    *point = (struct checkpoint){image_offset(history->now) + 1, image_clone(history->now)};
 }
 
-const struct image *history_image(const struct history *history)
+const struct image *image_history_latest(const struct image_history *history)
 {
     return history->now;
 }
 
-/* What is known to be committed below that offset; NULL when no batch ends there. */
-static const struct image *image_below(const struct history *history, int64_t next_offset)
+/* Returns the committed image up to next_offset, or NULL if no batch ends there. */
+static const struct image *image_below(const struct image_history *history, int64_t next_offset)
 {
     size_t low = 0;
     size_t high = history->count;
@@ -75,22 +76,22 @@ static const struct image *image_below(const struct history *history, int64_t ne
                : NULL;
 }
 
-void history_check_image(const struct history *history, const struct server *server)
+void image_history_check_image(const struct image_history *history, const struct server *server)
 {
     const struct image *image = server->broker->image;
     const struct image *committed = image_below(history, image_offset(image) + 1);
     if (committed == NULL || !image_equal(committed, image)) {
-        verdict_fail(&server->universe->verdict,
-                     "snapshot: server %d has loaded one and knows another metadata up to offset "
-                     "%" PRId64 " than what is committed",
-                     server->id, image_offset(image));
+        report_violation(&server->simulation->status,
+                         "server %d loaded a snapshot, and its image at offset %" PRId64
+                         " differs from the committed metadata",
+                         server->id, image_offset(image));
     }
 }
 
-static void check_snapshot(const struct history *history, const struct server *server,
+static void check_snapshot(const struct image_history *history, const struct server *server,
                            const struct quorum_snapshot *snapshot)
 {
-    struct verdict *verdict = &server->universe->verdict;
+    struct run_status *status = &server->simulation->status;
     struct quorum_snapshot_id id = snapshot->id;
     const struct image *committed = image_below(history, id.end_offset);
     struct err_text text = {""};
@@ -100,30 +101,31 @@ static void check_snapshot(const struct history *history, const struct server *s
     snprintf(path, sizeof path, "%s/%s-0/%020" PRId64 "-%010" PRId32 ".checkpoint",
              SERVER_METADATA_DIR, QUORUM_TOPIC, id.end_offset, id.epoch);
     if (committed == NULL || image_epoch(committed) != id.epoch) {
-        verdict_fail(verdict,
-                     "snapshot: server %d has %s, and no committed batch of epoch %" PRId32
-                     " ends there",
-                     server->id, path, id.epoch);
+        report_violation(status,
+                         "server %d has snapshot %s, but no committed batch of epoch %" PRId32
+                         " ends at its end offset",
+                         server->id, path, id.epoch);
         return;
     }
     struct image *image = image_new();
     if (!sim_disk_peek(server->node, path, &data, &size) ||
         image_apply_batches(image, NULL, data, size, &text) != ERR_NONE) {
-        verdict_fail(verdict, "snapshot: server %d has %s, which cannot be read: %s", server->id,
-                     path, text.text);
+        report_violation(status, "snapshot: server %d has %s, which cannot be read: %s", server->id,
+                         path, text.text);
     }
     image_stand_at(image, id.end_offset - 1, id.epoch, 0);
-    if (!verdict->failed && !image_equal(image, committed)) {
-        verdict_fail(verdict, "snapshot: %s of server %d says something else than is committed",
-                     path, server->id);
+    if (!status->failed && !image_equal(image, committed)) {
+        report_violation(status, "snapshot %s on server %d differs from the committed metadata",
+                         path, server->id);
     }
     image_free(image);
 }
 
-int64_t history_look(const struct history *history, const struct server *server, int64_t seen)
+int64_t image_history_check_snapshot(const struct image_history *history,
+                                     const struct server *server, int64_t seen)
 {
     const struct quorum_snapshot *newest = quorum_snapshot_newest(server->broker->quorum);
-    if (newest == NULL || newest->id.end_offset == seen || server->universe->verdict.failed) {
+    if (newest == NULL || newest->id.end_offset == seen || server->simulation->status.failed) {
         return seen;
     }
     check_snapshot(history, server, newest);

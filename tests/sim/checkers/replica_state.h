@@ -1,18 +1,13 @@
-/* witness: looks into the servers of one universe, past every request, and holds them against each
- * other:
- *   - an epoch of the metadata quorum, and one of a partition, has one leader, ever;
- *   - what any node ever took for committed metadata is, byte for byte, what every other takes for
- *     it: committed metadata is a prefix everywhere;
- *   - a metadata snapshot says exactly what the committed batches up to its end say, and so does
- * the image of who loads one;
- *   - the same for the batches of a partition below its high watermarks;
- *   - in-sync replicas are replicas, a leader is one of them, and each has durably what was ever
- *     below a high watermark;
- *   - a replica's high watermark does not go back within one life and one leader epoch, and who
- *     leads the newest epoch and says it knows its mark knows of all that was ever below one.
+/* Inspects the memory and disks of all servers and checks the replication invariants:
+ *   - Each epoch of the metadata quorum or of a partition has at most one leader.
+ *   - Committed batches are identical on all replicas, for metadata and partitions alike.
+ *   - A metadata snapshot, and an image loaded from it, match the committed log.
+ *   - The ISR is a subset of the replicas and contains the leader. Its members have durably stored
+ *     all committed records.
+ *   - A high watermark never decreases within one process and leader epoch, and a new leader never
+ *     exposes a lower one than its predecessors.
  *
- * It reads the rooms of a node and the simulated disk, so it needs nothing in either. It tells
- * faults_led of new leaders. */
+ * The broker needs no test hooks for this. New leaders are reported to faults_on_new_leader. */
 #ifndef TESTS_SIM_CHECKERS_REPLICA_STATE_H
 #define TESTS_SIM_CHECKERS_REPLICA_STATE_H
 
@@ -20,51 +15,54 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct universe;
+struct simulation;
 struct server;
-struct witness;
+struct checker;
 
-struct witness *witness_new(struct universe *u);
-void witness_free(struct witness *w);
+struct checker *checker_new(struct simulation *run);
+void checker_free(struct checker *checker);
 
-/* After every event. */
-void witness_step(struct witness *w);
-/* The server's life is over: right before its broker is freed. */
-void witness_buried(struct witness *w, struct server *server);
+/* Checks the invariants. Runs after every simulated event. */
+void checker_step(struct checker *checker);
+/* Call when a server's process has exited, just before its broker is freed. */
+void checker_on_server_exit(struct checker *checker, struct server *server);
 
-/* Every server serves, every partition has its leader and all its replicas in sync and level, and
- * everybody's metadata says so. `why` (may be NULL) gets what is not so. */
-bool witness_level(struct witness *w, char *why, size_t size);
-/* As whoever knows the newest metadata has it. */
-struct witness_partitions {
-    bool leaderless; /* some partition has no leader */
-    bool behind;     /* some is not in sync on all its replicas */
-    bool moving;     /* some is being reassigned */
+/* Returns true if every server is ready and has all metadata, and every partition has a leader and
+ * a full, caught-up ISR. Otherwise writes the reason to `why`, which may be NULL. */
+bool checker_converged(struct checker *checker, char *why, size_t size);
+/* Partition health according to the newest metadata on any server. */
+struct checker_partition_health {
+    bool leaderless;       /* Some partition has no leader. */
+    bool under_replicated; /* Some partition is under-replicated. */
+    bool reassigning;      /* Some partition is being reassigned. */
 };
-struct witness_partitions witness_partitions(const struct witness *w);
-/* All brokers that are up agree who leads the partitions of the offsets topic, so that nobody can
- * answer as a coordinator who has been replaced without knowing it. */
-bool witness_coordinators_agreed(const struct witness *w);
-/* Every partition it holds has other replicas, and is in sync on all of them; always true for a
- * controller. */
-bool witness_can_spare(struct witness *w, const struct server *server);
-/* Every voter has a quorum-state on its disk, so that none takes the cluster for a new one. */
-bool witness_voters_proven(const struct witness *w);
-/* What that server has delivered of the metadata, and the most that any ever had. */
-int64_t witness_delivered(const struct witness *w, const struct server *server);
-int64_t witness_committed(const struct witness *w);
+struct checker_partition_health checker_partition_health(const struct checker *checker);
+/* Returns true if all running brokers agree on the leaders of __consumer_offsets, so that no stale
+ * coordinator can respond to a client. */
+bool checker_coordinators_agreed(const struct checker *checker);
+/* Returns true if losing this server's disks loses no data: each of its partitions has other
+ * replicas and a full ISR, no metadata is uncommitted, and no log directory has failed. */
+bool checker_can_wipe(struct checker *checker, const struct server *server);
+/* Returns true if every voter has a quorum-state file, so none can mistake the cluster for a new
+ * one. */
+bool checker_voters_have_state(const struct checker *checker);
+/* These return the metadata end offset applied by one server (-1 if down), and the highest applied
+ * by any server. */
+int64_t checker_delivered(const struct checker *checker, const struct server *server);
+int64_t checker_committed(const struct checker *checker);
 
-/* The logs that are watched are numbered: 0 is the metadata's. */
-int witness_trails(const struct witness *w);
-/* -1: not one that is watched, as a topic that will be deleted. */
-int witness_trail(const struct witness *w, const char *topic, int32_t partition);
-/* The highest mark anybody had of it. */
-int64_t witness_high(const struct witness *w, int trail);
-/* Who leads its newest epoch, in the life in which it came to; NULL when that is over. */
-struct server *witness_leader(const struct witness *w, int trail);
-uint64_t witness_elections(const struct witness *w);      /* of the metadata quorum */
-uint64_t witness_leader_changes(const struct witness *w); /* of partitions */
-uint64_t witness_snapshots(const struct witness *w);      /* on disks, held against the trail */
-uint64_t witness_skips(const struct witness *w); /* a server went on from one it had not made */
+/* Returns the number of tracked logs. Index 0 is the metadata log. */
+int checker_log_count(const struct checker *checker);
+/* Returns a partition's log index, or -1 if it is not tracked (a temporary topic, for example). */
+int checker_find_log(const struct checker *checker, const char *topic, int32_t partition);
+/* Returns the highest high watermark that any replica of the log has had. */
+int64_t checker_high_watermark(const struct checker *checker, int tracked);
+/* Returns the leader of the log's latest epoch, or NULL if that process has exited. */
+struct server *checker_leader(const struct checker *checker, int tracked);
+uint64_t checker_elections(const struct checker *checker); /* Metadata quorum elections seen. */
+uint64_t checker_leader_changes(const struct checker *checker); /* Partition leader epochs seen. */
+uint64_t checker_snapshots(const struct checker *checker);      /* Metadata snapshots verified. */
+/* Times that a server skipped ahead by loading a fetched snapshot. */
+uint64_t checker_fetched_snapshots(const struct checker *checker);
 
 #endif

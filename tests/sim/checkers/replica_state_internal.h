@@ -6,82 +6,89 @@
 #include "tests/sim/simulation.h"
 #include "tests/sim/checkers/replica_state.h"
 
-enum { TRAILS_MAX = PARTS_MAX + 4 };
+enum { TRACKED_LOGS_MAX = PARTS_MAX + 4 };
 
 /* One committed batch. */
-struct mark {
+struct committed_batch {
     int64_t base_offset;
     int64_t next_offset;
-    uint32_t hash; /* of all its bytes */
+    uint32_t hash; /* CRC-32C of the whole batch. */
     int32_t seen_by;
 };
 
-/* What is known to be committed of one log; trail 0 is the metadata's. */
-struct trail {
-    char name[80];     /* of its directory */
-    const char *topic; /* the universe's */
+/* The reference copy of one log's committed state. Log 0 is the metadata log. */
+struct tracked_log {
+    char name[80];     /* Name of the partition directory. */
+    const char *topic; /* Borrowed from the simulation. */
     int32_t partition;
-    struct mark *marks;
+    struct committed_batch *batches;
     size_t count;
     size_t capacity;
-    int64_t high;            /* the highest mark anybody had */
-    int32_t epoch;           /* the newest anybody knew; its leader may be gone unseen */
-    struct history *history; /* of the metadata only */
-    int32_t *leaders;        /* by epoch: server and life; -1 none seen */
+    int64_t high;                  /* Highest high watermark on any replica so far. */
+    int32_t epoch;                 /* Latest leader epoch seen on any replica. */
+    struct image_history *history; /* Set for the metadata log only. */
+    int32_t *leaders; /* The leader's process key, indexed by epoch; -1 if none was seen. */
     size_t epoch_count;
     size_t epoch_capacity;
 };
 
-/* How far one server, in this life, was held against a trail. */
+/* How far one server's replica has been verified since the server started. */
 struct cursor {
-    int64_t next;    /* offset */
-    int64_t segment; /* base offset of the file it lies in; -1 not known yet */
-    size_t at;       /* position in it */
-    size_t mark;
-    int32_t epoch;    /* of the replica when last looked at */
-    int64_t high;     /* then */
-    int64_t snapshot; /* where the newest snapshot ended when last looked at */
-    bool fetching;    /* one, then */
-    bool excused;     /* a bit of it was flipped: what cannot be followed is left alone */
-    const struct replica *replica; /* then: another one begins anew, in other files ... */
-    int32_t begun_anew;            /* ... as one does that could not be read */
+    int64_t next;    /* Next offset to verify. */
+    int64_t segment; /* Base offset of the segment that holds `next`, or -1 if unknown. */
+    size_t at;       /* Byte position in that segment. */
+    size_t batch_index;
+    int32_t epoch;    /* Leader epoch at the last check. */
+    int64_t high;     /* High watermark at the last check. */
+    int64_t snapshot; /* End offset of the newest snapshot at the last check. */
+    bool fetching;    /* A snapshot fetch was in progress at the last check. */
+    bool corrupted;   /* A bit was flipped on purpose, so unreadable batches are tolerated. */
+    const struct replica *replica; /* Verification restarts if the replica object changes. */
+    int32_t
+        recreations; /* Times the replica's log was recreated; a change restarts verification. */
 };
 
-/* Holds the batches below `below` in directory `dir` of that server against the trail. */
-void trail_follow(struct trail *trail, struct cursor *cursor, const struct server *server,
-                  const char *dir, int64_t below);
-/* That server's log begins at `start` now, behind the cursor: something else stands for what is
- * skipped. */
-void trail_rejoin(struct trail *trail, struct cursor *cursor, const struct server *server,
-                  int64_t start);
-/* A server and its life in one number. */
-static inline int32_t trail_who(const struct server *server)
+/* Compares the server's batches in log directory `dir`, up to offset `below`, with the
+ * reference. */
+void tracked_log_verify(struct tracked_log *tracked, struct cursor *cursor,
+                        const struct server *server, const char *dir, int64_t below);
+/* Advances the cursor to a new log start offset. A snapshot covers the skipped batches. */
+void tracked_log_skip_to(struct tracked_log *tracked, struct cursor *cursor,
+                         const struct server *server, int64_t start);
+/* Encodes a server's node ID and incarnation as one number. */
+static inline int32_t process_key(const struct server *server)
 {
-    return server->id + SERVERS_MAX * 2 * server->life;
+    return server->id + SERVERS_MAX * 2 * server->incarnation;
 }
 
-/* True when it is the first word of that epoch. */
-bool trail_led(struct trail *trail, const struct server *server, int32_t epoch);
+/* Records the leader of an epoch and checks that it is the only one. Returns true for a new
+ * epoch. */
+bool tracked_log_record_leader(struct tracked_log *tracked, const struct server *server,
+                               int32_t epoch);
 
-/* isr.c: who is in sync. */
-struct in_sync {
-    int64_t durable[SERVERS_MAX][TRAILS_MAX]; /* on its disk, when it last could say */
-    uint64_t failures[SERVERS_MAX];           /* of its disk, known so far */
-    bool unsound[SERVERS_MAX];                /* it lost something, and has not got it again */
+/* State of the ISR checker (isr.c). */
+struct isr_checker {
+    int64_t durable[SERVERS_MAX][TRACKED_LOGS_MAX]; /* Last observed durable end offsets. */
+    uint64_t failures[SERVERS_MAX];                 /* Disk errors seen so far. */
+    bool lost_data[SERVERS_MAX]; /* The server lost data and has not caught up. */
 };
-void in_sync_sound(const struct image *image, struct verdict *verdict);
-void in_sync_note(struct in_sync *s, const struct server *server, int trail, int64_t durable);
-void in_sync_check(struct in_sync *s, struct universe *u, const struct image *image,
-                   const struct trail *trails, int trail_count);
+void isr_check_metadata(const struct image *image, struct run_status *status);
+void isr_record_durable_end(struct isr_checker *s, const struct server *server, int tracked,
+                            int64_t durable);
+void isr_check_durability(struct isr_checker *s, struct simulation *run, const struct image *image,
+                          const struct tracked_log *logs, int log_count);
 
-/* metadata.c: what the metadata's trail says. */
-struct history *history_new(void);
-void history_free(struct history *history); /* NULL is allowed */
-void history_add(struct history *history, struct verdict *verdict, const void *batch, size_t size);
-const struct image *history_image(const struct history *history); /* all that is committed */
-/* The server's image against it. */
-void history_check_image(const struct history *history, const struct server *server);
-/* Its newest snapshot, when that does not end at `seen` any more; where it does. */
-int64_t history_look(const struct history *history, const struct server *server, int64_t seen);
+/* Creates an empty history of committed metadata images. */
+struct image_history *image_history_new(void);
+void image_history_free(struct image_history *history); /* Accepts NULL. */
+void image_history_add(struct image_history *history, struct run_status *status, const void *batch,
+                       size_t size);
+/* Returns the latest committed image. */
+const struct image *image_history_latest(const struct image_history *history);
+/* Checks the server's metadata image against the committed image at the same offset. */
+void image_history_check_image(const struct image_history *history, const struct server *server);
+/* Verifies the server's newest snapshot unless it ends at offset `seen`. Returns its end offset. */
+int64_t image_history_check_snapshot(const struct image_history *history,
+                                     const struct server *server, int64_t seen);
 
 #endif

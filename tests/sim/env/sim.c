@@ -1,4 +1,4 @@
-/* The universe: one queue of events, virtual time, the hash, the run loop. */
+/* The simulator's event queue, virtual clocks, event hash and node lifecycle. */
 #include "tests/sim/env/sim.h"
 
 #include <stdarg.h>
@@ -31,9 +31,9 @@ struct sim *sim_new(const struct sim_options *options)
         sim->paths[i] = (struct sim_path){.delay_min_us = 50, .delay_max_us = 1000};
     }
     sim->send_timeout_us = 60 * INT64_C(1000000);
-    sim->dial_timeout_us = 10 * INT64_C(1000000);
+    sim->connect_timeout_us = 10 * INT64_C(1000000);
     list_init(&sim->links);
-    list_init(&sim->doubtful);
+    list_init(&sim->maybe_unused);
     list_init(&sim->scripts);
     return sim;
 }
@@ -50,7 +50,7 @@ void sim_free(struct sim *sim)
     for (int i = 0; i < sim->node_count; i++) {
         struct sim_node *node = sim->nodes[i];
         sim_unschedule(sim, &node->wake);
-        sim_jobs_free_lanes(node);
+        sim_jobs_free_queues(node);
         sim_net_fini(node);
         sim_disk_fini(&node->disk);
         env_fini(&node->env);
@@ -103,8 +103,6 @@ bool sim_chance(struct sim *sim, uint32_t one_in)
     return one_in > 0 && rng_below(&sim->rng, one_in) == 0;
 }
 
-/* ---- hash and trace ---- */
-
 static void mix(struct sim *sim, uint64_t v)
 {
     sim->hash = (sim->hash ^ v) * 0x100000001B3ULL;
@@ -156,8 +154,6 @@ void sim_note(struct sim *sim, const char *fmt, ...)
     emit(sim, "-", "note", text);
 }
 
-/* ---- the queue ---- */
-
 void sim_schedule(struct sim *sim, struct sim_event *event, int64_t at_us)
 {
     ASSERT(event->fire != NULL);
@@ -176,7 +172,8 @@ static void script_fire(struct sim_event *event)
 {
     struct sim_script *script = CONTAINER_OF(event, struct sim_script, event);
     list_remove(&script->all);
-    script->sim->in_event = false; /* a script may crash nodes: it is nobody's turn */
+    /* Scripted callbacks run outside any node and may crash nodes. */
+    script->sim->in_event = false;
     script->fire(script->ctx);
     mem_free(script);
 }
@@ -189,8 +186,6 @@ void sim_at(struct sim *sim, int64_t at_us, void (*fire)(void *ctx), void *ctx)
     list_push(&sim->scripts, &script->all);
     sim_schedule(sim, &script->event, at_us);
 }
-
-/* ---- clocks and wakes ---- */
 
 static int64_t counted_us(const struct sim_node *node)
 {
@@ -209,11 +204,11 @@ static void set_clocks(struct sim_node *node)
     int64_t now_ms = (counted + node->mono_start_us) / 1000;
     ASSERT(now_ms >= node->env.now_ms);
     node->env.now_ms = now_ms;
-    /* The universe begins on 2026-01-01. */
+    /* Simulated wall time starts on 2026-01-01. */
     node->env.wall_ms = SIM_WALL_START_MS + counted / 1000 + node->wall_offset_ms;
 }
 
-/* A wake is queued for the first timer or post of every core, whoever set it. */
+/* Schedules a wakeup for the node's earliest timer or deferred callback. */
 static void queue_wake(struct sim_node *node)
 {
     struct sim *sim = node->sim;
@@ -245,28 +240,26 @@ static void wake_fire(struct sim_event *event)
     }
 }
 
-/* ---- the loop ---- */
-
-static void look_after(struct sim_node *node)
+static void refresh_node(struct sim_node *node)
 {
     set_clocks(node);
     queue_wake(node);
 }
 
-static void look_after_nodes(struct sim *sim)
+static void refresh_all_nodes(struct sim *sim)
 {
     for (int i = 0; i < sim->node_count; i++) {
-        look_after(sim->nodes[i]);
+        refresh_node(sim->nodes[i]);
     }
 }
 
-/* Within an event, of cores, only the one changes whose turn it is; a script may change all. */
-static void look_after_event(struct sim *sim)
+/* A node's event can change only that node's timers; a scripted callback can change any node's. */
+static void refresh_after_event(struct sim *sim)
 {
-    if (sim->turn != NULL) {
-        look_after(sim->turn);
+    if (sim->current_node != NULL) {
+        refresh_node(sim->current_node);
     } else {
-        look_after_nodes(sim);
+        refresh_all_nodes(sim);
     }
 }
 
@@ -292,18 +285,18 @@ static bool step(struct sim *sim)
     if (node != NULL) {
         set_clocks(node);
     }
-    sim->turn = node;
+    sim->current_node = node;
     sim->in_event = true;
     event->fire(event);
     sim->in_event = false;
-    sim_net_settle(sim);
+    sim_net_free_unused(sim);
     if (node != NULL && node->crash_now) {
         node->crash_now = false;
         sim_node_crash(node, node->crash_how);
         if (node->crashed != NULL) {
             node->crashed(node->crashed_ctx, node);
         }
-        sim->turn = NULL;
+        sim->current_node = NULL;
     }
     return true;
 }
@@ -311,9 +304,9 @@ static bool step(struct sim *sim)
 bool sim_step(struct sim *sim)
 {
     ASSERT(!sim->in_event);
-    look_after_nodes(sim);
+    refresh_all_nodes(sim);
     bool done = step(sim);
-    look_after_nodes(sim);
+    refresh_all_nodes(sim);
     return done;
 }
 
@@ -323,9 +316,9 @@ bool sim_run_until(struct sim *sim, bool (*reached)(void *ctx), void *ctx, int64
     int64_t end_us = sim->now_us + for_ms * 1000;
     uint64_t n = 0;
     bool done = false;
-    sim->turn = NULL;
+    sim->current_node = NULL;
     while (!(done = reached != NULL && reached(ctx)) && (max_events == 0 || n++ < max_events)) {
-        look_after_event(sim);
+        refresh_after_event(sim);
         const struct heap_node *first = heap_first(&sim->queue);
         if (first == NULL || first->key > end_us) {
             sim->now_us = end_us;
@@ -333,7 +326,7 @@ bool sim_run_until(struct sim *sim, bool (*reached)(void *ctx), void *ctx, int64
         }
         (void)step(sim);
     }
-    look_after_nodes(sim);
+    refresh_all_nodes(sim);
     return done;
 }
 
@@ -341,8 +334,6 @@ void sim_run_for(struct sim *sim, int64_t for_ms)
 {
     sim_run_until(sim, NULL, NULL, for_ms, 0);
 }
-
-/* ---- nodes' clocks, set from outside ---- */
 
 void sim_node_wall_offset(struct sim_node *node, int64_t offset_ms)
 {
@@ -371,8 +362,6 @@ bool sim_node_stalled(const struct sim_node *node)
     return node->stalled_until_us > node->sim->now_us;
 }
 
-/* ---- birth, death, return ---- */
-
 static uint64_t node_random(struct env *env)
 {
     return rng_next(&sim_node_of(env)->rng);
@@ -380,12 +369,12 @@ static uint64_t node_random(struct env *env)
 
 static const struct env_ops ops = {
     .random = node_random,
-    .lane_open = sim_lane_open,
-    .lane_close = sim_lane_close,
+    .lane_open = sim_queue_open,
+    .lane_close = sim_queue_close,
     .job_submit = sim_job_submit,
     .listen = sim_listen,
     .unlisten = sim_unlisten,
-    .dial = sim_dial,
+    .dial = sim_connect,
     .send = sim_send,
     .conn_queued = sim_conn_queued,
     .conn_pause = sim_conn_pause,
@@ -473,7 +462,7 @@ void sim_node_restart(struct sim_node *node)
 {
     ASSERT(!node->sim->in_event && !node->up);
     sim_record(node->sim, node, "restart", NULL, 0, 0);
-    sim_jobs_free_lanes(node);
+    sim_jobs_free_queues(node);
     env_fini(&node->env);
     boot(node);
 }

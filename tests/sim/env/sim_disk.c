@@ -1,12 +1,11 @@
-/* The simulated disk: names, their durability, what a crash leaves; and the test's own way in. */
+/* The simulated file system's directories, their durability across crashes, and direct access for
+ * tests. */
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "tests/sim/env/sim_internal.h"
-
-/* ---- inodes ---- */
 
 struct sim_inode *sim_inode_new(struct sim_disk *disk, bool is_dir)
 {
@@ -44,13 +43,11 @@ void sim_inode_unref(struct sim_inode *inode)
     list_remove(&inode->all);
     sim_inode_clear(inode);
     dir_clear(&inode->now);
-    dir_clear(&inode->kept);
+    dir_clear(&inode->durable_entries);
     mem_free(inode);
 }
 
-/* ---- directories: sorted by name ---- */
-
-static size_t dir_place(const struct sim_dir *dir, const char *name, bool *found)
+static size_t dir_search(const struct sim_dir *dir, const char *name, bool *found)
 {
     size_t low = 0;
     size_t high = dir->count;
@@ -69,14 +66,14 @@ static size_t dir_place(const struct sim_dir *dir, const char *name, bool *found
 struct sim_inode *sim_dir_find(const struct sim_dir *dir, const char *name)
 {
     bool found = false;
-    size_t i = dir_place(dir, name, &found);
+    size_t i = dir_search(dir, name, &found);
     return found ? dir->entries[i].inode : NULL;
 }
 
 static void dir_put(struct sim_dir *dir, const char *name, struct sim_inode *inode)
 {
     bool found = false;
-    size_t i = dir_place(dir, name, &found);
+    size_t i = dir_search(dir, name, &found);
     sim_inode_ref(inode);
     if (found) {
         sim_inode_unref(dir->entries[i].inode);
@@ -88,10 +85,10 @@ static void dir_put(struct sim_dir *dir, const char *name, struct sim_inode *ino
     dir->entries[i] = (struct sim_entry){.name = mem_strdup(name), .inode = inode};
 }
 
-static void dir_take(struct sim_dir *dir, const char *name)
+static void dir_remove(struct sim_dir *dir, const char *name)
 {
     bool found = false;
-    size_t i = dir_place(dir, name, &found);
+    size_t i = dir_search(dir, name, &found);
     if (!found) {
         return;
     }
@@ -113,9 +110,7 @@ static void dir_copy(struct sim_dir *to, const struct sim_dir *from)
     dir_clear(&old);
 }
 
-/* ---- paths ---- */
-
-/* Copies the next part of *path; false when none is left. "." is passed over. */
+/* Copies the next component of *path, skipping ".". Returns false at the end of the path. */
 static bool next_part(const char **path, char *name, size_t name_size)
 {
     for (;;) {
@@ -163,8 +158,6 @@ struct sim_inode *sim_disk_parent(const struct sim_disk *disk, const char *path,
     return name[0] != '\0' ? at : NULL;
 }
 
-/* ---- changes of names ---- */
-
 static void rename_free(struct sim_rename *r)
 {
     mem_free(r->from_name);
@@ -186,16 +179,15 @@ void sim_disk_move(struct sim_disk *disk, struct sim_inode *from, const char *fr
         .inode = sim_inode_ref(inode),
     };
     if (from != NULL) {
-        dir_take(&from->now, from_name);
+        dir_remove(&from->now, from_name);
     }
     if (to != NULL) {
         dir_put(&to->now, to_name, inode);
     }
 }
 
-/* Makes the chosen changes durable, in order, and forgets them; with `rest` the others are
- * forgotten too. */
-static void settle(struct sim_disk *disk, bool rest)
+/* Makes the chosen directory changes durable, in order. With discard_rest, drops the others. */
+static void persist_changes(struct sim_disk *disk, bool discard_rest)
 {
     size_t left = 0;
     size_t count = disk->rename_count;
@@ -203,12 +195,12 @@ static void settle(struct sim_disk *disk, bool rest)
     for (size_t i = 0; i < count; i++) {
         struct sim_rename r = disk->renames[i];
         if (r.chosen && r.from != NULL) {
-            dir_take(&r.from->kept, r.from_name);
+            dir_remove(&r.from->durable_entries, r.from_name);
         }
         if (r.chosen && r.to != NULL) {
-            dir_put(&r.to->kept, r.to_name, r.inode);
+            dir_put(&r.to->durable_entries, r.to_name, r.inode);
         }
-        if (r.chosen || rest) {
+        if (r.chosen || discard_rest) {
             rename_free(&r);
         } else {
             disk->renames[left++] = r;
@@ -217,43 +209,43 @@ static void settle(struct sim_disk *disk, bool rest)
     disk->rename_count = left;
 }
 
-/* No directory that a change tells of. */
-static void uncut(struct sim_disk *disk)
+/* Clears the mark on every directory that has a pending change. */
+static void clear_marks(struct sim_disk *disk)
 {
     for (size_t i = 0; i < disk->rename_count; i++) {
         const struct sim_rename *r = &disk->renames[i];
         if (r->from != NULL) {
-            r->from->cut = false;
+            r->from->marked = false;
         }
         if (r->to != NULL) {
-            r->to->cut = false;
+            r->to->marked = false;
         }
     }
 }
 
-/* The directory's changes, and what must come with them: a rename between two directories cannot be
- * on disk in one and not in the other, nor without what came before it in either. */
+/* Syncs a directory. A rename between directories is atomic, so syncing it also syncs the earlier
+ * changes of the other directory. */
 void sim_disk_sync_dir(struct sim_disk *disk, struct sim_inode *dir)
 {
-    uncut(disk);
-    dir->cut = true;
+    clear_marks(disk);
+    dir->marked = true;
     for (size_t i = disk->rename_count; i > 0; i--) {
         struct sim_rename *r = &disk->renames[i - 1];
-        r->chosen = (r->from != NULL && r->from->cut) || (r->to != NULL && r->to->cut);
+        r->chosen = (r->from != NULL && r->from->marked) || (r->to != NULL && r->to->marked);
         if (r->chosen && r->from != NULL) {
-            r->from->cut = true;
+            r->from->marked = true;
         }
         if (r->chosen && r->to != NULL) {
-            r->to->cut = true;
+            r->to->marked = true;
         }
     }
-    settle(disk, false);
+    persist_changes(disk, false);
 }
 
-/* All that is seen below it, itself included. */
+/* Marks or unmarks an inode and all its descendants. */
 static void mark_below(struct sim_inode *inode, bool marked)
 {
-    inode->swept = marked;
+    inode->in_syncfs = marked;
     for (size_t i = 0; i < inode->now.count; i++) {
         mark_below(inode->now.entries[i].inode, marked);
     }
@@ -265,7 +257,7 @@ void sim_disk_sync_all(struct sim_disk *disk, struct sim_inode *mount, uint64_t 
     mark_below(mount, true);
     LIST_FOREACH(all, &disk->inodes) {
         struct sim_inode *inode = CONTAINER_OF(all, struct sim_inode, all);
-        if (inode->is_dir || !inode->swept) {
+        if (inode->is_dir || !inode->in_syncfs) {
             continue;
         }
         if (!failed || sim_chance(disk->sim, 2)) {
@@ -277,19 +269,17 @@ void sim_disk_sync_all(struct sim_disk *disk, struct sim_inode *mount, uint64_t 
     for (size_t i = 0; !failed && i < disk->rename_count; i++) {
         const struct sim_rename *r = &disk->renames[i];
         disk->renames[i].chosen =
-            (r->from != NULL && r->from->swept) || (r->to != NULL && r->to->swept);
+            (r->from != NULL && r->from->in_syncfs) || (r->to != NULL && r->to->in_syncfs);
     }
     mark_below(mount, false);
     if (!failed) {
-        settle(disk, false);
+        persist_changes(disk, false);
     }
 }
 
-/* ---- crash ---- */
-
-/* What is on disk is what is seen. Directories are held meanwhile: taking names away may free
- * them. */
-static void take_kept_names(struct sim_disk *disk)
+/* Resets every directory to its durable entries. Holds references, since removing an entry may free
+ * a directory. */
+static void restore_durable_entries(struct sim_disk *disk)
 {
     struct sim_inode **dirs = NULL;
     size_t count = 0;
@@ -301,7 +291,7 @@ static void take_kept_names(struct sim_disk *disk)
         }
     }
     for (size_t i = 0; i < count; i++) {
-        dir_copy(&dirs[i]->now, &dirs[i]->kept);
+        dir_copy(&dirs[i]->now, &dirs[i]->durable_entries);
     }
     for (size_t i = 0; i < count; i++) {
         sim_inode_unref(dirs[i]);
@@ -309,27 +299,27 @@ static void take_kept_names(struct sim_disk *disk)
     mem_free(dirs);
 }
 
-static void lose_names(struct sim_disk *disk)
+static void lose_unsynced_entries(struct sim_disk *disk)
 {
     struct sim *sim = disk->sim;
-    /* One crash in four loses all, one nothing; else each change may be where its directories
-     * end. */
-    int64_t mood = sim_between(sim, 0, 3);
-    uncut(disk);
+    /* One crash in four loses all unsynced directory changes and one keeps them all. The others
+     * keep a random prefix per directory. */
+    int64_t outcome = sim_between(sim, 0, 3);
+    clear_marks(disk);
     for (size_t i = 0; i < disk->rename_count; i++) {
         struct sim_rename *r = &disk->renames[i];
-        bool end = mood == 0 || (mood > 1 && sim_chance(sim, 3));
-        end = end || (r->from != NULL && r->from->cut) || (r->to != NULL && r->to->cut);
+        bool end = outcome == 0 || (outcome > 1 && sim_chance(sim, 3));
+        end = end || (r->from != NULL && r->from->marked) || (r->to != NULL && r->to->marked);
         r->chosen = !end;
         if (end && r->from != NULL) {
-            r->from->cut = true;
+            r->from->marked = true;
         }
         if (end && r->to != NULL) {
-            r->to->cut = true;
+            r->to->marked = true;
         }
     }
-    settle(disk, true);
-    take_kept_names(disk);
+    persist_changes(disk, true);
+    restore_durable_entries(disk);
 }
 
 void sim_disk_crash(struct sim_disk *disk, bool power)
@@ -344,11 +334,11 @@ void sim_disk_crash(struct sim_disk *disk, bool power)
         inode->open_count = 0;
         inode->errors = inode->fs_errors = (struct sim_errors){0};
         if (power && !inode->is_dir) {
-            sim_inode_lose(inode);
+            sim_inode_power_fail(inode);
         }
     }
     if (power) {
-        lose_names(disk);
+        lose_unsynced_entries(disk);
     }
 }
 
@@ -372,14 +362,12 @@ void sim_disk_init(struct sim_disk *disk, struct sim *sim)
 
 void sim_disk_fini(struct sim_disk *disk)
 {
-    settle(disk, true);
+    persist_changes(disk, true);
     mem_free(disk->renames);
     sync_tracker_clear(&disk->syncs);
     sim_inode_unref(disk->root);
-    ASSERT(list_empty(&disk->inodes)); /* else a file is still open: free the core first */
+    ASSERT(list_empty(&disk->inodes)); /* Fails if the test left a file open. */
 }
-
-/* ---- knobs ---- */
 
 int sim_disk_open_files(const struct sim_node *node)
 {
@@ -450,8 +438,6 @@ void sim_disk_latency(struct sim_node *node, enum sim_op op, struct sim_latency 
     node->disk.latency[op] = latency;
 }
 
-/* ---- the test's own way in ---- */
-
 bool sim_disk_peek(const struct sim_node *node, const char *path, const uint8_t **data,
                    size_t *size)
 {
@@ -515,8 +501,8 @@ bool sim_disk_flip(struct sim_node *node, const char *path, int64_t at, uint8_t 
         return false;
     }
     inode->seen.data[at] ^= mask;
-    if (at < inode->safe.size) {
-        inode->safe.data[at] ^= mask;
+    if (at < inode->durable.size) {
+        inode->durable.data[at] ^= mask;
     }
     return true;
 }

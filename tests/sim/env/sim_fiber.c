@@ -1,11 +1,10 @@
-/* Fibers: a job's own stack, so that it can stand still in the middle of blocking code while
- * virtual time goes on. ucontext makes the stack and, where a sanitizer must be told of it, every
- * switch; else setjmp does the switches, which asks no kernel for a signal mask.
+/* Fibers give each job its own stack, so that blocking code can be suspended while virtual time
+ * advances. Switches use _setjmp, which avoids a signal-mask system call, except under sanitizers,
+ * which need ucontext.
  *
- * A fiber serves one run after another; its first frame never returns, so that nothing is left
- * poisoned on a stack that is used again. The lowest page of the stack is closed: an overflow
- * faults. */
-#undef _FORTIFY_SOURCE /* it takes a jump to another stack for a mistake */
+ * Fibers are reused. The outermost frame never returns, so no sanitizer poisoning is left on the
+ * stack. A guard page catches stack overflows. */
+#undef _FORTIFY_SOURCE /* The fortified longjmp rejects jumps to another stack. */
 #include <setjmp.h>
 #include <stdint.h>
 #include <sys/mman.h>
@@ -39,19 +38,19 @@
 
 enum { GUARD_BYTES = 4096, STACK_BYTES = 512 * 1024 };
 
-struct place {
+struct fiber_context {
     ucontext_t context;
     jmp_buf jump;
-    bool left; /* by a jump: it can be jumped to */
+    bool left; /* `jump` has been set and is a valid target. */
 };
 
 struct sim_fiber {
-    struct place own;
-    struct place caller;
+    struct fiber_context own;
+    struct fiber_context caller;
     uint8_t *map;
-    void (*run)(void *arg); /* NULL asks the fiber to end */
+    void (*run)(void *arg); /* NULL makes the fiber exit. */
     void *arg;
-    bool running; /* in the middle of a run */
+    bool running; /* `run` has started and not returned. */
     bool returned;
 #ifdef FIBER_ASAN
     void *fake_stack;
@@ -64,7 +63,7 @@ struct sim_fiber {
 #endif
 };
 
-static void go(struct place *from, struct place *to)
+static void switch_context(struct fiber_context *from, struct fiber_context *to)
 {
 #if defined(FIBER_ASAN) || defined(FIBER_TSAN)
     int rc = swapcontext(&from->context, &to->context);
@@ -76,7 +75,7 @@ static void go(struct place *from, struct place *to)
             _longjmp(to->jump, 1);
         }
         setcontext(&to->context);
-        UNREACHABLE("a fiber's stack cannot be entered");
+        UNREACHABLE("setcontext failed to switch to a fiber");
     }
 #endif
 }
@@ -91,24 +90,24 @@ static void enter(struct sim_fiber *f)
     f->tsan_caller = __tsan_get_current_fiber();
     __tsan_switch_to_fiber(f->tsan_own, 0);
 #endif
-    go(&f->caller, &f->own);
+    switch_context(&f->caller, &f->own);
 #ifdef FIBER_ASAN
     __sanitizer_finish_switch_fiber(fake, NULL, NULL);
 #endif
 }
 
-static void leave(struct sim_fiber *f, bool for_good)
+static void leave(struct sim_fiber *f, bool exiting)
 {
 #ifdef FIBER_ASAN
-    __sanitizer_start_switch_fiber(for_good ? NULL : &f->fake_stack, f->caller_stack,
+    __sanitizer_start_switch_fiber(exiting ? NULL : &f->fake_stack, f->caller_stack,
                                    f->caller_stack_size);
 #else
-    (void)for_good;
+    (void)exiting;
 #endif
 #ifdef FIBER_TSAN
     __tsan_switch_to_fiber(f->tsan_caller, 0);
 #endif
-    go(&f->own, &f->caller);
+    switch_context(&f->own, &f->caller);
 #ifdef FIBER_ASAN
     __sanitizer_finish_switch_fiber(f->fake_stack, &f->caller_stack, &f->caller_stack_size);
 #endif
@@ -126,7 +125,7 @@ static void fiber_main(unsigned low, unsigned high)
         leave(f, false);
     }
     leave(f, true);
-    UNREACHABLE("a fiber that ended was entered");
+    UNREACHABLE("a fiber was resumed after it exited");
 }
 
 struct sim_fiber *sim_fiber_new(void)
@@ -146,8 +145,8 @@ struct sim_fiber *sim_fiber_new(void)
     uintptr_t p = (uintptr_t)f;
     makecontext(context, (void (*)(void))(void *)fiber_main, 2, (unsigned)(p & UINT32_MAX),
                 (unsigned)((uint64_t)p >> 32));
-    /* Else a sanitizer forgets all it knows of the stack at every switch to it, which takes most of
-     * the time. */
+    /* Otherwise AddressSanitizer clears the stack's shadow memory on every switch, which is very
+     * slow. */
     context->uc_stack = (stack_t){0};
 #ifdef FIBER_TSAN
     f->tsan_own = __tsan_create_fiber(0);
@@ -167,7 +166,7 @@ void sim_fiber_free(struct sim_fiber *f)
     mem_free(f);
 }
 
-static bool go_on(struct sim_fiber *f)
+static bool run_fiber(struct sim_fiber *f)
 {
     f->returned = false;
     enter(f);
@@ -180,13 +179,13 @@ bool sim_fiber_start(struct sim_fiber *f, void (*run)(void *arg), void *arg)
     ASSERT(!f->running && run != NULL);
     f->run = run;
     f->arg = arg;
-    return go_on(f);
+    return run_fiber(f);
 }
 
 bool sim_fiber_resume(struct sim_fiber *f)
 {
     ASSERT(f->running);
-    return go_on(f);
+    return run_fiber(f);
 }
 
 void sim_fiber_suspend(struct sim_fiber *f)

@@ -1,5 +1,5 @@
-/* env_fs, simulated: every operation first lets its time pass, then may fail or be the place of a
- * crash, then has its effect all at once. A sync covers what was written before it began. */
+/* The simulated env_fs. Each operation waits for its latency, may then fail or crash the node, and
+ * otherwise takes effect atomically. A sync covers the writes that completed before it began. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,22 +8,29 @@
 #include "common/base/mem.h"
 #include "tests/sim/env/sim_internal.h"
 
-/* In the event trace. */
+/* Operation names for the event trace. */
 static const char *const op_names[SIM_OPS] = {
     "open",  "read",  "write",    "sync",     "truncate", "size", "rename", "unlink",
     "mkdir", "rmdir", "sync-dir", "sync-all", "list",     "lock", "space",
 };
 
-/* In errors, as broker/os words them. */
+/* Operation names for error messages. */
 static const char *const op_verbs[SIM_OPS] = {
-    "open",           "read",
-    "write",          "sync",
-    "truncate",       "stat",
-    "rename",         "delete",
-    "make directory", "delete directory",
-    "sync directory", "sync the file system of",
-    "open directory", "lock",
-    "space of",
+    "open",
+    "read",
+    "write",
+    "sync",
+    "truncate",
+    "stat",
+    "rename",
+    "delete",
+    "make directory",
+    "delete directory",
+    "sync directory",
+    "sync the file system of",
+    "open directory",
+    "lock",
+    "get free space of",
 };
 
 static struct sim_task *task_of(struct env_fs *fs)
@@ -46,8 +53,6 @@ static enum err fail(enum sim_op op, const char *path, int errnum, struct err_te
     err_set(text, "%s %s: %s", op_verbs[op], path, strerror(errnum));
     return err_from_errno(errnum);
 }
-
-/* ---- time, faults, crash points ---- */
 
 int64_t sim_op_latency_us(struct sim_disk *disk, enum sim_op op)
 {
@@ -105,15 +110,13 @@ static enum err begin(struct env_fs *fs, enum sim_op op, const char *path, int64
     return e;
 }
 
-/* True when there is no room for another name. */
+/* Returns true, and counts a rejected operation, if the disk has no free space. */
 static bool is_full(struct sim_disk *disk)
 {
     bool full = disk->used_bytes >= disk->total_bytes;
     disk->refused_ops += full;
     return full;
 }
-
-/* ---- opening ---- */
 
 static void file_close(struct env_file *base)
 {
@@ -124,7 +127,8 @@ static void file_close(struct env_file *base)
     if (file->generation == file->disk->generation) {
         file->disk->open_files--;
         if (--file->inode->open_count == 0) {
-            file->inode->errors = (struct sim_errors){0}; /* evicted */
+            /* The inode is evicted with its errors. */
+            file->inode->errors = (struct sim_errors){0};
         }
     }
     sim_inode_unref(file->mount);
@@ -185,11 +189,9 @@ static enum err fs_open(struct env_fs *fs, const char *path, int flags, struct e
     return ERR_NONE;
 }
 
-/* ---- content ---- */
-
 static struct sim_inode *inode_of(struct env_fs *fs, const struct sim_file *file)
 {
-    /* A handle from before a crash in the hands of a job after it is a bug of the core. */
+    /* Using a file handle from before a crash is a bug in the code under test. */
     ASSERT(file->generation == disk_of(fs)->generation || task_of(fs)->cancelled);
     return file->inode;
 }
@@ -230,7 +232,7 @@ static int64_t iov_total(const struct env_iov *iov, int count)
     return total;
 }
 
-/* Writes what fits below `limit` bytes; returns how much that was. */
+/* Writes at most `limit` bytes and returns the number written. */
 static int64_t write_some(struct sim_inode *inode, const struct env_iov *iov, int count, int64_t at,
                           int64_t limit)
 {
@@ -266,11 +268,11 @@ static enum err fs_write(struct env_fs *fs, struct env_file *base, const struct 
         return fail(SIM_WRITE, file->path, EBADF, text);
     }
     int64_t grows = at + size - inode->seen.size;
-    int64_t room = disk->total_bytes - disk->used_bytes;
-    bool full = grows > 0 && grows > room;
-    if (e != ERR_NONE || full) { /* any part of it may be there after a failure */
+    int64_t free_bytes = disk->total_bytes - disk->used_bytes;
+    bool full = grows > 0 && grows > free_bytes;
+    if (e != ERR_NONE || full) { /* A failed write may be partial. */
         disk->refused_ops += e == ERR_NONE;
-        int64_t possible = full ? size - (grows - (room > 0 ? room : 0)) : size;
+        int64_t possible = full ? size - (grows - (free_bytes > 0 ? free_bytes : 0)) : size;
         write_some(inode, iov, iov_count, at,
                    sim_between(disk->sim, 0, possible > 0 ? possible : 0));
         return e != ERR_NONE ? e : fail(SIM_WRITE, file->path, ENOSPC, text);
@@ -326,28 +328,26 @@ static enum err fs_lock(struct env_fs *fs, struct env_file *base, struct err_tex
     return ERR_NONE;
 }
 
-/* ---- names ---- */
-
 static bool is_empty(const struct sim_inode *inode)
 {
     return !inode->is_dir || inode->now.count == 0;
 }
 
-/* True when `dir` is `inode` or lies below it. */
-static bool lies_below(const struct sim_inode *inode, const struct sim_inode *dir)
+/* Returns true if `dir` is `inode` or one of its descendants. */
+static bool is_ancestor(const struct sim_inode *inode, const struct sim_inode *dir)
 {
     if (inode == dir) {
         return true;
     }
     for (size_t i = 0; i < inode->now.count; i++) {
-        if (lies_below(inode->now.entries[i].inode, dir)) {
+        if (is_ancestor(inode->now.entries[i].inode, dir)) {
             return true;
         }
     }
     return false;
 }
 
-/* Not one of the operations that are counted and fail. */
+/* Reading the modification time is not counted as an operation and never fails. */
 static enum err fs_modified(struct env_fs *fs, struct env_file *base, int64_t *wall_ms,
                             struct err_text *text)
 {
@@ -378,7 +378,7 @@ static enum err fs_rename(struct env_fs *fs, const char *from, const char *to,
         if (old == inode) {
             return ERR_NONE;
         }
-        if (lies_below(inode, to_dir)) {
+        if (is_ancestor(inode, to_dir)) {
             errnum = EINVAL;
         } else if (old != NULL && old->is_dir != inode->is_dir) {
             errnum = old->is_dir ? EISDIR : ENOTDIR;
@@ -397,8 +397,8 @@ static enum err fs_rename(struct env_fs *fs, const char *from, const char *to,
     return ERR_NONE;
 }
 
-static enum err take_name(struct env_fs *fs, enum sim_op op, const char *path,
-                          struct err_text *text)
+static enum err remove_entry(struct env_fs *fs, enum sim_op op, const char *path,
+                             struct err_text *text)
 {
     struct sim_disk *disk = disk_of(fs);
     enum err e = begin(fs, op, path, 0, 0, text);
@@ -423,12 +423,12 @@ static enum err take_name(struct env_fs *fs, enum sim_op op, const char *path,
 
 static enum err fs_unlink(struct env_fs *fs, const char *path, struct err_text *text)
 {
-    return take_name(fs, SIM_UNLINK, path, text);
+    return remove_entry(fs, SIM_UNLINK, path, text);
 }
 
 static enum err fs_rmdir(struct env_fs *fs, const char *path, struct err_text *text)
 {
-    return take_name(fs, SIM_RMDIR, path, text);
+    return remove_entry(fs, SIM_RMDIR, path, text);
 }
 
 static enum err fs_mkdir(struct env_fs *fs, const char *path, struct err_text *text)
@@ -485,7 +485,7 @@ static enum err fs_list(struct env_fs *fs, const char *path,
     if (e != ERR_NONE) {
         return e;
     }
-    /* `each` may do file operations of its own: it is handed a copy. */
+    /* Iterate over a copy of the names, since the callback may modify the directory. */
     struct bytes names = {0};
     for (size_t i = 0; i < dir->now.count; i++) {
         const struct sim_entry *entry = &dir->now.entries[i];

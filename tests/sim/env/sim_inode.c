@@ -1,4 +1,4 @@
-/* Content of simulated files: what is seen, what is safe, and the changes between the two. */
+/* The contents of simulated files: the cached data, the durable data and the unsynced changes. */
 #include <string.h>
 
 #include "common/base/assert.h"
@@ -49,7 +49,7 @@ static struct sim_change *add_change(struct sim_inode *inode)
     return change;
 }
 
-/* Of the wall clock the nodes have (sim.c), without their offsets. */
+/* Returns simulated wall time without any node's offset or drift. */
 static int64_t now_ms(const struct sim_inode *inode)
 {
     return SIM_WALL_START_MS + sim_now_us(inode->disk->sim) / 1000;
@@ -105,7 +105,7 @@ void sim_inode_sync(struct sim_inode *inode, uint64_t up_to_seq)
 {
     size_t count = 0;
     while (count < inode->change_count && inode->changes[count].seq <= up_to_seq) {
-        apply(&inode->safe, &inode->changes[count++]);
+        apply(&inode->durable, &inode->changes[count++]);
     }
     forget_changes(inode, count);
 }
@@ -116,11 +116,11 @@ void sim_inode_drop(struct sim_inode *inode)
     forget_changes(inode, inode->change_count);
 }
 
-/* How a crash treats one file: chosen once for each, so that the plain cases are common too. */
-enum mood { KEEP_ALL, LOSE_ALL, KEEP_PREFIX, MIX, MOODS };
+/* What a power failure does to unsynced changes. It is chosen per file so that the simple outcomes
+ * are common too. */
+enum outcome { KEEP_ALL, LOSE_ALL, KEEP_PREFIX, MIX, OUTCOMES };
 
-/* Each block of a write by itself: whole, not at all, or torn at any byte; by sectors now and
- * then. */
+/* Keeps, loses or tears each block (sometimes each sector) of a write independently. */
 static void apply_mixed(struct sim *sim, struct sim_blob *blob, const struct sim_change *change)
 {
     int64_t unit = sim_chance(sim, 4) ? SECTOR_BYTES : BLOCK_BYTES;
@@ -137,7 +137,7 @@ static void apply_mixed(struct sim *sim, struct sim_blob *blob, const struct sim
         case 2:
             blob_write(blob, change->data + done, sim_between(sim, 0, part), at);
             break;
-        case 3: /* the length reached the disk, the bytes did not */
+        case 3: /* The file size may reach the disk without the data. */
             if (sim_chance(sim, 4) && at + part > blob->size) {
                 blob_resize(blob, at + part);
             }
@@ -153,15 +153,15 @@ static void apply_prefix(struct sim *sim, struct sim_inode *inode)
 {
     size_t whole = (size_t)sim_between(sim, 0, (int64_t)inode->change_count - 1);
     for (size_t i = 0; i < whole; i++) {
-        apply(&inode->safe, &inode->changes[i]);
+        apply(&inode->durable, &inode->changes[i]);
     }
     const struct sim_change *last = &inode->changes[whole];
     if (!last->truncate) {
-        blob_write(&inode->safe, last->data, sim_between(sim, 0, last->size), last->at);
+        blob_write(&inode->durable, last->data, sim_between(sim, 0, last->size), last->at);
     }
 }
 
-void sim_inode_lose(struct sim_inode *inode)
+void sim_inode_power_fail(struct sim_inode *inode)
 {
     struct sim *sim = inode->disk->sim;
     ASSERT(!inode->is_dir);
@@ -169,7 +169,7 @@ void sim_inode_lose(struct sim_inode *inode)
         return;
     }
     inode->dropped = false;
-    switch (inode->change_count > 0 ? (enum mood)sim_between(sim, 0, MOODS - 1) : LOSE_ALL) {
+    switch (inode->change_count > 0 ? (enum outcome)sim_between(sim, 0, OUTCOMES - 1) : LOSE_ALL) {
     case KEEP_ALL:
         sim_inode_sync(inode, UINT64_MAX);
         break;
@@ -179,21 +179,21 @@ void sim_inode_lose(struct sim_inode *inode)
         apply_prefix(sim, inode);
         break;
     case MIX:
-    case MOODS:
+    case OUTCOMES:
         for (size_t i = 0; i < inode->change_count; i++) {
             if (!inode->changes[i].truncate) {
-                apply_mixed(sim, &inode->safe, &inode->changes[i]);
+                apply_mixed(sim, &inode->durable, &inode->changes[i]);
             } else if (sim_chance(sim, 2)) {
-                apply(&inode->safe, &inode->changes[i]);
+                apply(&inode->durable, &inode->changes[i]);
             }
         }
         break;
     }
     forget_changes(inode, inode->change_count);
-    inode->disk->used_bytes += inode->safe.size - inode->seen.size;
-    blob_copy(&inode->seen, &inode->safe);
-    sim_record(sim, NULL, "survives", NULL, inode->safe.size, 0);
-    sim_record_bytes(sim, inode->safe.data, (size_t)inode->safe.size);
+    inode->disk->used_bytes += inode->durable.size - inode->seen.size;
+    blob_copy(&inode->seen, &inode->durable);
+    sim_record(sim, NULL, "survives", NULL, inode->durable.size, 0);
+    sim_record_bytes(sim, inode->durable.data, (size_t)inode->durable.size);
 }
 
 void sim_inode_clear(struct sim_inode *inode)
@@ -202,5 +202,5 @@ void sim_inode_clear(struct sim_inode *inode)
     mem_free(inode->changes);
     inode->disk->used_bytes -= inode->seen.size;
     mem_free(inode->seen.data);
-    mem_free(inode->safe.data);
+    mem_free(inode->durable.data);
 }

@@ -1,4 +1,4 @@
-/* What the files of simenv share. */
+/* Private declarations of the simulated environment. */
 #ifndef TESTS_SIM_ENV_SIM_INTERNAL_H
 #define TESTS_SIM_ENV_SIM_INTERNAL_H
 
@@ -6,38 +6,35 @@
 #include "common/wire/frame.h"
 #include "tests/sim/env/sim.h"
 
-/* ---- events --------------------------------------------------------------------------------- */
-
-/* Embedded in its owner; linked while waiting. `node`, when not NULL, is whose turn it is: a
- * stalled node has its events put off. */
+/* A schedulable event, embedded in its owner. If `node` is set, the event runs on that node and is
+ * postponed while the node is stalled. */
 struct sim_event {
     struct heap_node heap;
     struct sim_node *node;
     void (*fire)(struct sim_event *event);
 };
 
-void sim_schedule(struct sim *sim, struct sim_event *event, int64_t at_us); /* re-arms */
-void sim_unschedule(struct sim *sim, struct sim_event *event); /* harmless when not armed */
+/* Reschedules the event if it is already queued. */
+void sim_schedule(struct sim *sim, struct sim_event *event, int64_t at_us);
+/* Does nothing if the event is not queued. */
+void sim_unschedule(struct sim *sim, struct sim_event *event);
 
-/* One row of the event trace and the hash. `text` may be NULL. */
+/* Adds an event to the trace and the hash. `text` may be NULL. */
 void sim_record(struct sim *sim, const struct sim_node *node, const char *kind, const char *text,
                 int64_t a, int64_t b);
 /* Mixes bytes into the hash. */
 void sim_record_bytes(struct sim *sim, const void *data, size_t size);
-int64_t sim_between(struct sim *sim, int64_t min, int64_t max); /* both included */
+/* Returns a random number in [min, max]. */
+int64_t sim_between(struct sim *sim, int64_t min, int64_t max);
 bool sim_chance(struct sim *sim, uint32_t one_in);
-
-/* ---- fibers: stacks of their own for jobs --------------------------------------------------- */
 
 struct sim_fiber;
 struct sim_fiber *sim_fiber_new(void);
-void sim_fiber_free(struct sim_fiber *fiber); /* must not be in the middle of a run */
-/* Runs `run(arg)` until it returns or suspends; true when it has returned. */
+void sim_fiber_free(struct sim_fiber *fiber); /* The fiber must be idle. */
+/* Runs run(arg) until it returns or suspends. Returns true if it returned. */
 bool sim_fiber_start(struct sim_fiber *fiber, void (*run)(void *arg), void *arg);
 bool sim_fiber_resume(struct sim_fiber *fiber);
-void sim_fiber_suspend(struct sim_fiber *fiber); /* from inside its run */
-
-/* ---- disk ----------------------------------------------------------------------------------- */
+void sim_fiber_suspend(struct sim_fiber *fiber); /* Call from inside the fiber. */
 
 struct sim_blob {
     uint8_t *data;
@@ -49,7 +46,7 @@ struct sim_blob {
 struct sim_change {
     uint64_t seq;
     bool truncate;
-    int64_t at; /* the size, for a truncation */
+    int64_t at; /* File position of a write, or the new size for a truncation. */
     int64_t size;
     uint8_t *data;
 };
@@ -59,10 +56,10 @@ struct sim_entry {
     struct sim_inode *inode;
 };
 
-#define SIM_WALL_START_MS INT64_C(1767225600000) /* the year 2026 */
+#define SIM_WALL_START_MS INT64_C(1767225600000) /* 2026-01-01 00:00 UTC. */
 
 struct sim_dir {
-    struct sim_entry *entries; /* by name */
+    struct sim_entry *entries; /* Sorted by name. */
     size_t count;
     size_t capacity;
 };
@@ -75,33 +72,33 @@ struct sim_errors {
 };
 
 struct sim_inode {
-    struct list all; /* disk->inodes, oldest first */
+    struct list all; /* Entry in disk->inodes, oldest first. */
     struct sim_disk *disk;
     uint32_t refs;
     bool is_dir;
-    struct sim_dir now;  /* directories: names as seen */
-    struct sim_dir kept; /* directories: names as on disk */
-    bool cut;            /* directories, while a crash or sync is worked out */
+    struct sim_dir now;             /* Directory entries visible to the process. */
+    struct sim_dir durable_entries; /* Directory entries that survive a power failure. */
+    bool marked;                    /* Temporary mark on directories during a crash or sync. */
     struct sim_blob seen;
-    struct sim_blob safe;
+    struct sim_blob durable;
     struct sim_change *changes;
     size_t change_count;
     size_t change_capacity;
     int64_t modified_ms;
-    bool swept;   /* while its file system is synced */
-    bool dropped; /* what is seen holds changes that no sync will save */
+    bool in_syncfs; /* Temporary mark during a file system sync. */
+    bool dropped;   /* The cache holds changes that will never become durable. */
     const struct env_file *locked_by;
-    uint64_t number; /* never reused */
-    int open_count;  /* handles of the running process */
+    uint64_t number; /* Inode number, never reused. */
+    int open_count;  /* Open handles in the running process. */
     struct sim_errors errors;
-    struct sim_errors fs_errors; /* directories: of all files below */
+    struct sim_errors fs_errors; /* For a directory: write-back errors of all files under it. */
 };
 
-/* A change of names that is not yet durable: `inode` leaves from/from_name, enters to/to_name. */
+/* An unsynced directory change that moves `inode` from from/from_name to to/to_name. */
 struct sim_rename {
-    struct sim_inode *from; /* NULL: created */
+    struct sim_inode *from; /* NULL if the inode was created. */
     char *from_name;
-    struct sim_inode *to; /* NULL: unlinked */
+    struct sim_inode *to; /* NULL if the inode was unlinked. */
     char *to_name;
     struct sim_inode *inode;
     bool chosen;
@@ -124,14 +121,14 @@ struct sim_disk {
     struct sim_rename *renames;
     size_t rename_count;
     size_t rename_capacity;
-    uint64_t seq;        /* of the last change of any content */
-    uint64_t generation; /* bumped by a crash: older handles are dead */
+    uint64_t seq;        /* Sequence number of the latest write or truncation. */
+    uint64_t generation; /* Incremented by a crash, which invalidates open handles. */
     uint64_t ops;
     uint64_t ops_of[SIM_OPS];
     uint64_t failed_ops;
     uint64_t refused_ops;
     uint64_t segment_reads;
-    int open_files; /* of this generation */
+    int open_files; /* Files open in the running process. */
     int64_t used_bytes;
     int64_t total_bytes;
     int64_t stalled_until_us;
@@ -139,7 +136,7 @@ struct sim_disk {
     int fault_count;
     struct sim_latency latency[SIM_OPS];
     uint64_t last_inode_number;
-    struct sync_tracker syncs; /* of the running process */
+    struct sync_tracker syncs; /* Sync calls and failures of the running process. */
 };
 
 struct sim_file {
@@ -149,20 +146,20 @@ struct sim_file {
     uint64_t generation;
     bool writable;
     char *path;
-    struct sim_inode *mount;  /* its directory, which stands for its file system; a reference */
-    uint64_t error_cursor;    /* in inode->errors */
-    uint64_t fs_error_cursor; /* in mount->fs_errors */
+    /* Reference to the parent directory, which represents the file system. */
+    struct sim_inode *mount;
+    uint64_t error_cursor;    /* Position in inode->errors. */
+    uint64_t fs_error_cursor; /* Position in mount->fs_errors. */
     uint64_t fs_errors_at_open;
 };
 
-/* sim_files.c. Beginning an operation lets its latency pass and returns any injected fault. */
+/* The sim_op_begin functions wait for the operation's latency and return any injected fault. */
 int64_t sim_op_latency_us(struct sim_disk *disk, enum sim_op op);
 enum err sim_op_begin_on_file(struct env_fs *fs, enum sim_op op, const struct sim_file *file,
                               struct err_text *text);
 enum err sim_op_begin_on_dir(struct env_fs *fs, enum sim_op op, const char *path,
                              struct sim_inode **out, struct err_text *text);
 
-/* sim_writeback.c */
 enum err sim_sync_data(struct env_fs *fs, struct env_file *base, struct err_text *text);
 enum err sim_sync_dir(struct env_fs *fs, const char *path, struct err_text *text);
 enum err sim_sync_all(struct env_fs *fs, struct env_file *base, struct err_text *text);
@@ -181,84 +178,81 @@ struct sim_inode *sim_inode_new(struct sim_disk *disk, bool is_dir);
 struct sim_inode *sim_inode_ref(struct sim_inode *inode);
 void sim_inode_unref(struct sim_inode *inode);
 struct sim_inode *sim_dir_find(const struct sim_dir *dir, const char *name);
-/* The inode at `path`; NULL when there is none. */
+/* Returns the inode at `path`, or NULL. */
 struct sim_inode *sim_disk_find(const struct sim_disk *disk, const char *path);
-/* The directory that holds or would hold `path`, and the last part of it; NULL when there is
- * none. */
+/* Returns the parent directory of `path`, or NULL, and copies the last path component to `name`. */
 struct sim_inode *sim_disk_parent(const struct sim_disk *disk, const char *path, char *name,
                                   size_t name_size);
-/* Moves, creates (from NULL) or removes (to NULL) a name; what it replaces loses its name. */
+/* Renames, creates (`from` is NULL) or removes (`to` is NULL) a directory entry. An existing target
+ * is replaced. */
 void sim_disk_move(struct sim_disk *disk, struct sim_inode *from, const char *from_name,
                    struct sim_inode *to, const char *to_name, struct sim_inode *inode);
 void sim_disk_sync_dir(struct sim_disk *disk, struct sim_inode *dir);
-/* Every file and name below `mount`, for a log directory is a disk of its own; `failed`: of some
- * files only, and others never (sim_inode_drop). */
+/* Simulates syncfs for everything under `mount`, treating each log directory as its own file
+ * system. If `failed`, only some files are synced and others may lose their changes. */
 void sim_disk_sync_all(struct sim_disk *disk, struct sim_inode *mount, uint64_t up_to_seq,
                        bool failed);
-/* Content: volatile until synced. The change's `data` is copied. */
+/* Copies `data` into the file. The write is volatile until synced. */
 void sim_inode_write(struct sim_inode *inode, const uint8_t *data, int64_t size, int64_t at);
 void sim_inode_truncate(struct sim_inode *inode, int64_t size);
 void sim_inode_sync(struct sim_inode *inode, uint64_t up_to_seq);
-/* What survives a power failure of the changes not synced; then all of it is durable. */
-void sim_inode_lose(struct sim_inode *inode);
-/* The changes stay seen and are never safe. */
+/* Simulates a power failure: a random part of the unsynced changes survives and the rest is
+ * lost. */
+void sim_inode_power_fail(struct sim_inode *inode);
+/* Leaves the unsynced changes readable but prevents them from ever becoming durable. */
 void sim_inode_drop(struct sim_inode *inode);
-void sim_inode_clear(struct sim_inode *inode); /* forgets changes, frees content */
+void sim_inode_clear(struct sim_inode *inode); /* Frees the contents and unsynced changes. */
 
-/* For ranges on their way to a socket: bytes got. */
+/* Reads without latency or faults, to simulate sendfile. Returns the number of bytes read. */
 size_t sim_file_peek(struct env_file *file, void *to, size_t size, int64_t at);
 extern const struct env_fs_ops sim_fs_ops;
 
-/* ---- jobs ----------------------------------------------------------------------------------- */
-
 struct env_lane {
-    struct list all;   /* node->lanes */
-    struct list ready; /* worker->ready when it has jobs and none runs */
+    struct list all;   /* Entry in node->queues. */
+    struct list ready; /* Entry in worker->ready while the queue waits for a thread. */
     struct list jobs;
     enum env_worker worker;
     bool running;
     bool closed;
-    int undone;           /* jobs begun whose `done` has not been */
-    int64_t last_done_us; /* `done` comes in the order of the jobs */
+    int unfinished;       /* Started jobs whose `done` callback has not run yet. */
+    int64_t last_done_us; /* Keeps `done` callbacks in submission order. */
 };
 
 struct sim_worker {
-    struct list ready; /* lanes, first come first served */
+    struct list ready; /* Job queues waiting for a thread, in FIFO order. */
     int running;
     struct sim_event start;
 };
 
-/* A job that runs: its fiber, and the file operation it waits for. */
+/* A running job, with its fiber and its pending file operation. */
 struct sim_task {
-    struct env_fs fs; /* first: what the job is handed */
-    struct list all;  /* node->tasks */
+    struct env_fs fs; /* The file system interface passed to the job. */
+    struct list all;  /* Entry in node->tasks. */
     struct sim_node *node;
-    struct env_lane *lane;
+    struct env_lane *queue;
     struct env_job *job;
     struct sim_fiber *fiber;
-    struct sim_event event; /* starts it, ends its operation, or calls done */
+    struct sim_event event; /* Starts the job, completes a file operation, or calls `done`. */
     bool cancelled;
-    bool awaits_sync; /* blocked in sim_sync_monitor */
+    bool awaits_sync; /* The job is blocked in sim_sync_monitor. */
     uint64_t cancelled_ops;
-    /* A write it stands in: may be torn by a crash. */
+    /* The write in progress, which a crash may tear. */
     struct sim_inode *writing;
     const struct env_iov *iov;
     int iov_count;
     int64_t write_at;
 };
 
-struct env_lane *sim_lane_open(struct env *env, enum env_worker worker);
-void sim_lane_close(struct env *env, struct env_lane *lane);
-void sim_job_submit(struct env *env, struct env_lane *lane, struct env_job *job);
+struct env_lane *sim_queue_open(struct env *env, enum env_worker worker);
+void sim_queue_close(struct env *env, struct env_lane *queue);
+void sim_job_submit(struct env *env, struct env_lane *queue, struct env_job *job);
 void sim_jobs_init(struct sim_node *node);
-void sim_jobs_crash(struct sim_node *node); /* runs what is begun to its end, forgets the rest */
-void sim_jobs_free_lanes(struct sim_node *node);
-/* From inside the job: lets `delay_us` pass. False when the node crashed meanwhile. */
+void sim_jobs_crash(struct sim_node *node); /* Unwinds running jobs and drops queued ones. */
+void sim_jobs_free_queues(struct sim_node *node);
+/* Suspends the calling job for delay_us. Returns false if the node crashed meanwhile. */
 bool sim_task_wait(struct sim_task *task, int64_t delay_us);
-/* From inside the job: the node crashes here. */
+/* Crashes the node from inside a job. */
 void sim_task_crash(struct sim_task *task);
-
-/* ---- network -------------------------------------------------------------------------------- */
 
 struct sim_end;
 
@@ -270,8 +264,8 @@ struct sim_slot {
 enum err sim_listen(struct env *env, struct env_listener *listener, const char *host, uint16_t port,
                     struct err_text *text);
 void sim_unlisten(struct env *env, struct env_listener *listener);
-env_conn sim_dial(struct env *env, const char *host, uint16_t port, uint32_t max_frame_bytes,
-                  const struct env_conn_events *events, void *ctx);
+env_conn sim_connect(struct env *env, const char *host, uint16_t port, uint32_t max_frame_bytes,
+                     const struct env_conn_events *events, void *ctx);
 void sim_send(struct env *env, env_conn conn, const struct env_piece *pieces, int count);
 size_t sim_conn_queued(const struct env *env, env_conn conn);
 void sim_conn_pause(struct env *env, env_conn conn, bool paused);
@@ -281,29 +275,27 @@ void sim_net_crash(struct sim_node *node, bool silent);
 void sim_net_fini(struct sim_node *node);
 void sim_net_free_links(struct sim *sim);
 /* Frees the connections that ended in the event just run. */
-void sim_net_settle(struct sim *sim);
-
-/* ---- node and universe ---------------------------------------------------------------------- */
+void sim_net_free_unused(struct sim *sim);
 
 struct sim_node {
-    struct env env; /* first */
+    struct env env; /* Must be the first member. */
     struct sim *sim;
     int id;
     char name[32];
     char host[64];
-    bool up;      /* a core may run */
-    bool host_up; /* the machine answers */
+    bool up;      /* The process is running. */
+    bool host_up; /* The machine is reachable on the network. */
     int64_t stalled_until_us;
-    int64_t clock_from_us; /* virtual time at the last change of drift ... */
-    int64_t clock_base_us; /* ... and how much time the node's clocks had counted then */
-    int64_t clocks_set_us; /* when env's times were set, in virtual time; -1: they must be */
-    int64_t mono_start_us; /* what the monotonic clock shows more than that */
+    int64_t clock_from_us; /* Virtual time of the last change of drift. */
+    int64_t clock_base_us; /* The node's elapsed time at clock_from_us. */
+    int64_t clocks_set_us; /* Virtual time of the last env clock update; -1 forces one. */
+    int64_t mono_start_us; /* Random origin of the monotonic clock. */
     int64_t drift_ppm;
     int64_t wall_offset_ms;
     struct rng rng;
     struct trace trace;
     struct sim_event wake;
-    struct list lanes;
+    struct list queues;
     struct list tasks;
     struct sim_worker workers[ENV_WORKERS];
     int worker_threads;
@@ -313,7 +305,7 @@ struct sim_node {
     uint32_t slot_count;
     size_t slot_capacity;
     uint16_t next_port;
-    uint64_t crash_at_op; /* 0: no order */
+    uint64_t crash_at_op; /* The operation count at which to crash, or 0. */
     enum sim_crash crash_how;
     bool crash_now;
     void (*crashed)(void *ctx, struct sim_node *node);
@@ -328,27 +320,28 @@ struct sim {
     uint64_t hash;
     uint64_t events;
     bool in_event;
-    struct sim_node *turn; /* whose event ran last; NULL: a script's */
+    struct sim_node
+        *current_node; /* The node that ran the last event; NULL for a scripted event. */
     void (*sink)(void *ctx, const char *line);
     void *sink_ctx;
     struct sim_node *nodes[SIM_NODES_MAX];
     int node_count;
-    struct sim_path *paths; /* from * SIM_NODES_MAX + to */
+    struct sim_path *paths; /* Indexed by from * SIM_NODES_MAX + to. */
     int64_t send_timeout_us;
-    int64_t dial_timeout_us;
+    int64_t connect_timeout_us;
     struct list links;
-    struct list doubtful; /* links to look at after the event */
-    struct bytes segment; /* room for what a sender hands to the wire */
+    struct list maybe_unused; /* Connections that may be unused after the current event. */
+    struct bytes segment;     /* Scratch buffer for an outgoing packet. */
     uint64_t link_count;
     struct list scripts;
-    struct sim_fiber **fibers; /* idle */
+    struct sim_fiber **fibers; /* Pool of idle fibers. */
     size_t fiber_count;
     size_t fiber_capacity;
 };
 
 static inline struct sim_node *sim_node_of(const struct env *env)
 {
-    return (struct sim_node *)(uintptr_t)env; /* embedded first */
+    return (struct sim_node *)(uintptr_t)env; /* env is the node's first member. */
 }
 
 #endif

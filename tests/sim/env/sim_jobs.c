@@ -1,7 +1,7 @@
-/* Jobs: lanes, workers, and the fibers that jobs run on.
+/* Simulated worker pools and serial job queues.
  *
- * A job begins when its lane has none running and its worker has a thread free; from then on it is
- * a task, whose single event is in turn: begin, end of a file operation (again and again), done. */
+ * A job starts when its queue is idle and its pool has a free thread. It then runs on a fiber as a
+ * sim_task, whose single event is reused for the start, each file operation and the completion. */
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "tests/sim/env/sim_internal.h"
@@ -10,7 +10,7 @@ static void start_fire(struct sim_event *event);
 
 void sim_jobs_init(struct sim_node *node)
 {
-    list_init(&node->lanes);
+    list_init(&node->queues);
     list_init(&node->tasks);
     node->worker_threads = 2;
     for (int i = 0; i < ENV_WORKERS; i++) {
@@ -19,34 +19,34 @@ void sim_jobs_init(struct sim_node *node)
     }
 }
 
-struct env_lane *sim_lane_open(struct env *env, enum env_worker worker)
+struct env_lane *sim_queue_open(struct env *env, enum env_worker worker)
 {
     struct sim_node *node = sim_node_of(env);
-    struct env_lane *lane = mem_zalloc(sizeof *lane);
-    lane->worker = worker;
-    list_init(&lane->ready);
-    list_init(&lane->jobs);
-    list_push(&node->lanes, &lane->all);
-    return lane;
+    struct env_lane *queue = mem_zalloc(sizeof *queue);
+    queue->worker = worker;
+    list_init(&queue->ready);
+    list_init(&queue->jobs);
+    list_push(&node->queues, &queue->all);
+    return queue;
 }
 
-static void lane_free(struct env_lane *lane)
+static void queue_free(struct env_lane *queue)
 {
-    ASSERT(list_empty(&lane->jobs) && list_empty(&lane->ready));
-    list_remove(&lane->all);
-    mem_free(lane);
+    ASSERT(list_empty(&queue->jobs) && list_empty(&queue->ready));
+    list_remove(&queue->all);
+    mem_free(queue);
 }
 
-void sim_lane_close(struct env *env, struct env_lane *lane)
+void sim_queue_close(struct env *env, struct env_lane *queue)
 {
     struct sim_node *node = sim_node_of(env);
     if (!node->up) {
-        return; /* goes with all the others at restart */
+        return; /* The restart frees all queues. */
     }
-    ASSERT(!lane->closed);
-    lane->closed = true;
-    if (lane->undone == 0 && list_empty(&lane->jobs)) {
-        lane_free(lane);
+    ASSERT(!queue->closed);
+    queue->closed = true;
+    if (queue->unfinished == 0 && list_empty(&queue->jobs)) {
+        queue_free(queue);
     }
 }
 
@@ -59,27 +59,25 @@ static void look_for_work(struct sim_node *node, enum env_worker which)
     }
 }
 
-static void lane_ready(struct sim_node *node, struct env_lane *lane)
+static void queue_ready(struct sim_node *node, struct env_lane *queue)
 {
-    if (!lane->running && !list_empty(&lane->jobs) && list_empty(&lane->ready)) {
-        list_push(&node->workers[lane->worker].ready, &lane->ready);
-        look_for_work(node, lane->worker);
+    if (!queue->running && !list_empty(&queue->jobs) && list_empty(&queue->ready)) {
+        list_push(&node->workers[queue->worker].ready, &queue->ready);
+        look_for_work(node, queue->worker);
     }
 }
 
-void sim_job_submit(struct env *env, struct env_lane *lane, struct env_job *job)
+void sim_job_submit(struct env *env, struct env_lane *queue, struct env_job *job)
 {
     struct sim_node *node = sim_node_of(env);
     if (!node->up) {
         list_init(&job->node);
         return;
     }
-    ASSERT(!lane->closed);
-    list_push(&lane->jobs, &job->node);
-    lane_ready(node, lane);
+    ASSERT(!queue->closed);
+    list_push(&queue->jobs, &job->node);
+    queue_ready(node, queue);
 }
-
-/* ---- a task's life ---- */
 
 static void task_free(struct sim_task *task)
 {
@@ -90,34 +88,34 @@ static void task_free(struct sim_task *task)
     mem_free(task);
 }
 
-/* The last event: `done`, on the core. The lane's next job may have begun before it. */
+/* Calls the job's `done` on the event loop. The queue's next job may already have started. */
 static void done_fire(struct sim_event *event)
 {
     struct sim_task *task = CONTAINER_OF(event, struct sim_task, event);
     struct sim_node *node = task->node;
-    struct env_lane *lane = task->lane;
+    struct env_lane *queue = task->queue;
     struct env_job *job = task->job;
-    sim_record(node->sim, node, "done", NULL, (int64_t)lane->worker, 0);
+    sim_record(node->sim, node, "done", NULL, (int64_t)queue->worker, 0);
     task_free(task);
     job->done(job);
-    lane->undone--;
-    if (lane->closed && lane->undone == 0 && list_empty(&lane->jobs)) {
-        lane_free(lane);
+    queue->unfinished--;
+    if (queue->closed && queue->unfinished == 0 && list_empty(&queue->jobs)) {
+        queue_free(queue);
     }
 }
 
 static void run_ended(struct sim_task *task)
 {
     struct sim_node *node = task->node;
-    struct env_lane *lane = task->lane;
+    struct env_lane *queue = task->queue;
     int64_t done_us = node->sim->now_us + sim_between(node->sim, 1, 60);
-    lane->last_done_us = done_us > lane->last_done_us ? done_us : lane->last_done_us;
+    queue->last_done_us = done_us > queue->last_done_us ? done_us : queue->last_done_us;
     task->event.fire = done_fire;
-    sim_schedule(node->sim, &task->event, lane->last_done_us);
-    lane->running = false;
-    lane_ready(node, lane);
-    node->workers[lane->worker].running--;
-    look_for_work(node, lane->worker);
+    sim_schedule(node->sim, &task->event, queue->last_done_us);
+    queue->running = false;
+    queue_ready(node, queue);
+    node->workers[queue->worker].running--;
+    look_for_work(node, queue->worker);
 }
 
 static void op_fire(struct sim_event *event)
@@ -157,17 +155,17 @@ static void start_fire(struct sim_event *event)
     if (first == NULL || worker->running >= node->worker_threads) {
         return;
     }
-    struct env_lane *lane = CONTAINER_OF(first, struct env_lane, ready);
-    struct list *job = list_pop(&lane->jobs);
-    ASSERT(job != NULL && !lane->running);
-    lane->running = true;
-    lane->undone++;
+    struct env_lane *queue = CONTAINER_OF(first, struct env_lane, ready);
+    struct list *job = list_pop(&queue->jobs);
+    ASSERT(job != NULL && !queue->running);
+    queue->running = true;
+    queue->unfinished++;
     worker->running++;
     struct sim_task *task = mem_zalloc(sizeof *task);
     *task = (struct sim_task){
         .fs = {.ops = &sim_fs_ops},
         .node = node,
-        .lane = lane,
+        .queue = queue,
         .job = CONTAINER_OF(job, struct env_job, node),
         .fiber = take_fiber(node->sim),
         .event = {.node = node, .fire = begin_fire},
@@ -178,13 +176,12 @@ static void start_fire(struct sim_event *event)
     look_for_work(node, which);
 }
 
-/* ---- from inside a job ---- */
-
 bool sim_task_wait(struct sim_task *task, int64_t delay_us)
 {
     if (task->cancelled) {
         task->cancelled_ops++;
-        ASSERT(task->cancelled_ops < 1000000); /* a job must end when its operations fail */
+        /* A job must terminate when its operations keep failing. */
+        ASSERT(task->cancelled_ops < 1000000);
         return false;
     }
     sim_schedule(task->node->sim, &task->event, task->node->sim->now_us + delay_us);
@@ -198,8 +195,6 @@ void sim_task_crash(struct sim_task *task)
     sim_fiber_suspend(task->fiber);
     ASSERT(task->cancelled);
 }
-
-/* ---- crash ---- */
 
 static void tear_write(struct sim_task *task)
 {
@@ -242,18 +237,18 @@ void sim_jobs_crash(struct sim_node *node)
         while (list_pop(&worker->ready) != NULL) {
         }
     }
-    LIST_FOREACH(all, &node->lanes) {
-        struct env_lane *lane = CONTAINER_OF(all, struct env_lane, all);
-        while (list_pop(&lane->jobs) != NULL) {
+    LIST_FOREACH(all, &node->queues) {
+        struct env_lane *queue = CONTAINER_OF(all, struct env_lane, all);
+        while (list_pop(&queue->jobs) != NULL) {
         }
     }
 }
 
-void sim_jobs_free_lanes(struct sim_node *node)
+void sim_jobs_free_queues(struct sim_node *node)
 {
     ASSERT(list_empty(&node->tasks));
-    LIST_FOREACH(all, &node->lanes) {
-        lane_free(CONTAINER_OF(all, struct env_lane, all));
+    LIST_FOREACH(all, &node->queues) {
+        queue_free(CONTAINER_OF(all, struct env_lane, all));
     }
 }
 

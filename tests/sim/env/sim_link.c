@@ -1,9 +1,9 @@
-/* Streams: bytes leave an end's queue in random portions, travel, and are framed at the other end.
+/* Simulated TCP streams: queued bytes are split into random packets, delayed, and reassembled into
+ * frames by the receiver.
  *
- * Flow control: no more than WINDOW_BYTES are on the wire or received and not used; so a paused
- * receiver lets the sender's queue grow. A packet that cannot arrive is tried again, as TCP does,
- * until the sender has waited long enough. Bytes that reach an end without an owner are answered by
- * a reset; a reset lets what came before it be read. */
+ * At most WINDOW_BYTES are in flight or unread, so a paused receiver causes backpressure.
+ * Undeliverable packets are retransmitted until the sender times out. Data sent to a closed
+ * endpoint triggers a reset; data that arrived before a reset can still be read. */
 #include <string.h>
 
 #include "common/base/assert.h"
@@ -107,10 +107,10 @@ static void drop_wire(struct sim_end *end)
     sim_unschedule(end->link->sim, &end->arrive);
 }
 
-void sim_link_settle(struct sim_link *link)
+void sim_link_free_if_unused(struct sim_link *link)
 {
-    if (list_empty(&link->doubt)) {
-        list_push(&link->sim->doubtful, &link->doubt);
+    if (list_empty(&link->unused_entry)) {
+        list_push(&link->sim->maybe_unused, &link->unused_entry);
     }
 }
 
@@ -131,24 +131,24 @@ void sim_link_free(struct sim_link *link)
         sim_unschedule(sim, &end->deliver);
         sim_unschedule(sim, &end->expire);
     }
-    sim_unschedule(sim, &link->dial);
-    list_remove(&link->doubt);
+    sim_unschedule(sim, &link->connect);
+    list_remove(&link->unused_entry);
     list_remove(&link->all);
     mem_free(link);
 }
 
-void sim_net_settle(struct sim *sim)
+void sim_net_free_unused(struct sim *sim)
 {
     struct list *item;
-    while ((item = list_pop(&sim->doubtful)) != NULL) {
-        struct sim_link *link = CONTAINER_OF(item, struct sim_link, doubt);
+    while ((item = list_pop(&sim->maybe_unused)) != NULL) {
+        struct sim_link *link = CONTAINER_OF(item, struct sim_link, unused_entry);
         if (!end_needed(&link->ends[0]) && (!link->accepted || !end_needed(&link->ends[1]))) {
             sim_link_free(link);
         }
     }
 }
 
-void sim_end_vanish(struct sim_end *end, bool with_wire)
+void sim_end_abandon(struct sim_end *end, bool with_wire)
 {
     sim_end_disown(end);
     sim_end_drop_output(end);
@@ -156,7 +156,7 @@ void sim_end_vanish(struct sim_end *end, bool with_wire)
         drop_wire(end);
     }
     end->flushing = false;
-    sim_link_settle(end->link);
+    sim_link_free_if_unused(end->link);
 }
 
 void sim_end_reset(struct sim_end *end)
@@ -170,10 +170,8 @@ void sim_end_reset(struct sim_end *end)
     end->ended = true;
     end->ended_why = "connection reset by peer";
     sim_end_deliver(end);
-    sim_link_settle(end->link);
+    sim_link_free_if_unused(end->link);
 }
-
-/* ---- towards the wire ---- */
 
 static void head_of_wire(struct sim_end *end)
 {
@@ -227,8 +225,8 @@ void sim_end_kick(struct sim_end *end)
     }
 }
 
-/* Mostly large portions; now and then a few bytes, to cut frames and lengths anywhere. */
-static size_t portion(struct sim *sim)
+/* Picks a packet size. Some are only a few bytes, to split frames and length prefixes anywhere. */
+static size_t random_packet_size(struct sim *sim)
 {
     switch (sim_between(sim, 0, 9)) {
     case 0:
@@ -242,7 +240,7 @@ static size_t portion(struct sim *sim)
     }
 }
 
-/* Fills `to` from the queue. False when a file is shorter than its range. */
+/* Fills `to` from the send queue. Returns false if a file is shorter than its queued range. */
 static bool take_output(struct sim_end *end, uint8_t *to, size_t wanted, size_t *got)
 {
     *got = 0;
@@ -272,7 +270,7 @@ static void output_done(struct sim_end *end)
     if (end->flushing) {
         end->flushing = false;
         sim_end_queue(end, PACKET_FIN, NULL, 0);
-        sim_link_settle(end->link);
+        sim_link_free_if_unused(end->link);
     } else if (end->was_high && end->owned) {
         end->was_high = false;
         sim_record(end->link->sim, end->node, "drained", NULL, (int64_t)end->link->number, 0);
@@ -287,12 +285,12 @@ static void send_fire(struct sim_event *event)
     struct sim_end *end = CONTAINER_OF(event, struct sim_end, send);
     struct sim *sim = end->link->sim;
     struct sim_end *other = sim_other(end);
-    size_t wanted = portion(sim);
+    size_t wanted = random_packet_size(sim);
     size_t held = end->on_wire + (other->in.size - other->in_used);
-    size_t room = held < WINDOW_BYTES ? WINDOW_BYTES - held : 0;
-    wanted = wanted < room ? wanted : room;
+    size_t free_bytes = held < WINDOW_BYTES ? WINDOW_BYTES - held : 0;
+    wanted = wanted < free_bytes ? wanted : free_bytes;
     if (wanted == 0 && !list_empty(&end->out)) {
-        return; /* until the receiver uses some */
+        return; /* The window is full; wait for the receiver to read. */
     }
     size_t got = 0;
     sim->segment.size = 0;
@@ -314,15 +312,13 @@ static void send_fire(struct sim_event *event)
     }
 }
 
-/* ---- from the wire ---- */
-
 static void packet_in(struct sim_end *from, const struct sim_packet *packet)
 {
     struct sim_end *end = sim_other(from);
     struct sim *sim = from->link->sim;
     sim_record(sim, end->node, "packet", NULL, (int64_t)packet->kind, (int64_t)packet->size);
     if (packet->kind == PACKET_RESET || packet->kind == PACKET_FIN) {
-        sim_end_drop_output(end); /* nobody reads it any more */
+        sim_end_drop_output(end); /* The peer has stopped reading. */
         end->flushing = false;
         end->ended = true;
         end->ended_why =
@@ -330,7 +326,7 @@ static void packet_in(struct sim_end *from, const struct sim_packet *packet)
     }
     if (!end->owned) {
         if (packet->kind == PACKET_DATA && !end->flushing) {
-            end->dead = false; /* a host answers for what it no longer knows */
+            end->dead = false; /* A host sends a reset even for a connection that it has closed. */
             sim_end_queue(end, PACKET_RESET, NULL, 0);
         }
         return;
@@ -378,7 +374,7 @@ static void arrive_fire(struct sim_event *event)
         } else {
             drop_wire(end);
             sim_end_drop_output(end);
-            sim_link_settle(link);
+            sim_link_free_if_unused(link);
         }
         return;
     }
@@ -390,7 +386,7 @@ static void arrive_fire(struct sim_event *event)
     sim_end_kick(end);
     packet_in(end, packet);
     mem_free(packet);
-    sim_link_settle(link);
+    sim_link_free_if_unused(link);
 }
 
 void sim_end_deliver(struct sim_end *end)
@@ -401,7 +397,7 @@ void sim_end_deliver(struct sim_end *end)
     }
 }
 
-/* One frame a turn. */
+/* Delivers at most one frame per event. */
 static void deliver_fire(struct sim_event *event)
 {
     struct sim_end *end = CONTAINER_OF(event, struct sim_end, deliver);
@@ -444,7 +440,7 @@ void sim_end_close(struct sim_end *end, enum err reason, const char *why)
 {
     struct sim_link *link = end->link;
     if (!end->owned) {
-        sim_link_settle(link);
+        sim_link_free_if_unused(link);
         return;
     }
     env_conn conn = sim_handle(end);
@@ -455,5 +451,5 @@ void sim_end_close(struct sim_end *end, enum err reason, const char *why)
         end->dead = true;
     }
     end->events->closed(end->ctx, conn, reason, why);
-    sim_link_settle(link);
+    sim_link_free_if_unused(link);
 }

@@ -1,13 +1,13 @@
-/* A simulated connection: two ends, and what is on its way between them. */
+/* A simulated connection: two endpoints and the packets in flight between them. */
 #ifndef TESTS_SIM_ENV_SIM_LINK_H
 #define TESTS_SIM_ENV_SIM_LINK_H
 
 #include "tests/sim/env/sim_internal.h"
 
-/* Output an end's owner has queued. */
+/* One entry in an endpoint's send queue. */
 struct sim_chunk {
     struct list all;
-    struct env_piece piece; /* its reference is ours */
+    struct env_piece piece; /* The chunk owns the buffer or file reference. */
     uint32_t sent;
 };
 
@@ -21,54 +21,54 @@ struct sim_packet {
     uint8_t data[];
 };
 
-/* An end lives with its link. It is owned while a core knows it by a handle; an end without owner
- * only sends off what was flushed. */
+/* One endpoint of a connection. It is `owned` while the application holds a handle to it; after
+ * that it only flushes queued output. */
 struct sim_end {
     struct sim_link *link;
     struct sim_node *node;
     bool owned;
-    bool flushing;  /* no owner any more; FIN follows what is queued */
-    bool connected; /* may send */
-    bool dead;      /* nothing more leaves */
+    bool flushing;  /* Closed by the owner; FIN follows the queued output. */
+    bool connected; /* The handshake is complete, so data may be sent. */
+    bool dead;      /* No further packets will be sent. */
     bool paused;
     bool was_high;
-    bool ended; /* FIN or reset has come in; told once `in` is used up */
+    bool ended; /* FIN or reset arrived; the owner is notified once `in` is consumed. */
     const char *ended_why;
     uint32_t slot;
     const struct env_conn_events *events;
     void *ctx;
     struct framer framer;
-    struct list out; /* of sim_chunk */
+    struct list out; /* Send queue of struct sim_chunk. */
     size_t queued;
-    struct list wire; /* of sim_packet, in order of arrival at the other end */
+    struct list wire; /* In-flight struct sim_packet, in arrival order. */
     size_t on_wire;
-    int64_t blocked_since_us; /* -1: the head of `wire` is not held up */
+    int64_t blocked_since_us; /* When the first in-flight packet was blocked, or -1. */
     struct bytes in;
     size_t in_used;
-    struct sim_event send;    /* moves bytes from `out` to `wire` */
-    struct sim_event arrive;  /* the head of `wire` reaches the other end */
-    struct sim_event deliver; /* a frame, or the end, of `in` to the owner */
-    struct sim_event expire;  /* the peer has been silent for too long */
+    struct sim_event send;    /* Moves bytes from `out` to `wire`. */
+    struct sim_event arrive;  /* Hands the first in-flight packet to the peer. */
+    struct sim_event deliver; /* Passes a frame or end of stream to the owner. */
+    struct sim_event expire;  /* Times out a silent peer. */
 };
 
 struct sim_link {
-    struct list all;   /* sim->links */
-    struct list doubt; /* sim->doubtful: perhaps nobody knows it any more */
+    struct list all;          /* Entry in sim->links. */
+    struct list unused_entry; /* Entry in sim->maybe_unused. */
     struct sim *sim;
-    struct sim_end ends[2]; /* 0 dialled */
+    struct sim_end ends[2]; /* ends[0] is the client and ends[1] the server. */
     uint64_t number;
-    bool accepted; /* ends[1] is in use */
-    /* The dial. */
-    struct sim_event dial;
-    int64_t dial_until_us;
-    struct sim_node *target; /* NULL: no such host */
+    bool accepted; /* The server accepted the connection, so ends[1] is valid. */
+    /* State of the connection attempt. */
+    struct sim_event connect;
+    int64_t connect_deadline_us;
+    struct sim_node *target; /* NULL if the host name did not resolve. */
     char host[64];
     uint16_t port;
     uint16_t from_port;
 };
 
 struct sim_listening {
-    struct list all; /* node->listeners */
+    struct list all; /* Entry in node->listeners. */
     struct env_listener *listener;
     char host[64];
     uint16_t port;
@@ -86,26 +86,27 @@ static inline env_conn sim_handle(const struct sim_end *end)
 
 void sim_end_init(struct sim_end *end, struct sim_link *link, struct sim_node *node,
                   const struct env_conn_events *events, uint32_t max_frame_bytes);
-/* Gives the end a handle. */
+/* Allocates a connection handle for the endpoint. */
 void sim_end_own(struct sim_end *end);
-/* Takes the handle away and drops input. */
+/* Invalidates the endpoint's handle and discards unread input. */
 void sim_end_disown(struct sim_end *end);
 void sim_end_drop_output(struct sim_end *end);
 void sim_end_queue(struct sim_end *end, enum sim_packet_kind kind, const void *data, size_t size);
-/* Something may be sent, or delivered. */
+/* These schedule the sending of queued output and the delivery of received input, if any. */
 void sim_end_kick(struct sim_end *end);
 void sim_end_deliver(struct sim_end *end);
-/* Tells the owner that it is over; a turn of its node. */
+/* Closes the endpoint and calls its owner's `closed` callback. */
 void sim_end_close(struct sim_end *end, enum err reason, const char *why);
-/* After this event the link is freed if nobody knows it and nothing is on its way. */
-void sim_link_settle(struct sim_link *link);
+/* Frees the connection after the current event if it has no owners and no data in flight. */
+void sim_link_free_if_unused(struct sim_link *link);
 void sim_link_free(struct sim_link *link);
-/* The end's core is gone: no call, no output; with_wire: nor what was on its way. */
-void sim_end_vanish(struct sim_end *end, bool with_wire);
-/* Nothing on its way, in or out; the owner is told. */
+/* Drops a crashed process's endpoint without callbacks. with_wire also drops its in-flight
+ * packets. */
+void sim_end_abandon(struct sim_end *end, bool with_wire);
+/* Discards the endpoint's pending input and output and reports a connection reset to its owner. */
 void sim_end_reset(struct sim_end *end);
 struct sim_path *sim_path_at(const struct sim_node *from, const struct sim_node *to);
-/* A packet sent now would arrive. */
+/* Returns true if a packet sent now would arrive. */
 bool sim_reachable(const struct sim_node *from, const struct sim_node *to);
 
 #endif

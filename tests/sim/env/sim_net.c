@@ -1,4 +1,4 @@
-/* The network as a core sees it: listening, dialling, handles; and the knobs of a test. */
+/* The simulated network API (listen, connect, send, close) and its fault injection controls. */
 #include <stdio.h>
 #include <string.h>
 
@@ -6,17 +6,15 @@
 #include "common/base/mem.h"
 #include "tests/sim/env/sim_link.h"
 
-enum { DIAL_RETRY_US = 500000, FIRST_FREE_PORT = 32768 };
+enum { CONNECT_RETRY_US = 500000, FIRST_FREE_PORT = 32768 };
 
-static void dial_fire(struct sim_event *event);
+static void connect_fire(struct sim_event *event);
 
 void sim_net_init(struct sim_node *node)
 {
     list_init(&node->listeners);
     node->next_port = FIRST_FREE_PORT;
 }
-
-/* ---- addresses ---- */
 
 static bool is_loopback(const char *host)
 {
@@ -46,7 +44,7 @@ static struct sim_node *resolve(struct sim_node *from, const char *host)
     return NULL;
 }
 
-/* Who listens where `host`:`port` leads on `node`. */
+/* Returns the node's listener for host:port, or NULL. */
 static struct sim_listening *listening_at(struct sim_node *node, const char *host, uint16_t port)
 {
     LIST_FOREACH(all, &node->listeners) {
@@ -76,8 +74,6 @@ static uint16_t free_port(struct sim_node *node)
     } while (port_taken(node, node->next_port));
     return node->next_port;
 }
-
-/* ---- listening ---- */
 
 enum err sim_listen(struct env *env, struct env_listener *listener, const char *host, uint16_t port,
                     struct err_text *text)
@@ -110,7 +106,7 @@ enum err sim_listen(struct env *env, struct env_listener *listener, const char *
 void sim_unlisten(struct env *env, struct env_listener *listener)
 {
     if (!sim_node_of(env)->up) {
-        return; /* the crash took it */
+        return; /* The crash already freed the listener. */
     }
     struct sim_listening *l = listener->impl;
     ASSERT(l != NULL && l->listener == listener);
@@ -119,10 +115,8 @@ void sim_unlisten(struct env *env, struct env_listener *listener)
     mem_free(l);
 }
 
-/* ---- dialling ---- */
-
-env_conn sim_dial(struct env *env, const char *host, uint16_t port, uint32_t max_frame_bytes,
-                  const struct env_conn_events *events, void *ctx)
+env_conn sim_connect(struct env *env, const char *host, uint16_t port, uint32_t max_frame_bytes,
+                     const struct env_conn_events *events, void *ctx)
 {
     struct sim_node *node = sim_node_of(env);
     struct sim *sim = node->sim;
@@ -137,26 +131,26 @@ env_conn sim_dial(struct env *env, const char *host, uint16_t port, uint32_t max
     link->from_port = free_port(node);
     snprintf(link->host, sizeof link->host, "%s", host);
     list_push(&sim->links, &link->all);
-    list_init(&link->doubt);
+    list_init(&link->unused_entry);
     struct sim_end *end = &link->ends[0];
     sim_end_init(end, link, node, events, max_frame_bytes);
     end->ctx = ctx;
     sim_end_own(end);
-    link->dial_until_us = sim->now_us + sim->dial_timeout_us;
-    link->dial = (struct sim_event){.node = link->target, .fire = dial_fire};
+    link->connect_deadline_us = sim->now_us + sim->connect_timeout_us;
+    link->connect = (struct sim_event){.node = link->target, .fire = connect_fire};
     int64_t delay_us = 1;
     if (link->target != NULL) {
         const struct sim_path *path = sim_path_at(node, link->target);
         delay_us = sim_between(sim, path->delay_min_us, path->delay_max_us);
     }
     sim_record(sim, node, "dial", host, port, (int64_t)link->number);
-    sim_schedule(sim, &link->dial, sim->now_us + delay_us);
+    sim_schedule(sim, &link->connect, sim->now_us + delay_us);
     return sim_handle(end);
 }
 
 static void refuse_fire(struct sim_event *event)
 {
-    struct sim_link *link = CONTAINER_OF(event, struct sim_link, dial);
+    struct sim_link *link = CONTAINER_OF(event, struct sim_link, connect);
     struct err_text text;
     err_set(&text, "connect to %s:%u: connection refused", link->host, link->port);
     sim_end_close(&link->ends[0], ERR_REFUSED, text.text);
@@ -164,7 +158,7 @@ static void refuse_fire(struct sim_event *event)
 
 static void unreachable_fire(struct sim_event *event)
 {
-    struct sim_link *link = CONTAINER_OF(event, struct sim_link, dial);
+    struct sim_link *link = CONTAINER_OF(event, struct sim_link, connect);
     struct err_text text;
     if (link->target == NULL) {
         err_set(&text, "connect to %s:%u: no such host", link->host, link->port);
@@ -175,15 +169,15 @@ static void unreachable_fire(struct sim_event *event)
     }
 }
 
-static void back_to_dialler(struct sim_link *link, void (*fire)(struct sim_event *event),
-                            int64_t delay_us)
+static void notify_client(struct sim_link *link, void (*fire)(struct sim_event *event),
+                          int64_t delay_us)
 {
-    link->dial.node = link->ends[0].node;
-    link->dial.fire = fire;
-    sim_schedule(link->sim, &link->dial, link->sim->now_us + delay_us);
+    link->connect.node = link->ends[0].node;
+    link->connect.fire = fire;
+    sim_schedule(link->sim, &link->connect, link->sim->now_us + delay_us);
 }
 
-/* The other side, when the dial has reached it: in a turn of its node. */
+/* Creates the server endpoint when a connection attempt reaches a listener. */
 static void accept(struct sim_link *link, struct sim_listening *listening)
 {
     struct env_listener *listener = listening->listener;
@@ -203,18 +197,19 @@ static void accept(struct sim_link *link, struct sim_listening *listening)
     end->ctx = ctx;
 }
 
-static void dial_fire(struct sim_event *event)
+static void connect_fire(struct sim_event *event)
 {
-    struct sim_link *link = CONTAINER_OF(event, struct sim_link, dial);
+    struct sim_link *link = CONTAINER_OF(event, struct sim_link, connect);
     struct sim *sim = link->sim;
     struct sim_node *from = link->ends[0].node;
-    if (link->target == NULL || sim->now_us >= link->dial_until_us) {
-        back_to_dialler(link, unreachable_fire, 0);
+    if (link->target == NULL || sim->now_us >= link->connect_deadline_us) {
+        notify_client(link, unreachable_fire, 0);
         return;
     }
     if (!sim_reachable(from, link->target) || !sim_reachable(link->target, from)) {
-        int64_t again_us = sim->now_us + DIAL_RETRY_US;
-        sim_schedule(sim, event, again_us < link->dial_until_us ? again_us : link->dial_until_us);
+        int64_t again_us = sim->now_us + CONNECT_RETRY_US;
+        sim_schedule(sim, event,
+                     again_us < link->connect_deadline_us ? again_us : link->connect_deadline_us);
         return;
     }
     struct sim_listening *listening =
@@ -224,10 +219,8 @@ static void dial_fire(struct sim_event *event)
         return;
     }
     const struct sim_path *path = sim_path_at(link->target, from);
-    back_to_dialler(link, refuse_fire, sim_between(sim, path->delay_min_us, path->delay_max_us));
+    notify_client(link, refuse_fire, sim_between(sim, path->delay_min_us, path->delay_max_us));
 }
-
-/* ---- handles ---- */
 
 static struct sim_end *end_of(const struct env *env, env_conn conn)
 {
@@ -253,7 +246,7 @@ void sim_send(struct env *env, env_conn conn, const struct env_piece *pieces, in
         chunk->piece = pieces[i];
         if (chunk->piece.file != NULL) {
             chunk->piece.bytes = (struct slice){0};
-        } else if (chunk->piece.bytes.owner == NULL) { /* borrowed: only good for this call */
+        } else if (chunk->piece.bytes.owner == NULL) { /* Borrowed bytes must be copied. */
             struct buf *copy = buf_copy(pieces[i].bytes.data, size);
             chunk->piece.bytes = slice_of(copy, 0, size);
             buf_unref(copy);
@@ -303,13 +296,11 @@ void sim_close(struct env *env, env_conn conn, bool flush_first)
         sim_end_drop_output(end);
         sim_end_queue(end, PACKET_FIN, NULL, 0);
         if (!link->accepted) {
-            sim_unschedule(link->sim, &link->dial);
+            sim_unschedule(link->sim, &link->connect);
         }
     }
-    sim_link_settle(link);
+    sim_link_free_if_unused(link);
 }
-
-/* ---- crash and end ---- */
 
 void sim_net_crash(struct sim_node *node, bool silent)
 {
@@ -321,9 +312,10 @@ void sim_net_crash(struct sim_node *node, bool silent)
             if (end->node != node) {
                 continue;
             }
-            /* What an earlier life had on the wire, its reset perhaps, goes with the machine. */
+            /* A power cut also drops in-flight packets of an earlier process, including its reset,
+             * so that peer needs a timeout too. */
             bool awaited = end->owned || !list_empty(&end->wire);
-            sim_end_vanish(end, silent);
+            sim_end_abandon(end, silent);
             struct sim_end *other = sim_other(end);
             if (!silent) {
                 sim_end_queue(end, PACKET_RESET, NULL, 0);
@@ -335,14 +327,14 @@ void sim_net_crash(struct sim_node *node, bool silent)
             }
         }
         if (!link->accepted && link->ends[0].node == node) {
-            sim_unschedule(sim, &link->dial);
+            sim_unschedule(sim, &link->connect);
         }
     }
     LIST_FOREACH(all, &node->listeners) {
         mem_free(CONTAINER_OF(all, struct sim_listening, all));
     }
     list_init(&node->listeners);
-    sim_net_settle(sim);
+    sim_net_free_unused(sim);
 }
 
 void sim_net_fini(struct sim_node *node)
@@ -364,8 +356,6 @@ void sim_net_free_links(struct sim *sim)
     }
 }
 
-/* ---- knobs ---- */
-
 struct sim_path sim_path_of(const struct sim_node *from, const struct sim_node *to)
 {
     return *sim_path_at(from, to);
@@ -383,17 +373,17 @@ void sim_block(struct sim_node *from, struct sim_node *to, bool blocked)
     sim_path_at(from, to)->blocked = blocked;
 }
 
-void sim_partition(struct sim_node *a, struct sim_node *b, bool apart)
+void sim_partition(struct sim_node *a, struct sim_node *b, bool blocked)
 {
-    sim_block(a, b, apart);
-    sim_block(b, a, apart);
+    sim_block(a, b, blocked);
+    sim_block(b, a, blocked);
 }
 
-void sim_isolate(struct sim_node *node, bool apart)
+void sim_isolate(struct sim_node *node, bool blocked)
 {
     for (int i = 0; i < node->sim->node_count; i++) {
         if (node->sim->nodes[i] != node) {
-            sim_partition(node, node->sim->nodes[i], apart);
+            sim_partition(node, node->sim->nodes[i], blocked);
         }
     }
 }
@@ -414,10 +404,10 @@ void sim_reset(struct sim_node *a, struct sim_node *b)
     }
 }
 
-void sim_net_timeouts(struct sim *sim, int64_t send_ms, int64_t dial_ms)
+void sim_net_timeouts(struct sim *sim, int64_t send_ms, int64_t connect_ms)
 {
     sim->send_timeout_us = send_ms * 1000;
-    sim->dial_timeout_us = dial_ms * 1000;
+    sim->connect_timeout_us = connect_ms * 1000;
 }
 
 int sim_net_conns(const struct sim_node *node)

@@ -144,7 +144,7 @@ enum err sim_sync_dir(struct env_fs *fs, const char *path, struct err_text *text
     struct sim_disk *disk = &task_of(fs)->node->disk;
     struct sim_inode *dir = NULL;
     enum err e = sim_op_begin_on_dir(fs, SIM_SYNC_DIR, path, &dir, text);
-    dir = sim_disk_find(disk, path); /* also after an injected fault */
+    dir = sim_disk_find(disk, path); /* `dir` is not set after an injected fault. */
     if (e == ERR_CANCELLED || dir == NULL || !dir->is_dir) {
         return e;
     }

@@ -1,10 +1,9 @@
-/* Bits that turn over at rest: a byte of a record that was committed, in one replica's file, while
- * the process is away and no cache holds it.
+/* Simulates silent disk corruption: flips one bit of a committed batch on one replica while its
+ * broker is down.
  *
- * Nobody may ever be given that record so (readers look at every CRC), and whoever comes upon it
- * gives its copy up and gets another. Until then nothing befalls the others, whose copies may be
- * all there is. Damage that nobody comes upon is taken back after a while: it would be found one
- * day, but the universe ends before. */
+ * Consumers check every CRC and must never receive the corrupt batch. A broker that detects it must
+ * discard its replica and fetch it again. Until then the other brokers are protected from faults.
+ * Corruption that goes undetected for a while is reverted so that the run can finish. */
 #include <stdio.h>
 #include <string.h>
 
@@ -13,14 +12,12 @@
 #include "common/wire/batch.h"
 #include "tests/sim/simulation.h"
 
-enum { LEADER_PERCENT = 70, FILES_MAX = 32, PATIENCE_US = 6000000 };
-
-/* ---- choosing ---- */
+enum { LEADER_PERCENT = 70, FILES_MAX = 32, REVERT_AFTER_US = 6000000 };
 
 struct choice {
-    struct universe *u;
+    struct simulation *u;
     const struct server *server;
-    bool leading; /* only what it leads */
+    bool leading; /* Choose only among partitions that the server leads. */
     int seen;
     const struct replica *replica;
 };
@@ -28,37 +25,37 @@ struct choice {
 static void consider(void *ctx, struct replica *replica)
 {
     struct choice *choice = ctx;
-    const struct witness *w = choice->u->witness;
-    int trail = witness_trail(w, replica_topic(replica), replica_partition(replica));
+    const struct checker *checker = choice->u->checker;
+    int tracked = checker_find_log(checker, replica_topic(replica), replica_partition(replica));
     bool leads = replica_leader_id(replica) == choice->server->id;
     const struct log *log = replica_log(replica);
-    if (trail <= 0 || log == NULL || log_failed(log) || (choice->leading && !leads) ||
-        witness_high(w, trail) <= log_start(log)) {
+    if (tracked <= 0 || log == NULL || log_failed(log) || (choice->leading && !leads) ||
+        checker_high_watermark(checker, tracked) <= log_start(log)) {
         return;
     }
     choice->seen++;
-    if (universe_below(choice->u, choice->seen) == 0) {
+    if (random_below(choice->u, choice->seen) == 0) {
         choice->replica = replica;
     }
 }
 
-static const struct replica *choose_replica(struct universe *u, const struct server *server)
+static const struct replica *choose_replica(struct simulation *run, const struct server *server)
 {
-    struct choice choice = {.u = u, .server = server};
-    choice.leading = universe_chance(u, LEADER_PERCENT);
+    struct choice choice = {.u = run, .server = server};
+    choice.leading = random_chance(run, LEADER_PERCENT);
     replicas_each(server->broker->replicas, consider, &choice);
     return choice.replica;
 }
 
 struct files {
-    struct universe *u;
+    struct simulation *u;
     int64_t below;
     char path[256];
-    int64_t at; /* of the byte */
+    int64_t at; /* File position of the byte to corrupt. */
     int seen;
 };
 
-/* Any byte under a CRC of any batch below the mark may be the one. */
+/* Picks a random CRC-protected byte of a batch below the high watermark (reservoir sampling). */
 static void consider_file(void *ctx, const char *path, const uint8_t *data, size_t size)
 {
     struct files *files = ctx;
@@ -73,96 +70,95 @@ static void consider_file(void *ctx, const char *path, const uint8_t *data, size
             return;
         }
         files->seen++;
-        if (universe_below(files->u, files->seen) == 0) {
+        if (random_below(files->u, files->seen) == 0) {
             int64_t under = (int64_t)batch.size - BATCH_CRC_START;
             snprintf(files->path, sizeof files->path, "%s", path);
-            files->at = (int64_t)at + BATCH_CRC_START + universe_below(files->u, under);
+            files->at = (int64_t)at + BATCH_CRC_START + random_below(files->u, under);
         }
     }
 }
 
-/* ---- damage ---- */
-
-/* -1: the file, or the byte, is there no more. */
+/* Returns the current value of the corrupted byte, or -1 if it was deleted or truncated. */
 static int byte_at(const struct flipped_bit *flip)
 {
     const uint8_t *data = NULL;
     size_t size = 0;
-    bool there = sim_disk_peek(flip->server->node, flip->path, &data, &size);
-    return there && (size_t)flip->at < size ? data[flip->at] : -1;
+    bool exists = sim_disk_peek(flip->server->node, flip->path, &data, &size);
+    return exists && (size_t)flip->at < size ? data[flip->at] : -1;
 }
 
-void faults_flip_strike(struct universe *u, struct server *server)
+void faults_flip_prepare(struct simulation *run, struct server *server)
 {
-    const struct replica *replica = choose_replica(u, server);
+    const struct replica *replica = choose_replica(run, server);
     if (replica == NULL) {
         return;
     }
-    u->flip = (struct flipped_bit){.due = server};
-    u->flip.trail = witness_trail(u->witness, replica_topic(replica), replica_partition(replica));
-    snprintf(u->flip.path, sizeof u->flip.path, "%s/%s-%d", log_dir_path(replica_dir(replica)),
+    run->flip = (struct flipped_bit){.due = server};
+    run->flip.tracked =
+        checker_find_log(run->checker, replica_topic(replica), replica_partition(replica));
+    snprintf(run->flip.path, sizeof run->flip.path, "%s/%s-%d", log_dir_path(replica_dir(replica)),
              replica_topic(replica), replica_partition(replica));
-    if (universe_chance(u, 50)) {
-        server_stop(server); /* what it opens next it need not look at */
+    if (random_chance(run, 50)) {
+        server_stop(server); /* After a clean shutdown, startup skips log recovery. */
     } else {
-        server_crash(server, universe_chance(u, 50) ? SIM_KILL : SIM_POWER);
+        server_crash(server, random_chance(run, 50) ? SIM_KILL : SIM_POWER);
     }
 }
 
-void faults_flip_buried(struct universe *u, struct server *server)
+void faults_flip_on_server_exit(struct simulation *run, struct server *server)
 {
-    struct flipped_bit *flip = &u->flip;
+    struct flipped_bit *flip = &run->flip;
     if (flip->due != server) {
         return;
     }
-    struct files files = {.u = u, .below = witness_high(u->witness, flip->trail)};
+    struct files files = {.u = run, .below = checker_high_watermark(run->checker, flip->tracked)};
     flip->due = NULL;
     sim_disk_walk(server->node, flip->path, consider_file, &files);
-    if (files.seen == 0 || u->calm) {
+    if (files.seen == 0 || run->recovering) {
         return;
     }
     memcpy(flip->path, files.path, sizeof flip->path);
     flip->server = server;
     flip->at = files.at;
-    flip->mask = (uint8_t)(1U << universe_below(u, 8));
-    flip->patience = sim_now_us(u->sim) + PATIENCE_US;
+    flip->mask = (uint8_t)(1U << random_below(run, 8));
+    flip->revert_us = sim_now_us(run->sim) + REVERT_AFTER_US;
     bool flipped = sim_disk_flip(server->node, flip->path, flip->at, flip->mask);
     ASSERT(flipped);
     flip->value = (uint8_t)byte_at(flip);
-    phase_struck(u, FAULT_FLIP);
-    sim_note(u->sim, "server %d: bit %x of byte %lld of %s is flipped", server->id, flip->mask,
+    count_fault(run, FAULT_FLIP);
+    sim_note(run->sim, "server %d: bit %x of byte %lld of %s is flipped", server->id, flip->mask,
              (long long)flip->at, flip->path);
 }
 
-static void take_back(struct universe *u)
+static void revert_flip(struct simulation *run)
 {
-    if (u->flip.server != NULL && byte_at(&u->flip) == u->flip.value) {
-        (void)sim_disk_flip(u->flip.server->node, u->flip.path, u->flip.at, u->flip.mask);
-        sim_note(u->sim, "server %d: the flipped bit is taken back", u->flip.server->id);
+    if (run->flip.server != NULL && byte_at(&run->flip) == run->flip.value) {
+        (void)sim_disk_flip(run->flip.server->node, run->flip.path, run->flip.at, run->flip.mask);
+        sim_note(run->sim, "server %d: undetected bit flip reverted", run->flip.server->id);
     }
-    u->flip.server = NULL;
+    run->flip.server = NULL;
 }
 
-bool faults_flip_over(struct universe *u)
+bool faults_flip_resolved(struct simulation *run)
 {
-    if (u->flip.server != NULL && byte_at(&u->flip) != u->flip.value) {
-        u->tally->flips_found++;
-        u->flip.server = NULL;
+    if (run->flip.server != NULL && byte_at(&run->flip) != run->flip.value) {
+        run->stats->flips_found++;
+        run->flip.server = NULL;
     }
-    if (u->flip.server != NULL && sim_now_us(u->sim) >= u->flip.patience) {
-        take_back(u);
+    if (run->flip.server != NULL && sim_now_us(run->sim) >= run->flip.revert_us) {
+        revert_flip(run);
     }
-    return u->flip.server == NULL && u->flip.due == NULL;
+    return run->flip.server == NULL && run->flip.due == NULL;
 }
 
-void faults_flip_end(struct universe *u)
+void faults_flip_end(struct simulation *run)
 {
-    if (!faults_flip_over(u)) {
-        take_back(u);
+    if (!faults_flip_resolved(run)) {
+        revert_flip(run);
     }
 }
 
-bool faults_flip_excuses(const struct universe *u, const struct server *server, int trail)
+bool faults_is_corrupted(const struct simulation *run, const struct server *server, int tracked)
 {
-    return u->flip.server == server && u->flip.trail == trail;
+    return run->flip.server == server && run->flip.tracked == tracked;
 }

@@ -1,55 +1,52 @@
-/* What strikes between servers, and the loss of a machine's disks.
+/* Faults that involve several servers: network partitions, leader failures and disk loss.
  *
- * WHAT A LOST DISK MAY COST. Kafka promises that an acknowledged record survives as long as one
- * in-sync replica does, and replicas of a partition are in sync by the controller's book, which
- * learns of a wiped machine only when that registers anew. So a broker is wiped only when every
- * partition it holds is in sync on all its replicas and nothing else is wrong, one at a time, and
- * until it is in sync again everywhere nothing befalls the others: else the controller could come
- * to count the wiped one alone as in sync. Controllers with no broker beside them are held to more:
- * what is committed is durable on a majority and a wiped voter waits until it has it again, so one
- * at a time may be wiped whatever happens to the others meanwhile. */
+ * Kafka keeps an acknowledged record only while one ISR member has it, and the controller learns of
+ * a wiped broker only when it registers again. A broker is therefore wiped only when the cluster is
+ * healthy, and the other servers are protected until it is back in sync. Otherwise it could become
+ * the only ISR member.
+ *
+ * Dedicated controllers need no such protection: committed metadata is durable on a majority, and a
+ * wiped voter does not vote until it has caught up. Only one server is wiped at a time. */
 #include "tests/sim/simulation.h"
 
-enum { APART_MAX_MS = 4000, APART_LONG_MS = 15000, SLOW_MAX_US = 1 << 20 };
+enum { PARTITION_MAX_MS = 4000, PARTITION_LONG_MS = 15000, SLOW_MAX_US = 1 << 20 };
 enum { SLOW_MIN_BYTES_PER_MS = 20 };
-enum { HUNT_MIN_MS = 1000, HUNT_MORE_MS = 9000, HUNT_DELAY_BITS = 20 };
-enum { WIPE_POLL_MS = 100, WIPE_PATIENCE = 150 };
+enum { LEADER_FAULT_MIN_MS = 1000, LEADER_FAULT_MORE_MS = 9000, LEADER_FAULT_DELAY_BITS = 20 };
+enum { WIPE_POLL_MS = 100, WIPE_ATTEMPTS = 150 };
 
-static int any_index(struct universe *u)
+static int any_index(struct simulation *run)
 {
-    return (int)universe_below(u, u->server_count);
+    return (int)random_below(run, run->server_count);
 }
 
-static int64_t some_while_us(struct universe *u)
+static int64_t random_duration_us(struct simulation *run)
 {
-    int64_t most_ms = universe_chance(u, 75) ? APART_MAX_MS : APART_LONG_MS;
-    return 1000 * (1 + universe_below(u, most_ms));
+    int64_t max_ms = random_chance(run, 75) ? PARTITION_MAX_MS : PARTITION_LONG_MS;
+    return 1000 * (1 + random_below(run, max_ms));
 }
 
-static void trouble_until(struct universe *u, int64_t until_us)
+static void extend_faults_until(struct simulation *run, int64_t until_us)
 {
-    u->trouble_us = until_us > u->trouble_us ? until_us : u->trouble_us;
+    run->faults_until_us = until_us > run->faults_until_us ? until_us : run->faults_until_us;
 }
 
-/* ---- paths ---- */
-
-static void mend(struct universe *u, bool all)
+static void restore_paths(struct simulation *run, bool all)
 {
-    int64_t now_us = sim_now_us(u->sim);
-    for (int from = 0; from < u->server_count; from++) {
-        for (int to = 0; to < u->server_count; to++) {
-            struct broken_path *broken = &u->broken[from][to];
-            struct sim_node *a = u->servers[from].node;
-            struct sim_node *b = u->servers[to].node;
+    int64_t now_us = sim_now_us(run->sim);
+    for (int from = 0; from < run->server_count; from++) {
+        for (int to = 0; to < run->server_count; to++) {
+            struct broken_path *broken = &run->broken[from][to];
+            struct sim_node *a = run->servers[from].node;
+            struct sim_node *b = run->servers[to].node;
             if (broken->blocked_us > 0 && (all || broken->blocked_us <= now_us)) {
                 sim_block(a, b, false);
                 broken->blocked_us = 0;
             }
             if (broken->slow_us > 0 && (all || broken->slow_us <= now_us)) {
                 struct sim_path path = sim_path_of(a, b);
-                path.delay_min_us = broken->plain.delay_min_us;
-                path.delay_max_us = broken->plain.delay_max_us;
-                path.bytes_per_ms = broken->plain.bytes_per_ms;
+                path.delay_min_us = broken->original.delay_min_us;
+                path.delay_max_us = broken->original.delay_max_us;
+                path.bytes_per_ms = broken->original.bytes_per_ms;
                 sim_path_set(a, b, path);
                 broken->slow_us = 0;
             }
@@ -57,240 +54,240 @@ static void mend(struct universe *u, bool all)
     }
 }
 
-static void mend_due(void *ctx)
+static void restore_expired_paths(void *ctx)
 {
-    mend(ctx, false);
+    restore_paths(ctx, false);
 }
 
-static void block(struct universe *u, int from, int to, int64_t until_us)
+static void block(struct simulation *run, int from, int to, int64_t until_us)
 {
     if (from != to) {
-        sim_block(u->servers[from].node, u->servers[to].node, true);
-        u->broken[from][to].blocked_us = until_us;
+        sim_block(run->servers[from].node, run->servers[to].node, true);
+        run->broken[from][to].blocked_us = until_us;
     }
 }
 
-void faults_apart(struct universe *u)
+void faults_partition_network(struct simulation *run)
 {
-    int64_t until_us = sim_now_us(u->sim) + some_while_us(u);
-    int one = any_index(u);
-    int other = any_index(u);
-    int shape = (int)universe_below(u, 5);
-    uint64_t side = (uint64_t)universe_below(u, 1 << u->server_count);
-    for (int i = 0; i < u->server_count; i++) {
+    int64_t until_us = sim_now_us(run->sim) + random_duration_us(run);
+    int one = any_index(run);
+    int other = any_index(run);
+    int shape = (int)random_below(run, 5);
+    uint64_t side = (uint64_t)random_below(run, 1 << run->server_count);
+    for (int i = 0; i < run->server_count; i++) {
         switch (shape) {
-        case 0: /* alone, both ways */
-            block(u, one, i, until_us);
-            block(u, i, one, until_us);
+        case 0: /* Isolate one server in both directions. */
+            block(run, one, i, until_us);
+            block(run, i, one, until_us);
             break;
-        case 1: /* it is not heard */
-            block(u, one, i, until_us);
+        case 1: /* Block one server's outbound traffic. */
+            block(run, one, i, until_us);
             break;
-        case 2: /* it does not hear */
-            block(u, i, one, until_us);
+        case 2: /* Block one server's inbound traffic. */
+            block(run, i, one, until_us);
             break;
-        case 3: /* two sides */
-            for (int k = 0; k < u->server_count; k++) {
+        case 3: /* Split the cluster in two. */
+            for (int k = 0; k < run->server_count; k++) {
                 if (((side >> i) & 1) != ((side >> k) & 1)) {
-                    block(u, i, k, until_us);
+                    block(run, i, k, until_us);
                 }
             }
             break;
-        default: /* one path */
-            block(u, one, other, until_us);
+        default: /* Block one direction between two servers. */
+            block(run, one, other, until_us);
             break;
         }
     }
-    trouble_until(u, until_us);
-    sim_at(u->sim, until_us, mend_due, u);
+    extend_faults_until(run, until_us);
+    sim_at(run->sim, until_us, restore_expired_paths, run);
 }
 
-void faults_slow(struct universe *u)
+void faults_slow(struct simulation *run)
 {
-    int from = any_index(u);
-    int to = any_index(u);
+    int from = any_index(run);
+    int to = any_index(run);
     if (from == to) {
         return;
     }
-    struct sim_path path = sim_path_of(u->servers[from].node, u->servers[to].node);
-    int64_t until_us = sim_now_us(u->sim) + some_while_us(u);
-    if (u->broken[from][to].slow_us == 0) {
-        u->broken[from][to].plain = path;
+    struct sim_path path = sim_path_of(run->servers[from].node, run->servers[to].node);
+    int64_t until_us = sim_now_us(run->sim) + random_duration_us(run);
+    if (run->broken[from][to].slow_us == 0) {
+        run->broken[from][to].original = path;
     }
-    path.delay_max_us = path.delay_min_us + universe_below(u, universe_below(u, SLOW_MAX_US) + 1);
+    path.delay_max_us = path.delay_min_us + random_below(run, random_below(run, SLOW_MAX_US) + 1);
     path.bytes_per_ms =
-        universe_chance(u, 50) ? 0 : SLOW_MIN_BYTES_PER_MS + universe_below(u, 1000);
-    sim_path_set(u->servers[from].node, u->servers[to].node, path);
-    u->broken[from][to].slow_us = until_us;
-    trouble_until(u, until_us);
-    sim_at(u->sim, until_us, mend_due, u);
+        random_chance(run, 50) ? 0 : SLOW_MIN_BYTES_PER_MS + random_below(run, 1000);
+    sim_path_set(run->servers[from].node, run->servers[to].node, path);
+    run->broken[from][to].slow_us = until_us;
+    extend_faults_until(run, until_us);
+    sim_at(run->sim, until_us, restore_expired_paths, run);
 }
 
-void faults_cut(struct universe *u)
+void faults_reset_connections(struct simulation *run)
 {
-    for (int i = 0; i < u->server_count; i++) {
+    for (int i = 0; i < run->server_count; i++) {
         for (int k = 0; k < i; k++) {
-            if (universe_chance(u, 50)) {
-                sim_reset(u->servers[i].node, u->servers[k].node);
+            if (random_chance(run, 50)) {
+                sim_reset(run->servers[i].node, run->servers[k].node);
             }
         }
     }
 }
 
-void faults_reconnect(struct universe *u)
+void faults_reconnect(struct simulation *run)
 {
-    mend(u, true);
+    restore_paths(run, true);
 }
 
-void faults_blackout(struct universe *u)
+void faults_blackout(struct simulation *run)
 {
-    enum sim_crash how = universe_chance(u, 50) ? SIM_POWER : SIM_POWER_CUT;
-    for (int i = 0; i < u->server_count; i++) {
-        server_crash(&u->servers[i], how);
+    enum sim_crash how = random_chance(run, 50) ? SIM_POWER : SIM_POWER_CUT;
+    for (int i = 0; i < run->server_count; i++) {
+        server_crash(&run->servers[i], how);
     }
 }
 
-/* ---- leaders ---- */
-
-static void strike_leader(void *ctx)
+static void fail_leader(void *ctx)
 {
     struct server *server = ctx;
-    struct universe *u = server->universe;
-    if (u->calm || faults_spare(u, server)) {
+    struct simulation *run = server->simulation;
+    if (run->recovering || faults_is_protected(run, server)) {
         return;
     }
-    phase_struck(u, FAULT_HUNT);
-    if (universe_chance(u, 60)) {
-        server_crash(server, (enum sim_crash)universe_below(u, 3));
+    count_fault(run, FAULT_LEADER);
+    if (random_chance(run, 60)) {
+        server_crash(server, (enum sim_crash)random_below(run, 3));
         return;
     }
-    int64_t until_us = sim_now_us(u->sim) + 1000 * (1 + universe_below(u, APART_MAX_MS));
-    for (int i = 0; i < u->server_count; i++) {
-        block(u, (int)(server - u->servers), i, until_us);
-        block(u, i, (int)(server - u->servers), until_us);
+    int64_t until_us = sim_now_us(run->sim) + 1000 * (1 + random_below(run, PARTITION_MAX_MS));
+    for (int i = 0; i < run->server_count; i++) {
+        block(run, (int)(server - run->servers), i, until_us);
+        block(run, i, (int)(server - run->servers), until_us);
     }
-    trouble_until(u, until_us);
-    sim_at(u->sim, until_us, mend_due, u);
+    extend_faults_until(run, until_us);
+    sim_at(run->sim, until_us, restore_expired_paths, run);
 }
 
-void faults_hunt(struct universe *u)
+void faults_target_leaders(struct simulation *run)
 {
-    if (u->quorum_only) {
-        return; /* there it never ends */
+    if (run->quorum_only) {
+        return; /* Controller-only runs already target every new leader. */
     }
-    u->hunt_us = sim_now_us(u->sim) + 1000 * (HUNT_MIN_MS + universe_below(u, HUNT_MORE_MS));
-    u->hunted_trail =
-        universe_chance(u, 50) ? 0 : (int)universe_below(u, witness_trails(u->witness));
-    struct server *leader = witness_leader(u->witness, u->hunted_trail);
+    run->leader_faults_until_us =
+        sim_now_us(run->sim) +
+        1000 * (LEADER_FAULT_MIN_MS + random_below(run, LEADER_FAULT_MORE_MS));
+    run->leader_faults_log =
+        random_chance(run, 50) ? 0 : (int)random_below(run, checker_log_count(run->checker));
+    struct server *leader = checker_leader(run->checker, run->leader_faults_log);
     if (leader != NULL) {
-        strike_leader(leader);
+        fail_leader(leader);
     }
 }
 
-void faults_led(struct universe *u, struct server *server, int trail)
+void faults_on_new_leader(struct simulation *run, struct server *server, int tracked)
 {
-    int64_t now_us = sim_now_us(u->sim);
-    if (!u->calm && now_us < u->hunt_us && trail == u->hunted_trail && universe_chance(u, 80)) {
-        /* Mostly soon, while little of what it does first has reached the others. */
-        int64_t most_us = INT64_C(1) << universe_below(u, HUNT_DELAY_BITS);
-        sim_at(u->sim, now_us + universe_below(u, most_us), strike_leader, server);
+    int64_t now_us = sim_now_us(run->sim);
+    if (!run->recovering && now_us < run->leader_faults_until_us &&
+        tracked == run->leader_faults_log && random_chance(run, 80)) {
+        /* Favour short delays, so that the leader fails before its first writes are replicated. */
+        int64_t max_us = INT64_C(1) << random_below(run, LEADER_FAULT_DELAY_BITS);
+        sim_at(run->sim, now_us + random_below(run, max_us), fail_leader, server);
     }
 }
 
-/* ---- disks ---- */
-
-bool faults_spare(struct universe *u, const struct server *server)
+bool faults_is_protected(struct simulation *run, const struct server *server)
 {
-    return u->wiped != NULL && u->wiped->serves_clients && u->wiped != server;
+    return run->wiped != NULL && run->wiped->is_broker && run->wiped != server;
 }
 
-static bool all_serve(const struct universe *u)
+static bool all_ready(const struct simulation *run)
 {
-    for (int i = 0; i < u->server_count; i++) {
-        if (!u->servers[i].ready || u->servers[i].stopping) {
+    for (int i = 0; i < run->server_count; i++) {
+        if (!run->servers[i].ready || run->servers[i].stopping) {
             return false;
         }
     }
     return true;
 }
 
-static void again(struct universe *u, void (*fire)(void *ctx))
+static void poll_later(struct simulation *run, void (*fire)(void *ctx))
 {
-    sim_at(u->sim, sim_now_us(u->sim) + WIPE_POLL_MS * INT64_C(1000), fire, u);
+    sim_at(run->sim, sim_now_us(run->sim) + WIPE_POLL_MS * INT64_C(1000), fire, run);
 }
 
-static void until_caught_up(void *ctx)
+static void await_catch_up(void *ctx)
 {
-    struct universe *u = ctx;
-    struct server *server = u->wiped;
-    if (server->ready && witness_delivered(u->witness, server) >= u->wiped_goal &&
-        witness_can_spare(u->witness, server) && faults_flip_over(u)) {
-        u->wiped = NULL;
-    } else if (!u->calm) {
-        again(u, until_caught_up);
+    struct simulation *run = ctx;
+    struct server *server = run->wiped;
+    if (server->ready && checker_delivered(run->checker, server) >= run->wiped_goal &&
+        checker_can_wipe(run->checker, server) && faults_flip_resolved(run)) {
+        run->wiped = NULL;
+    } else if (!run->recovering) {
+        poll_later(run, await_catch_up);
     }
 }
 
-static void wipe(struct universe *u)
+static void wipe(struct simulation *run)
 {
-    u->wiped_goal = witness_committed(u->witness);
-    if (u->flipping) {
-        faults_flip_strike(u, u->wiped);
+    run->wiped_goal = checker_committed(run->checker);
+    if (run->flipping) {
+        faults_flip_prepare(run, run->wiped);
     } else {
-        phase_struck(u, FAULT_WIPE);
-        server_wipe(u->wiped);
+        count_fault(run, FAULT_WIPE);
+        server_wipe(run->wiped);
     }
-    again(u, until_caught_up);
+    poll_later(run, await_catch_up);
 }
 
-/* Waits for a moment at which the broker can be spared. */
-static void until_spared(void *ctx)
+/* Polls until the chosen broker's disks can be wiped without losing data. */
+static void wipe_when_safe(void *ctx)
 {
-    struct universe *u = ctx;
-    for (int i = 0; i < u->server_count; i++) {
-        server_crash_at_op(&u->servers[i], 0, SIM_KILL, FAULT_AT_OP);
+    struct simulation *run = ctx;
+    for (int i = 0; i < run->server_count; i++) {
+        server_crash_at_op(&run->servers[i], 0, SIM_KILL, FAULT_AT_OP);
     }
-    u->hunt_us = 0;
-    u->storm_us = 0;
-    if (all_serve(u) && sim_now_us(u->sim) > u->trouble_us &&
-        witness_can_spare(u->witness, u->wiped) && witness_voters_proven(u->witness)) {
-        wipe(u);
-    } else if (!u->calm && u->wipe_patience-- > 0) {
-        again(u, until_spared);
+    run->leader_faults_until_us = 0;
+    run->storm_until_us = 0;
+    if (all_ready(run) && sim_now_us(run->sim) > run->faults_until_us &&
+        checker_can_wipe(run->checker, run->wiped) && checker_voters_have_state(run->checker)) {
+        wipe(run);
+    } else if (!run->recovering && run->wipe_attempts_left-- > 0) {
+        poll_later(run, wipe_when_safe);
     } else {
-        u->wiped = NULL;
+        run->wiped = NULL;
     }
 }
 
-void faults_wipe(struct universe *u)
+void faults_wipe(struct simulation *run)
 {
-    if (u->dynamic) {
-        voters_wipe(u);
+    if (run->dynamic) {
+        voters_wipe(run);
         return;
     }
-    struct server *server = &u->servers[any_index(u)];
-    int alike = server->serves_clients ? u->broker_count : u->server_count - u->broker_count;
-    if (u->wiped != NULL || alike == 1) {
+    struct server *server = &run->servers[any_index(run)];
+    int same_role_count =
+        server->is_broker ? run->broker_count : run->server_count - run->broker_count;
+    if (run->wiped != NULL || same_role_count == 1) {
         return;
     }
-    u->wiped = server;
-    u->flipping = false;
-    u->wipe_patience = WIPE_PATIENCE;
-    if (server->serves_clients) {
-        until_spared(u);
-    } else if (server->broker != NULL && witness_voters_proven(u->witness)) {
-        wipe(u);
+    run->wiped = server;
+    run->flipping = false;
+    run->wipe_attempts_left = WIPE_ATTEMPTS;
+    if (server->is_broker) {
+        wipe_when_safe(run);
+    } else if (server->broker != NULL && checker_voters_have_state(run->checker)) {
+        wipe(run);
     } else {
-        u->wiped = NULL;
+        run->wiped = NULL;
     }
 }
 
-void faults_flip(struct universe *u)
+void faults_flip(struct simulation *run)
 {
-    if (u->wiped == NULL && u->broker_count > 1) {
-        u->wiped = &u->servers[universe_below(u, u->broker_count)];
-        u->flipping = true;
-        u->wipe_patience = WIPE_PATIENCE;
-        until_spared(u);
+    if (run->wiped == NULL && run->broker_count > 1) {
+        run->wiped = &run->servers[random_below(run, run->broker_count)];
+        run->flipping = true;
+        run->wipe_attempts_left = WIPE_ATTEMPTS;
+        wipe_when_safe(run);
     }
 }

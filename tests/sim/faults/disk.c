@@ -1,52 +1,48 @@
-/* What befalls disks while machines run: no room for a while, operations that fail.
+/* Injects full disks and I/O errors, and plays the operator who repairs them.
  *
- * What a disk that fails may do to a node: the directory goes offline, and where it holds the
- * metadata log the node ends by itself. Either stays so until the operator has seen to it, who
- * starts the server again, after a failed sync the whole machine. A disk that is merely full ends
- * nothing: only a stop may fail for it, or a start. */
+ * An I/O error may take a log directory offline, or stop the node if the directory holds the
+ * metadata log. The operator then restarts the server, or reboots the machine after a failed fsync.
+ * A full disk may fail a startup or shutdown, but must not stop a running node. */
 #include "broker/server/server_internal.h"
 #include "tests/sim/simulation.h"
 
 enum { FULL_MAX_MS = 8000, LEFT_MAX_BYTES = 20000, FULL_EVERYWHERE_PERCENT = 20 };
-enum { FULL_LONG_MS = 40000, FULL_LONG_PERCENT = 25 }; /* long enough to be fenced for it */
+/* The long duration is enough for the broker to be fenced. */
+enum { FULL_LONG_MS = 40000, FULL_LONG_PERCENT = 25 };
 enum { NEXT_OPS = 20, FOREVER_PERCENT = 30, STILL_BROKEN_PERCENT = 20 };
-enum { MEND_EVERY_US = 100000, REPAIR_MAX_MS = 8000 };
-
-/* ---- full ---- */
+enum { REPAIR_CHECK_US = 100000, REPAIR_MAX_MS = 8000 };
 
 static void free_due(void *ctx)
 {
     struct server *server = ctx;
-    if (server->trouble.full_us <= sim_now_us(server->universe->sim)) {
-        server->trouble.full_us = 0;
+    if (server->disk.full_us <= sim_now_us(server->simulation->sim)) {
+        server->disk.full_us = 0;
         sim_disk_limit(server->node, INT64_MAX / 2);
     }
 }
 
-static void fill(struct universe *u, struct server *server, int64_t until_us)
+static void fill(struct simulation *run, struct server *server, int64_t until_us)
 {
-    int64_t left = universe_chance(u, 50) ? 0 : universe_below(u, LEFT_MAX_BYTES);
-    server->trouble.full_us = until_us;
-    server->trouble.was_full = true;
-    server->trouble.full_due = true;
+    int64_t left = random_chance(run, 50) ? 0 : random_below(run, LEFT_MAX_BYTES);
+    server->disk.full_us = until_us;
+    server->disk.was_full = true;
+    server->disk.full_due = true;
     sim_disk_limit(server->node, sim_disk_used(server->node) + left);
-    sim_at(u->sim, until_us, free_due, server);
+    sim_at(run->sim, until_us, free_due, server);
 }
 
-static void become_full(struct universe *u, struct server *server)
+static void become_full(struct simulation *run, struct server *server)
 {
-    int64_t most_ms = universe_chance(u, FULL_LONG_PERCENT) ? FULL_LONG_MS : FULL_MAX_MS;
-    int64_t until_us = sim_now_us(u->sim) + 1000 * (1 + universe_below(u, most_ms));
-    bool all = universe_chance(u, FULL_EVERYWHERE_PERCENT);
-    for (int i = 0; i < u->server_count; i++) {
-        if (all || &u->servers[i] == server) {
-            fill(u, &u->servers[i], until_us);
+    int64_t max_ms = random_chance(run, FULL_LONG_PERCENT) ? FULL_LONG_MS : FULL_MAX_MS;
+    int64_t until_us = sim_now_us(run->sim) + 1000 * (1 + random_below(run, max_ms));
+    bool all = random_chance(run, FULL_EVERYWHERE_PERCENT);
+    for (int i = 0; i < run->server_count; i++) {
+        if (all || &run->servers[i] == server) {
+            fill(run, &run->servers[i], until_us);
         }
     }
-    u->trouble_us = until_us > u->trouble_us ? until_us : u->trouble_us;
+    run->faults_until_us = until_us > run->faults_until_us ? until_us : run->faults_until_us;
 }
-
-/* ---- errors ---- */
 
 static unsigned ops_of(enum fault fault)
 {
@@ -60,55 +56,55 @@ static unsigned ops_of(enum fault fault)
     }
 }
 
-static void order_error(struct universe *u, struct server *server, enum fault fault)
+static void schedule_error(struct simulation *run, struct server *server, enum fault fault)
 {
-    struct disk_trouble *trouble = &server->trouble;
-    bool second = sim_disk_exists(server->node, "/data/b") && universe_chance(u, 60);
+    struct disk_faults *disk = &server->disk;
+    bool second = sim_disk_exists(server->node, "/data/b") && random_chance(run, 60);
     sim_disk_heal(server->node);
-    trouble->error = fault;
-    trouble->error_due = true;
+    disk->error = fault;
+    disk->error_due = true;
     if (fault == FAULT_SYNC_ERROR) {
-        trouble->lost_syncs = true;
+        disk->lost_syncs = true;
         server_crash_at_op(server, 0, SIM_KILL,
-                           FAULT_AT_OP); /* it may have been told to spare the cache */
+                           /* Cancel any pending crash: a plain kill would keep the stale page
+                            * cache. */
+                           FAULT_AT_OP);
     }
     sim_disk_fail(server->node, ops_of(fault), second ? "/data/b" : NULL,
-                  (uint64_t)universe_below(u, NEXT_OPS) + 1, ERR_IO,
-                  universe_chance(u, FOREVER_PERCENT));
+                  (uint64_t)random_below(run, NEXT_OPS) + 1, ERR_IO,
+                  random_chance(run, FOREVER_PERCENT));
 }
 
-void faults_disk(struct universe *u, struct server *server, enum fault fault)
+void faults_disk(struct simulation *run, struct server *server, enum fault fault)
 {
     if (fault == FAULT_FULL) {
-        become_full(u, server);
+        become_full(run, server);
     } else {
-        order_error(u, server, fault);
+        schedule_error(run, server, fault);
     }
 }
 
-void faults_disk_born(struct server *server)
+void faults_disk_on_start(struct server *server)
 {
-    struct universe *u = server->universe;
-    struct disk_trouble *trouble = &server->trouble;
-    if (u->calm || !universe_chance(u, STILL_BROKEN_PERCENT)) {
+    struct simulation *run = server->simulation;
+    struct disk_faults *disk = &server->disk;
+    if (run->recovering || !random_chance(run, STILL_BROKEN_PERCENT)) {
         sim_disk_heal(server->node);
-        trouble->lost_syncs = false;
+        disk->lost_syncs = false;
     }
-    trouble->was_full = trouble->full_us > 0;
-    trouble->failed_born = sim_disk_failed(server->node);
-    trouble->repair_us = 0;
+    disk->was_full = disk->full_us > 0;
+    disk->failed_at_start = sim_disk_failed(server->node);
+    disk->repair_us = 0;
 }
 
-bool faults_disk_excuse(const struct server *server)
+bool faults_disk_explains_exit(const struct server *server)
 {
-    const struct disk_trouble *trouble = &server->trouble;
-    return sim_disk_failed(server->node) > trouble->failed_born ||
-           (trouble->was_full && (server->stopping || !server->ready));
+    const struct disk_faults *disk = &server->disk;
+    return sim_disk_failed(server->node) > disk->failed_at_start ||
+           (disk->was_full && (server->stopping || !server->ready));
 }
 
-/* ---- the operator ---- */
-
-static bool lacks_directory(const struct server *server)
+static bool has_failed_directory(const struct server *server)
 {
     const struct broker *broker = server->broker;
     for (int i = 0; broker != NULL && i < broker->dir_count; i++) {
@@ -122,63 +118,63 @@ static bool lacks_directory(const struct server *server)
 static void repair(void *ctx)
 {
     struct server *server = ctx;
-    struct universe *u = server->universe;
-    server->trouble.repair_us = 0;
+    struct simulation *run = server->simulation;
+    server->disk.repair_us = 0;
     sim_disk_heal(server->node);
-    if (universe_chance(u, 50)) {
+    if (random_chance(run, 50)) {
         server_stop(server);
     } else {
         server_crash(server, SIM_KILL);
     }
 }
 
-static void look_after(struct universe *u, struct server *server)
+static void schedule_repair(struct simulation *run, struct server *server)
 {
-    struct disk_trouble *trouble = &server->trouble;
-    int64_t now_us = sim_now_us(u->sim);
-    if (!lacks_directory(server) || server->stopping) {
+    struct disk_faults *disk = &server->disk;
+    int64_t now_us = sim_now_us(run->sim);
+    if (!has_failed_directory(server) || server->stopping) {
         return;
     }
-    if (trouble->repair_us == 0) {
-        trouble->repair_us = now_us + universe_below(u, REPAIR_MAX_MS * INT64_C(1000));
+    if (disk->repair_us == 0) {
+        disk->repair_us = now_us + random_below(run, REPAIR_MAX_MS * INT64_C(1000));
     }
-    /* In the end also while one that was wiped is behind: what it waits for may be this very
-     * directory. */
-    if (u->calm || (now_us >= trouble->repair_us && !faults_spare(u, server))) {
-        sim_at(u->sim, now_us, repair, server);
-    }
-}
-
-void faults_disk_watch(struct universe *u)
-{
-    for (int i = 0; i < u->server_count; i++) {
-        struct disk_trouble *trouble = &u->servers[i].trouble;
-        uint64_t failed = sim_disk_failed(u->servers[i].node);
-        uint64_t refused = sim_disk_refused(u->servers[i].node);
-        if (trouble->error_due && failed > trouble->failed) {
-            trouble->error_due = false;
-            phase_struck(u, trouble->error);
-        }
-        if (trouble->full_due && refused > trouble->refused) {
-            trouble->full_due = false;
-            phase_struck(u, FAULT_FULL);
-        }
-        trouble->failed = failed;
-        trouble->refused = refused;
-    }
-    if (sim_now_us(u->sim) >= u->mend_us) {
-        u->mend_us = sim_now_us(u->sim) + MEND_EVERY_US;
-        for (int i = 0; i < u->server_count; i++) {
-            look_after(u, &u->servers[i]);
-        }
+    /* Once faults have ended, repair even a protected server: the wiped broker may need this
+     * directory to catch up. */
+    if (run->recovering || (now_us >= disk->repair_us && !faults_is_protected(run, server))) {
+        sim_at(run->sim, now_us, repair, server);
     }
 }
 
-void faults_disk_end(struct universe *u)
+void faults_disk_watch(struct simulation *run)
 {
-    for (int i = 0; i < u->server_count; i++) {
-        sim_disk_heal(u->servers[i].node);
-        sim_disk_limit(u->servers[i].node, INT64_MAX / 2);
-        u->servers[i].trouble.full_us = 0;
+    for (int i = 0; i < run->server_count; i++) {
+        struct disk_faults *disk = &run->servers[i].disk;
+        uint64_t failed = sim_disk_failed(run->servers[i].node);
+        uint64_t refused = sim_disk_refused(run->servers[i].node);
+        if (disk->error_due && failed > disk->failed) {
+            disk->error_due = false;
+            count_fault(run, disk->error);
+        }
+        if (disk->full_due && refused > disk->refused) {
+            disk->full_due = false;
+            count_fault(run, FAULT_FULL);
+        }
+        disk->failed = failed;
+        disk->refused = refused;
+    }
+    if (sim_now_us(run->sim) >= run->next_repair_check_us) {
+        run->next_repair_check_us = sim_now_us(run->sim) + REPAIR_CHECK_US;
+        for (int i = 0; i < run->server_count; i++) {
+            schedule_repair(run, &run->servers[i]);
+        }
+    }
+}
+
+void faults_disk_end(struct simulation *run)
+{
+    for (int i = 0; i < run->server_count; i++) {
+        sim_disk_heal(run->servers[i].node);
+        sim_disk_limit(run->servers[i].node, INT64_MAX / 2);
+        run->servers[i].disk.full_us = 0;
     }
 }

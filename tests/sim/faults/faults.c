@@ -1,63 +1,63 @@
-/* What strikes: one fault at a time, at random gaps, of the kinds this universe has drawn. */
+/* The fault scheduler: injects faults at random intervals, from the kinds enabled for this seed. */
 #include "common/base/assert.h"
 #include "tests/sim/simulation.h"
 
 enum { OPS_NEAR = 60, OPS_FAR = 1500, STALL_MAX_MS = 1500, BLOCK_MAX_MS = 4000 };
-enum { TEMPTED_MAX_US = 15000, FETCHING_MAX_US = 10000 };
+enum { AFTER_REQUEST_MAX_US = 15000, FETCHING_MAX_US = 10000 };
 enum { WALL_JUMP_MAX_MS = 59 * 60 * 1000, DRIFT_MAX_PPM = 500, DRIFT_WILD_PPM = 100000 };
 enum { ALL_BUT_ONE_PERCENT = 30 };
 
-/* These count when they come. */
-static const unsigned WAITING = 1U << FAULT_WIPE | 1U << FAULT_FLIP | 1U << FAULT_HUNT |
-                                1U << FAULT_STORM | 1U << FAULT_ROLLING | 1U << FAULT_AT_OP |
-                                1U << FAULT_FULL | 1U << FAULT_WRITE_ERROR |
-                                1U << FAULT_SYNC_ERROR | 1U << FAULT_READ_ERROR;
+/* These faults are counted when they take effect, not when they are scheduled. */
+static const unsigned DEFERRED_FAULTS =
+    1U << FAULT_WIPE | 1U << FAULT_FLIP | 1U << FAULT_LEADER | 1U << FAULT_STORM |
+    1U << FAULT_ROLLING | 1U << FAULT_AT_OP | 1U << FAULT_FULL | 1U << FAULT_WRITE_ERROR |
+    1U << FAULT_SYNC_ERROR | 1U << FAULT_READ_ERROR;
 
-static struct server *any_server(struct universe *u)
+static struct server *any_server(struct simulation *run)
 {
-    return &u->servers[universe_below(u, u->server_count)];
+    return &run->servers[random_below(run, run->server_count)];
 }
 
 static void unblock(void *ctx)
 {
     struct actor *actor = ctx;
-    struct universe *u = actor->universe;
-    for (int i = 0; i < u->server_count; i++) {
-        sim_partition(actor->node, u->servers[i].node, false);
+    struct simulation *run = actor->simulation;
+    for (int i = 0; i < run->server_count; i++) {
+        sim_partition(actor->node, run->servers[i].node, false);
     }
 }
 
-static void block_some(struct universe *u)
+static void block_some(struct simulation *run)
 {
-    if (u->actor_count == 0) {
+    if (run->actor_count == 0) {
         return;
     }
-    struct actor *actor = u->actors[universe_below(u, u->actor_count)];
-    struct server *server = any_server(u);
-    if (universe_chance(u, 70)) {
+    struct actor *actor = run->actors[random_below(run, run->actor_count)];
+    struct server *server = any_server(run);
+    if (random_chance(run, 70)) {
         sim_block(actor->node, server->node, true);
     }
-    if (universe_chance(u, 70)) {
+    if (random_chance(run, 70)) {
         sim_block(server->node, actor->node, true);
     }
-    sim_at(u->sim, sim_now_us(u->sim) + universe_below(u, BLOCK_MAX_MS * 1000), unblock, actor);
+    sim_at(run->sim, sim_now_us(run->sim) + random_below(run, BLOCK_MAX_MS * 1000), unblock, actor);
 }
 
-static void reset_some(struct universe *u)
+static void reset_some(struct simulation *run)
 {
-    struct server *server = any_server(u);
-    for (int i = 0; i < u->actor_count; i++) {
-        if (universe_chance(u, 50)) {
-            sim_reset(u->actors[i]->node, server->node);
+    struct server *server = any_server(run);
+    for (int i = 0; i < run->actor_count; i++) {
+        if (random_chance(run, 50)) {
+            sim_reset(run->actors[i]->node, server->node);
         }
     }
 }
 
-static void stall(struct universe *u, struct server *server, enum fault fault)
+static void stall(struct simulation *run, struct server *server, enum fault fault)
 {
-    int64_t for_us = universe_below(u, STALL_MAX_MS * 1000);
-    int64_t until_us = sim_now_us(u->sim) + for_us;
-    u->trouble_us = until_us > u->trouble_us ? until_us : u->trouble_us;
+    int64_t for_us = random_below(run, STALL_MAX_MS * 1000);
+    int64_t until_us = sim_now_us(run->sim) + for_us;
+    run->faults_until_us = until_us > run->faults_until_us ? until_us : run->faults_until_us;
     if (fault == FAULT_STALL) {
         sim_node_stall(server->node, for_us);
     } else {
@@ -65,29 +65,30 @@ static void stall(struct universe *u, struct server *server, enum fault fault)
     }
 }
 
-/* All stand still but one, and that one loses power: who comes back first knows the least. */
-static void stall_all_but(struct universe *u, struct server *server)
+/* Pauses all other servers and cuts this one's power, so that the first server to run again has the
+ * oldest state. */
+static void stall_all_but(struct simulation *run, struct server *server)
 {
-    for (int i = 0; i < u->server_count; i++) {
-        if (&u->servers[i] != server && u->servers[i].broker != NULL) {
-            stall(u, &u->servers[i], FAULT_STALL);
+    for (int i = 0; i < run->server_count; i++) {
+        if (&run->servers[i] != server && run->servers[i].broker != NULL) {
+            stall(run, &run->servers[i], FAULT_STALL);
         }
     }
-    phase_struck(u, FAULT_POWER_CUT);
+    count_fault(run, FAULT_POWER_CUT);
     server_crash(server, SIM_POWER_CUT);
 }
 
-/* Mostly what a quartz does, at times what no quartz does. */
-static void drift(struct universe *u)
+/* Sets a server's clock drift: usually realistic, sometimes extreme. */
+static void drift(struct simulation *run)
 {
-    int64_t most_ppm = universe_chance(u, 70) ? DRIFT_MAX_PPM : DRIFT_WILD_PPM;
-    sim_node_drift(any_server(u)->node, universe_below(u, 2 * most_ppm) - most_ppm);
+    int64_t max_ppm = random_chance(run, 70) ? DRIFT_MAX_PPM : DRIFT_WILD_PPM;
+    sim_node_drift(any_server(run)->node, random_below(run, 2 * max_ppm) - max_ppm);
 }
 
-/* What a server itself feels. */
-static void strike_server(struct universe *u, struct server *server, enum fault fault)
+/* Injects a fault that affects one server. */
+static void inject_server_fault(struct simulation *run, struct server *server, enum fault fault)
 {
-    int64_t near = universe_chance(u, 70) ? OPS_NEAR : OPS_FAR;
+    int64_t near = random_chance(run, 70) ? OPS_NEAR : OPS_FAR;
     switch (fault) {
     case FAULT_KILL:
         server_crash(server, SIM_KILL);
@@ -99,189 +100,194 @@ static void strike_server(struct universe *u, struct server *server, enum fault 
         server_crash(server, SIM_POWER_CUT);
         break;
     case FAULT_AT_OP:
-        server_crash_at_op(server, (uint64_t)universe_below(u, near) + 1,
-                           (enum sim_crash)universe_below(u, 3), FAULT_AT_OP);
+        server_crash_at_op(server, (uint64_t)random_below(run, near) + 1,
+                           (enum sim_crash)random_below(run, 3), FAULT_AT_OP);
         break;
     case FAULT_STOP:
         server_stop(server);
         break;
     case FAULT_STALL:
     case FAULT_DISK_STALL:
-        if (fault == FAULT_STALL && u->server_count > 1 && u->wiped == NULL &&
-            universe_chance(u, ALL_BUT_ONE_PERCENT)) {
-            stall_all_but(u, server);
+        if (fault == FAULT_STALL && run->server_count > 1 && run->wiped == NULL &&
+            random_chance(run, ALL_BUT_ONE_PERCENT)) {
+            stall_all_but(run, server);
         } else {
-            stall(u, server, fault);
+            stall(run, server, fault);
         }
         break;
     case FAULT_FULL:
     case FAULT_WRITE_ERROR:
     case FAULT_SYNC_ERROR:
     case FAULT_READ_ERROR:
-        faults_disk(u, server, fault);
+        faults_disk(run, server, fault);
         break;
     default:
         break;
     }
 }
 
-/* What all servers feel, or their connections. */
-static void strike_many(struct universe *u, enum fault fault)
+/* Injects a fault that affects several servers or the network between them. */
+static void inject_cluster_fault(struct simulation *run, enum fault fault)
 {
     switch (fault) {
-    case FAULT_APART:
-        faults_apart(u);
+    case FAULT_PARTITION:
+        faults_partition_network(run);
         break;
     case FAULT_SLOW:
-        faults_slow(u);
+        faults_slow(run);
         break;
     case FAULT_STORM:
-        faults_storm(u);
+        faults_restart_storm(run);
         break;
     case FAULT_ROLLING:
-        faults_roll(u);
+        faults_rolling_restart(run);
         break;
     case FAULT_BLACKOUT:
-        faults_blackout(u);
+        faults_blackout(run);
         break;
-    case FAULT_HUNT:
-        faults_hunt(u);
+    case FAULT_LEADER:
+        faults_target_leaders(run);
         break;
     default:
         break;
     }
 }
 
-static void strike(struct universe *u, enum fault fault)
+static void inject_fault(struct simulation *run, enum fault fault)
 {
-    struct server *server = any_server(u);
+    struct server *server = any_server(run);
     switch (fault) {
     case FAULT_RESET:
-        reset_some(u);
+        reset_some(run);
         break;
     case FAULT_BLOCK:
-        block_some(u);
+        block_some(run);
         break;
     case FAULT_WALL_JUMP:
         sim_node_wall_offset(server->node,
-                             universe_below(u, 2 * WALL_JUMP_MAX_MS) - WALL_JUMP_MAX_MS);
+                             random_below(run, 2 * WALL_JUMP_MAX_MS) - WALL_JUMP_MAX_MS);
         break;
     case FAULT_DRIFT:
-        drift(u);
+        drift(run);
         break;
-    case FAULT_CUT:
-        faults_cut(u);
+    case FAULT_SERVER_RESET:
+        faults_reset_connections(run);
         break;
     case FAULT_WIPE:
-        faults_wipe(u);
+        faults_wipe(run);
         break;
     case FAULT_FLIP:
-        faults_flip(u);
+        faults_flip(run);
         break;
-    case FAULT_APART:
+    case FAULT_PARTITION:
     case FAULT_SLOW:
     case FAULT_STORM:
     case FAULT_ROLLING:
     case FAULT_BLACKOUT:
-    case FAULT_HUNT:
-        if (!faults_spare(u, NULL)) {
-            strike_many(u, fault);
+    case FAULT_LEADER:
+        if (!faults_is_protected(run, NULL)) {
+            inject_cluster_fault(run, fault);
         }
         break;
     default:
-        if (!faults_spare(u, server)) {
-            strike_server(u, server, fault);
+        if (!faults_is_protected(run, server)) {
+            inject_server_fault(run, server, fault);
         }
         break;
     }
 }
 
-static void strike_after(void *ctx)
+static void crash_after_request(void *ctx)
 {
-    struct universe *u = ctx;
-    struct server *server = any_server(u);
-    if (!u->calm && !faults_spare(u, server)) {
-        phase_struck(u, FAULT_AFTER_REQUEST);
-        server_crash(server, universe_chance(u, 50) ? SIM_POWER : SIM_POWER_CUT);
+    struct simulation *run = ctx;
+    struct server *server = any_server(run);
+    if (!run->recovering && !faults_is_protected(run, server)) {
+        count_fault(run, FAULT_AFTER_REQUEST);
+        server_crash(server, random_chance(run, 50) ? SIM_POWER : SIM_POWER_CUT);
     }
 }
 
-void faults_tempt(struct universe *u)
+void faults_on_request(struct simulation *run)
 {
-    if (!u->calm && (u->fault_kinds & (1U << FAULT_AFTER_REQUEST)) && universe_chance(u, 15)) {
-        int64_t most_us = universe_chance(u, 70) ? TEMPTED_MAX_US : 10 * TEMPTED_MAX_US;
-        sim_at(u->sim, sim_now_us(u->sim) + universe_below(u, most_us), strike_after, u);
+    if (!run->recovering && (run->fault_kinds & (1U << FAULT_AFTER_REQUEST)) &&
+        random_chance(run, 15)) {
+        int64_t max_us = random_chance(run, 70) ? AFTER_REQUEST_MAX_US : 10 * AFTER_REQUEST_MAX_US;
+        sim_at(run->sim, sim_now_us(run->sim) + random_below(run, max_us), crash_after_request,
+               run);
     }
 }
 
-/* One of this universe's kinds. */
-static void strike_some(void *ctx)
+/* Injects one random fault of an enabled kind. */
+static void inject_random_fault(void *ctx)
 {
-    struct universe *u = ctx;
-    /* server.c draws the one at every start, faults_tempt the other. */
-    unsigned here = u->fault_kinds & ~(1U << FAULT_AT_START | 1U << FAULT_AFTER_REQUEST);
+    struct simulation *run = ctx;
+    /* server.c injects FAULT_AT_START, and faults_on_request injects FAULT_AFTER_REQUEST. */
+    unsigned enabled = run->fault_kinds & ~(1U << FAULT_AT_START | 1U << FAULT_AFTER_REQUEST);
     enum fault fault = FAULTS;
-    if (u->calm) {
+    if (run->recovering) {
         return;
     }
-    ASSERT(here != 0);
-    while (fault == FAULTS || (here & (1U << fault)) == 0) {
-        fault = (enum fault)universe_below(u, FAULTS);
+    ASSERT(enabled != 0);
+    while (fault == FAULTS || (enabled & (1U << fault)) == 0) {
+        fault = (enum fault)random_below(run, FAULTS);
     }
-    if ((WAITING & (1U << fault)) == 0) {
-        phase_struck(u, fault);
+    if ((DEFERRED_FAULTS & (1U << fault)) == 0) {
+        count_fault(run, fault);
     }
-    strike(u, fault);
+    inject_fault(run, fault);
 }
 
 static void next_fault(void *ctx)
 {
-    struct universe *u = ctx;
-    strike_some(u);
-    if (!u->calm) {
-        sim_at(u->sim, sim_now_us(u->sim) + universe_below(u, 2000 * u->fault_gap_ms), next_fault,
-               u);
+    struct simulation *run = ctx;
+    inject_random_fault(run);
+    if (!run->recovering) {
+        sim_at(run->sim, sim_now_us(run->sim) + random_below(run, 2000 * run->fault_gap_ms),
+               next_fault, run);
     }
 }
 
-void faults_fetching(struct universe *u)
+void faults_on_snapshot_fetch(struct simulation *run)
 {
-    if (!u->calm && u->fault_kinds != 0 && universe_chance(u, 50)) {
-        sim_at(u->sim, sim_now_us(u->sim) + universe_below(u, FETCHING_MAX_US), strike_some, u);
+    if (!run->recovering && run->fault_kinds != 0 && random_chance(run, 50)) {
+        sim_at(run->sim, sim_now_us(run->sim) + random_below(run, FETCHING_MAX_US),
+               inject_random_fault, run);
     }
 }
 
-/* Each universe has some kinds only, so that every mixture comes up; one in twelve has none. */
-void faults_begin(struct universe *u)
+/* Each seed enables a random subset of the fault kinds, to cover different combinations. About one
+ * seed in twelve has no faults. */
+void faults_begin(struct simulation *run)
 {
-    u->fault_gap_ms = 100 + universe_below(u, 1500);
-    u->fault_kinds = (unsigned)universe_below(u, 1 << FAULTS) | (1U << universe_below(u, 3));
-    if (u->quorum_only) {
-        u->hunt_us = INT64_MAX;
-    } else if (u->server_count == 1) {
-        u->fault_kinds &= (1U << FAULT_APART) - 1;
+    run->fault_gap_ms = 100 + random_below(run, 1500);
+    run->fault_kinds = (unsigned)random_below(run, 1 << FAULTS) | (1U << random_below(run, 3));
+    if (run->quorum_only) {
+        run->leader_faults_until_us = INT64_MAX;
+    } else if (run->server_count == 1) {
+        run->fault_kinds &= (1U << FAULT_PARTITION) - 1;
     }
-    if (u->blackouts) {
-        u->fault_kinds = 1U << FAULT_BLACKOUT;
-        u->fault_gap_ms = 1000 + universe_below(u, 2000);
-    } else if (universe_chance(u, 8)) {
-        u->fault_kinds = 0;
+    if (run->blackouts) {
+        run->fault_kinds = 1U << FAULT_BLACKOUT;
+        run->fault_gap_ms = 1000 + random_below(run, 2000);
+    } else if (random_chance(run, 8)) {
+        run->fault_kinds = 0;
         return;
     }
-    sim_at(u->sim, sim_now_us(u->sim) + universe_below(u, 2000 * u->fault_gap_ms), next_fault, u);
+    sim_at(run->sim, sim_now_us(run->sim) + random_below(run, 2000 * run->fault_gap_ms), next_fault,
+           run);
 }
 
-void faults_end(struct universe *u)
+void faults_end(struct simulation *run)
 {
-    for (int i = 0; i < u->server_count; i++) {
-        server_crash_at_op(&u->servers[i], 0, SIM_KILL, FAULT_AT_OP);
-        sim_node_wall_offset(u->servers[i].node, 0);
-        sim_node_drift(u->servers[i].node, 0);
+    for (int i = 0; i < run->server_count; i++) {
+        server_crash_at_op(&run->servers[i], 0, SIM_KILL, FAULT_AT_OP);
+        sim_node_wall_offset(run->servers[i].node, 0);
+        sim_node_drift(run->servers[i].node, 0);
     }
-    for (int i = 0; i < u->actor_count; i++) {
-        unblock(u->actors[i]);
+    for (int i = 0; i < run->actor_count; i++) {
+        unblock(run->actors[i]);
     }
-    faults_disk_end(u);
-    faults_flip_end(u);
-    faults_reconnect(u);
+    faults_disk_end(run);
+    faults_flip_end(run);
+    faults_reconnect(run);
 }

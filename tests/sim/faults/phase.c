@@ -1,21 +1,22 @@
-/* What is going on in a universe when a fault strikes. */
+/* Fault coverage: counts each kind of fault by the cluster's phase (starting, electing, ...) at the
+ * time of injection. */
 #include <stdio.h>
 
 #include "broker/server/server_internal.h"
 #include "broker/quorum/quorum_internal.h"
 #include "tests/sim/simulation.h"
 
-static unsigned of_servers(const struct universe *u)
+static unsigned server_phases(const struct simulation *run)
 {
     unsigned phases = 0;
-    for (int i = 0; i < u->server_count; i++) {
-        const struct server *server = &u->servers[i];
+    for (int i = 0; i < run->server_count; i++) {
+        const struct server *server = &run->servers[i];
         const struct quorum *quorum = server->broker != NULL ? server->broker->quorum : NULL;
-        phases |= server->broker == NULL ? 1U << PHASE_AWAY : 0;
+        phases |= server->broker == NULL ? 1U << PHASE_DOWN : 0;
         phases |= server->broker != NULL && !server->ready ? 1U << PHASE_STARTING : 0;
         phases |= server->stopping ? 1U << PHASE_STOPPING : 0;
         phases |= sim_node_stalled(server->node) ? 1U << PHASE_STALLED : 0;
-        if (quorum != NULL && server->votes && quorum_leader(quorum) < 0) {
+        if (quorum != NULL && server->is_controller && quorum_leader(quorum) < 0) {
             phases |= 1U << PHASE_ELECTING;
         }
         if (quorum != NULL && quorum->download.active) {
@@ -25,36 +26,35 @@ static unsigned of_servers(const struct universe *u)
     return phases;
 }
 
-static unsigned of_partitions(const struct universe *u)
+static unsigned partition_phases(const struct simulation *run)
 {
-    struct witness_partitions found = witness_partitions(u->witness);
+    struct checker_partition_health found = checker_partition_health(run->checker);
     return (found.leaderless ? 1U << PHASE_LEADERLESS : 0) |
-           (found.behind ? 1U << PHASE_BEHIND : 0) | (found.moving ? 1U << PHASE_MOVING : 0);
+           (found.under_replicated ? 1U << PHASE_SHRUNK_ISR : 0) |
+           (found.reassigning ? 1U << PHASE_REASSIGNING : 0);
 }
 
-static unsigned of_group(const struct universe *u)
+static unsigned group_phases(const struct simulation *run)
 {
-    bool apart = false;
-    for (int i = 0; !u->quorum_only && i < GROUP_MEMBERS; i++) {
-        apart =
-            apart || u->group[i].generation < 0 || u->group[i].generation != u->group[0].generation;
+    bool rebalancing = false;
+    for (int i = 0; !run->quorum_only && i < GROUP_MEMBERS; i++) {
+        rebalancing = rebalancing || run->group[i].generation < 0 ||
+                      run->group[i].generation != run->group[0].generation;
     }
-    return apart ? 1U << PHASE_REBALANCING : 0;
+    return rebalancing ? 1U << PHASE_REBALANCING : 0;
 }
 
-void phase_struck(struct universe *u, enum fault fault)
+void count_fault(struct simulation *run, enum fault fault)
 {
-    unsigned phases = of_servers(u) | of_partitions(u) | of_group(u);
-    u->tally->faults[fault]++;
+    unsigned phases = server_phases(run) | partition_phases(run) | group_phases(run);
+    run->stats->faults[fault]++;
     if (phases == 0) {
         phases = 1U << PHASE_QUIET;
     }
     for (int i = 0; i < PHASES; i++) {
-        u->tally->struck[fault][i] += (phases >> i) & 1;
+        run->stats->faults_by_phase[fault][i] += (phases >> i) & 1;
     }
 }
-
-/* ---- every kind in every phase ---- */
 
 const char *fault_name(enum fault fault)
 {
@@ -76,8 +76,8 @@ static const char *phase_name(int phase)
     return names[phase];
 }
 
-/* A bit flips while its process is away and, as with every lost disk, nothing else is wrong
- * (cluster.c). */
+/* Excludes impossible combinations. A bit is flipped only while its broker is down and the rest of
+ * the cluster is healthy (see cluster.c). */
 static bool possible(enum fault fault, enum phase phase)
 {
     static const unsigned never = 1U << PHASE_QUIET | 1U << PHASE_STARTING | 1U << PHASE_STOPPING |
@@ -86,10 +86,10 @@ static bool possible(enum fault fault, enum phase phase)
     return fault != FAULT_FLIP || (never & (1U << phase)) == 0;
 }
 
-bool phase_report(const struct tally *t)
+bool phase_report(const struct run_stats *t)
 {
     int missed = 0;
-    printf("%-18s", "struck while");
+    printf("%-18s", "fault / phase");
     for (int p = 0; p < PHASES; p++) {
         printf(" %11s", phase_name(p));
     }
@@ -97,14 +97,14 @@ bool phase_report(const struct tally *t)
         printf("\n%-18s", fault_name((enum fault)i));
         for (int p = 0; p < PHASES; p++) {
             bool expected = possible((enum fault)i, (enum phase)p);
-            missed += expected && t->struck[i][p] == 0;
-            if (expected || t->struck[i][p] > 0) {
-                printf(" %11llu", (unsigned long long)t->struck[i][p]);
+            missed += expected && t->faults_by_phase[i][p] == 0;
+            if (expected || t->faults_by_phase[i][p] > 0) {
+                printf(" %11llu", (unsigned long long)t->faults_by_phase[i][p]);
             } else {
                 printf(" %11s", "-");
             }
         }
     }
-    printf("\n%d kinds and phases that can meet never did\n", missed);
+    printf("\npossible fault and phase combinations not covered: %d\n", missed);
     return missed == 0;
 }

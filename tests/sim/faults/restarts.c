@@ -1,62 +1,61 @@
-/* Servers that are started again and again: in a storm whoever has come back is killed soon, as by
- * a service manager that restarts what cannot live; in a rolling restart one server after the other
- * is stopped, each when the one before serves again, as by an operator with a new version. */
+/* Repeated restarts. A restart storm kills servers soon after they start, like a crash loop. A
+ * rolling restart stops each server once the previous one is ready again, like an upgrade. */
 #include "tests/sim/simulation.h"
 
 enum { STORM_MAX_MS = 8000, STORM_GAP_MAX_MS = 600, ROLL_POLL_MS = 50 };
 
-static void storm_strikes(void *ctx)
+static void storm_step(void *ctx)
 {
-    struct universe *u = ctx;
-    int64_t now_us = sim_now_us(u->sim);
-    struct server *server = u->stormed;
-    if (u->calm || now_us >= u->storm_us) {
+    struct simulation *run = ctx;
+    int64_t now_us = sim_now_us(run->sim);
+    struct server *server = run->storm_target;
+    if (run->recovering || now_us >= run->storm_until_us) {
         return;
     }
     if (server == NULL) {
-        server = &u->servers[universe_below(u, u->server_count)];
+        server = &run->servers[random_below(run, run->server_count)];
     }
-    if (server->broker != NULL && !faults_spare(u, server)) {
-        phase_struck(u, FAULT_STORM);
-        server_crash(server, (enum sim_crash)universe_below(u, 3));
+    if (server->broker != NULL && !faults_is_protected(run, server)) {
+        count_fault(run, FAULT_STORM);
+        server_crash(server, (enum sim_crash)random_below(run, 3));
     }
-    sim_at(u->sim, now_us + universe_below(u, STORM_GAP_MAX_MS * 1000), storm_strikes, u);
+    sim_at(run->sim, now_us + random_below(run, STORM_GAP_MAX_MS * 1000), storm_step, run);
 }
 
-void faults_storm(struct universe *u)
+void faults_restart_storm(struct simulation *run)
 {
-    int64_t now_us = sim_now_us(u->sim);
-    if (now_us >= u->storm_us) {
-        u->storm_us = now_us + 1000 * (1 + universe_below(u, STORM_MAX_MS));
-        u->stormed =
-            universe_chance(u, 50) ? &u->servers[universe_below(u, u->server_count)] : NULL;
-        storm_strikes(u);
+    int64_t now_us = sim_now_us(run->sim);
+    if (now_us >= run->storm_until_us) {
+        run->storm_until_us = now_us + 1000 * (1 + random_below(run, STORM_MAX_MS));
+        run->storm_target =
+            random_chance(run, 50) ? &run->servers[random_below(run, run->server_count)] : NULL;
+        storm_step(run);
     }
 }
 
 static void roll(void *ctx)
 {
-    struct universe *u = ctx;
-    const struct server *last = u->rolled > 0 ? &u->servers[u->rolled - 1] : NULL;
-    if (u->calm || u->rolled == u->server_count) {
-        u->rolling = false;
+    struct simulation *run = ctx;
+    const struct server *last = run->rolled > 0 ? &run->servers[run->rolled - 1] : NULL;
+    if (run->recovering || run->rolled == run->server_count) {
+        run->rolling = false;
         return;
     }
-    struct server *next = &u->servers[u->rolled];
+    struct server *next = &run->servers[run->rolled];
     bool back = last == NULL || (last->ready && !last->stopping);
-    if (back && next->broker != NULL && !next->stopping && !faults_spare(u, next)) {
-        phase_struck(u, FAULT_ROLLING);
+    if (back && next->broker != NULL && !next->stopping && !faults_is_protected(run, next)) {
+        count_fault(run, FAULT_ROLLING);
         server_stop(next);
-        u->rolled++;
+        run->rolled++;
     }
-    sim_at(u->sim, sim_now_us(u->sim) + ROLL_POLL_MS * INT64_C(1000), roll, u);
+    sim_at(run->sim, sim_now_us(run->sim) + ROLL_POLL_MS * INT64_C(1000), roll, run);
 }
 
-void faults_roll(struct universe *u)
+void faults_rolling_restart(struct simulation *run)
 {
-    if (!u->rolling) {
-        u->rolling = true;
-        u->rolled = 0;
-        roll(u);
+    if (!run->rolling) {
+        run->rolling = true;
+        run->rolled = 0;
+        roll(run);
     }
 }

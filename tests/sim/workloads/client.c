@@ -8,23 +8,23 @@
 enum { FRAME_MAX_BYTES = 64 << 20, METADATA_TIMEOUT_MS = 2000, REROUTE_PAUSE_MS = 100 };
 enum { ROUTES_MAX = 128 };
 
-struct caller {
+struct sim_client {
     struct env *env;
     struct cluster *cluster;
     struct env_timer tick;
     struct env_timer reroute;
     struct list links;
-    struct list asks;
-    bool routing; /* a Metadata request is under way */
+    struct list calls;
+    bool routing; /* A Metadata request is in flight. */
     bool stale;
     struct route routes[ROUTES_MAX];
     int route_count;
 };
 
-/* The transport's end of one connection. */
+/* Binds one connection of the client library to a simulated socket. */
 struct link {
     struct list node;
-    struct caller *caller;
+    struct sim_client *client;
     struct cluster_link *peer;
     env_conn conn;
 };
@@ -41,9 +41,7 @@ void call_drop(struct call *call)
     call_free(call);
 }
 
-/* ---- time ---- */
-
-static void rearm(struct caller *c)
+static void rearm(struct sim_client *c)
 {
     int64_t due = cluster_next_deadline(c->cluster);
     if (due == INT64_MAX) {
@@ -56,12 +54,10 @@ static void rearm(struct caller *c)
 
 static void on_tick(struct env_timer *timer)
 {
-    struct caller *c = CONTAINER_OF(timer, struct caller, tick);
+    struct sim_client *c = CONTAINER_OF(timer, struct sim_client, tick);
     cluster_tick(c->cluster, env_now_ms(c->env));
     rearm(c);
 }
-
-/* ---- transport ---- */
 
 static void link_free(struct link *link)
 {
@@ -72,7 +68,7 @@ static void link_free(struct link *link)
 static void on_connected(void *ctx, env_conn conn)
 {
     struct link *link = ctx;
-    struct caller *c = link->caller;
+    struct sim_client *c = link->client;
     (void)conn;
     cluster_link_connected(link->peer, env_now_ms(c->env));
     rearm(c);
@@ -81,7 +77,7 @@ static void on_connected(void *ctx, env_conn conn)
 static void on_frame(void *ctx, env_conn conn, struct buf *frame)
 {
     struct link *link = ctx;
-    struct caller *c = link->caller;
+    struct sim_client *c = link->client;
     (void)conn;
     cluster_link_frame(link->peer, frame, env_now_ms(c->env));
     rearm(c);
@@ -90,7 +86,7 @@ static void on_frame(void *ctx, env_conn conn, struct buf *frame)
 static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why)
 {
     struct link *link = ctx;
-    struct caller *c = link->caller;
+    struct sim_client *c = link->client;
     struct cluster_link *peer = link->peer;
     (void)conn;
     link_free(link);
@@ -102,11 +98,11 @@ static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why
 static const struct env_conn_events conn_events = {
     .connected = on_connected, .frame = on_frame, .closed = on_closed};
 
-static void *dial(void *ctx, const char *host, uint16_t port, struct cluster_link *peer)
+static void *open_link(void *ctx, const char *host, uint16_t port, struct cluster_link *peer)
 {
-    struct caller *c = ctx;
+    struct sim_client *c = ctx;
     struct link *link = mem_zalloc(sizeof *link);
-    link->caller = c;
+    link->client = c;
     link->peer = peer;
     list_init(&link->node);
     list_push(&c->links, &link->node);
@@ -116,7 +112,7 @@ static void *dial(void *ctx, const char *host, uint16_t port, struct cluster_lin
 
 static void send_frame(void *ctx, void *handle, struct buf *frame)
 {
-    struct caller *c = ctx;
+    struct sim_client *c = ctx;
     struct link *link = handle;
     struct env_piece piece = {.bytes = {.owner = frame, .data = frame->data, .size = frame->size}};
     env_send(c->env, link->conn, &piece, 1);
@@ -124,37 +120,35 @@ static void send_frame(void *ctx, void *handle, struct buf *frame)
 
 static void close_link(void *ctx, void *handle)
 {
-    struct caller *c = ctx;
+    struct sim_client *c = ctx;
     struct link *link = handle;
     env_close(c->env, link->conn, false);
     link_free(link);
 }
 
-static const struct cluster_transport transport = {dial, send_frame, close_link};
+static const struct cluster_transport transport = {open_link, send_frame, close_link};
 
-/* ---- asks ---- */
-
-static void on_answer(void *ctx, const struct client_answer *answer)
+static void on_response(void *ctx, const struct client_answer *result)
 {
     struct call *call = ctx;
-    call->done(call, answer);
+    call->done(call, result);
     call_free(call);
 }
 
-struct call *call_new(struct caller *c, int16_t api_key, int16_t max_version,
-                      void (*done)(struct call *call, const struct client_answer *answer),
+struct call *call_new(struct sim_client *c, int16_t api_key, int16_t max_version,
+                      void (*done)(struct call *call, const struct client_answer *result),
                       void *ctx)
 {
     const struct wire_api *api = wire_api_of(api_key);
     ASSERT(api != NULL);
     struct call *call = mem_zalloc(sizeof *call);
     list_init(&call->node);
-    call->caller = c;
+    call->client = c;
     call->done = done;
     call->ctx = ctx;
     call->body = arena_alloc(&call->arena, wire_message_size(api->request));
     wire_defaults(api->request, call->body);
-    call->request = client_request_of(api_key, call->body, 1, on_answer, call);
+    call->request = client_request_of(api_key, call->body, 1, on_response, call);
     if (max_version < call->request.max_version) {
         call->request.max_version = max_version;
     }
@@ -163,17 +157,15 @@ struct call *call_new(struct caller *c, int16_t api_key, int16_t max_version,
 
 void call_send(struct call *call, struct cluster_target target, int64_t timeout_ms, int64_t now_us)
 {
-    struct caller *c = call->caller;
+    struct sim_client *c = call->client;
     call->request.timeout_ms = timeout_ms;
-    call->asked_us = now_us;
-    list_push(&c->asks, &call->node);
+    call->sent_us = now_us;
+    list_push(&c->calls, &call->node);
     cluster_send(c->cluster, target, &call->request, env_now_ms(c->env));
     rearm(c);
 }
 
-/* ---- routes ---- */
-
-/* What is known of that topic; NULL when nothing is. */
+/* Returns the cached route for a topic ID, or NULL. */
 static const struct route *route_by_id(const struct route *routes, int count, struct uuid id)
 {
     for (int i = 0; i < count; i++) {
@@ -184,8 +176,8 @@ static const struct route *route_by_id(const struct route *routes, int count, st
     return NULL;
 }
 
-static void learn_topic(struct route *route, const struct metadata_response_topic *topic,
-                        const struct route *before)
+static void update_route(struct route *route, const struct metadata_response_topic *topic,
+                         const struct route *before)
 {
     *route = (struct route){.id = topic->topic_id};
     if (topic->name.size > 0 && (size_t)topic->name.size < sizeof route->name) {
@@ -206,28 +198,29 @@ static void learn_topic(struct route *route, const struct metadata_response_topi
     }
 }
 
-static void on_metadata(struct call *call, const struct client_answer *answer)
+static void on_metadata(struct call *call, const struct client_answer *result)
 {
-    struct caller *c = call->caller;
+    struct sim_client *c = call->client;
     c->routing = false;
-    if (answer->error != ERR_NONE) {
-        caller_reroute(c);
+    if (result->error != ERR_NONE) {
+        sim_client_refresh_metadata(c);
         return;
     }
-    const struct metadata_response *response = answer->response;
+    const struct metadata_response *response = result->response;
     struct route *before = mem_dup(c->routes, sizeof c->routes);
     int before_count = c->route_count;
     c->route_count = 0;
     for (int32_t i = 0; i < response->topics.count && c->route_count < ROUTES_MAX; i++) {
         if (response->topics.items[i].error_code == 0) {
             const struct metadata_response_topic *topic = &response->topics.items[i];
-            learn_topic(&c->routes[c->route_count++], topic,
-                        route_by_id(before, before_count, topic->topic_id));
+            update_route(&c->routes[c->route_count++], topic,
+                         route_by_id(before, before_count, topic->topic_id));
         }
     }
     for (int i = 0; i < before_count && c->route_count < ROUTES_MAX; i++) {
         if (route_by_id(c->routes, c->route_count, before[i].id) == NULL) {
-            c->routes[c->route_count++] = before[i]; /* deleted, or not known there yet */
+            /* Keep the route: the responding broker's metadata may lag. */
+            c->routes[c->route_count++] = before[i];
         }
     }
     mem_free(before);
@@ -235,7 +228,7 @@ static void on_metadata(struct call *call, const struct client_answer *answer)
 
 static void on_reroute(struct env_timer *timer)
 {
-    struct caller *c = CONTAINER_OF(timer, struct caller, reroute);
+    struct sim_client *c = CONTAINER_OF(timer, struct sim_client, reroute);
     if (c->routing) {
         return;
     }
@@ -249,45 +242,43 @@ static void on_reroute(struct env_timer *timer)
     call_send(call, cluster_any(), METADATA_TIMEOUT_MS, 0);
 }
 
-void caller_reroute(struct caller *c)
+void sim_client_refresh_metadata(struct sim_client *c)
 {
     if (!c->routing && !env_timer_armed(&c->reroute)) {
         env_timer_after(c->env, &c->reroute, REROUTE_PAUSE_MS);
     }
 }
 
-const struct route *caller_route(struct caller *c, const char *topic)
+const struct route *sim_client_route(struct sim_client *c, const char *topic)
 {
     if (c->stale) {
-        caller_reroute(c);
+        sim_client_refresh_metadata(c);
     }
     for (int i = 0; i < c->route_count; i++) {
         if (strcmp(c->routes[i].name, topic) == 0) {
             return &c->routes[i];
         }
     }
-    caller_reroute(c);
+    sim_client_refresh_metadata(c);
     return NULL;
 }
 
-void caller_forget_coordinator(struct caller *c, const char *group)
+void sim_client_forget_coordinator(struct sim_client *c, const char *group)
 {
     cluster_forget_coordinator(c->cluster, group);
     rearm(c);
 }
 
-/* ---- life ---- */
-
-struct caller *caller_new(struct env *env, const char *bootstrap, const char *client_id)
+struct sim_client *sim_client_new(struct env *env, const char *bootstrap, const char *client_id)
 {
-    struct caller *c = mem_zalloc(sizeof *c);
+    struct sim_client *c = mem_zalloc(sizeof *c);
     struct cluster_options options = cluster_options_default();
     struct err_text text = {""};
     c->env = env;
     c->tick.fire = on_tick;
     c->reroute.fire = on_reroute;
     list_init(&c->links);
-    list_init(&c->asks);
+    list_init(&c->calls);
     options.client_id = client_id;
     options.connect_ms = 3000;
     options.backoff_ms = 50;
@@ -297,12 +288,12 @@ struct caller *caller_new(struct env *env, const char *bootstrap, const char *cl
     return c;
 }
 
-void caller_free(struct caller *c)
+void sim_client_free(struct sim_client *c)
 {
     cluster_free(c->cluster);
     env_timer_cancel(c->env, &c->tick);
     env_timer_cancel(c->env, &c->reroute);
-    LIST_FOREACH(node, &c->asks) {
+    LIST_FOREACH(node, &c->calls) {
         call_free(CONTAINER_OF(node, struct call, node));
     }
     ASSERT(list_empty(&c->links));

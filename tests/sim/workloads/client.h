@@ -1,5 +1,5 @@
-/* caller: a client inside the simulated world: common/client over a simulated node's network, its
- * requests' memory, and which broker leads what. */
+/* A Kafka client for workloads: runs common/client over the simulated network, owns request memory
+ * and caches partition leaders. */
 #ifndef TESTS_SIM_WORKLOADS_CLIENT_H
 #define TESTS_SIM_WORKLOADS_CLIENT_H
 
@@ -9,35 +9,33 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 
-struct caller;
+struct sim_client;
 
-struct caller *caller_new(struct env *env, const char *bootstrap, const char *client_id);
-/* Asks under way are forgotten. */
-void caller_free(struct caller *c);
+struct sim_client *sim_client_new(struct env *env, const char *bootstrap, const char *client_id);
+/* Frees the client. In-flight requests are dropped without calling `done`. */
+void sim_client_free(struct sim_client *c);
 
-/* One request and its memory, which goes after `done`. */
+/* One request and its memory. Both are freed after `done` returns. */
 struct call {
     struct list node;
-    struct caller *caller;
-    struct arena arena; /* for what the body points at */
+    struct sim_client *client;
+    struct arena arena; /* Holds the strings and arrays of the request body. */
     struct client_request request;
-    void *body; /* defaults filled in */
-    void (*done)(struct call *call, const struct client_answer *answer);
+    void *body; /* The request body, initialized to the schema's defaults. */
+    void (*done)(struct call *call, const struct client_answer *result);
     void *ctx;
-    void *extra;      /* the asker's, from the arena */
-    int64_t asked_us; /* virtual */
+    void *extra;     /* Additional per-request state for the callback. */
+    int64_t sent_us; /* Virtual time at which the request was sent. */
 };
 
-/* At any version up to `max_version` (or what the schema has, when that is less). */
-struct call *call_new(struct caller *c, int16_t api_key, int16_t max_version,
-                      void (*done)(struct call *call, const struct client_answer *answer),
+/* Creates a request whose API version is at most `max_version`. */
+struct call *call_new(struct sim_client *c, int16_t api_key, int16_t max_version,
+                      void (*done)(struct call *call, const struct client_answer *result),
                       void *ctx);
 void call_send(struct call *call, struct cluster_target target, int64_t timeout_ms, int64_t now_us);
 
-/* Instead of sending it. */
+/* Frees a request that was never sent. */
 void call_drop(struct call *call);
-
-/* ---- routes: learnt from Metadata of every topic ---- */
 
 enum { ROUTE_PARTITIONS_MAX = 8 };
 
@@ -45,15 +43,15 @@ struct route {
     char name[64];
     struct uuid id;
     int32_t partitions;
-    int32_t leaders[ROUTE_PARTITIONS_MAX]; /* -1 none */
+    int32_t leaders[ROUTE_PARTITIONS_MAX]; /* -1 if the partition has no leader. */
     int32_t epochs[ROUTE_PARTITIONS_MAX];
 };
 
-/* Never goes back to the leader of an older epoch, whatever a broker says whose metadata is old
- * (KIP-320). NULL while not known; asks for it then. */
-const struct route *caller_route(struct caller *c, const char *topic);
-/* What is known may be wrong: asks again. */
-void caller_reroute(struct caller *c);
-void caller_forget_coordinator(struct caller *c, const char *group);
+/* Returns the topic's cached partition leaders, or NULL after scheduling a metadata refresh.
+ * Metadata with an older leader epoch is ignored (KIP-320). */
+const struct route *sim_client_route(struct sim_client *c, const char *topic);
+/* Schedules a metadata refresh. */
+void sim_client_refresh_metadata(struct sim_client *c);
+void sim_client_forget_coordinator(struct sim_client *c, const char *group);
 
 #endif

@@ -1,10 +1,10 @@
-/* A reader: fetches every partition without a gap. A tail reader goes on where it stands, whatever
- * happens to the servers; an auditor begins again at 0 after every start of a server and must come
- * to see all that anybody was promised or has seen before. A reader may stand in a rack: a leader
- * that sends it to a replica there (KIP-392) is followed until that one fails it, or by chance. A
- * reader follows leader epochs: within one no mark goes back, and a leader who says where a
- * partition ends (ListOffsets) knows of all that leaders said before; asked for a time, it finds
- * what the reader has read from then on. */
+/* Consumer workload: fetches every partition and checks for gaps. A tailing consumer keeps its
+ * position across failures. An auditing consumer restarts at offset 0 after every server start and
+ * must see every record that was acknowledged or consumed before.
+ *
+ * A consumer with a rack follows the preferred read replica (KIP-392). Consumers also check that
+ * the high watermark never decreases within a leader epoch, and that ListOffsets agrees with
+ * earlier fetches. */
 #include <stdio.h>
 #include <string.h>
 
@@ -12,102 +12,103 @@
 #include "common/wire/batch.h"
 #include "tests/sim/simulation.h"
 
-enum { NOBODY = -1, RACK_SINCE = 11 /* of Fetch */ };
-enum { EPOCHS_SINCE = 9 /* of Fetch */, ASK_OFFSET_PERCENT = 8 };
+enum { NO_REPLICA = -1, RACK_SINCE = 11 /* Fetch API version. */ };
+enum { EPOCHS_SINCE = 9 /* Fetch API version. */, LIST_OFFSETS_PERCENT = 8 };
 enum { LATEST = -1, LARGEST_TIME = -3, LOOK_BACK_MS = 5000 };
-enum { WAIT_MS = 300, TIMEOUT_MS = 2000, UNPACK_MAX_BYTES = 1 << 22 };
+enum { WAIT_MS = 300, TIMEOUT_MS = 2000, DECOMPRESS_MAX_BYTES = 1 << 22 };
 
-/* What leaders of a partition said who were asked by their epoch. */
-struct marks {
+/* The offsets reported by a partition's leaders in fetches that specified a leader epoch. */
+struct watermarks {
     int32_t epoch;
-    int64_t high; /* in that epoch */
+    int64_t high; /* High watermark in `epoch`. */
     int64_t stable;
-    int64_t most; /* high, in any */
+    int64_t max_high; /* Highest high watermark in any epoch. */
 };
 
 struct seen {
     int64_t offset;
-    int64_t time_ms; /* 0: nothing read yet */
+    int64_t time_ms; /* 0 until a record has been read. */
 };
 
-struct reader {
+struct consumer {
     struct actor actor;
     bool audit;
     int16_t max_version;
     int32_t part_max_bytes;
-    bool asking;
-    int64_t at[PARTS_MAX];
-    int64_t goal[PARTS_MAX]; /* of the audit under way */
-    int64_t high[PARTS_MAX]; /* known when the fetch under way was asked */
-    struct marks marks[PARTS_MAX];
-    int32_t epochs[PARTS_MAX];   /* named in the fetch under way */
-    struct seen seen[PARTS_MAX]; /* the record read last */
-    int asked_part;              /* whose offset at ... */
-    int64_t asked_time;          /* ... this time is asked for; or LATEST, LARGEST_TIME */
-    char rack[8];                /* "": in none */
-    int32_t near[PARTS_MAX];     /* the replica it was sent to; NOBODY: it asks the leader */
-    int32_t asked;               /* the server that the fetch under way went to */
-    uint64_t audited_starts;     /* starts of servers when the audit under way began */
-    bool audit_written;          /* it began after all was written */
-    bool audit_last;             /* and after the last crash */
+    bool in_flight;
+    int64_t position[PARTS_MAX];
+    int64_t goal[PARTS_MAX]; /* The end offsets that the current audit must reach. */
+    int64_t high[PARTS_MAX]; /* Known committed end offsets when the current fetch was sent. */
+    struct watermarks watermarks[PARTS_MAX];
+    int32_t epochs[PARTS_MAX];       /* Leader epochs sent in the current fetch. */
+    struct seen seen[PARTS_MAX];     /* The last record read from each partition. */
+    int lookup_part;                 /* Partition index of the current ListOffsets request. */
+    int64_t lookup_timestamp;        /* The ListOffsets timestamp, LATEST or LARGEST_TIME. */
+    char rack[8];                    /* Empty if the consumer has no rack. */
+    int32_t read_replica[PARTS_MAX]; /* Preferred read replicas; NO_REPLICA selects the leader. */
+    int32_t broker_id;               /* The broker that the current fetch was sent to. */
+    uint64_t audited_starts;         /* Server start count when the current audit began. */
+    bool audit_written;              /* The audit began after the producers had finished. */
+    bool audit_last;                 /* The audit began after the final crash. */
     bool audit_done;
 };
 
-static struct reader *of_actor(struct actor *actor)
+static struct consumer *of_actor(struct actor *actor)
 {
-    return CONTAINER_OF(actor, struct reader, actor);
+    return CONTAINER_OF(actor, struct consumer, actor);
 }
 
-static struct verdict *verdict_of(struct reader *r)
+static struct run_status *status_of(struct consumer *consumer)
 {
-    return &r->actor.universe->verdict;
+    return &consumer->actor.simulation->status;
 }
 
-/* ---- what was read ---- */
-
-static void take_batch(struct reader *r, int part, const uint8_t *data, const struct batch *batch)
+static void process_batch(struct consumer *consumer, int part, const uint8_t *data,
+                          const struct batch *batch)
 {
-    struct ledger *ledger = r->actor.universe->ledger;
-    const char *name = ledger_part_name(ledger, part);
+    struct client_history *history = consumer->actor.simulation->history;
+    const char *name = history_part_name(history, part);
     struct err_text text = {""};
     struct record_walk walk;
     struct record record;
     if (!batch_crc_ok(data, batch)) {
-        verdict_fail(verdict_of(r), "read: the batch at offset %lld of %s has a wrong CRC",
-                     (long long)batch->base_offset, name);
+        report_violation(status_of(consumer),
+                         "read: the batch at offset %lld of %s has a wrong CRC",
+                         (long long)batch->base_offset, name);
         return;
     }
-    if (record_walk_init(&walk, data, batch->size, UNPACK_MAX_BYTES, &text) != ERR_NONE) {
-        verdict_fail(verdict_of(r), "read: the batch at offset %lld of %s: %s",
-                     (long long)batch->base_offset, name, text.text);
+    if (record_walk_init(&walk, data, batch->size, DECOMPRESS_MAX_BYTES, &text) != ERR_NONE) {
+        report_violation(status_of(consumer), "read: the batch at offset %lld of %s: %s",
+                         (long long)batch->base_offset, name, text.text);
         return;
     }
-    while (!verdict_of(r)->failed && record_walk_next(&walk, &record)) {
-        if (record.offset < r->at[part]) {
-            continue; /* a fetch begins with the whole batch its offset lies in */
+    while (!status_of(consumer)->failed && record_walk_next(&walk, &record)) {
+        if (record.offset < consumer->position[part]) {
+            continue; /* The first batch may contain records before the fetch offset. */
         }
-        if (record.offset > r->at[part]) {
-            verdict_fail(verdict_of(r), "gap: after offset %lld of %s comes %lld",
-                         (long long)r->at[part] - 1, name, (long long)record.offset);
+        if (record.offset > consumer->position[part]) {
+            report_violation(
+                status_of(consumer), "offset gap: offset %lld of %s is followed by %lld",
+                (long long)consumer->position[part] - 1, name, (long long)record.offset);
             break;
         }
-        ledger_read(ledger, part, record.offset, record.value.data, record.value.size);
-        r->at[part] = record.offset + 1;
-        r->seen[part] = (struct seen){record.offset, record.timestamp};
+        history_read(history, part, record.offset, record.value.data, record.value.size);
+        consumer->position[part] = record.offset + 1;
+        consumer->seen[part] = (struct seen){record.offset, record.timestamp};
     }
     if (walk.in.error != ERR_NONE) {
-        verdict_fail(verdict_of(r), "read: malformed record in the batch at %lld of %s",
-                     (long long)batch->base_offset, name);
+        report_violation(status_of(consumer), "read: malformed record in the batch at %lld of %s",
+                         (long long)batch->base_offset, name);
     }
     record_walk_free(&walk);
 }
 
-static void take_records(struct reader *r, int part, const struct wire_records *records,
-                         int64_t high_watermark)
+static void process_records(struct consumer *consumer, int part, const struct wire_records *records,
+                            int64_t high_watermark)
 {
     const uint8_t *at = records->data;
     size_t left = records->size > 0 ? (size_t)records->size : 0;
-    while (left > 0 && !verdict_of(r)->failed) {
+    while (left > 0 && !status_of(consumer)->failed) {
         struct batch batch;
         struct err_text text = {""};
         enum err error = batch_parse(at, left, &batch, &text);
@@ -115,91 +116,105 @@ static void take_records(struct reader *r, int part, const struct wire_records *
             break;
         }
         if (error != ERR_NONE) {
-            verdict_fail(verdict_of(r), "read: at offset %lld of %s: %s", (long long)r->at[part],
-                         ledger_part_name(r->actor.universe->ledger, part), text.text);
+            report_violation(status_of(consumer), "read: at offset %lld of %s: %s",
+                             (long long)consumer->position[part],
+                             history_part_name(consumer->actor.simulation->history, part),
+                             text.text);
             return;
         }
         if (batch_last_offset(&batch) >= high_watermark) {
-            verdict_fail(verdict_of(r), "read: %s gives offset %lld above its high watermark %lld",
-                         ledger_part_name(r->actor.universe->ledger, part),
-                         (long long)batch_last_offset(&batch), (long long)high_watermark);
+            report_violation(
+                status_of(consumer),
+                "Fetch for %s returned offset %lld, at or above the high watermark %lld",
+                history_part_name(consumer->actor.simulation->history, part),
+                (long long)batch_last_offset(&batch), (long long)high_watermark);
             return;
         }
-        take_batch(r, part, at, &batch);
+        process_batch(consumer, part, at, &batch);
         at += batch.size;
         left -= batch.size;
     }
 }
 
-static void take_marks(struct reader *r, int part, const struct fetch_response_partition *answer)
+static void check_watermarks(struct consumer *consumer, int part,
+                             const struct fetch_response_partition *result)
 {
-    struct marks *marks = &r->marks[part];
-    int64_t high = answer->high_watermark;
-    int64_t stable = answer->last_stable_offset;
-    bool back = marks->epoch == r->epochs[part] && (high < marks->high || stable < marks->stable);
+    struct watermarks *watermarks = &consumer->watermarks[part];
+    int64_t high = result->high_watermark;
+    int64_t stable = result->last_stable_offset;
+    bool back = watermarks->epoch == consumer->epochs[part] &&
+                (high < watermarks->high || stable < watermarks->stable);
     if (back || stable > high) {
-        verdict_fail(verdict_of(r),
-                     "high watermark: %s says %lld (%lld stable) in epoch %d, after %lld (%lld) in "
-                     "epoch %d",
-                     ledger_part_name(r->actor.universe->ledger, part), (long long)high,
-                     (long long)stable, r->epochs[part], (long long)marks->high,
-                     (long long)marks->stable, marks->epoch);
+        report_violation(status_of(consumer),
+                         "%s reported high watermark %lld (last stable offset %lld) in epoch %d, "
+                         "after %lld (%lld) in epoch %d",
+                         history_part_name(consumer->actor.simulation->history, part),
+                         (long long)high, (long long)stable, consumer->epochs[part],
+                         (long long)watermarks->high, (long long)watermarks->stable,
+                         watermarks->epoch);
     }
-    marks->epoch = r->epochs[part];
-    marks->high = high;
-    marks->stable = stable;
-    marks->most = high > marks->most ? high : marks->most;
+    watermarks->epoch = consumer->epochs[part];
+    watermarks->high = high;
+    watermarks->stable = stable;
+    watermarks->max_high = high > watermarks->max_high ? high : watermarks->max_high;
 }
 
-static void take_part(struct reader *r, int part, const struct fetch_response_partition *answer)
+static void process_part(struct consumer *consumer, int part,
+                         const struct fetch_response_partition *result)
 {
-    struct universe *u = r->actor.universe;
-    bool led_away = r->near[part] == r->asked;
-    if (answer->error_code != KAFKA_NONE) {
-        caller_reroute(r->actor.caller);
-        r->near[part] = NOBODY;
-        /* A replica may be behind whom the reader asked before. */
-        bool behind = led_away && answer->error_code == KAFKA_OFFSET_OUT_OF_RANGE;
-        if (!kafka_error_retriable(answer->error_code) && !behind) {
-            verdict_fail(&u->verdict, "fetch: %s at offset %lld is answered with %s",
-                         ledger_part_name(u->ledger, part), (long long)r->at[part],
-                         kafka_error_name(answer->error_code));
+    struct simulation *run = consumer->actor.simulation;
+    bool from_follower = consumer->read_replica[part] == consumer->broker_id;
+    if (result->error_code != KAFKA_NONE) {
+        sim_client_refresh_metadata(consumer->actor.client);
+        consumer->read_replica[part] = NO_REPLICA;
+        /* A follower may lag behind the replica that the consumer read from before. */
+        bool behind = from_follower && result->error_code == KAFKA_OFFSET_OUT_OF_RANGE;
+        if (!kafka_error_retriable(result->error_code) && !behind) {
+            report_violation(&run->status, "Fetch for %s at offset %lld failed with %s",
+                             history_part_name(run->history, part),
+                             (long long)consumer->position[part],
+                             kafka_error_name(result->error_code));
         }
         return;
     }
-    if (answer->preferred_read_replica >= 0) {
-        if (r->rack[0] == '\0' || answer->preferred_read_replica > u->server_count) {
-            verdict_fail(&u->verdict, "fetch: %s is said to be read at server %d",
-                         ledger_part_name(u->ledger, part), (int)answer->preferred_read_replica);
+    if (result->preferred_read_replica >= 0) {
+        if (consumer->rack[0] == '\0' || result->preferred_read_replica > run->server_count) {
+            report_violation(
+                &run->status, "Fetch for %s returned the unexpected preferred read replica %d",
+                history_part_name(run->history, part), (int)result->preferred_read_replica);
         }
-        r->near[part] = answer->preferred_read_replica;
+        consumer->read_replica[part] = result->preferred_read_replica;
         return;
     }
-    if (led_away) {
-        u->tally->led_away += answer->records.size > 0;
-        r->near[part] = universe_chance(u, 5) ? NOBODY : r->near[part];
-    } else if (r->max_version >= EPOCHS_SINCE) {
-        take_marks(r, part, answer);
+    if (from_follower) {
+        run->stats->follower_reads += result->records.size > 0;
+        consumer->read_replica[part] =
+            random_chance(run, 5) ? NO_REPLICA : consumer->read_replica[part];
+    } else if (consumer->max_version >= EPOCHS_SINCE) {
+        check_watermarks(consumer, part, result);
     }
-    if (u->server_count == 1 && answer->high_watermark < r->high[part]) {
-        verdict_fail(&u->verdict, "high watermark: %s says %lld, and %lld was promised or seen",
-                     ledger_part_name(u->ledger, part), (long long)answer->high_watermark,
-                     (long long)r->high[part]);
+    if (run->server_count == 1 && result->high_watermark < consumer->high[part]) {
+        report_violation(
+            &run->status,
+            "%s reported high watermark %lld, but offsets up to %lld were acknowledged or consumed",
+            history_part_name(run->history, part), (long long)result->high_watermark,
+            (long long)consumer->high[part]);
     }
-    if (answer->log_start_offset > 0) {
-        verdict_fail(&u->verdict, "fetch: %s begins at offset %lld, and nothing was ever deleted",
-                     ledger_part_name(u->ledger, part), (long long)answer->log_start_offset);
+    if (result->log_start_offset > 0) {
+        report_violation(
+            &run->status, "%s has log start offset %lld although no records were deleted",
+            history_part_name(run->history, part), (long long)result->log_start_offset);
     }
-    take_records(r, part, &answer->records, answer->high_watermark);
+    process_records(consumer, part, &result->records, result->high_watermark);
 }
 
-static int find_part(const struct reader *r, const struct fetch_request *body,
+static int find_part(const struct consumer *consumer, const struct fetch_request *body,
                      const struct fetch_response_response *topic, int32_t partition)
 {
-    const struct universe *u = r->actor.universe;
-    for (int part = 0; part < ledger_parts(u->ledger); part++) {
+    const struct simulation *run = consumer->actor.simulation;
+    for (int part = 0; part < history_partition_count(run->history); part++) {
         int32_t index = -1;
-        const struct topic_plan *plan = universe_topic_of(u, part, &index);
+        const struct topic_plan *plan = simulation_topic_of(run, part, &index);
         if (index != partition) {
             continue;
         }
@@ -216,16 +231,18 @@ static int find_part(const struct reader *r, const struct fetch_request *body,
     return -1;
 }
 
-static void on_answer(struct call *call, const struct client_answer *answer)
+static void on_response(struct call *call, const struct client_answer *result)
 {
-    struct reader *r = call->ctx;
-    const struct fetch_response *response = answer->response;
-    r->asking = false;
-    actor_within(&r->actor, r->actor.universe->calm ? 2 : 50);
-    if (answer->error != ERR_NONE || response->error_code != KAFKA_NONE) {
-        caller_reroute(r->actor.caller);
+    struct consumer *consumer = call->ctx;
+    const struct fetch_response *response = result->response;
+    consumer->in_flight = false;
+    actor_within(&consumer->actor, consumer->actor.simulation->recovering ? 2 : 50);
+    if (result->error != ERR_NONE || response->error_code != KAFKA_NONE) {
+        sim_client_refresh_metadata(consumer->actor.client);
         for (int part = 0; part < PARTS_MAX; part++) {
-            r->near[part] = r->near[part] == r->asked ? NOBODY : r->near[part];
+            consumer->read_replica[part] = consumer->read_replica[part] == consumer->broker_id
+                                               ? NO_REPLICA
+                                               : consumer->read_replica[part];
         }
         return;
     }
@@ -233,20 +250,19 @@ static void on_answer(struct call *call, const struct client_answer *answer)
         const struct fetch_response_response *topic = &response->responses.items[i];
         for (int32_t j = 0; j < topic->partitions.count; j++) {
             const struct fetch_response_partition *partition = &topic->partitions.items[j];
-            int part = find_part(r, call->body, topic, partition->partition_index);
+            int part = find_part(consumer, call->body, topic, partition->partition_index);
             if (part < 0) {
-                verdict_fail(verdict_of(r), "fetch: an answer for a partition not asked for");
+                report_violation(status_of(consumer),
+                                 "Fetch response contains a partition that was not requested");
             } else {
-                take_part(r, part, partition);
+                process_part(consumer, part, partition);
             }
         }
     }
 }
 
-/* ---- asking ---- */
-
-static void add_part(struct reader *r, struct call *call, int part, const struct topic_plan *plan,
-                     int32_t partition, const struct route *route)
+static void add_part(struct consumer *consumer, struct call *call, int part,
+                     const struct topic_plan *plan, int32_t partition, const struct route *route)
 {
     struct fetch_request *body = call->body;
     struct fetch_request_topic *topic = &body->topics.items[body->topics.count];
@@ -262,145 +278,152 @@ static void add_part(struct reader *r, struct call *call, int part, const struct
     struct fetch_request_partition *p = &topic->partitions.items[topic->partitions.count++];
     wire_struct_defaults(&wire_struct_fetch_request_partition, p);
     p->partition = partition;
-    p->fetch_offset = r->at[part];
+    p->fetch_offset = consumer->position[part];
     p->current_leader_epoch = route->epochs[partition];
-    r->epochs[part] = route->epochs[partition];
-    /* Small steps are for the first phase: they take long on a slow disk. */
-    p->partition_max_bytes = r->actor.universe->calm ? 1 << 20 : r->part_max_bytes;
-    r->high[part] = ledger_high(r->actor.universe->ledger, part);
+    consumer->epochs[part] = route->epochs[partition];
+    /* Use large fetches in the recovery phase: small ones take too long on a slow disk. */
+    p->partition_max_bytes =
+        consumer->actor.simulation->recovering ? 1 << 20 : consumer->part_max_bytes;
+    consumer->high[part] = history_end_offset(consumer->actor.simulation->history, part);
 }
 
-/* An auditor has its goal; and in a cluster, once nothing new comes, nobody may wait at a leader
- * who has no more while another has. */
-static bool seen_enough(const struct reader *r, int part)
+/* Returns true if the partition needs no more fetches. Skipping it avoids long-polling one leader
+ * while another still has unread records. */
+static bool seen_enough(const struct consumer *consumer, int part)
 {
-    const struct universe *u = r->actor.universe;
-    bool over = u->server_count > 1 && u->written;
-    return (r->audit && r->at[part] >= r->goal[part]) ||
-           (over && r->at[part] >= ledger_high(u->ledger, part));
+    const struct simulation *run = consumer->actor.simulation;
+    bool over = run->server_count > 1 && run->producers_done;
+    return (consumer->audit && consumer->position[part] >= consumer->goal[part]) ||
+           (over && consumer->position[part] >= history_end_offset(run->history, part));
 }
 
-/* Of one server everything, whose turn chance decides; an auditor leaves out what it has seen to
- * the goal. */
-static void fetch(struct reader *r)
+/* Sends one Fetch to a randomly chosen broker, for its partitions that still need reading. */
+static void fetch(struct consumer *consumer)
 {
-    struct universe *u = r->actor.universe;
-    struct call *call = call_new(r->actor.caller, WIRE_FETCH, r->max_version, on_answer, r);
+    struct simulation *run = consumer->actor.simulation;
+    struct call *call =
+        call_new(consumer->actor.client, WIRE_FETCH, consumer->max_version, on_response, consumer);
     struct fetch_request *body = call->body;
     int32_t leader = -1;
     body->max_wait_ms = WAIT_MS;
     body->min_bytes = 1;
-    body->rack_id = wire_str(r->max_version >= RACK_SINCE ? r->rack : "");
+    body->rack_id = wire_str(consumer->max_version >= RACK_SINCE ? consumer->rack : "");
     body->topics.items = arena_array(&call->arena, TOPICS_MAX + 1, sizeof *body->topics.items);
-    int count = ledger_parts(u->ledger);
-    int from = (int)universe_below(u, count);
+    int count = history_partition_count(run->history);
+    int from = (int)random_below(run, count);
     for (int i = 0; i < TOPICS_MAX + 1; i++) {
         wire_struct_defaults(&wire_struct_fetch_request_topic, &body->topics.items[i]);
     }
-    int first = u->server_count > 1 ? (int)universe_below(u, count) : 0;
+    int first = run->server_count > 1 ? (int)random_below(run, count) : 0;
     for (int i = 0; i < count; i++) {
         int part = (first + i) % count;
         int32_t partition = 0;
-        const struct topic_plan *plan = universe_topic_of(u, part, &partition);
-        const struct route *route = caller_route(r->actor.caller, plan->name);
+        const struct topic_plan *plan = simulation_topic_of(run, part, &partition);
+        const struct route *route = sim_client_route(consumer->actor.client, plan->name);
         int32_t leads = route != NULL ? route->leaders[partition] : -1;
-        leads = leads >= 0 && r->near[part] != NOBODY ? r->near[part] : leads;
+        leads = leads >= 0 && consumer->read_replica[part] != NO_REPLICA
+                    ? consumer->read_replica[part]
+                    : leads;
         if (leads < 0) {
-            caller_reroute(r->actor.caller);
-        } else if ((leader < 0 || leads == leader) && !seen_enough(r, part) &&
-                   (count < 2 || part != from || universe_chance(u, 50))) {
+            sim_client_refresh_metadata(consumer->actor.client);
+        } else if ((leader < 0 || leads == leader) && !seen_enough(consumer, part) &&
+                   (count < 2 || part != from || random_chance(run, 50))) {
             leader = leads;
-            add_part(r, call, part, plan, partition, route);
+            add_part(consumer, call, part, plan, partition, route);
         }
     }
     if (leader < 0) {
         call_drop(call);
-        actor_within(&r->actor, 50);
+        actor_within(&consumer->actor, 50);
         return;
     }
-    r->asking = true;
-    r->asked = leader;
-    call_send(call, cluster_broker(leader), TIMEOUT_MS, sim_now_us(u->sim));
+    consumer->in_flight = true;
+    consumer->broker_id = leader;
+    call_send(call, cluster_broker(leader), TIMEOUT_MS, sim_now_us(run->sim));
 }
 
-/* ---- where does a partition end, and where was it at that time? ---- */
-
-static void check_offset(struct reader *r, const struct list_offsets_response_partition *found)
+static void check_offset(struct consumer *consumer,
+                         const struct list_offsets_response_partition *found)
 {
-    const struct universe *u = r->actor.universe;
-    const char *name = ledger_part_name(u->ledger, r->asked_part);
-    const struct seen *seen = &r->seen[r->asked_part];
-    int64_t most = r->marks[r->asked_part].most;
-    if (r->asked_time == LATEST && found->offset < most) {
-        verdict_fail(verdict_of(r), "end: %s is said to end at %lld, and a leader said %lld", name,
-                     (long long)found->offset, (long long)most);
+    const struct simulation *run = consumer->actor.simulation;
+    const char *name = history_part_name(run->history, consumer->lookup_part);
+    const struct seen *seen = &consumer->seen[consumer->lookup_part];
+    int64_t max_high = consumer->watermarks[consumer->lookup_part].max_high;
+    if (consumer->lookup_timestamp == LATEST && found->offset < max_high) {
+        report_violation(
+            status_of(consumer),
+            "ListOffsets for %s returned latest offset %lld, below the earlier high watermark %lld",
+            name, (long long)found->offset, (long long)max_high);
     }
-    bool early = found->offset < 0 || found->timestamp < r->asked_time;
-    if (r->asked_time >= 0 && (early || found->offset > seen->offset)) {
-        verdict_fail(verdict_of(r),
-                     "time: the first record of %s from %lld on is said to be %lld of %lld, and "
-                     "%lld of %lld was read",
-                     name, (long long)r->asked_time, (long long)found->offset,
-                     (long long)found->timestamp, (long long)seen->offset,
-                     (long long)seen->time_ms);
+    bool early = found->offset < 0 || found->timestamp < consumer->lookup_timestamp;
+    if (consumer->lookup_timestamp >= 0 && (early || found->offset > seen->offset)) {
+        report_violation(status_of(consumer),
+                         "ListOffsets for %s at timestamp %lld returned offset %lld (timestamp "
+                         "%lld), but offset %lld (timestamp %lld) was consumed",
+                         name, (long long)consumer->lookup_timestamp, (long long)found->offset,
+                         (long long)found->timestamp, (long long)seen->offset,
+                         (long long)seen->time_ms);
     }
-    if (r->asked_time == LARGEST_TIME && found->timestamp < seen->time_ms) {
-        verdict_fail(verdict_of(r), "time: the latest of %s is said to be %lld, and %lld was read",
-                     name, (long long)found->timestamp, (long long)seen->time_ms);
+    if (consumer->lookup_timestamp == LARGEST_TIME && found->timestamp < seen->time_ms) {
+        report_violation(
+            status_of(consumer),
+            "ListOffsets for %s returned max timestamp %lld, but timestamp %lld was consumed", name,
+            (long long)found->timestamp, (long long)seen->time_ms);
     }
 }
 
-static void on_offset(struct call *call, const struct client_answer *answer)
+static void on_offset(struct call *call, const struct client_answer *result)
 {
-    struct reader *r = call->ctx;
-    struct universe *u = r->actor.universe;
-    const struct list_offsets_response *response = answer->response;
-    r->asking = false;
-    actor_within(&r->actor, 50);
-    if (answer->error != ERR_NONE || response->topics.count != 1 ||
+    struct consumer *consumer = call->ctx;
+    struct simulation *run = consumer->actor.simulation;
+    const struct list_offsets_response *response = result->response;
+    consumer->in_flight = false;
+    actor_within(&consumer->actor, 50);
+    if (result->error != ERR_NONE || response->topics.count != 1 ||
         response->topics.items[0].partitions.count != 1) {
-        caller_reroute(r->actor.caller);
+        sim_client_refresh_metadata(consumer->actor.client);
         return;
     }
     const struct list_offsets_response_partition *found =
         response->topics.items[0].partitions.items;
     if (found->error_code == KAFKA_NONE) {
-        u->tally->offsets_by_time += r->asked_time != LATEST;
-        check_offset(r, found);
+        run->stats->offsets_by_time += consumer->lookup_timestamp != LATEST;
+        check_offset(consumer, found);
         return;
     }
-    caller_reroute(r->actor.caller);
+    sim_client_refresh_metadata(consumer->actor.client);
     if (!kafka_error_retriable(found->error_code)) {
-        verdict_fail(&u->verdict, "offsets: %s is answered with %s",
-                     ledger_part_name(u->ledger, r->asked_part),
-                     kafka_error_name(found->error_code));
+        report_violation(&run->status, "ListOffsets for %s failed with %s",
+                         history_part_name(run->history, consumer->lookup_part),
+                         kafka_error_name(found->error_code));
     }
 }
 
-static int64_t draw_time(const struct reader *r)
+static int64_t choose_timestamp(const struct consumer *consumer)
 {
-    struct universe *u = r->actor.universe;
-    const struct seen *seen = &r->seen[r->asked_part];
-    if (seen->time_ms == 0 || universe_chance(u, 40)) {
+    struct simulation *run = consumer->actor.simulation;
+    const struct seen *seen = &consumer->seen[consumer->lookup_part];
+    if (seen->time_ms == 0 || random_chance(run, 40)) {
         return LATEST;
     }
-    int64_t back_ms = (int64_t)universe_below(u, LOOK_BACK_MS);
-    return universe_chance(u, 20) ? LARGEST_TIME : seen->time_ms - back_ms;
+    int64_t back_ms = (int64_t)random_below(run, LOOK_BACK_MS);
+    return random_chance(run, 20) ? LARGEST_TIME : seen->time_ms - back_ms;
 }
 
-/* False when nobody is known to ask. */
-static bool ask_offset(struct reader *r)
+/* Sends ListOffsets for a random partition. Returns false if its leader is unknown. */
+static bool send_list_offsets(struct consumer *consumer)
 {
-    struct universe *u = r->actor.universe;
+    struct simulation *run = consumer->actor.simulation;
     int32_t partition = 0;
-    r->asked_part = (int)universe_below(u, ledger_parts(u->ledger));
-    const struct topic_plan *plan = universe_topic_of(u, r->asked_part, &partition);
-    const struct route *route = caller_route(r->actor.caller, plan->name);
+    consumer->lookup_part = (int)random_below(run, history_partition_count(run->history));
+    const struct topic_plan *plan = simulation_topic_of(run, consumer->lookup_part, &partition);
+    const struct route *route = sim_client_route(consumer->actor.client, plan->name);
     if (route == NULL || route->leaders[partition] < 0) {
         return false;
     }
-    r->asked_time = draw_time(r);
-    struct call *call = call_new(r->actor.caller, WIRE_LIST_OFFSETS, INT16_MAX, on_offset, r);
+    consumer->lookup_timestamp = choose_timestamp(consumer);
+    struct call *call =
+        call_new(consumer->actor.client, WIRE_LIST_OFFSETS, INT16_MAX, on_offset, consumer);
     struct list_offsets_request *body = call->body;
     body->replica_id = -1;
     body->topics.items = arena_array(&call->arena, 1, sizeof *body->topics.items);
@@ -412,80 +435,79 @@ static bool ask_offset(struct reader *r)
     wire_struct_defaults(&wire_struct_list_offsets_request_partition, topic->partitions.items);
     topic->partitions.items[0].partition_index = partition;
     topic->partitions.items[0].current_leader_epoch = route->epochs[partition];
-    topic->partitions.items[0].timestamp = r->asked_time;
-    r->asking = true;
-    call_send(call, cluster_broker(route->leaders[partition]), TIMEOUT_MS, sim_now_us(u->sim));
+    topic->partitions.items[0].timestamp = consumer->lookup_timestamp;
+    consumer->in_flight = true;
+    call_send(call, cluster_broker(route->leaders[partition]), TIMEOUT_MS, sim_now_us(run->sim));
     return true;
 }
 
-/* ---- audits ---- */
-
-static bool audit_complete(const struct reader *r)
+static bool audit_complete(const struct consumer *consumer)
 {
-    for (int part = 0; part < ledger_parts(r->actor.universe->ledger); part++) {
-        if (r->at[part] < r->goal[part]) {
+    for (int part = 0; part < history_partition_count(consumer->actor.simulation->history);
+         part++) {
+        if (consumer->position[part] < consumer->goal[part]) {
             return false;
         }
     }
     return true;
 }
 
-static void audit_begin(struct reader *r)
+static void audit_begin(struct consumer *consumer)
 {
-    struct universe *u = r->actor.universe;
-    r->audited_starts = u->starts;
-    r->audit_written = u->written;
-    r->audit_last = u->last_call;
-    r->audit_done = false;
-    for (int part = 0; part < ledger_parts(u->ledger); part++) {
-        r->at[part] = 0;
-        r->goal[part] = ledger_high(u->ledger, part);
+    struct simulation *run = consumer->actor.simulation;
+    consumer->audited_starts = run->starts;
+    consumer->audit_written = run->producers_done;
+    consumer->audit_last = run->final_crash_done;
+    consumer->audit_done = false;
+    for (int part = 0; part < history_partition_count(run->history); part++) {
+        consumer->position[part] = 0;
+        consumer->goal[part] = history_end_offset(run->history, part);
     }
 }
 
-static void audit(struct reader *r)
+static void audit(struct consumer *consumer)
 {
-    struct universe *u = r->actor.universe;
-    if (!r->audit_done && audit_complete(r)) {
-        r->audit_done = true;
-        u->tally->audits++;
+    struct simulation *run = consumer->actor.simulation;
+    if (!consumer->audit_done && audit_complete(consumer)) {
+        consumer->audit_done = true;
+        run->stats->audits++;
     }
-    bool anew = r->audited_starts != u->starts || r->audit_written != u->written ||
-                r->audit_last != u->last_call;
-    if (anew) {
-        audit_begin(r);
+    bool restart = consumer->audited_starts != run->starts ||
+                   consumer->audit_written != run->producers_done ||
+                   consumer->audit_last != run->final_crash_done;
+    if (restart) {
+        audit_begin(consumer);
     }
 }
 
 static void step(struct actor *actor)
 {
-    struct reader *r = of_actor(actor);
-    if (r->asking) {
+    struct consumer *consumer = of_actor(actor);
+    if (consumer->in_flight) {
         return;
     }
-    if (r->audit) {
-        audit(r);
+    if (consumer->audit) {
+        audit(consumer);
     }
-    if (r->audit && r->audit_done) {
+    if (consumer->audit && consumer->audit_done) {
         actor_after(actor, 100);
-    } else if (r->audit || !universe_chance(actor->universe, ASK_OFFSET_PERCENT) ||
-               !ask_offset(r)) {
-        fetch(r);
+    } else if (consumer->audit || !random_chance(actor->simulation, LIST_OFFSETS_PERCENT) ||
+               !send_list_offsets(consumer)) {
+        fetch(consumer);
     }
 }
 
-/* ---- life ---- */
-
 static bool finished(struct actor *actor)
 {
-    const struct reader *r = CONTAINER_OF(actor, struct reader, actor);
-    const struct universe *u = actor->universe;
-    if (r->audit) {
-        return r->audit_done && r->audit_written == u->written && r->audit_last == u->last_call &&
-               r->audited_starts == u->starts;
+    const struct consumer *consumer = CONTAINER_OF(actor, struct consumer, actor);
+    const struct simulation *run = actor->simulation;
+    if (consumer->audit) {
+        return consumer->audit_done && consumer->audit_written == run->producers_done &&
+               consumer->audit_last == run->final_crash_done &&
+               consumer->audited_starts == run->starts;
     }
-    for (int part = 0; part < ledger_parts(u->ledger); part++) {
-        if (r->at[part] < ledger_high(u->ledger, part)) {
+    for (int part = 0; part < history_partition_count(run->history); part++) {
+        if (consumer->position[part] < history_end_offset(run->history, part)) {
             return false;
         }
     }
@@ -494,42 +516,44 @@ static bool finished(struct actor *actor)
 
 static void describe(struct actor *actor, char *out, size_t size)
 {
-    const struct reader *r = CONTAINER_OF(actor, struct reader, actor);
-    for (int part = 0; part < ledger_parts(actor->universe->ledger); part++) {
-        int64_t high = ledger_high(actor->universe->ledger, part);
-        if (r->at[part] < high) {
-            snprintf(out, size, "%s is read to %lld of %lld",
-                     ledger_part_name(actor->universe->ledger, part), (long long)r->at[part],
-                     (long long)high);
+    const struct consumer *consumer = CONTAINER_OF(actor, struct consumer, actor);
+    for (int part = 0; part < history_partition_count(actor->simulation->history); part++) {
+        int64_t high = history_end_offset(actor->simulation->history, part);
+        if (consumer->position[part] < high) {
+            snprintf(out, size, "%s has been consumed up to offset %lld of %lld",
+                     history_part_name(actor->simulation->history, part),
+                     (long long)consumer->position[part], (long long)high);
             return;
         }
     }
-    snprintf(out, size, "the last audit has not begun");
+    snprintf(out, size, "the final reread of all partitions has not started");
 }
 
-static void reader_free(struct actor *actor)
+static void consumer_free(struct actor *actor)
 {
     actor_fini(actor);
     mem_free(of_actor(actor));
 }
 
 static const struct actor_ops ops = {
-    .step = step, .finished = finished, .describe = describe, .free = reader_free};
+    .step = step, .finished = finished, .describe = describe, .free = consumer_free};
 
-struct actor *reader_new(struct universe *u, int index, bool audit)
+struct actor *consumer_new(struct simulation *run, int index, bool audit)
 {
-    struct reader *r = mem_zalloc(sizeof *r);
+    struct consumer *consumer = mem_zalloc(sizeof *consumer);
     char name[16];
-    r->audit = audit;
-    r->max_version = (int16_t)(4 + universe_below(u, 15));
+    consumer->audit = audit;
+    consumer->max_version = (int16_t)(4 + random_below(run, 15));
     for (int part = 0; part < PARTS_MAX; part++) {
-        r->near[part] = NOBODY;
+        consumer->read_replica[part] = NO_REPLICA;
     }
-    if (u->racks > 0 && universe_chance(u, 75)) {
-        snprintf(r->rack, sizeof r->rack, "rack%d", (int)universe_below(u, u->racks));
+    if (run->racks > 0 && random_chance(run, 75)) {
+        snprintf(consumer->rack, sizeof consumer->rack, "rack%d",
+                 (int)random_below(run, run->racks));
     }
-    r->part_max_bytes = universe_chance(u, 50) ? 1 + (int32_t)universe_below(u, 4000) : 1 << 20;
+    consumer->part_max_bytes =
+        random_chance(run, 50) ? 1 + (int32_t)random_below(run, 4000) : 1 << 20;
     snprintf(name, sizeof name, "%s%d", audit ? "auditor" : "reader", index);
-    actor_init(&r->actor, &ops, u, name);
-    return &r->actor;
+    actor_init(&consumer->actor, &ops, run, name);
+    return &consumer->actor;
 }

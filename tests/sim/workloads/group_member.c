@@ -1,10 +1,9 @@
-/* A member of the one classic group (KIP-62, KIP-394): joins, syncs, learns the committed offsets
- * of what it was assigned, then goes forward and commits. The leader deals parts out in turn; an
- * assignment is a bit mask, since its bytes are the clients' own matter. What a position means is
- * checked by the readers; here only the group and its register of offsets are.
+/* Classic consumer group workload (KIP-62, KIP-394): a member joins, syncs, fetches committed
+ * offsets, then advances and commits. It reads no records. The group leader assigns partitions
+ * round-robin, encoded as a bit mask because assignments are opaque to the broker.
  *
- * One request at a time. A commit refused for its generation has not happened; one without an
- * answer, or with any other error, may have. */
+ * One request is in flight at a time. A commit rejected for its generation or member ID had no
+ * effect; after any other failure the outcome is unknown. */
 #include <stdio.h>
 #include <string.h>
 
@@ -13,11 +12,11 @@
 #include "tests/sim/simulation.h"
 
 enum { SESSION_MS = 6000, REBALANCE_MS = 4000, TIMEOUT_MS = 2500, MEMBER_ID_MAX = 128 };
-/* A join whose answer was lost leaves a member nobody plays, until its session ends. */
+/* A lost JoinGroup response leaves an orphaned member in the group until its session expires. */
 enum { JOINED_MAX = 16 };
 static const char *const group_id = "counters";
 
-enum member_phase { MEMBER_OUT, MEMBER_SYNCING, MEMBER_LEARNING, MEMBER_OWNING };
+enum member_phase { MEMBER_OUT, MEMBER_SYNCING, MEMBER_FETCHING_OFFSETS, MEMBER_STABLE };
 
 struct member {
     struct actor actor;
@@ -25,27 +24,27 @@ struct member {
     int16_t join_version;
     int16_t other_version;
     enum member_phase phase;
-    bool asking;
+    bool in_flight;
     char id[MEMBER_ID_MAX];
     int32_t generation;
-    uint32_t dealt[JOINED_MAX]; /* the leader's: parts of each member, as a mask */
+    uint32_t assignments[JOINED_MAX]; /* Group leader only: each member's partition bit mask. */
     char members[JOINED_MAX][MEMBER_ID_MAX];
-    int member_count;             /* 0: we do not lead */
-    int64_t at[PARTS_MAX];        /* position */
-    int64_t committed[PARTS_MAX]; /* last acknowledged or learnt */
-    int64_t heartbeat_us;         /* last good one */
-    int learnt;                   /* in which stage the committed offsets were last asked for */
+    int member_count;             /* 0 unless this member is the group leader. */
+    int64_t position[PARTS_MAX];  /* The consumer's position in each partition. */
+    int64_t committed[PARTS_MAX]; /* The offsets last committed or fetched. */
+    int64_t heartbeat_us;         /* Time of the last successful heartbeat. */
+    int fetched_stage;            /* The value of stage() at the last OffsetFetch. */
 };
 
-/* When the committed offsets were asked for. */
-struct asked {
+/* The state of the run when an OffsetFetch was sent. */
+struct fetch_state {
     int stage;
-    bool agreed; /* no coordinator was about that had been replaced without knowing it */
+    bool agreed; /* All brokers agreed on the group coordinator. */
 };
 
-/* What a commit under way says of each part. */
+/* The per-partition contents of an in-flight OffsetCommit. */
 struct commits {
-    uint64_t attempts[PARTS_MAX]; /* 0: not in it */
+    uint64_t attempts[PARTS_MAX]; /* Attempt IDs; 0 for partitions not in the request. */
     int64_t offsets[PARTS_MAX];
 };
 
@@ -54,48 +53,49 @@ static struct member *of_actor(struct actor *actor)
     return CONTAINER_OF(actor, struct member, actor);
 }
 
-static uint32_t all_parts(const struct universe *u)
+static uint32_t all_parts(const struct simulation *run)
 {
-    return (1U << ledger_parts(u->ledger)) - 1;
+    return (1U << history_partition_count(run->history)) - 1;
 }
 
 static uint32_t own_parts(const struct member *m)
 {
-    return m->actor.universe->group[m->index].parts;
+    return m->actor.simulation->group[m->index].parts;
 }
 
-/* The second phase has two stages: before and after its own crash. */
-static int stage(const struct universe *u)
+/* Returns 0 while producers run, 1 once they have finished, and 2 after the final crash. */
+static int stage(const struct simulation *run)
 {
-    return u->last_call ? 2 : (u->written ? 1 : 0);
+    return run->final_crash_done ? 2 : (run->producers_done ? 1 : 0);
 }
 
 static void leave_phase(struct member *m)
 {
     m->phase = MEMBER_OUT;
-    m->actor.universe->group[m->index] = (struct group_view){.generation = -1};
+    m->actor.simulation->group[m->index] = (struct group_view){.generation = -1};
 }
 
 static struct call *new_call(struct member *m, int16_t key, int16_t version,
-                             void (*done)(struct call *call, const struct client_answer *answer))
+                             void (*done)(struct call *call, const struct client_answer *result))
 {
-    m->asking = true;
-    return call_new(m->actor.caller, key, version, done, m);
+    m->in_flight = true;
+    return call_new(m->actor.client, key, version, done, m);
 }
 
 static void send_call(struct member *m, struct call *call, int64_t timeout_ms)
 {
-    call_send(call, cluster_coordinator(group_id), timeout_ms, sim_now_us(m->actor.universe->sim));
+    call_send(call, cluster_coordinator(group_id), timeout_ms,
+              sim_now_us(m->actor.simulation->sim));
 }
 
-/* What every answer of a group has in common. True when the request succeeded. */
-static bool take_error(struct member *m, const char *what, const struct client_answer *answer,
-                       int16_t error)
+/* Handles the errors common to all group responses. Returns true on success. */
+static bool handle_error(struct member *m, const char *what, const struct client_answer *result,
+                         int16_t error)
 {
-    m->asking = false;
-    actor_within(&m->actor, m->actor.universe->calm ? 20 : 200);
-    if (answer->error != ERR_NONE) {
-        caller_forget_coordinator(m->actor.caller, group_id);
+    m->in_flight = false;
+    actor_within(&m->actor, m->actor.simulation->recovering ? 20 : 200);
+    if (result->error != ERR_NONE) {
+        sim_client_forget_coordinator(m->actor.client, group_id);
         return false;
     }
     switch (error) {
@@ -111,65 +111,65 @@ static bool take_error(struct member *m, const char *what, const struct client_a
         return false;
     default:
         if (!kafka_error_retriable(error)) {
-            verdict_fail(&m->actor.universe->verdict, "group: %s is answered with %s", what,
-                         kafka_error_name(error));
+            report_violation(&m->actor.simulation->status, "group: %s failed with %s", what,
+                             kafka_error_name(error));
         }
-        caller_forget_coordinator(m->actor.caller, group_id);
+        sim_client_forget_coordinator(m->actor.client, group_id);
         return false;
     }
 }
 
-/* ---- joining ---- */
-
-static void take_id(struct member *m, struct wire_str id)
+static void set_member_id(struct member *m, struct wire_str id)
 {
     if (id.size <= 0 || id.size >= MEMBER_ID_MAX) {
-        verdict_fail(&m->actor.universe->verdict, "group: a member id of %d bytes", id.size);
+        report_violation(&m->actor.simulation->status,
+                         "JoinGroup returned a member ID of invalid length %d", id.size);
         return;
     }
     memcpy(m->id, id.data, (size_t)id.size);
     m->id[id.size] = '\0';
 }
 
-/* As leader: deals the parts out. */
-static void deal(struct member *m, const struct join_group_response *response)
+/* As group leader, assigns the partitions round-robin. */
+static void assign_partitions(struct member *m, const struct join_group_response *response)
 {
     m->member_count = response->members.count;
     if (m->member_count < 1 || m->member_count > JOINED_MAX) {
-        verdict_fail(&m->actor.universe->verdict, "group: the leader is told of %d members",
-                     m->member_count);
+        report_violation(&m->actor.simulation->status,
+                         "JoinGroup returned an invalid member count of %d to the group leader",
+                         m->member_count);
         m->member_count = 0;
         return;
     }
     for (int i = 0; i < m->member_count; i++) {
         struct wire_str id = response->members.items[i].member_id;
         snprintf(m->members[i], MEMBER_ID_MAX, "%.*s", (int)id.size, id.data);
-        m->dealt[i] = 0;
+        m->assignments[i] = 0;
     }
-    for (int part = 0; part < ledger_parts(m->actor.universe->ledger); part++) {
-        m->dealt[part % m->member_count] |= 1U << part;
+    for (int part = 0; part < history_partition_count(m->actor.simulation->history); part++) {
+        m->assignments[part % m->member_count] |= 1U << part;
     }
 }
 
-static void on_joined(struct call *call, const struct client_answer *answer)
+static void on_joined(struct call *call, const struct client_answer *result)
 {
     struct member *m = call->ctx;
-    const struct join_group_response *response = answer->response;
-    int16_t error = answer->error == ERR_NONE ? response->error_code : KAFKA_NONE;
+    const struct join_group_response *response = result->response;
+    int16_t error = result->error == ERR_NONE ? response->error_code : KAFKA_NONE;
     if (error == KAFKA_MEMBER_ID_REQUIRED) {
-        m->asking = false;
-        take_id(m, response->member_id);
+        m->in_flight = false;
+        set_member_id(m, response->member_id);
         actor_after(&m->actor, 1);
         return;
     }
-    if (!take_error(m, "JoinGroup", answer, error)) {
+    if (!handle_error(m, "JoinGroup", result, error)) {
         return;
     }
-    take_id(m, response->member_id);
+    set_member_id(m, response->member_id);
     m->generation = response->generation_id;
     m->member_count = 0;
     if (wire_str_equal(response->leader, response->member_id)) {
-        deal(m, response);
+        assign_partitions(m, response);
     }
     m->phase = MEMBER_SYNCING;
     actor_after(&m->actor, 1);
@@ -200,34 +200,33 @@ static void join(struct member *m)
     send_call(m, call, SESSION_MS + REBALANCE_MS);
 }
 
-/* ---- syncing ---- */
-
-static void on_synced(struct call *call, const struct client_answer *answer)
+static void on_synced(struct call *call, const struct client_answer *result)
 {
     struct member *m = call->ctx;
-    struct universe *u = m->actor.universe;
-    const struct sync_group_response *response = answer->response;
-    if (!take_error(m, "SyncGroup", answer,
-                    answer->error == ERR_NONE ? response->error_code : KAFKA_NONE)) {
+    struct simulation *run = m->actor.simulation;
+    const struct sync_group_response *response = result->response;
+    if (!handle_error(m, "SyncGroup", result,
+                      result->error == ERR_NONE ? response->error_code : KAFKA_NONE)) {
         return;
     }
     uint32_t mask = 0;
     if (response->assignment.size == (int32_t)sizeof mask) {
         memcpy(&mask, response->assignment.data, sizeof mask);
     } else if (response->assignment.size > 0) {
-        verdict_fail(&u->verdict, "group: an assignment of %d bytes", response->assignment.size);
+        report_violation(&run->status, "SyncGroup returned an assignment of invalid length %d",
+                         response->assignment.size);
     }
-    u->group[m->index] = (struct group_view){.generation = m->generation, .parts = mask};
+    run->group[m->index] = (struct group_view){.generation = m->generation, .parts = mask};
     for (int i = 0; i < GROUP_MEMBERS; i++) {
-        if (i != m->index && u->group[i].generation == m->generation &&
-            (u->group[i].parts & mask) != 0) {
-            verdict_fail(&u->verdict, "group: generation %d gives a partition to two members",
-                         m->generation);
+        if (i != m->index && run->group[i].generation == m->generation &&
+            (run->group[i].parts & mask) != 0) {
+            report_violation(&run->status, "group: generation %d gives a partition to two members",
+                             m->generation);
         }
     }
-    u->tally->rebalances++;
-    m->phase = MEMBER_LEARNING;
-    m->heartbeat_us = sim_now_us(u->sim);
+    run->stats->rebalances++;
+    m->phase = MEMBER_FETCHING_OFFSETS;
+    m->heartbeat_us = sim_now_us(run->sim);
     actor_after(&m->actor, 1);
 }
 
@@ -246,31 +245,30 @@ static void sync_group(struct member *m)
     for (int i = 0; i < m->member_count; i++) {
         body->assignments.items[i].member_id = wire_str(arena_strdup(&call->arena, m->members[i]));
         body->assignments.items[i].assignment.data =
-            arena_dup(&call->arena, &m->dealt[i], sizeof m->dealt[i]);
-        body->assignments.items[i].assignment.size = (int32_t)sizeof m->dealt[i];
+            arena_dup(&call->arena, &m->assignments[i], sizeof m->assignments[i]);
+        body->assignments.items[i].assignment.size = (int32_t)sizeof m->assignments[i];
     }
     send_call(m, call, REBALANCE_MS + TIMEOUT_MS);
 }
 
-/* ---- committed offsets ---- */
-
-static void learnt(struct member *m, int part, int64_t offset, int64_t asked_us, bool agreed)
+static void apply_fetched_offset(struct member *m, int part, int64_t offset, int64_t sent_us,
+                                 bool agreed)
 {
-    struct universe *u = m->actor.universe;
-    ledger_commit_seen(u->ledger, part, offset, asked_us, !agreed);
+    struct simulation *run = m->actor.simulation;
+    history_check_fetched_offset(run->history, part, offset, sent_us, !agreed);
     m->committed[part] = offset;
-    if (m->phase == MEMBER_LEARNING) {
-        m->at[part] = offset < 0 ? 0 : offset;
+    if (m->phase == MEMBER_FETCHING_OFFSETS) {
+        m->position[part] = offset < 0 ? 0 : offset;
     }
 }
 
-static void on_offsets(struct call *call, const struct client_answer *answer)
+static void on_offsets(struct call *call, const struct client_answer *result)
 {
     struct member *m = call->ctx;
-    const struct offset_fetch_response *response = answer->response;
-    const struct asked *asked = call->extra;
+    const struct offset_fetch_response *response = result->response;
+    const struct fetch_state *fetch_state = call->extra;
     int16_t error = KAFKA_NONE;
-    if (answer->error == ERR_NONE) {
+    if (result->error == ERR_NONE) {
         error = response->error_code;
         for (int32_t i = 0; i < response->topics.count && error == KAFKA_NONE; i++) {
             for (int32_t j = 0; j < response->topics.items[i].partitions.count; j++) {
@@ -279,44 +277,46 @@ static void on_offsets(struct call *call, const struct client_answer *answer)
             }
         }
     }
-    if (!take_error(m, "OffsetFetch", answer, error)) {
+    if (!handle_error(m, "OffsetFetch", result, error)) {
         return;
     }
     int part = 0;
     for (int32_t i = 0; i < response->topics.count; i++) {
         for (int32_t j = 0; j < response->topics.items[i].partitions.count; j++, part++) {
-            if (part >= ledger_parts(m->actor.universe->ledger)) {
+            if (part >= history_partition_count(m->actor.simulation->history)) {
                 break;
             }
             if (own_parts(m) & (1U << part)) {
-                learnt(m, part, response->topics.items[i].partitions.items[j].committed_offset,
-                       call->asked_us, asked->agreed);
+                apply_fetched_offset(m, part,
+                                     response->topics.items[i].partitions.items[j].committed_offset,
+                                     call->sent_us, fetch_state->agreed);
             }
         }
     }
-    if (part != ledger_parts(m->actor.universe->ledger)) {
-        verdict_fail(&m->actor.universe->verdict, "offset fetch: %d partitions of %d asked", part,
-                     ledger_parts(m->actor.universe->ledger));
+    if (part != history_partition_count(m->actor.simulation->history)) {
+        report_violation(&m->actor.simulation->status,
+                         "OffsetFetch returned %d of the %d requested partitions", part,
+                         history_partition_count(m->actor.simulation->history));
     }
-    m->learnt = asked->stage;
-    m->phase = MEMBER_OWNING;
+    m->fetched_stage = fetch_state->stage;
+    m->phase = MEMBER_STABLE;
 }
 
-/* Of every part, so that the order of the answer tells which is which. */
-static void learn(struct member *m)
+/* Requests all partitions, so that the position in the response equals the partition index. */
+static void fetch_offsets(struct member *m)
 {
-    struct universe *u = m->actor.universe;
+    struct simulation *run = m->actor.simulation;
     int16_t version = m->other_version < 2 ? 2 : (m->other_version > 7 ? 7 : m->other_version);
     struct call *call = new_call(m, WIRE_OFFSET_FETCH, version, on_offsets);
     struct offset_fetch_request *body = call->body;
-    struct asked asked = {stage(u), witness_coordinators_agreed(u->witness)};
-    call->extra = arena_dup(&call->arena, &asked, sizeof asked);
+    struct fetch_state fetch_state = {stage(run), checker_coordinators_agreed(run->checker)};
+    call->extra = arena_dup(&call->arena, &fetch_state, sizeof fetch_state);
     body->group_id = wire_str(group_id);
     body->topics.items = arena_array(&call->arena, TOPICS_MAX, sizeof *body->topics.items);
-    body->topics.count = u->topic_count;
-    for (int i = 0; i < u->topic_count; i++) {
-        int32_t count = u->topics[i].partitions;
-        body->topics.items[i].name = wire_str(u->topics[i].name);
+    body->topics.count = run->topic_count;
+    for (int i = 0; i < run->topic_count; i++) {
+        int32_t count = run->topics[i].partitions;
+        body->topics.items[i].name = wire_str(run->topics[i].name);
         body->topics.items[i].partition_indexes.items =
             arena_array(&call->arena, (size_t)count, sizeof(int32_t));
         body->topics.items[i].partition_indexes.count = count;
@@ -333,58 +333,59 @@ static bool fenced(int16_t error)
 }
 
 static void end_commit(struct member *m, const struct commits *commits, int part,
-                       enum ledger_outcome outcome)
+                       enum commit_outcome outcome)
 {
-    struct universe *u = m->actor.universe;
-    ledger_commit_ended(u->ledger, part, commits->attempts[part], outcome, sim_now_us(u->sim));
-    if (outcome == LEDGER_DONE) {
+    struct simulation *run = m->actor.simulation;
+    history_commit_ended(run->history, part, commits->attempts[part], outcome,
+                         sim_now_us(run->sim));
+    if (outcome == COMMIT_ACKED) {
         m->committed[part] = commits->offsets[part];
-        u->tally->commits++;
+        run->stats->commits++;
     }
 }
 
-static void on_committed(struct call *call, const struct client_answer *answer)
+static void on_committed(struct call *call, const struct client_answer *result)
 {
     struct member *m = call->ctx;
-    struct universe *u = m->actor.universe;
+    struct simulation *run = m->actor.simulation;
     const struct commits *commits = call->extra;
-    const struct offset_commit_response *response = answer->response;
+    const struct offset_commit_response *response = result->response;
     const struct offset_commit_request *body = call->body;
     int16_t worst = KAFKA_NONE;
-    bool answered = answer->error == ERR_NONE && response->topics.count == body->topics.count;
+    bool answered = result->error == ERR_NONE && response->topics.count == body->topics.count;
     for (int32_t i = 0; i < body->topics.count; i++) {
         for (int32_t j = 0; j < body->topics.items[i].partitions.count; j++) {
             int32_t index = body->topics.items[i].partitions.items[j].partition_index;
             int part = -1;
-            for (int t = 0; t < u->topic_count; t++) {
-                if (wire_str_is(body->topics.items[i].name, u->topics[t].name)) {
-                    part = u->topics[t].first_part + index;
+            for (int t = 0; t < run->topic_count; t++) {
+                if (wire_str_is(body->topics.items[i].name, run->topics[t].name)) {
+                    part = run->topics[t].first_part + index;
                 }
             }
             int16_t error =
                 answered ? response->topics.items[i].partitions.items[j].error_code : KAFKA_NONE;
             end_commit(m, commits, part,
-                       !answered             ? LEDGER_UNKNOWN
-                       : error == KAFKA_NONE ? LEDGER_DONE
-                       : fenced(error)       ? LEDGER_REFUSED
-                                             : LEDGER_UNKNOWN);
+                       !answered             ? COMMIT_UNKNOWN
+                       : error == KAFKA_NONE ? COMMIT_ACKED
+                       : fenced(error)       ? COMMIT_REJECTED
+                                             : COMMIT_UNKNOWN);
             worst = error != KAFKA_NONE ? error : worst;
         }
     }
-    if (answer->error == ERR_NONE && !answered) {
-        verdict_fail(&u->verdict, "offset commit: %d topics answered of %d", response->topics.count,
-                     body->topics.count);
+    if (result->error == ERR_NONE && !answered) {
+        report_violation(&run->status, "OffsetCommit returned %d of the %d requested topics",
+                         response->topics.count, body->topics.count);
     }
-    take_error(m, "OffsetCommit", answer, worst);
+    handle_error(m, "OffsetCommit", result, worst);
 }
 
 static void add_commit(struct member *m, struct call *call, int part)
 {
-    struct universe *u = m->actor.universe;
+    struct simulation *run = m->actor.simulation;
     struct offset_commit_request *body = call->body;
     struct commits *commits = call->extra;
     int32_t partition = 0;
-    const struct topic_plan *plan = universe_topic_of(u, part, &partition);
+    const struct topic_plan *plan = simulation_topic_of(run, part, &partition);
     struct offset_commit_request_topic *topic = &body->topics.items[body->topics.count];
     if (body->topics.count > 0 && wire_str_is(topic[-1].name, plan->name)) {
         topic--;
@@ -397,24 +398,28 @@ static void add_commit(struct member *m, struct call *call, int part)
     struct offset_commit_request_partition *p = &topic->partitions.items[topic->partitions.count++];
     wire_struct_defaults(&wire_struct_offset_commit_request_partition, p);
     p->partition_index = partition;
-    p->committed_offset = m->at[part];
+    p->committed_offset = m->position[part];
     p->committed_metadata = wire_str("");
-    commits->offsets[part] = m->at[part];
-    commits->attempts[part] = ledger_commit_sent(u->ledger, part, m->at[part], sim_now_us(u->sim));
+    commits->offsets[part] = m->position[part];
+    commits->attempts[part] =
+        history_commit_sent(run->history, part, m->position[part], sim_now_us(run->sim));
 }
 
-/* Goes forward in some parts and commits those; false when there is nothing to commit. */
+/* Advances the member's positions at random and commits them. Returns false if none changed. */
 static bool commit(struct member *m)
 {
-    struct universe *u = m->actor.universe;
+    struct simulation *run = m->actor.simulation;
     uint32_t parts = 0;
-    for (int part = 0; part < ledger_parts(u->ledger); part++) {
-        int64_t high = ledger_high(u->ledger, part);
+    for (int part = 0; part < history_partition_count(run->history); part++) {
+        int64_t high = history_end_offset(run->history, part);
         if (!(own_parts(m) & (1U << part))) {
             continue;
         }
-        m->at[part] = u->written ? high : m->at[part] + universe_below(u, high - m->at[part] + 1);
-        if (m->at[part] > 0 && m->at[part] != m->committed[part]) {
+        m->position[part] =
+            run->producers_done
+                ? high
+                : m->position[part] + random_below(run, high - m->position[part] + 1);
+        if (m->position[part] > 0 && m->position[part] != m->committed[part]) {
             parts |= 1U << part;
         }
     }
@@ -429,25 +434,23 @@ static bool commit(struct member *m)
     body->generation_id_or_member_epoch = m->generation;
     body->member_id = wire_str(arena_strdup(&call->arena, m->id));
     body->topics.items = arena_array(&call->arena, TOPICS_MAX, sizeof *body->topics.items);
-    for (int part = 0; part < ledger_parts(u->ledger); part++) {
+    for (int part = 0; part < history_partition_count(run->history); part++) {
         if (parts & (1U << part)) {
             add_commit(m, call, part);
         }
     }
-    faults_tempt(u);
+    faults_on_request(run);
     send_call(m, call, TIMEOUT_MS);
     return true;
 }
 
-/* ---- staying ---- */
-
-static void on_heartbeat(struct call *call, const struct client_answer *answer)
+static void on_heartbeat(struct call *call, const struct client_answer *result)
 {
     struct member *m = call->ctx;
-    const struct heartbeat_response *response = answer->response;
-    if (take_error(m, "Heartbeat", answer,
-                   answer->error == ERR_NONE ? response->error_code : KAFKA_NONE)) {
-        m->heartbeat_us = call->asked_us;
+    const struct heartbeat_response *response = result->response;
+    if (handle_error(m, "Heartbeat", result,
+                     result->error == ERR_NONE ? response->error_code : KAFKA_NONE)) {
+        m->heartbeat_us = call->sent_us;
     }
 }
 
@@ -461,11 +464,11 @@ static void heartbeat(struct member *m)
     send_call(m, call, TIMEOUT_MS);
 }
 
-static void on_left(struct call *call, const struct client_answer *answer)
+static void on_left(struct call *call, const struct client_answer *result)
 {
     struct member *m = call->ctx;
-    (void)answer;
-    m->asking = false;
+    (void)result;
+    m->in_flight = false;
     m->id[0] = '\0';
     actor_within(&m->actor, 1000);
 }
@@ -480,16 +483,17 @@ static void leave_group(struct member *m)
     send_call(m, call, TIMEOUT_MS);
 }
 
-static void own(struct member *m)
+static void step_stable(struct member *m)
 {
-    struct universe *u = m->actor.universe;
-    if (!u->calm && universe_chance(u, 2)) {
+    struct simulation *run = m->actor.simulation;
+    if (!run->recovering && random_chance(run, 2)) {
         leave_group(m);
-    } else if (!u->calm && universe_chance(u, 1)) {
-        actor_after(&m->actor, SESSION_MS + universe_below(u, SESSION_MS)); /* thought dead */
-    } else if (m->learnt != stage(u)) {
-        learn(m);
-    } else if (universe_chance(u, 50) || !commit(m)) {
+    } else if (!run->recovering && random_chance(run, 1)) {
+        /* Pause until the session expires. */
+        actor_after(&m->actor, SESSION_MS + random_below(run, SESSION_MS));
+    } else if (m->fetched_stage != stage(run)) {
+        fetch_offsets(m);
+    } else if (random_chance(run, 50) || !commit(m)) {
         heartbeat(m);
     }
 }
@@ -497,7 +501,7 @@ static void own(struct member *m)
 static void step(struct actor *actor)
 {
     struct member *m = of_actor(actor);
-    if (m->asking) {
+    if (m->in_flight) {
         return;
     }
     switch (m->phase) {
@@ -507,39 +511,37 @@ static void step(struct actor *actor)
     case MEMBER_SYNCING:
         sync_group(m);
         break;
-    case MEMBER_LEARNING:
-        learn(m);
+    case MEMBER_FETCHING_OFFSETS:
+        fetch_offsets(m);
         break;
-    case MEMBER_OWNING:
-        own(m);
+    case MEMBER_STABLE:
+        step_stable(m);
         break;
     }
 }
 
-/* ---- life ---- */
-
-/* Every part has an owner, all of one generation. */
-static bool stable(const struct universe *u)
+/* Returns true if all members are in the same generation and every partition is assigned. */
+static bool stable(const struct simulation *run)
 {
     uint32_t parts = 0;
     for (int i = 0; i < GROUP_MEMBERS; i++) {
-        if (u->group[i].generation < 0 || u->group[i].generation != u->group[0].generation) {
+        if (run->group[i].generation < 0 || run->group[i].generation != run->group[0].generation) {
             return false;
         }
-        parts |= u->group[i].parts;
+        parts |= run->group[i].parts;
     }
-    return parts == all_parts(u);
+    return parts == all_parts(run);
 }
 
 static bool finished(struct actor *actor)
 {
     const struct member *m = of_actor(actor);
-    const struct universe *u = actor->universe;
-    if (m->phase != MEMBER_OWNING || m->learnt != stage(u) || !stable(u)) {
+    const struct simulation *run = actor->simulation;
+    if (m->phase != MEMBER_STABLE || m->fetched_stage != stage(run) || !stable(run)) {
         return false;
     }
-    for (int part = 0; part < ledger_parts(u->ledger); part++) {
-        int64_t high = ledger_high(u->ledger, part);
+    for (int part = 0; part < history_partition_count(run->history); part++) {
+        int64_t high = history_end_offset(run->history, part);
         if ((own_parts(m) & (1U << part)) && high > 0 && m->committed[part] != high) {
             return false;
         }
@@ -549,12 +551,13 @@ static bool finished(struct actor *actor)
 
 static void describe(struct actor *actor, char *out, size_t size)
 {
-    static const char *const phases[] = {"joining", "syncing", "learning", "owning"};
+    static const char *const phases[] = {"joining", "syncing", "fetching offsets", "active"};
     const struct member *m = of_actor(actor);
-    const struct universe *u = actor->universe;
-    snprintf(out, size, "it is %s in generation %d, the group is %sstable, parts %x and %x",
-             phases[m->phase], m->generation, stable(u) ? "" : "not ", u->group[0].parts,
-             u->group[1].parts);
+    const struct simulation *run = actor->simulation;
+    snprintf(out, size,
+             "the member is %s in generation %d, the group is %sstable, assignment masks %x and %x",
+             phases[m->phase], m->generation, stable(run) ? "" : "not ", run->group[0].parts,
+             run->group[1].parts);
 }
 
 static void member_free(struct actor *actor)
@@ -566,16 +569,16 @@ static void member_free(struct actor *actor)
 static const struct actor_ops ops = {
     .step = step, .finished = finished, .describe = describe, .free = member_free};
 
-struct actor *member_new(struct universe *u, int index)
+struct actor *member_new(struct simulation *run, int index)
 {
     struct member *m = mem_zalloc(sizeof *m);
     char name[16];
     m->index = index;
-    m->join_version = (int16_t)universe_below(u, 10);
-    m->other_version = (int16_t)universe_below(u, 10);
+    m->join_version = (int16_t)random_below(run, 10);
+    m->other_version = (int16_t)random_below(run, 10);
     m->generation = -1;
-    u->group[index] = (struct group_view){.generation = -1};
+    run->group[index] = (struct group_view){.generation = -1};
     snprintf(name, sizeof name, "member%d", index);
-    actor_init(&m->actor, &ops, u, name);
+    actor_init(&m->actor, &ops, run, name);
     return &m->actor;
 }

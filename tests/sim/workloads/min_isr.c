@@ -1,7 +1,6 @@
-/* The tuner: in a cluster, changes now and then how many replicas must be in sync for a write with
- * acks=all, of a topic or of all that say nothing themselves. Whatever it is, an acknowledged
- * record stands (KIP-966: who is eligible to lead depends on it); in the second phase it changes
- * nothing. */
+/* Workload that changes min.insync.replicas, for a topic or cluster-wide, while faults are
+ * injected. The config determines the eligible leader replicas (KIP-966), and no change may lose an
+ * acknowledged record. */
 #include <stdio.h>
 
 #include "common/base/mem.h"
@@ -10,65 +9,65 @@
 enum { TIMEOUT_MS = 3000, THINK_MS = 3000, RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
 enum { SET = 0, DELETE = 1 };
 
-struct tuner {
+struct min_isr_workload {
     struct actor actor;
-    bool asking;
+    bool in_flight;
 };
 
-static void on_changed(struct call *call, const struct client_answer *answer)
+static void on_changed(struct call *call, const struct client_answer *result)
 {
-    struct tuner *t = call->ctx;
-    const struct incremental_alter_configs_response *response = answer->response;
-    t->asking = false;
-    for (int32_t i = 0; answer->error == ERR_NONE && i < response->responses.count; i++) {
+    struct min_isr_workload *t = call->ctx;
+    const struct incremental_alter_configs_response *response = result->response;
+    t->in_flight = false;
+    for (int32_t i = 0; result->error == ERR_NONE && i < response->responses.count; i++) {
         int16_t error = response->responses.items[i].error_code;
         if (error != KAFKA_NONE && error != KAFKA_UNKNOWN_TOPIC_OR_PARTITION &&
             !kafka_error_retriable(error)) {
-            verdict_fail(&t->actor.universe->verdict, "alter configs: answered with %s",
-                         kafka_error_name(error));
+            report_violation(&t->actor.simulation->status, "IncrementalAlterConfigs failed with %s",
+                             kafka_error_name(error));
         }
     }
 }
 
-static void change(struct tuner *t)
+static void change(struct min_isr_workload *t)
 {
-    struct universe *u = t->actor.universe;
-    struct call *call = call_new(t->actor.caller, WIRE_INCREMENTAL_ALTER_CONFIGS, 1, on_changed, t);
+    struct simulation *run = t->actor.simulation;
+    struct call *call = call_new(t->actor.client, WIRE_INCREMENTAL_ALTER_CONFIGS, 1, on_changed, t);
     struct incremental_alter_configs_request *body = call->body;
     body->resources.items = arena_array(&call->arena, 1, sizeof *body->resources.items);
     body->resources.count = 1;
     __typeof__(body->resources.items) resource = body->resources.items;
     int32_t partition = 0;
-    bool all = universe_chance(u, 25);
-    int part = (int)universe_below(u, ledger_parts(u->ledger));
+    bool all = random_chance(run, 25);
+    int part = (int)random_below(run, history_partition_count(run->history));
     resource->resource_type = all ? RESOURCE_BROKER : RESOURCE_TOPIC;
-    resource->resource_name = wire_str(all ? "" : universe_topic_of(u, part, &partition)->name);
+    resource->resource_name = wire_str(all ? "" : simulation_topic_of(run, part, &partition)->name);
     resource->configs.items = arena_array(&call->arena, 1, sizeof *resource->configs.items);
     resource->configs.count = 1;
     resource->configs.items[0].name = wire_str("min.insync.replicas");
     resource->configs.items[0].config_operation = SET;
     resource->configs.items[0].value =
-        wire_str(arena_printf(&call->arena, "%d", 1 + (int)universe_below(u, u->replicas)));
-    if (!all && universe_chance(u, 25)) {
+        wire_str(arena_printf(&call->arena, "%d", 1 + (int)random_below(run, run->replicas)));
+    if (!all && random_chance(run, 25)) {
         resource->configs.items[0].config_operation = DELETE;
         resource->configs.items[0].value = WIRE_STR_NULL;
     }
-    t->asking = true;
-    call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(u->sim));
+    t->in_flight = true;
+    call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(run->sim));
 }
 
 static void step(struct actor *actor)
 {
-    struct tuner *t = CONTAINER_OF(actor, struct tuner, actor);
+    struct min_isr_workload *t = CONTAINER_OF(actor, struct min_isr_workload, actor);
     actor_within(actor, THINK_MS);
-    if (!t->asking && !actor->universe->calm) {
+    if (!t->in_flight && !actor->simulation->recovering) {
         change(t);
     }
 }
 
 static bool finished(struct actor *actor)
 {
-    return !CONTAINER_OF(actor, struct tuner, actor)->asking;
+    return !CONTAINER_OF(actor, struct min_isr_workload, actor)->in_flight;
 }
 
 static void describe(struct actor *actor, char *out, size_t size)
@@ -77,18 +76,18 @@ static void describe(struct actor *actor, char *out, size_t size)
     snprintf(out, size, "min.insync.replicas is being changed");
 }
 
-static void tuner_free(struct actor *actor)
+static void min_isr_workload_free(struct actor *actor)
 {
     actor_fini(actor);
-    mem_free(CONTAINER_OF(actor, struct tuner, actor));
+    mem_free(CONTAINER_OF(actor, struct min_isr_workload, actor));
 }
 
 static const struct actor_ops ops = {
-    .step = step, .finished = finished, .describe = describe, .free = tuner_free};
+    .step = step, .finished = finished, .describe = describe, .free = min_isr_workload_free};
 
-struct actor *tuner_new(struct universe *u)
+struct actor *min_isr_workload_new(struct simulation *run)
 {
-    struct tuner *t = mem_zalloc(sizeof *t);
-    actor_init(&t->actor, &ops, u, "tuner");
+    struct min_isr_workload *t = mem_zalloc(sizeof *t);
+    actor_init(&t->actor, &ops, run, "tuner");
     return &t->actor;
 }

@@ -1,29 +1,29 @@
-/* The elector: in a cluster, asks now and then that preferred replicas lead (KIP-460), of one
- * partition or of all; in the second phase until they do.
+/* Workload that requests preferred leader elections (KIP-460) for one or all partitions. In the
+ * recovery phase it retries until every preferred replica leads.
  *
- * Then it also does what a broker's log asks its operator for, when nothing else has helped for a
- * minute: an unclean election, of a partition that nothing was ever committed of. See "What an
- * unreadable directory may cost" in README.md. */
+ * If a partition without committed records is still leaderless a minute after faults end, it
+ * requests an unclean election, as an operator would. See "Limits of the fault model" in
+ * tests/sim/README.md. */
 #include <stdio.h>
 
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "tests/sim/simulation.h"
 
-enum { TIMEOUT_MS = 3000, THINK_MS = 1500, PREFERRED = 0, UNCLEAN = 1, PATIENCE_MS = 60000 };
+enum { TIMEOUT_MS = 3000, THINK_MS = 1500, PREFERRED = 0, UNCLEAN = 1, UNCLEAN_AFTER_MS = 60000 };
 
-struct elector {
+struct election_workload {
     struct actor actor;
     int16_t version;
-    bool asking;
-    bool written; /* what was asked for was asked for when all was written */
+    bool in_flight;
+    bool producers_done; /* The last request was sent after the producers had finished. */
     bool finished;
-    int16_t error;   /* the worst of the last answer */
-    int64_t calm_us; /* since then; 0: not yet */
+    int16_t error;             /* An error from the last response, if any. */
+    int64_t recovery_start_us; /* Start time of the recovery phase, or 0. */
 };
 
-/* Whether that answer to a partition means that its preferred replica leads. */
-static bool leads(struct elector *e, int16_t error)
+/* Returns true if the ElectLeaders error code means that the preferred replica leads. */
+static bool leads(struct election_workload *e, int16_t error)
 {
     if (error != KAFKA_NONE && error != KAFKA_ELECTION_NOT_NEEDED) {
         e->error = error;
@@ -31,19 +31,19 @@ static bool leads(struct elector *e, int16_t error)
     if (error != KAFKA_NONE && error != KAFKA_ELECTION_NOT_NEEDED &&
         error != KAFKA_PREFERRED_LEADER_NOT_AVAILABLE &&
         error != KAFKA_UNKNOWN_TOPIC_OR_PARTITION && !kafka_error_retriable(error)) {
-        verdict_fail(&e->actor.universe->verdict, "elect leaders: answered with %s",
-                     kafka_error_name(error));
+        report_violation(&e->actor.simulation->status, "ElectLeaders failed with %s",
+                         kafka_error_name(error));
     }
     return error == KAFKA_NONE || error == KAFKA_ELECTION_NOT_NEEDED;
 }
 
-static void on_elected(struct call *call, const struct client_answer *answer)
+static void on_elected(struct call *call, const struct client_answer *result)
 {
-    struct elector *e = call->ctx;
+    struct election_workload *e = call->ctx;
     const struct elect_leaders_request *body = call->body;
-    const struct elect_leaders_response *response = answer->response;
-    e->asking = false;
-    if (answer->error != ERR_NONE) {
+    const struct elect_leaders_response *response = result->response;
+    e->in_flight = false;
+    if (result->error != ERR_NONE) {
         return;
     }
     e->error = KAFKA_NONE;
@@ -55,8 +55,8 @@ static void on_elected(struct call *call, const struct client_answer *answer)
             all = leads(e, topic->partition_result.items[k].error_code) && all;
         }
     }
-    e->actor.universe->tally->preferred++;
-    e->finished = e->written && all && body->topic_partitions.count < 0;
+    e->actor.simulation->stats->preferred++;
+    e->finished = e->producers_done && all && body->topic_partitions.count < 0;
 }
 
 static void name_partition(struct call *call, const char *topic, int32_t partition)
@@ -71,37 +71,35 @@ static void name_partition(struct call *call, const char *topic, int32_t partiti
     body->topic_partitions.items[0].partitions.count = 1;
 }
 
-static void elect(struct elector *e)
+static void elect(struct election_workload *e)
 {
-    struct universe *u = e->actor.universe;
-    struct call *call = call_new(e->actor.caller, WIRE_ELECT_LEADERS, e->version, on_elected, e);
+    struct simulation *run = e->actor.simulation;
+    struct call *call = call_new(e->actor.client, WIRE_ELECT_LEADERS, e->version, on_elected, e);
     struct elect_leaders_request *body = call->body;
     body->election_type = PREFERRED;
     body->timeout_ms = TIMEOUT_MS;
     body->topic_partitions.count = -1;
-    if (!u->written && universe_chance(u, 70)) {
+    if (!run->producers_done && random_chance(run, 70)) {
         int32_t partition = 0;
-        int part = (int)universe_below(u, ledger_parts(u->ledger));
-        const struct topic_plan *plan = universe_topic_of(u, part, &partition);
+        int part = (int)random_below(run, history_partition_count(run->history));
+        const struct topic_plan *plan = simulation_topic_of(run, part, &partition);
         name_partition(call, plan->name, partition);
     }
-    e->asking = true;
-    e->written = u->written;
-    call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(u->sim));
+    e->in_flight = true;
+    e->producers_done = run->producers_done;
+    call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(run->sim));
 }
 
-/* ---- what an operator is left with ---- */
-
-static void on_begun_anew(struct call *call, const struct client_answer *answer)
+static void on_unclean_elected(struct call *call, const struct client_answer *result)
 {
-    struct elector *e = call->ctx;
-    e->asking = false;
-    e->actor.universe->tally->unclean += answer->error == ERR_NONE;
+    struct election_workload *e = call->ctx;
+    e->in_flight = false;
+    e->actor.simulation->stats->unclean += result->error == ERR_NONE;
 }
 
 struct lost {
-    const struct witness *witness;
-    const char *topic; /* NULL: none */
+    const struct checker *checker;
+    const char *topic; /* NULL if no partition was found. */
     int32_t partition;
 };
 
@@ -109,77 +107,78 @@ static bool find_lost(void *ctx, const struct image_topic *topic,
                       const struct image_partition *partition)
 {
     struct lost *lost = ctx;
-    int trail = witness_trail(lost->witness, topic->name, partition->partition);
-    if (trail < 0 || witness_high(lost->witness, trail) == 0) {
+    int tracked = checker_find_log(lost->checker, topic->name, partition->partition);
+    if (tracked < 0 || checker_high_watermark(lost->checker, tracked) == 0) {
         lost->topic = topic->name;
         lost->partition = partition->partition;
     }
     return lost->topic == NULL;
 }
 
-/* False when there is nothing of the kind. */
-static bool begin_anew(struct elector *e)
+/* Requests an unclean election for an empty, leaderless partition. Returns false if there is
+ * none. */
+static bool elect_unclean(struct election_workload *e)
 {
-    struct universe *u = e->actor.universe;
-    struct lost lost = {.witness = u->witness};
-    if (u->servers[0].ready) {
-        image_each_leaderless(u->servers[0].broker->image, find_lost, &lost);
+    struct simulation *run = e->actor.simulation;
+    struct lost lost = {.checker = run->checker};
+    if (run->servers[0].ready) {
+        image_each_leaderless(run->servers[0].broker->image, find_lost, &lost);
     }
     if (lost.topic == NULL) {
         return false;
     }
-    struct call *call = call_new(e->actor.caller, WIRE_ELECT_LEADERS, 2, on_begun_anew, e);
+    struct call *call = call_new(e->actor.client, WIRE_ELECT_LEADERS, 2, on_unclean_elected, e);
     struct elect_leaders_request *body = call->body;
     body->election_type = UNCLEAN;
     body->timeout_ms = TIMEOUT_MS;
     name_partition(call, lost.topic, lost.partition);
-    e->asking = true;
-    call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(u->sim));
+    e->in_flight = true;
+    call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(run->sim));
     return true;
 }
 
 static void step(struct actor *actor)
 {
-    struct elector *e = CONTAINER_OF(actor, struct elector, actor);
-    struct universe *u = actor->universe;
-    int64_t now_us = sim_now_us(u->sim);
-    actor_within(actor, u->written ? THINK_MS / 5 : THINK_MS);
-    e->calm_us = u->calm && e->calm_us == 0 ? now_us : e->calm_us;
-    if (e->asking || e->finished) {
+    struct election_workload *e = CONTAINER_OF(actor, struct election_workload, actor);
+    struct simulation *run = actor->simulation;
+    int64_t now_us = sim_now_us(run->sim);
+    actor_within(actor, run->producers_done ? THINK_MS / 5 : THINK_MS);
+    e->recovery_start_us =
+        run->recovering && e->recovery_start_us == 0 ? now_us : e->recovery_start_us;
+    if (e->in_flight || e->finished) {
         return;
     }
-    bool patient = e->calm_us == 0 || now_us - e->calm_us < PATIENCE_MS * 1000;
-    if (patient || !begin_anew(e)) {
+    bool too_early =
+        e->recovery_start_us == 0 || now_us - e->recovery_start_us < UNCLEAN_AFTER_MS * 1000;
+    if (too_early || !elect_unclean(e)) {
         elect(e);
     }
 }
 
-/* ---- life ---- */
-
 static bool finished(struct actor *actor)
 {
-    return CONTAINER_OF(actor, struct elector, actor)->finished;
+    return CONTAINER_OF(actor, struct election_workload, actor)->finished;
 }
 
 static void describe(struct actor *actor, char *out, size_t size)
 {
-    const struct elector *e = CONTAINER_OF(actor, struct elector, actor);
+    const struct election_workload *e = CONTAINER_OF(actor, struct election_workload, actor);
     snprintf(out, size, "preferred replicas do not lead: %s", kafka_error_name(e->error));
 }
 
-static void elector_free(struct actor *actor)
+static void preferred_election_free(struct actor *actor)
 {
     actor_fini(actor);
-    mem_free(CONTAINER_OF(actor, struct elector, actor));
+    mem_free(CONTAINER_OF(actor, struct election_workload, actor));
 }
 
 static const struct actor_ops ops = {
-    .step = step, .finished = finished, .describe = describe, .free = elector_free};
+    .step = step, .finished = finished, .describe = describe, .free = preferred_election_free};
 
-struct actor *elector_new(struct universe *u)
+struct actor *preferred_election_new(struct simulation *run)
 {
-    struct elector *e = mem_zalloc(sizeof *e);
-    e->version = (int16_t)universe_below(u, 3);
-    actor_init(&e->actor, &ops, u, "elector");
+    struct election_workload *e = mem_zalloc(sizeof *e);
+    e->version = (int16_t)random_below(run, 3);
+    actor_init(&e->actor, &ops, run, "elector");
     return &e->actor;
 }

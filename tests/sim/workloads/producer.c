@@ -1,11 +1,11 @@
-/* A producer: numbers its records per partition, sends batches, repeats with the same sequence
- * numbers what was not answered.
+/* Producer workload: sends numbered records and retries with the same sequence numbers.
  *
- * Happy path: up to LANE_BATCHES batches of a partition on their way, acknowledged in any order,
- * taken off in order. After any failure a lane waits until nothing of it is on its way, then sends
- * all again in order, as KIP-98 demands of clients. Before a lane's first acknowledgement only one
- * batch is on its way: a broker that knows nothing of a producer takes any sequence from it, so two
- * could change places. A writer that is not idempotent has one batch on its way, always. */
+ * Happy path: up to QUEUE_BATCHES batches per partition are in flight and may be acknowledged in
+ * any order. Only one is in flight before the first acknowledgement, because a broker accepts any
+ * sequence from an unknown producer. A non-idempotent producer always sends one at a time.
+ *
+ * Failure modes: after any error the producer waits for the partition's in-flight batches, then
+ * resends in order (KIP-98). */
 #include <stdio.h>
 
 #include "broker/server/server_internal.h"
@@ -14,26 +14,26 @@
 #include "common/wire/batch.h"
 #include "tests/sim/simulation.h"
 
-enum { LANE_BATCHES = 5, BATCH_RECORDS = 12, TIMEOUT_MS = 1500 };
+enum { QUEUE_BATCHES = 5, BATCH_RECORDS = 12, TIMEOUT_MS = 1500 };
 
 struct out_batch {
     int64_t first;
     int32_t count;
     int32_t sequence;
-    bool on_way;
+    bool in_flight;
     bool acked;
 };
 
-/* One partition's queue. */
-struct lane {
+/* The queue of unacknowledged batches for one partition. */
+struct batch_queue {
     int part;
     const struct topic_plan *topic;
     int32_t partition;
     int64_t next;
     int32_t sequence;
-    bool proven; /* something was acknowledged */
-    bool again;  /* what is queued must be sent anew once nothing is on its way */
-    struct out_batch queue[LANE_BATCHES];
+    bool any_acked;   /* At least one batch has been acknowledged. */
+    bool must_resend; /* Resend the queue once no batch is in flight. */
+    struct out_batch batches[QUEUE_BATCHES];
     int count;
 };
 
@@ -47,19 +47,19 @@ struct producer {
     int64_t think_ms;
     int64_t producer_id;
     int16_t producer_epoch;
-    bool asking_id;
-    struct lane lanes[PARTS_MAX];
-    int lane_count;
+    bool id_requested;
+    struct batch_queue queues[PARTS_MAX];
+    int queue_count;
 };
 
-/* What one request carries of one lane. */
+/* Identifies one partition's batch in a Produce request. */
 struct sent_part {
-    struct lane *lane;
+    struct batch_queue *queue;
     int64_t first;
 };
 
 struct sent {
-    int32_t asked; /* the broker */
+    int32_t broker_id; /* The broker that the request was sent to. */
     struct sent_part parts[PARTS_MAX];
     int count;
 };
@@ -69,101 +69,101 @@ static struct producer *of_actor(struct actor *actor)
     return CONTAINER_OF(actor, struct producer, actor);
 }
 
-/* ---- answers ---- */
-
-static struct out_batch *batch_at(struct lane *lane, int64_t first)
+static struct out_batch *batch_at(struct batch_queue *queue, int64_t first)
 {
-    for (int i = 0; i < lane->count; i++) {
-        if (lane->queue[i].first == first) {
-            return &lane->queue[i];
+    for (int i = 0; i < queue->count; i++) {
+        if (queue->batches[i].first == first) {
+            return &queue->batches[i];
         }
     }
-    UNREACHABLE("an answer for a batch that is not queued");
+    UNREACHABLE("Produce response for a batch that is not queued");
 }
 
-static void pop_acked(struct lane *lane)
+static void pop_acked(struct batch_queue *queue)
 {
     int n = 0;
-    while (n < lane->count && lane->queue[n].acked) {
+    while (n < queue->count && queue->batches[n].acked) {
         n++;
     }
-    lane->count -= n;
-    for (int i = 0; i < lane->count; i++) {
-        lane->queue[i] = lane->queue[i + n];
+    queue->count -= n;
+    for (int i = 0; i < queue->count; i++) {
+        queue->batches[i] = queue->batches[i + n];
     }
 }
 
 static void failed(struct sent_part *part)
 {
-    batch_at(part->lane, part->first)->on_way = false;
-    part->lane->again = true;
+    batch_at(part->queue, part->first)->in_flight = false;
+    part->queue->must_resend = true;
 }
 
 static void acked(struct producer *p, struct sent_part *part, int64_t base_offset)
 {
-    struct out_batch *batch = batch_at(part->lane, part->first);
-    batch->on_way = false;
+    struct out_batch *batch = batch_at(part->queue, part->first);
+    batch->in_flight = false;
     batch->acked = true;
-    part->lane->proven = true;
-    ledger_acked(p->actor.universe->ledger, p->writer, part->lane->part, batch->first, batch->count,
-                 base_offset);
-    pop_acked(part->lane);
+    part->queue->any_acked = true;
+    history_acked(p->actor.simulation->history, p->writer, part->queue->part, batch->first,
+                  batch->count, base_offset);
+    pop_acked(part->queue);
 }
 
-/* Another leads by now, and `asked` has not heard of it: it lacks what its successor took. */
-static bool deposed(const struct universe *u, const struct lane *lane, int32_t asked)
+/* Returns true if the broker is a stale leader, which lacks the batches that its successor
+ * accepted. */
+static bool is_stale_leader(const struct simulation *run, const struct batch_queue *queue,
+                            int32_t broker_id)
 {
     const struct image_partition *newest = NULL;
-    for (int i = 0; i < u->server_count; i++) {
-        const struct broker *broker = u->servers[i].broker;
+    for (int i = 0; i < run->server_count; i++) {
+        const struct broker *broker = run->servers[i].broker;
         const struct image_topic *topic =
-            broker != NULL ? image_topic_by_name(broker->image, lane->topic->name) : NULL;
-        if (topic != NULL && lane->partition < topic->partition_count &&
+            broker != NULL ? image_topic_by_name(broker->image, queue->topic->name) : NULL;
+        if (topic != NULL && queue->partition < topic->partition_count &&
             (newest == NULL ||
-             topic->partitions[lane->partition]->leader_epoch > newest->leader_epoch)) {
-            newest = topic->partitions[lane->partition];
+             topic->partitions[queue->partition]->leader_epoch > newest->leader_epoch)) {
+            newest = topic->partitions[queue->partition];
         }
     }
-    return newest != NULL && newest->leader != asked;
+    return newest != NULL && newest->leader != broker_id;
 }
 
-static void take_answer(struct producer *p, struct sent_part *part, int32_t asked,
-                        const struct produce_response_partition_response *answer)
+static void handle_result(struct producer *p, struct sent_part *part, int32_t broker_id,
+                          const struct produce_response_partition_response *result)
 {
-    struct lane *lane = part->lane;
-    bool oldest = lane->count > 0 && lane->queue[0].first == part->first;
-    int16_t error = answer->error_code;
+    struct batch_queue *queue = part->queue;
+    bool oldest = queue->count > 0 && queue->batches[0].first == part->first;
+    int16_t error = result->error_code;
     if (error == KAFKA_NONE || (p->idempotent && error == KAFKA_DUPLICATE_SEQUENCE_NUMBER)) {
-        acked(p, part, error == KAFKA_NONE ? answer->base_offset : -1);
+        acked(p, part, error == KAFKA_NONE ? result->base_offset : -1);
         return;
     }
     bool behind = error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER &&
-                  (!oldest || deposed(p->actor.universe, lane, asked));
+                  (!oldest || is_stale_leader(p->actor.simulation, queue, broker_id));
     if (!behind && !kafka_error_retriable(error)) {
-        verdict_fail(&p->actor.universe->verdict,
-                     "produce: %s answers numbers %lld.. of writer %d (sequence %d) with %s",
-                     ledger_part_name(p->actor.universe->ledger, lane->part),
-                     (long long)part->first, p->writer, batch_at(lane, part->first)->sequence,
-                     kafka_error_name(error));
+        report_violation(
+            &p->actor.simulation->status,
+            "Produce to %s (first record %lld, producer %d, sequence %d) failed with %s",
+            history_part_name(p->actor.simulation->history, queue->part), (long long)part->first,
+            p->writer, batch_at(queue, part->first)->sequence, kafka_error_name(error));
     }
     if (error == KAFKA_NOT_ENOUGH_REPLICAS || error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER) {
-        ledger_refused(p->actor.universe->ledger, p->writer, lane->part, part->first,
-                       batch_at(lane, part->first)->count);
+        history_rejected(p->actor.simulation->history, p->writer, queue->part, part->first,
+                         batch_at(queue, part->first)->count);
     }
-    caller_reroute(p->actor.caller);
+    sim_client_refresh_metadata(p->actor.client);
     failed(part);
 }
 
 static const struct produce_response_partition_response *
-find_answer(const struct produce_response *response, const struct lane *lane,
+find_result(const struct produce_response *response, const struct batch_queue *queue,
             const struct uuid *topic_id)
 {
     for (int32_t i = 0; i < response->responses.count; i++) {
         const struct produce_response_response *topic = &response->responses.items[i];
-        bool same = topic->name.size > 0 ? wire_str_is(topic->name, lane->topic->name)
+        bool same = topic->name.size > 0 ? wire_str_is(topic->name, queue->topic->name)
                                          : uuid_equal(&topic->topic_id, topic_id);
         for (int32_t j = 0; same && j < topic->partition_responses.count; j++) {
-            if (topic->partition_responses.items[j].index == lane->partition) {
+            if (topic->partition_responses.items[j].index == queue->partition) {
                 return &topic->partition_responses.items[j];
             }
         }
@@ -171,35 +171,35 @@ find_answer(const struct produce_response *response, const struct lane *lane,
     return NULL;
 }
 
-static void on_answer(struct call *call, const struct client_answer *answer)
+static void on_response(struct call *call, const struct client_answer *result)
 {
     struct producer *p = call->ctx;
     struct sent *sent = call->extra;
     const struct produce_request *body = call->body;
-    if (answer->error != ERR_NONE) {
-        caller_reroute(p->actor.caller);
+    if (result->error != ERR_NONE) {
+        sim_client_refresh_metadata(p->actor.client);
         for (int i = 0; i < sent->count; i++) {
             failed(&sent->parts[i]);
         }
         return;
     }
     for (int i = 0; i < sent->count; i++) {
-        const struct produce_response_partition_response *found =
-            find_answer(answer->response, sent->parts[i].lane, &body->topic_data.items[i].topic_id);
+        const struct produce_response_partition_response *found = find_result(
+            result->response, sent->parts[i].queue, &body->topic_data.items[i].topic_id);
         if (found == NULL) {
-            verdict_fail(&p->actor.universe->verdict, "produce: no answer for %s",
-                         ledger_part_name(p->actor.universe->ledger, sent->parts[i].lane->part));
+            report_violation(
+                &p->actor.simulation->status, "Produce response has no result for %s",
+                history_part_name(p->actor.simulation->history, sent->parts[i].queue->part));
             failed(&sent->parts[i]);
         } else {
-            take_answer(p, &sent->parts[i], sent->asked, found);
+            handle_result(p, &sent->parts[i], sent->broker_id, found);
         }
     }
 }
 
-/* ---- requests ---- */
-
-static void encode_batch(struct producer *p, const struct lane *lane, const struct out_batch *batch,
-                         struct arena *arena, struct wire_records *out)
+static void encode_batch(struct producer *p, const struct batch_queue *queue,
+                         const struct out_batch *batch, struct arena *arena,
+                         struct wire_records *out)
 {
     struct batch_builder builder;
     struct bytes value = {0};
@@ -213,7 +213,7 @@ static void encode_batch(struct producer *p, const struct lane *lane, const stru
     }
     for (int32_t i = 0; i < batch->count; i++) {
         value.size = 0;
-        ledger_value(p->writer, lane->part, batch->first + i, &value);
+        history_value(p->writer, queue->part, batch->first + i, &value);
         batch_builder_add(&builder, env_wall_ms(p->actor.env), (struct wire_bytes){NULL, -1},
                           (struct wire_bytes){value.data, (int32_t)value.size}, NULL, 0);
     }
@@ -226,128 +226,130 @@ static void encode_batch(struct producer *p, const struct lane *lane, const stru
     batch_builder_free(&builder);
 }
 
-/* The next batch to send; NULL when the lane must wait. */
-static struct out_batch *next_batch(const struct producer *p, struct lane *lane)
+/* Returns the next batch to send, or NULL if the partition must wait. */
+static struct out_batch *next_batch(const struct producer *p, struct batch_queue *queue)
 {
-    int on_way = 0;
+    int in_flight = 0;
     struct out_batch *next = NULL;
-    for (int i = 0; i < lane->count; i++) {
-        struct out_batch *batch = &lane->queue[i];
-        on_way += batch->on_way;
-        next = next == NULL && !batch->on_way && !batch->acked ? batch : next;
+    for (int i = 0; i < queue->count; i++) {
+        struct out_batch *batch = &queue->batches[i];
+        in_flight += batch->in_flight;
+        next = next == NULL && !batch->in_flight && !batch->acked ? batch : next;
     }
-    if (lane->again && on_way > 0) {
+    if (queue->must_resend && in_flight > 0) {
         return NULL;
     }
-    lane->again = false;
-    bool alone = !p->idempotent || !lane->proven;
-    return alone && on_way > 0 ? NULL : next;
+    queue->must_resend = false;
+    bool alone = !p->idempotent || !queue->any_acked;
+    return alone && in_flight > 0 ? NULL : next;
 }
 
-static void add_part(struct producer *p, struct call *call, struct lane *lane,
+static void add_part(struct producer *p, struct call *call, struct batch_queue *queue,
                      struct out_batch *batch, const struct route *route)
 {
     struct produce_request *body = call->body;
     struct sent *sent = call->extra;
     struct produce_request_topic *topic = &body->topic_data.items[body->topic_data.count++];
-    topic->name = wire_str(lane->topic->name);
+    topic->name = wire_str(queue->topic->name);
     topic->topic_id = route->id;
     topic->partition_data.items = arena_array(&call->arena, 1, sizeof *topic->partition_data.items);
     topic->partition_data.count = 1;
-    topic->partition_data.items[0].index = lane->partition;
-    encode_batch(p, lane, batch, &call->arena, &topic->partition_data.items[0].records);
-    batch->on_way = true;
-    ledger_tried(p->actor.universe->ledger, p->writer, lane->part, batch->first, batch->count);
-    sent->parts[sent->count++] = (struct sent_part){.lane = lane, .first = batch->first};
+    topic->partition_data.items[0].index = queue->partition;
+    encode_batch(p, queue, batch, &call->arena, &topic->partition_data.items[0].records);
+    batch->in_flight = true;
+    history_attempted(p->actor.simulation->history, p->writer, queue->part, batch->first,
+                      batch->count);
+    sent->parts[sent->count++] = (struct sent_part){.queue = queue, .first = batch->first};
 }
 
 static struct call *new_request(struct producer *p)
 {
-    struct call *call = call_new(p->actor.caller, WIRE_PRODUCE, p->max_version, on_answer, p);
+    struct call *call = call_new(p->actor.client, WIRE_PRODUCE, p->max_version, on_response, p);
     struct produce_request *body = call->body;
     body->acks = p->acks;
     body->timeout_ms = TIMEOUT_MS / 2;
     body->topic_data.items =
-        arena_array(&call->arena, (size_t)p->lane_count, sizeof *body->topic_data.items);
+        arena_array(&call->arena, (size_t)p->queue_count, sizeof *body->topic_data.items);
     call->extra = arena_alloc(&call->arena, sizeof(struct sent));
     return call;
 }
 
-/* One request per leader, with the next batch of every lane it leads. True when one was sent. */
+/* Sends one leader the next batch of each of its partitions. Returns false if no batch was
+ * ready. */
 static bool send_round(struct producer *p)
 {
     struct call *call = NULL;
     int32_t leader = -1;
-    for (int i = 0; i < p->lane_count; i++) {
-        struct lane *lane = &p->lanes[i];
-        const struct route *route = caller_route(p->actor.caller, lane->topic->name);
-        if (route == NULL || route->leaders[lane->partition] < 0) {
-            caller_reroute(p->actor.caller);
+    for (int i = 0; i < p->queue_count; i++) {
+        struct batch_queue *queue = &p->queues[i];
+        const struct route *route = sim_client_route(p->actor.client, queue->topic->name);
+        if (route == NULL || route->leaders[queue->partition] < 0) {
+            sim_client_refresh_metadata(p->actor.client);
             continue;
         }
-        if (leader >= 0 && route->leaders[lane->partition] != leader) {
+        if (leader >= 0 && route->leaders[queue->partition] != leader) {
             continue;
         }
-        struct out_batch *batch = next_batch(p, lane);
+        struct out_batch *batch = next_batch(p, queue);
         if (batch == NULL) {
             continue;
         }
-        leader = route->leaders[lane->partition];
+        leader = route->leaders[queue->partition];
         call = call != NULL ? call : new_request(p);
-        add_part(p, call, lane, batch, route);
+        add_part(p, call, queue, batch, route);
     }
     if (call == NULL) {
         return false;
     }
-    ((struct sent *)call->extra)->asked = leader;
-    call_send(call, cluster_broker(leader), TIMEOUT_MS, sim_now_us(p->actor.universe->sim));
+    ((struct sent *)call->extra)->broker_id = leader;
+    call_send(call, cluster_broker(leader), TIMEOUT_MS, sim_now_us(p->actor.simulation->sim));
     return true;
 }
 
-static void on_producer_id(struct call *call, const struct client_answer *answer)
+static void on_producer_id(struct call *call, const struct client_answer *result)
 {
     struct producer *p = call->ctx;
-    const struct init_producer_id_response *response = answer->response;
-    p->asking_id = false;
-    if (answer->error != ERR_NONE) {
+    const struct init_producer_id_response *response = result->response;
+    p->id_requested = false;
+    if (result->error != ERR_NONE) {
         return;
     }
     if (response->error_code == KAFKA_NONE) {
         p->producer_id = response->producer_id;
         p->producer_epoch = response->producer_epoch;
-        ledger_producer_id(p->actor.universe->ledger, response->producer_id);
+        history_producer_id(p->actor.simulation->history, response->producer_id);
     } else if (!kafka_error_retriable(response->error_code)) {
-        verdict_fail(&p->actor.universe->verdict, "InitProducerId is answered with %s",
-                     kafka_error_name(response->error_code));
+        report_violation(&p->actor.simulation->status, "InitProducerId failed with %s",
+                         kafka_error_name(response->error_code));
     }
 }
 
-static void ask_producer_id(struct producer *p)
+static void request_producer_id(struct producer *p)
 {
-    struct call *call = call_new(p->actor.caller, WIRE_INIT_PRODUCER_ID, 5, on_producer_id, p);
+    struct call *call = call_new(p->actor.client, WIRE_INIT_PRODUCER_ID, 5, on_producer_id, p);
     struct init_producer_id_request *body = call->body;
     body->transactional_id = WIRE_STR_NULL;
     body->transaction_timeout_ms = 60000;
-    p->asking_id = true;
-    call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(p->actor.universe->sim));
+    p->id_requested = true;
+    call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(p->actor.simulation->sim));
 }
 
 static void make_batches(struct producer *p)
 {
-    struct universe *u = p->actor.universe;
-    int limit = p->idempotent ? LANE_BATCHES : 1;
-    for (int i = 0; i < p->lane_count; i++) {
-        struct lane *lane = &p->lanes[i];
-        if (lane->count >= limit || !universe_chance(u, 50)) {
+    struct simulation *run = p->actor.simulation;
+    int limit = p->idempotent ? QUEUE_BATCHES : 1;
+    for (int i = 0; i < p->queue_count; i++) {
+        struct batch_queue *queue = &p->queues[i];
+        if (queue->count >= limit || !random_chance(run, 50)) {
             continue;
         }
-        struct out_batch *batch = &lane->queue[lane->count++];
-        *batch = (struct out_batch){.first = lane->next,
-                                    .count = 1 + (int32_t)universe_below(u, BATCH_RECORDS),
-                                    .sequence = lane->sequence};
-        lane->next += batch->count;
-        lane->sequence += batch->count;
-        ledger_sent(u->ledger, p->writer, lane->part, batch->first, batch->count);
+        struct out_batch *batch = &queue->batches[queue->count++];
+        *batch = (struct out_batch){.first = queue->next,
+                                    .count = 1 + (int32_t)random_below(run, BATCH_RECORDS),
+                                    .sequence = queue->sequence};
+        queue->next += batch->count;
+        queue->sequence += batch->count;
+        history_sent(run->history, p->writer, queue->part, batch->first, batch->count);
     }
 }
 
@@ -355,26 +357,24 @@ static void step(struct actor *actor)
 {
     struct producer *p = of_actor(actor);
     if (p->idempotent && p->producer_id < 0) {
-        if (!p->asking_id) {
-            ask_producer_id(p);
+        if (!p->id_requested) {
+            request_producer_id(p);
         }
     } else {
-        if (!actor->universe->calm) {
+        if (!actor->simulation->recovering) {
             make_batches(p);
         }
-        for (int rounds = 0; rounds < LANE_BATCHES && send_round(p); rounds++) {
+        for (int rounds = 0; rounds < QUEUE_BATCHES && send_round(p); rounds++) {
         }
     }
     actor_within(actor, p->think_ms);
 }
 
-/* ---- life ---- */
-
 static bool finished(struct actor *actor)
 {
     const struct producer *p = CONTAINER_OF(actor, struct producer, actor);
-    for (int i = 0; i < p->lane_count; i++) {
-        if (p->lanes[i].count > 0) {
+    for (int i = 0; i < p->queue_count; i++) {
+        if (p->queues[i].count > 0) {
             return false;
         }
     }
@@ -384,11 +384,11 @@ static bool finished(struct actor *actor)
 static void describe(struct actor *actor, char *out, size_t size)
 {
     const struct producer *p = CONTAINER_OF(actor, struct producer, actor);
-    for (int i = 0; i < p->lane_count; i++) {
-        if (p->lanes[i].count > 0) {
-            snprintf(out, size, "number %lld in %s is not acknowledged",
-                     (long long)p->lanes[i].queue[0].first,
-                     ledger_part_name(actor->universe->ledger, p->lanes[i].part));
+    for (int i = 0; i < p->queue_count; i++) {
+        if (p->queues[i].count > 0) {
+            snprintf(out, size, "record %lld for %s has not been acknowledged",
+                     (long long)p->queues[i].batches[0].first,
+                     history_part_name(actor->simulation->history, p->queues[i].part));
             return;
         }
     }
@@ -406,28 +406,28 @@ static const struct actor_ops ops = {.step = step,
                                      .describe = describe,
                                      .free = producer_free};
 
-struct actor *producer_new(struct universe *u, int index)
+struct actor *producer_new(struct simulation *run, int index)
 {
     static const enum batch_codec codecs[] = {BATCH_NONE, BATCH_NONE, BATCH_LZ4, BATCH_SNAPPY};
     struct producer *p = mem_zalloc(sizeof *p);
     char name[16];
     p->idempotent = index != 2;
-    bool losable = u->server_count > 1 && !p->idempotent && universe_chance(u, 50);
-    p->acks = universe_chance(u, 25) && u->server_count == 1 ? 1 : -1;
+    bool losable = run->server_count > 1 && !p->idempotent && random_chance(run, 50);
+    p->acks = random_chance(run, 25) && run->server_count == 1 ? 1 : -1;
     p->acks = losable ? 1 : p->acks;
-    p->max_version = (int16_t)(9 + universe_below(u, 5));
-    p->codec = codecs[universe_below(u, 4)];
-    p->think_ms = 10 + universe_below(u, 150);
+    p->max_version = (int16_t)(9 + random_below(run, 5));
+    p->codec = codecs[random_below(run, 4)];
+    p->think_ms = 10 + random_below(run, 150);
     p->producer_id = -1;
-    p->writer = ledger_add_writer(u->ledger, p->idempotent, losable);
-    for (int part = 0; part < ledger_parts(u->ledger); part++) {
-        if (universe_chance(u, 60) || part == index) {
-            struct lane *lane = &p->lanes[p->lane_count++];
-            lane->part = part;
-            lane->topic = universe_topic_of(u, part, &lane->partition);
+    p->writer = history_add_producer(run->history, p->idempotent, losable);
+    for (int part = 0; part < history_partition_count(run->history); part++) {
+        if (random_chance(run, 60) || part == index) {
+            struct batch_queue *queue = &p->queues[p->queue_count++];
+            queue->part = part;
+            queue->topic = simulation_topic_of(run, part, &queue->partition);
         }
     }
     snprintf(name, sizeof name, "producer%d", index);
-    actor_init(&p->actor, &ops, u, name);
+    actor_init(&p->actor, &ops, run, name);
     return &p->actor;
 }

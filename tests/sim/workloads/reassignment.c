@@ -1,85 +1,82 @@
-/* The mover: in a cluster, asks now and then that other brokers hold a partition (KIP-455), more or
- * fewer of them, redirects what it began and takes it back; in the second phase it begins nothing
- * and waits until nothing is under way.
+/* Workload that starts, replaces and cancels partition reassignments (KIP-455), including changes
+ * of replication factor. In the recovery phase it waits for them to complete.
  *
- * Where disks may be lost, or bits of them flip, it leaves two replicas at least and takes nothing
- * back: for a while such a broker passes for one that has what it had, and must not be the one that
- * is kept. */
+ * If disks may be wiped or corrupted, it keeps at least two replicas and never cancels: a damaged
+ * broker stays in the ISR for a while and must not become the only replica. */
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/mem.h"
 #include "tests/sim/simulation.h"
 
-enum { TIMEOUT_MS = 3000, THINK_MS = 2500, BACK_PERCENT = 15, OFFSETS_PERCENT = 15 };
+enum { TIMEOUT_MS = 3000, THINK_MS = 2500, CANCEL_PERCENT = 15, OFFSETS_PERCENT = 15 };
 
-struct mover {
+struct reassignment_workload {
     struct actor actor;
     int16_t version;
-    bool asking;
+    bool in_flight;
     bool finished;
-    int32_t left; /* under way when last asked; -1: nobody has said */
+    int32_t left; /* Topics with a reassignment in progress, or -1 if unknown. */
 };
 
-/* ---- asking for other replicas ---- */
-
-static void check_answer(struct mover *m, int16_t error)
+static void check_error(struct reassignment_workload *m, int16_t error)
 {
-    struct universe *u = m->actor.universe;
+    struct simulation *run = m->actor.simulation;
     bool expected = error == KAFKA_NONE || error == KAFKA_NO_REASSIGNMENT_IN_PROGRESS ||
                     error == KAFKA_INVALID_REPLICA_ASSIGNMENT ||
                     error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION || kafka_error_retriable(error);
     if (!expected) {
-        verdict_fail(&u->verdict, "reassign: answered with %s", kafka_error_name(error));
+        report_violation(&run->status, "AlterPartitionReassignments failed with %s",
+                         kafka_error_name(error));
     }
-    u->tally->moves += error == KAFKA_NONE;
+    run->stats->reassignments += error == KAFKA_NONE;
 }
 
-static void on_moved(struct call *call, const struct client_answer *answer)
+static void on_reassigned(struct call *call, const struct client_answer *result)
 {
-    struct mover *m = call->ctx;
-    const struct alter_partition_reassignments_response *response = answer->response;
-    m->asking = false;
-    if (answer->error != ERR_NONE) {
+    struct reassignment_workload *m = call->ctx;
+    const struct alter_partition_reassignments_response *response = result->response;
+    m->in_flight = false;
+    if (result->error != ERR_NONE) {
         return;
     }
     if (response->error_code != KAFKA_NONE) {
-        check_answer(m, response->error_code);
+        check_error(m, response->error_code);
         return;
     }
     for (int32_t i = 0; i < response->responses.count; i++) {
         for (int32_t k = 0; k < response->responses.items[i].partitions.count; k++) {
-            check_answer(m, response->responses.items[i].partitions.items[k].error_code);
+            check_error(m, response->responses.items[i].partitions.items[k].error_code);
         }
     }
 }
 
-static bool may_lose(const struct universe *u)
+static bool may_lose(const struct simulation *run)
 {
-    return u->fault_kinds & (1U << FAULT_WIPE | 1U << FAULT_FLIP);
+    return run->fault_kinds & (1U << FAULT_WIPE | 1U << FAULT_FLIP);
 }
 
-/* Some brokers in some order. */
-static int32_t draw_target(struct mover *m, int32_t *ids)
+/* Shuffles the broker IDs into `ids` and returns how many to use as replicas. */
+static int32_t choose_replicas(struct reassignment_workload *m, int32_t *ids)
 {
-    struct universe *u = m->actor.universe;
-    int32_t least = may_lose(u) ? 2 : 1;
-    for (int32_t i = 0; i < u->broker_count; i++) {
-        int32_t at = (int32_t)universe_below(u, i + 1);
+    struct simulation *run = m->actor.simulation;
+    int32_t least = may_lose(run) ? 2 : 1;
+    for (int32_t i = 0; i < run->broker_count; i++) {
+        int32_t at = (int32_t)random_below(run, i + 1);
         ids[i] = ids[at];
         ids[at] = i + 1;
     }
-    if (universe_chance(u, 60)) {
-        return u->replicas;
+    if (random_chance(run, 60)) {
+        return run->replicas;
     }
-    return least + (int32_t)universe_below(u, u->broker_count - least + 1);
+    return least + (int32_t)random_below(run, run->broker_count - least + 1);
 }
 
-static void move(struct mover *m)
+static void reassign(struct reassignment_workload *m)
 {
-    struct universe *u = m->actor.universe;
+    struct simulation *run = m->actor.simulation;
     struct call *call =
-        call_new(m->actor.caller, WIRE_ALTER_PARTITION_REASSIGNMENTS, m->version, on_moved, m);
+        call_new(m->actor.client, WIRE_ALTER_PARTITION_REASSIGNMENTS, m->version, on_reassigned, m);
     struct alter_partition_reassignments_request *body = call->body;
     body->timeout_ms = TIMEOUT_MS;
     body->topics.items = arena_array(&call->arena, 1, sizeof *body->topics.items);
@@ -89,31 +86,29 @@ static void move(struct mover *m)
     topic->partitions.count = 1;
     struct alter_partition_reassignments_request_partition *part = &topic->partitions.items[0];
     wire_struct_defaults(&wire_struct_alter_partition_reassignments_request_partition, part);
-    if (universe_chance(u, OFFSETS_PERCENT)) {
+    if (random_chance(run, OFFSETS_PERCENT)) {
         topic->name = wire_str("__consumer_offsets");
-        part->partition_index = (int32_t)universe_below(u, OFFSETS_PARTITIONS);
+        part->partition_index = (int32_t)random_below(run, OFFSETS_PARTITIONS);
     } else {
-        int drawn = (int)universe_below(u, ledger_parts(u->ledger));
-        topic->name = wire_str(universe_topic_of(u, drawn, &part->partition_index)->name);
+        int drawn = (int)random_below(run, history_partition_count(run->history));
+        topic->name = wire_str(simulation_topic_of(run, drawn, &part->partition_index)->name);
     }
-    if (may_lose(u) || !universe_chance(u, BACK_PERCENT)) {
+    if (may_lose(run) || !random_chance(run, CANCEL_PERCENT)) {
         int32_t ids[SERVERS_MAX] = {0};
-        part->replicas.count = draw_target(m, ids);
+        part->replicas.count = choose_replicas(m, ids);
         part->replicas.items =
             arena_dup(&call->arena, ids, (size_t)part->replicas.count * sizeof *ids);
     }
-    m->asking = true;
-    call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(u->sim));
+    m->in_flight = true;
+    call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(run->sim));
 }
 
-/* ---- waiting for the end ---- */
-
-static void on_listed(struct call *call, const struct client_answer *answer)
+static void on_listed(struct call *call, const struct client_answer *result)
 {
-    struct mover *m = call->ctx;
-    const struct list_partition_reassignments_response *response = answer->response;
-    m->asking = false;
-    if (answer->error != ERR_NONE || response->error_code != KAFKA_NONE) {
+    struct reassignment_workload *m = call->ctx;
+    const struct list_partition_reassignments_response *response = result->response;
+    m->in_flight = false;
+    if (result->error != ERR_NONE || response->error_code != KAFKA_NONE) {
         m->left = -1;
         return;
     }
@@ -121,59 +116,58 @@ static void on_listed(struct call *call, const struct client_answer *answer)
     m->finished = m->left == 0;
 }
 
-static void list(struct mover *m)
+static void list(struct reassignment_workload *m)
 {
     struct call *call =
-        call_new(m->actor.caller, WIRE_LIST_PARTITION_REASSIGNMENTS, 0, on_listed, m);
+        call_new(m->actor.client, WIRE_LIST_PARTITION_REASSIGNMENTS, 0, on_listed, m);
     struct list_partition_reassignments_request *body = call->body;
     body->topics.count = -1;
-    m->asking = true;
-    call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(m->actor.universe->sim));
+    m->in_flight = true;
+    call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(m->actor.simulation->sim));
 }
 
 static void step(struct actor *actor)
 {
-    struct mover *m = CONTAINER_OF(actor, struct mover, actor);
-    struct universe *u = actor->universe;
-    actor_within(actor, u->calm ? THINK_MS / 5 : THINK_MS);
-    if (m->asking || m->finished) {
+    struct reassignment_workload *m = CONTAINER_OF(actor, struct reassignment_workload, actor);
+    struct simulation *run = actor->simulation;
+    actor_within(actor, run->recovering ? THINK_MS / 5 : THINK_MS);
+    if (m->in_flight || m->finished) {
         return;
     }
-    if (u->calm) {
+    if (run->recovering) {
         list(m);
     } else {
-        faults_tempt(u);
-        move(m);
+        faults_on_request(run);
+        reassign(m);
     }
 }
 
-/* ---- life ---- */
-
 static bool finished(struct actor *actor)
 {
-    return CONTAINER_OF(actor, struct mover, actor)->finished;
+    return CONTAINER_OF(actor, struct reassignment_workload, actor)->finished;
 }
 
 static void describe(struct actor *actor, char *out, size_t size)
 {
-    const struct mover *m = CONTAINER_OF(actor, struct mover, actor);
-    snprintf(out, size, "reassignments of %d topics are under way", m->left);
+    const struct reassignment_workload *m =
+        CONTAINER_OF(actor, struct reassignment_workload, actor);
+    snprintf(out, size, "topics with reassignments in progress: %d", m->left);
 }
 
-static void mover_free(struct actor *actor)
+static void reassignment_workload_free(struct actor *actor)
 {
     actor_fini(actor);
-    mem_free(CONTAINER_OF(actor, struct mover, actor));
+    mem_free(CONTAINER_OF(actor, struct reassignment_workload, actor));
 }
 
 static const struct actor_ops ops = {
-    .step = step, .finished = finished, .describe = describe, .free = mover_free};
+    .step = step, .finished = finished, .describe = describe, .free = reassignment_workload_free};
 
-struct actor *mover_new(struct universe *u)
+struct actor *reassignment_workload_new(struct simulation *run)
 {
-    struct mover *m = mem_zalloc(sizeof *m);
-    m->version = (int16_t)universe_below(u, 2);
+    struct reassignment_workload *m = mem_zalloc(sizeof *m);
+    m->version = (int16_t)random_below(run, 2);
     m->left = -1;
-    actor_init(&m->actor, &ops, u, "mover");
+    actor_init(&m->actor, &ops, run, "mover");
     return &m->actor;
 }

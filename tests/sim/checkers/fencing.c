@@ -20,26 +20,26 @@ static void check_fencing(const struct server *active, const struct server *fenc
     int64_t silent_ms = env_now_ms(controller->env) - session->last_heartbeat_ms;
     bool requested = session->connected && silent_ms == 0;
     if (!requested && silent_ms < controller->config.session_timeout_ms) {
-        verdict_fail(&active->universe->verdict,
-                     "fencing: controller %d fenced running broker %d after %lld ms of a %d ms "
-                     "session",
-                     active->id, fenced->id, (long long)silent_ms,
-                     controller->config.session_timeout_ms);
+        report_violation(&active->simulation->status,
+                         "fencing: controller %d fenced running broker %d after %lld ms of a %d ms "
+                         "session",
+                         active->id, fenced->id, (long long)silent_ms,
+                         controller->config.session_timeout_ms);
     }
 }
 
-void fencing_checker_step(struct universe *u)
+void fencing_checker_step(struct simulation *run)
 {
-    for (int c = 0; c < u->server_count; c++) {
-        struct server *server = &u->servers[c];
+    for (int c = 0; c < run->server_count; c++) {
+        struct server *server = &run->servers[c];
         const struct controller *controller =
             server->broker != NULL ? server->broker->controller : NULL;
         bool active = controller != NULL && controller_active(controller);
-        for (int b = 0; b < u->broker_count; b++) {
+        for (int b = 0; b < run->broker_count; b++) {
             const struct image_broker *peer =
-                active ? image_broker(controller_image(controller), u->servers[b].id) : NULL;
+                active ? image_broker(controller_image(controller), run->servers[b].id) : NULL;
             if (peer != NULL && peer->fenced && peer->epoch == server->unfenced_epochs[b]) {
-                check_fencing(server, &u->servers[b], peer->epoch);
+                check_fencing(server, &run->servers[b], peer->epoch);
             }
             server->unfenced_epochs[b] = peer != NULL && !peer->fenced ? peer->epoch : -1;
         }
