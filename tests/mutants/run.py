@@ -5,7 +5,8 @@
 
 --check only verifies that the mutants still apply. The exit status is 1 if one does not apply or is not caught.
 
-NAME.mutant starts with the check that must fail, "# sim: OPTIONS" or "# test: PROGRAM...". One or more edits follow:
+NAME.mutant starts with the check that must fail, "# sim: OPTIONS" or "# test: PROGRAM...".
+The second line is a comment that states the rule that the mutant breaks. One or more edits follow:
 a line "--- PATH", then lines that start with " " (context), "-" (removed) or "+" (added). An edit must match exactly
 one place. Matching ignores layout, comments and the text of strings, so rewording does not break a mutant.
 """
