@@ -10,7 +10,7 @@
 #include "common/wire/messages.h"
 #include "console/cluster/config/connection_options.h"
 
-/* Metadata of 100,000 partitions is below 20 MB. */
+/* A Metadata response for 100,000 partitions is smaller than 20 MB. */
 enum { MAX_FRAME_BYTES = 64 << 20 };
 
 struct asker {
@@ -18,17 +18,18 @@ struct asker {
     uv_timer_t timer;
     struct net *net;
     struct cluster *cluster;
-    struct cluster *apart; /* the same by connections of its own, for what is passed on; or NULL */
-    bool was_mute;         /* a connection was, and may have been for that */
+    /* Separate connections for requests that brokers forward to the controller, or NULL. */
+    struct cluster *forwarded;
+    bool had_timeout; /* The client has closed a connection, usually after a timeout. */
     char *bootstrap;
-    struct way *way;
+    struct connection *connection;
     bool read_only;
-    uv_timer_t refusal;
-    struct list refused; /* whose `done` is still to come */
+    uv_timer_t rejection_timer;
+    struct list rejections; /* Rejected requests whose callbacks are still pending. */
     int open_handles;
 };
 
-struct refused {
+struct rejection {
     struct list link;
     char why[120];
     void (*done)(void *ctx, const struct client_answer *answer);
@@ -42,12 +43,12 @@ static int64_t now_ms(const struct asker *a)
 
 static void on_timer(uv_timer_t *timer);
 
-static void arm(struct asker *a)
+static void arm_timer(struct asker *a)
 {
     int64_t due = cluster_next_deadline(a->cluster);
-    int64_t apart = a->apart == NULL ? INT64_MAX : cluster_next_deadline(a->apart);
+    int64_t forwarded_due = a->forwarded == NULL ? INT64_MAX : cluster_next_deadline(a->forwarded);
     int64_t now = now_ms(a);
-    due = apart < due ? apart : due;
+    due = forwarded_due < due ? forwarded_due : due;
     if (due == INT64_MAX) {
         uv_timer_stop(&a->timer);
     } else {
@@ -59,10 +60,10 @@ static void on_timer(uv_timer_t *timer)
 {
     struct asker *a = timer->data;
     cluster_tick(a->cluster, now_ms(a));
-    if (a->apart != NULL) {
-        cluster_tick(a->apart, now_ms(a));
+    if (a->forwarded != NULL) {
+        cluster_tick(a->forwarded, now_ms(a));
     }
-    arm(a);
+    arm_timer(a);
 }
 
 /* ---- what net tells, handed on ------------------------------------------------------------------
@@ -74,7 +75,7 @@ static void on_connected(void *ctx, struct net_conn *conn)
     struct asker *a = cluster_link_ctx(link);
     (void)conn;
     cluster_link_connected(link, now_ms(a));
-    arm(a);
+    arm_timer(a);
 }
 
 static void on_frame(void *ctx, struct net_conn *conn, struct buf *frame)
@@ -83,7 +84,7 @@ static void on_frame(void *ctx, struct net_conn *conn, struct buf *frame)
     struct asker *a = cluster_link_ctx(link);
     (void)conn;
     cluster_link_frame(link, frame, now_ms(a));
-    arm(a);
+    arm_timer(a);
 }
 
 static void on_closed(void *ctx, struct net_conn *conn, enum err reason, const char *why)
@@ -92,7 +93,7 @@ static void on_closed(void *ctx, struct net_conn *conn, enum err reason, const c
     struct asker *a = cluster_link_ctx(link);
     (void)conn;
     cluster_link_closed(link, reason, why, now_ms(a));
-    arm(a);
+    arm_timer(a);
 }
 
 static const struct net_conn_events net_events = {
@@ -104,10 +105,10 @@ static const struct net_conn_events net_events = {
 /* ---- what cluster wants of a transport
  * ----------------------------------------------------------- */
 
-static void *dial(void *ctx, const char *host, uint16_t port, struct cluster_link *link)
+static void *open_link(void *ctx, const char *host, uint16_t port, struct cluster_link *link)
 {
     struct asker *a = ctx;
-    return way_dial(a->way, a->net, host, port, MAX_FRAME_BYTES, &net_events, link);
+    return way_dial(a->connection, a->net, host, port, MAX_FRAME_BYTES, &net_events, link);
 }
 
 static void send_frame(void *ctx, void *handle, struct buf *frame)
@@ -117,15 +118,15 @@ static void send_frame(void *ctx, void *handle, struct buf *frame)
     net_send(handle, &piece, 1);
 }
 
-/* From our side, which is mostly because nothing was heard on it. */
+/* Closes a connection from the client side, usually because a request timed out. */
 static void close_link(void *ctx, void *handle)
 {
     struct asker *a = ctx;
-    a->was_mute = true;
+    a->had_timeout = true;
     net_close(handle, false);
 }
 
-static const struct cluster_transport transport = {dial, send_frame, close_link};
+static const struct cluster_transport transport = {open_link, send_frame, close_link};
 
 /* ---- life
  * ---------------------------------------------------------------------------------------- */
@@ -135,16 +136,16 @@ static enum err new_cluster(struct asker *a, const char *bootstrap, struct clust
 {
     struct cluster_options options = cluster_options_default();
     options.client_id = "barnabas";
-    options.detour = "is its advertised.listeners right? --map or --socks5 may lead there";
-    way_apply(a->way, &options);
+    options.detour = "check the broker's advertised.listeners, or use --map or --socks5";
+    way_apply(a->connection, &options);
     return cluster_new(bootstrap, &options, &transport, a, out, text);
 }
 
-enum err asker_new(struct uv_loop_s *loop, const char *bootstrap, struct way *way,
+enum err asker_new(struct uv_loop_s *loop, const char *bootstrap, struct connection *connection,
                    struct asker **out, struct err_text *text)
 {
     struct asker *a = mem_zalloc(sizeof *a);
-    a->way = way;
+    a->connection = connection;
     enum err e = new_cluster(a, bootstrap, &a->cluster, text);
     if (e != ERR_NONE) {
         mem_free(a);
@@ -154,11 +155,11 @@ enum err asker_new(struct uv_loop_s *loop, const char *bootstrap, struct way *wa
     a->loop = loop;
     a->net = net_new(loop, NULL);
     uv_timer_init(loop, &a->timer);
-    uv_timer_init(loop, &a->refusal);
+    uv_timer_init(loop, &a->rejection_timer);
     a->timer.data = a;
-    a->refusal.data = a;
+    a->rejection_timer.data = a;
     a->open_handles = 2;
-    list_init(&a->refused);
+    list_init(&a->rejections);
     *out = a;
     return ERR_NONE;
 }
@@ -174,16 +175,16 @@ static void on_closed_handle(uv_handle_t *handle)
 void asker_free(struct asker *a)
 {
     cluster_free(a->cluster);
-    if (a->apart != NULL) {
-        cluster_free(a->apart);
+    if (a->forwarded != NULL) {
+        cluster_free(a->forwarded);
     }
     mem_free(a->bootstrap);
     net_free(a->net);
-    LIST_FOREACH(node, &a->refused) {
-        mem_free(CONTAINER_OF(node, struct refused, link));
+    LIST_FOREACH(node, &a->rejections) {
+        mem_free(CONTAINER_OF(node, struct rejection, link));
     }
     uv_close((uv_handle_t *)&a->timer, on_closed_handle);
-    uv_close((uv_handle_t *)&a->refusal, on_closed_handle);
+    uv_close((uv_handle_t *)&a->rejection_timer, on_closed_handle);
 }
 
 /* ---- read-only
@@ -195,7 +196,7 @@ void asker_set_read_only(struct asker *a)
     a->read_only = true;
 }
 
-static bool only_reads(int16_t api_key)
+static bool is_read_only_api(int16_t api_key)
 {
     static const int16_t keys[] = {
         WIRE_API_VERSIONS,
@@ -222,11 +223,11 @@ static bool only_reads(int16_t api_key)
     return false;
 }
 
-static void on_refusal(uv_timer_t *timer)
+static void on_rejection_timer(uv_timer_t *timer)
 {
     struct asker *a = timer->data;
-    LIST_FOREACH(node, &a->refused) {
-        struct refused *r = CONTAINER_OF(node, struct refused, link);
+    LIST_FOREACH(node, &a->rejections) {
+        struct rejection *r = CONTAINER_OF(node, struct rejection, link);
         list_remove(&r->link);
         r->done(r->ctx,
                 &(struct client_answer){.error = ERR_ACCESS, .why = r->why, .not_sent = true});
@@ -234,24 +235,25 @@ static void on_refusal(uv_timer_t *timer)
     }
 }
 
-/* As for any other request `done` comes later. */
-static void refuse(struct asker *a, const struct client_request *request)
+/* Rejects a request in read-only mode. A timer keeps the callback asynchronous. */
+static void reject(struct asker *a, const struct client_request *request)
 {
-    struct refused *r = mem_zalloc(sizeof *r);
-    snprintf(r->why, sizeof r->why, "this console is read-only: it does not send API %d",
+    struct rejection *r = mem_zalloc(sizeof *r);
+    snprintf(r->why, sizeof r->why,
+             "this console is read-only: request with API key %d was not sent",
              (int)request->api_key);
     r->done = request->done;
     r->ctx = request->ctx;
-    list_push(&a->refused, &r->link);
-    uv_timer_start(&a->refusal, on_refusal, 0, 0);
+    list_push(&a->rejections, &r->link);
+    uv_timer_start(&a->rejection_timer, on_rejection_timer, 0, 0);
 }
 
 /* ---- who waits for the controller ---------------------------------------------------------------
  */
 
-/* A broker asks the active controller of it. Without one it answers late, and only then whatever
- * came behind it on the same connection: a broker that is well would pass for silent. */
-static bool is_passed_on(struct cluster_target target, int16_t api_key)
+/* Returns true for requests that a broker forwards to the active controller. Without a controller
+ * they block later responses on the connection, which makes a healthy broker look unresponsive. */
+static bool is_forwarded(struct cluster_target target, int16_t api_key)
 {
     return target.kind == CLUSTER_ANY &&
            (api_key == WIRE_LIST_PARTITION_REASSIGNMENTS || api_key == WIRE_DESCRIBE_QUORUM);
@@ -260,28 +262,28 @@ static bool is_passed_on(struct cluster_target target, int16_t api_key)
 static struct cluster *cluster_for(struct asker *a, struct cluster_target target, int16_t api_key)
 {
     struct err_text text;
-    if (!a->was_mute || !is_passed_on(target, api_key)) {
+    if (!a->had_timeout || !is_forwarded(target, api_key)) {
         return a->cluster;
     }
-    if (a->apart == NULL) {
-        enum err e = new_cluster(a, a->bootstrap, &a->apart, &text);
-        ASSERT(e == ERR_NONE); /* the addresses were read before */
+    if (a->forwarded == NULL) {
+        enum err e = new_cluster(a, a->bootstrap, &a->forwarded, &text);
+        ASSERT(e == ERR_NONE); /* asker_new() already validated the addresses. */
     }
-    return a->apart;
+    return a->forwarded;
 }
 
 void asker_send(struct asker *a, struct cluster_target target, const struct client_request *request)
 {
     ASSERT(request->timeout_ms > 0);
-    if (a->read_only && !only_reads(request->api_key)) {
-        refuse(a, request);
+    if (a->read_only && !is_read_only_api(request->api_key)) {
+        reject(a, request);
         return;
     }
     if (target.kind == CLUSTER_COORDINATOR) {
         cluster_forget_coordinator(a->cluster, target.group);
     }
     cluster_send(cluster_for(a, target, request->api_key), target, request, now_ms(a));
-    arm(a);
+    arm_timer(a);
 }
 
 bool asker_at_controllers(const struct asker *a, int32_t *active)

@@ -1,7 +1,5 @@
-/* asker: requests to the brokers of a cluster over real sockets.
- *
- * The glue between common/client, which knows the protocol but no socket, and common/net, which
- * knows sockets but no protocol; and the timer that drives the first. All on the loop's thread. */
+/* Sends Kafka requests to a cluster. This module connects the protocol logic in common/client to
+ * the sockets in common/net and runs its timers. Event-loop thread only. */
 #ifndef CONSOLE_CLUSTER_ADMIN_CLIENT_H
 #define CONSOLE_CLUSTER_ADMIN_CLIENT_H
 
@@ -11,29 +9,30 @@
 
 struct uv_loop_s;
 struct asker;
-struct way;
+struct connection;
 
-/* `bootstrap` as cluster_new takes it; ERR_INVALID with text when it is not like that. `way` may be
- * NULL, and must outlive it. */
-enum err asker_new(struct uv_loop_s *loop, const char *bootstrap, struct way *way,
+/* Creates a client. `bootstrap` is a comma-separated address list; a malformed list returns
+ * ERR_INVALID and sets `text`. `connection` may be NULL, and must otherwise outlive the client. */
+enum err asker_new(struct uv_loop_s *loop, const char *bootstrap, struct connection *connection,
                    struct asker **out, struct err_text *text);
-/* No `done` is called any more. Not from inside one. Handles close as the loop runs on. */
+/* Frees the client and drops pending callbacks. Do not call it from a callback. The loop must run
+ * afterwards to close the handles. */
 void asker_free(struct asker *a);
-/* As cluster_send: `done` comes exactly once, later. Who coordinates a group is asked each time: it
- * may have moved since, and the one who did goes on to answer. Once a connection was mute, what
- * brokers ask the active controller of goes by connections of its own, and holds up nothing. */
+/* Sends a request as cluster_send() does: `done` runs exactly once, asynchronously. A group's
+ * coordinator is looked up for every request, because it may have moved. After a timeout, queries
+ * that brokers forward to the controller use separate connections. */
 void asker_send(struct asker *a, struct cluster_target target,
                 const struct client_request *request);
-/* From here on it asks and changes nothing: whatever is not known to only read is refused, with
- * ERR_ACCESS, before it comes near a connection. */
+/* Makes the client reject, with ERR_ACCESS, every API that is not known to be read-only. */
 void asker_set_read_only(struct asker *a);
-/* Those who answer are controllers (KIP-919); *active is the one that leads, or -1. */
+/* Returns true if the client is bootstrapped from controllers (KIP-919). Sets *active to the active
+ * controller's id, or -1. */
 bool asker_at_controllers(const struct asker *a, int32_t *active);
-/* A connection to that broker is ready. */
+/* Returns true if a connection to `broker` is ready. */
 bool asker_connected(const struct asker *a, int32_t broker);
-/* True, with every address and its cause, when none of them can be reached. */
+/* Returns true if no address is reachable. `text` then lists each address with its error. */
 bool asker_unreachable(const struct asker *a, struct err_text *text);
-/* ... and none of them will have us: see cluster_refused. */
+/* Returns true if SASL or TLS authentication failed at every address. */
 bool asker_refused(const struct asker *a);
 
 #endif

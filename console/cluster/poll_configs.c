@@ -1,11 +1,12 @@
-/* What brokers and topics are set to, and what brokers have on their disks: asked now and then. */
+/* Polls configs and log directories. They change slowly, so they are not requested in every
+ * round. */
 #include <stdio.h>
 
 #include "console/model/clock.h"
 #include "console/cluster/poller_internal.h"
 
 enum { TOPICS_PER_REQUEST = 500, SETTINGS_PER_REQUEST = 100, NO_MAX = 32767 };
-enum { OF_TOPIC = 2, OF_BROKER = 4 }; /* ConfigResource.Type */
+enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 }; /* ConfigResource.Type */
 
 static void got_configs(struct call *c, const void *response)
 {
@@ -26,7 +27,7 @@ static void send_configs(struct poll *p, int first, int count)
     r->resources.count = count;
     for (int i = 0; i < count; i++) {
         const char *name = arena_strdup(&c->arena, p->draft->topics[first + i].name);
-        r->resources.items[i].resource_type = OF_TOPIC;
+        r->resources.items[i].resource_type = RESOURCE_TOPIC;
         r->resources.items[i].resource_name = wire_str(name);
         r->resources.items[i].configuration_keys.items = keys;
         r->resources.items[i].configuration_keys.count = 3;
@@ -52,9 +53,10 @@ void poll_ask_configs(struct poll *p)
         unread |=
             p->draft->topics[i].min_insync == MODEL_UNKNOWN && p->draft->topics[i].error == NULL;
     }
-    /* Who looks at all settings and asks now is about to change them. */
+    /* An explicit refresh of configs usually precedes a config change, which needs current
+     * values. */
     bool now = unread || (p->eager && poll_wants(p, MODEL_SETTINGS));
-    /* Throttles are a rate on brokers and a word on topics: they are shown together. */
+    /* A throttle combines broker and topic configs, so refresh both at the same interval. */
     uint64_t every_ms = p->want.broker_settings ? POLL_SETTINGS_EVERY_MS : POLL_CONFIGS_EVERY_MS;
     if (!is_due(p, &p->configs_read_ms, now ? POLL_MIN_GAP_MS : every_ms)) {
         return;
@@ -76,7 +78,7 @@ static void add_resource(struct call *c, struct describe_configs_request *r, int
     struct describe_configs_request_resource *to = &r->resources.items[r->resources.count++];
     to->resource_type = type;
     to->resource_name = wire_str(arena_strdup(&c->arena, name));
-    to->configuration_keys.count = -1; /* all */
+    to->configuration_keys.count = -1; /* A null array requests all entries. */
 }
 
 static struct describe_configs_request *new_settings(struct call *c, int count)
@@ -88,18 +90,19 @@ static struct describe_configs_request *new_settings(struct call *c, int count)
     return r;
 }
 
-/* All settings of a broker, from itself. */
+/* Requests all configs of a broker from that broker. */
 static void send_broker_settings(struct poll *p, int32_t broker)
 {
     char id[16];
     snprintf(id, sizeof id, "%d", (int)broker);
     struct call *c = poll_call_new(p, broker, "DescribeConfigs", MODEL_SETTINGS, got_settings);
     struct describe_configs_request *r = new_settings(c, 1);
-    add_resource(c, r, OF_BROKER, id);
+    add_resource(c, r, RESOURCE_BROKER, id);
     poll_call_send(c, WIRE_DESCRIBE_CONFIGS, 1, NO_MAX, r);
 }
 
-/* Of some topics, from any broker: those named by what is wanted, or all from `first` on. */
+/* Requests all configs of `count` topics. `first` indexes the model's topics if all are in scope,
+ * and the scope's own list otherwise. */
 static void send_topic_settings(struct poll *p, int first, int count)
 {
     struct call *c = poll_call_new(p, ANY_BROKER, "DescribeConfigs", MODEL_SETTINGS, got_settings);
@@ -108,7 +111,7 @@ static void send_topic_settings(struct poll *p, int first, int count)
         const char *name = p->want.topic_settings ? p->draft->topics[first + i].name
                                                   : p->want.settings[first + i].name;
         if (name[0] != '\0') {
-            add_resource(c, r, OF_TOPIC, name);
+            add_resource(c, r, RESOURCE_TOPIC, name);
         }
     }
     poll_call_send(c, WIRE_DESCRIBE_CONFIGS, 1, NO_MAX, r);
@@ -154,14 +157,13 @@ void poll_ask_log_dirs(struct poll *p)
     for (int i = 0; i < p->draft->broker_count; i++) {
         const struct model_broker *b = &p->draft->brokers[i];
         int32_t id = b->id;
-        /* Whether a broker is there shows when it is asked, and nobody waits half a minute for it.
-         */
-        bool doubtful = b->silent_ms != 0 || !asker_connected(p->ask, id);
-        if (b->alive && (due || doubtful) && !poll_owes(p, id)) {
+        /* The request doubles as a liveness probe, so send it early if the broker may be down. */
+        bool maybe_down = b->silent_ms != 0 || !asker_connected(p->ask, id);
+        if (b->alive && (due || maybe_down) && !poll_owes(p, id)) {
             struct call *c = poll_call_new(p, id, "DescribeLogDirs", MODEL_LOG_DIRS, got_log_dirs);
             struct describe_log_dirs_request *r = arena_alloc(&c->arena, sizeof *r);
             wire_defaults(&wire_describe_log_dirs_request, r);
-            r->topics.count = -1; /* all */
+            r->topics.count = -1; /* A null array requests all entries. */
             poll_call_send(c, WIRE_DESCRIBE_LOG_DIRS, 1, NO_MAX, r);
         }
     }

@@ -1,11 +1,11 @@
-/* The finer questions, each about few things, and each of which may go without an answer. */
+/* Optional requests for the detail views. Each covers few objects, and failures are ignored. */
 #include <string.h>
 
 #include "console/model/clock.h"
 #include "console/cluster/poller_internal.h"
 
-enum { MOST_TOPICS = 200, MOST_PARTITIONS = 1000, MOST_RECORDS = 100, BY_NAME_MAX = 12 };
-enum { RECORD_BYTES = 64 << 10, ANSWER_BYTES = 4 << 20 };
+enum { MAX_TOPICS = 200, MAX_PARTITIONS = 1000, MAX_RECORDS = 100, MAX_FETCH_VERSION = 12 };
+enum { RECORD_BYTES = 64 << 10, RESPONSE_BYTES = 4 << 20 };
 
 /* ---- who may lead -------------------------------------------------------------------------------
  */
@@ -17,15 +17,15 @@ static void got_eligible(struct call *c, const void *response)
 
 void poll_ask_eligible(struct poll *p)
 {
-    const char *names[MOST_TOPICS];
+    const char *names[MAX_TOPICS];
     int count = 0;
-    for (int i = 0; p->want.everything && i < p->draft->topic_count && count < MOST_TOPICS; i++) {
+    for (int i = 0; p->want.everything && i < p->draft->topic_count && count < MAX_TOPICS; i++) {
         names[count++] = p->draft->topics[i].name;
     }
-    /* Sorted by then: those of a topic stand together. */
+    /* The scope is already sorted, so the partitions of a topic are adjacent. */
     for (int i = 0; !p->want.everything && i < p->want.partition_count; i++) {
         const char *name = p->want.partitions[i].name;
-        if (count < MOST_TOPICS && (count == 0 || strcmp(names[count - 1], name) != 0)) {
+        if (count < MAX_TOPICS && (count == 0 || strcmp(names[count - 1], name) != 0)) {
             names[count++] = name;
         }
     }
@@ -53,14 +53,14 @@ static void got_sizes(struct call *c, const void *response)
     learn_sizes(c->poll->draft, c->broker, response, clock_ms());
 }
 
-/* The partitions that move, for the topics of a request. */
-static void gather_moving(const struct model *m, struct arena *arena,
-                          struct describe_log_dirs_request *r)
+/* Adds the partitions that are being reassigned to a DescribeLogDirs request. */
+static void add_reassigning(const struct model *m, struct arena *arena,
+                            struct describe_log_dirs_request *r)
 {
     int32_t total = 0;
     r->topics.items = arena_array(arena, (size_t)m->topic_count + 1, sizeof *r->topics.items);
     r->topics.count = 0;
-    for (int i = 0; i < m->topic_count && total < MOST_PARTITIONS; i++) {
+    for (int i = 0; i < m->topic_count && total < MAX_PARTITIONS; i++) {
         const struct model_topic *t = &m->topics[i];
         int32_t *moving = NULL;
         int32_t count = 0;
@@ -82,7 +82,7 @@ static void gather_moving(const struct model *m, struct arena *arena,
     }
 }
 
-static bool any_moving(const struct model *m)
+static bool any_reassigning(const struct model *m)
 {
     for (int i = 0; i < m->topic_count; i++) {
         for (int j = 0; j < m->topics[i].partition_count; j++) {
@@ -96,7 +96,7 @@ static bool any_moving(const struct model *m)
 
 void poll_ask_moving(struct poll *p)
 {
-    for (int i = 0; any_moving(p->draft) && i < p->draft->broker_count; i++) {
+    for (int i = 0; any_reassigning(p->draft) && i < p->draft->broker_count; i++) {
         int32_t id = p->draft->brokers[i].id;
         if (!p->draft->brokers[i].alive || poll_owes(p, id)) {
             continue;
@@ -104,7 +104,7 @@ void poll_ask_moving(struct poll *p)
         struct call *c = poll_call_new(p, id, "DescribeLogDirs", MODEL_LOG_DIRS, got_sizes);
         struct describe_log_dirs_request *r = arena_alloc(&c->arena, sizeof *r);
         wire_defaults(&wire_describe_log_dirs_request, r);
-        gather_moving(p->draft, &c->arena, r);
+        add_reassigning(p->draft, &c->arena, r);
         c->optional = true;
         poll_call_send(c, WIRE_DESCRIBE_LOG_DIRS, 1, INT16_MAX, r);
     }
@@ -118,8 +118,9 @@ static void got_records(struct call *c, const void *response)
     learn_records(c->poll->draft, c->request, response);
 }
 
-/* Nothing that was seen tells when it was written, or whether anybody will ever read it. */
-static bool is_riddle(const struct model_offset *o, const struct model_partition *p)
+/* Returns true if the record at the committed offset must be fetched, either for its timestamp or
+ * to check whether it is a trailing transaction marker. */
+static bool needs_record(const struct model_offset *o, const struct model_partition *p)
 {
     if (!model_known(o->committed) || !model_known(p->high_watermark) ||
         o->record_offset == o->committed || o->committed >= p->high_watermark) {
@@ -132,14 +133,14 @@ static struct fetch_request *new_fetch(struct call *c, int count)
 {
     struct fetch_request *r = arena_alloc(&c->arena, sizeof *r);
     wire_defaults(&wire_fetch_request, r);
-    r->max_bytes = ANSWER_BYTES;
+    r->max_bytes = RESPONSE_BYTES;
     r->topics.items = arena_array(&c->arena, (size_t)count, sizeof *r->topics.items);
     c->request = r;
     c->optional = true;
     return r;
 }
 
-/* Those of a topic come together. */
+/* Adds a partition to the Fetch request. Partitions of one topic must be added consecutively. */
 static void add_offset(struct call *c, struct fetch_request *r, const struct model_offset *o)
 {
     struct fetch_request_topic *t =
@@ -147,7 +148,7 @@ static void add_offset(struct call *c, struct fetch_request *r, const struct mod
     if (t == NULL || !wire_str_is(t->topic, o->topic)) {
         t = &r->topics.items[r->topics.count++];
         t->topic = wire_str(arena_strdup(&c->arena, o->topic));
-        t->partitions.items = arena_array(&c->arena, MOST_RECORDS, sizeof *t->partitions.items);
+        t->partitions.items = arena_array(&c->arena, MAX_RECORDS, sizeof *t->partitions.items);
     }
     struct fetch_request_partition *to = &t->partitions.items[t->partitions.count++];
     wire_struct_defaults(&wire_struct_fetch_request_partition, to);
@@ -156,30 +157,30 @@ static void add_offset(struct call *c, struct fetch_request *r, const struct mod
     to->partition_max_bytes = RECORD_BYTES;
 }
 
-static void ask_of_group(struct poll *p, const struct model_group *g, int32_t broker)
+static void fetch_group_records(struct poll *p, const struct model_group *g, int32_t broker)
 {
     struct call *c = NULL;
     struct fetch_request *r = NULL;
     int count = 0;
-    for (int i = 0; i < g->offset_count && count < MOST_RECORDS; i++) {
+    for (int i = 0; i < g->offset_count && count < MAX_RECORDS; i++) {
         const struct model_offset *o = &g->offsets[i];
         const struct model_partition *part = model_find_partition(p->draft, o->topic, o->partition);
-        if (part == NULL || part->leader != broker || !is_riddle(o, part)) {
+        if (part == NULL || part->leader != broker || !needs_record(o, part)) {
             continue;
         }
         if (c == NULL) {
             c = poll_call_new(p, broker, "Fetch", MODEL_MEMBERS, got_records);
-            r = new_fetch(c, MOST_RECORDS);
+            r = new_fetch(c, MAX_RECORDS);
         }
         add_offset(c, r, o);
         count++;
     }
     if (c != NULL) {
-        poll_call_send(c, WIRE_FETCH, 4, BY_NAME_MAX, r);
+        poll_call_send(c, WIRE_FETCH, 4, MAX_FETCH_VERSION, r);
     }
 }
 
-/* Of the one group that is looked at: of many it would be many records. */
+/* Records are fetched only when a single group is displayed, to limit the load on brokers. */
 void poll_ask_records(struct poll *p)
 {
     const struct model_group *g =
@@ -187,7 +188,7 @@ void poll_ask_records(struct poll *p)
     for (int i = 0; g != NULL && i < p->draft->broker_count; i++) {
         int32_t id = p->draft->brokers[i].id;
         if (p->draft->brokers[i].alive && !poll_owes(p, id)) {
-            ask_of_group(p, g, id);
+            fetch_group_records(p, g, id);
         }
     }
 }

@@ -1,4 +1,4 @@
-/* What each stage asks, and what is done with the answers. */
+/* The requests that each stage of a polling round sends, and their response handlers. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,9 +10,9 @@
 #include "console/cluster/poller_internal.h"
 
 enum { GROUPS_PER_REQUEST = 100, NO_MAX = 32767 };
-enum { AS_CONSUMER = -1, AS_REPLICA = -2 }; /* ListOffsets.ReplicaId */
-enum { AT_END = -1, AT_START = -2 };        /* ListOffsets.Timestamp */
-enum { READ_COMMITTED = 1 };                /* ListOffsets.IsolationLevel */
+enum { CONSUMER_REPLICA_ID = -1, DEBUGGING_REPLICA_ID = -2 }; /* ListOffsets.ReplicaId */
+enum { LATEST_TIMESTAMP = -1, EARLIEST_TIMESTAMP = -2 };      /* ListOffsets.Timestamp */
+enum { READ_COMMITTED = 1 };                                  /* ListOffsets.IsolationLevel */
 
 /* ---- the cluster -------------------------------------------------------------------------------
  */
@@ -22,7 +22,7 @@ static void got_metadata(struct call *c, const void *response)
     const struct metadata_response *r = response;
     struct poll *p = c->poll;
     if (c->round != p->round || c->stage != p->stage) {
-        return; /* another broker has told something newer */
+        return; /* Ignore a late response, which could overwrite newer metadata. */
     }
     mem_free(p->failing[MODEL_CLUSTER]);
     p->failing[MODEL_CLUSTER] = NULL;
@@ -35,7 +35,7 @@ static void got_cluster(struct call *c, const void *response)
     learn_cluster(c->poll->draft, response);
 }
 
-static void ask_cluster(struct poll *p)
+static void request_cluster(struct poll *p)
 {
     int32_t active;
     if (asker_at_controllers(p->ask, &active)) {
@@ -45,13 +45,13 @@ static void ask_cluster(struct poll *p)
     struct call *c = poll_call_new(p, ANY_BROKER, "Metadata", MODEL_CLUSTER, got_metadata);
     struct metadata_request *m = arena_alloc(&c->arena, sizeof *m);
     wire_defaults(&wire_metadata_request, m);
-    m->topics.count = -1; /* all */
+    m->topics.count = -1; /* A null array requests all topics. */
     m->allow_auto_topic_creation = false;
     poll_call_send(c, WIRE_METADATA, 7, NO_MAX, m);
 }
 
-/* Fenced brokers are listed from v2 on only. */
-static void ask_fenced(struct poll *p)
+/* DescribeCluster lists fenced brokers only from v2 (KIP-1073). */
+static void request_fenced(struct poll *p)
 {
     struct call *c = poll_call_new(p, ANY_BROKER, "DescribeCluster", MODEL_CLUSTER, got_cluster);
     struct describe_cluster_request *r = arena_alloc(&c->arena, sizeof *r);
@@ -69,37 +69,37 @@ static void got_offsets(struct call *c, const void *response)
     learn_offsets(c->poll->draft, c->kind, c->broker, response, clock_ms());
 }
 
-static void ask_offsets(struct poll *p, const struct batches *b, enum learn_offset kind)
+static void request_offsets(struct poll *p, const struct batches *b, enum learn_offset kind)
 {
     for (size_t i = 0; i < b->count; i++) {
         const struct model_broker *broker = model_find_broker(p->draft, b->requests[i].broker);
         if (broker == NULL || !broker->alive || poll_owes(p, broker->id)) {
-            continue; /* nobody to ask: the last sample stays, with its age */
+            continue; /* The broker is unavailable, so keep its previous sample. */
         }
         struct call *c = poll_call_new(p, broker->id, "ListOffsets", MODEL_OFFSETS, got_offsets);
         c->kind = kind;
-        int32_t as = kind == LEARN_REPLICA_END ? AS_REPLICA : AS_CONSUMER;
-        int64_t at = kind == LEARN_LOG_START ? AT_START : AT_END;
-        struct list_offsets_request *r = batch_request_of(b, i, as, at, &c->arena);
+        int32_t replica_id = kind == LEARN_REPLICA_END ? DEBUGGING_REPLICA_ID : CONSUMER_REPLICA_ID;
+        int64_t at = kind == LEARN_LOG_START ? EARLIEST_TIMESTAMP : LATEST_TIMESTAMP;
+        struct list_offsets_request *r = batch_request_of(b, i, replica_id, at, &c->arena);
         r->isolation_level = kind == LEARN_STABLE ? READ_COMMITTED : 0;
         poll_call_send(c, WIRE_LIST_OFFSETS, kind == LEARN_STABLE ? 2 : 1, NO_MAX, r);
     }
 }
 
-static void got_found(struct call *c, const void *response)
+static void on_offsets_for_time(struct call *c, const void *response)
 {
     learn_found(c->poll->draft, c->at_ms, response);
 }
 
-/* The first records since a moment that somebody has named. */
-static void ask_found(struct poll *p, const struct batches *b)
+/* Looks up the offsets for the timestamp in the poll scope, if there is one. */
+static void request_offsets_for_time(struct poll *p, const struct batches *b)
 {
     for (size_t i = 0; p->want.at_ms != 0 && i < b->count; i++) {
-        struct call *c =
-            poll_call_new(p, b->requests[i].broker, "ListOffsets", MODEL_OFFSETS, got_found);
+        struct call *c = poll_call_new(p, b->requests[i].broker, "ListOffsets", MODEL_OFFSETS,
+                                       on_offsets_for_time);
         c->at_ms = p->want.at_ms;
         poll_call_send(c, WIRE_LIST_OFFSETS, 1, NO_MAX,
-                       batch_request_of(b, i, AS_CONSUMER, c->at_ms, &c->arena));
+                       batch_request_of(b, i, CONSUMER_REPLICA_ID, c->at_ms, &c->arena));
     }
 }
 
@@ -120,8 +120,8 @@ static void add_replicas(struct batches *b, const struct model_partition *part, 
     }
 }
 
-/* The wanted partitions' leaders, or their followers. */
-static void gather(struct poll *p, struct batches *b, bool leaders)
+/* Collects either the leaders or the followers of the partitions in scope. */
+static void collect_replicas(struct poll *p, struct batches *b, bool leaders)
 {
     if (p->want.everything) {
         for (int i = 0; i < p->draft->topic_count; i++) {
@@ -148,20 +148,20 @@ static void gather(struct poll *p, struct batches *b, bool leaders)
     }
 }
 
-static void ask_followers(struct poll *p)
+static void request_followers(struct poll *p)
 {
     struct batches b = {0};
-    gather(p, &b, false);
-    ask_offsets(p, &b, LEARN_REPLICA_END);
+    collect_replicas(p, &b, false);
+    request_offsets(p, &b, LEARN_REPLICA_END);
     batch_free(&b);
 }
 
-/* After gather(), which sorts. */
-static bool partition_is_wanted(const struct poll *p, const struct model_partition *part)
+/* Call collect_replicas() first, because it sorts the scope for this binary search. */
+static bool partition_in_scope(const struct poll *p, const struct model_partition *part)
 {
     union {
         const char *borrowed;
-        char *name; /* for the comparison alone */
+        char *name; /* Drops const for the search key, which is never modified. */
     } u = {.borrowed = part->topic->name};
     struct poll_name key = {u.name, part->partition};
     return p->want.partition_count > 0 &&
@@ -169,8 +169,8 @@ static bool partition_is_wanted(const struct poll *p, const struct model_partiti
                    by_name) != NULL;
 }
 
-/* The next partitions in turn, but for those that were asked about: where their logs end. */
-static void ask_in_turn(struct poll *p)
+/* Requests the high watermarks of the next slice of off-screen partitions, round-robin. */
+static void request_background_offsets(struct poll *p)
 {
     struct batches b = {0};
     size_t total = 0;
@@ -183,24 +183,24 @@ static void ask_in_turn(struct poll *p)
     for (int i = 0; i < p->draft->topic_count; i++) {
         const struct model_topic *t = &p->draft->topics[i];
         for (int j = 0; j < t->partition_count; j++, at++) {
-            if (at >= from && at < to && !partition_is_wanted(p, &t->partitions[j])) {
+            if (at >= from && at < to && !partition_in_scope(p, &t->partitions[j])) {
                 add_replicas(&b, &t->partitions[j], true);
             }
         }
     }
     p->partition_turn = to < total ? to : 0;
-    ask_offsets(p, &b, LEARN_HIGH_WATERMARK);
+    request_offsets(p, &b, LEARN_HIGH_WATERMARK);
     batch_free(&b);
 }
 
-static void ask_leaders(struct poll *p)
+static void request_leaders(struct poll *p)
 {
     struct batches b = {0};
-    gather(p, &b, true);
-    ask_offsets(p, &b, LEARN_REPLICA_END);
-    ask_offsets(p, &b, LEARN_HIGH_WATERMARK);
-    ask_offsets(p, &b, LEARN_STABLE);
-    ask_offsets(p, &b, LEARN_LOG_START);
+    collect_replicas(p, &b, true);
+    request_offsets(p, &b, LEARN_REPLICA_END);
+    request_offsets(p, &b, LEARN_HIGH_WATERMARK);
+    request_offsets(p, &b, LEARN_STABLE);
+    request_offsets(p, &b, LEARN_LOG_START);
     batch_free(&b);
 }
 
@@ -212,11 +212,11 @@ static void got_quorum(struct call *c, const void *response)
     learn_quorum(c->poll->draft, response, clock_ms());
 }
 
-static void ask_quorum(struct poll *p)
+static void request_quorum(struct poll *p)
 {
-    int32_t leader; /* brokers pass it on to him, controllers do not */
-    int32_t whom = asker_at_controllers(p->ask, &leader) && leader >= 0 ? leader : ANY_BROKER;
-    struct call *c = poll_call_new(p, whom, "DescribeQuorum", MODEL_QUORUM, got_quorum);
+    int32_t leader; /* Brokers forward DescribeQuorum to the leader; controllers do not. */
+    int32_t target = asker_at_controllers(p->ask, &leader) && leader >= 0 ? leader : ANY_BROKER;
+    struct call *c = poll_call_new(p, target, "DescribeQuorum", MODEL_QUORUM, got_quorum);
     struct describe_quorum_request *r = arena_alloc(&c->arena, sizeof *r);
     wire_defaults(&wire_describe_quorum_request, r);
     r->topics.items = arena_array(&c->arena, 1, sizeof *r->topics.items);
@@ -228,18 +228,18 @@ static void ask_quorum(struct poll *p)
     poll_call_send(c, WIRE_DESCRIBE_QUORUM, 0, NO_MAX, r);
 }
 
-static void got_moves(struct call *c, const void *response)
+static void on_reassignments(struct call *c, const void *response)
 {
     learn_moves(c->poll->draft, response, clock_ms());
 }
 
-static void ask_moves(struct poll *p)
+static void request_reassignments(struct poll *p)
 {
     struct call *c =
-        poll_call_new(p, ANY_BROKER, "ListPartitionReassignments", MODEL_MOVES, got_moves);
+        poll_call_new(p, ANY_BROKER, "ListPartitionReassignments", MODEL_MOVES, on_reassignments);
     struct list_partition_reassignments_request *r = arena_alloc(&c->arena, sizeof *r);
     wire_defaults(&wire_list_partition_reassignments_request, r);
-    r->topics.count = -1; /* all */
+    r->topics.count = -1; /* A null array requests all topics. */
     c->optional = true;
     poll_call_send(c, WIRE_LIST_PARTITION_REASSIGNMENTS, 0, NO_MAX, r);
 }
@@ -252,7 +252,7 @@ static void got_listing(struct call *c, const void *response)
     const struct list_groups_response *r = response;
     struct poll *p = c->poll;
     if (c->round != p->round || c->stage != p->stage) {
-        return; /* the list of that round is made */
+        return; /* Too late: this round's group list has already been built. */
     }
     if (r->error_code == KAFKA_NONE) {
         learn_listed(&p->listing, c->broker, r);
@@ -263,7 +263,7 @@ static void got_listing(struct call *c, const void *response)
     }
 }
 
-static void ask_listings(struct poll *p)
+static void request_listings(struct poll *p)
 {
     for (int i = 0; i < p->draft->broker_count; i++) {
         int32_t id = p->draft->brokers[i].id;
@@ -285,25 +285,25 @@ static bool has_listed(void *ctx, int32_t broker)
             return true;
         }
     }
-    return b == NULL; /* a broker that is no more has no groups */
+    return b == NULL; /* A broker that has left the cluster coordinates no groups. */
 }
 
-/* Groups may be there, and in no list: those of a broker that does not answer, and those that
- * nobody coordinates because what they committed has no leader. */
-static void note_unlisted(struct poll *p)
+/* Reports that the group list may be incomplete because a broker did not respond or a
+ * __consumer_offsets partition is offline. */
+static void check_listing_complete(struct poll *p)
 {
     const struct model_topic *t = model_find_topic(p->draft, "__consumer_offsets");
     char text[96] = "";
     for (int i = 0; t != NULL && i < t->partition_count && text[0] == '\0'; i++) {
         if (t->partitions[i].leader == MODEL_NO_BROKER) {
-            snprintf(text, sizeof text, "ListGroups: %s-%d is offline, and its groups with it",
+            snprintf(text, sizeof text, "ListGroups: %s-%d is offline; its groups are unavailable",
                      t->name, (int)t->partitions[i].partition);
         }
     }
     for (int i = 0; i < p->draft->broker_count && text[0] == '\0'; i++) {
         const struct model_broker *b = &p->draft->brokers[i];
         if (b->alive && !has_listed(p, b->id)) {
-            snprintf(text, sizeof text, "ListGroups, broker %d: no answer in time", (int)b->id);
+            snprintf(text, sizeof text, "ListGroups, broker %d: request timed out", (int)b->id);
         }
     }
     if (text[0] != '\0' && p->failing[MODEL_GROUPS] == NULL) {
@@ -333,7 +333,7 @@ struct names {
     int count;
 };
 
-/* Copies in the call's arena; also as what the call is about. */
+/* Copies group ids into the call's arena and keeps them in c->groups for error reporting. */
 static struct wire_str *copy_names(struct call *c, const struct names *names)
 {
     const char **copy = arena_array(&c->arena, (size_t)names->count + 1, sizeof *copy);
@@ -379,20 +379,20 @@ static void send_committed(struct poll *p, int32_t broker, const struct names *n
         r->groups.items[i].group_id = texts[i];
         r->groups.items[i].member_id = WIRE_STR_NULL;
         r->groups.items[i].member_epoch = -1;
-        r->groups.items[i].topics.count = -1; /* all that have a commit */
+        r->groups.items[i].topics.count = -1; /* A null array requests all committed offsets. */
     }
     poll_call_send(c, WIRE_OFFSET_FETCH, 8, NO_MAX, r);
 }
 
-static void take_turns(struct poll *p)
+static void rotate_groups(struct poll *p)
 {
     size_t count = (size_t)p->draft->group_count;
     p->group_turn = p->group_turn_end < count ? p->group_turn_end : 0;
     p->group_turn_end = p->group_turn + (count + POLL_TURN_ROUNDS - 1) / POLL_TURN_ROUNDS;
 }
 
-/* Somebody looks at it, or it is its turn. */
-static bool is_wanted(const struct poll *p, const struct model_group *g)
+/* Returns true if the group is in scope or in this round's slice of the background rotation. */
+static bool group_is_due(const struct poll *p, const struct model_group *g)
 {
     size_t place = (size_t)(g - p->draft->groups);
     if (p->want.everything || (place >= p->group_turn && place < p->group_turn_end)) {
@@ -415,17 +415,18 @@ static void send_names(struct poll *p, int32_t broker, struct names *all,
     all->count = 0;
 }
 
-/* Members of the consumers' new protocol (KIP-848) are told by an API of their own. */
-static void ask_coordinator(struct poll *p, int32_t broker)
+/* Requests members and committed offsets from one coordinator. KIP-848 groups need
+ * ConsumerGroupDescribe instead of DescribeGroups. */
+static void request_from_coordinator(struct poll *p, int32_t broker)
 {
     struct names all = {.count = 0};
     struct names classic = {.count = 0};
     struct names consumers = {.count = 0};
     for (int i = 0; i < p->draft->group_count; i++) {
         const struct model_group *g = &p->draft->groups[i];
-        if (g->coordinator == broker && is_wanted(p, g)) {
-            struct names *its = model_group_is_consumer(g) ? &consumers : &classic;
-            its->items[its->count++] = g->group;
+        if (g->coordinator == broker && group_is_due(p, g)) {
+            struct names *batch = model_group_is_consumer(g) ? &consumers : &classic;
+            batch->items[batch->count++] = g->group;
             all.items[all.count++] = g->group;
         }
         if (all.count == GROUPS_PER_REQUEST || i + 1 == p->draft->group_count) {
@@ -436,18 +437,18 @@ static void ask_coordinator(struct poll *p, int32_t broker)
     }
 }
 
-static void ask_groups(struct poll *p)
+static void request_groups(struct poll *p)
 {
     for (int i = 0; i < p->draft->broker_count; i++) {
         if (p->draft->brokers[i].alive && !poll_owes(p, p->draft->brokers[i].id)) {
-            ask_coordinator(p, p->draft->brokers[i].id);
+            request_from_coordinator(p, p->draft->brokers[i].id);
         }
     }
 }
 
-/* The ends of what the wanted groups have committed, each partition once; and where the logs begin,
- * which is the earliest that a group can be set back to. */
-static void ask_group_ends(struct poll *p)
+/* Requests the offsets of each partition that the polled groups consume: the high watermark for
+ * lag, and the log start offset as the lower bound for an offset reset. */
+static void request_group_ends(struct poll *p)
 {
     struct poll_name *names = NULL;
     size_t count = 0;
@@ -455,7 +456,7 @@ static void ask_group_ends(struct poll *p)
     struct batches b = {0};
     for (int i = 0; i < p->draft->group_count; i++) {
         const struct model_group *g = &p->draft->groups[i];
-        for (int j = 0; is_wanted(p, g) && j < g->offset_count; j++) {
+        for (int j = 0; group_is_due(p, g) && j < g->offset_count; j++) {
             const struct model_partition *part =
                 model_find_partition(p->draft, g->offsets[j].topic, g->offsets[j].partition);
             if (part != NULL && part->leader != MODEL_NO_BROKER) {
@@ -474,10 +475,10 @@ static void ask_group_ends(struct poll *p)
             batch_add(&b, part->leader, part->topic->name, part->partition);
         }
     }
-    ask_offsets(p, &b, LEARN_LOG_START);
-    ask_found(p, &b);
-    ask_offsets(p, &b, LEARN_STABLE);
-    ask_offsets(p, &b, LEARN_HIGH_WATERMARK);
+    request_offsets(p, &b, LEARN_LOG_START);
+    request_offsets_for_time(p, &b);
+    request_offsets(p, &b, LEARN_STABLE);
+    request_offsets(p, &b, LEARN_HIGH_WATERMARK);
     batch_free(&b);
     for (size_t i = 0; i < count; i++) {
         mem_free(names[i].name);
@@ -492,13 +493,14 @@ static void begin_followers(struct poll *p)
 {
     int32_t active;
     if (poll_wants(p, MODEL_CLUSTER) && !asker_at_controllers(p->ask, &active)) {
-        ask_fenced(p);
+        request_fenced(p);
         if (p->cluster_asked_ms == p->round_began_ms) {
-            ask_moves(p); /* beside the ISR, which it explains (learn_moves) */
+            request_reassignments(
+                p); /* Reassignments are needed to interpret the ISRs just read. */
         }
     }
     if (poll_wants(p, MODEL_OFFSETS)) {
-        ask_followers(p);
+        request_followers(p);
         poll_ask_eligible(p);
     }
     if (poll_wants(p, MODEL_CONFIGS)) {
@@ -512,10 +514,10 @@ static void begin_followers(struct poll *p)
         poll_ask_moving(p);
     }
     if (poll_wants(p, MODEL_QUORUM)) {
-        ask_quorum(p);
+        request_quorum(p);
     }
     if (poll_wants(p, MODEL_GROUPS)) {
-        ask_listings(p);
+        request_listings(p);
     }
 }
 
@@ -525,17 +527,17 @@ static void begin_leaders(struct poll *p)
         learn_groups(p->draft, &p->listing, has_listed, p, clock_ms());
     }
     if (poll_wants(p, MODEL_GROUPS)) {
-        note_unlisted(p);
+        check_listing_complete(p);
     }
     if (poll_wants(p, MODEL_OFFSETS)) {
-        ask_leaders(p);
+        request_leaders(p);
     }
     if (poll_wants(p, MODEL_OFFSETS) && !p->want.everything) {
-        ask_in_turn(p);
+        request_background_offsets(p);
     }
     if (poll_wants(p, MODEL_MEMBERS)) {
-        take_turns(p);
-        ask_groups(p);
+        rotate_groups(p);
+        request_groups(p);
     }
 }
 
@@ -543,7 +545,7 @@ void poll_stage_begin(struct poll *p, enum stage stage)
 {
     switch (stage) {
     case STAGE_CLUSTER:
-        ask_cluster(p);
+        request_cluster(p);
         break;
     case STAGE_FOLLOWERS:
         begin_followers(p);
@@ -553,7 +555,7 @@ void poll_stage_begin(struct poll *p, enum stage stage)
         break;
     case STAGE_GROUP_ENDS:
         if (poll_wants(p, MODEL_MEMBERS)) {
-            ask_group_ends(p);
+            request_group_ends(p);
             poll_ask_records(p);
         }
         break;

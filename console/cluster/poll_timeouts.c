@@ -19,17 +19,19 @@ bool poll_is_late(const struct poll *p, int32_t broker)
     return late_index(p, broker) < p->late_count;
 }
 
-/* In the first round nothing is there that would do meanwhile: what others have told is not all. */
-static void note_missing(const struct call *c)
+/* Reports a timeout in the first round, when there is no earlier data to fall back on. */
+static void report_first_timeout(const struct call *c)
 {
     struct poll *p = c->poll;
     char text[CALL_BLAME_BYTES];
     if (p->round == 1 && !c->optional && p->failing[c->part] == NULL) {
-        poll_call_blame(c, "no answer in time", text);
+        poll_call_blame(c, "request timed out", text);
         p->failing[c->part] = mem_strdup(text);
     }
 }
 
+/* Marks the brokers that missed the stage deadline as late. Later stages do not wait for a late
+ * broker until it responds again. */
 void poll_note_late(struct poll *p)
 {
     LIST_FOREACH(node, &p->calls) {
@@ -37,15 +39,15 @@ void poll_note_late(struct poll *p)
         if (c->round != p->round || c->stage != p->stage) {
             continue;
         }
-        bool there = c->broker == ANY_BROKER || asker_connected(p->ask, c->broker);
+        bool connected = c->broker == ANY_BROKER || asker_connected(p->ask, c->broker);
         if (c->broker != ANY_BROKER && !poll_is_late(p, c->broker)) {
             *MEM_PUSH(p->late, p->late_count, p->late_capacity) = c->broker;
-            if (!there) { /* else it may only be slow */
+            if (!connected) { /* A broker that is still connected may only be slow. */
                 learn_silence(p->draft, c->broker, ERR_TIMEOUT, clock_ms());
             }
         }
-        if (there) { /* else that it is silent says it all */
-            note_missing(c);
+        if (connected) { /* A disconnected broker is already reported as unresponsive. */
+            report_first_timeout(c);
         }
     }
 }
@@ -88,6 +90,8 @@ void poll_call_blame(const struct call *c, const char *why, char out[CALL_BLAME_
     }
 }
 
+/* Handles the failure of a request from an earlier round. Its part of the model is marked as
+ * failed, unless a later request has refreshed it. */
 void poll_note_unanswered(const struct call *c, const char *why)
 {
     struct model_part *part = &c->poll->draft->parts[c->part];

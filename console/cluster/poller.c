@@ -1,10 +1,11 @@
-/* Rounds, timers and snapshots.
+/* Schedules polling rounds, tracks their requests and publishes snapshots.
  *
- * Happy path: the round timer starts a round; each stage sends its calls; when the last one is
- * answered, or the stage timer says enough, what was learnt is handed out and the next stage
- * begins; after the last the round timer is set anew. Failure modes: nobody answers the first stage
- * (the round ends with the reason); one broker does not answer (the stage goes on without it; its
- * late answer is still read); the owner goes away in the middle (poll_free drops the calls). */
+ * Happy path: the round timer starts a round. Each stage sends its requests and ends when all
+ * responses arrive or the stage times out. After the last stage, the poller publishes a snapshot
+ * and schedules the next round.
+ * Failure modes: if no broker returns metadata, the round ends with an error. If one broker is
+ * slow, the stage continues without it and its late response is still applied. poll_free() drops
+ * all requests in flight. */
 #include "console/cluster/poller.h"
 
 #include <stdio.h>
@@ -37,7 +38,7 @@ void poll_want_add_group(struct poll_want *w, const char *group)
 void poll_want_add_settings(struct poll_want *w, const char *topic, int32_t broker)
 {
     const char *name = topic == NULL ? "" : topic;
-    /* A row and a change of it want the same, and a broker refuses what is named twice. */
+    /* Skip duplicates: brokers reject a request that names a resource twice. */
     for (int i = 0; i < w->setting_count; i++) {
         if (w->settings[i].number == broker && strcmp(w->settings[i].name, name) == 0) {
             return;
@@ -79,7 +80,7 @@ static void on_round_timer(uv_timer_t *timer)
     start_round(p);
 }
 
-static void note_sent(struct poll *p, int32_t broker)
+static void count_request(struct poll *p, int32_t broker)
 {
     size_t i = 0;
     p->sent++;
@@ -93,18 +94,17 @@ static void note_sent(struct poll *p, int32_t broker)
     p->sent_to[i].count++;
 }
 
-/* How long the last round has to count for, so that no broker was asked more often than it may be.
- */
-static uint64_t fair_gap(const struct poll *p)
+/* Returns the minimum round duration that keeps every broker within the request rate limit. */
+static uint64_t rate_limit_gap_ms(const struct poll *p)
 {
     int64_t any = 0;
-    int64_t most = 0;
+    int64_t busiest = 0;
     for (size_t i = 0; i < p->sent_to_count; i++) {
         int64_t count = p->sent_to[i].count;
         any = p->sent_to[i].broker == ANY_BROKER ? count : any;
-        most = p->sent_to[i].broker != ANY_BROKER && count > most ? count : most;
+        busiest = p->sent_to[i].broker != ANY_BROKER && count > busiest ? count : busiest;
     }
-    return (uint64_t)((most + any) * 1000 / POLL_MOST_PER_S);
+    return (uint64_t)((busiest + any) * 1000 / POLL_MOST_PER_S);
 }
 
 static void schedule(struct poll *p)
@@ -116,7 +116,7 @@ static void schedule(struct poll *p)
     uint64_t now = uv_now(p->loop);
     uint64_t gap = p->on_demand ? 0 : p->again ? POLL_MIN_GAP_MS : (uint64_t)p->interval_ms;
     gap = p->silent_rounds == 1 && gap > POLL_DOUBT_MS ? POLL_DOUBT_MS : gap;
-    gap = !p->on_demand && gap < fair_gap(p) ? fair_gap(p) : gap;
+    gap = !p->on_demand && gap < rate_limit_gap_ms(p) ? rate_limit_gap_ms(p) : gap;
     uint64_t due = p->round == 0 ? now : p->round_began_ms + gap;
     uv_timer_start(&p->round_timer, on_round_timer, due > now ? due - now : 0, 0);
 }
@@ -139,16 +139,16 @@ static void publish(struct poll *p)
     if (p->stage == STAGE_COUNT) {
         history_keep(p->history, done);
     }
-    /* Who is told lets go of the one before first: there are never three of them. Meanwhile the
-     * draft is read only. */
+    /* Notify before copying, so that the listener releases the previous snapshot first and memory
+     * peaks lower. The draft is read-only during the callback. */
     p->events->updated(p->ctx, done);
     p->draft = model_copy(done);
     model_unref(done);
 }
 
-/* Nobody has told of the cluster. Once may be a hiccup, unless it took long; after that what was
- * known is handed out again, as old as it is, so that nobody takes it for how things are. */
-static void note_silence(struct poll *p)
+/* Handles a round in which no broker returned metadata. One quick failure is tolerated. After that,
+ * the last snapshot is republished and marked as stale. */
+static void handle_unreachable(struct poll *p)
 {
     bool took_long = uv_now(p->loop) - p->round_began_ms >= POLL_REQUEST_MS;
     p->silent_rounds++;
@@ -179,7 +179,7 @@ static void on_stage_timer(uv_timer_t *timer)
         return;
     }
     if (p->stage == STAGE_CLUSTER && p->failing[MODEL_CLUSTER] == NULL) {
-        snprintf(p->trouble, sizeof p->trouble, "no broker answers in time");
+        snprintf(p->trouble, sizeof p->trouble, "timed out waiting for cluster metadata");
         p->failing[MODEL_CLUSTER] = mem_strdup(p->trouble);
     }
     poll_note_late(p);
@@ -195,20 +195,21 @@ static void next_stage(struct poll *p)
 {
     uv_timer_stop(&p->stage_timer);
     if (p->stage == STAGE_CLUSTER && !cluster_was_read(p) && !poll_controllers_told(p)) {
-        struct err_text every;
-        if (asker_unreachable(p->ask, &every)) {
-            snprintf(p->trouble, sizeof p->trouble, "%s", every.text);
+        struct err_text errors;
+        if (asker_unreachable(p->ask, &errors)) {
+            snprintf(p->trouble, sizeof p->trouble, "%s", errors.text);
         } else if (p->trouble[0] == '\0') {
             const char *why = p->draft->parts[MODEL_CLUSTER].error;
-            snprintf(p->trouble, sizeof p->trouble, "%s", why != NULL ? why : "no broker answers");
+            snprintf(p->trouble, sizeof p->trouble, "%s",
+                     why != NULL ? why : "no broker is responding");
         }
-        note_silence(p);
+        handle_unreachable(p);
         end_round(p);
         return;
     }
     p->silent_rounds = 0;
-    /* Handed out at the end; at the very first, and when somebody waits, what is known so far too.
-     */
+    /* The user is waiting during the first round and after a refresh, so publish partial results
+     * too. */
     bool awaited = p->round == 1 || p->eager;
     if (p->stage == STAGE_CLUSTER && awaited) {
         publish(p);
@@ -217,7 +218,7 @@ static void next_stage(struct poll *p)
         p->outstanding = 0;
         poll_stage_begin(p, p->stage);
         if (p->outstanding > 0 && p->stage == STAGE_GROUP_ENDS && awaited) {
-            publish(p); /* what the leaders told */
+            publish(p); /* Show the leaders' offsets without waiting for group lag. */
         }
         if (p->outstanding > 0) {
             uv_timer_start(&p->stage_timer, on_stage_timer, (uint64_t)p->stage_ms, 0);
@@ -243,7 +244,7 @@ static bool same_settings(const struct poll_want *a, const struct poll_want *b)
     return true;
 }
 
-/* What was learnt of the cluster counts longer, the more of it there is. */
+/* Returns true if metadata must be refreshed. The interval grows with the number of partitions. */
 static bool cluster_is_due(const struct poll *p)
 {
     int64_t wait_ms = 0;
@@ -261,7 +262,7 @@ static void start_round(struct poll *p)
     ASSERT(p->stage == STAGE_IDLE);
     if (p->has_next_want) {
         if (!same_settings(&p->want, &p->next_want)) {
-            p->settings_read_ms = 0; /* somebody looks at something else */
+            p->settings_read_ms = 0; /* Different configs are in scope, so read them now. */
         }
         poll_want_free(&p->want);
         p->want = p->next_want;
@@ -329,13 +330,13 @@ static void call_free(struct call *c)
     arena_free(&arena);
 }
 
-static void note_failure(struct call *c, const char *why)
+static void record_failure(struct call *c, const char *why)
 {
     struct poll *p = c->poll;
     char text[CALL_BLAME_BYTES];
-    bool passed = c->part == MODEL_CLUSTER && (c->round != p->round || c->stage != p->stage);
-    if (c->optional || passed) {
-        return; /* not worth it, or another broker told */
+    bool superseded = c->part == MODEL_CLUSTER && (c->round != p->round || c->stage != p->stage);
+    if (c->optional || superseded) {
+        return; /* Failures of optional or superseded requests are not reported. */
     }
     poll_call_blame(c, why, text);
     if (c->round != p->round) {
@@ -353,31 +354,32 @@ static void note_failure(struct call *c, const char *why)
     }
 }
 
-static void on_answer(void *ctx, const struct client_answer *answer)
+static void on_response(void *ctx, const struct client_answer *answer)
 {
     struct call *c = ctx;
     struct poll *p = c->poll;
-    bool counts = c->waited && c->round == p->round && c->stage == p->stage;
-    bool told = answer->error == ERR_NONE && c->stage == STAGE_CLUSTER;
+    bool is_awaited = c->waited && c->round == p->round && c->stage == p->stage;
+    bool has_metadata = answer->error == ERR_NONE && c->stage == STAGE_CLUSTER;
     int32_t active;
     learn_silence(p->draft, c->broker, answer->error, clock_ms());
     if (answer->error == ERR_NONE) {
         poll_forget_late(p, c->broker);
         c->learn(c, answer->response);
-    } else if (counts && p->stage == STAGE_CLUSTER && answer->error == ERR_UNSUPPORTED &&
+    } else if (is_awaited && p->stage == STAGE_CLUSTER && answer->error == ERR_UNSUPPORTED &&
                asker_at_controllers(p->ask, &active)) {
-        poll_ask_controllers(p); /* now it is known */
+        poll_ask_controllers(p); /* The endpoint turned out to be a controller. */
     } else if (answer->error == ERR_UNSUPPORTED &&
                (c->part == MODEL_QUORUM || c->part == MODEL_MOVES)) {
-        /* Older clusters have none: that is no failure, and the verdict does not wait for it. */
+        /* Older clusters lack these APIs. That is not a failure and does not affect the health
+         * status. */
         p->draft->parts[c->part].error =
             arena_printf(&p->draft->arena, "%s: %s", c->what, answer->why);
     } else {
-        note_failure(c, answer->why);
+        record_failure(c, answer->why);
     }
     call_free(c);
-    ASSERT(!counts || p->outstanding > 0);
-    if (counts && (--p->outstanding == 0 || told)) {
+    ASSERT(!is_awaited || p->outstanding > 0);
+    if (is_awaited && (--p->outstanding == 0 || has_metadata)) {
         next_stage(p);
     }
 }
@@ -386,12 +388,12 @@ void poll_call_send(struct call *c, int16_t api_key, int16_t min_version, int16_
                     const void *request)
 {
     struct client_request r =
-        client_request_of(api_key, request, c->poll->request_ms, on_answer, c);
+        client_request_of(api_key, request, c->poll->request_ms, on_response, c);
     r.min_version = min_version;
     r.max_version = max_version;
     c->waited = !poll_is_late(c->poll, c->broker);
     c->poll->outstanding += c->waited;
-    note_sent(c->poll, c->broker);
+    count_request(c->poll, c->broker);
     asker_send(c->poll->ask, c->broker == ANY_BROKER ? cluster_any() : cluster_broker(c->broker),
                &r);
 }
@@ -399,19 +401,19 @@ void poll_call_send(struct call *c, int16_t api_key, int16_t min_version, int16_
 /* ---- life --------------------------------------------------------------------------------------
  */
 
-enum err poll_new(struct uv_loop_s *loop, const char *bootstrap, struct way *way, int64_t stage_ms,
-                  int64_t request_ms, const struct poll_events *events, void *ctx,
+enum err poll_new(struct uv_loop_s *loop, const char *bootstrap, struct connection *connection,
+                  int64_t stage_ms, int64_t request_ms, const struct poll_events *events, void *ctx,
                   struct poll **out, struct err_text *text)
 {
-    struct asker *ask = NULL;
-    enum err e = asker_new(loop, bootstrap, way, &ask, text);
+    struct asker *client = NULL;
+    enum err e = asker_new(loop, bootstrap, connection, &client, text);
     if (e != ERR_NONE) {
         return e;
     }
     struct poll *p = mem_zalloc(sizeof *p);
-    asker_set_read_only(ask); /* what looks never changes anything */
+    asker_set_read_only(client); /* Polling must never modify the cluster. */
     p->loop = loop;
-    p->ask = ask;
+    p->ask = client;
     p->events = events;
     p->ctx = ctx;
     p->stage_ms = stage_ms;
@@ -458,7 +460,7 @@ void poll_free(struct poll *p)
     uv_close((uv_handle_t *)&p->stage_timer, on_closed);
 }
 
-static bool holds(const struct poll_name *names, int count, const struct poll_name *wanted)
+static bool contains(const struct poll_name *names, int count, const struct poll_name *wanted)
 {
     for (int i = 0; i < count; i++) {
         if (names[i].number == wanted->number && strcmp(names[i].name, wanted->name) == 0) {
@@ -468,15 +470,15 @@ static bool holds(const struct poll_name *names, int count, const struct poll_na
     return false;
 }
 
-/* It names what the last round did not ask about, and of which nothing is known. */
-static bool wants_unread(const struct poll *p, const struct poll_want *want)
+/* Returns true if the new scope adds an object that has no data yet. */
+static bool scope_has_unread(const struct poll *p, const struct poll_want *want)
 {
     for (int i = 0; i < want->partition_count; i++) {
         const struct poll_name *n = &want->partitions[i];
         const struct model_partition *part =
             model_find_partition(p->draft, n->name, (int32_t)n->number);
         if (part != NULL && part->sampled_ms == 0 &&
-            !holds(p->want.partitions, p->want.partition_count, n)) {
+            !contains(p->want.partitions, p->want.partition_count, n)) {
             return true;
         }
     }
@@ -484,7 +486,7 @@ static bool wants_unread(const struct poll *p, const struct poll_want *want)
         const struct poll_name *n = &want->groups[i];
         const struct model_group *g = model_find_group(p->draft, n->name);
         if (g != NULL && g->members_state == MODEL_UNREAD &&
-            !holds(p->want.groups, p->want.group_count, n)) {
+            !contains(p->want.groups, p->want.group_count, n)) {
             return true;
         }
     }
@@ -492,7 +494,7 @@ static bool wants_unread(const struct poll *p, const struct poll_want *want)
         const struct poll_name *n = &want->settings[i];
         const char *topic = n->name[0] == '\0' ? NULL : n->name;
         if (model_find_settings(p->draft, topic, (int32_t)n->number) == NULL &&
-            !holds(p->want.settings, p->want.setting_count, n)) {
+            !contains(p->want.settings, p->want.setting_count, n)) {
             return true;
         }
     }
@@ -501,7 +503,7 @@ static bool wants_unread(const struct poll *p, const struct poll_want *want)
 
 void poll_set_want(struct poll *p, struct poll_want *want)
 {
-    if (!p->paused && wants_unread(p, want)) {
+    if (!p->paused && scope_has_unread(p, want)) {
         poll_now(p);
     }
     poll_want_free(&p->next_want);

@@ -9,10 +9,10 @@
 #include "console/cluster/admin_client.h"
 
 enum {
-    AT_END = -1,
-    AT_START = -2,
-    BY_NAME_MAX = 12
-}; /* later versions of Fetch name topics by id */
+    LATEST_TIMESTAMP = -1,
+    EARLIEST_TIMESTAMP = -2,
+    MAX_FETCH_VERSION = 12
+}; /* Fetch v13 and later identify topics by id, and this module knows only the name. */
 
 static void finish(struct peek *p)
 {
@@ -36,16 +36,16 @@ static void send(struct peek *p, int16_t api_key, int16_t min_version, int16_t m
     struct client_request r = client_request_of(api_key, body, PEEK_TIMEOUT_MS, done, p);
     r.min_version = min_version;
     r.max_version = max_version;
-    asker_send(p->asker, cluster_broker(p->leader), &r);
+    asker_send(p->client, cluster_broker(p->leader), &r);
 }
 
 /* ---- the records --------------------------------------------------------------------------------
  */
 
 static void fetch(struct peek *p);
-static void find(struct peek *p, int64_t timestamp);
+static void request_offset(struct peek *p, int64_t timestamp);
 
-static void take(struct peek *p, const struct fetch_response_partition *from)
+static void add_records(struct peek *p, const struct fetch_response_partition *from)
 {
     int64_t before = p->next;
     p->messages->log_end = from->high_watermark;
@@ -71,15 +71,15 @@ static void got_records(void *ctx, const struct client_answer *answer)
     } else if (r->error_code != KAFKA_NONE) {
         fail(p, "Fetch", kafka_error_name(r->error_code));
     } else if (r->responses.count != 1 || r->responses.items[0].partitions.count != 1) {
-        fail(p, "Fetch", "the answer does not name the partition");
+        fail(p, "Fetch", "the response does not contain the requested partition");
     } else if (r->responses.items[0].partitions.items[0].error_code == KAFKA_OFFSET_OUT_OF_RANGE &&
-               !p->searched) {
-        p->searched = true;
-        find(p, AT_START);
+               !p->out_of_range) {
+        p->out_of_range = true;
+        request_offset(p, EARLIEST_TIMESTAMP);
     } else if (r->responses.items[0].partitions.items[0].error_code != KAFKA_NONE) {
         fail(p, "Fetch", kafka_error_name(r->responses.items[0].partitions.items[0].error_code));
     } else {
-        take(p, &r->responses.items[0].partitions.items[0]);
+        add_records(p, &r->responses.items[0].partitions.items[0]);
     }
 }
 
@@ -100,13 +100,14 @@ static void fetch(struct peek *p)
     part->partition = p->messages->partition;
     part->fetch_offset = p->next;
     part->partition_max_bytes = PEEK_FETCH_BYTES;
-    send(p, WIRE_FETCH, 4, BY_NAME_MAX, r, got_records);
+    send(p, WIRE_FETCH, 4, MAX_FETCH_VERSION, r, got_records);
 }
 
 /* ---- where to begin -----------------------------------------------------------------------------
  */
 
-/* An offset that was named is past the end, or below the start. */
+/* Handles an out-of-range offset: restarts at the log start offset, or fails if it is past the
+ * end. */
 static void clamp(struct peek *p, int64_t start)
 {
     struct messages *m = p->messages;
@@ -115,7 +116,7 @@ static void clamp(struct peek *p, int64_t start)
         p->next = start;
         fetch(p);
     } else {
-        fail(p, "nothing to show", "the log ends before that offset");
+        fail(p, "nothing to show", "the offset is beyond the end of the log");
     }
 }
 
@@ -128,15 +129,15 @@ static void got_offset(void *ctx, const struct client_answer *answer)
         return;
     }
     if (r->topics.count != 1 || r->topics.items[0].partitions.count != 1) {
-        fail(p, "ListOffsets", "the answer does not name the partition");
+        fail(p, "ListOffsets", "the response does not contain the requested partition");
         return;
     }
     const struct list_offsets_response_partition *at = &r->topics.items[0].partitions.items[0];
     if (at->error_code != KAFKA_NONE) {
         fail(p, "ListOffsets", kafka_error_name(at->error_code));
     } else if (at->offset < 0) {
-        fail(p, "nothing to show", "no record is that late");
-    } else if (p->searched) {
+        fail(p, "nothing to show", "no record exists at or after that time");
+    } else if (p->out_of_range) {
         clamp(p, at->offset);
     } else {
         int64_t back = p->messages->from.kind == MESSAGES_TAIL ? p->messages->from.value : 0;
@@ -145,7 +146,7 @@ static void got_offset(void *ctx, const struct client_answer *answer)
     }
 }
 
-static void find(struct peek *p, int64_t timestamp)
+static void request_offset(struct peek *p, int64_t timestamp)
 {
     arena_free(&p->arena);
     struct list_offsets_request *r = arena_alloc(&p->arena, sizeof *r);
@@ -164,26 +165,26 @@ static void find(struct peek *p, int64_t timestamp)
     send(p, WIRE_LIST_OFFSETS, 1, INT16_MAX, r, got_offset);
 }
 
-void peek_start(struct peek *p, struct asker *asker, const char *topic, int32_t partition,
+void peek_start(struct peek *p, struct client *client, const char *topic, int32_t partition,
                 int32_t leader, struct messages_from from,
                 void (*done)(void *ctx, const struct messages *m), void *ctx)
 {
     ASSERT(!p->busy);
     *p = (struct peek){.busy = true,
-                       .asker = asker,
+                       .client = client,
                        .messages = messages_new(topic, partition, from),
                        .leader = leader,
                        .done = done,
                        .ctx = ctx};
     switch (from.kind) {
     case MESSAGES_TAIL:
-        find(p, AT_END);
+        request_offset(p, LATEST_TIMESTAMP);
         break;
     case MESSAGES_EARLIEST:
-        find(p, AT_START);
+        request_offset(p, EARLIEST_TIMESTAMP);
         break;
     case MESSAGES_TIME:
-        find(p, from.value);
+        request_offset(p, from.value);
         break;
     case MESSAGES_OFFSET:
         p->next = from.value;

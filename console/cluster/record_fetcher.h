@@ -1,38 +1,38 @@
-/* peek: reads some records of a partition from its leader: ListOffsets to find where to begin, then
- * Fetch until there are enough, or the log ends.
+/* Reads one page of records from a partition leader. ListOffsets finds the starting offset, then
+ * Fetch repeats until the page is full or the log ends.
  *
- * The state and the memory of one look, owned by whoever asks; zero-initialise. It leaves no trace:
- * no group, no commit, no fetch session. */
+ * The caller owns the struct and zero-initializes it. The fetcher joins no group, commits no
+ * offsets and opens no fetch session. */
 #ifndef CONSOLE_CLUSTER_RECORD_FETCHER_H
 #define CONSOLE_CLUSTER_RECORD_FETCHER_H
 
 #include "common/base/arena.h"
 #include "console/cluster/record_page.h"
 
-struct asker;
+struct client;
 
 enum { PEEK_TIMEOUT_MS = 5000, PEEK_FETCH_BYTES = 1 << 20, PEEK_MOST_FETCHES = 50 };
 
 struct peek {
     bool busy;
-    struct asker *asker;
-    struct messages *messages; /* being read; NULL unless busy */
+    struct client *client;
+    struct messages *messages; /* The page being filled; NULL unless busy. */
     int32_t leader;
-    int64_t next; /* offset to fetch */
+    int64_t next; /* The next offset to fetch. */
     int fetches;
-    bool searched;      /* the offset that was named is not in the log: begins where that does */
-    struct arena arena; /* of the request under way */
+    bool out_of_range;  /* A fetch has already returned OFFSET_OUT_OF_RANGE. */
+    struct arena arena; /* Holds the request in flight. */
     void (*done)(void *ctx, const struct messages *m);
     void *ctx;
 };
 
-/* `done` comes once, later, with what there is (the peek's own reference), also when it failed:
- * then messages->error says why. Not while busy. It must stay where it is until then, or until the
- * asker is freed, after which `done` does not come. */
-void peek_start(struct peek *p, struct asker *asker, const char *topic, int32_t partition,
+/* Starts reading; the fetcher must not be busy. `done` runs once, asynchronously, and must take a
+ * reference to keep the page. On failure the page's `error` is set. `p` must stay at the same
+ * address until `done` runs or the client is freed, which cancels the callback. */
+void peek_start(struct peek *p, struct client *client, const char *topic, int32_t partition,
                 int32_t leader, struct messages_from from,
                 void (*done)(void *ctx, const struct messages *m), void *ctx);
-/* After the asker. */
+/* Frees the fetcher's memory. Free the admin client first, so that no callback is pending. */
 void peek_free(struct peek *p);
 
 #endif

@@ -55,7 +55,7 @@ const struct messages *messages_ref(const struct messages *m)
     union {
         const struct messages *shared;
         struct messages *own;
-    } u = {.shared = m}; /* the count is the one field that readers move */
+    } u = {.shared = m}; /* The reference count is the only mutable field of a shared page. */
     u.own->refs++;
     return m;
 }
@@ -77,7 +77,7 @@ void messages_unref(const struct messages *m)
 /* ---- reading ------------------------------------------------------------------------------------
  */
 
-static struct message_part keep(struct messages *m, struct wire_bytes bytes)
+static struct message_part copy_field(struct messages *m, struct wire_bytes bytes)
 {
     int32_t size = bytes.size > MESSAGES_MAX_BYTES ? MESSAGES_MAX_BYTES : bytes.size;
     return (struct message_part){
@@ -91,9 +91,9 @@ static const char *marker_name(struct wire_bytes key)
 {
     switch (record_control_type(key)) {
     case CONTROL_ABORT:
-        return "abort of a transaction";
+        return "transaction abort marker";
     case CONTROL_COMMIT:
-        return "commit of a transaction";
+        return "transaction commit marker";
     default:
         return "control record";
     }
@@ -106,7 +106,7 @@ static void add_headers(struct messages *m, struct message *to, struct record *r
     while (to->header_count < r->header_count && record_next_header(r, &header)) {
         const char *key = wire_str_dup(&m->arena, wire_str_import(&m->arena, header.key));
         to->headers[to->header_count++] =
-            (struct message_header){key == NULL ? "" : key, keep(m, header.value)};
+            (struct message_header){key == NULL ? "" : key, copy_field(m, header.value)};
     }
 }
 
@@ -134,18 +134,18 @@ static struct message *add_item(struct messages *m, int64_t offset, int64_t time
     return to;
 }
 
-/* Returns the offset after the last record that was taken or passed over. */
+/* Returns the offset after the last record that was added or skipped. */
 static int64_t add_batch(struct messages *m, const uint8_t *data, const struct batch *b,
                          int64_t next)
 {
     struct record_walk walk;
     struct record r;
     struct err_text why;
-    bool sound = batch_crc_ok(data, b);
-    err_set(&why, "its checksum is wrong");
-    if (!sound || record_walk_init(&walk, data, b->size, MESSAGES_BATCH_BYTES, &why) != ERR_NONE) {
+    bool crc_ok = batch_crc_ok(data, b);
+    err_set(&why, "CRC mismatch");
+    if (!crc_ok || record_walk_init(&walk, data, b->size, MESSAGES_BATCH_BYTES, &why) != ERR_NONE) {
         add_item(m, b->base_offset, b->max_timestamp)->marker =
-            arena_printf(&m->arena, "batch that cannot be read: %s", why.text);
+            arena_printf(&m->arena, "unreadable batch: %s", why.text);
         return batch_next_offset(b);
     }
     while (!messages_full(m) && record_walk_next(&walk, &r)) {
@@ -155,13 +155,13 @@ static int64_t add_batch(struct messages *m, const uint8_t *data, const struct b
         struct message *to = add_item(m, r.offset, r.timestamp);
         to->codec = batch_codec(b) == BATCH_NONE ? NULL : codec_name(batch_codec(b));
         to->marker = (b->attributes & BATCH_CONTROL) != 0 ? marker_name(r.key) : NULL;
-        to->key = keep(m, r.key);
-        to->value = keep(m, r.value);
+        to->key = copy_field(m, r.key);
+        to->value = copy_field(m, r.value);
         add_headers(m, to, &r);
         next = r.offset + 1;
     }
     if (walk.in.error != ERR_NONE) {
-        add_item(m, next, b->max_timestamp)->marker = "record that cannot be read";
+        add_item(m, next, b->max_timestamp)->marker = "unreadable record";
     }
     record_walk_free(&walk);
     return messages_full(m) ? next : batch_next_offset(b);
@@ -199,7 +199,7 @@ const char *messages_format_name(enum messages_format format)
 }
 
 /* The size of the UTF-8 character at `s`, or 0 if it is malformed. */
-static int32_t character(const uint8_t *s, int32_t left)
+static int32_t character_size(const uint8_t *s, int32_t left)
 {
     uint32_t code;
     size_t size = utf8_next(UTF8_STANDARD, (const char *)s, (size_t)left, &code);
@@ -210,9 +210,11 @@ bool messages_is_text(struct message_part part)
 {
     for (int32_t i = 0, used = 0; i < part.size; i += used) {
         uint8_t byte = part.data[i];
-        used = character(part.data + i, part.size - i);
-        bool cut = part.whole > part.size && part.size - i < 4; /* in the middle of one */
-        if ((used == 0 && !cut) || (byte < ' ' && byte != '\t' && byte != '\n' && byte != '\r')) {
+        used = character_size(part.data + i, part.size - i);
+        /* Truncation may have split the last character. */
+        bool truncated = part.whole > part.size && part.size - i < 4;
+        if ((used == 0 && !truncated) ||
+            (byte < ' ' && byte != '\t' && byte != '\n' && byte != '\r')) {
             return false;
         }
         used = used == 0 ? part.size - i : used;
@@ -220,16 +222,16 @@ bool messages_is_text(struct message_part part)
     return true;
 }
 
-/* Bytes of the number, true, false or null at `s`; 0: it is none. */
-static int32_t json_word(const uint8_t *s, int32_t left)
+/* Returns the length of the JSON number, true, false or null at `s`, or 0 if there is none. */
+static int32_t json_literal_size(const uint8_t *s, int32_t left)
 {
-    static const char *const words[] = {"true", "false", "null"};
+    static const char *const literals[] = {"true", "false", "null"};
     int32_t size = 0;
     while (size < left && (isalnum(s[size]) || strchr("+-.", s[size]) != NULL)) {
         size++;
     }
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
-        if (size == (int32_t)strlen(words[i]) && memcmp(s, words[i], (size_t)size) == 0) {
+    for (size_t i = 0; i < sizeof literals / sizeof *literals; i++) {
+        if (size == (int32_t)strlen(literals[i]) && memcmp(s, literals[i], (size_t)size) == 0) {
             return size;
         }
     }
@@ -241,7 +243,8 @@ static int32_t json_word(const uint8_t *s, int32_t left)
     return size;
 }
 
-/* Bytes of the string at `s` with its quotes, or all when it has no end. */
+/* Returns the length of the JSON string at `s` including quotes, or `left` if it is
+ * unterminated. */
 static int32_t json_string_size(const uint8_t *s, int32_t left)
 {
     int32_t i = 1;
@@ -251,12 +254,12 @@ static int32_t json_string_size(const uint8_t *s, int32_t left)
     return i < left ? i + 1 : left;
 }
 
-/* An object or array, and nothing behind it: a line of a log may begin with a bracket, too, and
- * must keep its blanks. */
+/* Returns true for exactly one JSON object or array. Checking the first byte is not enough: a log
+ * line can also start with a bracket, and must not be reformatted. */
 static bool is_json(struct message_part part)
 {
     int depth = 0;
-    bool valued = false; /* a value has ended: what follows it is none */
+    bool after_value = false; /* A value has just ended, so another cannot follow directly. */
     int32_t used = 1;
     for (int32_t i = 0; i < part.size; i += used) {
         uint8_t c = part.data[i];
@@ -264,32 +267,33 @@ static bool is_json(struct message_part part)
         if (isspace(c)) {
             continue;
         }
-        if (c == '{' || c == '[' ? valued : depth == 0) {
+        if (c == '{' || c == '[' ? after_value : depth == 0) {
             return false;
         }
         if (c == '{' || c == '[') {
             depth++;
         } else if (c == '}' || c == ']') {
             depth--;
-            valued = true;
+            after_value = true;
         } else if (c == ',' || c == ':') {
-            valued = false;
+            after_value = false;
         } else {
             used = c == '"' ? json_string_size(part.data + i, part.size - i)
-                            : json_word(part.data + i, part.size - i);
-            bool cut = part.whole > part.size && part.size - i < 6; /* in the middle of a word */
-            if (valued || (used == 0 && !cut)) {
+                            : json_literal_size(part.data + i, part.size - i);
+            /* Truncation may have split the last literal. */
+            bool truncated = part.whole > part.size && part.size - i < 6;
+            if (after_value || (used == 0 && !truncated)) {
                 return false;
             }
             used = used == 0 ? part.size - i : used;
-            valued = true;
+            after_value = true;
         }
     }
-    return (depth > 0 ? part.whole > part.size : valued) && messages_is_text(part);
+    return (depth > 0 ? part.whole > part.size : after_value) && messages_is_text(part);
 }
 
-/* What is no JSON is not shown as if it were. */
-static enum messages_format settle(struct message_part part, enum messages_format format)
+/* Picks the display format. Data that is not JSON falls back to text or hex. */
+static enum messages_format resolve_format(struct message_part part, enum messages_format format)
 {
     if (format == MESSAGES_TEXT || format == MESSAGES_HEX) {
         return format;
@@ -301,7 +305,7 @@ void messages_line(struct message_part part, enum messages_format format, char *
 {
     ASSERT(size > 4);
     size_t at = 0;
-    bool hex = settle(part, format) == MESSAGES_HEX;
+    bool hex = resolve_format(part, format) == MESSAGES_HEX;
     for (int32_t i = 0; i < part.size && at + 4 < size; i++) {
         uint8_t byte = part.data[i];
         if (hex) {
@@ -315,10 +319,10 @@ void messages_line(struct message_part part, enum messages_format format, char *
 
 static void add_hex(struct message_part part, struct bytes *out)
 {
-    enum { A_LINE = 16 };
-    for (int32_t at = 0; at < part.size; at += A_LINE) {
+    enum { BYTES_PER_LINE = 16 };
+    for (int32_t at = 0; at < part.size; at += BYTES_PER_LINE) {
         bytes_printf(out, "%08x ", (unsigned)at);
-        for (int32_t i = at; i < at + A_LINE; i++) {
+        for (int32_t i = at; i < at + BYTES_PER_LINE; i++) {
             if (i < part.size) {
                 bytes_printf(out, "%s%02x", i % 8 == 0 ? " " : "", part.data[i]);
             } else {
@@ -327,7 +331,7 @@ static void add_hex(struct message_part part, struct bytes *out)
             bytes_append(out, " ", 1);
         }
         bytes_append(out, " ", 1);
-        for (int32_t i = at; i < at + A_LINE && i < part.size; i++) {
+        for (int32_t i = at; i < at + BYTES_PER_LINE && i < part.size; i++) {
             uint8_t byte = part.data[i];
             bytes_append(out, byte > ' ' && byte < 127 ? (const char *)&byte : ".", 1);
         }
@@ -337,11 +341,12 @@ static void add_hex(struct message_part part, struct bytes *out)
 
 static void new_line(struct bytes *out, int depth)
 {
-    enum { DEEPEST = 20 };
-    bytes_printf(out, "\n%*s", 2 * (depth < DEEPEST ? depth : DEEPEST), "");
+    enum { MAX_DEPTH = 20 };
+    bytes_printf(out, "\n%*s", 2 * (depth < MAX_DEPTH ? depth : MAX_DEPTH), "");
 }
 
-/* Moves white space only: numbers, order and doubled names stay as they came. */
+/* Pretty-prints JSON by changing only whitespace, preserving numbers, key order and duplicate
+ * keys. */
 static void add_json(struct message_part part, struct bytes *out)
 {
     int depth = 0;
@@ -381,15 +386,15 @@ static void add_json(struct message_part part, struct bytes *out)
 
 void messages_lines(struct message_part part, enum messages_format format, struct bytes *out)
 {
-    switch (settle(part, format)) {
+    switch (resolve_format(part, format)) {
     case MESSAGES_HEX:
         add_hex(part, out);
         break;
     case MESSAGES_JSON: {
-        struct bytes shaped = {0};
-        add_json(part, &shaped);
-        bytes_append(out, shaped.data, shaped.size);
-        bytes_free(&shaped);
+        struct bytes formatted = {0};
+        add_json(part, &formatted);
+        bytes_append(out, formatted.data, formatted.size);
+        bytes_free(&formatted);
         break;
     }
     default:

@@ -1,4 +1,5 @@
-/* Orders to a mock: carried out at once. */
+/* Mock handlers for elections, reassignments and offset commits. Changes take effect
+ * immediately. */
 #include "console/mock/handlers.h"
 
 #include <string.h>
@@ -8,7 +9,8 @@
 
 const void *mock_list_reassignments(struct mock_call *call)
 {
-    NEW(call, list_partition_reassignments_response); /* they end as soon as they begin */
+    /* The list is always empty, because mock reassignments complete immediately. */
+    NEW(call, list_partition_reassignments_response);
     r->error_code = call->error;
     r->error_message = WIRE_STR_NULL;
     return r;
@@ -18,8 +20,8 @@ static struct mock_partition *partition_of(const struct mock_call *call, struct 
                                            int32_t partition)
 {
     struct mock_topic *t = mock_topic_of(call->c, topic.data, topic.size);
-    bool there = t != NULL && partition >= 0 && partition < t->partition_count;
-    return there ? &t->partitions[partition] : NULL;
+    bool exists = t != NULL && partition >= 0 && partition < t->partition_count;
+    return exists ? &t->partitions[partition] : NULL;
 }
 
 static int16_t elect(const struct mock_call *call, struct mock_partition *p)

@@ -1,4 +1,4 @@
-/* mock_cluster: the cluster of a mock: what its file says, and what has been ordered since. */
+/* The mock cluster's state, loaded from a JSON file (see mock.h) and changed by admin requests. */
 #ifndef CONSOLE_MOCK_CLUSTER_H
 #define CONSOLE_MOCK_CLUSTER_H
 
@@ -13,20 +13,20 @@ enum { MOCK_MAX_REPLICAS = 8 };
 
 struct mock_broker {
     int32_t id;
-    const char *rack; /* NULL: none */
+    const char *rack; /* May be NULL. */
     bool fenced;
     bool dead;
     uint16_t port;
-    int64_t lag; /* of its followers */
+    int64_t lag; /* Lag of the follower replicas on this broker, in records. */
     bool out_of_sync;
-    int64_t back_after_ms; /* it is in sync again; 0: never */
+    int64_t back_after_ms; /* Delay before the broker rejoins the ISRs; 0 means never. */
     bool growing;
 };
 
 struct mock_partition {
-    int32_t leader; /* -1: none */
+    int32_t leader; /* -1 if the partition is offline. */
     int32_t leader_epoch;
-    int32_t replicas[MOCK_MAX_REPLICAS]; /* broker ids, the preferred first */
+    int32_t replicas[MOCK_MAX_REPLICAS]; /* Broker ids, preferred leader first. */
     int replica_count;
 };
 
@@ -36,9 +36,9 @@ struct mock_topic {
     struct mock_partition *partitions;
     int partition_count;
     int min_insync;
-    double rate; /* records a second and partition */
+    double rate; /* Records per second per partition. */
     int64_t start;
-    int64_t end; /* when the mock began */
+    int64_t end; /* The log end offset when the mock started. */
     int16_t error;
 };
 
@@ -46,16 +46,16 @@ struct mock_group {
     char *name;
     const char *state;
     const char *type;
-    const struct mock_topic *topic; /* NULL: none */
+    const struct mock_topic *topic; /* May be NULL. */
     int members;
     int64_t lag;
-    int64_t *committed; /* by partition, once somebody committed; else NULL; -1: not this one */
+    int64_t *committed; /* Offsets by partition (-1 if unset). NULL before any commit. */
     int16_t error;
 };
 
 struct mock_fault {
-    int16_t api_key; /* -1: any */
-    int32_t broker;  /* -1: any */
+    int16_t api_key; /* -1 is a wildcard. */
+    int32_t broker;  /* -1 is a wildcard. */
     int64_t delay_ms;
     int16_t error;
     bool mute;
@@ -69,33 +69,33 @@ struct mock_cluster {
     const char *cluster_id;
     struct mock_broker *brokers;
     int broker_count;
-    struct mock_topic *topics; /* by name */
+    struct mock_topic *topics; /* Sorted by name. */
     int topic_count;
-    struct mock_group *groups; /* by name */
+    struct mock_group *groups; /* Sorted by name. */
     int group_count;
     struct mock_fault *faults;
     int fault_count;
     int64_t began_ms;
-    int64_t now_ms; /* whoever asks sets it */
+    int64_t now_ms; /* Updated before each request is handled. */
 };
 
-/* ERR_INVALID with a text that names the file, the place and what was expected. */
+/* Loads the JSON file. On ERR_INVALID, `text` names the file, the entry and the expected value. */
 enum err mock_cluster_read(struct mock_cluster *c, const char *path, struct err_text *text);
 void mock_cluster_free(struct mock_cluster *c);
 
 struct mock_broker *mock_broker_of(const struct mock_cluster *c, int32_t id);
-/* NULL: there is none of that name. Not NUL-terminated. */
+/* These lookups return NULL for an unknown name. `name` need not be NUL-terminated. */
 struct mock_topic *mock_topic_of(const struct mock_cluster *c, const char *name, int32_t size);
 struct mock_group *mock_group_of(const struct mock_cluster *c, const char *name, int32_t size);
 
 bool mock_in_sync(const struct mock_cluster *c, const struct mock_partition *p, int32_t broker);
-/* Of a replica's own log. */
+/* Returns the log end offset of the replica on `broker`. */
 int64_t mock_replica_end(const struct mock_cluster *c, const struct mock_topic *t,
                          const struct mock_partition *p, int32_t broker);
 int64_t mock_high_watermark(const struct mock_cluster *c, const struct mock_topic *t,
                             const struct mock_partition *p);
 int64_t mock_committed(const struct mock_cluster *c, const struct mock_group *g, int partition);
-/* The broker that coordinates it. */
+/* Returns the id of the group's coordinator, or -1 if no broker is live. */
 int32_t mock_coordinator(const struct mock_cluster *c, const struct mock_group *g);
 
 #endif

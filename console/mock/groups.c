@@ -1,4 +1,4 @@
-/* What a mock says of its groups. */
+/* Mock handlers for the consumer group APIs. */
 #include "console/mock/handlers.h"
 
 #include <string.h>
@@ -31,7 +31,7 @@ const void *mock_list_groups(struct mock_call *call)
     return r;
 }
 
-/* Those that fall to the member by turns. */
+/* Returns the partitions assigned to `member` by round-robin. */
 static int32_t *partitions_of(struct mock_call *call, const struct mock_group *g, int member,
                               int32_t *count)
 {
@@ -65,7 +65,8 @@ static struct wire_bytes assignment(struct mock_call *call, const struct mock_gr
     return bytes;
 }
 
-/* As Apache Kafka, each of the two APIs knows groups of its own protocol only. */
+/* As in Apache Kafka, DescribeGroups and ConsumerGroupDescribe each find only their own group
+ * type. */
 static int16_t error_of(const struct mock_call *call, const struct mock_group *g, const char *type)
 {
     return call->error != 0                          ? call->error
@@ -199,7 +200,7 @@ const void *mock_find_coordinator(struct mock_call *call)
         r->coordinators.items[i] = (struct find_coordinator_response_coordinator){
             name, id, host(), b == NULL ? -1 : b->port, error, WIRE_STR_NULL};
     }
-    if (!many) { /* as versions before 4 say it */
+    if (!many) { /* Versions before 4 return one coordinator in top-level fields. */
         const struct find_coordinator_response_coordinator *only = r->coordinators.items;
         r->error_code = only->error_code;
         r->node_id = only->node_id;

@@ -1,4 +1,4 @@
-/* One function for each API: the request, decoded, and the cluster in; the response out. */
+/* The mock's dispatch table and its handlers for metadata, offsets, log directories and configs. */
 #include "console/mock/handlers.h"
 
 #include <stdio.h>
@@ -147,7 +147,7 @@ static const void *describe_quorum(struct mock_call *call)
         const struct mock_broker *b = &c->brokers[i];
         v->replica_id = b->id;
         p->leader_id = p->leader_id < 0 && !b->dead ? b->id : p->leader_id;
-        v->log_end_offset = b->dead ? -1 : 1000; /* which this leader has never heard */
+        v->log_end_offset = b->dead ? -1 : 1000; /* A dead voter has never fetched. */
         v->last_fetch_timestamp = v->last_caught_up_timestamp = b->dead ? -1 : c->now_ms - 100;
     }
     return r;
@@ -156,7 +156,7 @@ static const void *describe_quorum(struct mock_call *call)
 /* ---- logs ---------------------------------------------------------------------------------------
  */
 
-/* The first record that is not earlier. */
+/* Finds the first offset whose timestamp is at or after `at`, by binary search. */
 static void find_time(const struct mock_call *call, const struct mock_topic *t,
                       const struct mock_partition *p, int64_t at,
                       struct list_offsets_response_partition *to)
@@ -177,15 +177,15 @@ static void find_time(const struct mock_call *call, const struct mock_topic *t,
     }
 }
 
-static void answer_offset(const struct mock_call *call, const struct list_offsets_request *q,
-                          const struct mock_topic *t, int64_t at,
-                          struct list_offsets_response_partition *to)
+static void resolve_offset(const struct mock_call *call, const struct list_offsets_request *q,
+                           const struct mock_topic *t, int64_t at,
+                           struct list_offsets_response_partition *to)
 {
     const struct mock_partition *p =
         t == NULL || to->partition_index < 0 || to->partition_index >= t->partition_count
             ? NULL
             : &t->partitions[to->partition_index];
-    bool debugging = q->replica_id == -2; /* any replica answers for its own log */
+    bool debugging = q->replica_id == -2; /* DEBUGGING_REPLICA_ID: followers respond too. */
     to->offset = to->timestamp = to->leader_epoch = -1;
     to->error_code = call->error;
     if (call->error != 0) {
@@ -219,7 +219,7 @@ static const void *list_offsets(struct mock_call *call)
         for (int32_t j = 0; j < from->partitions.count; j++) {
             struct list_offsets_response_partition *to = &r->topics.items[i].partitions.items[j];
             to->partition_index = from->partitions.items[j].partition_index;
-            answer_offset(call, q, t, from->partitions.items[j].timestamp, to);
+            resolve_offset(call, q, t, from->partitions.items[j].timestamp, to);
         }
     }
     return r;
@@ -229,7 +229,8 @@ static const void *describe_log_dirs(struct mock_call *call)
 {
     const struct mock_cluster *c = call->c;
     NEW(call, describe_log_dirs_response);
-    bool broken = call->error == KAFKA_KAFKA_STORAGE_ERROR; /* which is told of a directory */
+    /* Storage errors are reported per log directory, not at the top level. */
+    bool broken = call->error == KAFKA_KAFKA_STORAGE_ERROR;
     r->error_code = broken ? KAFKA_NONE : call->error;
     ITEMS(call, r->results, 1);
     struct describe_log_dirs_response_result *dir = r->results.items;
@@ -262,7 +263,7 @@ static const void *describe_log_dirs(struct mock_call *call)
 /* ---- settings -----------------------------------------------------------------------------------
  */
 
-static bool is_wanted(const struct describe_configs_request_resource *q, const char *name)
+static bool is_requested(const struct describe_configs_request_resource *q, const char *name)
 {
     for (int32_t i = 0; i < q->configuration_keys.count; i++) {
         if (wire_str_is(q->configuration_keys.items[i], name)) {
@@ -301,14 +302,14 @@ static const void *describe_configs(struct mock_call *call)
         if (from->resource_type == 2 && t == NULL) {
             to->error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         } else if (call->error == 0 && from->resource_type == 2) {
-            if (is_wanted(from, "min.insync.replicas")) {
+            if (is_requested(from, "min.insync.replicas")) {
                 put_setting(to, "min.insync.replicas",
                             wire_str(arena_printf(call->arena, "%d", t->min_insync)), 1);
             }
-            if (is_wanted(from, "retention.ms")) {
+            if (is_requested(from, "retention.ms")) {
                 put_setting(to, "retention.ms", wire_str("604800000"), 5);
             }
-        } else if (call->error == 0 && is_wanted(from, "log.retention.ms")) {
+        } else if (call->error == 0 && is_requested(from, "log.retention.ms")) {
             put_setting(to, "log.retention.ms", wire_str("604800000"), 5);
         }
     }
@@ -320,7 +321,7 @@ static const void *describe_configs(struct mock_call *call)
 
 static const struct {
     int16_t key;
-    const void *(*answer)(struct mock_call *call);
+    const void *(*handle)(struct mock_call *call);
 } table[] = {
     {WIRE_API_VERSIONS, api_versions},
     {WIRE_METADATA, metadata},
@@ -355,7 +356,7 @@ const void *mock_answer(struct mock_call *call, int16_t api_key)
 {
     for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
         if (table[i].key == api_key) {
-            return table[i].answer(call);
+            return table[i].handle(call);
         }
     }
     return NULL;

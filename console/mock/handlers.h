@@ -1,4 +1,4 @@
-/* answers: what the cluster of a mock says to each API. */
+/* The mock cluster's request handlers. */
 #ifndef CONSOLE_MOCK_HANDLERS_H
 #define CONSOLE_MOCK_HANDLERS_H
 
@@ -7,13 +7,13 @@
 
 struct mock_call {
     struct mock_cluster *c;
-    struct arena *arena; /* the answer's */
-    int32_t broker;      /* who is asked */
-    int16_t error;       /* that is to be answered; 0: the truth */
-    const void *request; /* decoded */
+    struct arena *arena; /* Holds the response. */
+    int32_t broker;      /* The broker that received the request. */
+    int16_t error;       /* The Kafka error code to inject, or 0. */
+    const void *request; /* The decoded request body. */
 };
 
-/* For the functions that answer: a response `r` with its defaults, and an array of `n` in it. */
+/* NEW declares a response `r` with default values. ITEMS allocates an array of `n` elements. */
 #define NEW(call, name)                                                                            \
     struct name *r = arena_alloc((call)->arena, sizeof *r);                                        \
     wire_defaults(&wire_##name, r)
@@ -32,10 +32,10 @@ const void *mock_alter_reassignments(struct mock_call *call);
 const void *mock_offset_commit(struct mock_call *call);
 const void *mock_fetch(struct mock_call *call);
 
-/* When the record of that offset was written. */
+/* Returns the timestamp of the record at `offset`. */
 int64_t mock_time_of(const struct mock_cluster *c, const struct mock_topic *t, int64_t offset);
 
-/* The response, in the arena; NULL when the API is not served. */
+/* Returns the response, allocated in call->arena, or NULL if the API is not supported. */
 const void *mock_answer(struct mock_call *call, int16_t api_key);
 bool mock_serves(int16_t api_key);
 

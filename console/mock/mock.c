@@ -1,9 +1,8 @@
-/* The brokers of a mock: a listener each, requests in, answers out.
+/* The mock's network layer, with one listener per broker.
  *
- * Happy path: a frame is decoded, answered from the cluster in memory and sent. Failure modes are
- * what it is for: the file's faults; and whatever is not a request ends the connection, as a broker
- * would. An answer that is late waits in a timer of its own, and is dropped when its connection has
- * gone: answers of a connection keep their order, since a later one waits at least as long. */
+ * Happy path: a request is decoded and served from the in-memory cluster.
+ * Failure modes: the faults in the JSON file are injected here. A malformed request closes the
+ * connection. Delayed responses keep their order, and are dropped if the connection closes. */
 #include "console/mock/mock.h"
 
 #include <string.h>
@@ -25,12 +24,12 @@ struct listener {
 
 struct client {
     struct list link;
-    struct listener *at;
+    struct listener *listener;
     struct net_conn *conn;
-    struct list late; /* answers that wait */
+    struct list delayed; /* Responses waiting for an injected delay to expire. */
 };
 
-struct late {
+struct delayed_response {
     struct list link;
     uv_timer_t timer;
     struct client *client;
@@ -52,11 +51,11 @@ struct mock {
 
 static void on_closed_timer(uv_handle_t *handle)
 {
-    struct late *l = handle->data;
+    struct delayed_response *l = handle->data;
     mem_free(l);
 }
 
-static void drop_late(struct late *l)
+static void free_delayed(struct delayed_response *l)
 {
     list_remove(&l->link);
     buf_unref(l->frame);
@@ -70,32 +69,32 @@ static void send_frame(struct client *c, struct buf *frame)
     net_send(c->conn, &piece, 1);
 }
 
-static void on_late(uv_timer_t *timer)
+static void on_delay_expired(uv_timer_t *timer)
 {
-    struct late *l = timer->data;
+    struct delayed_response *l = timer->data;
     send_frame(l->client, buf_ref(l->frame));
-    drop_late(l);
+    free_delayed(l);
 }
 
-/* Takes the frame over. No answer overtakes another: a broker's come in the order of requests. */
+/* Takes ownership of `frame` and sends it after the delay, but never before an earlier response. */
 static void send_after(struct client *c, struct buf *frame, int64_t delay_ms)
 {
     uint64_t wait_ms = (uint64_t)delay_ms;
-    if (!list_empty(&c->late)) {
-        uint64_t last_ms =
-            uv_timer_get_due_in(&CONTAINER_OF(c->late.prev, struct late, link)->timer);
+    if (!list_empty(&c->delayed)) {
+        uint64_t last_ms = uv_timer_get_due_in(
+            &CONTAINER_OF(c->delayed.prev, struct delayed_response, link)->timer);
         wait_ms = wait_ms > last_ms ? wait_ms : last_ms;
     } else if (delay_ms == 0) {
         send_frame(c, frame);
         return;
     }
-    struct late *l = mem_zalloc(sizeof *l);
+    struct delayed_response *l = mem_zalloc(sizeof *l);
     l->client = c;
     l->frame = frame;
-    uv_timer_init(c->at->mock->loop, &l->timer);
+    uv_timer_init(c->listener->mock->loop, &l->timer);
     l->timer.data = l;
-    list_push(&c->late, &l->link);
-    uv_timer_start(&l->timer, on_late, wait_ms, 0);
+    list_push(&c->delayed, &l->link);
+    uv_timer_start(&l->timer, on_delay_expired, wait_ms, 0);
 }
 
 static struct mock_fault fault_of(const struct mock *m, int16_t api_key, int32_t broker)
@@ -114,8 +113,10 @@ static struct mock_fault fault_of(const struct mock *m, int16_t api_key, int32_t
     return sum;
 }
 
-/* The whole frame, length included; NULL when the response cannot be said in that version. */
-static struct buf *frame_of(const struct wire_request_header *h, const void *response, bool garbage)
+/* Encodes a length-prefixed response. Returns NULL if it cannot be encoded in the request's
+ * version. */
+static struct buf *encode_frame(const struct wire_request_header *h, const void *response,
+                                bool garbage)
 {
     struct wire_out out = {0};
     wire_put_i32(&out, 0);
@@ -133,19 +134,20 @@ static struct buf *frame_of(const struct wire_request_header *h, const void *res
     return frame;
 }
 
-static bool answer(struct client *c, struct wire_in *in, const struct wire_request_header *h)
+static bool handle_request(struct client *c, struct wire_in *in,
+                           const struct wire_request_header *h)
 {
-    struct mock *m = c->at->mock;
+    struct mock *m = c->listener->mock;
     struct arena arena = {0};
     const struct wire_api *api = wire_api_of(h->api_key);
-    struct mock_fault fault = fault_of(m, h->api_key, c->at->broker);
+    struct mock_fault fault = fault_of(m, h->api_key, c->listener->broker);
     void *request = arena_alloc(&arena, wire_message_size(api->request));
-    struct mock_call call = {&m->cluster, &arena, c->at->broker, fault.error, request};
+    struct mock_call call = {&m->cluster, &arena, c->listener->broker, fault.error, request};
     struct buf *frame = NULL;
     m->cluster.now_ms = clock_ms();
     if (wire_decode(api->request, h->api_version, in, request, &arena) == ERR_NONE) {
         const void *response = mock_answer(&call, h->api_key);
-        frame = response == NULL ? NULL : frame_of(h, response, fault.garbage);
+        frame = response == NULL ? NULL : encode_frame(h, response, fault.garbage);
     }
     arena_free(&arena);
     if (frame == NULL || fault.cut) {
@@ -165,8 +167,8 @@ static bool answer(struct client *c, struct wire_in *in, const struct wire_reque
 
 static void client_free(struct client *c)
 {
-    LIST_FOREACH(node, &c->late) {
-        drop_late(CONTAINER_OF(node, struct late, link));
+    LIST_FOREACH(node, &c->delayed) {
+        free_delayed(CONTAINER_OF(node, struct delayed_response, link));
     }
     list_remove(&c->link);
     mem_free(c);
@@ -179,8 +181,8 @@ static void on_frame(void *ctx, struct net_conn *conn, struct buf *frame)
     struct wire_in in = wire_in_of(frame->data, frame->size);
     bool served = wire_get_request_header(&in, &h) == ERR_NONE && mock_serves(h.api_key);
     if (served) {
-        c->at->mock->counts[h.api_key]++;
-        served = answer(c, &in, &h);
+        c->listener->mock->counts[h.api_key]++;
+        served = handle_request(c, &in, &h);
     }
     buf_unref(frame);
     if (!served) {
@@ -189,7 +191,7 @@ static void on_frame(void *ctx, struct net_conn *conn, struct buf *frame)
     }
 }
 
-static void on_gone(void *ctx, struct net_conn *conn, enum err reason, const char *why)
+static void on_closed(void *ctx, struct net_conn *conn, enum err reason, const char *why)
 {
     (void)conn;
     (void)reason;
@@ -199,13 +201,13 @@ static void on_gone(void *ctx, struct net_conn *conn, enum err reason, const cha
 
 static void *on_accepted(void *ctx, struct net_conn *conn, const struct net_peer *peer)
 {
-    struct listener *at = ctx;
+    struct listener *listener = ctx;
     struct client *c = mem_zalloc(sizeof *c);
     (void)peer;
-    c->at = at;
+    c->listener = listener;
     c->conn = conn;
-    list_init(&c->late);
-    list_push(&at->mock->clients, &c->link);
+    list_init(&c->delayed);
+    list_push(&listener->mock->clients, &c->link);
     return c;
 }
 
@@ -214,7 +216,7 @@ static void *on_accepted(void *ctx, struct net_conn *conn, const struct net_peer
 
 static enum err listen_all(struct mock *m, uint16_t first_port, struct err_text *text)
 {
-    static const struct net_conn_events events = {.frame = on_frame, .closed = on_gone};
+    static const struct net_conn_events events = {.frame = on_frame, .closed = on_closed};
     m->listeners = mem_array((size_t)m->cluster.broker_count, sizeof *m->listeners);
     for (int i = 0; i < m->cluster.broker_count; i++) {
         struct mock_broker *b = &m->cluster.brokers[i];
@@ -238,7 +240,7 @@ static enum err listen_all(struct mock *m, uint16_t first_port, struct err_text 
         m->listener_count++;
     }
     if (m->listener_count == 0) {
-        err_set(text, "every broker of the file is dead: there is nobody to ask");
+        err_set(text, "all brokers in the mock file are marked dead; at least one must be alive");
         return ERR_INVALID;
     }
     return ERR_NONE;

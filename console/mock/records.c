@@ -1,4 +1,4 @@
-/* The records of a mock's logs: made up when they are asked for, the same each time. */
+/* The mock's Fetch handler, which generates deterministic records on demand. */
 #include <inttypes.h>
 
 #include "common/wire/batch.h"
@@ -6,10 +6,10 @@
 #include "console/mock/handlers.h"
 
 enum {
-    A_BATCH = 100,
+    BATCH_RECORDS = 100,
     KEYS = 97,
     FALLBACK_MS = 1000
-}; /* between records, where nothing is written */
+}; /* FALLBACK_MS is the timestamp spacing of records in a topic whose rate is 0. */
 
 static int64_t gap_us(const struct mock_topic *t)
 {
@@ -33,7 +33,7 @@ static void put_records(struct mock_call *call, const struct mock_topic *t, int3
     struct bytes out = {0};
     batch_builder_init(&b);
     b.base_offset = from;
-    for (int64_t offset = from; offset < end && offset < from + A_BATCH; offset++) {
+    for (int64_t offset = from; offset < end && offset < from + BATCH_RECORDS; offset++) {
         const char *key = arena_printf(call->arena, "key-%d", (int)(offset % KEYS));
         const char *value =
             arena_printf(call->arena, "{\"topic\":\"%s\",\"partition\":%d,\"number\":%" PRId64 "}",
@@ -48,9 +48,9 @@ static void put_records(struct mock_call *call, const struct mock_topic *t, int3
     batch_builder_free(&b);
 }
 
-static void answer_partition(struct mock_call *call, const struct mock_topic *t,
-                             const struct fetch_request_partition *from,
-                             struct fetch_response_partition *to)
+static void fetch_partition(struct mock_call *call, const struct mock_topic *t,
+                            const struct fetch_request_partition *from,
+                            struct fetch_response_partition *to)
 {
     wire_struct_defaults(&wire_struct_fetch_response_partition, to);
     to->partition_index = from->partition;
@@ -86,7 +86,7 @@ const void *mock_fetch(struct mock_call *call)
         to->topic = from->topic;
         ITEMS(call, to->partitions, from->partitions.count);
         for (int32_t j = 0; j < from->partitions.count; j++) {
-            answer_partition(call, t, &from->partitions.items[j], &to->partitions.items[j]);
+            fetch_partition(call, t, &from->partitions.items[j], &to->partitions.items[j]);
         }
     }
     return r;

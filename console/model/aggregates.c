@@ -1,4 +1,4 @@
-/* What follows from a model: lags, sums per broker, faults, counts. */
+/* Values derived from a single snapshot: lag, per-broker totals, partition faults and counts. */
 #include <string.h>
 
 #include "common/base/assert.h"
@@ -9,22 +9,24 @@ static int64_t lag_behind(int64_t end, int64_t own)
     if (!model_known(end) || !model_known(own)) {
         return end == MODEL_DENIED || own == MODEL_DENIED ? MODEL_DENIED : MODEL_UNKNOWN;
     }
-    /* Followers are asked before the leader, yet a new leader may know less than an old one did. */
+    /* A follower can appear ahead of the leader after a leader change, so clamp the lag at 0. */
     return own >= end ? 0 : own < 0 ? MODEL_UNKNOWN : end - own;
 }
 
-/* What would become of the partition without this member of its ISR. */
-static void derive_stop(const struct model_partition *p, int silent, struct model_broker *b)
+/* Counts the effect on partition `p` of stopping ISR member `b`. `silent` is the number of ISR
+ * members that are already unresponsive. */
+static void count_shutdown_impact(const struct model_partition *p, int silent,
+                                  struct model_broker *b)
 {
     int64_t left = model_in_sync_count(p) - silent - (b->silent_ms == 0);
-    int64_t need = p->topic->min_insync;
+    int64_t min_isr = p->topic->min_insync;
     if (left == 0) {
         b->stop_offline++;
         return;
     }
-    b->stop_known = b->stop_known && model_known(need);
-    need = need > p->replica_count ? p->replica_count : need;
-    b->stop_under_min_isr += model_known(need) && left < need;
+    b->stop_known = b->stop_known && model_known(min_isr);
+    min_isr = min_isr > p->replica_count ? p->replica_count : min_isr;
+    b->stop_under_min_isr += model_known(min_isr) && left < min_isr;
 }
 
 static bool is_silent(const struct model *m, int32_t broker)
@@ -33,9 +35,9 @@ static bool is_silent(const struct model *m, int32_t broker)
     return b != NULL && b->silent_ms != 0;
 }
 
-/* The quorum goes on while more than half of its voters are heard. Without a leader nobody tells
- * who that is, but for our own connections. */
-static void derive_stop_of_voters(struct model *m)
+/* Flags each voter whose shutdown would cost the quorum its majority. Quorum data can be stale, so
+ * voters that do not respond to the console also count as down. */
+static void flag_critical_voters(struct model *m)
 {
     struct model_voters n = model_count_voters(m);
     for (int i = 0; i < m->quorum.node_count; i++) {
@@ -52,7 +54,8 @@ static void derive_stop_of_voters(struct model *m)
     }
 }
 
-/* `any_silent`: some broker is. Mostly none is, and nobody needs to be looked up. */
+/* `any_silent` is true if any broker is unresponsive. It avoids broker lookups in the common
+ * case. */
 static void derive_partition(struct model *m, const struct model_partition *p, bool any_silent)
 {
     int silent = 0;
@@ -67,16 +70,16 @@ static void derive_partition(struct model *m, const struct model_partition *p, b
             b->out_of_sync += !r->in_sync && !r->adding && !r->added;
             b->leaders += r->broker == p->leader;
             if (r->in_sync && p->leader != MODEL_NO_BROKER) {
-                derive_stop(p, silent, b);
+                count_shutdown_impact(p, silent, b);
             }
         }
     }
 }
 
-/* The leader has not told its end for as long as others have told what was committed since: it may
- * be anywhere by now. */
-static bool end_is_old(const struct model_group *g, const struct model_offset *o,
-                       const struct model_partition *p)
+/* Returns true if the high watermark was sampled so long before the committed offset that a lag
+ * computed from it would be meaningless. */
+static bool high_watermark_is_stale(const struct model_group *g, const struct model_offset *o,
+                                    const struct model_partition *p)
 {
     return p != NULL && p->leader != MODEL_NO_BROKER && o->ends_read_ms != 0 &&
            g->offsets_read_ms - o->ends_read_ms > MODEL_SILENT_MS;
@@ -87,14 +90,14 @@ static void derive_group(const struct model *m, struct model_group *g)
     for (int i = 0; i < g->offset_count; i++) {
         struct model_offset *o = &g->offsets[i];
         const struct model_partition *p = model_find_partition(m, o->topic, o->partition);
-        /* Logs are asked about on screens that ask no group: its ends stay as old as its commits.
-         */
+        /* Some screens poll partitions but not groups. Keep the offsets that were sampled with the
+         * commit, so that later writes do not show up as lag. */
         if (p == NULL || !model_known(o->end_offset) || o->ends_read_ms <= g->offsets_read_ms) {
             o->end_offset = p == NULL ? MODEL_UNKNOWN : p->high_watermark;
             o->log_start_offset = p == NULL ? MODEL_UNKNOWN : p->log_start_offset;
             o->stable_offset = p == NULL ? MODEL_UNKNOWN : p->stable_offset;
             o->ends_read_ms = p == NULL ? 0 : p->sampled_ms;
-            o->end_offset = end_is_old(g, o, p) ? MODEL_UNKNOWN : o->end_offset;
+            o->end_offset = high_watermark_is_stale(g, o, p) ? MODEL_UNKNOWN : o->end_offset;
         }
         o->lag = o->committed == MODEL_NONE ? MODEL_NONE : lag_behind(o->end_offset, o->committed);
     }
@@ -114,7 +117,7 @@ void model_derive(struct model *draft)
         draft->brokers[i].stop_known = true;
         draft->brokers[i].stop_no_quorum = false;
     }
-    derive_stop_of_voters(draft);
+    flag_critical_voters(draft);
     for (int i = 0; i < draft->topic_count; i++) {
         for (int j = 0; j < draft->topics[i].partition_count; j++) {
             derive_partition(draft, &draft->topics[i].partitions[j], any_silent);
@@ -244,11 +247,11 @@ enum model_fault model_partition_fault(const struct model_partition *p)
         return MODEL_OFFLINE;
     }
     int in_sync = model_in_sync_count(p);
-    int64_t need = p->topic->min_insync;
-    if (model_known(need) && need > p->replica_count) {
-        need = p->replica_count; /* as the broker judges, unlike kafka-topics */
+    int64_t min_isr = p->topic->min_insync;
+    if (model_known(min_isr) && min_isr > p->replica_count) {
+        min_isr = p->replica_count; /* Capped as the broker does, unlike kafka-topics. */
     }
-    if (model_known(need) && in_sync < need) {
+    if (model_known(min_isr) && in_sync < min_isr) {
         return MODEL_UNDER_MIN_ISR;
     }
     return model_under_replicated(p) ? MODEL_UNDER_REPLICATED : MODEL_HEALTHY;
@@ -259,7 +262,7 @@ bool model_leader_is_preferred(const struct model_partition *p)
     return p->replica_count > 0 && p->replicas[0].broker == p->leader;
 }
 
-/* Whole records written at that rate in that time. */
+/* Returns the number of records written in `gap_ms` at the given rate, rounded up. */
 static int64_t written_in(int64_t rate_milli, int64_t gap_ms)
 {
     if (!model_known(rate_milli) || gap_ms < 0) {
@@ -285,7 +288,7 @@ struct model_lag model_lag_of(const struct model_partition *p, const struct mode
     return lag;
 }
 
-/* MODEL_NONE, with which every search begins, gives way to all. */
+/* Returns the worse of two lags. An unknown lag outranks 0, and MODEL_NONE ranks lowest. */
 static int64_t worse_lag(int64_t a, int64_t b)
 {
     int64_t larger = a > b ? a : b;
@@ -346,17 +349,18 @@ int64_t model_group_lag(const struct model_group *g)
     return g->offsets_state == MODEL_READ && g->offset_count == 0 ? MODEL_NONE : MODEL_UNKNOWN;
 }
 
-static int64_t mark_of(const struct model *m, enum model_part_id part)
+static int64_t unread_sentinel(const struct model *m, enum model_part_id part)
 {
     return m->parts[part].state == MODEL_REFUSED ? MODEL_DENIED : MODEL_UNKNOWN;
 }
 
 struct model_counts model_count(const struct model *m)
 {
-    int64_t cluster = m->parts[MODEL_CLUSTER].read_ms != 0 ? 0 : mark_of(m, MODEL_CLUSTER);
+    int64_t cluster = m->parts[MODEL_CLUSTER].read_ms != 0 ? 0 : unread_sentinel(m, MODEL_CLUSTER);
     struct model_counts c = {cluster, cluster, cluster, cluster, cluster,
                              cluster, cluster, cluster, 0};
-    c.groups = m->parts[MODEL_GROUPS].read_ms != 0 ? m->group_count : mark_of(m, MODEL_GROUPS);
+    c.groups =
+        m->parts[MODEL_GROUPS].read_ms != 0 ? m->group_count : unread_sentinel(m, MODEL_GROUPS);
     if (cluster != 0) {
         return c;
     }

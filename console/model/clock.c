@@ -4,13 +4,13 @@
 
 #include "common/base/assert.h"
 
-static int64_t held_ms; /* 0: it is not */
+static int64_t simulated_ms; /* The simulated time, or 0 to use the system clock. */
 
 int64_t clock_ms(void)
 {
     struct timespec now;
-    if (held_ms != 0) {
-        return held_ms;
+    if (simulated_ms != 0) {
+        return simulated_ms;
     }
     clock_gettime(CLOCK_REALTIME, &now);
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
@@ -19,16 +19,16 @@ int64_t clock_ms(void)
 void clock_hold(int64_t ms)
 {
     ASSERT(ms > 0);
-    held_ms = ms;
+    simulated_ms = ms;
 }
 
 void clock_pass(int64_t ms)
 {
-    ASSERT(held_ms != 0 && ms >= 0);
-    held_ms += ms;
+    ASSERT(simulated_ms != 0 && ms >= 0);
+    simulated_ms += ms;
 }
 
 bool clock_is_held(void)
 {
-    return held_ms != 0;
+    return simulated_ms != 0;
 }

@@ -24,7 +24,7 @@ const struct model *model_ref(const struct model *m)
     union {
         const struct model *shared;
         struct model *own;
-    } u = {.shared = m}; /* the count is the one field that readers move */
+    } u = {.shared = m}; /* The reference count is the only mutable field of a snapshot. */
     u.own->refs++;
     return m;
 }
@@ -357,7 +357,7 @@ void model_sort(struct model *draft)
         t->internal = model_topic_is_internal(t->name);
         sort(t->partitions, t->partition_count, sizeof *t->partitions, by_partition);
         for (int j = 0; j < t->partition_count; j++) {
-            t->partitions[j].topic = t; /* topics may have moved */
+            t->partitions[j].topic = t; /* Sorting may have moved the topic. */
         }
     }
     sort(draft->groups, draft->group_count, sizeof *draft->groups, by_group);
@@ -395,7 +395,8 @@ struct model_partition *model_partition_of(const struct model_topic *t, int32_t 
     struct model_partition key = {.partition = partition};
     bool in_place = partition >= 0 && partition < t->partition_count &&
                     t->partitions[partition].partition == partition;
-    return in_place ? &t->partitions[partition] /* none is missing before it */
+    /* Fast path: the array index is the partition id. */
+    return in_place ? &t->partitions[partition]
                     : find(&key, t->partitions, t->partition_count, sizeof key, by_partition);
 }
 

@@ -1,16 +1,13 @@
-/* model: what the console knows of a cluster at one moment, as plain data.
+/* A snapshot of the cluster's state, as plain data. This module does no I/O.
  *
- * A model is filled by its one owner (a draft) and from model_freeze on it is constant and shared
- * by reference; readers hold `const struct model *`. Everything in it lives in its own arena, so a
- * snapshot stays whole however the cluster moves on. No I/O, no clock, no curses: times are handed
- * in.
+ * A model starts as a mutable draft with one owner. After model_freeze() it is immutable and shared
+ * by reference counting. All of its memory, including strings, is in its own arena.
  *
- * WHAT IS NOT A NUMBER. Every count and offset is an int64_t that may also be one of three marks:
- * not learnt, refused by the cluster, learnt that there is none. Zero is never a mark.
+ * Sentinels: any int64_t count or offset may be MODEL_UNKNOWN, MODEL_DENIED or MODEL_NONE instead
+ * of a number; test with model_known(). Timestamps are Unix time in milliseconds.
  *
- * ORDER. Brokers by id; topics by name, internal ones (names starting with "__") after all others;
- * groups by name; partitions by number; replicas in assignment order (the first is the preferred
- * leader). */
+ * Ordering: brokers are sorted by id, topics by name (internal topics last), groups by name and
+ * partitions by index. Replicas are in assignment order, so the first is the preferred leader. */
 #ifndef CONSOLE_MODEL_MODEL_H
 #define CONSOLE_MODEL_MODEL_H
 
@@ -21,17 +18,17 @@
 #include "common/base/arena.h"
 #include "common/base/uuid.h"
 
-#define MODEL_UNKNOWN INT64_MIN       /* could not be learnt, or not yet */
-#define MODEL_DENIED  (INT64_MIN + 1) /* the cluster refused to tell */
-#define MODEL_NONE    (INT64_MIN + 2) /* learnt: there is none, as of an offset never committed */
+#define MODEL_UNKNOWN INT64_MIN       /* Not read yet, or the request failed. */
+#define MODEL_DENIED  (INT64_MIN + 1) /* The console is not authorized to read the value. */
+#define MODEL_NONE    (INT64_MIN + 2) /* No value exists, e.g. no committed offset. */
 
 static inline bool model_known(int64_t value)
 {
     return value > MODEL_NONE;
 }
 
-/* Of two numbers or marks: what is known of both counts, and no broker's numbers can overflow it.
- */
+/* Adds two values, saturating on overflow. A sentinel is ignored unless both values are
+ * sentinels. */
 static inline int64_t model_sum(int64_t a, int64_t b)
 {
     int64_t sum = 0;
@@ -45,53 +42,55 @@ enum { MODEL_NO_BROKER = -1 };
 
 enum model_trend { MODEL_STEADY, MODEL_GROWING, MODEL_SHRINKING };
 
-/* How a group gets on in a partition, judged by a window of samples, as Burrow judges; the worst
- * last. */
+/* A consumer group's status on one partition, from best to worst. It is evaluated over a sliding
+ * window of samples, as in Burrow. */
 enum model_progress {
     MODEL_PROGRESS_UNKNOWN,
     MODEL_KEEPS_UP,
-    MODEL_FALLS_BEHIND, /* commits, and the lag grows all the same */
-    MODEL_REWOUND,      /* committed an offset before one it had committed */
-    MODEL_STALLED,      /* has a member for it, or rebalances, has a lag, and does not commit */
-    MODEL_STOPPED,      /* has nobody for it, a lag, and does not commit */
-    MODEL_BEYOND_END    /* the log ends before what it has committed, and has for a while */
+    MODEL_FALLS_BEHIND, /* The group commits, but its lag keeps growing. */
+    MODEL_REWOUND,      /* The committed offset moved backwards. */
+    /* The group lags and does not commit, although the partition is assigned or a rebalance is in
+     * progress. */
+    MODEL_STALLED,
+    MODEL_STOPPED,   /* The group lags, does not commit, and has no assigned member. */
+    MODEL_BEYOND_END /* The committed offset has stayed above the high watermark. */
 };
 
-/* How one kind of knowledge was come by. */
+/* The outcome of the latest attempt to read a part of the model. */
 enum model_state { MODEL_UNREAD, MODEL_READ, MODEL_FAILED, MODEL_REFUSED };
 
 enum model_part_id {
-    MODEL_CLUSTER,  /* brokers, topics, leaders, ISR */
-    MODEL_CONFIGS,  /* min.insync.replicas of topics */
-    MODEL_SETTINGS, /* all settings of what is looked at */
-    MODEL_OFFSETS,  /* ends and starts of logs */
-    MODEL_GROUPS,   /* the list of groups */
-    MODEL_MEMBERS,  /* members and committed offsets of groups */
-    MODEL_LOG_DIRS, /* sizes */
+    MODEL_CLUSTER,  /* Brokers, topics, leaders and ISRs. */
+    MODEL_CONFIGS,  /* Each topic's min.insync.replicas and replication throttle. */
+    MODEL_SETTINGS, /* All configs of the displayed topics and brokers. */
+    MODEL_OFFSETS,  /* Log start offsets, log end offsets and high watermarks. */
+    MODEL_GROUPS,   /* The list of consumer groups. */
+    MODEL_MEMBERS,  /* Group members and committed offsets. */
+    MODEL_LOG_DIRS, /* Log directories and replica sizes. */
     MODEL_QUORUM,
-    MODEL_MOVES, /* replicas on their way to other brokers */
+    MODEL_MOVES, /* Partition reassignments in progress. */
     MODEL_PART_COUNT
 };
 
-/* What may be wrong, or worth knowing; the worst first. */
+/* Health conditions that the console reports, most severe first. */
 enum model_reason_id {
     MODEL_REASON_NONE,
-    MODEL_REASON_NO_ANSWER, /* from any broker: the rest is what was known before */
-    MODEL_REASON_OFFLINE,   /* partitions */
+    MODEL_REASON_NO_ANSWER, /* No broker responds, so the snapshot is stale. */
+    MODEL_REASON_OFFLINE,   /* Partitions have no leader. */
     MODEL_REASON_UNDER_MIN_ISR,
     MODEL_REASON_NO_QUORUM,
     MODEL_REASON_DIR_FAILED,
-    MODEL_REASON_MISSING, /* brokers */
+    MODEL_REASON_MISSING, /* Brokers have replicas assigned but are not in the metadata. */
     MODEL_REASON_FENCED,
-    MODEL_REASON_SILENT,     /* brokers that are listed as up */
-    MODEL_REASON_AT_MIN_ISR, /* partitions that have lost a replica, and may lose no more */
+    MODEL_REASON_SILENT,     /* Brokers are listed as up but do not respond. */
+    MODEL_REASON_AT_MIN_ISR, /* Under-replicated partitions are exactly at min ISR. */
     MODEL_REASON_OUT_OF_SYNC,
     MODEL_REASON_VOTER_SILENT,
     MODEL_REASON_VOTER_BEHIND,
     MODEL_REASON_DIR_FULL,
-    MODEL_REASON_GROUP_BEHIND, /* from here on no fault of the cluster */
+    MODEL_REASON_GROUP_BEHIND, /* This and the later entries are not cluster faults. */
     MODEL_REASON_NOT_PREFERRED,
-    MODEL_REASON_THROTTLED, /* topics */
+    MODEL_REASON_THROTTLED, /* Topics have a replication throttle. */
     MODEL_REASON_MOVING,
     MODEL_REASON_UNREAD,
     MODEL_REASON_COUNT
@@ -99,87 +98,87 @@ enum model_reason_id {
 
 struct model_part {
     enum model_state state;
-    int64_t read_ms;   /* wall time of the last good answer; 0 = never */
-    const char *error; /* of the last try, when it failed or was refused; else NULL */
+    int64_t read_ms;   /* Time of the last successful response, or 0. */
+    const char *error; /* Why the latest request failed, or NULL. */
 };
 
 struct model_dir {
     const char *path;
-    const char *error; /* NULL, or Kafka's name for why it is offline */
+    const char *error; /* The Kafka error name if the directory is offline, else NULL. */
     int64_t size_bytes;
     int64_t total_bytes;
     int64_t usable_bytes;
     int64_t replicas;
-    int64_t future; /* of those, on their way here from another directory of the broker */
+    int64_t future; /* Future replicas, being moved here from another log directory. */
 };
 
 struct model_broker {
     int32_t id;
-    const char *host; /* NULL: a broker that is only named in replica lists */
+    const char *host; /* NULL if the broker appears only in replica lists. */
     int32_t port;
-    const char *rack;    /* NULL when it has none */
-    bool alive;          /* listed by the cluster and not fenced */
-    bool fenced;         /* listed as fenced (DescribeCluster v2, KIP-1073) */
-    int64_t silent_ms;   /* wall time since when it does not answer this console; 0: it does, or
-                          * was not asked. A cluster without a quorum goes on to list it */
-    int64_t leaders;     /* partitions it leads */
-    int64_t replicas;    /* partitions it holds */
-    int64_t out_of_sync; /* of those, not in the ISR; without those being added */
-    /* What stopping it would do now: of the partitions that have it in the ISR. Who is silent is no
-     * help to them. */
-    int64_t stop_offline;       /* ... these would have no leader */
-    int64_t stop_under_min_isr; /* ... these would refuse acks=all; without those */
-    bool stop_known;            /* min.insync.replicas of every topic is known */
-    bool stop_no_quorum;        /* too few voters would be left to lead the cluster */
-    int64_t size_bytes;         /* of all its logs */
-    int64_t total_bytes;        /* of the volumes (DescribeLogDirs v4) */
-    int64_t usable_bytes;       /* free on them */
-    struct model_dir *dirs;     /* as the broker lists them */
+    const char *rack; /* NULL if broker.rack is not set. */
+    bool alive;       /* Listed in the metadata and not fenced. */
+    bool fenced;      /* Listed as fenced (DescribeCluster v2, KIP-1073). */
+    /* When the broker stopped responding to the console, or 0. This is separate from `alive`
+     * because a cluster without a quorum keeps listing dead brokers. */
+    int64_t silent_ms;
+    int64_t leaders;     /* Number of partitions that the broker leads. */
+    int64_t replicas;    /* Number of replicas that the broker hosts. */
+    int64_t out_of_sync; /* Replicas outside the ISR, excluding those being added. */
+    /* The impact of stopping this broker now. Unresponsive ISR members count as already down. */
+    int64_t stop_offline;       /* Partitions that would go offline. */
+    int64_t stop_under_min_isr; /* Partitions that would stay online but fall below min ISR. */
+    bool stop_known;            /* min.insync.replicas is known for every affected topic. */
+    bool stop_no_quorum;        /* The metadata quorum would lose its majority. */
+    int64_t size_bytes;         /* Total size of the broker's logs. */
+    int64_t total_bytes;        /* Disk capacity (DescribeLogDirs v4). */
+    int64_t usable_bytes;       /* Free disk space. */
+    struct model_dir *dirs;     /* Log directories, in response order. */
     int dir_count;
 };
 
-/* A replica whose last sample is older by that much has stopped answering. */
+/* A replica counts as unresponsive if its sample is this much older than the leader's. */
 enum { MODEL_SILENT_MS = 4000 };
 
-/* How a replica gets on, from several snapshots (history.h). */
+/* A replica's replication progress, computed from several snapshots (trends.h). */
 struct model_pace {
-    int64_t lag_ms; /* how long ago the leader's end was where its own is now */
+    int64_t lag_ms; /* Time since the leader was at this replica's log end offset. */
     enum model_trend lag_trend;
-    int64_t size_ms;   /* of one that is coming: wall time of its size_bytes; 0 = never */
-    int64_t size_rate; /* ... bytes a second by which it grew */
+    int64_t size_ms;   /* When size_bytes of a replica being added was sampled, or 0. */
+    int64_t size_rate; /* Growth of a replica being added, in bytes per second. */
 };
 
-struct model_replica { /* there are more of them than of anything else */
+struct model_replica { /* Keep this struct small: large clusters have many replicas. */
     int32_t broker;
     bool in_sync;
     bool offline;
-    bool adding;        /* by a reassignment that has not ended */
-    bool added;         /* by one that ended after the ISR was read, which does not tell yet */
-    bool removing;      /* once it ends */
-    bool eligible;      /* not in the ISR, and may lead all the same (ELR, KIP-966) */
-    bool end_is_least;  /* it said less: end_offset is what it had when it was in the ISR last */
-    int64_t end_offset; /* asked from the replica itself (ListOffsets, replica id -2) */
-    int64_t sampled_ms; /* wall time of end_offset; 0 = never */
+    bool adding;        /* A reassignment in progress is adding this replica. */
+    bool added;         /* Its reassignment completed after the ISR was read. */
+    bool removing;      /* A reassignment in progress will remove this replica. */
+    bool eligible;      /* An eligible leader replica (KIP-966). */
+    bool end_is_least;  /* end_offset is a lower bound, inferred from ISR membership. */
+    int64_t end_offset; /* Log end offset (ListOffsets with replica id -2). */
+    int64_t sampled_ms; /* When end_offset was sampled, or 0. */
     int64_t size_bytes;
-    struct model_pace *pace; /* NULL: nothing is known; see model_pace_of */
+    struct model_pace *pace; /* NULL if unknown; read it with model_pace_of(). */
 };
 
 struct model_topic;
 
-/* Numbers that follow from several snapshots (history.h): MODEL_UNKNOWN until there are enough.
- * Rates are in thousandths of a record a second. */
+/* Rates are in thousandths of a record per second. They are MODEL_UNKNOWN until enough snapshots
+ * have been taken (trends.h). */
 struct model_partition {
     const struct model_topic *topic;
     int32_t partition;
-    int32_t leader;       /* MODEL_NO_BROKER when offline */
-    int64_t leader_epoch; /* may be a mark */
+    int32_t leader;       /* MODEL_NO_BROKER if the partition is offline. */
+    int64_t leader_epoch; /* MODEL_UNKNOWN if the broker did not report it. */
     int64_t log_start_offset;
     int64_t high_watermark;
-    int64_t stable_offset; /* up to which transactions have ended */
+    int64_t stable_offset; /* The last stable offset (LSO). */
     int64_t sampled_ms;
-    int64_t rate_milli;   /* of records written */
-    int64_t found_for_ms; /* a wall time that was asked about; 0: none was */
-    int64_t found_offset; /* of the first record since then; MODEL_NONE: there is none */
+    int64_t rate_milli;   /* The produce rate. */
+    int64_t found_for_ms; /* Timestamp of the latest offset-for-time lookup, or 0. */
+    int64_t found_offset; /* First offset at or after found_for_ms, or MODEL_NONE. */
     struct model_replica *replicas;
     int replica_count;
 };
@@ -188,10 +187,10 @@ struct model_topic {
     const char *name;
     struct uuid id;
     bool internal;
-    const char *error; /* NULL, or why its partitions could not be listed */
+    const char *error; /* The topic's error in the Metadata response, or NULL. */
     bool denied;
-    int64_t min_insync; /* min.insync.replicas */
-    bool throttled;     /* some of its replicas fall under a throttle of replication */
+    int64_t min_insync; /* The topic's min.insync.replicas. */
+    bool throttled;     /* The topic has throttled replicas configured. */
     struct model_partition *partitions;
     int partition_count;
 };
@@ -212,66 +211,65 @@ struct model_member {
 struct model_offset {
     const char *topic;
     int32_t partition;
-    int64_t committed; /* MODEL_NONE when never committed */
-    /* The partition's high watermark, start and stable offset when `committed` was read: what was
-     * written since then is no lag. */
+    int64_t committed; /* MODEL_NONE if the group has no committed offset. */
+    /* The high watermark, log start offset and last stable offset at the time `committed` was read.
+     * Records written later do not count as lag. */
     int64_t end_offset;
     int64_t log_start_offset;
     int64_t stable_offset;
-    int64_t ends_read_ms; /* wall time of these three */
+    int64_t ends_read_ms; /* When the three offsets above were sampled. */
     int64_t lag;
-    int member;         /* index of the member it is assigned to, or -1 */
-    int64_t rate_milli; /* of records consumed */
-    int64_t lag_ms;     /* how long ago the log's end was where the group is now */
-    bool lag_read;      /* ... by the timestamp of the record there; else it is interpolated */
-    /* The record at the committed offset, where it was looked at. */
+    int member;         /* Index of the assigned group member, or -1. */
+    int64_t rate_milli; /* The consume rate, in thousandths of a record per second. */
+    int64_t lag_ms;     /* Time since the high watermark was at the committed offset. */
+    bool lag_read;      /* lag_ms comes from a record timestamp, not from interpolation. */
+    /* The record at the committed offset, if the poller has fetched it. */
     int64_t record_offset;
-    int64_t record_ms;  /* its timestamp */
-    bool record_marker; /* it is a transaction's marker, which nobody reads */
+    int64_t record_ms;  /* The record's timestamp. */
+    bool record_marker; /* The record is a transaction marker. */
     enum model_progress progress;
 };
 
 struct model_group {
     const char *group;
-    const char *state;    /* NULL when not learnt, and so on */
+    const char *state;    /* state, type and protocol are NULL until they are read. */
     const char *type;     /* "classic", "consumer", ... */
-    const char *protocol; /* the assignor */
-    /* Of the consumer protocol (KIP-848), else 0: a change of members or of what they subscribe to
-     * begins an epoch of the group; partitions are assigned for it; each member takes them over. */
+    const char *protocol; /* The name of the partition assignor. */
+    /* The group epoch and assignment epoch (KIP-848). Both are 0 for classic groups. */
     int32_t epoch;
     int32_t assigned_epoch;
-    int members_behind; /* that have not taken over the newest assignment */
+    int members_behind; /* Members that have not reached their target assignment. */
     int32_t coordinator;
     enum model_state members_state;
     enum model_state offsets_state;
-    int64_t members_read_ms; /* wall time of the last good answer; 0 = never */
+    int64_t members_read_ms; /* Time of the last successful response, or 0. */
     int64_t offsets_read_ms;
-    const char *error; /* why members or offsets are missing */
+    const char *error; /* Why the members or offsets could not be read, or NULL. */
     struct model_member *members;
     int member_count;
-    struct model_offset *offsets; /* by topic and partition */
+    struct model_offset *offsets; /* Sorted by topic and partition. */
     int offset_count;
     int64_t rate_milli;
-    int64_t lag_ms; /* the largest of its offsets */
-    int64_t eta_ms; /* until the lag is gone, should it go on shrinking so; else a mark */
+    int64_t lag_ms; /* The largest time lag of any partition. */
+    int64_t eta_ms; /* Estimated time to catch up, or MODEL_UNKNOWN. */
     enum model_trend lag_trend;
-    enum model_progress progress; /* the worst of its offsets */
+    enum model_progress progress; /* The worst status of any partition. */
 };
 
 struct model_voter {
     int32_t node;
-    bool voter; /* else observer */
+    bool voter; /* False for an observer. */
     int64_t end_offset;
-    int64_t lag;            /* leader's end - own end */
-    int64_t last_fetch_ms;  /* wall time at which a leader, this one or one before, heard it last */
-    int64_t last_caught_ms; /* wall time; marks allowed */
+    int64_t lag;            /* Offsets behind the quorum leader's log end offset. */
+    int64_t last_fetch_ms;  /* Last fetch seen by the current or a previous leader. */
+    int64_t last_caught_ms; /* When the node was last caught up, or MODEL_UNKNOWN. */
 };
 
 struct model_quorum {
-    int32_t leader; /* MODEL_NO_BROKER when none or not learnt */
+    int32_t leader; /* MODEL_NO_BROKER if there is no known leader. */
     int64_t leader_epoch;
     int64_t high_watermark;
-    struct model_voter *nodes; /* voters first, then observers, by id */
+    struct model_voter *nodes; /* Voters, then observers, each sorted by id. */
     int node_count;
 };
 
@@ -282,33 +280,32 @@ enum model_verdict {
     MODEL_VERDICT_CRITICAL
 };
 
-/* One setting of a topic or broker. */
+/* One config entry of a topic or broker. */
 struct model_setting {
     const char *name;
-    const char *value; /* NULL: none, or not shown because it is sensitive */
-    const char
-        *fallback;      /* what it would be without what is set at `source`; NULL: none, unknown */
-    const char *source; /* "topic", "broker", "cluster", "file", "default", ... */
-    bool set;           /* where it is, not inherited: on the topic, or for the broker */
+    const char *value;    /* NULL if the config is unset or sensitive. */
+    const char *fallback; /* The value that applies if the override is removed, or NULL. */
+    const char *source;   /* "topic", "broker", "cluster", "file", "default", ... */
+    bool set;             /* Set explicitly for this topic or broker, not inherited. */
     bool sensitive;
     bool read_only;
 };
 
 struct model_settings {
-    const char *topic; /* NULL: of a broker */
-    int32_t broker;    /* MODEL_NO_BROKER: of a topic */
-    const char *error; /* NULL, or why they could not be read */
+    const char *topic; /* NULL for broker configs. */
+    int32_t broker;    /* MODEL_NO_BROKER for topic configs. */
+    const char *error; /* Why the configs could not be read, or NULL. */
     int64_t read_ms;
-    struct model_setting *settings; /* by name */
+    struct model_setting *settings; /* Sorted by name. */
     int count;
 };
 
-/* Something that differs between two snapshots. */
+/* A change detected between two consecutive snapshots. */
 struct model_event {
-    int64_t at_ms; /* of the later one */
+    int64_t at_ms; /* The time of the later snapshot. */
     enum model_verdict severity;
-    const char *object; /* "orders/3", "broker 2", "group g": as long as the model */
-    const char *what;   /* "leader 1 -> 2, epoch 5 -> 6" */
+    const char *object; /* For example "orders/3", "broker 2" or "group g". */
+    const char *what;   /* For example "leader 1 -> 2, epoch 5 -> 6". */
 };
 enum { MODEL_MAX_EVENTS = 256, MODEL_SPARK_POINTS = 60 };
 
@@ -317,9 +314,9 @@ struct model {
     bool frozen;
     bool derived;
     struct arena arena;
-    int64_t taken_ms; /* wall time of the newest answer in it */
-    /* Wall time up to which no broker has answered since then, and why; 0: they do. What is in such
-     * a snapshot is old, and no proof of anything. */
+    int64_t taken_ms; /* The time of the newest response in the snapshot. */
+    /* While no broker responds, the time and cause of the latest failed poll; otherwise 0 and NULL.
+     * If they are set, the rest of the snapshot is stale. */
     int64_t unanswered_ms;
     const char *unanswered;
     const char *cluster_id;
@@ -331,163 +328,171 @@ struct model {
     struct model_group *groups;
     int group_count;
     struct model_quorum quorum;
-    struct model_settings *settings; /* of what was asked about */
+    struct model_settings *settings; /* Configs of the topics and brokers polled so far. */
     int settings_count;
-    int settings_capacity; /* of a draft: so many have room; 0: no more than there are */
-    int64_t rate_milli;    /* of records written in the whole cluster */
-    int64_t asked_milli;   /* requests of this console, in thousandths a second */
-    int64_t spark[MODEL_SPARK_POINTS]; /* rate_milli of the latest snapshots, the newest last */
+    int settings_capacity; /* Allocated entries; 0 if the array has no spare capacity. */
+    int64_t rate_milli;    /* Cluster-wide produce rate, in thousandths of a record per second. */
+    int64_t asked_milli;   /* The console's request rate, in thousandths per second. */
+    /* Recent rate_milli values for the sparkline, oldest first. */
+    int64_t spark[MODEL_SPARK_POINTS];
     int spark_count;
-    /* The latest first, and those of one moment as they follow from each other; MODEL_MAX_EVENTS at
-     * most. */
+    /* At most MODEL_MAX_EVENTS, newest first. Simultaneous events list causes before effects. */
     struct model_event *events;
     int event_count;
-    int64_t first_ms;                     /* of the first snapshot; 0 = there is no history */
-    int64_t since_ms[MODEL_REASON_COUNT]; /* in which snapshots it began to be so; 0 = it is not */
-    int64_t counted[MODEL_REASON_COUNT];  /* once frozen: what each reason counts */
+    int64_t first_ms; /* The time of the first snapshot, or 0. */
+    /* When each health condition was first seen, or 0 if it does not hold. */
+    int64_t since_ms[MODEL_REASON_COUNT];
+    /* The number of objects affected by each health condition. Set by model_freeze(). */
+    int64_t counted[MODEL_REASON_COUNT];
 };
 
-/* An empty draft with one reference. */
+/* Returns an empty draft. Release it with model_unref(). */
 struct model *model_new(void);
-/* A draft with the same content, in an arena of its own. */
+/* Returns a deep copy as a new draft. */
 struct model *model_copy(const struct model *from);
-/* Brings derived numbers (lags, broker sums) up to date. */
+/* Recomputes derived values such as lag and per-broker totals. */
 void model_derive(struct model *draft);
-/* From here on nobody may write. Derives what was not yet. */
+/* Makes the draft immutable, after calling model_derive() if necessary. */
 void model_freeze(struct model *draft);
 const struct model *model_ref(const struct model *m);
-void model_unref(const struct model *m); /* NULL is allowed */
+void model_unref(const struct model *m); /* Accepts NULL. */
 
-/* Fill the draft's arrays, zeroed apart from numbers, which start as MODEL_UNKNOWN. */
+/* Each function replaces an array of the draft with `count` new entries and returns it. Offsets,
+ * sizes and rates start as MODEL_UNKNOWN. */
 struct model_broker *model_set_brokers(struct model *draft, int count);
 struct model_topic *model_set_topics(struct model *draft, int count);
 struct model_partition *model_set_partitions(struct model *draft, struct model_topic *t, int count);
 struct model_replica *model_set_replicas(struct model *draft, struct model_partition *p, int count);
 struct model_group *model_set_groups(struct model *draft, int count);
-/* Puts arrays into the order promised above. Call when names and numbers are in. */
+/* Sorts all arrays. The model_find functions require a sorted model. */
 void model_sort(struct model *draft);
 void model_sort_offsets(struct model_group *g);
 
-/* An offset of which nothing is known but where it is. */
+/* Returns a group offset entry whose values are all unknown. `topic` is borrowed. */
 struct model_offset model_offset_of(const char *topic, int32_t partition);
-/* What it was to read next has been deleted. */
+/* Returns true if the committed offset is below the log start offset. */
 bool model_below_log_start(const struct model_offset *o);
-/* All that is left to be read is the marker of a transaction, which nobody reads. */
+/* Returns true if the only remaining record is a transaction marker, which consumers never
+ * receive. */
 bool model_at_marker(const struct model_offset *o);
-/* Readers of committed records wait there for a transaction to end. */
+/* Returns true if an open transaction blocks read_committed consumers at the committed offset. */
 bool model_at_open_transaction(const struct model_offset *o);
-const char *model_progress_name(enum model_progress progress); /* "ok", "behind", "stalled", ... */
+/* Returns a display name such as "ok" or "stalled", or NULL if the status is unknown. */
+const char *model_progress_name(enum model_progress progress);
 bool model_topic_is_internal(const char *name);
-const char *model_broker_state(const struct model_broker *b); /* "up", "no answer", "fenced", ... */
+/* Returns a display name such as "up", "fenced" or "missing". */
+const char *model_broker_state(const struct model_broker *b);
 struct model_broker *model_find_broker(const struct model *m, int32_t id);
 struct model_topic *model_find_topic(const struct model *m, const char *name);
 struct model_partition *model_partition_of(const struct model_topic *t, int32_t partition);
 struct model_partition *model_find_partition(const struct model *m, const char *topic,
                                              int32_t partition);
 struct model_replica *model_find_replica(const struct model_partition *p, int32_t broker);
-/* Of the topic, or where that is NULL of the broker. */
+/* Returns the configs of `topic`, or of `broker` if `topic` is NULL. Returns NULL if not read
+ * yet. */
 struct model_settings *model_find_settings(const struct model *m, const char *topic,
                                            int32_t broker);
 struct model_setting *model_find_setting(const struct model_settings *s, const char *name);
 struct model_group *model_find_group(const struct model *m, const char *group);
-/* Among the first `count` offsets, which must be in order. */
+/* Searches the group's first `count` offsets, which must be sorted. */
 struct model_offset *model_find_offset(const struct model_group *g, int count, const char *topic,
                                        int32_t partition);
 
-/* What is wrong with a partition, worst first. */
+/* A partition's health, from best to worst. */
 enum model_fault {
     MODEL_HEALTHY,
-    MODEL_UNDER_REPLICATED, /* fewer in sync than replicas, not counting those being added */
-    MODEL_UNDER_MIN_ISR,    /* fewer in sync than min(min.insync.replicas, replicas) */
-    MODEL_OFFLINE           /* no leader */
+    MODEL_UNDER_REPLICATED, /* A replica is outside the ISR, ignoring those being added. */
+    MODEL_UNDER_MIN_ISR,    /* The ISR is smaller than min(min.insync.replicas, replicas). */
+    MODEL_OFFLINE           /* The partition has no leader. */
 };
 enum model_fault model_partition_fault(const struct model_partition *p);
 int model_in_sync_count(const struct model_partition *p);
-/* Fewer in sync than it should have. Those that a reassignment is adding do not count, on either
- * side: it has as many as before. */
+/* Returns true if a replica is outside the ISR, ignoring replicas that a reassignment is adding. */
 bool model_under_replicated(const struct model_partition *p);
 bool model_is_moving(const struct model_partition *p);
-/* How many replicas it has, without those that a reassignment is adding. */
+/* Returns the number of replicas, excluding those that a reassignment is adding. */
 int model_replication_factor(const struct model_partition *p);
-/* The leader is the first replica of the assignment. */
+/* Returns true if the leader is the first replica in the assignment. */
 bool model_leader_is_preferred(const struct model_partition *p);
-/* Never NULL. */
+/* Returns the replica's progress, or a placeholder with unknown values. Never returns NULL. */
 const struct model_pace *model_pace_of(const struct model_replica *r);
-/* The replica's own, to be written to. */
+/* Returns the replica's writable progress, allocating it on first use. */
 struct model_pace *model_set_pace(struct model *draft, struct model_replica *r);
 
 struct model_lag {
-    int64_t records;  /* leader's end - own end, never below 0; 0 for the leader itself */
-    int64_t taken_ms; /* wall time of the older of the two ends; 0 = one was never learnt */
-    int64_t noise;    /* what was written between the two samples: a lag up to it says nothing; 0
-                       * once the replica is silent, whose lag counts from what it said last, and
-                       * the lag itself where that is only known to be no larger */
+    int64_t records;  /* Offsets behind the leader's log end offset; never negative. */
+    int64_t taken_ms; /* Time of the older of the two samples; 0 if one is missing. */
+    /* The margin of error: the records written between the follower's and the leader's sample. It
+     * is 0 for an unresponsive replica, and equals `records` if that is only an upper bound. */
+    int64_t noise;
 };
-/* How far one of the partition's replicas is behind its leader. */
+/* Returns how far replica `r` is behind the partition's leader. */
 struct model_lag model_lag_of(const struct model_partition *p, const struct model_replica *r);
-/* The largest lag of a replica that is not the leader, or of the topic's partitions. A mark when
- * none is known, and when all that are known are 0 but some are not: they may be any number. */
+/* Return the largest follower lag in a partition or topic. The result is a sentinel if no lag is
+ * known, or if some lags are unknown and all others are 0. */
 int64_t model_worst_lag(const struct model_partition *p);
 int64_t model_worst_lag_of_topic(const struct model_topic *t);
 
-/* Sum of the known lags. A mark when none is known, and when they are 0 but some are not known. */
+/* Returns the group's total lag. The result is a sentinel if no lag is known, or if some lags are
+ * unknown and all others are 0. */
 int64_t model_group_lag(const struct model_group *g);
-/* Of the consumer protocol (KIP-848), whose groups are told of by an API of their own. */
+/* Returns true if the group uses the KIP-848 consumer protocol. */
 bool model_group_is_consumer(const struct model_group *g);
-/* Of the classic protocol: all members give up what they have, and wait for each other. */
+/* Returns true if a classic group is in PreparingRebalance or CompletingRebalance. */
 bool model_group_is_rebalancing(const struct model_group *g);
 
-/* Of its volume; a mark when that is not told. */
+/* Returns the disk usage of the directory's volume, or MODEL_UNKNOWN. */
 int64_t model_dir_used_percent(const struct model_dir *d);
 
 struct model_counts {
-    int64_t brokers; /* alive */
+    int64_t brokers; /* Live brokers only. */
     int64_t brokers_missing;
     int64_t topics;
     int64_t partitions;
     int64_t offline;
-    int64_t under_min_isr;    /* offline ones too: nobody can write to them with acks=all */
-    int64_t under_replicated; /* by replicas and ISR alone, whatever else is wrong */
+    int64_t under_min_isr;    /* Includes offline partitions. */
+    int64_t under_replicated; /* May overlap with offline and under_min_isr. */
     int64_t not_preferred;
     int64_t groups;
 };
-/* Marks where the part they come from is not read. */
+/* Returns cluster-wide counts. A count is a sentinel if its data has not been read. */
 struct model_counts model_count(const struct model *m);
 
-/* Fills `counted`, so that the verdict can be shown at every key (model_freeze). */
+/* Caches the health condition counts so that redraws are cheap. Called by model_freeze(). */
 void model_count_reasons(struct model *draft);
 
-/* The wall time that it is about: ages are counted from there. */
+/* Returns the snapshot's reference time, from which displayed ages are measured. */
 int64_t model_now_ms(const struct model *m);
 
-/* All that can make the verdict worse, or better again. */
+/* The parts of the model that the health status depends on. */
 enum {
     MODEL_VERDICT_PARTS =
         1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_QUORUM | 1u << MODEL_LOG_DIRS
 };
-/* The worst of the reasons; OK without any; UNKNOWN when the cluster was never read. */
+/* Returns the severity of the worst health condition: OK if there is none, and UNKNOWN if the
+ * cluster has never been read. */
 enum model_verdict model_judge(const struct model *m);
 
-/* Why the verdict is as it is, and what else an operator wants to know of. */
+/* One health condition, with the text shown to the operator. */
 struct model_reason {
     enum model_reason_id id;
-    enum model_verdict
-        severity;       /* OK: worth knowing, and no fault; UNKNOWN: it could not be read */
-    int64_t count;      /* 0 when there is nothing to count */
-    int64_t since_ms;   /* 0 when nobody looked before; first_ms: so long at least */
-    const char *what;   /* reads before ": count"; as long as the model */
-    char named[64];     /* the same of a few brokers: "broker 3 missing"; "" */
-    const char *cause;  /* likely; "" */
-    const char *advice; /* what to do; "" */
+    enum model_verdict severity; /* OK marks a notice; UNKNOWN marks unreadable data. */
+    int64_t count;               /* The number of affected objects, or 0 if not applicable. */
+    int64_t since_ms;            /* When the condition was first seen, or 0 without history. */
+    const char *what;            /* The label shown before the count. Valid as long as the model. */
+    char named[64];              /* A label with broker ids, such as "broker 3 missing", or "". */
+    const char *cause;           /* The likely cause, or "". */
+    const char *advice;          /* The suggested remedy, or "". */
 };
 enum { MODEL_MAX_REASONS = MODEL_REASON_COUNT + MODEL_PART_COUNT };
-/* The worst first, what could not be read last. Returns how many. */
+/* Fills `out` with the current health conditions, most severe first, and returns their number. */
 int model_reasons(const struct model *m, struct model_reason out[MODEL_MAX_REASONS]);
-/* "broker 3 missing", "partitions offline: 12". */
+/* Formats a condition, such as "partitions offline: 12", and returns `out`. */
 char *model_reason_text(const struct model_reason *r, char *out, size_t size);
-/* "offline", "fenced"; "" of MODEL_REASON_NONE. */
+/* Returns a short name such as "offline" or "fenced", or "" for MODEL_REASON_NONE. */
 const char *model_reason_name(enum model_reason_id id);
-/* What a reason counts is what these say yes to; MODEL_REASON_NONE is true of everything. */
+/* Each predicate tests whether a health condition affects an object. MODEL_REASON_NONE matches
+ * every object. */
 bool model_reason_of_partition(enum model_reason_id id, const struct model_partition *p);
 bool model_reason_of_topic(enum model_reason_id id, const struct model_topic *t);
 bool model_reason_of_broker(enum model_reason_id id, const struct model_broker *b);
@@ -495,15 +500,16 @@ bool model_reason_of_dir(enum model_reason_id id, const struct model_dir *d);
 bool model_reason_of_group(enum model_reason_id id, const struct model_group *g);
 bool model_reason_of_voter(enum model_reason_id id, const struct model *m,
                            const struct model_voter *v);
-/* The leader hears it at present, or is it. */
+/* Returns true if the voter is the quorum leader or has recently fetched from it. */
 bool model_voter_is_heard(const struct model *m, const struct model_voter *v);
 struct model_voters {
     int all;
     int heard;
 };
 struct model_voters model_count_voters(const struct model *m);
-const char *model_verdict_name(enum model_verdict v); /* "ok", "warning", "critical", "unknown" */
-/* Of a reason: "notice" where it is no fault, else the same. */
+/* Returns "ok", "warning", "critical" or "unknown". */
+const char *model_verdict_name(enum model_verdict v);
+/* Like model_verdict_name(), but returns "notice" instead of "ok". */
 const char *model_severity_name(enum model_verdict severity);
 
 #endif

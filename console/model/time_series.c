@@ -19,8 +19,8 @@ void trail_clear(struct trail *t)
     t->count = 0;
 }
 
-/* Every second point of the older half goes; the newer half stays as it is. */
-static void thin_out(struct trail *t)
+/* Drops every second point in the older half of the series. */
+static void downsample(struct trail *t)
 {
     int kept = 0;
     for (int i = 0; i < t->count; i++) {
@@ -31,18 +31,18 @@ static void thin_out(struct trail *t)
     t->count = kept;
 }
 
-void trail_add(struct trail *t, int64_t at_ms, int64_t value, int most)
+void trail_add(struct trail *t, int64_t at_ms, int64_t value, int max_points)
 {
-    ASSERT(most >= TRAIL_MIN_POINTS && most <= TRAIL_POINTS);
+    ASSERT(max_points >= TRAIL_MIN_POINTS && max_points <= TRAIL_POINTS);
     if (t->count > 0 && at_ms <= t->points[t->count - 1].at_ms) {
         return;
     }
-    while (t->count >= most) {
-        thin_out(t);
+    while (t->count >= max_points) {
+        downsample(t);
     }
     if (t->count == t->capacity) {
         t->capacity = t->capacity == 0 ? FIRST_CAPACITY : t->capacity * 2;
-        t->capacity = t->capacity > most ? most : t->capacity;
+        t->capacity = t->capacity > max_points ? max_points : t->capacity;
         t->points = mem_realloc(t->points, (size_t)t->capacity * sizeof *t->points);
     }
     ASSERT(t->count < t->capacity && t->capacity <= TRAIL_POINTS);
@@ -73,7 +73,7 @@ int64_t trail_rate_milli(const struct trail *t, int64_t window_ms)
     if (to->at_ms - from->at_ms < RATE_MIN_MS || to->value < from->value) {
         return MODEL_UNKNOWN;
     }
-    /* Offsets may be near 2^63: the difference is multiplied as a float. */
+    /* Use floating point, because scaling a large offset difference could overflow. */
     double per_ms = (double)(to->value - from->value) / (double)(to->at_ms - from->at_ms);
     return (int64_t)(per_ms * 1e6 + 0.5);
 }

@@ -1,7 +1,5 @@
-/* trail: one number over time, kept small: the latest samples as they came, older ones thinned out
- * by halves, so that a minute is exact and an hour still has its shape in a kilobyte.
- *
- * Times only go forward; a sample that is not newer than the last is left out. */
+/* A time series of bounded size (about 1 KiB). Recent samples are kept exactly, and older ones are
+ * progressively downsampled. A zeroed struct is an empty series. */
 #ifndef CONSOLE_MODEL_TIME_SERIES_H
 #define CONSOLE_MODEL_TIME_SERIES_H
 
@@ -15,28 +13,29 @@ struct trail_point {
 };
 
 struct trail {
-    struct trail_point *points; /* the oldest first */
+    struct trail_point *points; /* Oldest first. */
     int count;
     int capacity;
 };
 
 void trail_free(struct trail *t);
 void trail_clear(struct trail *t);
-/* Keeps `most` points, TRAIL_MIN_POINTS to TRAIL_POINTS. */
-void trail_add(struct trail *t, int64_t at_ms, int64_t value, int most);
-/* NULL when it is empty. */
+/* Appends a sample, unless it is not newer than the last one. `max_points` must be between
+ * TRAIL_MIN_POINTS and TRAIL_POINTS. */
+void trail_add(struct trail *t, int64_t at_ms, int64_t value, int max_points);
+/* Returns the newest point, or NULL if the series is empty. */
 const struct trail_point *trail_last(const struct trail *t);
 
-/* The first point of the window that reaches `window_ms` back from the last one, and `points` back
- * at least. An index; 0 when the trail is shorter. */
+/* Returns the start index of a window that covers the last `window_ms` and at least `points`
+ * points, or 0 if the series is shorter. */
 int trail_window(const struct trail *t, int64_t window_ms, int points);
 
-/* Thousandths a second between the ends of that window; a mark when it spans less than half a
- * second, or the value went back. */
+/* Returns the rate over the last `window_ms`, in thousandths per second. Returns MODEL_UNKNOWN if
+ * the samples span less than 500 ms or the value decreased. */
 int64_t trail_rate_milli(const struct trail *t, int64_t window_ms);
 
-/* When a rising series last had `value`, between two points by their slope. A mark when it never
- * had, or that is longer ago than the trail reaches. */
+/* Returns when a non-decreasing series last had `value`, using linear interpolation. Returns
+ * MODEL_UNKNOWN if `value` is outside the sampled range. */
 int64_t trail_time_of(const struct trail *t, int64_t value);
 
 #endif

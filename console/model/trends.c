@@ -1,9 +1,9 @@
-/* Trails of ends, lags and commits, and what is read off them.
+/* Keeps time series of offsets, lag and commits, and computes rates and trends from them.
  *
- * Happy path: for every partition and group sampled since the last snapshot, the sample goes into
- * its trails, and rate, trend and time behind are written into the draft; what was not sampled
- * keeps what it had. Failure modes: a log that was cut or made anew (its end goes back: the trails
- * begin again); things that are gone (their trails are dropped after an hour and more). */
+ * Happy path: each new sample is appended to its series, and the rate, trend and time lag are
+ * written to the draft. Objects that were not sampled keep their previous values.
+ * Failure modes: a series restarts when its log is truncated or recreated. The series of deleted
+ * objects expire after about an hour. */
 #include "console/model/trends.h"
 
 #include <string.h>
@@ -20,27 +20,35 @@ enum {
     TREND_POINTS = 4,
     PROGRESS_WINDOW_MS = 30000,
     PROGRESS_POINTS = 5,
-    PROGRESS_MIN_MS = 8000, /* a window shorter than that says nothing about commits */
+    PROGRESS_MIN_MS = 8000, /* The shortest window for evaluating a group's commits. */
     SPARK_EVERY_MS = 1000,
     STALE_MS = 90000,
-    FORGET_MS = 4000000,
+    EXPIRY_MS = 4000000,
     SWEEP_EVERY = 512,
     ALL_POINTS = 400000
 };
 
-enum kind { KIND_MARK, KIND_END, KIND_LAG, KIND_COMMIT, KIND_GROUP_LAG, KIND_GROUP_SUM, KIND_SIZE };
+enum kind {
+    KIND_HIGH_WATERMARK,
+    KIND_END,
+    KIND_LAG,
+    KIND_COMMIT,
+    KIND_GROUP_LAG,
+    KIND_GROUP_SUM,
+    KIND_SIZE
+};
 
 struct entry {
     UT_hash_handle hh;
-    struct trail trail;
+    struct trail series;
     char key[];
 };
 
 struct history {
     struct entry *entries;
-    const struct model *last; /* a reference; NULL before the first */
+    const struct model *last; /* A reference to the previous snapshot, or NULL. */
     int64_t spark_ms;
-    uint64_t notes;
+    uint64_t update_count;
 };
 
 struct history *history_new(void)
@@ -51,7 +59,7 @@ struct history *history_new(void)
 static void drop(struct history *h, struct entry *e)
 {
     HASH_DEL(h->entries, e);
-    trail_free(&e->trail);
+    trail_free(&e->series);
     mem_free(e);
 }
 
@@ -77,17 +85,17 @@ void history_keep(struct history *h, const struct model *m)
     model_unref(before);
 }
 
-/* The trail of (kind, number, number, first, second). When it is not there it is made, or with
- * `made` false NULL. */
-static struct trail *find_trail(struct history *h, enum kind kind, int32_t partition,
-                                int32_t broker, const char *first, const char *second, bool made)
+/* Looks up a series by its composite key. A missing series is created if `create` is true;
+ * otherwise the result is NULL. */
+static struct trail *find_series(struct history *h, enum kind kind, int32_t partition,
+                                 int32_t broker, const char *first, const char *second, bool create)
 {
     char key[1024];
     unsigned char tag = (unsigned char)kind;
     size_t first_size = strlen(first) + 1;
     size_t second_size = strlen(second) + 1;
     size_t size = 1 + 2 * sizeof partition + first_size + second_size;
-    ASSERT(size <= sizeof key); /* topics have 249 bytes, groups 255 by Kafka's rules; see below */
+    ASSERT(size <= sizeof key); /* Callers check names with name_fits_key(). */
     memcpy(key, &tag, 1);
     memcpy(key + 1, &partition, sizeof partition);
     memcpy(key + 1 + sizeof partition, &broker, sizeof broker);
@@ -95,43 +103,45 @@ static struct trail *find_trail(struct history *h, enum kind kind, int32_t parti
     memcpy(key + 1 + 2 * sizeof partition + first_size, second, second_size);
     struct entry *e = NULL;
     HASH_FIND(hh, h->entries, key, size, e);
-    if (e == NULL && made) {
+    if (e == NULL && create) {
         e = mem_zalloc(sizeof *e + size);
         memcpy(e->key, key, size);
         HASH_ADD_KEYPTR(hh, h->entries, e->key, size, e);
     }
-    return e == NULL ? NULL : &e->trail;
+    return e == NULL ? NULL : &e->series;
 }
 
-static struct trail *trail_of(struct history *h, enum kind kind, int32_t partition, int32_t broker,
-                              const char *first, const char *second)
+static struct trail *get_series(struct history *h, enum kind kind, int32_t partition,
+                                int32_t broker, const char *first, const char *second)
 {
-    return find_trail(h, kind, partition, broker, first, second, true);
+    return find_series(h, kind, partition, broker, first, second, true);
 }
 
-/* However many things there are, their trails take some megabytes. */
-static int most_points(const struct history *h)
+/* Returns the point limit per series. It shrinks as series are added, to limit memory use. */
+static int point_limit(const struct history *h)
 {
     unsigned count = HASH_COUNT(h->entries);
-    int most = count == 0 ? TRAIL_POINTS : (int)(ALL_POINTS / count);
-    return most > TRAIL_POINTS ? TRAIL_POINTS : most < TRAIL_MIN_POINTS ? TRAIL_MIN_POINTS : most;
+    int limit = count == 0 ? TRAIL_POINTS : (int)(ALL_POINTS / count);
+    return limit > TRAIL_POINTS       ? TRAIL_POINTS
+           : limit < TRAIL_MIN_POINTS ? TRAIL_MIN_POINTS
+                                      : limit;
 }
 
-/* What the names of a cluster may come to in a key: a broker that sends longer ones is not Kafka.
- */
-static bool fits(const char *name)
+/* Objects whose names are too long for a hash key get no time series. */
+static bool name_fits_key(const char *name)
 {
     return strlen(name) < 400;
 }
 
-/* A log's end that goes back is another log's. */
-static void add_end(struct history *h, struct trail *t, int64_t at_ms, int64_t value)
+/* Appends a sample. A decrease means that the log was truncated or recreated, so the series
+ * restarts. */
+static void add_monotonic(struct history *h, struct trail *t, int64_t at_ms, int64_t value)
 {
     const struct trail_point *last = trail_last(t);
     if (last != NULL && value < last->value) {
         trail_clear(t);
     }
-    trail_add(t, at_ms, value, most_points(h));
+    trail_add(t, at_ms, value, point_limit(h));
 }
 
 static enum model_trend trend_of(const struct trail *t, int64_t noise)
@@ -153,8 +163,8 @@ static enum model_trend trend_of(const struct trail *t, int64_t noise)
 /* ---- partitions ---------------------------------------------------------------------------------
  */
 
-static void note_follower(struct history *h, struct model *draft, const struct model_partition *p,
-                          struct model_replica *r, const struct trail *ends)
+static void update_follower(struct history *h, struct model *draft, const struct model_partition *p,
+                            struct model_replica *r, const struct trail *ends)
 {
     const struct model_lag lag = model_lag_of(p, r);
     if (!model_known(lag.records) || lag.taken_ms == 0) {
@@ -164,18 +174,19 @@ static void note_follower(struct history *h, struct model *draft, const struct m
         }
         return;
     }
-    struct model_pace *pace = model_set_pace(draft, r);
-    struct trail *lags = trail_of(h, KIND_LAG, p->partition, r->broker, p->topic->name, "");
-    trail_add(lags, lag.taken_ms, lag.records, most_points(h));
-    pace->lag_trend = trend_of(lags, lag.noise);
+    struct model_pace *progress = model_set_pace(draft, r);
+    struct trail *lags = get_series(h, KIND_LAG, p->partition, r->broker, p->topic->name, "");
+    trail_add(lags, lag.taken_ms, lag.records, point_limit(h));
+    progress->lag_trend = trend_of(lags, lag.noise);
     int64_t was_ms = trail_time_of(ends, r->end_offset);
-    bool asked = model_known(was_ms) && !r->end_is_least;
-    int64_t behind_ms = asked ? r->sampled_ms - was_ms : MODEL_UNKNOWN;
-    pace->lag_ms = lag.records == 0 || (model_known(behind_ms) && behind_ms < 0) ? 0 : behind_ms;
+    bool exact = model_known(was_ms) && !r->end_is_least;
+    int64_t behind_ms = exact ? r->sampled_ms - was_ms : MODEL_UNKNOWN;
+    progress->lag_ms =
+        lag.records == 0 || (model_known(behind_ms) && behind_ms < 0) ? 0 : behind_ms;
 }
 
-/* How fast what is coming comes. */
-static void note_sizes(struct history *h, struct model_partition *p)
+/* Computes the copy rate of replicas that a reassignment is adding. */
+static void update_copy_rates(struct history *h, struct model_partition *p)
 {
     for (int i = 0; i < p->replica_count; i++) {
         struct model_replica *r = &p->replicas[i];
@@ -187,65 +198,66 @@ static void note_sizes(struct history *h, struct model_partition *p)
             r->pace->size_rate = MODEL_UNKNOWN;
             continue;
         }
-        struct trail *sizes = trail_of(h, KIND_SIZE, p->partition, r->broker, p->topic->name, "");
-        add_end(h, sizes, r->pace->size_ms, r->size_bytes);
+        struct trail *sizes = get_series(h, KIND_SIZE, p->partition, r->broker, p->topic->name, "");
+        add_monotonic(h, sizes, r->pace->size_ms, r->size_bytes);
         int64_t milli = trail_rate_milli(sizes, COPY_WINDOW_MS);
         r->pace->size_rate = model_known(milli) ? milli / 1000 : milli;
     }
 }
 
-/* Of most partitions of a large cluster nobody wants to know more than how fast they grow, and they
- * are sampled once a minute: for that the sample before will do, which is in the last snapshot.
- * Those that are sampled all the time, or that a group reads (note_offset), have a trail. */
-static void note_mark(struct history *h, struct model_partition *p)
+/* Computes a partition's produce rate. To save memory, only partitions that are sampled often or
+ * consumed by a group get a time series. The others use the sample in the previous snapshot. */
+static void update_produce_rate(struct history *h, struct model_partition *p)
 {
-    const struct model_partition *was =
+    const struct model_partition *previous =
         h->last == NULL ? NULL : model_find_partition(h->last, p->topic->name, p->partition);
-    bool sampled = was != NULL && was->sampled_ms != 0 && model_known(was->high_watermark);
-    if (sampled && was->sampled_ms == p->sampled_ms) {
-        return; /* it is the sample of the last snapshot still */
+    bool sampled =
+        previous != NULL && previous->sampled_ms != 0 && model_known(previous->high_watermark);
+    if (sampled && previous->sampled_ms == p->sampled_ms) {
+        return; /* There is no new sample since the previous snapshot. */
     }
-    bool often = sampled && p->sampled_ms - was->sampled_ms <= RATE_WINDOW_MS;
-    struct trail *marks = find_trail(h, KIND_MARK, p->partition, 0, p->topic->name, "", often);
-    struct trail two = {0};
-    struct trail *t = marks == NULL ? &two : marks;
+    bool often = sampled && p->sampled_ms - previous->sampled_ms <= RATE_WINDOW_MS;
+    struct trail *watermarks =
+        find_series(h, KIND_HIGH_WATERMARK, p->partition, 0, p->topic->name, "", often);
+    struct trail temporary = {0};
+    struct trail *t = watermarks == NULL ? &temporary : watermarks;
     if (t->count == 0 && sampled) {
-        add_end(h, t, was->sampled_ms, was->high_watermark);
+        add_monotonic(h, t, previous->sampled_ms, previous->high_watermark);
     }
-    add_end(h, t, p->sampled_ms, p->high_watermark);
+    add_monotonic(h, t, p->sampled_ms, p->high_watermark);
     p->rate_milli = trail_rate_milli(t, RATE_WINDOW_MS);
-    trail_free(&two);
+    trail_free(&temporary);
 }
 
-static void note_partition(struct history *h, struct model *m, struct model_partition *p)
+static void update_partition(struct history *h, struct model *m, struct model_partition *p)
 {
-    note_sizes(h, p);
+    update_copy_rates(h, p);
     int64_t since_ms = h->last == NULL ? 0 : h->last->taken_ms;
     struct model_replica *leader = model_find_replica(p, p->leader);
     if (m->taken_ms - p->sampled_ms > STALE_MS) {
         p->rate_milli = MODEL_UNKNOWN;
     } else if (p->sampled_ms >= since_ms && model_known(p->high_watermark)) {
-        note_mark(h, p);
+        update_produce_rate(h, p);
     }
     if (leader == NULL || leader->sampled_ms < since_ms || !model_known(leader->end_offset)) {
         return;
     }
-    struct trail *ends = trail_of(h, KIND_END, p->partition, 0, p->topic->name, "");
-    add_end(h, ends, leader->sampled_ms, leader->end_offset);
+    struct trail *ends = get_series(h, KIND_END, p->partition, 0, p->topic->name, "");
+    add_monotonic(h, ends, leader->sampled_ms, leader->end_offset);
     for (int i = 0; i < p->replica_count; i++) {
         if (&p->replicas[i] != leader) {
-            note_follower(h, m, p, &p->replicas[i], ends);
+            update_follower(h, m, p, &p->replicas[i], ends);
         }
     }
 }
 
-static void note_topics(struct history *h, struct model *draft)
+static void update_topics(struct history *h, struct model *draft)
 {
     int64_t sum = MODEL_UNKNOWN;
     for (int i = 0; i < draft->topic_count; i++) {
         struct model_topic *t = &draft->topics[i];
-        for (int j = 0; fits(t->name) && j < t->partition_count; j++) {
-            note_partition(h, draft, &t->partitions[j]);
+        for (int j = 0; name_fits_key(t->name) && j < t->partition_count; j++) {
+            update_partition(h, draft, &t->partitions[j]);
             sum = model_sum(sum, t->partitions[j].rate_milli);
         }
     }
@@ -264,7 +276,7 @@ static void note_topics(struct history *h, struct model *draft)
 /* ---- groups -------------------------------------------------------------------------------------
  */
 
-/* The window says: the lag was never nothing, and never less than the sample before. */
+/* Returns true if the lag grew over the window and never decreased. */
 static bool grows_throughout(const struct trail *lags, int first)
 {
     for (int i = first + 1; i < lags->count; i++) {
@@ -275,7 +287,7 @@ static bool grows_throughout(const struct trail *lags, int first)
     return lags->points[lags->count - 1].value > lags->points[first].value;
 }
 
-static bool was_nothing(const struct trail *lags, int first)
+static bool reached_zero(const struct trail *lags, int first)
 {
     for (int i = first; i < lags->count; i++) {
         if (lags->points[i].value == 0) {
@@ -285,7 +297,7 @@ static bool was_nothing(const struct trail *lags, int first)
     return false;
 }
 
-static bool went_back(const struct trail *commits, int first)
+static bool was_rewound(const struct trail *commits, int first)
 {
     for (int i = first + 1; i < commits->count; i++) {
         if (commits->points[i].value < commits->points[i - 1].value) {
@@ -295,8 +307,8 @@ static bool went_back(const struct trail *commits, int first)
     return false;
 }
 
-/* An end that was read a moment before the commit is smaller, too, but not for long; and that of a
- * partition without a leader may have been. */
+/* Returns true if the committed offset has stayed above a recent high watermark. A single sample is
+ * not enough, because the two offsets are read at slightly different times. */
 static bool is_beyond_end(const struct model_group *g, const struct model_offset *o,
                           const struct trail *commits)
 {
@@ -310,8 +322,9 @@ static bool is_beyond_end(const struct model_group *g, const struct model_offset
     return first->value == o->committed && last->at_ms - first->at_ms >= PROGRESS_MIN_MS;
 }
 
-static enum model_progress judge(const struct model_group *g, const struct model_offset *o,
-                                 const struct trail *commits, const struct trail *lags)
+static enum model_progress evaluate_progress(const struct model_group *g,
+                                             const struct model_offset *o,
+                                             const struct trail *commits, const struct trail *lags)
 {
     if (is_beyond_end(g, o, commits)) {
         return MODEL_BEYOND_END;
@@ -326,38 +339,38 @@ static enum model_progress judge(const struct model_group *g, const struct model
         lags->points[last].at_ms - lags->points[first].at_ms < PROGRESS_MIN_MS) {
         return MODEL_PROGRESS_UNKNOWN;
     }
-    if (went_back(commits, first_commit)) {
+    if (was_rewound(commits, first_commit)) {
         return MODEL_REWOUND;
     }
-    if (was_nothing(lags, first)) {
+    if (reached_zero(lags, first)) {
         return MODEL_KEEPS_UP;
     }
     if (commits->points[first_commit].value == o->committed) {
-        /* Behind a transaction's marker, which nobody reads, a commit stays one short of the end.
-         */
+        /* A trailing transaction marker leaves a caught-up consumer with a constant lag of 1. */
         if (o->lag == 1 && lags->points[first].value == 1) {
             return MODEL_KEEPS_UP;
         }
-        bool nobody = o->member < 0 && !model_group_is_rebalancing(g);
-        return nobody ? MODEL_STOPPED : MODEL_STALLED;
+        bool unassigned = o->member < 0 && !model_group_is_rebalancing(g);
+        return unassigned ? MODEL_STOPPED : MODEL_STALLED;
     }
     if (!grows_throughout(lags, first)) {
         return MODEL_KEEPS_UP;
     }
-    /* Nobody has it, and what was committed last is some time ago: they may have left just now. */
+    /* With no assigned member and no recent commit, the consumer may have just left rather than be
+     * slow. */
     int lately = trail_window(commits, PROGRESS_MIN_MS / 2, 3);
     return o->member < 0 && commits->points[lately].value == o->committed ? MODEL_PROGRESS_UNKNOWN
                                                                           : MODEL_FALLS_BEHIND;
 }
 
-static void note_offset(struct history *h, const struct model *m, const struct model_group *g,
-                        struct model_offset *o)
+static void update_offset(struct history *h, const struct model *m, const struct model_group *g,
+                          struct model_offset *o)
 {
     if (!model_known(o->committed)) {
         return;
     }
-    struct trail *commits = trail_of(h, KIND_COMMIT, o->partition, 0, g->group, o->topic);
-    trail_add(commits, g->offsets_read_ms, o->committed, most_points(h));
+    struct trail *commits = get_series(h, KIND_COMMIT, o->partition, 0, g->group, o->topic);
+    trail_add(commits, g->offsets_read_ms, o->committed, point_limit(h));
     o->rate_milli = trail_rate_milli(commits, RATE_WINDOW_MS);
     const struct model_partition *p = model_find_partition(m, o->topic, o->partition);
     if (p == NULL || !model_known(o->lag)) {
@@ -365,10 +378,10 @@ static void note_offset(struct history *h, const struct model *m, const struct m
         o->progress = MODEL_PROGRESS_UNKNOWN;
         return;
     }
-    struct trail *lags = trail_of(h, KIND_GROUP_LAG, o->partition, 0, g->group, o->topic);
-    struct trail *marks = trail_of(h, KIND_MARK, o->partition, 0, o->topic, "");
-    trail_add(lags, g->offsets_read_ms, o->lag, most_points(h));
-    int64_t was_ms = trail_time_of(marks, o->committed);
+    struct trail *lags = get_series(h, KIND_GROUP_LAG, o->partition, 0, g->group, o->topic);
+    struct trail *watermarks = get_series(h, KIND_HIGH_WATERMARK, o->partition, 0, o->topic, "");
+    trail_add(lags, g->offsets_read_ms, o->lag, point_limit(h));
+    int64_t was_ms = trail_time_of(watermarks, o->committed);
     bool read = o->record_offset == o->committed && model_known(o->record_ms);
     o->lag_ms = o->lag == 0           ? 0
                 : model_known(was_ms) ? m->taken_ms - was_ms
@@ -376,10 +389,10 @@ static void note_offset(struct history *h, const struct model *m, const struct m
                                       : MODEL_UNKNOWN;
     o->lag_ms = o->lag_ms < 0 && model_known(o->lag_ms) ? 0 : o->lag_ms;
     o->lag_read = o->lag != 0 && !model_known(was_ms) && read;
-    o->progress = judge(g, o, commits, lags);
+    o->progress = evaluate_progress(g, o, commits, lags);
 }
 
-/* Until nothing is left, by how fast the sum shrank. */
+/* Estimates the time until the lag reaches 0 from its recent rate of decrease. */
 static int64_t eta_of(const struct trail *sums)
 {
     if (sums->count < TREND_POINTS) {
@@ -410,25 +423,25 @@ static void sum_group(struct history *h, struct model_group *g)
         g->rate_milli = model_sum(g->rate_milli, o->rate_milli);
     }
     if (model_known(lag)) {
-        struct trail *sums = trail_of(h, KIND_GROUP_SUM, 0, 0, g->group, "");
-        trail_add(sums, g->offsets_read_ms, lag, most_points(h));
+        struct trail *sums = get_series(h, KIND_GROUP_SUM, 0, 0, g->group, "");
+        trail_add(sums, g->offsets_read_ms, lag, point_limit(h));
         g->eta_ms = eta_of(sums);
         g->lag_trend = trend_of(sums, MODEL_UNKNOWN);
     }
 }
 
-static void note_groups(struct history *h, struct model *draft)
+static void update_groups(struct history *h, struct model *draft)
 {
     int64_t since_ms = h->last == NULL ? 0 : h->last->taken_ms;
     for (int i = 0; i < draft->group_count; i++) {
         struct model_group *g = &draft->groups[i];
         bool sampled = g->offsets_state == MODEL_READ && g->offsets_read_ms >= since_ms;
-        for (int j = 0; sampled && fits(g->group) && j < g->offset_count; j++) {
-            if (fits(g->offsets[j].topic)) {
-                note_offset(h, draft, g, &g->offsets[j]);
+        for (int j = 0; sampled && name_fits_key(g->group) && j < g->offset_count; j++) {
+            if (name_fits_key(g->offsets[j].topic)) {
+                update_offset(h, draft, g, &g->offsets[j]);
             }
         }
-        if (sampled && fits(g->group)) {
+        if (sampled && name_fits_key(g->group)) {
             sum_group(h, g);
         }
     }
@@ -443,15 +456,15 @@ static void sweep(struct history *h, int64_t now_ms)
     struct entry *next;
     HASH_ITER(hh, h->entries, e, next)
     {
-        const struct trail_point *last = trail_last(&e->trail);
-        if (last == NULL || now_ms - last->at_ms > FORGET_MS) {
+        const struct trail_point *last = trail_last(&e->series);
+        if (last == NULL || now_ms - last->at_ms > EXPIRY_MS) {
             drop(h, e);
         }
     }
 }
 
-/* Since when each reason holds, as far as this console has seen. */
-static void note_reasons(struct model *draft)
+/* Records when the console first saw each current health condition. */
+static void update_reasons(struct model *draft)
 {
     struct model_reason reasons[MODEL_MAX_REASONS];
     bool holds[MODEL_REASON_COUNT] = {false};
@@ -469,13 +482,13 @@ static void note_reasons(struct model *draft)
 void history_note(struct history *h, struct model *draft)
 {
     ASSERT(!draft->frozen && draft->derived);
-    note_topics(h, draft);
-    note_groups(h, draft);
-    note_reasons(draft);
+    update_topics(h, draft);
+    update_groups(h, draft);
+    update_reasons(draft);
     if (h->last != NULL) {
         events_compare(h->last, draft);
     }
-    if (++h->notes % SWEEP_EVERY == 0) {
+    if (++h->update_count % SWEEP_EVERY == 0) {
         sweep(h, draft->taken_ms);
     }
 }

@@ -105,7 +105,7 @@ class ConsoleOnAMock(unittest.TestCase):
 
     def test_a_group_is_not_gone_because_its_coordinator_does_not_list_it(self):
         """The two other brokers list theirs."""
-        for fault, why in ({'mute': True}, 'no answer in time'), ({'error': 15}, 'COORDINATOR_NOT_AVAILABLE'):
+        for fault, why in ({'mute': True}, 'request timed out'), ({'error': 15}, 'COORDINATOR_NOT_AVAILABLE'):
             with Mock(faults=[{'api': 'ListGroups', 'broker': 2, **fault}]) as mock, tempfile.TemporaryDirectory() as folder:
                 for words in ('group', 'readers'), ('groups',):
                     errors = once(mock, *words)[2]

@@ -163,7 +163,7 @@ class Reach(unittest.TestCase):
         code, out, complaints = self.ask('FAR', '--command-config', self.far())
         self.assertEqual(code, 0)
         self.assertIn('broker 1 cannot be reached at the address it advertises: connect to kafka-1.internal:', complaints)
-        self.assertIn('--map or --socks5 may lead there', complaints)
+        self.assertIn('or use --map or --socks5', complaints)
         proxy = Proxy({'kafka-1.internal': '127.0.0.1'})
         far = 'kafka-1.internal:' + self.where['FAR'].split(':')[1]
         self.assert_sees(far, '--command-config', self.far(), '--socks5', proxy.address)
@@ -173,12 +173,12 @@ class Reach(unittest.TestCase):
     def test_a_controller_tells_of_the_quorum(self):
         code, out, complaints = self.ask('CONTROLLER', view='quorum')
         self.assertEqual((code, json.loads(out)['leader']), (0, 1))
-        self.assertIn('a controller was asked; -b with a broker shows more than the quorum', complaints)
+        self.assertIn('connected to a controller (quorum only); use -b with a broker', complaints)
         self.assertEqual(self.ask('CONTROLLER', view='topics')[0], 3)
         done = subprocess.run([cluster.BARNABAS, 'elect', '-b', self.where['CONTROLLER'], '--timeout', '30'], capture_output=True,
                               text=True, timeout=90)
         self.assertEqual(done.returncode, 3)
-        self.assertIn('a controller was asked', done.stderr)
+        self.assertIn('connected to a controller', done.stderr)
 
     def test_a_password_is_asked_for(self):
         child, terminal = pty.fork()
@@ -191,7 +191,7 @@ class Reach(unittest.TestCase):
                 said += os.read(terminal, 4096)
             except OSError:  # it has ended
                 break
-            if said.endswith(b'Password of admin: '):
+            if said.endswith(b'Password for admin: '):
                 os.write(terminal, b'open-sesamX\x7fe\n')
         self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 0, said)
         self.assertIn(b'leader 1', said)

@@ -12,65 +12,67 @@
         .name = (name_), .type = (type_), .default_text = (default_), .choices = (choices_),       \
         .unit = "", .flags = (flags_), .doc = (doc_)                                               \
     }
-#define IDLE(name_)                                                                                \
+#define IGNORED(name_)                                                                             \
     {                                                                                              \
         .name = (name_), .type = SETTING_STRING, .unit = "", .effect = EFFECT_IGNORED              \
     }
 
 const struct setting_def way_rows[] = {
     ROW("command.config", SETTING_STRING, NULL, NULL, SETTING_OURS,
-        "a file of Kafka's client properties"),
+        "path of a Kafka client properties file"),
     ROW("map", SETTING_LIST, NULL, NULL, SETTING_OURS,
-        "ADVERTISED=REACHABLE, each HOST or HOST:PORT: where to connect instead"),
+        "address overrides, as ADVERTISED=REACHABLE; each side is HOST or HOST:PORT"),
     ROW("protected", SETTING_BOOL, "false", NULL, SETTING_OURS,
-        "every change wants the section's name typed"),
-    ROW("read.only", SETTING_BOOL, "false", NULL, SETTING_OURS, "nothing can be changed"),
+        "require typing the context name to confirm every change"),
+    ROW("read.only", SETTING_BOOL, "false", NULL, SETTING_OURS,
+        "reject all changes to the cluster"),
     ROW("password.file", SETTING_STRING, NULL, NULL, SETTING_OURS,
         "a file whose first line is the password of the user in sasl.jaas.config"),
     ROW("socks5", SETTING_STRING, NULL, NULL, SETTING_OURS,
-        "HOST:PORT of a SOCKS 5 proxy, which looks up names, as ssh -D opens"),
+        "HOST:PORT of a SOCKS5 proxy, such as ssh -D; the proxy resolves host names"),
 
-    ROW("bootstrap.servers", SETTING_LIST, NULL, NULL, 0, "brokers to ask first"),
+    ROW("bootstrap.servers", SETTING_LIST, NULL, NULL, 0,
+        "broker addresses for the initial connection"),
     ROW("bootstrap.controllers", SETTING_LIST, NULL, NULL, 0,
-        "controllers to ask first, when no broker is named"),
+        "controller addresses, used if bootstrap.servers is not set"),
     ROW("security.protocol", SETTING_STRING, "PLAINTEXT", "PLAINTEXT|SSL|SASL_PLAINTEXT|SASL_SSL",
-        SETTING_ANY_CASE, "what the listeners speak"),
+        SETTING_ANY_CASE, "protocol used to connect to brokers"),
     ROW("sasl.mechanism", SETTING_STRING, "GSSAPI", NULL, 0,
         "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"),
     ROW("sasl.jaas.config", SETTING_PASSWORD, NULL, NULL, 0,
-        "as Kafka has it: MODULE required username=\"NAME\" password=\"...\"; the password may be "
-        "left out"),
+        "JAAS login: MODULE required username=\"NAME\" password=\"...\"; the password is optional"),
     ROW("ssl.truststore.location", SETTING_STRING, NULL, NULL, 0,
-        "the certificates of authorities, in PEM or PKCS 12; the system's when there is none"),
-    ROW("ssl.truststore.password", SETTING_PASSWORD, NULL, NULL, 0, "of a PKCS 12 file"),
+        "trusted CA certificates, in PEM or PKCS12 format; defaults to the system trust store"),
+    ROW("ssl.truststore.password", SETTING_PASSWORD, NULL, NULL, 0, "password of the PKCS12 file"),
     ROW("ssl.truststore.type", SETTING_STRING, NULL, NULL, 0,
-        "PEM, PKCS12 or JKS; the file itself tells"),
+        "PEM, PKCS12 or JKS; the format is detected from the file's contents"),
     ROW("ssl.keystore.location", SETTING_STRING, NULL, NULL, 0,
-        "our certificate and its key, in PEM or PKCS 12"),
-    ROW("ssl.keystore.password", SETTING_PASSWORD, NULL, NULL, 0, "of a PKCS 12 file"),
+        "client certificate and private key, in PEM or PKCS12 format"),
+    ROW("ssl.keystore.password", SETTING_PASSWORD, NULL, NULL, 0, "password of the PKCS12 file"),
     ROW("ssl.keystore.type", SETTING_STRING, NULL, NULL, 0,
-        "PEM, PKCS12 or JKS; the file itself tells"),
-    ROW("ssl.key.password", SETTING_PASSWORD, NULL, NULL, 0, "of an encrypted key in PEM"),
+        "PEM, PKCS12 or JKS; the format is detected from the file's contents"),
+    ROW("ssl.key.password", SETTING_PASSWORD, NULL, NULL, 0,
+        "password of an encrypted PEM private key"),
     ROW("ssl.endpoint.identification.algorithm", SETTING_STRING, "https", NULL, 0,
-        "https, or nothing: then a certificate may be of another host"),
+        "https to verify the broker's host name, or empty to skip verification"),
     ROW("ssl.enabled.protocols", SETTING_LIST, "TLSv1.2,TLSv1.3", "TLSv1.2|TLSv1.3", 0,
-        "the oldest of them is the oldest spoken"),
+        "allowed TLS versions; the oldest one listed is the minimum"),
 
-    IDLE("sasl.client.callback.handler.class"),
-    IDLE("sasl.kerberos.service.name"),
-    IDLE("sasl.login.callback.handler.class"),
-    IDLE("sasl.login.class"),
-    IDLE("security.providers"),
-    IDLE("ssl.cipher.suites"),
-    IDLE("ssl.engine.factory.class"),
-    IDLE("ssl.keymanager.algorithm"),
-    IDLE("ssl.keystore.certificate.chain"),
-    IDLE("ssl.keystore.key"),
-    IDLE("ssl.protocol"),
-    IDLE("ssl.provider"),
-    IDLE("ssl.secure.random.implementation"),
-    IDLE("ssl.trustmanager.algorithm"),
-    IDLE("ssl.truststore.certificates"),
+    IGNORED("sasl.client.callback.handler.class"),
+    IGNORED("sasl.kerberos.service.name"),
+    IGNORED("sasl.login.callback.handler.class"),
+    IGNORED("sasl.login.class"),
+    IGNORED("security.providers"),
+    IGNORED("ssl.cipher.suites"),
+    IGNORED("ssl.engine.factory.class"),
+    IGNORED("ssl.keymanager.algorithm"),
+    IGNORED("ssl.keystore.certificate.chain"),
+    IGNORED("ssl.keystore.key"),
+    IGNORED("ssl.protocol"),
+    IGNORED("ssl.provider"),
+    IGNORED("ssl.secure.random.implementation"),
+    IGNORED("ssl.trustmanager.algorithm"),
+    IGNORED("ssl.truststore.certificates"),
     {.name = NULL},
 };
 
@@ -89,32 +91,33 @@ void way_settings_free(struct settings *s)
     }
 }
 
-struct loading {
+struct loader {
     struct settings *settings;
     const char *path;
-    bool wins; /* over a context */
+    bool overrides_context; /* The properties file takes precedence over console.ini. */
     struct bytes *unused;
 };
 
 static enum err on_property(void *ctx, int line, const char *key, const char *value,
                             struct err_text *text)
 {
-    struct loading *l = ctx;
+    struct loader *l = ctx;
     struct setting_info info;
     char origin[400];
     bool known = settings_info_of(l->settings, key, &info);
     if (!known || info.def->effect == EFFECT_IGNORED || (info.def->flags & SETTING_OURS) != 0) {
-        const char *near =
+        const char *suggestion =
             known ? NULL : settings_table_nearest(settings_table_of(l->settings), key);
         bytes_printf(l->unused, "%s%.80s", l->unused->size > 0 ? ", " : "", key);
-        if (near != NULL) {
-            bytes_printf(l->unused, " (is %s meant?)", near);
+        if (suggestion != NULL) {
+            bytes_printf(l->unused, " (did you mean %s?)", suggestion);
         }
         return ERR_NONE;
     }
-    bool again = strncmp(info.origin, l->path, strlen(l->path)) == 0; /* the last one counts */
+    /* If the file repeats a key, the last value wins. */
+    bool repeated = strncmp(info.origin, l->path, strlen(l->path)) == 0;
     if (info.source == SETTING_FROM_ARGUMENT ||
-        (info.source == SETTING_FROM_FILE && !l->wins && !again)) {
+        (info.source == SETTING_FROM_FILE && !l->overrides_context && !repeated)) {
         return ERR_NONE;
     }
     snprintf(origin, sizeof origin, "%.300s:%d", l->path, line);
@@ -133,7 +136,7 @@ enum err way_settings_load(struct settings *s, struct bytes *unused, struct err_
     char *path = mem_strdup(info.holds);
     enum err e = file_read(path, &data, &size, text);
     if (e == ERR_NONE) {
-        struct loading l = {s, path, info.source == SETTING_FROM_ARGUMENT, unused};
+        struct loader l = {s, path, info.source == SETTING_FROM_ARGUMENT, unused};
         e = properties_read(path, data, size, on_property, &l, text);
         file_wipe(data, size);
     }

@@ -14,38 +14,37 @@
 #include "console/cluster/config/jaas.h"
 #include "console/cluster/config/password_source.h"
 
-struct detour {
-    struct client_address from; /* port 0: every port */
-    struct client_address to;   /* port 0: the same port */
+struct address_mapping {
+    struct client_address from; /* Port 0 matches any port. */
+    struct client_address to;   /* Port 0 keeps the advertised port. */
 };
 
 struct way {
-    struct net_tls *tls;        /* NULL: plain text */
-    struct client_login *login; /* NULL: nobody asks who we are */
-    bool by_proxy;
+    struct net_tls *tls;        /* NULL if TLS is disabled. */
+    struct client_login *login; /* NULL if SASL is disabled. */
+    bool use_proxy;
     struct client_address proxy;
-    struct detour *detours;
-    size_t detour_count;
+    struct address_mapping *mappings;
+    size_t mapping_count;
 };
 
-void way_free(struct way *w)
+void way_free(struct way *c)
 {
-    if (w != NULL) {
-        net_tls_free(w->tls);
-        client_login_free(w->login);
-        mem_free(w->detours);
-        mem_free(w);
+    if (c != NULL) {
+        net_tls_free(c->tls);
+        client_login_free(c->login);
+        mem_free(c->mappings);
+        mem_free(c);
     }
 }
 
-/* ---- from settings ------------------------------------------------------------------------- */
-
-static bool speaks(const struct settings *s, const char *what)
+static bool protocol_uses(const struct settings *s, const char *what)
 {
     return strcasestr(settings_string(s, "security.protocol"), what) != NULL;
 }
 
-/* A store of `kind` ("ssl.truststore"); `out` has no name when none is set. */
+/* Reads the key store or trust store named by the setting `location`. Does nothing if it is
+ * unset. */
 static enum err read_store(const struct settings *s, const char *location, const char *password,
                            struct net_tls_store *out, char **data, struct err_text *text)
 {
@@ -63,15 +62,17 @@ static enum err read_store(const struct settings *s, const char *location, const
     return ERR_NONE;
 }
 
-/* In PEM the key is locked, in PKCS 12 all of it. */
-static const char *own_password(const struct settings *s, const struct net_tls_store *own)
+/* Selects the password: PEM encrypts only the private key, while PKCS12 encrypts the whole
+ * store. */
+static const char *keystore_password(const struct settings *s, const struct net_tls_store *keystore)
 {
-    const char *of_key = settings_string(s, "ssl.key.password");
-    bool pem = own->data != NULL && memmem(own->data, own->size, "-----BEGIN ", 11) != NULL;
-    return pem || own->password == NULL ? of_key : own->password;
+    const char *key_password = settings_string(s, "ssl.key.password");
+    bool pem =
+        keystore->data != NULL && memmem(keystore->data, keystore->size, "-----BEGIN ", 11) != NULL;
+    return pem || keystore->password == NULL ? key_password : keystore->password;
 }
 
-static bool has(struct setting_list list, const char *item)
+static bool list_contains(struct setting_list list, const char *item)
 {
     for (size_t i = 0; i < list.count; i++) {
         if (strcmp(list.items[i], item) == 0) {
@@ -81,66 +82,68 @@ static bool has(struct setting_list list, const char *item)
     return false;
 }
 
-static enum err read_tls(struct way *w, const struct settings *s, struct err_text *text)
+static enum err read_tls(struct way *c, const struct settings *s, struct err_text *text)
 {
-    struct net_tls_options o = {.not_below_13 =
-                                    !has(settings_list(s, "ssl.enabled.protocols"), "TLSv1.2")};
+    struct net_tls_options o = {
+        .not_below_13 = !list_contains(settings_list(s, "ssl.enabled.protocols"), "TLSv1.2")};
     const char *check = settings_string(s, "ssl.endpoint.identification.algorithm");
     char *trusted = NULL;
-    char *own = NULL;
+    char *keystore = NULL;
     o.any_name = check == NULL || check[0] == '\0';
     if (!o.any_name && strcasecmp(check, "https") != 0) {
-        err_set(text, "%s: ssl.endpoint.identification.algorithm: expected https or nothing",
+        err_set(text, "%s: ssl.endpoint.identification.algorithm: expected https or an empty value",
                 settings_origin(s, "ssl.endpoint.identification.algorithm"));
         return ERR_INVALID;
     }
     enum err e = read_store(s, "ssl.truststore.location", "ssl.truststore.password", &o.trusted,
                             &trusted, text);
     if (e == ERR_NONE) {
-        e = read_store(s, "ssl.keystore.location", "ssl.keystore.password", &o.own, &own, text);
+        e = read_store(s, "ssl.keystore.location", "ssl.keystore.password", &o.own, &keystore,
+                       text);
     }
     if (e == ERR_NONE) {
-        o.own.password = own_password(s, &o.own);
-        e = net_tls_new(&o, &w->tls, text);
+        o.own.password = keystore_password(s, &o.own);
+        e = net_tls_new(&o, &c->tls, text);
     }
     file_wipe(trusted, o.trusted.size);
-    file_wipe(own, o.own.size);
+    file_wipe(keystore, o.own.size);
     return e;
 }
 
 static void random_bytes(uint8_t *to, size_t size)
 {
     int e = getentropy(to, size);
-    ASSERT(e == 0); /* so few always come */
+    ASSERT(e == 0); /* Requests of up to 256 bytes do not fail. */
 }
 
-static enum err read_login(struct way *w, const struct settings *s, struct err_text *text)
+static enum err read_sasl(struct way *c, const struct settings *s, struct err_text *text)
 {
     const char *config = settings_string(s, "sasl.jaas.config");
-    struct jaas who = {.user = NULL};
+    struct jaas credentials = {.user = NULL};
     if (config == NULL) {
-        err_set(text, "security.protocol %s needs sasl.jaas.config, which names the user",
+        err_set(text, "security.protocol %s needs sasl.jaas.config with a username",
                 settings_string(s, "security.protocol"));
         return ERR_INVALID;
     }
-    enum err e = jaas_read(config, &who, text);
+    enum err e = jaas_read(config, &credentials, text);
     if (e != ERR_NONE) {
         err_wrap(text, "%s", settings_origin(s, "sasl.jaas.config"));
         return e;
     }
-    if (who.password == NULL) {
-        e = secret_get(settings_string(s, "password.file"), who.user, &who.password, text);
+    if (credentials.password == NULL) {
+        e = secret_get(settings_string(s, "password.file"), credentials.user, &credentials.password,
+                       text);
     }
     if (e == ERR_NONE) {
-        struct client_login_options o = {settings_string(s, "sasl.mechanism"), who.user,
-                                         who.password, random_bytes};
-        e = client_login_new(&o, &w->login, text);
+        struct client_login_options o = {settings_string(s, "sasl.mechanism"), credentials.user,
+                                         credentials.password, random_bytes};
+        e = client_login_new(&o, &c->login, text);
     }
-    jaas_free(&who);
+    jaas_free(&credentials);
     return e;
 }
 
-static enum err read_detour(struct detour *d, const char *item, struct err_text *text)
+static enum err parse_mapping(struct address_mapping *m, const char *item, struct err_text *text)
 {
     const char *middle = strchr(item, '=');
     char from[CLIENT_HOST_BYTES + 8];
@@ -151,18 +154,18 @@ static enum err read_detour(struct detour *d, const char *item, struct err_text 
     }
     memcpy(from, item, size);
     from[size] = '\0';
-    enum err e = client_address_parse(from, &d->from, text);
-    return e == ERR_NONE ? client_address_parse(middle + 1, &d->to, text) : e;
+    enum err e = client_address_parse(from, &m->from, text);
+    return e == ERR_NONE ? client_address_parse(middle + 1, &m->to, text) : e;
 }
 
-static enum err read_route(struct way *w, const struct settings *s, struct err_text *text)
+static enum err read_route(struct way *c, const struct settings *s, struct err_text *text)
 {
     const char *proxy = settings_string(s, "socks5");
     struct setting_list map = settings_list(s, "map");
-    w->detours = map.count > 0 ? mem_array(map.count, sizeof *w->detours) : NULL;
-    w->detour_count = map.count;
+    c->mappings = map.count > 0 ? mem_array(map.count, sizeof *c->mappings) : NULL;
+    c->mapping_count = map.count;
     for (size_t i = 0; i < map.count; i++) {
-        enum err e = read_detour(&w->detours[i], map.items[i], text);
+        enum err e = parse_mapping(&c->mappings[i], map.items[i], text);
         if (e != ERR_NONE) {
             err_wrap(text, "%s: map %.100s", settings_origin(s, "map"), map.items[i]);
             return e;
@@ -172,78 +175,77 @@ static enum err read_route(struct way *w, const struct settings *s, struct err_t
         return ERR_NONE;
     }
     enum { SOCKS_PORT = 1080 };
-    enum err e = client_address_parse(proxy, &w->proxy, text);
+    enum err e = client_address_parse(proxy, &c->proxy, text);
     if (e != ERR_NONE) {
         err_wrap(text, "%s: socks5 %.100s", settings_origin(s, "socks5"), proxy);
         return e;
     }
-    w->by_proxy = true;
-    w->proxy.port = w->proxy.port != 0 ? w->proxy.port : SOCKS_PORT;
+    c->use_proxy = true;
+    c->proxy.port = c->proxy.port != 0 ? c->proxy.port : SOCKS_PORT;
     return ERR_NONE;
 }
 
 enum err way_new(const struct settings *s, struct way **out, struct err_text *text)
 {
-    struct way *w = mem_zalloc(sizeof *w);
-    enum err e = read_route(w, s, text);
-    if (e == ERR_NONE && speaks(s, "SSL")) {
-        e = read_tls(w, s, text);
+    struct way *c = mem_zalloc(sizeof *c);
+    enum err e = read_route(c, s, text);
+    if (e == ERR_NONE && protocol_uses(s, "SSL")) {
+        e = read_tls(c, s, text);
     }
-    if (e == ERR_NONE && speaks(s, "SASL")) {
-        e = read_login(w, s, text);
+    if (e == ERR_NONE && protocol_uses(s, "SASL")) {
+        e = read_sasl(c, s, text);
     }
-    if (e != ERR_NONE || (!w->by_proxy && w->detour_count == 0 && w->tls == NULL && !w->login)) {
-        way_free(w);
-        w = NULL;
+    if (e != ERR_NONE || (!c->use_proxy && c->mapping_count == 0 && c->tls == NULL && !c->login)) {
+        way_free(c);
+        c = NULL;
     }
-    *out = w;
+    *out = c;
     return e;
 }
 
-/* ---- connections --------------------------------------------------------------------------- */
-
-static struct client_sasl *start_login(void *ctx)
+static struct client_sasl *start_sasl(void *ctx)
 {
     return client_login_start(ctx);
 }
 
-void way_apply(struct way *w, struct cluster_options *options)
+void way_apply(struct way *c, struct cluster_options *options)
 {
-    if (w != NULL && w->login != NULL) {
-        options->login = start_login;
-        options->login_ctx = w->login;
+    if (c != NULL && c->login != NULL) {
+        options->login = start_sasl;
+        options->login_ctx = c->login;
     }
 }
 
-/* The first that fits. */
-static const struct detour *find(const struct way *w, const char *host, uint16_t port)
+/* Returns the first address mapping that matches, or NULL. */
+static const struct address_mapping *find_mapping(const struct way *c, const char *host,
+                                                  uint16_t port)
 {
-    for (size_t i = 0; i < w->detour_count; i++) {
-        const struct detour *d = &w->detours[i];
-        if (strcasecmp(d->from.host, host) == 0 && (d->from.port == 0 || d->from.port == port)) {
-            return d;
+    for (size_t i = 0; i < c->mapping_count; i++) {
+        const struct address_mapping *m = &c->mappings[i];
+        if (strcasecmp(m->from.host, host) == 0 && (m->from.port == 0 || m->from.port == port)) {
+            return m;
         }
     }
     return NULL;
 }
 
-struct net_conn *way_dial(const struct way *w, struct net *net, const char *host, uint16_t port,
+struct net_conn *way_dial(const struct way *c, struct net *net, const char *host, uint16_t port,
                           uint32_t max_frame_bytes, const struct net_conn_events *events, void *ctx)
 {
-    if (w == NULL) {
+    if (c == NULL) {
         return net_dial(net, host, port, max_frame_bytes, events, ctx);
     }
-    const struct detour *d = find(w, host, port);
-    const char *to = d != NULL ? d->to.host : host;
-    uint16_t to_port = d != NULL && d->to.port != 0 ? d->to.port : port;
+    const struct address_mapping *m = find_mapping(c, host, port);
+    const char *to = m != NULL ? m->to.host : host;
+    uint16_t to_port = m != NULL && m->to.port != 0 ? m->to.port : port;
     struct net_conn *conn =
-        w->by_proxy ? net_dial(net, w->proxy.host, w->proxy.port, max_frame_bytes, events, ctx)
-                    : net_dial(net, to, to_port, max_frame_bytes, events, ctx);
-    if (w->by_proxy) {
+        c->use_proxy ? net_dial(net, c->proxy.host, c->proxy.port, max_frame_bytes, events, ctx)
+                     : net_dial(net, to, to_port, max_frame_bytes, events, ctx);
+    if (c->use_proxy) {
         net_conn_layer(conn, net_socks_layer(to, to_port));
     }
-    if (w->tls != NULL) {
-        net_conn_layer(conn, net_tls_layer(w->tls, host));
+    if (c->tls != NULL) {
+        net_conn_layer(conn, net_tls_layer(c->tls, host));
     }
     return conn;
 }

@@ -11,12 +11,12 @@
 enum { PATH_BYTES = 4096, NAMES_BYTES = 300 };
 
 struct reader {
-    const char *wanted; /* NULL: the only one, or that named default */
+    const char *wanted; /* The section to load, or NULL to match any section. */
     struct context *found;
-    struct settings *others; /* what is said of other clusters must make sense too */
-    bool any;                /* a section matched */
-    int sections;            /* that were seen */
-    char last[64];           /* of them */
+    struct settings *others; /* Scratch settings for validating the other sections. */
+    bool any;                /* True once a section has matched. */
+    int sections;            /* The number of sections seen. */
+    char last[64];           /* The name of the most recent section. */
     char names[NAMES_BYTES];
 };
 
@@ -32,7 +32,7 @@ static enum err on_entry(void *ctx, const struct ini_entry *e, struct err_text *
     struct reader *r = ctx;
     char origin[400];
     if (e->section[0] == '\0') {
-        err_set(text, "%s:%d: %.60s stands before the first [name]", e->file, e->line, e->key);
+        err_set(text, "%s:%d: %.60s must be inside a [name] section", e->file, e->line, e->key);
         return ERR_INVALID;
     }
     if (strcmp(r->last, e->section) != 0) {
@@ -42,24 +42,24 @@ static enum err on_entry(void *ctx, const struct ini_entry *e, struct err_text *
                  e->section);
         r->sections++;
     }
-    bool mine = r->wanted == NULL || strcmp(r->wanted, e->section) == 0;
-    if (mine) {
+    bool selected = r->wanted == NULL || strcmp(r->wanted, e->section) == 0;
+    if (selected) {
         snprintf(r->found->name, sizeof r->found->name, "%s", e->section);
         r->any = true;
     }
     snprintf(origin, sizeof origin, "%.300s:%d", e->file, e->line);
-    return settings_set(mine ? r->found->settings : r->others, e->key, e->value, SETTING_FROM_FILE,
-                        origin, text);
+    return settings_set(selected ? r->found->settings : r->others, e->key, e->value,
+                        SETTING_FROM_FILE, origin, text);
 }
 
-static enum err read_for(struct reader *r, const char *path, const char *data, size_t size,
-                         struct err_text *text)
+static enum err parse_ini(struct reader *r, const char *path, const char *data, size_t size,
+                          struct err_text *text)
 {
     struct ini_visitor visitor = {is_list, on_entry, r};
     return ini_read(path, data, size, &visitor, text);
 }
 
-static bool path_of(char out[PATH_BYTES])
+static bool get_ini_path(char out[PATH_BYTES])
 {
     const char *config = getenv("XDG_CONFIG_HOME");
     const char *home = getenv("HOME");
@@ -70,18 +70,19 @@ static bool path_of(char out[PATH_BYTES])
            snprintf(out, PATH_BYTES, "%s/.config/barnabas/console.ini", home) < PATH_BYTES;
 }
 
-/* Which section is meant, and what it says. */
-static enum err choose(const struct target *t, struct reader *r, const char *path, const char *data,
-                       size_t size, struct err_text *text)
+/* Loads the requested context. If none was requested, loads [default] or the file's only
+ * section. */
+static enum err load_section(const struct target *t, struct reader *r, const char *path,
+                             const char *data, size_t size, struct err_text *text)
 {
     r->wanted = t->context != NULL ? t->context : "default";
-    enum err e = read_for(r, path, data, size, text);
+    enum err e = parse_ini(r, path, data, size, text);
     if (e == ERR_NONE && !r->any && t->context == NULL && r->sections == 1) {
         r->wanted = NULL;
-        e = read_for(r, path, data, size, text);
+        e = parse_ini(r, path, data, size, text);
     }
     if (e == ERR_NONE && t->context != NULL && !r->any) {
-        err_set(text, "no context %.60s in %.200s; it has %s", t->context, path,
+        err_set(text, "no context %.60s in %.200s; available contexts: %s", t->context, path,
                 r->sections == 0 ? "none" : r->names);
         e = ERR_NOT_FOUND;
     }
@@ -93,8 +94,8 @@ static enum err read_file(const struct target *t, struct reader *r, struct err_t
     char path[PATH_BYTES] = "";
     char *data = NULL;
     size_t size = 0;
-    if (!path_of(path)) {
-        err_set(text, "neither XDG_CONFIG_HOME nor HOME names a folder for console.ini");
+    if (!get_ini_path(path)) {
+        err_set(text, "cannot locate console.ini: set XDG_CONFIG_HOME or HOME to an absolute path");
         return t->context != NULL ? ERR_NOT_FOUND : ERR_NONE;
     }
     enum err e = file_read(path, &data, &size, text);
@@ -102,15 +103,15 @@ static enum err read_file(const struct target *t, struct reader *r, struct err_t
         return e;
     }
     r->others = way_settings_new();
-    e = choose(t, r, path, data != NULL ? data : "", size, text);
+    e = load_section(t, r, path, data != NULL ? data : "", size, text);
     way_settings_free(r->others);
     file_wipe(data, size);
     return e;
 }
 
-/* An option given twice adds to a list. */
-static enum err take_argument(struct settings *s, const struct target_set *set,
-                              struct err_text *text)
+/* Applies a command-line option. Repeating a list option appends to the list. */
+static enum err apply_argument(struct settings *s, const struct target_set *set,
+                               struct err_text *text)
 {
     struct setting_info info;
     struct bytes value = {0};
@@ -137,20 +138,21 @@ static const char *bootstrap_of(const struct settings *s)
     return info.holds;
 }
 
-/* What all of them say together. */
-static enum err conclude(struct target *t, struct context *c, bool any, struct err_text *text)
+/* Merges the command line and the properties file into the context, and picks the bootstrap
+ * addresses. */
+static enum err merge_sources(struct target *t, struct context *c, bool any, struct err_text *text)
 {
     struct bytes unused = {0};
     enum err e = ERR_NONE;
     for (int i = 0; e == ERR_NONE && i < t->set_count; i++) {
-        e = take_argument(c->settings, &t->set[i], text);
+        e = apply_argument(c->settings, &t->set[i], text);
     }
     t->command_config = settings_string(c->settings, "command.config");
     if (e == ERR_NONE) {
         e = way_settings_load(c->settings, &unused, text);
     }
     if (unused.size > 0) {
-        bytes_printf(&c->notice, "%s: without effect here: %s",
+        bytes_printf(&c->notice, "%s: ignored properties: %s",
                      settings_string(c->settings, "command.config"), (char *)unused.data);
     }
     bytes_append(&c->notice, "", 1);
@@ -161,7 +163,7 @@ static enum err conclude(struct target *t, struct context *c, bool any, struct e
     }
     t->bootstrap = bootstrap_of(c->settings);
     if (t->bootstrap == NULL && any) {
-        err_set(text, "[%s] of console.ini names no bootstrap.servers", c->name);
+        err_set(text, "console.ini: section [%s] does not set bootstrap.servers", c->name);
         return ERR_INVALID;
     }
     t->bootstrap = t->bootstrap != NULL ? t->bootstrap : "127.0.0.1:9092";
@@ -181,7 +183,7 @@ enum err context_apply(struct target *t, struct context *c, struct err_text *tex
         t->is_protected = settings_bool(c->settings, "protected");
         t->read_only = t->read_only || settings_bool(c->settings, "read.only");
     }
-    return conclude(t, c, r.any, text);
+    return merge_sources(t, c, r.any, text);
 }
 
 void context_free(struct context *c)
@@ -191,10 +193,10 @@ void context_free(struct context *c)
 }
 
 struct lister {
-    struct reader reader; /* the first: is_list takes it */
+    struct reader reader; /* Must be first: is_list() casts the lister to a reader. */
     char (*names)[CONTEXT_NAME_BYTES];
     int count;
-    int most;
+    int capacity;
 };
 
 static enum err on_name(void *ctx, const struct ini_entry *e, struct err_text *text)
@@ -205,25 +207,26 @@ static enum err on_name(void *ctx, const struct ini_entry *e, struct err_text *t
     for (int i = 0; i < l->count; i++) {
         known = known || strcmp(l->names[i], e->section) == 0;
     }
-    if (!known && l->count < l->most) {
+    if (!known && l->count < l->capacity) {
         snprintf(l->names[l->count++], CONTEXT_NAME_BYTES, "%s", e->section);
     }
     return ERR_NONE;
 }
 
-int context_names(char names[][CONTEXT_NAME_BYTES], int most)
+int context_names(char names[][CONTEXT_NAME_BYTES], int capacity)
 {
     char path[PATH_BYTES];
     char *data = NULL;
     size_t size = 0;
     struct err_text text;
-    struct lister l = {.names = names, .most = most};
-    if (!path_of(path) || file_read(path, &data, &size, &text) != ERR_NONE) {
+    struct lister l = {.names = names, .capacity = capacity};
+    if (!get_ini_path(path) || file_read(path, &data, &size, &text) != ERR_NONE) {
         return 0;
     }
     l.reader.others = way_settings_new();
     struct ini_visitor visitor = {is_list, on_name, &l};
-    ini_read(path, data, size, &visitor, &text); /* what is wrong, the context itself will say */
+    /* Parse errors are reported later, when a context is opened. */
+    ini_read(path, data, size, &visitor, &text);
     way_settings_free(l.reader.others);
     file_wipe(data, size);
     return l.count;

@@ -1,9 +1,9 @@
-/* context: the named clusters of ~/.config/barnabas/console.ini.
+/* A context is a named cluster, defined by a section of ~/.config/barnabas/console.ini:
  *
- * [prod]
- * bootstrap.servers = a:9092,b:9092
- * protected = true
- * security.protocol = SASL_SSL */
+ *   [prod]
+ *   bootstrap.servers = a:9092,b:9092
+ *   protected = true
+ *   security.protocol = SASL_SSL */
 #ifndef CONSOLE_CLUSTER_CONFIG_CONTEXT_H
 #define CONSOLE_CLUSTER_CONFIG_CONTEXT_H
 
@@ -17,40 +17,41 @@ struct way;
 
 enum { CONTEXT_NAME_BYTES = 64, TARGET_MAX_SET = 16 };
 
-/* A row of way_rows (client_config.h), given as an option. */
+/* A connection setting (client_config.h) given on the command line. */
 struct target_set {
-    const char *option; /* without its dashes */
-    const char *name;   /* of the row */
+    const char *option; /* The option name, without leading dashes. */
+    const char *name;   /* The setting name. */
     const char *value;
 };
 
-/* Which cluster is meant, how it is reached, and what may be done to it. */
+/* The cluster to connect to, with its connection and safety options. All pointers are borrowed. */
 struct target {
-    const char *bootstrap; /* borrowed from argv, or from the context */
+    const char *bootstrap; /* Addresses from the command line or the context. */
     struct target_set set[TARGET_MAX_SET];
     int set_count;
-    struct way *way; /* NULL: as the brokers advertise themselves, in plain text. Borrowed */
-    const char *command_config; /* file of Kafka's client settings; NULL: none. Borrowed */
-    const char *notice;         /* to be said once; "" nothing. Borrowed */
-    const char *context;        /* its name, or NULL */
+    struct way *way;            /* NULL for direct plaintext connections. */
+    const char *command_config; /* Path of the Kafka client properties file, or NULL. */
+    const char *notice;         /* A warning to show once at startup, or "". */
+    const char *context;        /* The context name, or NULL. */
     bool read_only;
-    bool is_protected; /* every change wants the context's name typed */
+    bool is_protected; /* Every change must be confirmed by typing the context name. */
 };
 
-/* What a context lends to the target. */
+/* A loaded context. It owns the strings that the target borrows. */
 struct context {
     char name[64];
-    struct settings *settings; /* client_config.h; arguments and --command-config are in it */
+    struct settings *settings; /* Merged with the command line and --command-config. */
     struct bytes notice;
 };
 
-/* Fills in what the command line leaves open: addresses, and whether the cluster is protected or
- * only to be read. `c` must live as long as the target. Without a file and without -c it is
- * 127.0.0.1:9092. ERR_NOT_FOUND, ERR_INVALID, ERR_IO with text. */
+/* Completes `t` from console.ini: the bootstrap addresses (default 127.0.0.1:9092) and the
+ * protected and read-only flags. `c` must outlive `t`. On failure, sets `text` and returns
+ * ERR_NOT_FOUND, ERR_INVALID or an I/O error. */
 enum err context_apply(struct target *t, struct context *c, struct err_text *text);
-/* Also after a context_apply that failed. */
+/* Must be called even if context_apply() failed. */
 void context_free(struct context *c);
-/* The names in console.ini, in its order; how many. None where it cannot be read. */
-int context_names(char names[][CONTEXT_NAME_BYTES], int most);
+/* Lists the context names in file order and returns their number, or 0 if console.ini is
+ * unreadable. */
+int context_names(char names[][CONTEXT_NAME_BYTES], int capacity);
 
 #endif

@@ -6,7 +6,7 @@
 #include "common/base/mem.h"
 #include "console/cluster/config/password_source.h"
 
-enum { WORD_BYTES = 1024 };
+enum { TOKEN_BYTES = 1024 };
 
 void jaas_free(struct jaas *j)
 {
@@ -15,21 +15,21 @@ void jaas_free(struct jaas *j)
     *j = (struct jaas){.user = NULL};
 }
 
-static bool blank(char c)
+static bool is_space(char c)
 {
     return c == ' ' || (c >= '\t' && c <= '\r');
 }
 
-/* The next word, up to a blank, '=' or ';'; in quotes up to the other quote. NULL when it is too
- * long or its quote is not closed. */
-static const char *word(const char *at, char out[WORD_BYTES])
+/* Reads a quoted token, or one ended by whitespace, '=' or ';'. Returns the position after it, or
+ * NULL if the token is too long or its quote is not closed. */
+static const char *read_token(const char *at, char out[TOKEN_BYTES])
 {
     size_t size = 0;
     char quote = *at == '"' || *at == '\'' ? *at++ : '\0';
     while (*at != '\0' &&
-           (quote != '\0' ? *at != quote : !blank(*at) && *at != '=' && *at != ';')) {
+           (quote != '\0' ? *at != quote : !is_space(*at) && *at != '=' && *at != ';')) {
         at += quote != '\0' && *at == '\\' && at[1] != '\0';
-        if (size == WORD_BYTES - 1) {
+        if (size == TOKEN_BYTES - 1) {
             return NULL;
         }
         out[size++] = *at++;
@@ -41,28 +41,29 @@ static const char *word(const char *at, char out[WORD_BYTES])
     return at;
 }
 
-static const char *skip(const char *at)
+static const char *skip_spaces(const char *at)
 {
-    while (blank(*at)) {
+    while (is_space(*at)) {
         at++;
     }
     return at;
 }
 
-static enum err bad(struct err_text *text, const char *what)
+static enum err syntax_error(struct err_text *text, const char *what)
 {
     err_set(text,
-            "sasl.jaas.config: %s; expected is MODULE required username=\"NAME\" "
-            "password=\"...\";",
+            "sasl.jaas.config: %s; expected MODULE required username=\"NAME\" password=\"...\";",
             what);
     return ERR_INVALID;
 }
 
-/* Java's login modules pass over what they do not know. */
-static enum err take(struct jaas *j, const char *name, const char *value, struct err_text *text)
+/* Unknown options are ignored, as in Java's login modules. */
+static enum err set_option(struct jaas *j, const char *name, const char *value,
+                           struct err_text *text)
 {
     if (strcmp(name, "tokenauth") == 0 && strcmp(value, "true") == 0) {
-        err_set(text, "sasl.jaas.config: tokenauth, a login by delegation token, is not supported");
+        err_set(text,
+                "sasl.jaas.config: delegation token authentication (tokenauth) is not supported");
         return ERR_INVALID;
     }
     char **to = strcmp(name, "username") == 0   ? &j->user
@@ -75,43 +76,43 @@ static enum err take(struct jaas *j, const char *name, const char *value, struct
     return ERR_NONE;
 }
 
-static enum err options(struct jaas *j, const char *at, char value[WORD_BYTES],
-                        struct err_text *text)
+static enum err read_options(struct jaas *j, const char *at, char value[TOKEN_BYTES],
+                             struct err_text *text)
 {
-    char name[WORD_BYTES];
-    for (at = skip(at); *at != ';' && *at != '\0'; at = skip(at)) {
-        at = word(at, name);
-        at = at != NULL ? skip(at) : NULL;
+    char name[TOKEN_BYTES];
+    for (at = skip_spaces(at); *at != ';' && *at != '\0'; at = skip_spaces(at)) {
+        at = read_token(at, name);
+        at = at != NULL ? skip_spaces(at) : NULL;
         if (at == NULL || *at != '=') {
-            return bad(text, "there is something else than NAME=\"VALUE\" in it");
+            return syntax_error(text, "options must have the form NAME=\"VALUE\"");
         }
-        at = word(skip(at + 1), value);
+        at = read_token(skip_spaces(at + 1), value);
         if (at == NULL) {
-            return bad(text, "a quote is not closed in it, or a value too long");
+            return syntax_error(text, "a quote is not closed or a value is too long");
         }
-        enum err e = take(j, name, value, text);
+        enum err e = set_option(j, name, value, text);
         if (e != ERR_NONE) {
             return e;
         }
     }
-    return j->user == NULL ? bad(text, "there is no username in it") : ERR_NONE;
+    return j->user == NULL ? syntax_error(text, "username is missing") : ERR_NONE;
 }
 
 enum err jaas_read(const char *config, struct jaas *out, struct err_text *text)
 {
-    char value[WORD_BYTES];
-    const char *at = word(skip(config), value);
+    char value[TOKEN_BYTES];
+    const char *at = read_token(skip_spaces(config), value);
     const char *module = at != NULL ? strrchr(value, '.') : NULL;
     *out = (struct jaas){.user = NULL};
     if (module == NULL ||
         (strcmp(module, ".PlainLoginModule") != 0 && strcmp(module, ".ScramLoginModule") != 0)) {
-        return bad(text, "its MODULE must be Kafka's PlainLoginModule or ScramLoginModule");
+        return syntax_error(text, "the login module must be PlainLoginModule or ScramLoginModule");
     }
-    at = word(skip(at), value);
+    at = read_token(skip_spaces(at), value);
     if (at == NULL || strcmp(value, "required") != 0) {
-        return bad(text, "'required' is missing behind its MODULE");
+        return syntax_error(text, "'required' is missing after the login module");
     }
-    enum err e = options(out, at, value, text);
+    enum err e = read_options(out, at, value, text);
     explicit_bzero(value, sizeof value);
     if (e != ERR_NONE) {
         jaas_free(out);

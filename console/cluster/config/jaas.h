@@ -1,4 +1,4 @@
-/* jaas: user and password out of Kafka's sasl.jaas.config. */
+/* Extracts the username and password from sasl.jaas.config. */
 #ifndef CONSOLE_CLUSTER_CONFIG_JAAS_H
 #define CONSOLE_CLUSTER_CONFIG_JAAS_H
 
@@ -6,11 +6,11 @@
 
 struct jaas {
     char *user;
-    char *password; /* NULL: none is given */
+    char *password; /* NULL if the config has no password. */
 };
 
-/* MODULE required NAME="VALUE" ... ;  ERR_INVALID with text that names what is wrong, or cannot be
- * honoured, and never holds a value. */
+/* Parses `MODULE required NAME="VALUE" ...;`. Free the result with jaas_free(). Returns ERR_INVALID
+ * for a malformed or unsupported config; `text` never contains option values. */
 enum err jaas_read(const char *config, struct jaas *out, struct err_text *text);
 void jaas_free(struct jaas *j);
 

@@ -31,8 +31,9 @@ static enum err from_file(const char *path, char **out, struct err_text *text)
     return e;
 }
 
-/* A line, read key by key: with the terminal's own editing a Ctrl-C would leave it silent. */
-static enum err type(int fd, char typed[MAX_TYPED_BYTES])
+/* Reads a line in raw mode. Ctrl-C is handled here, because SIGINT would leave terminal echo
+ * off. */
+static enum err read_line(int fd, char typed[MAX_TYPED_BYTES])
 {
     size_t size = 0;
     for (;;) {
@@ -68,18 +69,18 @@ static enum err from_terminal(const char *user, char **out, struct err_text *tex
             close(fd);
         }
         err_set(text,
-                "no password for user %.100s: --password-file names a file with it, "
-                "BARNABAS_PASSWORD in the environment holds it, or sasl.jaas.config does",
+                "no password for user %.100s: use --password-file, set BARNABAS_PASSWORD, or add "
+                "the password to sasl.jaas.config",
                 user);
         return ERR_NOT_FOUND;
     }
-    struct termios silent = before;
-    silent.c_lflag &= ~(tcflag_t)(ECHO | ICANON | ISIG);
-    silent.c_cc[VMIN] = 1;
-    silent.c_cc[VTIME] = 0;
-    tcsetattr(fd, TCSAFLUSH, &silent);
-    dprintf(fd, "Password of %.100s: ", user);
-    enum err e = type(fd, typed);
+    struct termios no_echo = before;
+    no_echo.c_lflag &= ~(tcflag_t)(ECHO | ICANON | ISIG);
+    no_echo.c_cc[VMIN] = 1;
+    no_echo.c_cc[VTIME] = 0;
+    tcsetattr(fd, TCSAFLUSH, &no_echo);
+    dprintf(fd, "Password for %.100s: ", user);
+    enum err e = read_line(fd, typed);
     tcsetattr(fd, TCSAFLUSH, &before);
     dprintf(fd, "\n");
     close(fd);

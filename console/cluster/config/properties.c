@@ -1,5 +1,5 @@
-/* Lines are joined where a backslash ends them, the blanks that begin the next one left out; then a
- * key ends at the first '=', ':' or blank that no backslash protects. */
+/* A trailing backslash continues a line, and the next line's leading whitespace is dropped. A key
+ * ends at the first unescaped '=', ':' or whitespace. */
 #include "console/cluster/config/properties.h"
 
 #include <stdbool.h>
@@ -14,12 +14,12 @@ struct reader {
     int line;
 };
 
-static bool blank(char c)
+static bool is_blank(char c)
 {
     return c == ' ' || c == '\t' || c == '\f';
 }
 
-static bool line_end(char c)
+static bool is_line_end(char c)
 {
     return c == '\n' || c == '\r';
 }
@@ -35,7 +35,7 @@ static void skip_line_end(struct reader *r)
 
 static void skip_blanks(struct reader *r)
 {
-    while (r->at < r->end && blank(*r->at)) {
+    while (r->at < r->end && is_blank(*r->at)) {
         r->at++;
     }
 }
@@ -52,7 +52,7 @@ static void put_utf8(struct bytes *to, uint32_t c)
     bytes_append(to, out, size);
 }
 
-/* Four hexadecimal digits; -1 when they are not there. */
+/* Returns the value of the next four hexadecimal digits, or -1 if they are invalid. */
 static int32_t hex4(const struct reader *r)
 {
     int32_t value = 0;
@@ -68,7 +68,7 @@ static int32_t hex4(const struct reader *r)
     return value;
 }
 
-/* What stands behind "\u"; two of them may make one character. */
+/* Decodes a Unicode escape, combining a surrogate pair into one character. */
 static bool put_unicode(struct reader *r, struct bytes *to)
 {
     int32_t c = hex4(r);
@@ -88,7 +88,7 @@ static bool put_unicode(struct reader *r, struct bytes *to)
     return true;
 }
 
-/* What stands behind a backslash. False when that cannot be. */
+/* Decodes the escape sequence after a backslash. Returns false if it is malformed. */
 static bool put_escaped(struct reader *r, struct bytes *to)
 {
     static const char from[] = "tnrf";
@@ -96,7 +96,7 @@ static bool put_escaped(struct reader *r, struct bytes *to)
     if (r->at == r->end) {
         return true;
     }
-    if (line_end(*r->at)) {
+    if (is_line_end(*r->at)) {
         skip_line_end(r);
         skip_blanks(r);
         return true;
@@ -110,12 +110,12 @@ static bool put_escaped(struct reader *r, struct bytes *to)
     return true;
 }
 
-/* Up to the end of the line, or of the key. */
-static bool word(struct reader *r, bool is_key, struct bytes *to)
+/* Reads a key up to its separator, or a value up to the end of the line. */
+static bool read_token(struct reader *r, bool is_key, struct bytes *to)
 {
     to->size = 0;
-    while (r->at < r->end && !line_end(*r->at)) {
-        if (is_key && (*r->at == '=' || *r->at == ':' || blank(*r->at))) {
+    while (r->at < r->end && !is_line_end(*r->at)) {
+        if (is_key && (*r->at == '=' || *r->at == ':' || is_blank(*r->at))) {
             break;
         }
         char c = *r->at++;
@@ -129,9 +129,9 @@ static bool word(struct reader *r, bool is_key, struct bytes *to)
     return true;
 }
 
-static bool pair(struct reader *r, struct bytes *key, struct bytes *value)
+static bool read_pair(struct reader *r, struct bytes *key, struct bytes *value)
 {
-    if (!word(r, true, key)) {
+    if (!read_token(r, true, key)) {
         return false;
     }
     skip_blanks(r);
@@ -139,7 +139,7 @@ static bool pair(struct reader *r, struct bytes *key, struct bytes *value)
         r->at++;
         skip_blanks(r);
     }
-    return word(r, false, value);
+    return read_token(r, false, value);
 }
 
 static void wipe(struct bytes *b)
@@ -162,13 +162,13 @@ enum err properties_read(const char *file, const char *data, size_t size,
     while (e == ERR_NONE && r.at < r.end) {
         skip_blanks(&r);
         int line = r.line;
-        if (r.at == r.end || line_end(*r.at)) {
+        if (r.at == r.end || is_line_end(*r.at)) {
             skip_line_end(&r);
         } else if (*r.at == '#' || *r.at == '!') {
-            while (r.at < r.end && !line_end(*r.at)) {
+            while (r.at < r.end && !is_line_end(*r.at)) {
                 r.at++;
             }
-        } else if (!pair(&r, &key, &value)) {
+        } else if (!read_pair(&r, &key, &value)) {
             err_set(text, "%s:%d: four hexadecimal digits are expected after \\u", file, line);
             e = ERR_INVALID;
         } else {

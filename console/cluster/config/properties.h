@@ -1,4 +1,4 @@
-/* properties: Java's properties files, as java.util.Properties reads them. */
+/* A parser for properties files, compatible with java.util.Properties. */
 #ifndef CONSOLE_CLUSTER_CONFIG_PROPERTIES_H
 #define CONSOLE_CLUSTER_CONFIG_PROPERTIES_H
 
@@ -6,9 +6,9 @@
 
 #include "common/base/err.h"
 
-/* Calls `entry` with each key and value in UTF-8 (the file is in ISO 8859-1) and the line where it
- * begins; both strings live during the call, and are wiped afterwards. ERR_INVALID with text
- * "FILE:LINE: what is wrong", or the entry's error. */
+/* Parses ISO 8859-1 `data` and calls `entry` with each line number, key and value in UTF-8. The
+ * strings are valid only during the callback. Returns the callback's error, or ERR_INVALID with
+ * `text` set to "FILE:LINE: ...". */
 enum err properties_read(const char *file, const char *data, size_t size,
                          enum err (*entry)(void *ctx, int line, const char *key, const char *value,
                                            struct err_text *text),

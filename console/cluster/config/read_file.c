@@ -27,7 +27,7 @@ enum err file_read(const char *path, char **data, size_t *size, struct err_text 
         err_set(text, "read %.300s: %s", path, strerror(errno));
         return e;
     }
-    setvbuf(in, NULL, _IONBF, 0); /* no copy stays behind */
+    setvbuf(in, NULL, _IONBF, 0); /* Keep secrets out of stdio's buffer. */
     size_t got = 1;
     while (got > 0 && used < MAX_BYTES) {
         if (used + STEP_BYTES >= capacity) {

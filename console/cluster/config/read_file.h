@@ -1,4 +1,4 @@
-/* file: small files, read whole. */
+/* Reads small files, which may contain secrets, into memory. */
 #ifndef CONSOLE_CLUSTER_CONFIG_READ_FILE_H
 #define CONSOLE_CLUSTER_CONFIG_READ_FILE_H
 
@@ -6,10 +6,10 @@
 
 #include "common/base/err.h"
 
-/* A NUL follows the bytes; free with mem_free or file_wipe. ERR_NOT_FOUND, ERR_ACCESS,
- * ERR_TOO_LARGE (over 16 MB), ... with text "read PATH: ...". */
+/* Reads a whole file into a NUL-terminated buffer; free it with mem_free() or file_wipe(). On
+ * failure, sets `text` and returns the I/O error, or ERR_TOO_LARGE at 16 MiB. */
 enum err file_read(const char *path, char **data, size_t *size, struct err_text *text);
-/* Frees what may hold secrets. NULL is allowed. */
+/* Zeroes and frees a buffer. Accepts NULL. */
 void file_wipe(char *data, size_t size);
 
 #endif

@@ -1,4 +1,4 @@
-/* Brokers, topics, partitions, offsets, quorum. */
+/* Applies responses about brokers, topics, partitions, offsets and the metadata quorum. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,14 +25,13 @@ void learn_part(struct model *draft, enum model_part_id part, const char *what, 
         p->state = MODEL_READ;
         p->read_ms = now_ms;
         p->error = NULL;
-        draft->taken_ms = now_ms; /* also when the clock was set back */
+        draft->taken_ms = now_ms; /* Assigned even if the system clock has moved backwards. */
         return;
     }
     p->state = learn_is_denial(error_code) ? MODEL_REFUSED : MODEL_FAILED;
     p->error = arena_printf(&draft->arena, "%s: %s", what, kafka_error_name(error_code));
 }
 
-/* No answer came at all; `why` reads on its own. */
 static void part_failed(struct model *draft, enum model_part_id part, const char *what,
                         const char *why)
 {
@@ -44,7 +43,7 @@ static void part_failed(struct model *draft, enum model_part_id part, const char
 /* ---- ListPartitionReassignments ----------------------------------------------------------------
  */
 
-static bool holds(const int32_t *ids, int32_t count, int32_t id)
+static bool contains(const int32_t *ids, int32_t count, int32_t id)
 {
     for (int32_t i = 0; i < count; i++) {
         if (ids[i] == id) {
@@ -54,9 +53,9 @@ static bool holds(const int32_t *ids, int32_t count, int32_t id)
     return false;
 }
 
-/* The ISR was read a moment before the list. Who was being added then has come into it since, and
- * is no replica that fell behind. */
-static void nothing_moves(struct model *draft)
+/* Clears the reassignment flags. A reassignment can complete just after the ISR was read, so its
+ * new replicas are flagged as `added` to avoid a false under-replication warning. */
+static void clear_reassignments(struct model *draft)
 {
     for (int i = 0; i < draft->topic_count; i++) {
         for (int j = 0; j < draft->topics[i].partition_count; j++) {
@@ -77,7 +76,7 @@ void learn_moves(struct model *draft, const struct list_partition_reassignments_
     if (r->error_code != KAFKA_NONE) {
         return;
     }
-    nothing_moves(draft);
+    clear_reassignments(draft);
     for (int32_t i = 0; i < r->topics.count; i++) {
         char *topic = wire_str_dup(&draft->arena, r->topics.items[i].name);
         for (int32_t j = 0; topic != NULL && j < r->topics.items[i].partitions.count; j++) {
@@ -86,11 +85,11 @@ void learn_moves(struct model *draft, const struct list_partition_reassignments_
             struct model_partition *p = model_find_partition(draft, topic, from->partition_index);
             for (int k = 0; p != NULL && k < p->replica_count; k++) {
                 struct model_replica *replica = &p->replicas[k];
-                replica->adding = holds(from->adding_replicas.items, from->adding_replicas.count,
-                                        replica->broker);
+                replica->adding = contains(from->adding_replicas.items, from->adding_replicas.count,
+                                           replica->broker);
                 replica->added = false;
-                replica->removing = holds(from->removing_replicas.items,
-                                          from->removing_replicas.count, replica->broker);
+                replica->removing = contains(from->removing_replicas.items,
+                                             from->removing_replicas.count, replica->broker);
             }
         }
     }
@@ -107,8 +106,8 @@ void learn_eligible(struct model *draft, const struct describe_topic_partitions_
             struct model_partition *p = model_find_partition(draft, topic, from->partition_index);
             for (int k = 0; p != NULL && k < p->replica_count; k++) {
                 p->replicas[k].eligible =
-                    holds(from->eligible_leader_replicas.items,
-                          from->eligible_leader_replicas.count, p->replicas[k].broker);
+                    contains(from->eligible_leader_replicas.items,
+                             from->eligible_leader_replicas.count, p->replicas[k].broker);
             }
         }
     }
@@ -130,16 +129,16 @@ static void keep_samples(struct model_partition *p, const struct model_partition
     p->sampled_ms = old->sampled_ms;
     p->rate_milli = old->rate_milli;
     for (int i = 0; i < p->replica_count; i++) {
-        const struct model_replica *was = model_find_replica(old, p->replicas[i].broker);
-        if (was != NULL) {
-            p->replicas[i].end_offset = was->end_offset;
-            p->replicas[i].end_is_least = was->end_is_least;
-            p->replicas[i].sampled_ms = was->sampled_ms;
-            p->replicas[i].size_bytes = was->size_bytes;
-            p->replicas[i].eligible = was->eligible;
-            p->replicas[i].pace = was->pace; /* of the same draft */
-            p->replicas[i].adding = was->adding;
-            p->replicas[i].removing = was->removing;
+        const struct model_replica *previous = model_find_replica(old, p->replicas[i].broker);
+        if (previous != NULL) {
+            p->replicas[i].end_offset = previous->end_offset;
+            p->replicas[i].end_is_least = previous->end_is_least;
+            p->replicas[i].sampled_ms = previous->sampled_ms;
+            p->replicas[i].size_bytes = previous->size_bytes;
+            p->replicas[i].eligible = previous->eligible;
+            p->replicas[i].pace = previous->pace; /* Both replicas are in the same arena. */
+            p->replicas[i].adding = previous->adding;
+            p->replicas[i].removing = previous->removing;
         }
     }
 }
@@ -172,21 +171,23 @@ static void read_partition(struct model *draft, struct model_partition *p,
     }
     for (int i = 0; i < p->replica_count; i++) {
         struct model_replica *r = &p->replicas[i];
-        r->in_sync = holds(from->isr_nodes.items, from->isr_nodes.count, r->broker);
-        r->offline = holds(from->offline_replicas.items, from->offline_replicas.count, r->broker);
+        r->in_sync = contains(from->isr_nodes.items, from->isr_nodes.count, r->broker);
+        r->offline =
+            contains(from->offline_replicas.items, from->offline_replicas.count, r->broker);
     }
 }
 
-/* What is there already is written over, partition by partition: a large cluster that stays as it
- * is costs no memory at each look. False: it is not there. */
-static bool read_over(struct model *draft, struct model_topic *t, const struct model_topic *was,
-                      const struct metadata_response_topic *from)
+/* Updates a topic's partitions in place, to avoid reallocating them on every poll. Returns false if
+ * the topic is new or its set of partitions has changed. */
+static bool update_in_place(struct model *draft, struct model_topic *t,
+                            const struct model_topic *previous,
+                            const struct metadata_response_topic *from)
 {
-    if (was == NULL || was->partition_count != from->partitions.count) {
+    if (previous == NULL || previous->partition_count != from->partitions.count) {
         return false;
     }
-    t->partitions = was->partitions;
-    t->partition_count = was->partition_count;
+    t->partitions = previous->partitions;
+    t->partition_count = previous->partition_count;
     for (int32_t i = 0; i < from->partitions.count; i++) {
         if (t->partitions[i].partition != i || from->partitions.items[i].partition_index < 0 ||
             from->partitions.items[i].partition_index >= t->partition_count) {
@@ -205,30 +206,30 @@ static void read_topic(struct model *draft, struct model_topic *t, const struct 
                        const struct metadata_response_topic *from)
 {
     char *name = wire_str_dup(&draft->arena, from->name);
-    const struct model_topic *was = model_find_topic(old, name);
+    const struct model_topic *previous = model_find_topic(old, name);
     t->name = name;
     t->id = from->topic_id;
-    was = was != NULL && uuid_equal(&was->id, &t->id) ? was : NULL; /* else another of the name */
-    t->min_insync = was == NULL ? MODEL_UNKNOWN : was->min_insync;
-    t->throttled = was != NULL && was->throttled;
+    /* A different topic id means that the topic was recreated, so the old data does not apply. */
+    previous = previous != NULL && uuid_equal(&previous->id, &t->id) ? previous : NULL;
+    t->min_insync = previous == NULL ? MODEL_UNKNOWN : previous->min_insync;
+    t->throttled = previous != NULL && previous->throttled;
     if (from->error_code != KAFKA_NONE) {
         t->denied = learn_is_denial(from->error_code);
         t->error = kafka_error_name(from->error_code);
     }
-    if (read_over(draft, t, was, from)) {
+    if (update_in_place(draft, t, previous, from)) {
         return;
     }
     int32_t count = from->partitions.count > 0 ? from->partitions.count : 0;
     struct model_partition *p = model_set_partitions(draft, t, count);
     for (int32_t i = 0; i < count; i++) {
         read_partition(draft, &p[i], &from->partitions.items[i]);
-        if (was != NULL) {
+        if (previous != NULL) {
             keep_samples(&p[i], model_find_partition(old, t->name, p[i].partition));
         }
     }
 }
 
-/* Adds the brokers that are named in replica lists only. Ids are few; a sorted array does. */
 static int by_id(const void *a, const void *b)
 {
     const int32_t *x = a;
@@ -250,11 +251,13 @@ static void add_id(struct ids *ids, int32_t id)
     }
 }
 
+/* Rebuilds the broker list, including fenced brokers and those that appear only in replica
+ * lists. */
 static void read_brokers(struct model *draft, const struct model *old,
                          const struct metadata_response *r)
 {
     struct ids ids = {0};
-    *MEM_PUSH(ids.items, ids.count, ids.capacity) = -1; /* a replica may be "no broker" */
+    *MEM_PUSH(ids.items, ids.count, ids.capacity) = -1; /* Replica lists may contain id -1. */
     for (int32_t i = 0; i < r->brokers.count; i++) {
         add_id(&ids, r->brokers.items[i].node_id);
     }
@@ -277,20 +280,22 @@ static void read_brokers(struct model *draft, const struct model *old,
         if (ids.items[i] < 0) {
             continue;
         }
-        const struct model_broker *was = model_find_broker(old, ids.items[i]);
-        if (was != NULL) {
-            b[count] = *was;
+        const struct model_broker *previous = model_find_broker(old, ids.items[i]);
+        if (previous != NULL) {
+            b[count] = *previous;
         }
         b[count].id = ids.items[i];
-        b[count].silent_ms = b[count].alive ? b[count].silent_ms : 0; /* it may have come back */
+        /* A broker that was down may have restarted, so forget that it was unresponsive. */
+        b[count].silent_ms = b[count].alive ? b[count].silent_ms : 0;
         b[count++].alive = false;
     }
     draft->broker_count = count;
     mem_free(ids.items);
 }
 
-/* Every member of the ISR has what lies below the high watermark, whenever it was asked itself. */
-static void raise_ends(struct model *draft)
+/* Raises stale log end offsets of ISR members to the high watermark, which they must have
+ * reached. */
+static void raise_isr_end_offsets(struct model *draft)
 {
     for (int i = 0; i < draft->topic_count; i++) {
         for (int j = 0; j < draft->topics[i].partition_count; j++) {
@@ -309,7 +314,7 @@ static void raise_ends(struct model *draft)
 void learn_metadata(struct model *draft, const struct metadata_response *r, int64_t now_ms)
 {
     const struct model old = *draft;
-    if (r->error_code != KAFKA_NONE) { /* then it names nothing, of which nothing follows */
+    if (r->error_code != KAFKA_NONE) { /* An error response lists no topics; keep the old ones. */
         learn_part(draft, MODEL_CLUSTER, "Metadata", r->error_code, now_ms);
         return;
     }
@@ -321,7 +326,7 @@ void learn_metadata(struct model *draft, const struct metadata_response *r, int6
         }
     }
     draft->topic_count = count;
-    raise_ends(draft);
+    raise_isr_end_offsets(draft);
     read_brokers(draft, &old, r);
     for (int32_t i = 0; i < r->brokers.count; i++) {
         const struct metadata_response_broker *from = &r->brokers.items[i];
@@ -351,7 +356,8 @@ void learn_silence(struct model *draft, int32_t broker, enum err error, int64_t 
     }
 }
 
-/* One that no replica is placed on is in no other list. */
+/* Inserts a broker in id order. A fenced broker without replicas appears only in
+ * DescribeCluster. */
 static struct model_broker *add_broker(struct model *draft, int32_t id)
 {
     const struct model_broker *old = draft->brokers;
@@ -366,8 +372,8 @@ static struct model_broker *add_broker(struct model *draft, int32_t id)
     return &b[at];
 }
 
-/* A broker that was fenced and is listed no more was unregistered: nobody misses it, unless there
- * are replicas on it. */
+/* Removes fenced brokers that have been unregistered, unless replicas are still assigned to
+ * them. */
 static void forget_unregistered(struct model *draft, const struct describe_cluster_response *r)
 {
     int kept = 0;
@@ -388,7 +394,7 @@ static void forget_unregistered(struct model *draft, const struct describe_clust
 void learn_cluster(struct model *draft, const struct describe_cluster_response *r)
 {
     if (r->error_code != KAFKA_NONE) {
-        return; /* Metadata has told the rest */
+        return; /* This response only supplements Metadata, so errors are ignored. */
     }
     forget_unregistered(draft, r);
     for (int32_t i = 0; i < r->brokers.count; i++) {
@@ -417,13 +423,13 @@ void learn_controllers(struct model *draft, const struct describe_cluster_respon
     }
     draft->taken_ms = now_ms;
     part_failed(draft, MODEL_CLUSTER, "Metadata",
-                "a controller was asked; -b with a broker shows more than the quorum");
+                "connected to a controller (quorum only); use -b with a broker");
 }
 
 /* ---- ListOffsets ------------------------------------------------------------------------------
  */
 
-static int64_t offset_or_mark(int16_t error_code, int64_t offset)
+static int64_t offset_or_sentinel(int16_t error_code, int64_t offset)
 {
     if (error_code == KAFKA_NONE && offset >= 0) {
         return offset;
@@ -436,7 +442,7 @@ static void read_offset(struct model_partition *p, enum learn_offset kind, int32
 {
     struct model_replica *replica = model_find_replica(p, broker);
     if (value == MODEL_UNKNOWN) {
-        return; /* what was told before stays, with its time */
+        return; /* Keep the previous sample and its timestamp. */
     }
     switch (kind) {
     case LEARN_REPLICA_END:
@@ -470,7 +476,7 @@ void learn_offsets(struct model *draft, enum learn_offset kind, int32_t broker,
             const struct list_offsets_response_partition *from = &t->partitions.items[j];
             struct model_partition *p = model_find_partition(draft, name, from->partition_index);
             if (p != NULL) {
-                read_offset(p, kind, broker, offset_or_mark(from->error_code, from->offset),
+                read_offset(p, kind, broker, offset_or_sentinel(from->error_code, from->offset),
                             now_ms);
             }
         }
@@ -498,7 +504,7 @@ void learn_found(struct model *draft, int64_t at_ms, const struct list_offsets_r
 /* ---- DescribeQuorum ---------------------------------------------------------------------------
  */
 
-static int64_t time_or_mark(int64_t ms)
+static int64_t time_or_unknown(int64_t ms)
 {
     return ms < 0 ? MODEL_UNKNOWN : ms;
 }
@@ -509,14 +515,13 @@ static void read_node(struct model_voter *v, bool voter,
     v->node = from->replica_id;
     v->voter = voter;
     v->end_offset = from->log_end_offset < 0 ? MODEL_UNKNOWN : from->log_end_offset;
-    v->last_fetch_ms = time_or_mark(from->last_fetch_timestamp);
-    v->last_caught_ms = time_or_mark(from->last_caught_up_timestamp);
+    v->last_fetch_ms = time_or_unknown(from->last_fetch_timestamp);
+    v->last_caught_ms = time_or_unknown(from->last_caught_up_timestamp);
 }
 
-/* A new leader has not heard a voter that died before: what the one before knew is the last that
- * was heard of it. So it is missed after as long as any other, and not at once after an election.
- */
-static void keep_heard(struct model_voter *v, const struct model_quorum *old)
+/* Carries a voter's last fetch time over an election. A new leader reports none at first, which
+ * would make healthy voters look down. */
+static void keep_last_fetch(struct model_voter *v, const struct model_quorum *old)
 {
     for (int i = 0; i < old->node_count && !model_known(v->last_fetch_ms); i++) {
         if (old->nodes[i].node == v->node) {
@@ -538,7 +543,7 @@ static void read_quorum(struct model *draft, const struct describe_quorum_respon
     q->nodes = arena_array(&draft->arena, (size_t)q->node_count + 1, sizeof *q->nodes);
     for (int i = 0; i < voters; i++) {
         read_node(&q->nodes[i], true, &from->current_voters.items[i]);
-        keep_heard(&q->nodes[i], &old);
+        keep_last_fetch(&q->nodes[i], &old);
     }
     for (int i = 0; i < observers; i++) {
         read_node(&q->nodes[voters + i], false, &from->observers.items[i]);

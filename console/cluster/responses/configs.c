@@ -1,4 +1,4 @@
-/* What brokers and topics are set to, and what brokers have on their disks. */
+/* Applies DescribeConfigs and DescribeLogDirs responses. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,7 +9,7 @@
 /* ---- DescribeConfigs of one setting of every topic ---------------------------------------------
  */
 
-static int64_t number_in(struct wire_str text)
+static int64_t parse_number(struct wire_str text)
 {
     char digits[32];
     char *end = NULL;
@@ -32,7 +32,7 @@ void learn_configs(struct model *draft, const struct describe_configs_response *
         struct model_topic *t = name == NULL ? NULL : model_find_topic(draft, name);
         arena_free(&scratch);
         if (t == NULL || from->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
-            continue; /* it is no more, as the next look at the cluster will tell */
+            continue; /* The topic was deleted; the next Metadata response will remove it. */
         }
         if (from->error_code != KAFKA_NONE) {
             t->min_insync = learn_is_denial(from->error_code) ? MODEL_DENIED : MODEL_UNKNOWN;
@@ -42,7 +42,7 @@ void learn_configs(struct model *draft, const struct describe_configs_response *
         for (int32_t j = 0; j < from->configs.count; j++) {
             const struct describe_configs_response_config *c = &from->configs.items[j];
             if (wire_str_is(c->name, "min.insync.replicas")) {
-                t->min_insync = number_in(c->value);
+                t->min_insync = parse_number(c->value);
             } else if (wire_str_is(c->name, "leader.replication.throttled.replicas") ||
                        wire_str_is(c->name, "follower.replication.throttled.replicas")) {
                 t->throttled = t->throttled || c->value.size > 0;
@@ -55,7 +55,7 @@ void learn_configs(struct model *draft, const struct describe_configs_response *
 /* ---- DescribeConfigs of all settings ------------------------------------------------------------
  */
 
-/* ConfigResource.Type and ConfigEntry.ConfigSource of Kafka, as numbers on the wire. */
+/* The wire values of Kafka's ConfigResource.Type and ConfigEntry.ConfigSource. */
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
 enum { SOURCE_TOPIC = 1, SOURCE_BROKER = 2, SOURCE_FILE = 4 };
 
@@ -77,35 +77,36 @@ static bool ends_with(struct wire_str s, const char *end)
     return s.size >= size && memcmp(s.data + s.size - size, end, (size_t)size) == 0;
 }
 
-/* What a synonym says of a setting: log.retention.hours=168 of retention.ms is 604800000. */
-static const char *in_its_unit(struct model *draft, struct wire_str name,
-                               const struct describe_configs_response_synonym *from)
+/* Converts a synonym's value to the config's unit. For retention.ms, log.retention.hours=168
+ * becomes 604800000. */
+static const char *convert_synonym(struct model *draft, struct wire_str name,
+                                   const struct describe_configs_response_synonym *from)
 {
     int64_t unit_ms = !ends_with(name, ".ms")             ? 1
                       : ends_with(from->name, ".hours")   ? 3600000
                       : ends_with(from->name, ".minutes") ? 60000
                                                           : 1;
-    int64_t value = unit_ms == 1 ? MODEL_UNKNOWN : number_in(from->value);
+    int64_t value = unit_ms == 1 ? MODEL_UNKNOWN : parse_number(from->value);
     if (!model_known(value) || value > INT64_MAX / unit_ms) {
         return text_or_null(draft, from->value);
     }
     return arena_printf(&draft->arena, "%lld", (long long)(value * unit_ms));
 }
 
-/* The synonyms begin with the value itself; the next one is what would take its place. */
-static void read_setting(struct model *draft, struct model_setting *to, bool of_topic,
+/* Synonyms are in precedence order, so the first one from another source is the fallback value. */
+static void read_setting(struct model *draft, struct model_setting *to, bool is_topic,
                          const struct describe_configs_response_config *from)
 {
     to->name = wire_str_dup(&draft->arena, from->name);
     to->value = from->is_sensitive ? NULL : text_or_null(draft, from->value);
     to->source = source_name(from->config_source);
-    to->set = of_topic ? from->config_source == SOURCE_TOPIC
+    to->set = is_topic ? from->config_source == SOURCE_TOPIC
                        : from->config_source >= SOURCE_BROKER && from->config_source <= SOURCE_FILE;
     to->sensitive = from->is_sensitive;
     to->read_only = from->read_only;
     for (int32_t i = 0; i < from->synonyms.count; i++) {
         if (from->synonyms.items[i].source != from->config_source) {
-            to->fallback = in_its_unit(draft, from->name, &from->synonyms.items[i]);
+            to->fallback = convert_synonym(draft, from->name, &from->synonyms.items[i]);
             return;
         }
     }
@@ -118,14 +119,15 @@ static int by_name(const void *a, const void *b)
     return strcmp(x->name, y->name);
 }
 
-/* The entry of the topic or broker, made where there is none. */
+/* Returns the config list of a topic or broker, creating it if necessary. */
 static struct model_settings *settings_of(struct model *draft, const char *topic, int32_t broker)
 {
     struct model_settings *known = model_find_settings(draft, topic, broker);
     if (known != NULL) {
         return known;
     }
-    if (draft->settings_count >= draft->settings_capacity) { /* of thousands of topics, too */
+    /* Grow geometrically, because there may be thousands of topics. */
+    if (draft->settings_count >= draft->settings_capacity) {
         draft->settings_capacity = 2 * draft->settings_count + 8;
         struct model_settings *grown =
             arena_array(&draft->arena, (size_t)draft->settings_capacity, sizeof *grown);
@@ -143,12 +145,12 @@ static void read_resource(struct model *draft, const struct describe_configs_res
                           int64_t now_ms)
 {
     const char *name = wire_str_dup(&draft->arena, from->resource_name);
-    bool of_topic = from->resource_type == RESOURCE_TOPIC;
-    if (name == NULL || (!of_topic && from->resource_type != RESOURCE_BROKER)) {
+    bool is_topic = from->resource_type == RESOURCE_TOPIC;
+    if (name == NULL || (!is_topic && from->resource_type != RESOURCE_BROKER)) {
         return;
     }
-    int32_t broker = of_topic ? MODEL_NO_BROKER : (int32_t)strtol(name, NULL, 10);
-    struct model_settings *s = settings_of(draft, of_topic ? name : NULL, broker);
+    int32_t broker = is_topic ? MODEL_NO_BROKER : (int32_t)strtol(name, NULL, 10);
+    struct model_settings *s = settings_of(draft, is_topic ? name : NULL, broker);
     if (from->error_code != KAFKA_NONE) {
         s->error = arena_printf(&draft->arena, "DescribeConfigs %s: %s", name,
                                 kafka_error_name(from->error_code));
@@ -161,7 +163,7 @@ static void read_resource(struct model *draft, const struct describe_configs_res
     s->count = 0;
     for (int32_t i = 0; i < count; i++) {
         if (from->configs.items[i].name.size > 0) {
-            read_setting(draft, &s->settings[s->count++], of_topic, &from->configs.items[i]);
+            read_setting(draft, &s->settings[s->count++], is_topic, &from->configs.items[i]);
         }
     }
     if (s->count > 1) {
@@ -191,20 +193,20 @@ static int64_t add_volume(int64_t sum, int64_t bytes)
     return model_sum(sum, bytes);
 }
 
-static int64_t bytes_or_mark(int64_t bytes)
+static int64_t bytes_or_unknown(int64_t bytes)
 {
     return bytes < 0 ? MODEL_UNKNOWN : bytes;
 }
 
-static void note_dir(struct model *draft, struct model_dir *to,
-                     const struct describe_log_dirs_response_result *dir)
+static void summarize_dir(struct model *draft, struct model_dir *to,
+                          const struct describe_log_dirs_response_result *dir)
 {
     bool read = dir->error_code == KAFKA_NONE;
     const char *path = wire_str_dup(&draft->arena, dir->log_dir);
     to->path = path == NULL ? "" : path;
     to->error = read ? NULL : kafka_error_name(dir->error_code);
-    to->total_bytes = bytes_or_mark(dir->total_bytes);
-    to->usable_bytes = bytes_or_mark(dir->usable_bytes);
+    to->total_bytes = bytes_or_unknown(dir->total_bytes);
+    to->usable_bytes = bytes_or_unknown(dir->usable_bytes);
     to->size_bytes = to->replicas = to->future = read ? 0 : MODEL_UNKNOWN;
     for (int32_t i = 0; read && i < dir->topics.count; i++) {
         for (int32_t j = 0; j < dir->topics.items[i].partitions.count; j++) {
@@ -212,7 +214,7 @@ static void note_dir(struct model *draft, struct model_dir *to,
                 &dir->topics.items[i].partitions.items[j];
             to->replicas++;
             to->future += p->is_future_key;
-            to->size_bytes = model_sum(to->size_bytes, bytes_or_mark(p->partition_size));
+            to->size_bytes = model_sum(to->size_bytes, bytes_or_unknown(p->partition_size));
         }
     }
 }
@@ -259,7 +261,7 @@ void learn_log_dirs(struct model *draft, int32_t broker, const struct describe_l
                           sizeof *b->dirs);
     b->dir_count = 0;
     for (int32_t i = 0; r->error_code == KAFKA_NONE && i < r->results.count; i++) {
-        note_dir(draft, &b->dirs[b->dir_count++], &r->results.items[i]);
+        summarize_dir(draft, &b->dirs[b->dir_count++], &r->results.items[i]);
         if (r->results.items[i].error_code == KAFKA_NONE) {
             read_log_dir(draft, b, &r->results.items[i], now_ms);
         }
@@ -272,7 +274,7 @@ void learn_sizes(struct model *draft, int32_t broker, const struct describe_log_
 {
     const struct model_broker *b = model_find_broker(draft, broker);
     for (int32_t i = 0; b != NULL && i < r->results.count; i++) {
-        struct model_broker sums = *b; /* which some partitions do not change */
+        struct model_broker sums = *b; /* A partial response must not change the broker's totals. */
         read_log_dir(draft, &sums, &r->results.items[i], now_ms);
     }
 }

@@ -1,4 +1,4 @@
-/* Groups, their members and their committed offsets. */
+/* Applies responses about consumer groups, their members and their committed offsets. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -46,17 +46,17 @@ static const char *dup_or_null(struct arena *a, const char *s)
 }
 
 void learn_groups(struct model *draft, struct learn_listing *l,
-                  bool (*answered)(void *ctx, int32_t broker), void *ctx, int64_t now_ms)
+                  bool (*responded)(void *ctx, int32_t broker), void *ctx, int64_t now_ms)
 {
     const struct model old = *draft;
     for (int i = 0; i < old.group_count; i++) {
-        const struct model_group *was = &old.groups[i];
-        if (was->coordinator != MODEL_NO_BROKER && !answered(ctx, was->coordinator)) {
+        const struct model_group *previous = &old.groups[i];
+        if (previous->coordinator != MODEL_NO_BROKER && !responded(ctx, previous->coordinator)) {
             struct learn_listed *g = MEM_PUSH(l->groups, l->group_count, l->group_capacity);
-            g->group = arena_strdup(&l->arena, was->group);
-            g->state = dup_or_null(&l->arena, was->state);
-            g->type = dup_or_null(&l->arena, was->type);
-            g->coordinator = was->coordinator;
+            g->group = arena_strdup(&l->arena, previous->group);
+            g->state = dup_or_null(&l->arena, previous->state);
+            g->type = dup_or_null(&l->arena, previous->type);
+            g->coordinator = previous->coordinator;
         }
     }
     if (l->group_count > 1) {
@@ -67,12 +67,12 @@ void learn_groups(struct model *draft, struct learn_listing *l,
     for (size_t i = 0; i < l->group_count; i++) {
         const struct learn_listed *from = &l->groups[i];
         if (count > 0 && strcmp(groups[count - 1].group, from->group) == 0) {
-            continue; /* two brokers claim it while its coordinator moves */
+            continue; /* Two brokers can list a group while its coordinator moves. */
         }
-        const struct model_group *was = model_find_group(&old, from->group);
+        const struct model_group *previous = model_find_group(&old, from->group);
         struct model_group *g = &groups[count++];
-        if (was != NULL) {
-            *g = *was;
+        if (previous != NULL) {
+            *g = *previous;
         }
         g->group = arena_strdup(&draft->arena, from->group);
         g->state = dup_or_null(&draft->arena, from->state);
@@ -103,8 +103,8 @@ static void set_error(struct model *draft, struct model_group *g, const char *wh
 /* ---- which member has which partition ----------------------------------------------------------
  */
 
-/* One row for every partition that was committed or is assigned. */
-static void join(struct model *draft, struct model_group *g)
+/* Rebuilds g->offsets with one entry per partition that has a committed offset or is assigned. */
+static void merge_assignments(struct model *draft, struct model_group *g)
 {
     int assigned = 0;
     for (int i = 0; i < g->member_count; i++) {
@@ -144,8 +144,8 @@ static void join(struct model *draft, struct model_group *g)
 /* ---- DescribeGroups ----------------------------------------------------------------------------
  */
 
-/* ConsumerProtocolAssignment: an int16 version, then the body. Versions newer than ours only add.
- */
+/* Decodes a ConsumerProtocolAssignment: an int16 version, then the body. Newer versions only append
+ * fields, so they are decoded as the latest known version. */
 static void read_assignment(struct model *draft, struct model_member *m, struct wire_bytes bytes)
 {
     if (bytes.size < 2) {
@@ -195,22 +195,24 @@ static void read_members(struct model *draft, struct model_group *g,
         g->members[i].member_id = text_of(draft, m->member_id);
         g->members[i].client_id = text_of(draft, m->client_id);
         g->members[i].host = text_of(draft, m->client_host);
-        if (consumers) { /* Connect and others put other things into these bytes */
+        if (consumers) { /* Other protocol types, such as Connect, use different formats. */
             read_assignment(draft, &g->members[i], m->member_assignment);
         }
     }
 }
 
-/* The group that an answer is about; NULL when it is none of ours, or `api` refused to tell. */
-static struct model_group *group_told(struct model *draft, const char *api, struct wire_str name,
-                                      int16_t error_code, int64_t now_ms)
+/* Records the outcome of describing a group. Returns the group, or NULL if it is unknown or the
+ * response has an error. */
+static struct model_group *begin_group_update(struct model *draft, const char *api,
+                                              struct wire_str name, int16_t error_code,
+                                              int64_t now_ms)
 {
     struct model_group *g = group_named(draft, name);
     if (g != NULL && error_code != KAFKA_NONE) {
         g->members_state = learn_is_denial(error_code) ? MODEL_REFUSED : MODEL_FAILED;
         g->member_count = 0;
         set_error(draft, g, api, error_code);
-        join(draft, g);
+        merge_assignments(draft, g);
         return NULL;
     }
     if (g != NULL) {
@@ -228,12 +230,12 @@ void learn_members(struct model *draft, const struct describe_groups_response *r
     for (int32_t i = 0; i < r->groups.count; i++) {
         const struct describe_groups_response_group *from = &r->groups.items[i];
         struct model_group *g =
-            group_told(draft, "DescribeGroups", from->group_id, from->error_code, now_ms);
+            begin_group_update(draft, "DescribeGroups", from->group_id, from->error_code, now_ms);
         if (g != NULL) {
             g->state = text_of(draft, from->group_state);
             g->protocol = text_of(draft, from->protocol_data);
             read_members(draft, g, from);
-            join(draft, g);
+            merge_assignments(draft, g);
         }
     }
 }
@@ -250,7 +252,7 @@ static int32_t count_partitions(const struct consumer_group_describe_response_as
     return count;
 }
 
-/* It has yet to give partitions up; or it gave them up, and waits for others to do so. */
+/* Returns true if the member has yet to revoke or receive partitions of its target assignment. */
 static bool is_behind(const struct consumer_group_describe_response_member *m, int32_t epoch)
 {
     return m->member_epoch != epoch ||
@@ -282,8 +284,8 @@ void learn_consumers(struct model *draft, const struct consumer_group_describe_r
 {
     for (int32_t i = 0; i < r->groups.count; i++) {
         const struct consumer_group_describe_response_group *from = &r->groups.items[i];
-        struct model_group *g =
-            group_told(draft, "ConsumerGroupDescribe", from->group_id, from->error_code, now_ms);
+        struct model_group *g = begin_group_update(draft, "ConsumerGroupDescribe", from->group_id,
+                                                   from->error_code, now_ms);
         if (g == NULL) {
             continue;
         }
@@ -298,7 +300,7 @@ void learn_consumers(struct model *draft, const struct consumer_group_describe_r
             read_consumer(draft, &g->members[j], &from->members.items[j]);
             g->members_behind += is_behind(&from->members.items[j], from->assignment_epoch);
         }
-        join(draft, g);
+        merge_assignments(draft, g);
     }
 }
 
@@ -311,7 +313,7 @@ static const char *topic_of(struct model *draft,
     if (from->name.size > 0) {
         return wire_str_dup(&draft->arena, from->name);
     }
-    for (int i = 0; i < draft->topic_count; i++) { /* v10 and later name topics by id */
+    for (int i = 0; i < draft->topic_count; i++) { /* OffsetFetch v10+ uses topic ids. */
         if (uuid_equal(&draft->topics[i].id, &from->topic_id)) {
             return draft->topics[i].name;
         }
@@ -319,19 +321,19 @@ static const char *topic_of(struct model *draft,
     return NULL;
 }
 
-/* Until the next judgement stands what the last one said. */
-static void keep_judgement(struct model_offset *o, const struct model_group *old)
+/* Carries over the rate, time lag and status until they are recomputed. */
+static void keep_trends(struct model_offset *o, const struct model_group *old)
 {
-    const struct model_offset *was =
+    const struct model_offset *previous =
         model_find_offset(old, old->offset_count, o->topic, o->partition);
-    if (was != NULL) {
-        o->rate_milli = was->rate_milli;
-        o->lag_ms = was->lag_ms;
-        o->progress = was->progress;
-        o->lag_read = was->lag_read;
-        o->record_offset = was->record_offset;
-        o->record_ms = was->record_ms;
-        o->record_marker = was->record_marker;
+    if (previous != NULL) {
+        o->rate_milli = previous->rate_milli;
+        o->lag_ms = previous->lag_ms;
+        o->progress = previous->progress;
+        o->lag_read = previous->lag_read;
+        o->record_offset = previous->record_offset;
+        o->record_ms = previous->record_ms;
+        o->record_marker = previous->record_marker;
     }
 }
 
@@ -354,7 +356,7 @@ static void read_committed(struct model *draft, struct model_group *g,
             const struct offset_fetch_response_group_partition *p = &t->partitions.items[j];
             struct model_offset *o = &g->offsets[g->offset_count++];
             *o = model_offset_of(topic, p->partition_index);
-            keep_judgement(o, &old);
+            keep_trends(o, &old);
             o->committed = p->committed_offset;
             if (p->error_code != KAFKA_NONE) {
                 o->committed = learn_is_denial(p->error_code) ? MODEL_DENIED : MODEL_UNKNOWN;
@@ -382,7 +384,7 @@ void learn_committed(struct model *draft, const struct offset_fetch_response *r,
             g->offsets_read_ms = now_ms;
             read_committed(draft, g, from);
         }
-        join(draft, g);
+        merge_assignments(draft, g);
     }
 }
 
@@ -399,9 +401,10 @@ void learn_group_failed(struct model *draft, const char *group, const char *why)
 /* ---- Fetch -------------------------------------------------------------------------------------
  */
 
-enum { MAX_BATCH_BYTES = 8 << 20 }; /* that is unpacked for one timestamp */
+enum { MAX_BATCH_BYTES = 8 << 20 }; /* Decompression limit for reading one timestamp. */
 
-/* The first record from `offset` on. False: there is none that can be read. */
+/* Reads the timestamp and type of the first record at or after `offset`. Returns false if there is
+ * no readable record. */
 static bool first_record(struct wire_records bytes, int64_t offset, int64_t *at_ms, bool *marker)
 {
     struct record_walk walk;
@@ -422,19 +425,19 @@ static bool first_record(struct wire_records bytes, int64_t offset, int64_t *at_
     return found;
 }
 
-static void note_record(struct model *draft, const char *topic,
-                        const struct fetch_request_partition *asked,
-                        const struct fetch_response_partition *from)
+static void apply_record(struct model *draft, const char *topic,
+                         const struct fetch_request_partition *request,
+                         const struct fetch_response_partition *from)
 {
     int64_t at_ms = 0;
     bool marker = false;
-    if (!first_record(from->records, asked->fetch_offset, &at_ms, &marker)) {
+    if (!first_record(from->records, request->fetch_offset, &at_ms, &marker)) {
         return;
     }
     for (int i = 0; i < draft->group_count; i++) {
         struct model_group *g = &draft->groups[i];
-        struct model_offset *o = model_find_offset(g, g->offset_count, topic, asked->partition);
-        if (o != NULL && o->committed == asked->fetch_offset) {
+        struct model_offset *o = model_find_offset(g, g->offset_count, topic, request->partition);
+        if (o != NULL && o->committed == request->fetch_offset) {
             o->record_offset = o->committed;
             o->record_ms = at_ms;
             o->record_marker = marker;
@@ -442,21 +445,21 @@ static void note_record(struct model *draft, const char *topic,
     }
 }
 
-void learn_records(struct model *draft, const struct fetch_request *asked,
+void learn_records(struct model *draft, const struct fetch_request *request,
                    const struct fetch_response *r)
 {
-    for (int32_t i = 0; i < r->responses.count && i < asked->topics.count; i++) {
+    for (int32_t i = 0; i < r->responses.count && i < request->topics.count; i++) {
         struct arena scratch = {0};
-        const char *topic = wire_str_dup(&scratch, asked->topics.items[i].topic);
-        bool same = wire_str_equal(asked->topics.items[i].topic, r->responses.items[i].topic);
-        for (int32_t j = 0; same && j < asked->topics.items[i].partitions.count; j++) {
+        const char *topic = wire_str_dup(&scratch, request->topics.items[i].topic);
+        bool same = wire_str_equal(request->topics.items[i].topic, r->responses.items[i].topic);
+        for (int32_t j = 0; same && j < request->topics.items[i].partitions.count; j++) {
             const struct fetch_request_partition *wanted =
-                &asked->topics.items[i].partitions.items[j];
+                &request->topics.items[i].partitions.items[j];
             for (int32_t k = 0; k < r->responses.items[i].partitions.count; k++) {
                 const struct fetch_response_partition *from =
                     &r->responses.items[i].partitions.items[k];
                 if (from->partition_index == wanted->partition && from->error_code == KAFKA_NONE) {
-                    note_record(draft, topic, wanted, from);
+                    apply_record(draft, topic, wanted, from);
                 }
             }
         }

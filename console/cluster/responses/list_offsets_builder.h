@@ -1,6 +1,7 @@
-/* batch: partitions gathered into ListOffsets requests, broker by broker.
+/* Groups partitions into ListOffsets requests by broker.
  *
- * Partitions of a topic should be added together. Zero-initialise; batch_free when done. */
+ * Zero-initialize the builder, add the partitions of each topic consecutively, and release it with
+ * batch_free(). */
 #ifndef CONSOLE_CLUSTER_RESPONSES_LIST_OFFSETS_BUILDER_H
 #define CONSOLE_CLUSTER_RESPONSES_LIST_OFFSETS_BUILDER_H
 
@@ -9,7 +10,7 @@
 #include "common/base/arena.h"
 #include "common/wire/messages.h"
 
-enum { BATCH_MAX_PARTITIONS = 2000 }; /* in one request */
+enum { BATCH_MAX_PARTITIONS = 2000 }; /* Partitions per request. */
 
 struct batch_topic {
     const char *name;
@@ -34,8 +35,8 @@ struct batches {
 
 /* `topic` is borrowed until batch_free. */
 void batch_add(struct batches *b, int32_t broker, const char *topic, int32_t partition);
-/* The request number `index`, whole in the arena. `replica_id` -1 asks as a consumer, -2 for the
- * replica's own log; `timestamp` -1 is the end, -2 the start. */
+/* Builds request number `index` in `arena`. `replica_id` is -1 to read as a consumer, or -2 to read
+ * the replica's own log. `timestamp` is -1 (latest), -2 (earliest) or Unix time in ms. */
 struct list_offsets_request *batch_request_of(const struct batches *b, size_t index,
                                               int32_t replica_id, int64_t timestamp,
                                               struct arena *arena);

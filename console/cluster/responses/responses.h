@@ -1,12 +1,8 @@
-/* learn: what answers of brokers mean, written into a draft of the model.
+/* Applies decoded Kafka responses to a draft of the model. These functions do no I/O.
  *
- * One function per answer; pure: decoded messages and times in, the draft changed. Nothing received
- * is trusted: names are looked up, numbers are range checked by the codec, answers about things the
- * draft does not know are passed over. What an answer refuses becomes MODEL_DENIED, what it fails
- * to tell becomes MODEL_UNKNOWN; what an earlier answer told stays until a newer one replaces it.
- * An offset that was told stays, with its time, also when a later answer has only an error to tell:
- * a replica that restarts or is cut off shows how far it had come, and when.
- */
+ * Responses are untrusted, and entries for unknown objects are skipped. Authorization errors become
+ * MODEL_DENIED and other errors MODEL_UNKNOWN. However, a sampled log offset and its timestamp
+ * survive those other errors, so an unavailable replica still shows its last position. */
 #ifndef CONSOLE_CLUSTER_RESPONSES_RESPONSES_H
 #define CONSOLE_CLUSTER_RESPONSES_RESPONSES_H
 
@@ -16,50 +12,54 @@
 #include "common/wire/messages.h"
 #include "console/model/model.h"
 
-/* Kafka says that the asker lacks the right: error codes 29, 30, 31, 53. */
+/* Returns true for Kafka's authorization errors (codes 29, 30, 31 and 53). */
 bool learn_is_denial(int16_t error_code);
 
-/* A part was answered (code 0) or not; `what` is the API's name. Errors read "WHAT: NAME". */
+/* Records success or failure for a part of the model. `what` is the API name for the error
+ * message. */
 void learn_part(struct model *draft, enum model_part_id part, const char *what, int16_t error_code,
                 int64_t now_ms);
 
-/* Metadata v7 and later: brokers, topics, partitions. Samples of partitions that stay are kept. */
+/* Applies Metadata (v7+). Partitions that still exist keep their offset samples. */
 void learn_metadata(struct model *draft, const struct metadata_response *r, int64_t now_ms);
-/* How a request to that broker ended, whatever was asked: a refusal is an answer, too. */
+/* Marks a broker as unresponsive after a network error, and as responsive after any other
+ * outcome. */
 void learn_silence(struct model *draft, int32_t broker, enum err error, int64_t now_ms);
-/* DescribeCluster: fenced brokers and the cluster id. */
+/* Applies the fenced brokers in a DescribeCluster response. */
 void learn_cluster(struct model *draft, const struct describe_cluster_response *r);
 
-/* DescribeCluster of a controller, which tells of no broker and no topic. */
+/* Applies DescribeCluster from a controller, which provides the cluster id but no brokers or
+ * topics. */
 void learn_controllers(struct model *draft, const struct describe_cluster_response *r,
                        int64_t now_ms);
 
 enum learn_offset { LEARN_REPLICA_END, LEARN_HIGH_WATERMARK, LEARN_STABLE, LEARN_LOG_START };
-/* ListOffsets as answered by `broker`. */
+/* Applies a ListOffsets response from `broker`. */
 void learn_offsets(struct model *draft, enum learn_offset kind, int32_t broker,
                    const struct list_offsets_response *r, int64_t now_ms);
-/* ListOffsets of the wall time `at_ms`. */
+/* Applies a ListOffsets response for the timestamp `at_ms`. */
 void learn_found(struct model *draft, int64_t at_ms, const struct list_offsets_response *r);
-/* DescribeConfigs of topics. */
+/* Applies the topic configs that affect health: min.insync.replicas and replication throttles. */
 void learn_configs(struct model *draft, const struct describe_configs_response *r, int64_t now_ms);
-/* DescribeConfigs of every setting of topics or brokers. */
+/* Applies a full DescribeConfigs listing of topics or brokers. */
 void learn_settings(struct model *draft, const struct describe_configs_response *r, int64_t now_ms);
 void learn_log_dirs(struct model *draft, int32_t broker, const struct describe_log_dirs_response *r,
                     int64_t now_ms);
-/* The same of some partitions only: the sizes of replicas, and nothing of the broker. */
+/* Applies DescribeLogDirs for a subset of partitions. Updates replica sizes but not broker
+ * totals. */
 void learn_sizes(struct model *draft, int32_t broker, const struct describe_log_dirs_response *r,
                  int64_t now_ms);
-/* DescribeTopicPartitions: who may lead without being in the ISR. */
+/* Applies the eligible leader replicas (KIP-966) from DescribeTopicPartitions. */
 void learn_eligible(struct model *draft, const struct describe_topic_partitions_response *r);
-/* The records at offsets that groups have committed: of each partition the first is looked at. */
-void learn_records(struct model *draft, const struct fetch_request *asked,
+/* Applies a Fetch at committed offsets. Only the first record of each partition is used. */
+void learn_records(struct model *draft, const struct fetch_request *request,
                    const struct fetch_response *r);
-/* ListPartitionReassignments of every topic. */
+/* Applies a ListPartitionReassignments response that covers all topics. */
 void learn_moves(struct model *draft, const struct list_partition_reassignments_response *r,
                  int64_t now_ms);
 void learn_quorum(struct model *draft, const struct describe_quorum_response *r, int64_t now_ms);
 
-/* ListGroups as answered by one broker, kept until all have answered. */
+/* Accumulates the ListGroups responses of all brokers. Zero-initialize it. */
 struct learn_listing {
     struct arena arena;
     struct learn_listed {
@@ -72,18 +72,18 @@ struct learn_listing {
     size_t group_capacity;
 };
 void learn_listed(struct learn_listing *l, int32_t broker, const struct list_groups_response *r);
-/* Makes the draft's list of groups from the listing; groups of brokers for which `answered` is
- * false stay. Details already known are kept. Empties the listing. */
+/* Replaces the draft's group list and empties the listing. Known group details are kept, as are the
+ * groups of brokers for which `responded` returns false. */
 void learn_groups(struct model *draft, struct learn_listing *l,
-                  bool (*answered)(void *ctx, int32_t broker), void *ctx, int64_t now_ms);
+                  bool (*responded)(void *ctx, int32_t broker), void *ctx, int64_t now_ms);
 void learn_listing_free(struct learn_listing *l);
 
-/* DescribeGroups, ConsumerGroupDescribe and OffsetFetch (v8 and later). */
+/* These apply DescribeGroups, ConsumerGroupDescribe and OffsetFetch (v8+), respectively. */
 void learn_members(struct model *draft, const struct describe_groups_response *r, int64_t now_ms);
 void learn_consumers(struct model *draft, const struct consumer_group_describe_response *r,
                      int64_t now_ms);
 void learn_committed(struct model *draft, const struct offset_fetch_response *r, int64_t now_ms);
-/* The coordinator did not answer for this group. */
+/* Records that a request to the group's coordinator failed. */
 void learn_group_failed(struct model *draft, const char *group, const char *why);
 
 #endif

@@ -1,433 +1,435 @@
-/* One walk for both ways: every field is visited in the same order by the writer and the reader, so
- * that they cannot disagree. The reader trusts nothing: counts are bounded by the bytes that are
- * left and by what an item takes at least. */
+/* Encoding and decoding share one traversal of the model, so their field order cannot diverge. The
+ * decoder treats its input as untrusted and bounds every count by the remaining bytes. */
 #include "console/model/recording/codec.h"
 
 #include <string.h>
 
 #include "common/base/assert.h"
 
-struct walk {
-    struct bytes *out; /* NULL: reading */
+struct codec {
+    struct bytes *out; /* NULL when decoding. */
     const uint8_t *at;
     const uint8_t *end;
-    struct model *m; /* being read, or a view of the one being written */
+    struct model *m; /* The model being decoded or encoded. */
     bool failed;
 };
 
 /* ---- values -------------------------------------------------------------------------------------
  */
 
-static bool reading(const struct walk *w)
+static bool is_decoding(const struct codec *c)
 {
-    return w->out == NULL;
+    return c->out == NULL;
 }
 
-static void put(struct walk *w, uint64_t value)
+static void put_varint(struct codec *c, uint64_t value)
 {
-    enum { MOST = 10 };
-    uint8_t *at = bytes_extend(w->out, MOST);
+    enum { MAX_VARINT_BYTES = 10 };
+    uint8_t *at = bytes_extend(c->out, MAX_VARINT_BYTES);
     size_t size = 0;
     do {
         at[size++] = (uint8_t)((value & 0x7f) | (value > 0x7f ? 0x80 : 0));
         value >>= 7;
     } while (value != 0);
-    w->out->size -= MOST - size;
+    c->out->size -= MAX_VARINT_BYTES - size;
 }
 
-static uint64_t get(struct walk *w)
+static uint64_t get_varint(struct codec *c)
 {
     uint64_t value = 0;
-    for (unsigned shift = 0; shift < 64 && w->at < w->end; shift += 7) {
-        uint8_t byte = *w->at++;
+    for (unsigned shift = 0; shift < 64 && c->at < c->end; shift += 7) {
+        uint8_t byte = *c->at++;
         value |= (uint64_t)(byte & 0x7f) << shift;
         if ((byte & 0x80) == 0) {
             return value;
         }
     }
-    w->failed = true;
+    c->failed = true;
     return 0;
 }
 
-static uint64_t fold(int64_t value)
+static uint64_t zigzag_encode(int64_t value)
 {
     return ((uint64_t)value << 1) ^ (value < 0 ? UINT64_MAX : 0);
 }
 
-static int64_t unfold(uint64_t value)
+static int64_t zigzag_decode(uint64_t value)
 {
     return (int64_t)(value >> 1) ^ -(int64_t)(value & 1);
 }
 
-enum { MARKS = 3 };
+enum { SENTINELS = 3 };
 
-/* The three marks come first: they are the smallest numbers there are, and the most frequent. */
-static void number(struct walk *w, int64_t *value)
+/* The three sentinels are frequent, so they are encoded as 0 to 2. Other values are zigzag-encoded
+ * and shifted above them. */
+static void visit_int64(struct codec *c, int64_t *value)
 {
-    if (reading(w)) {
-        uint64_t got = get(w);
-        *value = got < MARKS ? MODEL_UNKNOWN + (int64_t)got : unfold(got - MARKS);
+    if (is_decoding(c)) {
+        uint64_t got = get_varint(c);
+        *value = got < SENTINELS ? MODEL_UNKNOWN + (int64_t)got : zigzag_decode(got - SENTINELS);
     } else if (!model_known(*value)) {
-        put(w, (uint64_t)(*value - MODEL_UNKNOWN));
+        put_varint(c, (uint64_t)(*value - MODEL_UNKNOWN));
     } else {
-        uint64_t folded = fold(*value);
-        put(w, folded > UINT64_MAX - MARKS ? UINT64_MAX : folded + MARKS);
+        uint64_t zigzag = zigzag_encode(*value);
+        put_varint(c, zigzag > UINT64_MAX - SENTINELS ? UINT64_MAX : zigzag + SENTINELS);
     }
 }
 
-static void small(struct walk *w, int32_t *value)
+static void visit_int32(struct codec *c, int32_t *value)
 {
     int64_t wide = *value;
-    number(w, &wide);
-    w->failed = w->failed || wide < INT32_MIN || wide > INT32_MAX;
-    *value = w->failed ? 0 : (int32_t)wide;
+    visit_int64(c, &wide);
+    c->failed = c->failed || wide < INT32_MIN || wide > INT32_MAX;
+    *value = c->failed ? 0 : (int32_t)wide;
 }
 
-/* No time and no age is longer, so that differences of them are numbers. */
+/* Bounds timestamps and ages so that subtracting them cannot overflow. */
 #define MAX_MS (INT64_C(1) << 52)
 
-static int64_t age_of(const struct walk *w, int64_t at_ms)
+static int64_t age_of(const struct codec *c, int64_t at_ms)
 {
     int64_t age = 0;
     if (!model_known(at_ms)) {
         return at_ms;
     }
     bool sane =
-        !__builtin_sub_overflow(w->m->taken_ms, at_ms, &age) && age <= MAX_MS && age >= -MAX_MS;
-    return sane ? age : MODEL_UNKNOWN; /* a broker may say anything */
+        !__builtin_sub_overflow(c->m->taken_ms, at_ms, &age) && age <= MAX_MS && age >= -MAX_MS;
+    return sane ? age : MODEL_UNKNOWN; /* Timestamps from brokers are untrusted. */
 }
 
-/* A time that may be a mark, as its age; 0 is "never". */
-static void moment_or_mark(struct walk *w, int64_t *at_ms)
+/* Encodes a timestamp or sentinel relative to the snapshot time. The value 0 means "never". */
+static void visit_time_or_sentinel(struct codec *c, int64_t *at_ms)
 {
-    if (reading(w)) {
-        bool never = w->at < w->end && *w->at == 0;
+    if (is_decoding(c)) {
+        bool never = c->at < c->end && *c->at == 0;
         int64_t age = 0;
         if (never) {
-            w->at++;
+            c->at++;
         } else {
-            uint64_t got = get(w) - 1;
-            age = got < MARKS ? MODEL_UNKNOWN + (int64_t)got : unfold(got - MARKS);
+            uint64_t got = get_varint(c) - 1;
+            age = got < SENTINELS ? MODEL_UNKNOWN + (int64_t)got : zigzag_decode(got - SENTINELS);
         }
-        w->failed = w->failed || (model_known(age) && (age > MAX_MS || age < -MAX_MS));
-        *at_ms = never || w->failed ? 0 : !model_known(age) ? age : w->m->taken_ms - age;
+        c->failed = c->failed || (model_known(age) && (age > MAX_MS || age < -MAX_MS));
+        *at_ms = never || c->failed ? 0 : !model_known(age) ? age : c->m->taken_ms - age;
     } else if (*at_ms == 0) {
-        put(w, 0);
+        put_varint(c, 0);
     } else {
-        int64_t age = age_of(w, *at_ms);
-        put(w, 1 + (model_known(age) ? fold(age) + MARKS : (uint64_t)(age - MODEL_UNKNOWN)));
+        int64_t age = age_of(c, *at_ms);
+        put_varint(c, 1 + (model_known(age) ? zigzag_encode(age) + SENTINELS
+                                            : (uint64_t)(age - MODEL_UNKNOWN)));
     }
 }
 
-static void moment(struct walk *w, int64_t *at_ms)
+static void visit_time(struct codec *c, int64_t *at_ms)
 {
-    moment_or_mark(w, at_ms);
-    w->failed = w->failed || !model_known(*at_ms);
+    visit_time_or_sentinel(c, at_ms);
+    c->failed = c->failed || !model_known(*at_ms);
 }
 
-static void flag(struct walk *w, bool *value)
+static void visit_bool(struct codec *c, bool *value)
 {
-    if (reading(w)) {
-        *value = get(w) != 0;
+    if (is_decoding(c)) {
+        *value = get_varint(c) != 0;
     } else {
-        put(w, *value ? 1 : 0);
+        put_varint(c, *value ? 1 : 0);
     }
 }
 
-/* An enum of `limit` values. */
-static int choice(struct walk *w, int value, int limit)
+/* Encodes or decodes a value in the range [0, limit). */
+static int visit_enum(struct codec *c, int value, int limit)
 {
-    if (!reading(w)) {
-        put(w, (uint64_t)value);
+    if (!is_decoding(c)) {
+        put_varint(c, (uint64_t)value);
         return value;
     }
-    uint64_t got = get(w);
-    w->failed = w->failed || got >= (uint64_t)limit;
-    return w->failed ? 0 : (int)got;
+    uint64_t got = get_varint(c);
+    c->failed = c->failed || got >= (uint64_t)limit;
+    return c->failed ? 0 : (int)got;
 }
 
-/* `item_bytes`: what an item takes at least. */
-static int count_of(struct walk *w, int count, uint64_t item_bytes)
+/* Encodes or decodes an array length. `item_bytes` is the minimum encoded size of an element. */
+static int visit_count(struct codec *c, int count, uint64_t item_bytes)
 {
-    if (!reading(w)) {
-        put(w, (uint64_t)count);
+    if (!is_decoding(c)) {
+        put_varint(c, (uint64_t)count);
         return count;
     }
-    uint64_t got = get(w);
-    w->failed = w->failed || got > (uint64_t)(w->end - w->at) / item_bytes;
-    return w->failed ? 0 : (int)got;
+    uint64_t got = get_varint(c);
+    c->failed = c->failed || got > (uint64_t)(c->end - c->at) / item_bytes;
+    return c->failed ? 0 : (int)got;
 }
 
-/* NULL is not "". */
-static void text(struct walk *w, const char **value)
+/* Strings are prefixed with their length plus 1, so that 0 can represent NULL. */
+static void visit_string(struct codec *c, const char **value)
 {
-    if (!reading(w)) {
+    if (!is_decoding(c)) {
         size_t size = *value == NULL ? 0 : strlen(*value);
-        put(w, *value == NULL ? 0 : size + 1);
-        bytes_append(w->out, *value == NULL ? "" : *value, size);
+        put_varint(c, *value == NULL ? 0 : size + 1);
+        bytes_append(c->out, *value == NULL ? "" : *value, size);
         return;
     }
-    uint64_t size = get(w);
+    uint64_t size = get_varint(c);
     *value = NULL;
-    if (size == 0 || w->failed) {
+    if (size == 0 || c->failed) {
         return;
     }
-    if (size - 1 > (uint64_t)(w->end - w->at)) {
-        w->failed = true;
+    if (size - 1 > (uint64_t)(c->end - c->at)) {
+        c->failed = true;
         return;
     }
-    char *copy = arena_alloc(&w->m->arena, (size_t)size);
-    memcpy(copy, w->at, (size_t)size - 1);
+    char *copy = arena_alloc(&c->m->arena, (size_t)size);
+    memcpy(copy, c->at, (size_t)size - 1);
     copy[size - 1] = '\0';
-    w->at += size - 1;
+    c->at += size - 1;
     *value = copy;
 }
 
-/* A text that is never NULL in a model. */
-static void name(struct walk *w, const char **value)
+/* Visits a non-nullable string. A decoded NULL becomes "". */
+static void visit_name(struct codec *c, const char **value)
 {
-    text(w, value);
-    if (reading(w) && *value == NULL) {
+    visit_string(c, value);
+    if (is_decoding(c) && *value == NULL) {
         *value = "";
     }
 }
 
-static void *array(struct walk *w, void *items, int count, size_t item_bytes)
+static void *visit_array(struct codec *c, void *items, int count, size_t item_bytes)
 {
-    if (!reading(w)) {
+    if (!is_decoding(c)) {
         return items;
     }
-    return count == 0 ? NULL : arena_array(&w->m->arena, (size_t)count, item_bytes);
+    return count == 0 ? NULL : arena_array(&c->m->arena, (size_t)count, item_bytes);
 }
 
 /* ---- things -------------------------------------------------------------------------------------
  */
 
-static void broker(struct walk *w, struct model_broker *b)
+static void visit_broker(struct codec *c, struct model_broker *b)
 {
-    small(w, &b->id);
-    text(w, &b->host);
-    small(w, &b->port);
-    text(w, &b->rack);
-    flag(w, &b->alive);
-    flag(w, &b->fenced);
-    moment(w, &b->silent_ms);
-    number(w, &b->size_bytes);
-    number(w, &b->total_bytes);
-    number(w, &b->usable_bytes);
-    b->dir_count = count_of(w, b->dir_count, 7);
-    b->dirs = array(w, b->dirs, b->dir_count, sizeof *b->dirs);
-    for (int i = 0; i < b->dir_count && !w->failed; i++) {
+    visit_int32(c, &b->id);
+    visit_string(c, &b->host);
+    visit_int32(c, &b->port);
+    visit_string(c, &b->rack);
+    visit_bool(c, &b->alive);
+    visit_bool(c, &b->fenced);
+    visit_time(c, &b->silent_ms);
+    visit_int64(c, &b->size_bytes);
+    visit_int64(c, &b->total_bytes);
+    visit_int64(c, &b->usable_bytes);
+    b->dir_count = visit_count(c, b->dir_count, 7);
+    b->dirs = visit_array(c, b->dirs, b->dir_count, sizeof *b->dirs);
+    for (int i = 0; i < b->dir_count && !c->failed; i++) {
         struct model_dir *d = &b->dirs[i];
-        name(w, &d->path);
-        text(w, &d->error);
-        number(w, &d->size_bytes);
-        number(w, &d->total_bytes);
-        number(w, &d->usable_bytes);
-        number(w, &d->replicas);
-        number(w, &d->future);
+        visit_name(c, &d->path);
+        visit_string(c, &d->error);
+        visit_int64(c, &d->size_bytes);
+        visit_int64(c, &d->total_bytes);
+        visit_int64(c, &d->usable_bytes);
+        visit_int64(c, &d->replicas);
+        visit_int64(c, &d->future);
     }
 }
 
-static void pace(struct walk *w, struct model_replica *r)
+static void visit_progress(struct codec *c, struct model_replica *r)
 {
     bool known = r->pace != NULL;
-    flag(w, &known);
+    visit_bool(c, &known);
     if (known) {
-        struct model_pace *p = reading(w) ? model_set_pace(w->m, r) : r->pace;
-        number(w, &p->lag_ms);
-        p->lag_trend = (enum model_trend)choice(w, (int)p->lag_trend, MODEL_SHRINKING + 1);
-        moment(w, &p->size_ms);
-        number(w, &p->size_rate);
+        struct model_pace *p = is_decoding(c) ? model_set_pace(c->m, r) : r->pace;
+        visit_int64(c, &p->lag_ms);
+        p->lag_trend = (enum model_trend)visit_enum(c, (int)p->lag_trend, MODEL_SHRINKING + 1);
+        visit_time(c, &p->size_ms);
+        visit_int64(c, &p->size_rate);
     }
 }
 
-static void replica(struct walk *w, struct model_replica *r)
+static void visit_replica(struct codec *c, struct model_replica *r)
 {
-    small(w, &r->broker);
-    flag(w, &r->in_sync);
-    flag(w, &r->offline);
-    flag(w, &r->adding);
-    flag(w, &r->removing);
-    flag(w, &r->eligible);
-    flag(w, &r->end_is_least);
-    number(w, &r->end_offset);
-    moment(w, &r->sampled_ms);
-    number(w, &r->size_bytes);
-    pace(w, r);
+    visit_int32(c, &r->broker);
+    visit_bool(c, &r->in_sync);
+    visit_bool(c, &r->offline);
+    visit_bool(c, &r->adding);
+    visit_bool(c, &r->removing);
+    visit_bool(c, &r->eligible);
+    visit_bool(c, &r->end_is_least);
+    visit_int64(c, &r->end_offset);
+    visit_time(c, &r->sampled_ms);
+    visit_int64(c, &r->size_bytes);
+    visit_progress(c, r);
 }
 
-static void partition(struct walk *w, struct model_partition *p)
+static void visit_partition(struct codec *c, struct model_partition *p)
 {
-    small(w, &p->partition);
-    small(w, &p->leader);
-    number(w, &p->leader_epoch);
-    number(w, &p->log_start_offset);
-    number(w, &p->high_watermark);
-    number(w, &p->stable_offset);
-    moment(w, &p->sampled_ms);
-    number(w, &p->rate_milli);
-    p->replica_count = count_of(w, p->replica_count, 11);
-    p->replicas = array(w, p->replicas, p->replica_count, sizeof *p->replicas);
-    for (int i = 0; i < p->replica_count && !w->failed; i++) {
-        replica(w, &p->replicas[i]);
+    visit_int32(c, &p->partition);
+    visit_int32(c, &p->leader);
+    visit_int64(c, &p->leader_epoch);
+    visit_int64(c, &p->log_start_offset);
+    visit_int64(c, &p->high_watermark);
+    visit_int64(c, &p->stable_offset);
+    visit_time(c, &p->sampled_ms);
+    visit_int64(c, &p->rate_milli);
+    p->replica_count = visit_count(c, p->replica_count, 11);
+    p->replicas = visit_array(c, p->replicas, p->replica_count, sizeof *p->replicas);
+    for (int i = 0; i < p->replica_count && !c->failed; i++) {
+        visit_replica(c, &p->replicas[i]);
     }
 }
 
-static void topic(struct walk *w, struct model_topic *t)
+static void visit_topic(struct codec *c, struct model_topic *t)
 {
-    name(w, &t->name);
+    visit_name(c, &t->name);
     for (size_t i = 0; i < sizeof t->id.bytes; i++) {
-        t->id.bytes[i] = (uint8_t)choice(w, t->id.bytes[i], 256);
+        t->id.bytes[i] = (uint8_t)visit_enum(c, t->id.bytes[i], 256);
     }
-    flag(w, &t->internal);
-    text(w, &t->error);
-    flag(w, &t->denied);
-    number(w, &t->min_insync);
-    flag(w, &t->throttled);
-    t->partition_count = count_of(w, t->partition_count, 9);
-    t->partitions = array(w, t->partitions, t->partition_count, sizeof *t->partitions);
-    for (int i = 0; i < t->partition_count && !w->failed; i++) {
+    visit_bool(c, &t->internal);
+    visit_string(c, &t->error);
+    visit_bool(c, &t->denied);
+    visit_int64(c, &t->min_insync);
+    visit_bool(c, &t->throttled);
+    t->partition_count = visit_count(c, t->partition_count, 9);
+    t->partitions = visit_array(c, t->partitions, t->partition_count, sizeof *t->partitions);
+    for (int i = 0; i < t->partition_count && !c->failed; i++) {
         t->partitions[i].topic = t;
-        partition(w, &t->partitions[i]);
+        visit_partition(c, &t->partitions[i]);
     }
 }
 
-static void member(struct walk *w, struct model_member *mb)
+static void visit_member(struct codec *c, struct model_member *mb)
 {
-    name(w, &mb->member_id);
-    name(w, &mb->client_id);
-    name(w, &mb->host);
-    mb->partition_count = count_of(w, mb->partition_count, 2);
-    mb->partitions = array(w, mb->partitions, mb->partition_count, sizeof *mb->partitions);
-    for (int i = 0; i < mb->partition_count && !w->failed; i++) {
-        name(w, &mb->partitions[i].topic);
-        small(w, &mb->partitions[i].partition);
+    visit_name(c, &mb->member_id);
+    visit_name(c, &mb->client_id);
+    visit_name(c, &mb->host);
+    mb->partition_count = visit_count(c, mb->partition_count, 2);
+    mb->partitions = visit_array(c, mb->partitions, mb->partition_count, sizeof *mb->partitions);
+    for (int i = 0; i < mb->partition_count && !c->failed; i++) {
+        visit_name(c, &mb->partitions[i].topic);
+        visit_int32(c, &mb->partitions[i].partition);
     }
 }
 
-static void offset(struct walk *w, struct model_offset *o, int members)
+static void visit_offset(struct codec *c, struct model_offset *o, int members)
 {
-    name(w, &o->topic);
-    small(w, &o->partition);
-    number(w, &o->committed);
-    number(w, &o->end_offset);
-    number(w, &o->log_start_offset);
-    number(w, &o->stable_offset);
-    moment(w, &o->ends_read_ms);
-    o->member = choice(w, o->member + 1, members + 1) - 1;
-    number(w, &o->rate_milli);
-    number(w, &o->lag_ms);
-    o->progress = (enum model_progress)choice(w, (int)o->progress, MODEL_BEYOND_END + 1);
-    flag(w, &o->lag_read);
-    number(w, &o->record_offset);
-    number(w, &o->record_ms);
-    flag(w, &o->record_marker);
+    visit_name(c, &o->topic);
+    visit_int32(c, &o->partition);
+    visit_int64(c, &o->committed);
+    visit_int64(c, &o->end_offset);
+    visit_int64(c, &o->log_start_offset);
+    visit_int64(c, &o->stable_offset);
+    visit_time(c, &o->ends_read_ms);
+    o->member = visit_enum(c, o->member + 1, members + 1) - 1;
+    visit_int64(c, &o->rate_milli);
+    visit_int64(c, &o->lag_ms);
+    o->progress = (enum model_progress)visit_enum(c, (int)o->progress, MODEL_BEYOND_END + 1);
+    visit_bool(c, &o->lag_read);
+    visit_int64(c, &o->record_offset);
+    visit_int64(c, &o->record_ms);
+    visit_bool(c, &o->record_marker);
 }
 
-static void group(struct walk *w, struct model_group *g)
+static void visit_group(struct codec *c, struct model_group *g)
 {
-    name(w, &g->group);
-    text(w, &g->state);
-    text(w, &g->type);
-    text(w, &g->protocol);
-    small(w, &g->epoch);
-    small(w, &g->assigned_epoch);
-    small(w, &g->coordinator);
-    g->members_state = (enum model_state)choice(w, (int)g->members_state, MODEL_REFUSED + 1);
-    g->offsets_state = (enum model_state)choice(w, (int)g->offsets_state, MODEL_REFUSED + 1);
-    moment(w, &g->members_read_ms);
-    moment(w, &g->offsets_read_ms);
-    text(w, &g->error);
-    number(w, &g->rate_milli);
-    number(w, &g->lag_ms);
-    number(w, &g->eta_ms);
-    g->lag_trend = (enum model_trend)choice(w, (int)g->lag_trend, MODEL_SHRINKING + 1);
-    g->progress = (enum model_progress)choice(w, (int)g->progress, MODEL_BEYOND_END + 1);
-    g->member_count = count_of(w, g->member_count, 4);
-    g->members = array(w, g->members, g->member_count, sizeof *g->members);
-    for (int i = 0; i < g->member_count && !w->failed; i++) {
-        member(w, &g->members[i]);
+    visit_name(c, &g->group);
+    visit_string(c, &g->state);
+    visit_string(c, &g->type);
+    visit_string(c, &g->protocol);
+    visit_int32(c, &g->epoch);
+    visit_int32(c, &g->assigned_epoch);
+    visit_int32(c, &g->coordinator);
+    g->members_state = (enum model_state)visit_enum(c, (int)g->members_state, MODEL_REFUSED + 1);
+    g->offsets_state = (enum model_state)visit_enum(c, (int)g->offsets_state, MODEL_REFUSED + 1);
+    visit_time(c, &g->members_read_ms);
+    visit_time(c, &g->offsets_read_ms);
+    visit_string(c, &g->error);
+    visit_int64(c, &g->rate_milli);
+    visit_int64(c, &g->lag_ms);
+    visit_int64(c, &g->eta_ms);
+    g->lag_trend = (enum model_trend)visit_enum(c, (int)g->lag_trend, MODEL_SHRINKING + 1);
+    g->progress = (enum model_progress)visit_enum(c, (int)g->progress, MODEL_BEYOND_END + 1);
+    g->member_count = visit_count(c, g->member_count, 4);
+    g->members = visit_array(c, g->members, g->member_count, sizeof *g->members);
+    for (int i = 0; i < g->member_count && !c->failed; i++) {
+        visit_member(c, &g->members[i]);
     }
-    g->members_behind = choice(w, g->members_behind, g->member_count + 1);
-    g->offset_count = count_of(w, g->offset_count, 15);
-    g->offsets = array(w, g->offsets, g->offset_count, sizeof *g->offsets);
-    for (int i = 0; i < g->offset_count && !w->failed; i++) {
-        offset(w, &g->offsets[i], g->member_count);
+    g->members_behind = visit_enum(c, g->members_behind, g->member_count + 1);
+    g->offset_count = visit_count(c, g->offset_count, 15);
+    g->offsets = visit_array(c, g->offsets, g->offset_count, sizeof *g->offsets);
+    for (int i = 0; i < g->offset_count && !c->failed; i++) {
+        visit_offset(c, &g->offsets[i], g->member_count);
     }
 }
 
-static void quorum(struct walk *w, struct model_quorum *q)
+static void visit_quorum(struct codec *c, struct model_quorum *q)
 {
-    small(w, &q->leader);
-    number(w, &q->leader_epoch);
-    number(w, &q->high_watermark);
-    q->node_count = count_of(w, q->node_count, 5);
-    q->nodes = array(w, q->nodes, q->node_count, sizeof *q->nodes);
-    for (int i = 0; i < q->node_count && !w->failed; i++) {
+    visit_int32(c, &q->leader);
+    visit_int64(c, &q->leader_epoch);
+    visit_int64(c, &q->high_watermark);
+    q->node_count = visit_count(c, q->node_count, 5);
+    q->nodes = visit_array(c, q->nodes, q->node_count, sizeof *q->nodes);
+    for (int i = 0; i < q->node_count && !c->failed; i++) {
         struct model_voter *v = &q->nodes[i];
-        small(w, &v->node);
-        flag(w, &v->voter);
-        number(w, &v->end_offset);
-        moment_or_mark(w, &v->last_fetch_ms);
-        moment_or_mark(w, &v->last_caught_ms);
+        visit_int32(c, &v->node);
+        visit_bool(c, &v->voter);
+        visit_int64(c, &v->end_offset);
+        visit_time_or_sentinel(c, &v->last_fetch_ms);
+        visit_time_or_sentinel(c, &v->last_caught_ms);
     }
 }
 
-static void trends(struct walk *w, struct model *m)
+static void visit_trends(struct codec *c, struct model *m)
 {
-    number(w, &m->rate_milli);
-    m->spark_count = choice(w, m->spark_count, MODEL_SPARK_POINTS + 1);
+    visit_int64(c, &m->rate_milli);
+    m->spark_count = visit_enum(c, m->spark_count, MODEL_SPARK_POINTS + 1);
     for (int i = 0; i < m->spark_count; i++) {
-        number(w, &m->spark[i]);
+        visit_int64(c, &m->spark[i]);
     }
-    moment(w, &m->first_ms);
+    visit_time(c, &m->first_ms);
     for (int i = 0; i < MODEL_REASON_COUNT; i++) {
-        moment(w, &m->since_ms[i]);
+        visit_time(c, &m->since_ms[i]);
     }
-    m->event_count = choice(w, m->event_count, MODEL_MAX_EVENTS + 1);
-    m->events = array(w, m->events, m->event_count, sizeof *m->events);
-    for (int i = 0; i < m->event_count && !w->failed; i++) {
+    m->event_count = visit_enum(c, m->event_count, MODEL_MAX_EVENTS + 1);
+    m->events = visit_array(c, m->events, m->event_count, sizeof *m->events);
+    for (int i = 0; i < m->event_count && !c->failed; i++) {
         struct model_event *e = &m->events[i];
-        moment(w, &e->at_ms);
-        e->severity = (enum model_verdict)choice(w, (int)e->severity, MODEL_VERDICT_CRITICAL + 1);
-        name(w, &e->object);
-        name(w, &e->what);
+        visit_time(c, &e->at_ms);
+        e->severity =
+            (enum model_verdict)visit_enum(c, (int)e->severity, MODEL_VERDICT_CRITICAL + 1);
+        visit_name(c, &e->object);
+        visit_name(c, &e->what);
     }
 }
 
-static void all(struct walk *w)
+static void visit_model(struct codec *c)
 {
-    struct model *m = w->m;
-    number(w, &m->taken_ms);
-    w->failed = w->failed || m->taken_ms < 0 || m->taken_ms > MAX_MS;
-    text(w, &m->cluster_id);
-    /* A part that came with a later version is not in older files. */
-    int parts = choice(w, MODEL_PART_COUNT, MODEL_PART_COUNT + 1);
-    for (int i = 0; i < parts && !w->failed; i++) {
+    struct model *m = c->m;
+    visit_int64(c, &m->taken_ms);
+    c->failed = c->failed || m->taken_ms < 0 || m->taken_ms > MAX_MS;
+    visit_string(c, &m->cluster_id);
+    /* The number of parts is stored because older recordings have fewer. */
+    int parts = visit_enum(c, MODEL_PART_COUNT, MODEL_PART_COUNT + 1);
+    for (int i = 0; i < parts && !c->failed; i++) {
         struct model_part *p = &m->parts[i];
-        p->state = (enum model_state)choice(w, (int)p->state, MODEL_REFUSED + 1);
-        moment(w, &p->read_ms);
-        text(w, &p->error);
+        p->state = (enum model_state)visit_enum(c, (int)p->state, MODEL_REFUSED + 1);
+        visit_time(c, &p->read_ms);
+        visit_string(c, &p->error);
     }
-    m->broker_count = count_of(w, m->broker_count, 11);
-    m->brokers = array(w, m->brokers, m->broker_count, sizeof *m->brokers);
-    for (int i = 0; i < m->broker_count && !w->failed; i++) {
-        broker(w, &m->brokers[i]);
+    m->broker_count = visit_count(c, m->broker_count, 11);
+    m->brokers = visit_array(c, m->brokers, m->broker_count, sizeof *m->brokers);
+    for (int i = 0; i < m->broker_count && !c->failed; i++) {
+        visit_broker(c, &m->brokers[i]);
     }
-    m->topic_count = count_of(w, m->topic_count, 23);
-    m->topics = array(w, m->topics, m->topic_count, sizeof *m->topics);
-    for (int i = 0; i < m->topic_count && !w->failed; i++) {
-        topic(w, &m->topics[i]);
+    m->topic_count = visit_count(c, m->topic_count, 23);
+    m->topics = visit_array(c, m->topics, m->topic_count, sizeof *m->topics);
+    for (int i = 0; i < m->topic_count && !c->failed; i++) {
+        visit_topic(c, &m->topics[i]);
     }
-    m->group_count = count_of(w, m->group_count, 17);
-    m->groups = array(w, m->groups, m->group_count, sizeof *m->groups);
-    for (int i = 0; i < m->group_count && !w->failed; i++) {
-        group(w, &m->groups[i]);
+    m->group_count = visit_count(c, m->group_count, 17);
+    m->groups = visit_array(c, m->groups, m->group_count, sizeof *m->groups);
+    for (int i = 0; i < m->group_count && !c->failed; i++) {
+        visit_group(c, &m->groups[i]);
     }
-    if (!w->failed) {
-        quorum(w, &m->quorum);
-        trends(w, m);
+    if (!c->failed) {
+        visit_quorum(c, &m->quorum);
+        visit_trends(c, m);
     }
 }
 
@@ -440,22 +442,22 @@ void tape_encode(const struct model *m, struct bytes *out)
     union {
         const struct model *shared;
         struct model *own;
-    } u = {.shared = m}; /* the writer changes nothing: every visit stores what it read */
-    struct walk w = {.out = out, .m = u.own};
-    all(&w);
-    ASSERT(!w.failed);
+    } u = {.shared = m}; /* Safe: encoding only writes back the values that it read. */
+    struct codec c = {.out = out, .m = u.own};
+    visit_model(&c);
+    ASSERT(!c.failed);
 }
 
 enum err tape_decode(const uint8_t *data, size_t size, const struct model **out)
 {
-    struct walk w = {.at = data, .end = data + size, .m = model_new()};
-    all(&w);
-    if (w.failed || w.at != w.end) {
-        model_unref(w.m);
+    struct codec c = {.at = data, .end = data + size, .m = model_new()};
+    visit_model(&c);
+    if (c.failed || c.at != c.end) {
+        model_unref(c.m);
         return ERR_CORRUPT;
     }
-    model_sort(w.m);
-    model_freeze(w.m);
-    *out = w.m;
+    model_sort(c.m);
+    model_freeze(c.m);
+    *out = c.m;
     return ERR_NONE;
 }

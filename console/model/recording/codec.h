@@ -1,8 +1,7 @@
-/* codec: a snapshot as bytes, and back.
+/* Binary serialization of a snapshot.
  *
- * Times are written as ages and numbers as varints, so that two snapshots of a quiet cluster are
- * nearly the same bytes: the recorder compresses each with the one before as its dictionary. Only
- * names, numbers and states are in it; a model holds no keys, values or secrets. */
+ * Timestamps are stored as ages and numbers as varints, so consecutive snapshots of an idle cluster
+ * are nearly identical and compress well. Record contents and secrets are never stored. */
 #ifndef CONSOLE_MODEL_RECORDING_CODEC_H
 #define CONSOLE_MODEL_RECORDING_CODEC_H
 
@@ -13,10 +12,9 @@
 #include "common/base/err.h"
 #include "console/model/model.h"
 
-/* Appends to `out`. */
+/* Appends the encoding of the frozen model `m` to `out`. */
 void tape_encode(const struct model *m, struct bytes *out);
-/* A frozen model, the caller's reference. ERR_CORRUPT: these are not such bytes; nothing is made.
- */
+/* Decodes a frozen model, which the caller must unref. Returns ERR_CORRUPT for malformed input. */
 enum err tape_decode(const uint8_t *data, size_t size, const struct model **out);
 
 #endif

@@ -1,4 +1,4 @@
-/* format: what the recorder writes and the tape reads round each snapshot. */
+/* The on-disk framing of a recording, shared by the writer and the reader. */
 #ifndef CONSOLE_MODEL_RECORDING_FORMAT_H
 #define CONSOLE_MODEL_RECORDING_FORMAT_H
 
@@ -10,20 +10,22 @@
 
 enum {
     TAPE_KIND_BYTES = 16,
-    TAPE_HEADER_BYTES = 24, /* packed, flat, crc: 4 each; taken: 8; key: 1; three of nothing */
-    TAPE_WINDOW_LOG = 27,   /* holds a snapshot and its dictionary */
-    TAPE_MAX_CHAIN = 1024   /* what a reader follows back at most */
+    /* Header layout: compressed size (4 bytes), uncompressed size (4), CRC (4), timestamp (8),
+     * keyframe flag (1) and padding (3). */
+    TAPE_HEADER_BYTES = 24,
+    TAPE_WINDOW_LOG = 27, /* The zstd window must hold a snapshot and its dictionary. */
+    TAPE_MAX_CHAIN = 1024 /* The maximum distance from a snapshot back to its keyframe. */
 };
 
 struct tape_header {
     uint32_t packed_bytes;
     uint32_t flat_bytes;
-    uint32_t crc; /* of the packed bytes */
+    uint32_t crc; /* CRC32C of the compressed bytes. */
     int64_t taken_ms;
-    bool key; /* has no dictionary */
+    bool key; /* The snapshot was compressed without a dictionary. */
 };
 
-/* False when it cannot be one. */
+/* Parses a snapshot header. Returns false if it is malformed. */
 bool tape_header_read(const uint8_t in[TAPE_HEADER_BYTES], struct tape_header *h);
 
 #endif

@@ -1,8 +1,9 @@
-/* Reading a tape.
+/* Reads recordings.
  *
- * Happy path: opening reads the headers alone; loading goes back to the nearest snapshot without a
- * dictionary and decompresses forward from there, keeping the last one for the next step. Failure
- * modes: a torn or damaged record ends its file: what is before it is read. */
+ * Happy path: opening reads only the headers. Loading decompresses forward from the nearest
+ * keyframe and caches the result for the next step.
+ * Failure modes: a truncated snapshot or malformed header ends its file; earlier snapshots remain
+ * readable. */
 #include "console/model/recording/recording.h"
 
 #include <dirent.h>
@@ -21,9 +22,9 @@
 #include "console/model/recording/codec.h"
 #include "console/model/recording/format.h"
 
-struct place {
+struct index_entry {
     int file;
-    int64_t at; /* of the packed bytes */
+    int64_t at; /* File position of the compressed bytes. */
     struct tape_header header;
 };
 
@@ -31,12 +32,12 @@ struct tape {
     char **files;
     size_t file_count;
     size_t file_capacity;
-    struct place *places;
-    size_t place_count;
-    size_t place_capacity;
-    struct bytes flat; /* the last snapshot that was unpacked */
-    int flat_index;    /* -1: none */
-    ZSTD_DCtx *unpacker;
+    struct index_entry *entries;
+    size_t entry_count;
+    size_t entry_capacity;
+    struct bytes cached; /* The most recently decompressed snapshot. */
+    int cached_index;    /* The index of that snapshot, or -1. */
+    ZSTD_DCtx *decompressor;
 };
 
 /* ---- opening ------------------------------------------------------------------------------------
@@ -49,7 +50,8 @@ static int by_text(const void *a, const void *b)
     return strcmp(*x, *y);
 }
 
-/* The files of a folder, the oldest first: their names begin with 13 digits of time. */
+/* Lists a directory's recording files, oldest first. Their names start with a 13-digit
+ * timestamp. */
 static void list_folder(struct tape *t, const char *folder)
 {
     DIR *d = opendir(folder);
@@ -88,22 +90,22 @@ static bool read_all(int fd, void *to, size_t size, int64_t at)
 
 static void read_headers(struct tape *t, int file)
 {
-    char kind[TAPE_KIND_BYTES];
+    char magic[TAPE_KIND_BYTES];
     uint8_t raw[TAPE_HEADER_BYTES];
     struct stat stat;
     int fd = open(t->files[file], O_RDONLY | O_CLOEXEC);
     int64_t at = TAPE_KIND_BYTES;
-    bool keyed = false;
-    bool sound = fd >= 0 && fstat(fd, &stat) == 0 && read_all(fd, kind, sizeof kind, 0) &&
-                 memcmp(kind, TAPE_KIND, sizeof kind) == 0;
-    while (sound && read_all(fd, raw, sizeof raw, at)) {
-        struct place p = {.file = file, .at = at + TAPE_HEADER_BYTES};
-        sound = tape_header_read(raw, &p.header) && (keyed || p.header.key) &&
+    bool has_keyframe = false;
+    bool valid = fd >= 0 && fstat(fd, &stat) == 0 && read_all(fd, magic, sizeof magic, 0) &&
+                 memcmp(magic, TAPE_KIND, sizeof magic) == 0;
+    while (valid && read_all(fd, raw, sizeof raw, at)) {
+        struct index_entry p = {.file = file, .at = at + TAPE_HEADER_BYTES};
+        valid = tape_header_read(raw, &p.header) && (has_keyframe || p.header.key) &&
                 p.at + p.header.packed_bytes <= stat.st_size;
-        if (sound) {
-            *MEM_PUSH(t->places, t->place_count, t->place_capacity) = p;
+        if (valid) {
+            *MEM_PUSH(t->entries, t->entry_count, t->entry_capacity) = p;
             at = p.at + p.header.packed_bytes;
-            keyed = true;
+            has_keyframe = true;
         }
     }
     if (fd >= 0) {
@@ -113,8 +115,8 @@ static void read_headers(struct tape *t, int file)
 
 static int by_time(const void *a, const void *b)
 {
-    const struct place *x = a;
-    const struct place *y = b;
+    const struct index_entry *x = a;
+    const struct index_entry *y = b;
     if (x->header.taken_ms != y->header.taken_ms) {
         return x->header.taken_ms < y->header.taken_ms ? -1 : 1;
     }
@@ -130,9 +132,9 @@ enum err tape_open(const char *path, struct tape **out, struct err_text *text)
         return err_from_errno(errno);
     }
     struct tape *t = mem_zalloc(sizeof *t);
-    t->flat_index = -1;
-    t->unpacker = ZSTD_createDCtx();
-    ASSERT(t->unpacker != NULL);
+    t->cached_index = -1;
+    t->decompressor = ZSTD_createDCtx();
+    ASSERT(t->decompressor != NULL);
     if (S_ISDIR(stat_of.st_mode)) {
         list_folder(t, path);
     } else {
@@ -141,13 +143,14 @@ enum err tape_open(const char *path, struct tape **out, struct err_text *text)
     for (size_t i = 0; i < t->file_count; i++) {
         read_headers(t, (int)i);
     }
-    if (t->place_count == 0) {
-        err_set(text, "%.300s: nothing that this version of barnabas recorded is in it", path);
+    if (t->entry_count == 0) {
+        err_set(text, "%.300s: no recording in a format that this version of barnabas supports",
+                path);
         tape_close(t);
         return ERR_NOT_FOUND;
     }
-    /* Two consoles may have recorded at the same time. */
-    qsort(t->places, t->place_count, sizeof *t->places, by_time);
+    /* Files overlap in time if two consoles recorded concurrently. */
+    qsort(t->entries, t->entry_count, sizeof *t->entries, by_time);
     *out = t;
     return ERR_NONE;
 }
@@ -161,27 +164,27 @@ void tape_close(struct tape *t)
         mem_free(t->files[i]);
     }
     mem_free(t->files);
-    mem_free(t->places);
-    bytes_free(&t->flat);
-    ZSTD_freeDCtx(t->unpacker);
+    mem_free(t->entries);
+    bytes_free(&t->cached);
+    ZSTD_freeDCtx(t->decompressor);
     mem_free(t);
 }
 
 int tape_count(const struct tape *t)
 {
-    return (int)t->place_count;
+    return (int)t->entry_count;
 }
 
 int64_t tape_taken_ms(const struct tape *t, int index)
 {
     ASSERT(index >= 0 && index < tape_count(t));
-    return t->places[index].header.taken_ms;
+    return t->entries[index].header.taken_ms;
 }
 
 int tape_before(const struct tape *t, int64_t at_ms)
 {
     int index = tape_count(t) - 1;
-    while (index >= 0 && t->places[index].header.taken_ms >= at_ms) {
+    while (index >= 0 && t->entries[index].header.taken_ms >= at_ms) {
         index--;
     }
     return index;
@@ -190,68 +193,68 @@ int tape_before(const struct tape *t, int64_t at_ms)
 /* ---- loading ------------------------------------------------------------------------------------
  */
 
-static enum err unpack(struct tape *t, const struct place *p, const struct bytes *before,
-                       struct bytes *flat)
+static enum err decompress(struct tape *t, const struct index_entry *p,
+                           const struct bytes *dictionary, struct bytes *plain)
 {
-    struct bytes packed = {0};
+    struct bytes compressed = {0};
     int fd = open(t->files[p->file], O_RDONLY | O_CLOEXEC);
-    bool sound = fd >= 0 &&
-                 read_all(fd, bytes_extend(&packed, p->header.packed_bytes), p->header.packed_bytes,
-                          p->at) &&
-                 crc32c(packed.data, packed.size) == p->header.crc;
+    bool valid = fd >= 0 &&
+                 read_all(fd, bytes_extend(&compressed, p->header.packed_bytes),
+                          p->header.packed_bytes, p->at) &&
+                 crc32c(compressed.data, compressed.size) == p->header.crc;
     if (fd >= 0) {
         close(fd);
     }
-    uint8_t *to = bytes_extend(flat, p->header.flat_bytes);
-    ZSTD_DCtx_reset(t->unpacker, ZSTD_reset_session_and_parameters);
-    ZSTD_DCtx_setParameter(t->unpacker, ZSTD_d_windowLogMax, TAPE_WINDOW_LOG);
+    uint8_t *to = bytes_extend(plain, p->header.flat_bytes);
+    ZSTD_DCtx_reset(t->decompressor, ZSTD_reset_session_and_parameters);
+    ZSTD_DCtx_setParameter(t->decompressor, ZSTD_d_windowLogMax, TAPE_WINDOW_LOG);
     if (!p->header.key) {
-        ZSTD_DCtx_refPrefix(t->unpacker, before->data, before->size);
+        ZSTD_DCtx_refPrefix(t->decompressor, dictionary->data, dictionary->size);
     }
-    sound = sound && ZSTD_decompressDCtx(t->unpacker, to, p->header.flat_bytes, packed.data,
-                                         packed.size) == p->header.flat_bytes;
-    bytes_free(&packed);
-    return sound ? ERR_NONE : ERR_CORRUPT;
+    valid = valid && ZSTD_decompressDCtx(t->decompressor, to, p->header.flat_bytes, compressed.data,
+                                         compressed.size) == p->header.flat_bytes;
+    bytes_free(&compressed);
+    return valid ? ERR_NONE : ERR_CORRUPT;
 }
 
-/* The one that `index` has as its dictionary: the one before it in the same file. */
-static int base_of(const struct tape *t, int index)
+/* Returns the previous snapshot in the same file, which is the dictionary for snapshot `index`. */
+static int dictionary_index(const struct tape *t, int index)
 {
-    int file = t->places[index].file;
+    int file = t->entries[index].file;
     do {
         index--;
-    } while (index >= 0 && t->places[index].file != file);
-    ASSERT(index >= 0); /* the first of a file has none */
+    } while (index >= 0 && t->entries[index].file != file);
+    ASSERT(index >= 0); /* Every file starts with a keyframe. */
     return index;
 }
 
-/* Makes t->flat the snapshot `index`. */
-static enum err reach(struct tape *t, int index)
+/* Decompresses snapshot `index` into the cache. */
+static enum err seek_to(struct tape *t, int index)
 {
     int chain[TAPE_MAX_CHAIN];
     int length = 0;
     int at = index;
-    while (at != t->flat_index) {
+    while (at != t->cached_index) {
         if (length == TAPE_MAX_CHAIN) {
             return ERR_CORRUPT;
         }
         chain[length++] = at;
-        if (t->places[at].header.key) {
+        if (t->entries[at].header.key) {
             break;
         }
-        at = base_of(t, at);
+        at = dictionary_index(t, at);
     }
     while (length > 0) {
-        struct bytes flat = {0};
+        struct bytes plain = {0};
         int next = chain[--length];
-        enum err e = unpack(t, &t->places[next], &t->flat, &flat);
+        enum err e = decompress(t, &t->entries[next], &t->cached, &plain);
         if (e != ERR_NONE) {
-            bytes_free(&flat);
+            bytes_free(&plain);
             return e;
         }
-        bytes_free(&t->flat);
-        t->flat = flat;
-        t->flat_index = next;
+        bytes_free(&t->cached);
+        t->cached = plain;
+        t->cached_index = next;
     }
     return ERR_NONE;
 }
@@ -259,11 +262,11 @@ static enum err reach(struct tape *t, int index)
 enum err tape_load(struct tape *t, int index, const struct model **out, struct err_text *text)
 {
     ASSERT(index >= 0 && index < tape_count(t));
-    enum err e = reach(t, index);
-    e = e != ERR_NONE ? e : tape_decode(t->flat.data, t->flat.size, out);
+    enum err e = seek_to(t, index);
+    e = e != ERR_NONE ? e : tape_decode(t->cached.data, t->cached.size, out);
     if (e != ERR_NONE) {
         err_set(text, "%.300s: the snapshot at byte %lld cannot be read: %s",
-                t->files[t->places[index].file], (long long)t->places[index].at, err_name(e));
+                t->files[t->entries[index].file], (long long)t->entries[index].at, err_name(e));
     }
     return e;
 }

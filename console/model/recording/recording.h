@@ -1,12 +1,12 @@
-/* tape: the last hour of snapshots on the disk, to be stepped through and played again.
+/* Records the last hour of snapshots on disk for playback.
  *
- * FILES. FOLDER/<when it began, ms>-<pid>.tape, 0600 in a folder of 0700, a new one every ten
- * minutes or eight megabytes. A file begins with its kind; then records: a header (struct
- * tape_header, little-endian) and the snapshot (codec.h), compressed by zstd with the snapshot
- * before as its dictionary, every 32nd without. The recorder keeps an hour and 64 MB a folder;
- * the oldest go. A torn last record, of a console that was killed, is not there for a reader.
+ * Files are named FOLDER/<start time in ms>-<pid>.tape, have mode 0600, and roll every ten minutes
+ * or 8 MiB. A file starts with a magic string. Each entry is a little-endian header (format.h)
+ * followed by a snapshot (codec.h), compressed by zstd with the previous snapshot as dictionary.
+ * Every 32nd snapshot is a keyframe, which has no dictionary.
  *
- * No keys, values of records or secrets: a snapshot has none; settings are left out. */
+ * Retention is one hour and 64 MiB per cluster. Readers ignore a truncated final entry. Record
+ * contents, config listings and secrets are never stored. */
 #ifndef CONSOLE_MODEL_RECORDING_RECORDING_H
 #define CONSOLE_MODEL_RECORDING_RECORDING_H
 
@@ -30,12 +30,12 @@ enum {
 
 struct recorder;
 
-/* `redacted`: without names (redact.h). Writes below `folder`/<cluster id>; makes what is missing
- * there, when there is something to write. */
+/* Creates a recorder that writes to `folder`/<cluster id>, creating directories on the first write.
+ * If `redacted` is true, names are replaced by hashes (redact.h). */
 struct recorder *recorder_new(const char *folder, bool redacted);
-void recorder_free(struct recorder *r); /* NULL is allowed */
-/* A snapshot without a cluster id, or not newer than the last, is left out. When it fails, nothing
- * more is written, and the first failure has text; ERR_NONE after it. */
+void recorder_free(struct recorder *r); /* Accepts NULL. */
+/* Appends a snapshot, unless it has no cluster id or is not newer than the previous one. The first
+ * I/O error is returned with `text` and stops the recording; later calls return ERR_NONE. */
 enum err recorder_add(struct recorder *r, const struct model *m, struct err_text *text);
 
 /* ---- reading ------------------------------------------------------------------------------------
@@ -43,19 +43,18 @@ enum err recorder_add(struct recorder *r, const struct model *m, struct err_text
 
 struct tape;
 
-/* Of one file, or of all files of a folder in the order of time. ERR_NOT_FOUND with text when there
- * is no snapshot at all. */
+/* Opens one file, or all files in a directory in time order. Returns ERR_NOT_FOUND and sets `text`
+ * if there are no snapshots. */
 enum err tape_open(const char *path, struct tape **out, struct err_text *text);
-void tape_close(struct tape *t); /* NULL is allowed */
+void tape_close(struct tape *t); /* Accepts NULL. */
 int tape_count(const struct tape *t);
 int64_t tape_taken_ms(const struct tape *t, int index);
-/* The last one that is older than `at_ms`, or -1. */
+/* Returns the index of the last snapshot taken before `at_ms`, or -1. */
 int tape_before(const struct tape *t, int64_t at_ms);
-/* The caller's reference. */
+/* Loads snapshot `index`, which the caller must unref. Returns ERR_CORRUPT if it is unreadable. */
 enum err tape_load(struct tape *t, int index, const struct model **out, struct err_text *text);
 
-/* Where the newest file below `folder` is: all of the cluster seen last, whose files hold ten
- * minutes each. "" when there is none. */
+/* Writes to `out` the subdirectory of `folder` for the most recently recorded cluster, or "". */
 void tape_newest(const char *folder, char *out, size_t size);
 
 #endif

@@ -15,11 +15,11 @@ struct redactor {
 void redact_salt(uint8_t salt[REDACT_SALT_BYTES])
 {
     int e = getentropy(salt, REDACT_SALT_BYTES);
-    ASSERT(e == 0); /* so few always come */
+    ASSERT(e == 0); /* Requests of up to 256 bytes do not fail. */
 }
 
-/* "topic-3fa2b1c09d4e" */
-static void hide(const struct redactor *r, const char *kind, const char **name)
+/* Replaces *name with a salted hash such as "topic-3fa2b1c09d4e". */
+static void redact_name(const struct redactor *r, const char *kind, const char **name)
 {
     uint8_t hash[EVP_MAX_MD_SIZE];
     unsigned size = 0;
@@ -36,52 +36,53 @@ static void hide(const struct redactor *r, const char *kind, const char **name)
                          hash[2], hash[3], hash[4], hash[5]);
 }
 
-static void hide_topic(const struct redactor *r, const char **name)
+static void redact_topic(const struct redactor *r, const char **name)
 {
     if (!model_topic_is_internal(*name)) {
-        hide(r, "topic", name);
+        redact_name(r, "topic", name);
     }
 }
 
-static void hide_error(const char **error)
+static void redact_error(const char **error)
 {
     *error = *error == NULL ? NULL : "(redacted)";
 }
 
-static void hide_group(const struct redactor *r, struct model_group *g)
+static void redact_group(const struct redactor *r, struct model_group *g)
 {
-    hide(r, "group", &g->group);
-    hide_error(&g->error);
+    redact_name(r, "group", &g->group);
+    redact_error(&g->error);
     for (int i = 0; i < g->member_count; i++) {
         struct model_member *member = &g->members[i];
-        hide(r, "member", &member->member_id);
-        hide(r, "client", &member->client_id);
-        hide(r, "host", &member->host);
+        redact_name(r, "member", &member->member_id);
+        redact_name(r, "client", &member->client_id);
+        redact_name(r, "host", &member->host);
         for (int j = 0; j < member->partition_count; j++) {
-            hide_topic(r, &member->partitions[j].topic);
+            redact_topic(r, &member->partitions[j].topic);
         }
     }
     for (int i = 0; i < g->offset_count; i++) {
-        hide_topic(r, &g->offsets[i].topic);
+        redact_topic(r, &g->offsets[i].topic);
     }
 }
 
-/* "orders/3", "orders", "group readers"; "broker 2", "quorum" and "partitions" name nothing. */
-static void hide_event(const struct redactor *r, struct model_event *e)
+/* Redacts event subjects such as "orders/3", "orders" and "group readers". The subjects "broker 2",
+ * "quorum" and "partitions" contain no names. */
+static void redact_event(const struct redactor *r, struct model_event *e)
 {
     const char *slash = strrchr(e->object, '/');
     const char *name = e->object;
     if (strncmp(e->object, "group ", 6) == 0) {
         name = e->object + 6;
-        hide(r, "group", &name);
+        redact_name(r, "group", &name);
         e->object = arena_printf(&r->m->arena, "group %s", name);
     } else if (slash != NULL) {
         name = arena_printf(&r->m->arena, "%.*s", (int)(slash - e->object), e->object);
-        hide_topic(r, &name);
+        redact_topic(r, &name);
         e->object = arena_printf(&r->m->arena, "%s%s", name, slash);
     } else if (strncmp(e->object, "broker ", 7) != 0 && strcmp(e->object, "quorum") != 0 &&
                strcmp(e->object, "partitions") != 0) {
-        hide_topic(r, &e->object);
+        redact_topic(r, &e->object);
     }
 }
 
@@ -89,24 +90,24 @@ const struct model *redact(const struct model *m, const uint8_t salt[REDACT_SALT
 {
     struct redactor r = {.m = model_copy(m), .salt = salt};
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
-        hide_error(&r.m->parts[i].error);
+        redact_error(&r.m->parts[i].error);
     }
     for (int i = 0; i < r.m->broker_count; i++) {
         struct model_broker *b = &r.m->brokers[i];
-        hide(&r, "host", &b->host);
-        hide(&r, "rack", &b->rack);
+        redact_name(&r, "host", &b->host);
+        redact_name(&r, "rack", &b->rack);
         for (int j = 0; j < b->dir_count; j++) {
-            hide(&r, "dir", &b->dirs[j].path);
+            redact_name(&r, "dir", &b->dirs[j].path);
         }
     }
     for (int i = 0; i < r.m->topic_count; i++) {
-        hide_topic(&r, &r.m->topics[i].name);
+        redact_topic(&r, &r.m->topics[i].name);
     }
     for (int i = 0; i < r.m->group_count; i++) {
-        hide_group(&r, &r.m->groups[i]);
+        redact_group(&r, &r.m->groups[i]);
     }
     for (int i = 0; i < r.m->event_count; i++) {
-        hide_event(&r, &r.m->events[i]);
+        redact_event(&r, &r.m->events[i]);
     }
     r.m->settings_count = 0;
     model_sort(r.m);

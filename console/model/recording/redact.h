@@ -1,7 +1,7 @@
-/* redact: a snapshot without names: what may be shown to somebody who is not to know them.
+/* Anonymizes a snapshot so that it can be shared.
  *
- * Each name becomes a hash of it and a salt, the same for as long as the salt is: what belongs
- * together still does. Names of the cluster's own topics stay; texts of errors go. */
+ * Each name is replaced by a salted hash, so references between objects stay consistent. Internal
+ * topic names are kept, and error messages are removed. */
 #ifndef CONSOLE_MODEL_RECORDING_REDACT_H
 #define CONSOLE_MODEL_RECORDING_REDACT_H
 
@@ -12,7 +12,7 @@
 enum { REDACT_SALT_BYTES = 32 };
 
 void redact_salt(uint8_t salt[REDACT_SALT_BYTES]);
-/* The caller's reference. */
+/* Returns a redacted, frozen copy of `m`, which the caller must unref. */
 const struct model *redact(const struct model *m, const uint8_t salt[REDACT_SALT_BYTES]);
 
 #endif

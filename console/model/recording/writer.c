@@ -1,9 +1,9 @@
-/* Writing a tape.
+/* Writes recordings.
  *
- * Happy path: the first snapshot of a cluster opens a file; each is packed against the one before
- * and appended by one write. Failure modes: a disk that is full or a folder that may not be
- * written: recording ends, and says so once; what was written can be read up to the torn record.
- * Nothing is synced: a console that loses its machine loses some seconds of history. */
+ * Happy path: the first snapshot of a cluster opens a file. Each snapshot is compressed against the
+ * previous one and appended with a single write.
+ * Failure modes: a full disk or unwritable directory stops the recording and is reported once.
+ * Files are not fsynced, so a power failure can lose the latest snapshots. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -28,7 +28,7 @@ struct recorder {
     bool redacted;
     uint8_t salt[REDACT_SALT_BYTES];
     char *folder;
-    char *cluster_folder; /* of the file that is open */
+    char *cluster_folder; /* The directory of the open file. */
     char *cluster_id;
     int fd;
     bool failed;
@@ -36,8 +36,8 @@ struct recorder {
     int64_t file_bytes;
     int64_t last_ms;
     int since_key;
-    struct bytes flat; /* the snapshot before */
-    ZSTD_CCtx *packer;
+    struct bytes previous; /* The previous snapshot, used as the compression dictionary. */
+    ZSTD_CCtx *compressor;
 };
 
 /* ---- the header ---------------------------------------------------------------------------------
@@ -91,12 +91,12 @@ struct recorder *recorder_new(const char *folder, bool redacted)
     r->redacted = redacted;
     redact_salt(r->salt);
     r->fd = -1;
-    r->packer = ZSTD_createCCtx();
-    ASSERT(r->packer != NULL);
+    r->compressor = ZSTD_createCCtx();
+    ASSERT(r->compressor != NULL);
     return r;
 }
 
-static void end_file(struct recorder *r)
+static void close_file(struct recorder *r)
 {
     if (r->fd >= 0) {
         close(r->fd);
@@ -109,9 +109,9 @@ void recorder_free(struct recorder *r)
     if (r == NULL) {
         return;
     }
-    end_file(r);
-    bytes_free(&r->flat);
-    ZSTD_freeCCtx(r->packer);
+    close_file(r);
+    bytes_free(&r->previous);
+    ZSTD_freeCCtx(r->compressor);
     mem_free(r->folder);
     mem_free(r->cluster_folder);
     mem_free(r->cluster_id);
@@ -133,7 +133,7 @@ static int by_name(const void *a, const void *b)
     return strcmp(x->name, y->name);
 }
 
-/* Takes away what is older than an hour, and the oldest until there is room for another file. */
+/* Deletes expired files, then the oldest files until a new one fits within the size limit. */
 static void prune(const char *folder, int64_t now_ms)
 {
     struct old_file *files = NULL;
@@ -170,7 +170,7 @@ static void prune(const char *folder, int64_t now_ms)
     mem_free(files);
 }
 
-/* Each folder on the way; those that are there may be of any kind. */
+/* Creates `path` and any missing parent directories. */
 static bool make_folders(char *path)
 {
     for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
@@ -184,7 +184,7 @@ static bool make_folders(char *path)
     return mkdir(path, 0700) == 0 || errno == EEXIST;
 }
 
-/* A cluster's id is a folder's name: what may not be in one is replaced. */
+/* Returns the cluster's directory. Unsafe characters in the cluster id are replaced by '_'. */
 static char *folder_of(const struct recorder *r, const char *cluster_id)
 {
     size_t size = strlen(r->folder) + strlen(cluster_id) + 2;
@@ -198,94 +198,94 @@ static char *folder_of(const struct recorder *r, const char *cluster_id)
     return path;
 }
 
-static enum err failed(struct recorder *r, const char *what, const char *path,
-                       struct err_text *text)
+static enum err stop_with_error(struct recorder *r, const char *what, const char *path,
+                                struct err_text *text)
 {
     enum err e = err_from_errno(errno);
     r->failed = true;
-    err_set(text, "no history is recorded from here on: %s %.300s: %s", what, path,
-            strerror(errno));
-    end_file(r);
+    err_set(text, "history recording stopped: cannot %s %.300s: %s", what, path, strerror(errno));
+    close_file(r);
     return e;
 }
 
-static enum err begin_file(struct recorder *r, const struct model *m, struct err_text *text)
+static enum err roll_file(struct recorder *r, const struct model *m, struct err_text *text)
 {
     char path[4096];
-    end_file(r);
+    close_file(r);
     mem_free(r->cluster_folder);
     mem_free(r->cluster_id);
     r->cluster_id = mem_strdup(m->cluster_id);
     r->cluster_folder = folder_of(r, m->cluster_id);
     if (!make_folders(r->cluster_folder)) {
-        return failed(r, "make", r->cluster_folder, text);
+        return stop_with_error(r, "create", r->cluster_folder, text);
     }
     prune(r->cluster_folder, m->taken_ms);
     snprintf(path, sizeof path, "%.3000s/%013" PRId64 "-%d%s", r->cluster_folder, m->taken_ms,
              (int)getpid(), TAPE_SUFFIX);
     r->fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (r->fd < 0 || write(r->fd, TAPE_KIND, TAPE_KIND_BYTES) != TAPE_KIND_BYTES) {
-        return failed(r, "write", path, text);
+        return stop_with_error(r, "write", path, text);
     }
     r->file_began_ms = m->taken_ms;
     r->file_bytes = TAPE_KIND_BYTES;
-    r->since_key = TAPE_KEY_EVERY; /* the first has no dictionary */
+    r->since_key = TAPE_KEY_EVERY; /* Every file starts with a keyframe. */
     return ERR_NONE;
 }
 
 /* ---- snapshots ----------------------------------------------------------------------------------
  */
 
-static size_t pack(struct recorder *r, const struct bytes *flat, bool key, struct bytes *out)
+static size_t compress_snapshot(struct recorder *r, const struct bytes *plain, bool keyframe,
+                                struct bytes *out)
 {
-    size_t bound = ZSTD_compressBound(flat->size);
+    size_t bound = ZSTD_compressBound(plain->size);
     bytes_extend(out, TAPE_HEADER_BYTES);
     bytes_extend(out, bound);
-    ZSTD_CCtx_reset(r->packer, ZSTD_reset_session_and_parameters);
-    ZSTD_CCtx_setParameter(r->packer, ZSTD_c_compressionLevel, 1);
-    if (!key) {
-        /* The dictionary must be within reach of the window. */
+    ZSTD_CCtx_reset(r->compressor, ZSTD_reset_session_and_parameters);
+    ZSTD_CCtx_setParameter(r->compressor, ZSTD_c_compressionLevel, 1);
+    if (!keyframe) {
+        /* The zstd window must cover both the dictionary and the input. */
         int log = 10;
-        while (log < TAPE_WINDOW_LOG && ((size_t)1 << log) < flat->size + r->flat.size) {
+        while (log < TAPE_WINDOW_LOG && ((size_t)1 << log) < plain->size + r->previous.size) {
             log++;
         }
-        ZSTD_CCtx_setParameter(r->packer, ZSTD_c_windowLog, log);
-        ZSTD_CCtx_refPrefix(r->packer, r->flat.data, r->flat.size);
+        ZSTD_CCtx_setParameter(r->compressor, ZSTD_c_windowLog, log);
+        ZSTD_CCtx_refPrefix(r->compressor, r->previous.data, r->previous.size);
     }
-    size_t packed =
-        ZSTD_compress2(r->packer, out->data + TAPE_HEADER_BYTES, bound, flat->data, flat->size);
-    ASSERT(!ZSTD_isError(packed)); /* the room is enough by compressBound */
-    return packed;
+    size_t compressed = ZSTD_compress2(r->compressor, out->data + TAPE_HEADER_BYTES, bound,
+                                       plain->data, plain->size);
+    ASSERT(!ZSTD_isError(compressed)); /* The buffer was sized with ZSTD_compressBound(). */
+    return compressed;
 }
 
 static enum err write_snapshot(struct recorder *r, const struct model *m, struct err_text *text)
 {
-    struct bytes flat = {0};
+    struct bytes plain = {0};
     struct bytes out = {0};
     enum err e = ERR_NONE;
-    tape_encode(m, &flat);
-    if (flat.size > TAPE_MAX_SNAPSHOT_BYTES) {
-        bytes_free(&flat);
-        return ERR_NONE; /* too large to be worth it */
+    tape_encode(m, &plain);
+    if (plain.size > TAPE_MAX_SNAPSHOT_BYTES) {
+        bytes_free(&plain);
+        return ERR_NONE; /* Oversized snapshots are skipped. */
     }
-    bool key = r->since_key >= TAPE_KEY_EVERY;
-    size_t packed = pack(r, &flat, key, &out);
-    struct tape_header header = {.packed_bytes = (uint32_t)packed,
-                                 .flat_bytes = (uint32_t)flat.size,
-                                 .crc = crc32c(out.data + TAPE_HEADER_BYTES, packed),
+    bool keyframe = r->since_key >= TAPE_KEY_EVERY;
+    size_t compressed = compress_snapshot(r, &plain, keyframe, &out);
+    struct tape_header header = {.packed_bytes = (uint32_t)compressed,
+                                 .flat_bytes = (uint32_t)plain.size,
+                                 .crc = crc32c(out.data + TAPE_HEADER_BYTES, compressed),
                                  .taken_ms = m->taken_ms,
-                                 .key = key};
+                                 .key = keyframe};
     header_write(out.data, &header);
-    size_t size = TAPE_HEADER_BYTES + packed;
-    errno = ENOSPC; /* what a short write means */
+    size_t size = TAPE_HEADER_BYTES + compressed;
+    errno = ENOSPC; /* A short write does not set errno, but means that the disk is full. */
     if (write(r->fd, out.data, size) != (ssize_t)size) {
-        e = failed(r, "write below", r->cluster_folder, text);
+        e = stop_with_error(r, "write to", r->cluster_folder, text);
     }
     r->file_bytes += (int64_t)size;
-    r->since_key = key ? 1 : r->since_key + 1;
+    r->since_key = keyframe ? 1 : r->since_key + 1;
     r->last_ms = m->taken_ms;
-    bytes_free(&r->flat);
-    r->flat = flat;
+    bytes_free(&r->previous);
+    r->previous = plain;
     bytes_free(&out);
     return e;
 }
@@ -296,10 +296,10 @@ enum err recorder_add(struct recorder *r, const struct model *m, struct err_text
         m->taken_ms <= r->last_ms) {
         return ERR_NONE;
     }
-    bool another = r->fd < 0 || strcmp(r->cluster_id, m->cluster_id) != 0;
-    if (another || r->file_bytes >= TAPE_FILE_BYTES ||
+    bool new_cluster = r->fd < 0 || strcmp(r->cluster_id, m->cluster_id) != 0;
+    if (new_cluster || r->file_bytes >= TAPE_FILE_BYTES ||
         m->taken_ms - r->file_began_ms >= TAPE_FILE_MS) {
-        enum err e = begin_file(r, m, text);
+        enum err e = roll_file(r, m, text);
         if (e != ERR_NONE) {
             return e;
         }
@@ -307,8 +307,8 @@ enum err recorder_add(struct recorder *r, const struct model *m, struct err_text
     if (!r->redacted) {
         return write_snapshot(r, m, text);
     }
-    const struct model *nameless = redact(m, r->salt);
-    enum err e = write_snapshot(r, nameless, text);
-    model_unref(nameless);
+    const struct model *redacted = redact(m, r->salt);
+    enum err e = write_snapshot(r, redacted, text);
+    model_unref(redacted);
     return e;
 }

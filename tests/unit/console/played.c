@@ -56,7 +56,7 @@ bool asker_at_controllers(const struct asker *a, int32_t *active)
     return a->controllers && a->count > 0 && a->log[0].answered;
 }
 
-static void answer_metadata(const struct asked *q)
+static void answer_metadata(const struct body *q)
 {
     static int32_t replicas[] = {LEADER, FOLLOWER};
     struct metadata_response_broker brokers[] = {
@@ -82,8 +82,9 @@ static void answer_metadata(const struct asked *q)
     mem_free(partitions);
 }
 
-/* The leader ends at 100, the follower at 70; the high watermark is 70. */
-void answer_offsets(const struct asked *q)
+/* Reports log end offsets of 100 for the leader and 70 for the follower, and a high watermark of
+ * 70. */
+void answer_offsets(const struct body *q)
 {
     struct list_offsets_response_partition partition = {.offset = 0};
     struct list_offsets_response_topic topic = {.name = wire_str("orders")};
@@ -98,7 +99,7 @@ void answer_offsets(const struct asked *q)
     q->request.done(q->request.ctx, &(struct client_answer){.why = "", .response = &r});
 }
 
-static void answer_listing(const struct asked *q)
+static void answer_listing(const struct body *q)
 {
     struct list_groups_response_group group = {
         .group_id = wire_str(q->broker == LEADER ? "one" : "two"),
@@ -110,12 +111,12 @@ static void answer_listing(const struct asked *q)
     q->request.done(q->request.ctx, &(struct client_answer){.why = "", .response = &r});
 }
 
-static void answer_committed(const struct asked *q)
+static void answer_committed(const struct body *q)
 {
-    const struct offset_fetch_request *asked = q->request.body;
+    const struct offset_fetch_request *body = q->request.body;
     struct offset_fetch_response_group_partition partition = {.committed_offset = 50};
     struct offset_fetch_response_group_topic topic = {.name = wire_str("orders")};
-    struct offset_fetch_response_group group = {.group_id = asked->groups.items[0].group_id};
+    struct offset_fetch_response_group group = {.group_id = body->groups.items[0].group_id};
     struct offset_fetch_response r = {0};
     topic.partitions.items = &partition;
     topic.partitions.count = 1;
@@ -126,13 +127,13 @@ static void answer_committed(const struct asked *q)
     q->request.done(q->request.ctx, &(struct client_answer){.why = "", .response = &r});
 }
 
-static void refuse(const struct asked *q)
+static void refuse(const struct body *q)
 {
     q->request.done(q->request.ctx,
                     &(struct client_answer){.error = ERR_REFUSED, .why = "connection refused"});
 }
 
-static void answer_quorum(const struct asked *q)
+static void answer_quorum(const struct body *q)
 {
     struct describe_quorum_response_replica_state voter = {.replica_id = LEADER};
     struct describe_quorum_response_partition partition = {.leader_id = LEADER,
@@ -142,8 +143,8 @@ static void answer_quorum(const struct asked *q)
     q->request.done(q->request.ctx, &(struct client_answer){.why = "", .response = &quorum});
 }
 
-/* They serve no Metadata. */
-static void answer_as_controller(const struct asked *q)
+/* Controllers serve DescribeCluster and DescribeQuorum, but not Metadata. */
+static void answer_as_controller(const struct body *q)
 {
     struct client_answer answer = {.error = ERR_UNSUPPORTED, .why = "not served here"};
     struct describe_cluster_response cluster = {.cluster_id = wire_str("c"), .endpoint_type = 2};
@@ -165,9 +166,9 @@ static void on_idle(uv_idle_t *idle)
 {
     struct asker *a = idle->data;
     uv_idle_stop(idle);
-    int count = a->count; /* what the answers cause waits for the next turn */
+    int count = a->count; /* Follow-up requests wait for the next loop iteration. */
     for (int i = 0; i < count; i++) {
-        struct asked q = a->log[i];
+        struct body q = a->log[i];
         bool mute = a->quorum_is_mute && q.request.api_key == WIRE_DESCRIBE_QUORUM;
         if (q.answered || mute || (a->follower_is_dead && q.broker == FOLLOWER) ||
             ((a->first_is_mute || a->first_fails_late) && i == 0)) {
@@ -200,10 +201,10 @@ static void on_idle(uv_idle_t *idle)
 
 void asker_send(struct asker *a, struct cluster_target target, const struct client_request *request)
 {
-    assert_true(a->read_only); /* what looks never changes anything */
-    struct asked *q = &a->log[a->count++];
+    assert_true(a->read_only); /* The poller must use a read-only client. */
+    struct body *q = &a->log[a->count++];
     assert_true(a->count < MAX_ASKED);
-    *q = (struct asked){
+    *q = (struct body){
         .request = *request, .broker = target.broker_id, .at_ms = uv_now(a->idle.loop)};
     if (request->api_key == WIRE_LIST_OFFSETS) {
         const struct list_offsets_request *body = request->body;

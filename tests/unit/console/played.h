@@ -1,5 +1,5 @@
-/* played: a cluster that is a table, in the place of console/asker.c. It answers at once, from an
- * idle handle, as `fake` says; the test sets and frees that. */
+/* A fake two-broker cluster that replaces admin_client.c at link time. It logs requests and
+ * responds from an idle handle. The test allocates, configures and frees `fake`. */
 #ifndef TESTS_UNIT_CONSOLE_PLAYED_H
 #define TESTS_UNIT_CONSOLE_PLAYED_H
 
@@ -15,27 +15,27 @@ struct asked {
     int32_t replica_id;
     int64_t timestamp;
     bool answered;
-    uint64_t at_ms; /* loop time */
+    uint64_t at_ms; /* Event-loop time at which the request was sent. */
 };
 
 struct asker {
     struct asked log[MAX_ASKED];
     int count;
-    int partitions;        /* beside the first */
-    bool follower_is_dead; /* its requests are never answered */
+    int partitions;        /* The number of partitions in addition to partition 0. */
+    bool follower_is_dead; /* Requests to FOLLOWER get no response. */
     bool nobody_answers;
-    bool controllers;      /* they answer, and the one called LEADER leads */
-    bool quorum;           /* the one called LEADER leads it, else nobody tells */
-    bool quorum_is_mute;   /* who is asked of it never answers */
-    bool read_only;        /* it was told so */
-    bool first_is_mute;    /* the first request is never answered */
-    bool first_fails_late; /* mute, and it fails when offsets are asked */
+    bool controllers;      /* The nodes are controllers, and LEADER is the active one. */
+    bool quorum;           /* DescribeQuorum succeeds and reports LEADER as the leader. */
+    bool quorum_is_mute;   /* DescribeQuorum gets no response. */
+    bool read_only;        /* Set by asker_set_read_only(). */
+    bool first_is_mute;    /* The first request gets no response. */
+    bool first_fails_late; /* The first request hangs, then fails during ListOffsets. */
     uv_idle_t idle;
 };
 
 extern struct asker *fake;
 
-/* For a test that answers late. */
+/* Responds to a logged ListOffsets request, so that a test can deliver a late response. */
 void answer_offsets(const struct asked *q);
 
 #endif

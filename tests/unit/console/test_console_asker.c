@@ -1,5 +1,4 @@
-/* A read-only asker: what would change something never comes near a connection. And whom it asks
- * about a group. */
+/* Tests the admin client's read-only mode and coordinator lookup. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,15 +14,15 @@
 #include "console/cluster/admin_client.h"
 
 static uv_loop_t loop;
-static struct asker *asker;
-static enum err told;
-static int told_count;
+static struct client *client;
+static enum err last_error;
+static int callback_count;
 
 static void done(void *ctx, const struct client_answer *answer)
 {
-    assert_ptr_equal(ctx, &told);
-    told = answer->error;
-    told_count++;
+    assert_ptr_equal(ctx, &last_error);
+    last_error = answer->error;
+    callback_count++;
     assert_null(answer->response);
     if (answer->error == ERR_ACCESS) {
         assert_non_null(strstr(answer->why, "this console is read-only"));
@@ -35,32 +34,32 @@ static int start(void **state)
     struct err_text why;
     (void)state;
     uv_loop_init(&loop);
-    told_count = 0;
-    return asker_new(&loop, "127.0.0.1:1", NULL, &asker, &why) == ERR_NONE ? 0 : -1;
+    callback_count = 0;
+    return asker_new(&loop, "127.0.0.1:1", NULL, &client, &why) == ERR_NONE ? 0 : -1;
 }
 
 static int stop(void **state)
 {
     (void)state;
-    asker_free(asker);
+    asker_free(client);
     uv_run(&loop, UV_RUN_DEFAULT);
     return uv_loop_close(&loop);
 }
 
-static void ask(int16_t api_key)
+static void send_and_wait(int16_t api_key)
 {
     struct metadata_request body;
     wire_defaults(&wire_metadata_request, &body);
-    struct client_request r = client_request_of(api_key, &body, 200, done, &told);
-    int before = told_count;
-    asker_send(asker, cluster_any(), &r);
-    assert_int_equal(told_count, before); /* later, not from inside */
-    while (told_count == before) {
+    struct client_request r = client_request_of(api_key, &body, 200, done, &last_error);
+    int before = callback_count;
+    asker_send(client, cluster_any(), &r);
+    assert_int_equal(callback_count, before); /* The callback must be asynchronous. */
+    while (callback_count == before) {
         uv_run(&loop, UV_RUN_ONCE);
     }
 }
 
-static void test_only_questions_are_sent(void **state)
+static void test_read_only_rejects_writes(void **state)
 {
     (void)state;
     static const int16_t changes[] = {
@@ -71,23 +70,24 @@ static void test_only_questions_are_sent(void **state)
         WIRE_JOIN_GROUP,    WIRE_CREATE_PARTITIONS,
         WIRE_OFFSET_DELETE, WIRE_UNREGISTER_BROKER,
     };
-    asker_set_read_only(asker);
+    asker_set_read_only(client);
     for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
-        ask(changes[i]);
-        assert_int_equal(told, ERR_ACCESS);
+        send_and_wait(changes[i]);
+        assert_int_equal(last_error, ERR_ACCESS);
     }
-    ask(WIRE_METADATA); /* nobody is there, but it was tried */
-    assert_int_not_equal(told, ERR_ACCESS);
+    send_and_wait(WIRE_METADATA); /* A read request is attempted, and fails only to connect. */
+    assert_int_not_equal(last_error, ERR_ACCESS);
 }
 
-static void test_refusals_that_nobody_waits_for(void **state)
+static void test_free_with_pending_rejections(void **state)
 {
     (void)state;
-    struct client_request r = client_request_of(WIRE_ELECT_LEADERS, NULL, 200, done, &told);
-    asker_set_read_only(asker);
-    asker_send(asker, cluster_any(), &r);
-    asker_send(asker, cluster_any(), &r);
-    assert_int_equal(told_count, 0); /* and it is freed so: `done` does not come */
+    struct client_request r = client_request_of(WIRE_ELECT_LEADERS, NULL, 200, done, &last_error);
+    asker_set_read_only(client);
+    asker_send(client, cluster_any(), &r);
+    asker_send(client, cluster_any(), &r);
+    assert_int_equal(callback_count,
+                     0); /* Teardown frees the client with both callbacks pending. */
 }
 
 /* ---- coordinators ------------------------------------------------------------------------------
@@ -100,9 +100,9 @@ static void committed(void *ctx, const struct client_answer *answer)
     (*count)++;
 }
 
-static struct mock *serve(const char *cluster, char bootstrap[MOCK_BOOTSTRAP_BYTES])
+static struct mock *start_mock(const char *cluster, char bootstrap[MOCK_BOOTSTRAP_BYTES])
 {
-    char path[] = "/tmp/asker.XXXXXX";
+    char path[] = "/tmp/admin-client.XXXXXX";
     struct mock *mock = NULL;
     struct err_text why = {""};
     FILE *to = fdopen(mkstemp(path), "w");
@@ -115,8 +115,8 @@ static struct mock *serve(const char *cluster, char bootstrap[MOCK_BOOTSTRAP_BYT
     return mock;
 }
 
-/* A group may have moved to another broker while the connection to the old one lives. */
-static void test_a_coordinator_is_looked_up_for_each_order(void **state)
+/* A group's coordinator can move while the connection to the old coordinator stays open. */
+static void test_coordinator_lookup_per_request(void **state)
 {
     (void)state;
     char bootstrap[MOCK_BOOTSTRAP_BYTES];
@@ -126,17 +126,17 @@ static void test_a_coordinator_is_looked_up_for_each_order(void **state)
     char *counts = NULL;
     size_t size = 0;
     uv_loop_init(&loop);
-    struct mock *mock = serve("{\"brokers\": 1, \"faults\": [{\"api\": \"OffsetCommit\", "
-                              "\"error\": 16}]}",
-                              bootstrap);
-    assert_int_equal(asker_new(&loop, bootstrap, NULL, &asker, &why), ERR_NONE);
+    struct mock *mock = start_mock("{\"brokers\": 1, \"faults\": [{\"api\": \"OffsetCommit\", "
+                                   "\"error\": 16}]}",
+                                   bootstrap);
+    assert_int_equal(asker_new(&loop, bootstrap, NULL, &client, &why), ERR_NONE);
     wire_defaults(&wire_offset_commit_request, &body);
     body.group_id = wire_str("readers");
     struct client_request r =
         client_request_of(WIRE_OFFSET_COMMIT, &body, 60000, committed, &count);
-    r.max_version = 9; /* later ones name topics by id */
+    r.max_version = 9; /* Later versions identify topics by id. */
     for (int i = 1; i <= 2; i++) {
-        asker_send(asker, cluster_coordinator("readers"), &r);
+        asker_send(client, cluster_coordinator("readers"), &r);
         while (count < i) {
             uv_run(&loop, UV_RUN_ONCE);
         }
@@ -153,9 +153,9 @@ static void test_a_coordinator_is_looked_up_for_each_order(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_only_questions_are_sent, start, stop),
-        cmocka_unit_test_setup_teardown(test_refusals_that_nobody_waits_for, start, stop),
-        cmocka_unit_test(test_a_coordinator_is_looked_up_for_each_order),
+        cmocka_unit_test_setup_teardown(test_read_only_rejects_writes, start, stop),
+        cmocka_unit_test_setup_teardown(test_free_with_pending_rejections, start, stop),
+        cmocka_unit_test(test_coordinator_lookup_per_request),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

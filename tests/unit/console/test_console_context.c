@@ -1,4 +1,4 @@
-/* Which cluster is meant, as ~/.config/barnabas/console.ini and the command line say. */
+/* Tests how console.ini and the command line select a cluster. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -86,14 +86,16 @@ static void test_contexts(void **state)
     assert_string_equal(options.bootstrap, "c:9092");
     assert_true(options.read_only);
     assert_false(options.is_protected);
-    assert_int_equal(apply("prod", "x:1"), ERR_NONE); /* the same cluster by another way */
+    /* Overriding the address keeps the context's protection. */
+    assert_int_equal(apply("prod", "x:1"), ERR_NONE);
     assert_string_equal(options.bootstrap, "x:1");
     assert_true(options.is_protected);
-    assert_int_equal(apply(NULL, NULL), ERR_NONE); /* two: neither is meant */
+    /* With two contexts and no [default], neither is selected. */
+    assert_int_equal(apply(NULL, NULL), ERR_NONE);
     assert_string_equal(options.bootstrap, "127.0.0.1:9092");
     assert_false(options.is_protected);
     assert_int_equal(apply("other", NULL), ERR_NOT_FOUND);
-    assert_non_null(strstr(why.text, "it has prod, test"));
+    assert_non_null(strstr(why.text, "available contexts: prod, test"));
     write_file(TWO "[default]\nbootstrap.servers = d:9092\n");
     assert_int_equal(apply(NULL, NULL), ERR_NONE);
     assert_string_equal(options.bootstrap, "d:9092");
@@ -105,26 +107,26 @@ static void test_contexts(void **state)
     assert_true(options.is_protected);
 }
 
-/* A slip in the file must not take its protection away. */
-static void test_what_makes_no_sense_is_said(void **state)
+/* A typo in console.ini must be an error, or it could silently disable protection. */
+static void test_invalid_file_is_reported(void **state)
 {
     (void)state;
     static const struct {
         const char *file;
-        const char *words;
+        const char *message;
     } cases[] = {
         {"[a]\nbootstrap.servers = x:1\nprotected = yes\n",
          "console.ini:3: protected: 'yes' is neither true"},
         {"[a]\nbootstrap.servers = x:1\nprotect = true\n",
          "console.ini:3: unknown setting 'protect': did you mean "
          "'protected'?"},
-        {"protected = true\n", "console.ini:1: protected stands before the first [name]"},
-        {"[a]\nprotected = true\n", "[a] of console.ini names no bootstrap.servers"},
+        {"protected = true\n", "console.ini:1: protected must be inside a [name] section"},
+        {"[a]\nprotected = true\n", "section [a] does not set bootstrap.servers"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         write_file(cases[i].file);
         assert_int_not_equal(apply(NULL, NULL), ERR_NONE);
-        assert_non_null(strstr(why.text, cases[i].words));
+        assert_non_null(strstr(why.text, cases[i].message));
     }
 }
 
@@ -133,7 +135,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_without_a_file, start, stop),
         cmocka_unit_test_setup_teardown(test_contexts, start, stop),
-        cmocka_unit_test_setup_teardown(test_what_makes_no_sense_is_said, start, stop),
+        cmocka_unit_test_setup_teardown(test_invalid_file_is_reported, start, stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,4 @@
-/* Rates, trends, time behind, verdicts on groups, events: snapshot after snapshot, by the clock of
- * the test. */
+/* Tests time series, rates, time lag, group status and change events over simulated snapshots. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,7 +14,7 @@ enum { TICK_MS = 2000 };
 /* ---- trails -------------------------------------------------------------------------------------
  */
 
-static void test_a_trail_stays_small_and_keeps_its_shape(void **state)
+static void test_series_downsampling(void **state)
 {
     (void)state;
     struct trail t = {0};
@@ -24,40 +23,40 @@ static void test_a_trail_stays_small_and_keeps_its_shape(void **state)
         assert_true(t.count <= TRAIL_POINTS);
     }
     assert_int_equal(trail_last(&t)->value, 99990);
-    assert_true(t.points[0].at_ms < 100000); /* the beginning is still there */
+    assert_true(t.points[0].at_ms < 100000); /* Downsampling keeps the start of the series. */
     for (int i = 1; i < t.count; i++) {
         assert_true(t.points[i].at_ms > t.points[i - 1].at_ms);
     }
-    assert_int_equal(t.points[t.count - 2].value, 99980); /* the end is as it came */
-    trail_add(&t, 5, 7, TRAIL_POINTS);                    /* not newer: left out */
+    assert_int_equal(t.points[t.count - 2].value, 99980); /* Recent samples are exact. */
+    trail_add(&t, 5, 7, TRAIL_POINTS);                    /* An out-of-order sample is ignored. */
     assert_int_equal(trail_last(&t)->value, 99990);
-    trail_add(&t, 20000000, 7, TRAIL_MIN_POINTS); /* from here on there is less room */
+    trail_add(&t, 20000000, 7, TRAIL_MIN_POINTS); /* A lower point limit shrinks the series. */
     assert_true(t.count <= TRAIL_MIN_POINTS);
     assert_int_equal(trail_last(&t)->value, 7);
     trail_free(&t);
 }
 
-static void test_a_rate_is_read_off_the_window(void **state)
+static void test_series_rate(void **state)
 {
     (void)state;
     struct trail t = {0};
     assert_int_equal(trail_rate_milli(&t, 10000), MODEL_UNKNOWN);
     trail_add(&t, 1000, 100, TRAIL_POINTS);
     assert_int_equal(trail_rate_milli(&t, 10000), MODEL_UNKNOWN);
-    trail_add(&t, 1400, 200, TRAIL_POINTS); /* too close to tell */
+    trail_add(&t, 1400, 200, TRAIL_POINTS); /* 400 ms is too short to compute a rate. */
     assert_int_equal(trail_rate_milli(&t, 10000), MODEL_UNKNOWN);
     trail_add(&t, 3000, 300, TRAIL_POINTS);
-    assert_int_equal(trail_rate_milli(&t, 10000), 100000); /* 200 in 2 s */
+    assert_int_equal(trail_rate_milli(&t, 10000), 100000); /* 200 records in 2 s. */
     for (int i = 1; i <= 10; i++) {
-        trail_add(&t, 3000 + i * 2000, 300, TRAIL_POINTS); /* nothing more is written */
+        trail_add(&t, 3000 + i * 2000, 300, TRAIL_POINTS); /* The offset stops advancing. */
     }
     assert_int_equal(trail_rate_milli(&t, 10000), 0);
-    trail_add(&t, 30000, 5, TRAIL_POINTS); /* went back */
+    trail_add(&t, 30000, 5, TRAIL_POINTS); /* The offset moves backwards. */
     assert_int_equal(trail_rate_milli(&t, 10000), MODEL_UNKNOWN);
     trail_free(&t);
 }
 
-static void test_when_an_end_was_where_a_reader_is(void **state)
+static void test_series_interpolation(void **state)
 {
     (void)state;
     struct trail t = {0};
@@ -65,38 +64,39 @@ static void test_when_an_end_was_where_a_reader_is(void **state)
     trail_add(&t, 1000, 100, TRAIL_POINTS);
     trail_add(&t, 2000, 100, TRAIL_POINTS);
     trail_add(&t, 4000, 300, TRAIL_POINTS);
-    assert_int_equal(trail_time_of(&t, 99), MODEL_UNKNOWN); /* before it began */
-    assert_int_equal(trail_time_of(&t, 100), 2000);         /* the last time it was there */
+    assert_int_equal(trail_time_of(&t, 99), MODEL_UNKNOWN); /* Below the first sample. */
+    assert_int_equal(trail_time_of(&t, 100), 2000);         /* The latest time with this value. */
     assert_int_equal(trail_time_of(&t, 200), 3000);
     assert_int_equal(trail_time_of(&t, 300), 4000);
-    assert_int_equal(trail_time_of(&t, 301), MODEL_UNKNOWN); /* nowhere yet */
+    assert_int_equal(trail_time_of(&t, 301), MODEL_UNKNOWN); /* Above the last sample. */
     trail_free(&t);
 }
 
 /* ---- a cluster of one partition and one group --------------------------------------------------
  */
 
-struct stage {
+/* A simulated cluster with two brokers, one partition and one consumer group. */
+struct fixture {
     struct history *history;
     const struct model *last;
     int64_t now_ms;
     int64_t end;
-    int64_t follower;       /* where it is */
-    int64_t follower_early; /* how long before the leader it was asked */
+    int64_t follower;       /* The follower's log end offset. */
+    int64_t follower_early; /* How many ms before the leader the follower is sampled. */
     int64_t committed;
     int32_t leader;
     int members;
-    bool rebalancing; /* the members have nothing meanwhile */
+    bool rebalancing; /* Members have no assignment during a rebalance. */
     bool follower_out;
     bool broker_gone;
     bool follower_unread;
-    int64_t arrived;   /* bytes of the follower, which is being added; 0: it is not */
-    int64_t stable;    /* up to which transactions have ended; 0: not told */
-    int64_t record_ms; /* of what the group reads next; 0: nobody has looked */
-    bool marker;       /* ... which is one */
+    int64_t arrived;   /* If nonzero, the follower is being added and has this many bytes. */
+    int64_t stable;    /* The last stable offset, or 0 if unknown. */
+    int64_t record_ms; /* Timestamp of the record at the committed offset, or 0. */
+    bool marker;       /* That record is a transaction marker. */
 };
 
-static void add_group(struct model *m, const struct stage *s)
+static void add_group(struct model *m, const struct fixture *s)
 {
     struct model_group *g = model_set_groups(m, 1);
     g->group = "readers";
@@ -117,7 +117,7 @@ static void add_group(struct model *m, const struct stage *s)
     }
 }
 
-static struct model *draft_of(const struct stage *s)
+static struct model *draft_of(const struct fixture *s)
 {
     struct model *m = s->last == NULL ? model_new() : model_copy(s->last);
     m->taken_ms = s->now_ms;
@@ -155,7 +155,7 @@ static struct model *draft_of(const struct stage *s)
     return m;
 }
 
-static void show(struct stage *s)
+static void take_snapshot(struct fixture *s)
 {
     struct model *m = draft_of(s);
     model_derive(m);
@@ -166,66 +166,66 @@ static void show(struct stage *s)
     s->last = m;
 }
 
-static void step(struct stage *s, int64_t written, int64_t replicated, int64_t consumed)
+static void step(struct fixture *s, int64_t written, int64_t replicated, int64_t consumed)
 {
     s->now_ms += TICK_MS;
     s->end += written;
     s->follower += replicated;
     s->committed += consumed;
-    show(s);
+    take_snapshot(s);
 }
 
-static struct stage begin_with(int64_t committed)
+static struct fixture begin_with(int64_t committed)
 {
-    struct stage s = {.history = history_new(),
-                      .now_ms = 1000000,
-                      .end = 1000,
-                      .follower = 1000,
-                      .committed = committed,
-                      .leader = 1,
-                      .members = 1};
-    show(&s);
+    struct fixture s = {.history = history_new(),
+                        .now_ms = 1000000,
+                        .end = 1000,
+                        .follower = 1000,
+                        .committed = committed,
+                        .leader = 1,
+                        .members = 1};
+    take_snapshot(&s);
     return s;
 }
 
-static struct stage begin(void)
+static struct fixture begin(void)
 {
     return begin_with(1000);
 }
 
-static void end(struct stage *s)
+static void end(struct fixture *s)
 {
     history_free(s->history);
     model_unref(s->last);
 }
 
-static const struct model_partition *partition(const struct stage *s)
+static const struct model_partition *partition(const struct fixture *s)
 {
     return &s->last->topics[0].partitions[0];
 }
 
-/* Of the follower. */
-static struct model_lag lag(const struct stage *s)
+/* Returns the follower's lag. */
+static struct model_lag lag(const struct fixture *s)
 {
     return model_lag_of(partition(s), &partition(s)->replicas[1]);
 }
 
-static const struct model_pace *pace(const struct stage *s)
+static const struct model_pace *progress(const struct fixture *s)
 {
     return model_pace_of(&partition(s)->replicas[1]);
 }
 
-static const struct model_offset *offset(const struct stage *s)
+static const struct model_offset *offset(const struct fixture *s)
 {
     return &s->last->groups[0].offsets[0];
 }
 
-static const struct model_group *group(const struct stage *s)
+static const struct model_group *group(const struct fixture *s)
 {
     return &s->last->groups[0];
 }
 
-static const struct model_event *last_event(const struct stage *s)
+static const struct model_event *last_event(const struct fixture *s)
 {
     assert_true(s->last->event_count > 0);
     return &s->last->events[0];
@@ -237,7 +237,7 @@ static const struct model_event *last_event(const struct stage *s)
 static void test_rates_need_two_snapshots(void **state)
 {
     (void)state;
-    struct stage s = begin();
+    struct fixture s = begin();
     assert_int_equal(partition(&s)->rate_milli, MODEL_UNKNOWN);
     assert_int_equal(s.last->rate_milli, MODEL_UNKNOWN);
     assert_int_equal(s.last->spark_count, 0);
@@ -255,11 +255,11 @@ static void test_rates_need_two_snapshots(void **state)
     end(&s);
 }
 
-/* A large cluster's partitions come in turn, and their rate is read off two samples far apart. */
-static void test_a_rate_of_what_is_seldom_sampled(void **state)
+/* Off-screen partitions are sampled rarely, so their rate comes from two distant samples. */
+static void test_rate_from_sparse_samples(void **state)
 {
     (void)state;
-    struct stage s = begin_with(MODEL_UNKNOWN); /* nor does a group read it */
+    struct fixture s = begin_with(MODEL_UNKNOWN); /* No group consumes the partition. */
     s.now_ms += 58000;
     step(&s, 6000, 0, 0);
     assert_int_equal(partition(&s)->rate_milli, 100000);
@@ -269,10 +269,10 @@ static void test_a_rate_of_what_is_seldom_sampled(void **state)
     end(&s);
 }
 
-static void test_a_log_made_anew_has_no_rate_of_the_old(void **state)
+static void test_recreated_log_resets_rate(void **state)
 {
     (void)state;
-    struct stage s = begin();
+    struct fixture s = begin();
     step(&s, 100, 100, 0);
     step(&s, -1000, -1000, -1000);
     assert_int_equal(partition(&s)->rate_milli, MODEL_UNKNOWN);
@@ -281,106 +281,108 @@ static void test_a_log_made_anew_has_no_rate_of_the_old(void **state)
     end(&s);
 }
 
-static void test_a_lag_within_the_gap_of_the_samples_is_vague(void **state)
+static void test_lag_error_margin(void **state)
 {
     (void)state;
-    struct stage s = begin();
+    struct fixture s = begin();
     s.follower_early = 500;
     for (int i = 0; i < 5; i++) {
-        step(&s, 100, 100, 100); /* 50 a second */
+        step(&s, 100, 100, 100); /* 50 records per second. */
     }
     assert_int_equal(lag(&s).records, 0);
     assert_int_equal(lag(&s).noise, 25);
-    assert_int_equal(pace(&s)->lag_ms, 0);
+    assert_int_equal(progress(&s)->lag_ms, 0);
     end(&s);
 }
 
-static void test_the_lag_of_a_silent_follower_is_no_bound(void **state)
+static void test_unresponsive_follower_has_no_margin(void **state)
 {
     (void)state;
-    struct stage s = begin();
+    struct fixture s = begin();
     s.follower_early = MODEL_SILENT_MS + 1000;
     for (int i = 0; i < 5; i++) {
-        step(&s, 100, i == 0 ? 100 : 0, 100); /* 50 a second: 250 in the gap */
+        step(&s, 100, i == 0 ? 100 : 0, 100); /* 250 records are written between the two samples. */
     }
     assert_int_equal(lag(&s).records, 400);
     assert_int_equal(lag(&s).noise, 0);
     end(&s);
 }
 
-static void test_a_follower_that_stands_still_falls_behind_in_time(void **state)
+static void test_stalled_follower_time_lag(void **state)
 {
     (void)state;
-    struct stage s = begin();
+    struct fixture s = begin();
     step(&s, 100, 100, 100);
     for (int i = 0; i < 6; i++) {
         step(&s, 100, 0, 100);
     }
     assert_int_equal(lag(&s).records, 600);
-    assert_int_equal(pace(&s)->lag_ms, 6 * TICK_MS);
-    assert_int_equal(pace(&s)->lag_trend, MODEL_GROWING);
+    assert_int_equal(progress(&s)->lag_ms, 6 * TICK_MS);
+    assert_int_equal(progress(&s)->lag_trend, MODEL_GROWING);
     for (int i = 0; i < 6; i++) {
         step(&s, 100, 190, 100);
     }
     for (int i = 0; i < 12; i++) {
         step(&s, 0, 4, 0);
     }
-    assert_int_equal(pace(&s)->lag_trend, MODEL_SHRINKING);
+    assert_int_equal(progress(&s)->lag_trend, MODEL_SHRINKING);
     s.follower_unread = true;
     step(&s, 0, 0, 0);
-    assert_int_equal(pace(&s)->lag_ms, MODEL_UNKNOWN);
-    assert_int_equal(pace(&s)->lag_trend, MODEL_STEADY);
+    assert_int_equal(progress(&s)->lag_ms, MODEL_UNKNOWN);
+    assert_int_equal(progress(&s)->lag_trend, MODEL_STEADY);
     end(&s);
 }
 
 /* ---- groups -------------------------------------------------------------------------------------
  */
 
-static void steps(struct stage *s, int count, int64_t written, int64_t consumed)
+static void steps(struct fixture *s, int count, int64_t written, int64_t consumed)
 {
     for (int i = 0; i < count; i++) {
         step(s, written, written, consumed);
     }
 }
 
-static void test_how_groups_get_on(void **state)
+static void test_group_status(void **state)
 {
     (void)state;
     static const struct {
         const char *name;
-        int64_t lag; /* to begin with */
+        int64_t lag; /* The initial lag. */
         int64_t written;
         int64_t consumed;
         int members;
         enum model_progress progress;
     } cases[] = {
-        {"nothing behind", 0, 100, 100, 1, MODEL_KEEPS_UP},
-        {"behind, and no further", 500, 100, 100, 1, MODEL_KEEPS_UP},
+        {"no lag", 0, 100, 100, 1, MODEL_KEEPS_UP},
+        {"constant lag", 500, 100, 100, 1, MODEL_KEEPS_UP},
         {"catching up", 5000, 100, 150, 1, MODEL_KEEPS_UP},
-        {"slower than what is written", 500, 100, 60, 1, MODEL_FALLS_BEHIND},
+        {"consumer slower than producer", 500, 100, 60, 1, MODEL_FALLS_BEHIND},
         {"a member that commits nothing", 500, 100, 0, 1, MODEL_STALLED},
-        {"the same while nothing is written", 500, 0, 0, 1, MODEL_STALLED},
-        {"nobody there", 500, 100, 0, 0, MODEL_STOPPED},
-        {"members that wait for each other", 500, 100, 0, 2, MODEL_STALLED},
-        {"behind a marker of a transaction", 1, 0, 0, 1, MODEL_KEEPS_UP},
-        {"an offset that the log has lost", -500, 0, 0, 1, MODEL_BEYOND_END},
+        {"no commits on an idle partition", 500, 0, 0, 1, MODEL_STALLED},
+        {"empty group", 500, 100, 0, 0, MODEL_STOPPED},
+        {"stuck rebalance", 500, 100, 0, 2, MODEL_STALLED},
+        {"trailing transaction marker", 1, 0, 0, 1, MODEL_KEEPS_UP},
+        {"committed offset beyond the log end", -500, 0, 0, 1, MODEL_BEYOND_END},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        struct stage s = begin();
+        struct fixture s = begin();
         s.members = cases[i].members;
         s.rebalancing = s.members > 1;
         s.end += cases[i].lag;
         s.follower += cases[i].lag;
         steps(&s, 2, cases[i].written, cases[i].consumed);
         if (cases[i].lag > 0) {
-            assert_int_equal(offset(&s)->progress, MODEL_PROGRESS_UNKNOWN); /* too early to tell */
+            /* Two samples are too few to determine a status. */
+            assert_int_equal(offset(&s)->progress, MODEL_PROGRESS_UNKNOWN);
         }
         steps(&s, 20, cases[i].written, cases[i].consumed);
         if (offset(&s)->progress != cases[i].progress) {
-            fail_msg("%s: %d", cases[i].name, (int)offset(&s)->progress);
+            fail_msg("%s: unexpected group status %d", cases[i].name, (int)offset(&s)->progress);
         }
         assert_int_equal(group(&s)->progress, cases[i].progress);
-        if (cases[i].progress == MODEL_FALLS_BEHIND) { /* who has just left commits not slowly */
+        /* A consumer that has just left must not be reported as slow. */
+        if (cases[i].progress == MODEL_FALLS_BEHIND) {
             s.members = 0;
             steps(&s, 3, cases[i].written, 0);
             assert_int_equal(group(&s)->progress, MODEL_PROGRESS_UNKNOWN);
@@ -389,10 +391,10 @@ static void test_how_groups_get_on(void **state)
     }
 }
 
-static void test_a_group_set_back_is_rewound_for_a_while(void **state)
+static void test_rewound_status_expires(void **state)
 {
     (void)state;
-    struct stage s = begin();
+    struct fixture s = begin();
     s.end += 500;
     steps(&s, 10, 100, 100);
     step(&s, 100, 100, -800);
@@ -404,15 +406,15 @@ static void test_a_group_set_back_is_rewound_for_a_while(void **state)
     end(&s);
 }
 
-static void test_time_behind_and_time_until_level(void **state)
+static void test_group_time_lag_and_eta(void **state)
 {
     (void)state;
-    struct stage s = begin();
-    steps(&s, 10, 100, 0); /* 1000 behind: 20 s */
+    struct fixture s = begin();
+    steps(&s, 10, 100, 0); /* The lag grows to 1000 records, or 20 s. */
     assert_int_equal(group(&s)->lag_ms, 10 * TICK_MS);
     assert_int_equal(group(&s)->lag_trend, MODEL_GROWING);
     assert_int_equal(group(&s)->eta_ms, MODEL_UNKNOWN);
-    steps(&s, 20, 0, 40); /* 20 a second; 200 are left */
+    steps(&s, 20, 0, 40); /* The group consumes 20 records/s until 200 remain. */
     assert_int_equal(group(&s)->lag_trend, MODEL_SHRINKING);
     assert_in_range(group(&s)->eta_ms, 9000, 11000);
     steps(&s, 5, 0, 40);
@@ -424,11 +426,11 @@ static void test_time_behind_and_time_until_level(void **state)
 /* ---- events -------------------------------------------------------------------------------------
  */
 
-/* What a group reads next was written before this console began to look. */
-static void test_a_timestamp_tells_what_no_sample_does(void **state)
+/* If the committed offset predates all samples, the time lag comes from the record's timestamp. */
+static void test_time_lag_from_record_timestamp(void **state)
 {
     (void)state;
-    struct stage s = begin();
+    struct fixture s = begin();
     s.committed = 500;
     step(&s, 10, 10, 0);
     assert_int_equal(offset(&s)->lag_ms, MODEL_UNKNOWN);
@@ -436,7 +438,7 @@ static void test_a_timestamp_tells_what_no_sample_does(void **state)
     step(&s, 10, 10, 0);
     assert_int_equal(offset(&s)->lag_ms, 60000 + TICK_MS);
     assert_true(offset(&s)->lag_read);
-    step(&s, 10, 10, 505); /* within what was seen */
+    step(&s, 10, 10, 505); /* The committed offset enters the sampled range. */
     assert_false(offset(&s)->lag_read);
     assert_true(offset(&s)->lag_ms < 10000);
     end(&s);
@@ -445,8 +447,8 @@ static void test_a_timestamp_tells_what_no_sample_does(void **state)
 static void test_transactions_explain_a_lag(void **state)
 {
     (void)state;
-    struct stage s = begin();
-    s.end += 1; /* the marker, which nobody reads */
+    struct fixture s = begin();
+    s.end += 1; /* Append a transaction marker, which consumers never receive. */
     s.record_ms = s.now_ms;
     s.marker = true;
     steps(&s, 10, 0, 0);
@@ -454,32 +456,32 @@ static void test_transactions_explain_a_lag(void **state)
     assert_int_equal(offset(&s)->progress, MODEL_KEEPS_UP);
     assert_false(model_at_open_transaction(offset(&s)));
     s.marker = false;
-    s.stable = s.end; /* then somebody writes, and does not end it */
+    s.stable = s.end; /* A producer now leaves a transaction open. */
     s.committed = s.end;
     steps(&s, 10, 5, 0);
     assert_true(model_at_open_transaction(offset(&s)));
     end(&s);
 }
 
-static void test_how_fast_a_replica_comes(void **state)
+static void test_reassignment_copy_rate(void **state)
 {
     (void)state;
-    struct stage s = begin();
+    struct fixture s = begin();
     s.arrived = 1000;
     step(&s, 0, 0, 0);
-    assert_int_equal(pace(&s)->size_rate, MODEL_UNKNOWN);
+    assert_int_equal(progress(&s)->size_rate, MODEL_UNKNOWN);
     for (int i = 0; i < 5; i++) {
         s.arrived += 4000;
         step(&s, 0, 0, 0);
     }
-    assert_int_equal(pace(&s)->size_rate, 4000 * 1000 / TICK_MS);
+    assert_int_equal(progress(&s)->size_rate, 4000 * 1000 / TICK_MS);
     end(&s);
 }
 
-static void test_a_reason_has_its_beginning(void **state)
+static void test_health_condition_start_time(void **state)
 {
     (void)state;
-    struct stage s = begin();
+    struct fixture s = begin();
     const int64_t *since = s.last->since_ms;
     assert_int_equal(s.last->first_ms, s.now_ms);
     assert_int_equal(since[MODEL_REASON_OUT_OF_SYNC], 0);
@@ -494,7 +496,7 @@ static void test_a_reason_has_its_beginning(void **state)
     end(&s);
 }
 
-static bool told(const struct stage *s, const char *object, const char *what)
+static bool has_event(const struct fixture *s, const char *object, const char *what)
 {
     for (int i = 0; i < s->last->event_count; i++) {
         if (strcmp(s->last->events[i].object, object) == 0 &&
@@ -505,30 +507,31 @@ static bool told(const struct stage *s, const char *object, const char *what)
     return false;
 }
 
-static void test_what_changed_is_told_once(void **state)
+static void test_one_event_per_change(void **state)
 {
     (void)state;
-    struct stage s = begin();
+    struct fixture s = begin();
     step(&s, 1, 1, 1);
     assert_int_equal(s.last->event_count, 0);
     s.broker_gone = true;
     s.follower_out = true;
     step(&s, 1, 0, 1);
-    assert_true(told(&s, "broker 2", "up -> missing"));
-    assert_true(told(&s, "orders/0", "ISR 1,2 -> 1"));
+    assert_true(has_event(&s, "broker 2", "up -> missing"));
+    assert_true(has_event(&s, "orders/0", "ISR 1,2 -> 1"));
     assert_int_equal(s.last->event_count, 2);
-    assert_string_equal(last_event(&s)->object, "broker 2"); /* the cause first */
+    /* The cause is listed before its effect. */
+    assert_string_equal(last_event(&s)->object, "broker 2");
     step(&s, 1, 0, 1);
-    assert_int_equal(s.last->event_count, 2); /* nothing new */
+    assert_int_equal(s.last->event_count, 2); /* An unchanged state adds no events. */
     s.broker_gone = s.follower_out = false;
     s.leader = 2;
     s.members = 0;
     step(&s, 1, 1, 1);
-    assert_true(told(&s, "broker 2", "missing -> up"));
-    assert_true(told(&s, "orders/0", "leader 1 -> 2"));
-    assert_true(told(&s, "orders/0", "ISR 1 -> 1,2"));
-    assert_true(told(&s, "group readers", "Stable -> Empty"));
-    assert_true(told(&s, "group readers", "members 1 -> 0"));
+    assert_true(has_event(&s, "broker 2", "missing -> up"));
+    assert_true(has_event(&s, "orders/0", "leader 1 -> 2"));
+    assert_true(has_event(&s, "orders/0", "ISR 1 -> 1,2"));
+    assert_true(has_event(&s, "group readers", "Stable -> Empty"));
+    assert_true(has_event(&s, "group readers", "members 1 -> 0"));
     assert_int_equal(last_event(&s)->at_ms, s.now_ms);
     assert_int_equal(s.last->events[s.last->event_count - 1].at_ms, s.now_ms - 2 * TICK_MS);
     for (int i = 0; i < MODEL_MAX_EVENTS; i++) {
@@ -536,12 +539,12 @@ static void test_what_changed_is_told_once(void **state)
         step(&s, 1, 1, 1);
     }
     assert_int_equal(s.last->event_count, MODEL_MAX_EVENTS);
-    assert_false(told(&s, "broker 2", "up -> missing")); /* the oldest went */
+    assert_false(has_event(&s, "broker 2", "up -> missing")); /* The oldest events were evicted. */
     end(&s);
 }
 
-/* Every partition of a topic of a thousand loses its leader: few lines, and the sum. */
-static void test_a_thousand_changes_at_once_are_summed_up(void **state)
+/* When 1000 partitions lose their leader, a few events are listed and the rest are summarized. */
+static void test_mass_changes_are_summarized(void **state)
 {
     (void)state;
     struct model *before = model_new();
@@ -575,24 +578,24 @@ static void test_a_thousand_changes_at_once_are_summed_up(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_trail_stays_small_and_keeps_its_shape),
-        cmocka_unit_test(test_a_rate_is_read_off_the_window),
-        cmocka_unit_test(test_when_an_end_was_where_a_reader_is),
+        cmocka_unit_test(test_series_downsampling),
+        cmocka_unit_test(test_series_rate),
+        cmocka_unit_test(test_series_interpolation),
         cmocka_unit_test(test_rates_need_two_snapshots),
-        cmocka_unit_test(test_a_rate_of_what_is_seldom_sampled),
-        cmocka_unit_test(test_a_log_made_anew_has_no_rate_of_the_old),
-        cmocka_unit_test(test_a_lag_within_the_gap_of_the_samples_is_vague),
-        cmocka_unit_test(test_the_lag_of_a_silent_follower_is_no_bound),
-        cmocka_unit_test(test_a_follower_that_stands_still_falls_behind_in_time),
-        cmocka_unit_test(test_how_groups_get_on),
-        cmocka_unit_test(test_a_group_set_back_is_rewound_for_a_while),
-        cmocka_unit_test(test_time_behind_and_time_until_level),
-        cmocka_unit_test(test_a_timestamp_tells_what_no_sample_does),
+        cmocka_unit_test(test_rate_from_sparse_samples),
+        cmocka_unit_test(test_recreated_log_resets_rate),
+        cmocka_unit_test(test_lag_error_margin),
+        cmocka_unit_test(test_unresponsive_follower_has_no_margin),
+        cmocka_unit_test(test_stalled_follower_time_lag),
+        cmocka_unit_test(test_group_status),
+        cmocka_unit_test(test_rewound_status_expires),
+        cmocka_unit_test(test_group_time_lag_and_eta),
+        cmocka_unit_test(test_time_lag_from_record_timestamp),
         cmocka_unit_test(test_transactions_explain_a_lag),
-        cmocka_unit_test(test_how_fast_a_replica_comes),
-        cmocka_unit_test(test_a_reason_has_its_beginning),
-        cmocka_unit_test(test_what_changed_is_told_once),
-        cmocka_unit_test(test_a_thousand_changes_at_once_are_summed_up),
+        cmocka_unit_test(test_reassignment_copy_rate),
+        cmocka_unit_test(test_health_condition_start_time),
+        cmocka_unit_test(test_one_event_per_change),
+        cmocka_unit_test(test_mass_changes_are_summarized),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

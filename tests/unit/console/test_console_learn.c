@@ -1,3 +1,4 @@
+/* Tests how Kafka responses are applied to the console's model. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -23,7 +24,7 @@ static struct metadata_response_partition partition_of(int32_t index, int32_t le
     return p;
 }
 
-static struct model *learn_fixture(void)
+static struct model *new_fixture(void)
 {
     struct model *m = model_new();
     struct metadata_response_broker brokers[] = {
@@ -46,8 +47,8 @@ static struct model *learn_fixture(void)
     return m;
 }
 
-static void offsets(struct model *m, enum learn_offset kind, int32_t broker, int16_t error,
-                    int64_t offset)
+static void apply_offsets(struct model *m, enum learn_offset kind, int32_t broker, int16_t error,
+                          int64_t offset)
 {
     struct list_offsets_response_partition p[] = {
         {.partition_index = 0, .error_code = error, .offset = offset},
@@ -67,12 +68,12 @@ static void offsets(struct model *m, enum learn_offset kind, int32_t broker, int
 static void test_metadata(void **state)
 {
     (void)state;
-    struct model *m = learn_fixture();
+    struct model *m = new_fixture();
     assert_int_equal(m->topic_count, 2);
     assert_int_equal(m->broker_count, 3);
     assert_true(m->brokers[0].alive);
     assert_string_equal(m->brokers[0].rack, "r");
-    assert_false(m->brokers[2].alive); /* only named in replica lists */
+    assert_false(m->brokers[2].alive); /* Broker 9 appears only in replica lists. */
     assert_null(m->brokers[2].host);
     assert_true(model_find_topic(m, "secret")->denied);
     const struct model_partition *p = model_find_partition(m, "orders", 1);
@@ -82,10 +83,10 @@ static void test_metadata(void **state)
     model_unref(m);
 }
 
-static void test_fenced_brokers_come_and_go(void **state)
+static void test_fenced_and_unregistered_brokers(void **state)
 {
     (void)state;
-    struct model *m = learn_fixture(); /* brokers 1 and 2, and 9, which has replicas alone */
+    struct model *m = new_fixture(); /* Brokers 1 and 2 are live; broker 9 is missing. */
     struct describe_cluster_response_broker fenced[] = {
         {.broker_id = 9, .host = wire_str("i"), .rack = WIRE_STR_NULL, .is_fenced = true},
         {.broker_id = 5, .host = wire_str("e"), .rack = WIRE_STR_NULL, .is_fenced = true}};
@@ -96,22 +97,22 @@ static void test_fenced_brokers_come_and_go(void **state)
     assert_string_equal(model_broker_state(model_find_broker(m, 9)), "fenced");
     assert_string_equal(model_broker_state(model_find_broker(m, 2)), "up");
     model_derive(m);
-    r.brokers.count = 0; /* both were unregistered */
+    r.brokers.count = 0; /* Both fenced brokers were unregistered. */
     learn_cluster(m, &r);
     assert_null(model_find_broker(m, 5));
     assert_string_equal(model_broker_state(model_find_broker(m, 9)), "missing");
     model_unref(m);
 }
 
-static void test_offsets_stay_when_metadata_comes_again(void **state)
+static void test_offsets_survive_metadata_refresh(void **state)
 {
     (void)state;
-    struct model *m = learn_fixture();
-    offsets(m, LEARN_REPLICA_END, 2, KAFKA_NONE, 40);
-    offsets(m, LEARN_REPLICA_END, 1, KAFKA_NONE, 50);
-    offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_NONE, 35);
-    offsets(m, LEARN_LOG_START, 1, KAFKA_NONE, 4);
-    struct model *again = learn_fixture();
+    struct model *m = new_fixture();
+    apply_offsets(m, LEARN_REPLICA_END, 2, KAFKA_NONE, 40);
+    apply_offsets(m, LEARN_REPLICA_END, 1, KAFKA_NONE, 50);
+    apply_offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_NONE, 35);
+    apply_offsets(m, LEARN_LOG_START, 1, KAFKA_NONE, 4);
+    struct model *again = new_fixture();
     struct metadata_response_partition one = partition_of(0, 2);
     struct metadata_response_topic topic = {.name = wire_str("orders"),
                                             .topic_id = uuid_from_number(7)};
@@ -125,7 +126,7 @@ static void test_offsets_stay_when_metadata_comes_again(void **state)
     assert_int_equal(p->high_watermark, 35);
     assert_int_equal(p->log_start_offset, 4);
     assert_int_equal(model_find_replica(p, 2)->end_offset, 40);
-    /* A topic made anew under the old name has nothing in common with it. */
+    /* A topic recreated with the same name does not inherit the old offsets. */
     topic.topic_id = uuid_from_number(8);
     learn_metadata(m, &r, 3000);
     p = model_find_partition(m, "orders", 0);
@@ -135,11 +136,11 @@ static void test_offsets_stay_when_metadata_comes_again(void **state)
     model_unref(m);
 }
 
-/* An answer that is an error says nothing of topics, though it names none. */
-static void test_refused_metadata_takes_nothing_away(void **state)
+/* A Metadata error response lists no topics, which must not be mistaken for an empty cluster. */
+static void test_metadata_error_keeps_topics(void **state)
 {
     (void)state;
-    struct model *m = learn_fixture();
+    struct model *m = new_fixture();
     struct metadata_response r = {.cluster_id = WIRE_STR_NULL,
                                   .error_code = KAFKA_REBOOTSTRAP_REQUIRED};
     learn_metadata(m, &r, 3000);
@@ -151,8 +152,8 @@ static void test_refused_metadata_takes_nothing_away(void **state)
     model_unref(m);
 }
 
-/* Of partition 0, which broker 1 leads. */
-static void tell_isr(struct model *m, int32_t *members, int32_t count)
+/* Applies metadata that sets the ISR of partition 0, led by broker 1. */
+static void set_isr(struct model *m, int32_t *members, int32_t count)
 {
     struct metadata_response_partition one = partition_of(0, 1);
     struct metadata_response_topic topic = {.name = wire_str("orders"),
@@ -167,48 +168,50 @@ static void tell_isr(struct model *m, int32_t *members, int32_t count)
     learn_metadata(m, &r, 3000);
 }
 
-/* It was in the ISR since it spoke last: it has what was committed there. */
-static void test_a_follower_is_no_further_behind_than_it_can_be(void **state)
+/* A follower seen in the ISR must have reached the high watermark, even if its own sample is
+ * older. */
+static void test_isr_membership_bounds_lag(void **state)
 {
     (void)state;
-    struct model *m = learn_fixture();
-    offsets(m, LEARN_REPLICA_END, 2, KAFKA_NONE, 40);
-    offsets(m, LEARN_REPLICA_END, 1, KAFKA_NONE, 1000);
-    offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_NONE, 990);
-    tell_isr(m, isr, 2);
-    offsets(m, LEARN_REPLICA_END, 1, KAFKA_NONE, 1500); /* the last that 2 had to have */
-    offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_NONE, 1500);
-    tell_isr(m, isr, 1);
+    struct model *m = new_fixture();
+    apply_offsets(m, LEARN_REPLICA_END, 2, KAFKA_NONE, 40);
+    apply_offsets(m, LEARN_REPLICA_END, 1, KAFKA_NONE, 1000);
+    apply_offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_NONE, 990);
+    set_isr(m, isr, 2);
+    /* The leader advances after broker 2 has left the ISR. */
+    apply_offsets(m, LEARN_REPLICA_END, 1, KAFKA_NONE, 1500);
+    apply_offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_NONE, 1500);
+    set_isr(m, isr, 1);
     const struct model_partition *p = model_find_partition(m, "orders", 0);
     struct model_lag lag = model_lag_of(p, model_find_replica(p, 2));
     assert_int_equal(lag.records, 510);
-    assert_int_equal(lag.noise, 510); /* at most */
-    offsets(m, LEARN_REPLICA_END, 2, KAFKA_NONE, 995);
+    assert_int_equal(lag.noise, 510); /* The lag is only an upper bound. */
+    apply_offsets(m, LEARN_REPLICA_END, 2, KAFKA_NONE, 995);
     lag = model_lag_of(p, model_find_replica(p, 2));
     assert_int_equal(lag.records, 505);
     assert_int_not_equal(lag.noise, 505);
     model_unref(m);
 }
 
-static void test_offset_marks(void **state)
+static void test_offset_sentinels(void **state)
 {
     (void)state;
-    struct model *m = learn_fixture();
+    struct model *m = new_fixture();
     const struct model_partition *p = model_find_partition(m, "orders", 0);
-    offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_NOT_LEADER_OR_FOLLOWER, -1);
+    apply_offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_NOT_LEADER_OR_FOLLOWER, -1);
     assert_int_equal(p->high_watermark, MODEL_UNKNOWN);
-    offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_TOPIC_AUTHORIZATION_FAILED, -1);
+    apply_offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_TOPIC_AUTHORIZATION_FAILED, -1);
     assert_int_equal(p->high_watermark, MODEL_DENIED);
-    offsets(m, LEARN_REPLICA_END, 5, KAFKA_NONE, 3); /* not a replica of it: passed over */
+    apply_offsets(m, LEARN_REPLICA_END, 5, KAFKA_NONE, 3); /* Ignored: broker 5 is not a replica. */
     model_unref(m);
 }
 
-/* What a replica said last is what its lag is counted from, however long it fails to say more. */
+/* A replica's last reported offset survives later errors, so its lag can still be computed. */
 static void test_an_error_does_not_wipe_out_a_sample(void **state)
 {
     (void)state;
-    struct model *m = learn_fixture();
-    offsets(m, LEARN_REPLICA_END, 2, KAFKA_NONE, 40);
+    struct model *m = new_fixture();
+    apply_offsets(m, LEARN_REPLICA_END, 2, KAFKA_NONE, 40);
     const struct model_partition *p = model_find_partition(m, "orders", 0);
     int64_t sampled_ms = model_find_replica(p, 2)->sampled_ms;
     assert_true(sampled_ms > 0);
@@ -226,14 +229,14 @@ static void test_an_error_does_not_wipe_out_a_sample(void **state)
     model_unref(m);
 }
 
-static bool all_answered(void *ctx, int32_t broker)
+static bool all_responded(void *ctx, int32_t broker)
 {
     (void)ctx;
     (void)broker;
     return true;
 }
 
-static bool one_answered(void *ctx, int32_t broker)
+static bool only_broker_1_responded(void *ctx, int32_t broker)
 {
     (void)ctx;
     return broker == 1;
@@ -267,12 +270,12 @@ static void describe(struct model *m, const char *group, const void *assignment,
     learn_members(m, &r, 7);
 }
 
-/* Of two partitions that it is to have, the member has so many. */
-static void describe_consumers(struct model *m, const char *group, int32_t epoch, int32_t has)
+/* Describes a member that owns `owned` of the two partitions in its target assignment. */
+static void describe_consumers(struct model *m, const char *group, int32_t epoch, int32_t owned)
 {
     int32_t numbers[] = {0, 1};
     struct consumer_group_describe_response_topic now = {.topic_name = wire_str("orders"),
-                                                         .partitions = {numbers, has}};
+                                                         .partitions = {numbers, owned}};
     struct consumer_group_describe_response_topic then = {.topic_name = wire_str("orders"),
                                                           .partitions = {numbers, 2}};
     struct consumer_group_describe_response_member member = {
@@ -309,26 +312,26 @@ static void commit(struct model *m, const char *group, int16_t error, int64_t of
     learn_committed(m, &r, 8);
 }
 
-/* version 3; one topic "orders" with partitions 0 and 1; null user data */
+/* A v3 consumer assignment: partitions 0 and 1 of "orders", and null user data. */
 static const uint8_t assignment[] = {0, 3, 0, 0, 0, 1, 0, 6, 'o', 'r', 'd', 'e',  'r',  's',  0,
                                      0, 0, 2, 0, 0, 0, 0, 0, 0,   0,   1,   0xff, 0xff, 0xff, 0xff};
 
 static void test_groups(void **state)
 {
     (void)state;
-    struct model *m = learn_fixture();
+    struct model *m = new_fixture();
     struct learn_listing l = {0};
     list(&l, 1, "a");
     list(&l, 2, "b");
-    list(&l, 2, "a"); /* while a coordinator moves */
-    learn_groups(m, &l, all_answered, NULL, 1000);
+    list(&l, 2, "a"); /* A group is listed twice while its coordinator moves. */
+    learn_groups(m, &l, all_responded, NULL, 1000);
     assert_int_equal(m->group_count, 2);
     describe(m, "a", assignment, sizeof assignment);
     commit(m, "a", KAFKA_NONE, 30);
-    offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_NONE, 45);
-    /* The next list comes from broker 1 only: what broker 2 said stays. */
+    apply_offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_NONE, 45);
+    /* Only broker 1 responds in the next round, so broker 2's groups are kept. */
     list(&l, 1, "a");
-    learn_groups(m, &l, one_answered, NULL, 2000);
+    learn_groups(m, &l, only_broker_1_responded, NULL, 2000);
     assert_int_equal(m->group_count, 2);
     model_freeze(m);
     const struct model_group *g = model_find_group(m, "a");
@@ -342,15 +345,15 @@ static void test_groups(void **state)
     model_unref(m);
 }
 
-/* The group's coordinator answers, the partition's leader does not any more. */
-static void test_a_lag_is_not_counted_from_an_end_of_long_ago(void **state)
+/* Lag is unknown if the coordinator still responds but the partition leader does not. */
+static void test_stale_high_watermark_gives_unknown_lag(void **state)
 {
     (void)state;
-    struct model *m = learn_fixture();
+    struct model *m = new_fixture();
     struct learn_listing l = {0};
     list(&l, 1, "a");
-    learn_groups(m, &l, all_answered, NULL, 1000);
-    offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_NONE, 45);
+    learn_groups(m, &l, all_responded, NULL, 1000);
+    apply_offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_NONE, 45);
     commit(m, "a", KAFKA_NONE, 45);
     model_derive(m);
     struct model_group *g = model_find_group(m, "a");
@@ -360,42 +363,42 @@ static void test_a_lag_is_not_counted_from_an_end_of_long_ago(void **state)
     assert_int_equal(g->offsets[0].end_offset, MODEL_UNKNOWN);
     assert_int_equal(g->offsets[0].lag, MODEL_UNKNOWN);
     assert_int_equal(model_group_lag(g), MODEL_UNKNOWN);
-    /* Without a leader nobody writes: it ends where it did. */
+    /* An offline partition accepts no writes, so its old high watermark is still valid. */
     model_find_partition(m, "orders", 0)->leader = MODEL_NO_BROKER;
     model_derive(m);
     assert_int_equal(g->offsets[0].lag, 0);
     model_unref(m);
 }
 
-static void test_a_lag_that_is_not_known_is_not_0(void **state)
+static void test_unknown_lag_is_not_zero(void **state)
 {
     (void)state;
     struct model_offset offsets[] = {model_offset_of("orders", 0), model_offset_of("orders", 1)};
     struct model_group g = {.offsets = offsets, .offset_count = 2, .offsets_state = MODEL_READ};
     offsets[0].lag = 0;
     assert_int_equal(model_group_lag(&g), MODEL_UNKNOWN);
-    offsets[1].lag = MODEL_NONE; /* nothing was committed there */
+    offsets[1].lag = MODEL_NONE; /* Partition 1 has no committed offset. */
     assert_int_equal(model_group_lag(&g), 0);
     offsets[1].lag = MODEL_UNKNOWN;
-    offsets[0].lag = 5; /* so much at least */
+    offsets[0].lag = 5; /* A positive partial sum is reported as a lower bound. */
     assert_int_equal(model_group_lag(&g), 5);
 }
 
-static void test_a_broken_assignment_is_no_assignment(void **state)
+static void test_truncated_assignment_is_ignored(void **state)
 {
     (void)state;
     for (int32_t size = 0; size < (int32_t)sizeof assignment; size++) {
-        struct model *m = learn_fixture();
+        struct model *m = new_fixture();
         struct learn_listing l = {0};
         list(&l, 1, "a");
-        learn_groups(m, &l, all_answered, NULL, 1000);
+        learn_groups(m, &l, all_responded, NULL, 1000);
         describe(m, "a", assignment, size);
         assert_int_equal(model_find_group(m, "a")->members[0].partition_count, 0);
         model_unref(m);
     }
 }
 
-static void list_moves(struct model *m, int32_t adding)
+static void list_reassignments(struct model *m, int32_t adding)
 {
     struct list_partition_reassignments_response_partition p = {.adding_replicas = {&adding, 1}};
     struct list_partition_reassignments_response_topic t = {.name = wire_str("orders"),
@@ -404,38 +407,38 @@ static void list_moves(struct model *m, int32_t adding)
     learn_moves(m, &r, 9);
 }
 
-/* The ISR is read first, then who moves: the move may end in between. */
-static void test_a_move_that_just_ended_left_nobody_behind(void **state)
+/* A reassignment can complete between the Metadata and ListPartitionReassignments responses. */
+static void test_completed_reassignment_is_not_under_replicated(void **state)
 {
     (void)state;
-    struct model *m = learn_fixture();
+    struct model *m = new_fixture();
     struct model_partition *p = model_find_partition(m, "orders", 0);
     struct model_replica *late = &p->replicas[p->replica_count - 1];
     for (int i = 0; i < p->replica_count; i++) {
         p->replicas[i].in_sync = &p->replicas[i] != late;
     }
     assert_true(model_under_replicated(p));
-    list_moves(m, late->broker);
+    list_reassignments(m, late->broker);
     assert_false(model_under_replicated(p));
-    list_moves(m, -1);
+    list_reassignments(m, -1);
     assert_false(model_under_replicated(p));
-    list_moves(m, -1); /* nobody says so any more: it is behind */
+    list_reassignments(m, -1); /* One poll later, the replica does count as out of sync. */
     assert_true(model_under_replicated(p));
     model_unref(m);
 }
 
-static void test_consumers_of_the_new_protocol(void **state)
+static void test_consumer_protocol_groups(void **state)
 {
     (void)state;
-    struct model *m = learn_fixture();
+    struct model *m = new_fixture();
     struct learn_listing l = {0};
     list(&l, 1, "a");
-    learn_groups(m, &l, all_answered, NULL, 1000);
+    learn_groups(m, &l, all_responded, NULL, 1000);
     commit(m, "a", KAFKA_NONE, 30);
-    describe_consumers(m, "a", 5, 1); /* another member has the second still */
+    describe_consumers(m, "a", 5, 1); /* Another member still owns partition 1. */
     const struct model_group *g = model_find_group(m, "a");
     assert_int_equal(g->members_behind, 1);
-    describe_consumers(m, "a", 4, 2); /* it is yet to give up something */
+    describe_consumers(m, "a", 4, 2); /* The member is still on the previous epoch. */
     assert_int_equal(g->members_behind, 1);
     describe_consumers(m, "a", 5, 2);
     assert_int_equal(g->members_behind, 0);
@@ -452,13 +455,13 @@ static void test_consumers_of_the_new_protocol(void **state)
     model_unref(m);
 }
 
-static void test_a_refused_group_says_so(void **state)
+static void test_group_authorization_error(void **state)
 {
     (void)state;
-    struct model *m = learn_fixture();
+    struct model *m = new_fixture();
     struct learn_listing l = {0};
     list(&l, 1, "a");
-    learn_groups(m, &l, all_answered, NULL, 1000);
+    learn_groups(m, &l, all_responded, NULL, 1000);
     commit(m, "a", KAFKA_GROUP_AUTHORIZATION_FAILED, 0);
     const struct model_group *g = model_find_group(m, "a");
     assert_int_equal(g->offsets_state, MODEL_REFUSED);
@@ -466,7 +469,7 @@ static void test_a_refused_group_says_so(void **state)
     model_unref(m);
 }
 
-static void test_batches_go_to_their_broker(void **state)
+static void test_list_offsets_grouped_by_broker(void **state)
 {
     (void)state;
     struct batches b = {0};
@@ -490,10 +493,10 @@ static void test_batches_go_to_their_broker(void **state)
     batch_free(&b);
 }
 
-static void test_who_may_lead_without_being_in_sync(void **state)
+static void test_eligible_leader_replicas(void **state)
 {
     (void)state;
-    struct model *m = learn_fixture();
+    struct model *m = new_fixture();
     int32_t eligible[] = {9};
     struct describe_topic_partitions_response_partition p = {.partition_index = 0};
     p.eligible_leader_replicas.items = eligible;
@@ -514,7 +517,7 @@ static void test_who_may_lead_without_being_in_sync(void **state)
     model_unref(m);
 }
 
-/* One record, and the marker of its transaction. */
+/* Appends a single-record batch with the given attribute flags. */
 static void put_batch(struct bytes *out, int64_t offset, int64_t at_ms, uint16_t flags)
 {
     struct batch_builder b;
@@ -527,39 +530,39 @@ static void put_batch(struct bytes *out, int64_t offset, int64_t at_ms, uint16_t
     batch_builder_free(&b);
 }
 
-static void test_what_a_group_reads_next(void **state)
+static void test_record_at_committed_offset(void **state)
 {
     (void)state;
-    struct model *m = learn_fixture();
+    struct model *m = new_fixture();
     struct learn_listing l = {0};
     struct bytes data = {0};
     list(&l, 1, "a");
-    learn_groups(m, &l, all_answered, NULL, 1000);
+    learn_groups(m, &l, all_responded, NULL, 1000);
     commit(m, "a", KAFKA_NONE, 30);
-    struct fetch_request_partition asked = {.partition = 0, .fetch_offset = 30};
+    struct fetch_request_partition requested = {.partition = 0, .fetch_offset = 30};
     struct fetch_request_topic topic = {.topic = wire_str("orders")};
-    topic.partitions.items = &asked;
+    topic.partitions.items = &requested;
     topic.partitions.count = 1;
     struct fetch_request q = {0};
     q.topics.items = &topic;
     q.topics.count = 1;
-    struct fetch_response_partition told = {.partition_index = 0};
-    struct fetch_response_response answered = {.topic = wire_str("orders")};
-    answered.partitions.items = &told;
-    answered.partitions.count = 1;
+    struct fetch_response_partition fetched = {.partition_index = 0};
+    struct fetch_response_response fetched_topic = {.topic = wire_str("orders")};
+    fetched_topic.partitions.items = &fetched;
+    fetched_topic.partitions.count = 1;
     struct fetch_response r = {0};
-    r.responses.items = &answered;
+    r.responses.items = &fetched_topic;
     r.responses.count = 1;
-    learn_records(m, &q, &r); /* without records */
+    learn_records(m, &q, &r); /* The response contains no records. */
     const struct model_offset *o = &model_find_group(m, "a")->offsets[0];
     assert_int_equal(o->record_offset, MODEL_UNKNOWN);
     put_batch(&data, 30, 555, BATCH_CONTROL | BATCH_TRANSACTIONAL);
-    told.records = (struct wire_records){data.data, (int32_t)data.size, NULL};
+    fetched.records = (struct wire_records){data.data, (int32_t)data.size, NULL};
     learn_records(m, &q, &r);
     assert_int_equal(o->record_offset, 30);
     assert_int_equal(o->record_ms, 555);
     assert_true(o->record_marker);
-    commit(m, "a", KAFKA_NONE, 31); /* it has gone on: nobody has looked there */
+    commit(m, "a", KAFKA_NONE, 31); /* The record at the new offset is not fetched yet. */
     assert_int_not_equal(model_find_group(m, "a")->offsets[0].record_offset, 31);
     model_unref(m);
     bytes_free(&data);
@@ -569,22 +572,22 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_metadata),
-        cmocka_unit_test(test_refused_metadata_takes_nothing_away),
-        cmocka_unit_test(test_who_may_lead_without_being_in_sync),
-        cmocka_unit_test(test_what_a_group_reads_next),
-        cmocka_unit_test(test_fenced_brokers_come_and_go),
-        cmocka_unit_test(test_offsets_stay_when_metadata_comes_again),
-        cmocka_unit_test(test_a_follower_is_no_further_behind_than_it_can_be),
-        cmocka_unit_test(test_offset_marks),
+        cmocka_unit_test(test_metadata_error_keeps_topics),
+        cmocka_unit_test(test_eligible_leader_replicas),
+        cmocka_unit_test(test_record_at_committed_offset),
+        cmocka_unit_test(test_fenced_and_unregistered_brokers),
+        cmocka_unit_test(test_offsets_survive_metadata_refresh),
+        cmocka_unit_test(test_isr_membership_bounds_lag),
+        cmocka_unit_test(test_offset_sentinels),
         cmocka_unit_test(test_an_error_does_not_wipe_out_a_sample),
         cmocka_unit_test(test_groups),
-        cmocka_unit_test(test_a_lag_is_not_counted_from_an_end_of_long_ago),
-        cmocka_unit_test(test_a_lag_that_is_not_known_is_not_0),
-        cmocka_unit_test(test_a_broken_assignment_is_no_assignment),
-        cmocka_unit_test(test_a_move_that_just_ended_left_nobody_behind),
-        cmocka_unit_test(test_consumers_of_the_new_protocol),
-        cmocka_unit_test(test_a_refused_group_says_so),
-        cmocka_unit_test(test_batches_go_to_their_broker),
+        cmocka_unit_test(test_stale_high_watermark_gives_unknown_lag),
+        cmocka_unit_test(test_unknown_lag_is_not_zero),
+        cmocka_unit_test(test_truncated_assignment_is_ignored),
+        cmocka_unit_test(test_completed_reassignment_is_not_under_replicated),
+        cmocka_unit_test(test_consumer_protocol_groups),
+        cmocka_unit_test(test_group_authorization_error),
+        cmocka_unit_test(test_list_offsets_grouped_by_broker),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Records as they are taken out of batches, and as they are shown. */
+/* Tests decoding record batches into a page, formatting records, and parsing start positions. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -17,7 +17,7 @@ static struct wire_bytes bytes_of(const char *text)
     return (struct wire_bytes){(const uint8_t *)text, text == NULL ? -1 : (int32_t)strlen(text)};
 }
 
-/* Three records at `base`, with keys a, null, c. */
+/* Appends a batch of three records at offset `base`, with keys "a", null and "c". */
 static void add_batch(struct bytes *out, int64_t base, enum batch_codec codec, uint16_t flags)
 {
     struct batch_builder b;
@@ -33,7 +33,7 @@ static void add_batch(struct bytes *out, int64_t base, enum batch_codec codec, u
     batch_builder_free(&b);
 }
 
-static void test_records_of_every_codec_are_taken(void **state)
+static void test_all_compression_types(void **state)
 {
     (void)state;
     static const char *const names[] = {NULL, "gzip", "snappy", "lz4", "zstd"};
@@ -42,7 +42,8 @@ static void test_records_of_every_codec_are_taken(void **state)
         struct messages *m = messages_new("orders", 3, (struct messages_from){0});
         add_batch(&data, 40, (enum batch_codec)codec, 0);
         add_batch(&data, 43, (enum batch_codec)codec, 0);
-        /* From the middle on; and what is torn at the end is not there yet. */
+        /* Reading starts in the middle of the first batch and ignores the truncated second
+         * batch. */
         assert_int_equal(messages_add(m, data.data, data.size - 1, 41), 43);
         assert_int_equal(m->count, 2);
         assert_int_equal(m->items[0].offset, 41);
@@ -64,7 +65,7 @@ static void test_records_of_every_codec_are_taken(void **state)
     }
 }
 
-static void test_what_cannot_be_read_is_said_and_passed_over(void **state)
+static void test_corrupt_batch_is_reported_and_skipped(void **state)
 {
     (void)state;
     struct bytes data = {0};
@@ -74,13 +75,13 @@ static void test_what_cannot_be_read_is_said_and_passed_over(void **state)
     add_batch(&data, 3, BATCH_NONE, 0);
     assert_int_equal(messages_add(m, data.data, data.size, 0), 6);
     assert_int_equal(m->count, 4);
-    assert_string_equal(m->items[0].marker, "batch that cannot be read: its checksum is wrong");
+    assert_string_equal(m->items[0].marker, "unreadable batch: CRC mismatch");
     assert_null(m->items[1].marker);
     messages_unref(m);
     bytes_free(&data);
 }
 
-static void test_not_more_than_was_asked_for(void **state)
+static void test_page_size_limit(void **state)
 {
     (void)state;
     struct bytes data = {0};
@@ -100,7 +101,8 @@ static struct message_part part_of(const char *text)
                                  (int32_t)strlen(text)};
 }
 
-static void lines_are(struct message_part part, enum messages_format format, const char *expected)
+static void assert_formatted(struct message_part part, enum messages_format format,
+                             const char *expected)
 {
     struct bytes out = {0};
     messages_lines(part, format, &out);
@@ -109,7 +111,7 @@ static void lines_are(struct message_part part, enum messages_format format, con
     bytes_free(&out);
 }
 
-static void test_bytes_are_shown_as_what_they_are(void **state)
+static void test_format_detection(void **state)
 {
     (void)state;
     char line[16];
@@ -117,14 +119,14 @@ static void test_bytes_are_shown_as_what_they_are(void **state)
     assert_false(messages_is_text(part_of("\x1b[2J")));
     assert_false(messages_is_text(part_of("\xc3(")));
     assert_false(messages_is_text(part_of("\xc0\x80")));
-    lines_are(part_of("plain"), MESSAGES_AUTO, "plain");
-    lines_are(part_of("{\"a\":[1,2.50],\"b\":{},\"c\":\"{,\\\"\"}"), MESSAGES_AUTO,
-              "{\n  \"a\": [\n    1,\n    2.50\n  ],\n  \"b\": {},\n  \"c\": \"{,\\\"\"\n}");
-    lines_are(part_of("\x01\x02 A"), MESSAGES_AUTO,
-              "00000000  01 02 20 41"
-              "                                      "
-              " ...A\n");
-    lines_are(part_of("{}"), MESSAGES_TEXT, "{}");
+    assert_formatted(part_of("plain"), MESSAGES_AUTO, "plain");
+    assert_formatted(part_of("{\"a\":[1,2.50],\"b\":{},\"c\":\"{,\\\"\"}"), MESSAGES_AUTO,
+                     "{\n  \"a\": [\n    1,\n    2.50\n  ],\n  \"b\": {},\n  \"c\": \"{,\\\"\"\n}");
+    assert_formatted(part_of("\x01\x02 A"), MESSAGES_AUTO,
+                     "00000000  01 02 20 41"
+                     "                                      "
+                     " ...A\n");
+    assert_formatted(part_of("{}"), MESSAGES_TEXT, "{}");
     messages_line(part_of("a\nb"), MESSAGES_AUTO, line, sizeof line);
     assert_string_equal(line, "a b");
     messages_line(part_of("ab"), MESSAGES_HEX, line, sizeof line);
@@ -136,15 +138,15 @@ static void test_bytes_are_shown_as_what_they_are(void **state)
 /* 2026-12-18 12:00:00 UTC */
 #define NOW INT64_C(1797595200000)
 
-static void moment_is(const char *word, int64_t expected)
+static void assert_time(const char *word, int64_t expected)
 {
     int64_t at = 0;
     assert_true(moment_read(word, NOW, &at));
     assert_int_equal(at, expected);
 }
 
-/* Only blanks of JSON may be moved: those of any other text are a part of it. */
-static void test_only_json_is_shaped(void **state)
+/* Only JSON is pretty-printed. Text that merely resembles JSON must keep its whitespace. */
+static void test_only_json_is_pretty_printed(void **state)
 {
     (void)state;
     static const char *const texts[] = {"[WARN] disk is full",
@@ -157,17 +159,17 @@ static void test_only_json_is_shaped(void **state)
                                         "a plain, short: line",
                                         "[1"};
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
-        lines_are(part_of(texts[i]), MESSAGES_AUTO, texts[i]);
-        lines_are(part_of(texts[i]), MESSAGES_JSON, texts[i]);
+        assert_formatted(part_of(texts[i]), MESSAGES_AUTO, texts[i]);
+        assert_formatted(part_of(texts[i]), MESSAGES_JSON, texts[i]);
     }
-    lines_are(part_of(" [ -1.5e3 , true,null ]\n"), MESSAGES_AUTO,
-              "[\n  -1.5e3,\n  true,\n  null\n]");
-    struct message_part cut = part_of("{\"a\":tr");
-    cut.whole = 100;
-    lines_are(cut, MESSAGES_AUTO, "{\n  \"a\": tr");
+    assert_formatted(part_of(" [ -1.5e3 , true,null ]\n"), MESSAGES_AUTO,
+                     "[\n  -1.5e3,\n  true,\n  null\n]");
+    struct message_part truncated = part_of("{\"a\":tr");
+    truncated.whole = 100;
+    assert_formatted(truncated, MESSAGES_AUTO, "{\n  \"a\": tr");
 }
 
-static void test_times_as_they_are_typed(void **state)
+static void test_parse_time(void **state)
 {
     (void)state;
     static const char *const wrong[] = {"",
@@ -182,16 +184,16 @@ static void test_times_as_they_are_typed(void **state)
                                         "-2h"};
     char text[TEXT_MAX];
     int64_t at = 0;
-    moment_is("90s", NOW - 90000);
-    moment_is("2h", NOW - 7200000);
-    moment_is("3d", NOW - INT64_C(259200000));
-    moment_is("11:30", NOW - 1800000 - 3600000); /* Vienna is an hour ahead */
-    moment_is("12:59:59", NOW - 1000);
-    moment_is("14:00", NOW - INT64_C(82800000)); /* not yet today */
-    moment_is("2026-12-18T11:00", NOW - 7200000);
-    moment_is("2026-12-18 11:00:30", NOW - 7170000);
-    moment_is("2026-12-18T11:00Z", NOW - 3600000);
-    moment_is("2026-12-18T11:00:00-01:00", NOW);
+    assert_time("90s", NOW - 90000);
+    assert_time("2h", NOW - 7200000);
+    assert_time("3d", NOW - INT64_C(259200000));
+    assert_time("11:30", NOW - 1800000 - 3600000); /* The test's time zone is UTC+1. */
+    assert_time("12:59:59", NOW - 1000);
+    assert_time("14:00", NOW - INT64_C(82800000)); /* A time later than now means yesterday. */
+    assert_time("2026-12-18T11:00", NOW - 7200000);
+    assert_time("2026-12-18 11:00:30", NOW - 7170000);
+    assert_time("2026-12-18T11:00Z", NOW - 3600000);
+    assert_time("2026-12-18T11:00:00-01:00", NOW);
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
         assert_false(moment_read(wrong[i], NOW, &at));
     }
@@ -199,7 +201,7 @@ static void test_times_as_they_are_typed(void **state)
     assert_string_equal(moment_utc(NOW, text), "2026-12-18T12:00:00.000");
 }
 
-static void test_where_to_begin(void **state)
+static void test_parse_start_position(void **state)
 {
     (void)state;
     struct messages_from from;
@@ -222,13 +224,13 @@ static void test_where_to_begin(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_records_of_every_codec_are_taken),
-        cmocka_unit_test(test_what_cannot_be_read_is_said_and_passed_over),
-        cmocka_unit_test(test_not_more_than_was_asked_for),
-        cmocka_unit_test(test_bytes_are_shown_as_what_they_are),
-        cmocka_unit_test(test_only_json_is_shaped),
-        cmocka_unit_test(test_times_as_they_are_typed),
-        cmocka_unit_test(test_where_to_begin),
+        cmocka_unit_test(test_all_compression_types),
+        cmocka_unit_test(test_corrupt_batch_is_reported_and_skipped),
+        cmocka_unit_test(test_page_size_limit),
+        cmocka_unit_test(test_format_detection),
+        cmocka_unit_test(test_only_json_is_pretty_printed),
+        cmocka_unit_test(test_parse_time),
+        cmocka_unit_test(test_parse_start_position),
     };
     setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
     tzset();

@@ -1,4 +1,4 @@
-/* Rounds against a cluster that is a table (played.h). */
+/* Tests the poller against a fake cluster (fake_cluster.h). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -88,7 +88,7 @@ static int stop(void **state)
 static int index_of(int16_t key, int32_t broker, int32_t replica_id)
 {
     for (int i = 0; i < fake->count; i++) {
-        const struct asked *q = &fake->log[i];
+        const struct sent *q = &fake->log[i];
         if (q->request.api_key == key && q->broker == broker && q->replica_id == replica_id) {
             return i;
         }
@@ -101,7 +101,7 @@ static int64_t lag_of(const struct model_partition *p, int32_t broker)
     return model_lag_of(p, model_find_replica(p, broker)).records;
 }
 
-static void test_followers_are_asked_before_leaders(void **state)
+static void test_followers_are_sampled_first(void **state)
 {
     (void)state;
     struct run r;
@@ -117,7 +117,7 @@ static void test_followers_are_asked_before_leaders(void **state)
     end(&r);
 }
 
-static void test_a_dead_follower_does_not_hold_up_the_rest(void **state)
+static void test_dead_follower_does_not_block(void **state)
 {
     (void)state;
     struct run r;
@@ -130,18 +130,19 @@ static void test_a_dead_follower_does_not_hold_up_the_rest(void **state)
     end(&r);
 }
 
-/* A cluster without a quorum goes on to list who is down: the console knows better. */
-static void test_who_refuses_is_not_up(void **state)
+/* A cluster without a quorum keeps listing dead brokers, so the poller must detect them itself. */
+static void test_connection_error_marks_broker(void **state)
 {
     (void)state;
     struct run r;
     begin(&r, 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS, 1);
     const struct model_broker *b = model_find_broker(r.model, FOLLOWER);
     assert_true(b->alive);
-    assert_string_equal(model_broker_state(b), "no answer"); /* played brokers refuse this */
+    /* The fake fails DescribeLogDirs with a connection error. */
+    assert_string_equal(model_broker_state(b), "no answer");
     int64_t since_ms = b->silent_ms;
     poll_now(r.poll);
-    r.rounds_wanted = 2; /* it is asked again, long before its log dirs are due */
+    r.rounds_wanted = 2; /* The broker is probed again before its log directories are due. */
     uv_run(&r.loop, UV_RUN_DEFAULT);
     assert_int_equal(model_find_broker(r.model, FOLLOWER)->silent_ms, since_ms);
     poll_set_want(r.poll, &(struct poll_want){.everything = true,
@@ -153,8 +154,8 @@ static void test_who_refuses_is_not_up(void **state)
     end(&r);
 }
 
-/* It takes no connection either. */
-static void test_who_is_late_and_not_connected_is_not_up(void **state)
+/* A broker that misses the stage deadline and has no connection is reported as unresponsive. */
+static void test_timeout_marks_disconnected_broker(void **state)
 {
     (void)state;
     struct run r;
@@ -169,13 +170,13 @@ static int count_of(int16_t key, int32_t broker, int32_t replica_id)
 {
     int count = 0;
     for (int i = 0; i < fake->count; i++) {
-        const struct asked *q = &fake->log[i];
+        const struct sent *q = &fake->log[i];
         count += q->request.api_key == key && q->broker == broker && q->replica_id == replica_id;
     }
     return count;
 }
 
-static void test_who_owes_an_answer_is_asked_nothing_more(void **state)
+static void test_pending_broker_is_skipped(void **state)
 {
     (void)state;
     struct run r;
@@ -183,12 +184,12 @@ static void test_who_owes_an_answer_is_asked_nothing_more(void **state)
     begin(&r, 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS, 3);
     assert_int_equal(count_of(WIRE_LIST_OFFSETS, LEADER, -2), 3);
     assert_int_equal(count_of(WIRE_LIST_OFFSETS, FOLLOWER, -2), 1);
-    /* Once that has failed it is asked again, but nobody waits for it: the round ends all the same.
-     */
-    struct asked *owed = &fake->log[index_of(WIRE_LIST_OFFSETS, FOLLOWER, -2)];
-    owed->answered = true;
-    owed->request.done(owed->request.ctx,
-                       &(struct client_answer){.error = ERR_TIMEOUT, .why = "no answer"});
+    /* After the pending request fails, the follower is polled again, but the round does not wait
+     * for it. */
+    struct sent *pending = &fake->log[index_of(WIRE_LIST_OFFSETS, FOLLOWER, -2)];
+    pending->answered = true;
+    pending->request.done(pending->request.ctx,
+                          &(struct client_answer){.error = ERR_TIMEOUT, .why = "no answer"});
     r.poll->stage_ms = 3600000;
     r.rounds_wanted = 4;
     poll_now(r.poll);
@@ -202,7 +203,7 @@ static void test_who_owes_an_answer_is_asked_nothing_more(void **state)
     end(&r);
 }
 
-static void test_another_is_asked_of_the_cluster_when_one_is_mute(void **state)
+static void test_slow_metadata_is_retried(void **state)
 {
     (void)state;
     struct run r;
@@ -214,8 +215,8 @@ static void test_another_is_asked_of_the_cluster_when_one_is_mute(void **state)
     assert_non_null(r.model);
     assert_null(r.model->parts[MODEL_CLUSTER].error);
     assert_int_equal(model_find_partition(r.model, "orders", 0)->high_watermark, 70);
-    /* Its answer, when it comes after all, is older than what is known: here it knows no topic, and
-     * would take the samples along. */
+    /* The late Metadata response must be ignored. It lists no topics, so it would erase the
+     * samples. */
     fake->first_is_mute = false;
     fake->follower_is_dead = true;
     fake->log[0].answered = true;
@@ -229,7 +230,7 @@ static void test_another_is_asked_of_the_cluster_when_one_is_mute(void **state)
     end(&r);
 }
 
-static void test_a_failure_after_another_has_told_is_no_trouble(void **state)
+static void test_superseded_failure_is_ignored(void **state)
 {
     (void)state;
     struct run r;
@@ -241,8 +242,8 @@ static void test_a_failure_after_another_has_told_is_no_trouble(void **state)
     end(&r);
 }
 
-/* Somebody waits for it: what leads where is told before the rest is asked. */
-static void test_what_is_asked_now_is_told_at_once(void **state)
+/* A manual refresh publishes an extra snapshot as soon as the metadata arrives. */
+static void test_refresh_publishes_early(void **state)
 {
     (void)state;
     struct run r;
@@ -251,17 +252,17 @@ static void test_what_is_asked_now_is_told_at_once(void **state)
     r.rounds_wanted = 2;
     poll_now(r.poll);
     uv_run(&r.loop, UV_RUN_DEFAULT);
-    int asked_now = r.snapshots - before;
+    int refresh_snapshots = r.snapshots - before;
     before = r.snapshots;
     r.rounds_wanted = 3;
     poll_set_interval(r.poll, POLL_MIN_GAP_MS);
     uv_run(&r.loop, UV_RUN_DEFAULT);
-    assert_int_equal(asked_now, r.snapshots - before + 1);
+    assert_int_equal(refresh_snapshots, r.snapshots - before + 1);
     end(&r);
 }
 
-/* However short the interval, and however often a key is pressed. */
-static void test_no_broker_is_asked_too_often(void **state)
+/* The per-broker request rate limit also applies to repeated manual refreshes. */
+static void test_request_rate_limit(void **state)
 {
     (void)state;
     struct run r;
@@ -270,8 +271,8 @@ static void test_no_broker_is_asked_too_often(void **state)
     uint64_t began = fake->log[0].at_ms;
     uint64_t count = 0;
     for (int i = 0; i < fake->count; i++) {
-        const struct asked *q = &fake->log[i];
-        if (q->request.api_key == WIRE_METADATA) { /* a round begins */
+        const struct sent *q = &fake->log[i];
+        if (q->request.api_key == WIRE_METADATA) { /* Each round starts with Metadata. */
             assert_true((q->at_ms - began) * POLL_MOST_PER_S >= count * 1000);
         }
         count += q->broker == LEADER;
@@ -280,8 +281,8 @@ static void test_no_broker_is_asked_too_often(void **state)
     end(&r);
 }
 
-/* Of so many partitions some seconds have to pass until it is worth it, unless somebody waits. */
-static void test_a_large_cluster_is_asked_for_less_often(void **state)
+/* A large cluster's metadata is not fetched in every round, unless the user refreshes. */
+static void test_large_cluster_metadata_interval(void **state)
 {
     (void)state;
     struct run r;
@@ -302,7 +303,7 @@ static void test_a_large_cluster_is_asked_for_less_often(void **state)
     end(&r);
 }
 
-static void test_a_late_answer_is_still_read(void **state)
+static void test_late_response_is_applied(void **state)
 {
     (void)state;
     struct run r;
@@ -318,27 +319,28 @@ static void test_a_late_answer_is_still_read(void **state)
     end(&r);
 }
 
-/* As where no controller leads: brokers ask on and on, and tell nothing. What was known of the
- * quorum is no proof that there is one. */
-static void test_a_question_that_is_never_answered_makes_old_answers_no_news(void **state)
+/* Without an active controller, DescribeQuorum hangs. The old quorum state must not then be
+ * presented as current. */
+static void test_timeout_invalidates_quorum_state(void **state)
 {
     (void)state;
     struct run r;
     fake->quorum = true;
     begin(&r, 1u << MODEL_CLUSTER | 1u << MODEL_QUORUM, 1);
     assert_int_equal(r.model->parts[MODEL_QUORUM].state, MODEL_READ);
-    assert_int_equal(model_judge(r.model), MODEL_VERDICT_WARNING); /* played logs have no ISR */
+    /* The fake's partitions have an empty ISR, which causes a warning. */
+    assert_int_equal(model_judge(r.model), MODEL_VERDICT_WARNING);
     fake->quorum_is_mute = true;
     r.rounds_wanted = 3;
     poll_now(r.poll);
     uv_run(&r.loop, UV_RUN_DEFAULT);
     for (int i = 0; i < fake->count; i++) {
-        struct asked *q = &fake->log[i];
+        struct sent *q = &fake->log[i];
         if (q->request.api_key == WIRE_DESCRIBE_QUORUM && !q->answered) {
             q->answered = true;
             q->request.done(q->request.ctx,
                             &(struct client_answer){.error = ERR_TIMEOUT, .why = "no answer"});
-            break; /* the later ones still wait */
+            break; /* Leave the later requests pending. */
         }
     }
     r.rounds_wanted = 4;
@@ -365,16 +367,18 @@ static void test_groups_of_every_broker_with_their_lag(void **state)
     assert_int_equal(g->coordinator, FOLLOWER);
     assert_int_equal(g->offsets[0].committed, 50);
     assert_int_equal(g->offsets[0].lag, 20);
-    assert_int_equal(g->members_state, MODEL_FAILED); /* to tell of members was refused here */
-    assert_true(index_of(WIRE_DESCRIBE_GROUPS, LEADER, 0) >= 0); /* each in its own way */
+    /* The fake fails all group describe requests. */
+    assert_int_equal(g->members_state, MODEL_FAILED);
+    /* Each group is described with the API for its protocol. */
+    assert_true(index_of(WIRE_DESCRIBE_GROUPS, LEADER, 0) >= 0);
     assert_true(index_of(WIRE_CONSUMER_GROUP_DESCRIBE, FOLLOWER, 0) >= 0);
     assert_int_equal(index_of(WIRE_DESCRIBE_GROUPS, FOLLOWER, 0), -1);
     assert_non_null(r.model->parts[MODEL_MEMBERS].error);
     end(&r);
 }
 
-/* What comes into view without numbers does not wait for the interval to pass. */
-static void test_what_was_never_read_is_asked_about_at_once(void **state)
+/* A partition that scrolls into view without data is polled without waiting for the interval. */
+static void test_new_partition_triggers_round(void **state)
 {
     (void)state;
     struct run r;
@@ -384,16 +388,16 @@ static void test_what_was_never_read_is_asked_about_at_once(void **state)
     assert_int_equal(count_of(WIRE_LIST_OFFSETS, LEADER, -2), 0);
     poll_want_add_partition(&want, "orders", 0);
     poll_set_want(r.poll, &want);
-    r.rounds_wanted = 2; /* would come after an hour */
+    r.rounds_wanted = 2; /* The next periodic round is an hour away. */
     uv_run(&r.loop, UV_RUN_DEFAULT);
     assert_int_equal(count_of(WIRE_LIST_OFFSETS, LEADER, -2), 1);
-    /* It goes out of view, and comes back when its numbers are known: it waits for its turn. */
+    /* A partition that already has data triggers no extra round when it scrolls back into view. */
     want.parts = 1u << MODEL_CLUSTER;
     poll_set_want(r.poll, &want);
     r.rounds_wanted = 3;
     poll_now(r.poll);
     uv_run(&r.loop, UV_RUN_DEFAULT);
-    int asked = fake->count;
+    int sent = fake->count;
     want.parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS;
     poll_want_add_partition(&want, "orders", 0);
     poll_set_want(r.poll, &want);
@@ -402,11 +406,11 @@ static void test_what_was_never_read_is_asked_about_at_once(void **state)
     uv_timer_start(&limit, stop_loop, (uint64_t)2 * POLL_MIN_GAP_MS, 0);
     uv_run(&r.loop, UV_RUN_DEFAULT);
     uv_close((uv_handle_t *)&limit, NULL);
-    assert_int_equal(fake->count, asked);
+    assert_int_equal(fake->count, sent);
     end(&r);
 }
 
-static void test_nobody_answers(void **state)
+static void test_unreachable_cluster(void **state)
 {
     (void)state;
     struct run r;
@@ -417,8 +421,8 @@ static void test_nobody_answers(void **state)
     end(&r);
 }
 
-/* What was known stays, and says itself that it is old; the next answer ends that. */
-static void test_silence_is_told_with_what_was_known(void **state)
+/* While the cluster is unreachable, the last snapshot is kept and marked as stale. */
+static void test_outage_marks_snapshot_stale(void **state)
 {
     (void)state;
     struct run r;
@@ -429,9 +433,9 @@ static void test_silence_is_told_with_what_was_known(void **state)
     r.rounds_wanted = 2;
     poll_now(r.poll);
     uv_run(&r.loop, UV_RUN_DEFAULT);
-    assert_int_equal(r.model->unanswered_ms, 0); /* once may be a hiccup */
+    assert_int_equal(r.model->unanswered_ms, 0); /* A single failed round is tolerated. */
     r.rounds_wanted = 3;
-    poll_set_interval(r.poll, 3600000); /* nobody waits so long to be sure */
+    poll_set_interval(r.poll, 3600000); /* The retry must not wait for this interval. */
     uv_run(&r.loop, UV_RUN_DEFAULT);
     assert_true(r.model->unanswered_ms >= taken_ms);
     assert_int_equal(r.model->taken_ms, taken_ms);
@@ -447,20 +451,22 @@ static void test_silence_is_told_with_what_was_known(void **state)
     end(&r);
 }
 
-/* However often a key is pressed. */
-static void test_rounds_keep_their_distance(void **state)
+/* Repeated manual refreshes still respect the minimum gap between rounds. */
+static void test_minimum_gap_between_rounds(void **state)
 {
     (void)state;
     struct run r;
     uint64_t began = uv_hrtime();
     begin(&r, 1u << MODEL_CLUSTER, 3);
     assert_true(uv_hrtime() - began >= (uint64_t)2 * (POLL_MIN_GAP_MS - 20) * 1000000);
-    assert_int_equal(fake->count, 3 * 3); /* Metadata, DescribeCluster and moves each time */
+    /* Each round sends Metadata, DescribeCluster and ListPartitionReassignments. */
+    assert_int_equal(fake->count, 3 * 3);
     end(&r);
 }
 
-/* KIP-919: in the first round that is learnt, in the second it is known. */
-static void test_controllers_tell_of_the_quorum(void **state)
+/* The first round discovers that the endpoint is a controller (KIP-919); the second skips
+ * Metadata. */
+static void test_bootstrap_from_controllers(void **state)
 {
     struct run r;
     (void)state;
@@ -470,8 +476,9 @@ static void test_controllers_tell_of_the_quorum(void **state)
     assert_int_equal(r.model->quorum.leader, LEADER);
     assert_int_equal(r.model->parts[MODEL_QUORUM].state, MODEL_READ);
     assert_int_equal(r.model->parts[MODEL_CLUSTER].read_ms, 0);
-    assert_non_null(strstr(r.model->parts[MODEL_CLUSTER].error, "a controller was asked"));
-    assert_true(strlen(r.model->parts[MODEL_CLUSTER].error) < 80); /* one line */
+    assert_non_null(strstr(r.model->parts[MODEL_CLUSTER].error, "connected to a controller"));
+    /* The message must fit on one screen line. */
+    assert_true(strlen(r.model->parts[MODEL_CLUSTER].error) < 80);
     int metadata = 0;
     for (int i = 0; i < fake->count; i++) {
         metadata += fake->log[i].request.api_key == WIRE_METADATA;
@@ -480,7 +487,7 @@ static void test_controllers_tell_of_the_quorum(void **state)
     end(&r);
 }
 
-static void test_settings_are_wanted_once(void **state)
+static void test_config_scope_is_deduplicated(void **state)
 {
     (void)state;
     struct poll_want want = {0};
@@ -495,30 +502,25 @@ static void test_settings_are_wanted_once(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_followers_are_asked_before_leaders, start, stop),
-        cmocka_unit_test_setup_teardown(test_a_dead_follower_does_not_hold_up_the_rest, start,
-                                        stop),
-        cmocka_unit_test_setup_teardown(test_who_owes_an_answer_is_asked_nothing_more, start, stop),
-        cmocka_unit_test_setup_teardown(test_who_refuses_is_not_up, start, stop),
-        cmocka_unit_test_setup_teardown(test_who_is_late_and_not_connected_is_not_up, start, stop),
-        cmocka_unit_test_setup_teardown(test_another_is_asked_of_the_cluster_when_one_is_mute,
-                                        start, stop),
-        cmocka_unit_test_setup_teardown(test_a_failure_after_another_has_told_is_no_trouble, start,
-                                        stop),
-        cmocka_unit_test_setup_teardown(test_what_is_asked_now_is_told_at_once, start, stop),
-        cmocka_unit_test_setup_teardown(test_a_large_cluster_is_asked_for_less_often, start, stop),
-        cmocka_unit_test_setup_teardown(test_a_late_answer_is_still_read, start, stop),
-        cmocka_unit_test_setup_teardown(
-            test_a_question_that_is_never_answered_makes_old_answers_no_news, start, stop),
-        cmocka_unit_test_setup_teardown(test_no_broker_is_asked_too_often, start, stop),
+        cmocka_unit_test_setup_teardown(test_followers_are_sampled_first, start, stop),
+        cmocka_unit_test_setup_teardown(test_dead_follower_does_not_block, start, stop),
+        cmocka_unit_test_setup_teardown(test_pending_broker_is_skipped, start, stop),
+        cmocka_unit_test_setup_teardown(test_connection_error_marks_broker, start, stop),
+        cmocka_unit_test_setup_teardown(test_timeout_marks_disconnected_broker, start, stop),
+        cmocka_unit_test_setup_teardown(test_slow_metadata_is_retried, start, stop),
+        cmocka_unit_test_setup_teardown(test_superseded_failure_is_ignored, start, stop),
+        cmocka_unit_test_setup_teardown(test_refresh_publishes_early, start, stop),
+        cmocka_unit_test_setup_teardown(test_large_cluster_metadata_interval, start, stop),
+        cmocka_unit_test_setup_teardown(test_late_response_is_applied, start, stop),
+        cmocka_unit_test_setup_teardown(test_timeout_invalidates_quorum_state, start, stop),
+        cmocka_unit_test_setup_teardown(test_request_rate_limit, start, stop),
         cmocka_unit_test_setup_teardown(test_groups_of_every_broker_with_their_lag, start, stop),
-        cmocka_unit_test_setup_teardown(test_what_was_never_read_is_asked_about_at_once, start,
-                                        stop),
-        cmocka_unit_test_setup_teardown(test_nobody_answers, start, stop),
-        cmocka_unit_test_setup_teardown(test_silence_is_told_with_what_was_known, start, stop),
-        cmocka_unit_test_setup_teardown(test_rounds_keep_their_distance, start, stop),
-        cmocka_unit_test_setup_teardown(test_controllers_tell_of_the_quorum, start, stop),
-        cmocka_unit_test(test_settings_are_wanted_once),
+        cmocka_unit_test_setup_teardown(test_new_partition_triggers_round, start, stop),
+        cmocka_unit_test_setup_teardown(test_unreachable_cluster, start, stop),
+        cmocka_unit_test_setup_teardown(test_outage_marks_snapshot_stale, start, stop),
+        cmocka_unit_test_setup_teardown(test_minimum_gap_between_rounds, start, stop),
+        cmocka_unit_test_setup_teardown(test_bootstrap_from_controllers, start, stop),
+        cmocka_unit_test(test_config_scope_is_deduplicated),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

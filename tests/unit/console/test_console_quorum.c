@@ -1,4 +1,4 @@
-/* Which voters of the metadata quorum are heard. */
+/* Tests the detection of unresponsive voters in the metadata quorum. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,8 +7,8 @@
 #include "common/wire/kafka_error.h"
 #include "console/cluster/responses/responses.h"
 
-/* What a leader tells of three voters: `heard_ms` of each, -1 never. */
-static void tell_quorum(struct model *m, int32_t leader, const int64_t heard_ms[3], int64_t now_ms)
+/* Applies a DescribeQuorum response with three voters' last fetch times (-1 for never). */
+static void set_quorum(struct model *m, int32_t leader, const int64_t fetch_ms[3], int64_t now_ms)
 {
     struct describe_quorum_response_replica_state voters[3] = {{0}};
     struct describe_quorum_response_partition partition = {.leader_id = leader};
@@ -16,8 +16,8 @@ static void tell_quorum(struct model *m, int32_t leader, const int64_t heard_ms[
     struct describe_quorum_response r = {.topics = {&topic, 1}};
     for (int i = 0; i < 3; i++) {
         voters[i].replica_id = i + 1;
-        voters[i].log_end_offset = heard_ms[i] < 0 ? -1 : 500;
-        voters[i].last_fetch_timestamp = voters[i].last_caught_up_timestamp = heard_ms[i];
+        voters[i].log_end_offset = fetch_ms[i] < 0 ? -1 : 500;
+        voters[i].last_fetch_timestamp = voters[i].last_caught_up_timestamp = fetch_ms[i];
     }
     partition.current_voters.items = voters;
     partition.current_voters.count = 3;
@@ -33,45 +33,46 @@ static int silent_voters(const struct model *m)
     return count;
 }
 
-/* The leader has died, and the next one has never heard it. */
-static void test_a_voter_that_led_is_missed(void **state)
+/* A dead former leader is detected although the new leader has no fetch time for it. */
+static void test_dead_former_leader_is_detected(void **state)
 {
     (void)state;
     struct model *m = model_new();
-    tell_quorum(m, 1, (int64_t[]){50000, 49900, 49900}, 50000);
+    set_quorum(m, 1, (int64_t[]){50000, 49900, 49900}, 50000);
     assert_int_equal(silent_voters(m), 0);
-    tell_quorum(m, 2, (int64_t[]){-1, 52000, -1}, 52000); /* just elected: 3 will come */
+    /* Node 2 was just elected, and node 3 has not fetched from it yet. */
+    set_quorum(m, 2, (int64_t[]){-1, 52000, -1}, 52000);
     assert_int_equal(silent_voters(m), 0);
-    tell_quorum(m, 2, (int64_t[]){-1, 60000, 59900}, 60000);
+    set_quorum(m, 2, (int64_t[]){-1, 60000, 59900}, 60000);
     assert_int_equal(silent_voters(m), 0);
-    tell_quorum(m, 2, (int64_t[]){-1, 60001, 60000}, 60001);
+    set_quorum(m, 2, (int64_t[]){-1, 60001, 60000}, 60001);
     assert_int_equal(silent_voters(m), 1);
     assert_int_equal(model_count_voters(m).heard, 2);
     assert_int_equal(model_count_voters(m).all, 3);
-    tell_quorum(m, 2, (int64_t[]){61000, 61000, 61000}, 61000);
+    set_quorum(m, 2, (int64_t[]){61000, 61000, 61000}, 61000);
     assert_int_equal(silent_voters(m), 0);
     model_unref(m);
-    /* Who looks for the first time, as --check does, finds it missing at once. */
+    /* Without history, as with --check, a voter that has never fetched is reported immediately. */
     m = model_new();
-    tell_quorum(m, 2, (int64_t[]){-1, 60000, 59900}, 60000);
+    set_quorum(m, 2, (int64_t[]){-1, 60000, 59900}, 60000);
     assert_int_equal(silent_voters(m), 1);
     model_unref(m);
 }
 
-/* However far the console's clock is from the leader's. */
-static void test_voters_are_judged_by_their_leaders_clock(void **state)
+/* Clock skew between the console and the quorum leader must not affect the result. */
+static void test_voter_liveness_uses_leader_clock(void **state)
 {
     (void)state;
     struct model *m = model_new();
-    tell_quorum(m, 1, (int64_t[]){50000, 49900, 39000}, 90000);
+    set_quorum(m, 1, (int64_t[]){50000, 49900, 39000}, 90000);
     assert_int_equal(silent_voters(m), 1);
-    tell_quorum(m, 1, (int64_t[]){50000, 49900, 39000}, 20000);
+    set_quorum(m, 1, (int64_t[]){50000, 49900, 39000}, 20000);
     assert_int_equal(silent_voters(m), 1);
     model_unref(m);
 }
 
-/* A clock that was ahead is set right: what is read then is new, not an hour old. */
-static void test_a_clock_set_back(void **state)
+/* After the system clock moves backwards, fresh data must not appear an hour old. */
+static void test_clock_moves_backwards(void **state)
 {
     (void)state;
     struct model *m = model_new();
@@ -84,9 +85,9 @@ static void test_a_clock_set_back(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_clock_set_back),
-        cmocka_unit_test(test_a_voter_that_led_is_missed),
-        cmocka_unit_test(test_voters_are_judged_by_their_leaders_clock),
+        cmocka_unit_test(test_clock_moves_backwards),
+        cmocka_unit_test(test_dead_former_leader_is_detected),
+        cmocka_unit_test(test_voter_liveness_uses_leader_clock),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

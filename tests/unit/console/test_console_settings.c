@@ -1,4 +1,4 @@
-/* What is known of settings, also when topics go, and come back as others. */
+/* Tests how DescribeConfigs responses are applied, including for deleted and recreated topics. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,7 +9,7 @@
 #include "common/wire/kafka_error.h"
 #include "console/cluster/responses/responses.h"
 
-static void tell_topic(struct model *m, uint64_t id, int64_t now_ms)
+static void set_topic(struct model *m, uint64_t id, int64_t now_ms)
 {
     struct metadata_response_topic topic = {.name = wire_str("orders"),
                                             .topic_id = uuid_from_number(id)};
@@ -17,7 +17,7 @@ static void tell_topic(struct model *m, uint64_t id, int64_t now_ms)
     learn_metadata(m, &r, now_ms);
 }
 
-static void tell_configs(struct model *m, int16_t error, int64_t now_ms)
+static void set_configs(struct model *m, int16_t error, int64_t now_ms)
 {
     struct describe_configs_response_config configs[] = {
         {.name = wire_str("min.insync.replicas"), .value = wire_str("2")},
@@ -30,31 +30,31 @@ static void tell_configs(struct model *m, int16_t error, int64_t now_ms)
     learn_configs(m, &r, now_ms);
 }
 
-static void test_a_topic_made_anew_has_settings_of_its_own(void **state)
+static void test_recreated_topic_forgets_configs(void **state)
 {
     (void)state;
     struct model *m = model_new();
-    tell_topic(m, 7, 1000);
-    tell_configs(m, KAFKA_NONE, 1000);
-    tell_topic(m, 7, 2000);
+    set_topic(m, 7, 1000);
+    set_configs(m, KAFKA_NONE, 1000);
+    set_topic(m, 7, 2000);
     assert_int_equal(m->topics[0].min_insync, 2);
     assert_true(m->topics[0].throttled);
-    tell_topic(m, 8, 3000);
+    set_topic(m, 8, 3000);
     assert_int_equal(m->topics[0].min_insync, MODEL_UNKNOWN);
     assert_false(m->topics[0].throttled);
     model_unref(m);
 }
 
-/* It was deleted after it was listed. */
-static void test_a_topic_that_went_is_no_failure(void **state)
+/* A topic can be deleted between the Metadata and DescribeConfigs requests. */
+static void test_deleted_topic_is_not_an_error(void **state)
 {
     (void)state;
     struct model *m = model_new();
-    tell_topic(m, 7, 1000);
-    tell_configs(m, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, 1000);
+    set_topic(m, 7, 1000);
+    set_configs(m, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, 1000);
     assert_int_equal(m->parts[MODEL_CONFIGS].state, MODEL_READ);
     assert_null(m->parts[MODEL_CONFIGS].error);
-    tell_configs(m, KAFKA_TOPIC_AUTHORIZATION_FAILED, 1000);
+    set_configs(m, KAFKA_TOPIC_AUTHORIZATION_FAILED, 1000);
     assert_int_equal(m->parts[MODEL_CONFIGS].state, MODEL_REFUSED);
     assert_int_equal(m->topics[0].min_insync, MODEL_DENIED);
     model_unref(m);
@@ -82,7 +82,8 @@ static void test_settings_of_a_topic_and_of_brokers(void **state)
     struct describe_configs_response_synonym synonyms[2] = {
         {.name = text("cleanup.policy"), .value = text("compact"), .source = 1},
         {.name = text("log.cleanup.policy"), .value = text("delete"), .source = 5}};
-    put_config(&configs[0], "retention.ms", "5", 4); /* from the broker's file: not set on it */
+    /* Source 4 is a static broker config, not a topic override. */
+    put_config(&configs[0], "retention.ms", "5", 4);
     put_config(&configs[1], "cleanup.policy", "compact", 1);
     configs[1].synonyms.items = synonyms;
     configs[1].synonyms.count = 2;
@@ -97,21 +98,22 @@ static void test_settings_of_a_topic_and_of_brokers(void **state)
     assert_non_null(s);
     assert_int_equal(s->read_ms, 9000);
     assert_int_equal(s->count, 3);
-    assert_string_equal(s->settings[0].name, "cleanup.policy"); /* by name */
+    assert_string_equal(s->settings[0].name, "cleanup.policy"); /* Configs are sorted by name. */
     assert_string_equal(s->settings[0].fallback, "delete");
     assert_string_equal(s->settings[0].source, "topic");
     assert_true(s->settings[0].set);
     assert_false(model_find_setting(s, "retention.ms")->set);
-    assert_null(model_find_setting(s, "secret")->value); /* whatever was sent */
+    /* A sensitive value is dropped even if the broker sends it. */
+    assert_null(model_find_setting(s, "secret")->value);
     s = model_find_settings(m, NULL, 7);
     assert_string_equal(s->error, "DescribeConfigs 7: TOPIC_AUTHORIZATION_FAILED");
     assert_int_equal(m->parts[MODEL_SETTINGS].state, MODEL_REFUSED);
-    r.results.count = 1; /* told again: replaced, not added */
+    r.results.count = 1; /* A second response replaces the topic's entry. */
     learn_settings(m, &r, 9500);
     assert_int_equal(m->settings_count, 2);
     assert_int_equal(model_find_settings(m, "orders", MODEL_NO_BROKER)->read_ms, 9500);
 
-    /* What it would be otherwise, in its own unit. */
+    /* The fallback value is converted from hours to milliseconds. */
     put_config(&configs[0], "retention.ms", "5", 1);
     synonyms[0] = (struct describe_configs_response_synonym){
         .name = text("log.retention.hours"), .value = text("168"), .source = 5};
@@ -123,8 +125,8 @@ static void test_settings_of_a_topic_and_of_brokers(void **state)
     model_unref(m);
 }
 
-/* `--once topics` asks for those of every topic. */
-static void test_settings_of_many_topics_take_room_as_they_are_many(void **state)
+/* `--once topics` reads the configs of every topic, so memory use must grow only linearly. */
+static void test_config_memory_is_linear(void **state)
 {
     enum { MANY = 3000 };
     static char names[MANY][16];
@@ -143,7 +145,7 @@ static void test_settings_of_many_topics_take_room_as_they_are_many(void **state
     assert_int_equal(m->settings_count, MANY);
     assert_string_equal(model_find_settings(m, "t-2999", MODEL_NO_BROKER)->topic, "t-2999");
     assert_true(m->arena.used_bytes < (size_t)MANY * 1000);
-    struct model *copy = model_copy(m); /* which has no room beyond them */
+    struct model *copy = model_copy(m); /* The copy's array has no spare capacity. */
     names[7][0] = 'u';
     learn_settings(copy, &r, 2000);
     assert_int_equal(copy->settings_count, MANY + 1);
@@ -154,10 +156,10 @@ static void test_settings_of_many_topics_take_room_as_they_are_many(void **state
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_topic_made_anew_has_settings_of_its_own),
-        cmocka_unit_test(test_a_topic_that_went_is_no_failure),
+        cmocka_unit_test(test_recreated_topic_forgets_configs),
+        cmocka_unit_test(test_deleted_topic_is_not_an_error),
         cmocka_unit_test(test_settings_of_a_topic_and_of_brokers),
-        cmocka_unit_test(test_settings_of_many_topics_take_room_as_they_are_many),
+        cmocka_unit_test(test_config_memory_is_linear),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

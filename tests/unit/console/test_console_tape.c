@@ -1,4 +1,4 @@
-/* Snapshots as bytes, recorded and read again. */
+/* Tests snapshot serialization, recording files and redaction. */
 #include <dirent.h>
 #include <fcntl.h>
 #include <setjmp.h>
@@ -25,7 +25,7 @@ static char folder[64];
 static int make_folder(void **state)
 {
     (void)state;
-    snprintf(folder, sizeof folder, "/tmp/barnabas-tape.XXXXXX");
+    snprintf(folder, sizeof folder, "/tmp/barnabas-recording.XXXXXX");
     return mkdtemp(folder) == NULL;
 }
 
@@ -37,8 +37,8 @@ static int remove_folder(void **state)
     return system(command);
 }
 
-/* Everything that a user can see of it. */
-static char *seen(const struct model *m)
+/* Renders every view of `m` as JSON and as a table. The caller frees the result. */
+static char *render(const struct model *m)
 {
     char *text = NULL;
     size_t size = 0;
@@ -57,22 +57,22 @@ static char *seen(const struct model *m)
 
 static void assert_same(const struct model *a, const struct model *b)
 {
-    char *left = seen(a);
-    char *right = seen(b);
+    char *left = render(a);
+    char *right = render(b);
     assert_string_equal(left, right);
     free(left);
     free(right);
 }
 
-/* The fixture at another time, with other numbers. */
-static const struct model *at(int64_t step)
+/* Returns the fixture with its time and offsets advanced by `step` polls. */
+static const struct model *snapshot_at(int64_t step)
 {
     const struct model *first = fixture_model();
     struct model *m = model_copy(first);
     model_unref(first);
     m->taken_ms = FIXTURE_NOW_MS + step * 2000;
     m->rate_milli = step;
-    m->settings_count = 0; /* settings are not recorded */
+    m->settings_count = 0; /* Configs are not recorded. */
     for (int i = 0; i < m->topic_count; i++) {
         for (int j = 0; j < m->topics[i].partition_count; j++) {
             struct model_partition *p = &m->topics[i].partitions[j];
@@ -93,67 +93,68 @@ static const struct model *at(int64_t step)
 /* ---- the codec ----------------------------------------------------------------------------------
  */
 
-static void test_a_snapshot_comes_back_whole(void **state)
+static void test_codec_round_trip(void **state)
 {
     (void)state;
-    struct bytes flat = {0};
+    struct bytes encoded = {0};
     struct bytes again = {0};
-    const struct model *m = at(3);
-    const struct model *back = NULL;
-    tape_encode(m, &flat);
-    assert_int_equal(tape_decode(flat.data, flat.size, &back), ERR_NONE);
-    assert_same(m, back);
-    tape_encode(back, &again);
-    assert_int_equal(again.size, flat.size);
-    assert_memory_equal(again.data, flat.data, flat.size);
-    assert_string_equal(back->groups[1].group, "workers");
-    assert_int_equal(back->groups[0].members_state, MODEL_REFUSED);
-    assert_null(back->groups[0].type);
-    assert_int_equal(back->events[0].at_ms, m->taken_ms - 5);
-    model_unref(back);
+    const struct model *m = snapshot_at(3);
+    const struct model *decoded = NULL;
+    tape_encode(m, &encoded);
+    assert_int_equal(tape_decode(encoded.data, encoded.size, &decoded), ERR_NONE);
+    assert_same(m, decoded);
+    tape_encode(decoded, &again);
+    assert_int_equal(again.size, encoded.size);
+    assert_memory_equal(again.data, encoded.data, encoded.size);
+    assert_string_equal(decoded->groups[1].group, "workers");
+    assert_int_equal(decoded->groups[0].members_state, MODEL_REFUSED);
+    assert_null(decoded->groups[0].type);
+    assert_int_equal(decoded->events[0].at_ms, m->taken_ms - 5);
+    model_unref(decoded);
     model_unref(m);
-    bytes_free(&flat);
+    bytes_free(&encoded);
     bytes_free(&again);
 }
 
-static void test_other_bytes_are_refused_or_read_without_harm(void **state)
+static void test_decode_corrupt_input(void **state)
 {
     (void)state;
-    struct bytes flat = {0};
-    const struct model *m = at(1);
-    const struct model *back = NULL;
-    int refused = 0;
-    tape_encode(m, &flat);
-    for (size_t size = 0; size < flat.size; size++) {
-        assert_int_equal(tape_decode(flat.data, size, &back), ERR_CORRUPT);
+    struct bytes encoded = {0};
+    const struct model *m = snapshot_at(1);
+    const struct model *decoded = NULL;
+    int rejected = 0;
+    tape_encode(m, &encoded);
+    for (size_t size = 0; size < encoded.size; size++) {
+        assert_int_equal(tape_decode(encoded.data, size, &decoded), ERR_CORRUPT);
     }
-    for (size_t i = 0; i < flat.size; i++) {
+    for (size_t i = 0; i < encoded.size; i++) {
         static const uint8_t others[] = {0x00, 0x7f, 0x80, 0xff};
-        uint8_t was = flat.data[i];
+        uint8_t was = encoded.data[i];
         for (size_t k = 0; k < sizeof others; k++) {
-            flat.data[i] = others[k];
-            if (tape_decode(flat.data, flat.size, &back) == ERR_NONE) {
-                free(seen(back));
-                model_unref(back);
+            encoded.data[i] = others[k];
+            if (tape_decode(encoded.data, encoded.size, &decoded) == ERR_NONE) {
+                free(render(decoded));
+                model_unref(decoded);
             } else {
-                refused++;
+                rejected++;
             }
         }
-        flat.data[i] = was;
+        encoded.data[i] = was;
     }
-    assert_true(refused > 100);
+    assert_true(rejected > 100);
     model_unref(m);
-    bytes_free(&flat);
+    bytes_free(&encoded);
 }
 
-/* Whoever looks at partitions asks no group: his tape must not tell of a lag that nobody had. */
-static void test_what_was_written_since_a_commit_was_read_is_no_lag(void **state)
+/* The partition views do not poll groups. A newer high watermark must not create false lag against
+ * an old committed offset, live or in a recording. */
+static void test_later_writes_do_not_add_lag(void **state)
 {
     (void)state;
     const struct model *first = fixture_model();
     struct model *m = model_copy(first);
-    const struct model *back = NULL;
-    struct bytes flat = {0};
+    const struct model *decoded = NULL;
+    struct bytes encoded = {0};
     int64_t lag = model_group_lag(model_find_group(first, "workers"));
     struct model_partition *p = model_find_partition(m, "orders", 0);
     p->high_watermark += 10000;
@@ -163,11 +164,11 @@ static void test_what_was_written_since_a_commit_was_read_is_no_lag(void **state
     assert_true(lag > 0);
     assert_int_equal(model_group_lag(model_find_group(m, "workers")), lag);
     assert_false(model_below_log_start(&model_find_group(m, "workers")->offsets[0]));
-    tape_encode(m, &flat);
-    assert_int_equal(tape_decode(flat.data, flat.size, &back), ERR_NONE);
-    assert_int_equal(model_group_lag(model_find_group(back, "workers")), lag);
-    bytes_free(&flat);
-    model_unref(back);
+    tape_encode(m, &encoded);
+    assert_int_equal(tape_decode(encoded.data, encoded.size, &decoded), ERR_NONE);
+    assert_int_equal(model_group_lag(model_find_group(decoded, "workers")), lag);
+    bytes_free(&encoded);
+    model_unref(decoded);
     model_unref(m);
     model_unref(first);
 }
@@ -180,9 +181,10 @@ static void record(int64_t first, int64_t last)
     struct recorder *r = recorder_new(folder, false);
     struct err_text text;
     for (int64_t i = first; i <= last; i++) {
-        const struct model *m = at(i);
+        const struct model *m = snapshot_at(i);
         assert_int_equal(recorder_add(r, m, &text), ERR_NONE);
-        assert_int_equal(recorder_add(r, m, &text), ERR_NONE); /* not newer: once is enough */
+        /* A duplicate snapshot is ignored. */
+        assert_int_equal(recorder_add(r, m, &text), ERR_NONE);
         model_unref(m);
     }
     recorder_free(r);
@@ -215,7 +217,7 @@ static int files_in(const char *path, char *last, size_t size)
 static void expect(struct tape *t, int index, int64_t step)
 {
     const struct model *m = NULL;
-    const struct model *wanted = at(step);
+    const struct model *wanted = snapshot_at(step);
     struct err_text text = {""};
     if (tape_load(t, index, &m, &text) != ERR_NONE) {
         fail_msg("%s", text.text);
@@ -226,7 +228,7 @@ static void expect(struct tape *t, int index, int64_t step)
     model_unref(wanted);
 }
 
-static void test_what_was_recorded_is_stepped_through_both_ways(void **state)
+static void test_seek_in_both_directions(void **state)
 {
     (void)state;
     char path[128];
@@ -247,7 +249,7 @@ static void test_what_was_recorded_is_stepped_through_both_ways(void **state)
     tape_close(t);
 }
 
-static void test_files_are_for_their_owner_and_small(void **state)
+static void test_file_permissions_and_size(void **state)
 {
     (void)state;
     char path[128];
@@ -257,24 +259,25 @@ static void test_files_are_for_their_owner_and_small(void **state)
     assert_int_equal(files_in(cluster_folder(path), file, sizeof file), 1);
     assert_int_equal(stat(file, &stat_of), 0);
     assert_int_equal(stat_of.st_mode & 0777, 0600);
-    assert_true(stat_of.st_size < 100 * 300); /* a snapshot of the fixture is some 900 bytes */
+    /* One uncompressed snapshot of the fixture takes about 900 bytes. */
+    assert_true(stat_of.st_size < 100 * 300);
     assert_int_equal(stat(path, &stat_of), 0);
     assert_int_equal(stat_of.st_mode & 0777, 0700);
 }
 
-static void test_a_new_file_every_ten_minutes_and_an_hour_of_them(void **state)
+static void test_rolling_and_retention(void **state)
 {
     (void)state;
     char path[128];
     char file[512];
     struct err_text text;
     struct tape *t = NULL;
-    record(0, 299); /* ten minutes */
+    record(0, 299); /* 300 snapshots span ten minutes. */
     assert_int_equal(files_in(cluster_folder(path), file, sizeof file), 1);
     record(300, 310);
     assert_int_equal(files_in(path, file, sizeof file), 2);
     for (int i = 1; i < 12; i++) {
-        record(300 + i * 300, 300 + i * 300); /* until two hours later */
+        record(300 + i * 300, 300 + i * 300); /* One snapshot every ten minutes, for two hours. */
     }
     int files = files_in(path, file, sizeof file);
     assert_in_range(files, 7, 8);
@@ -301,7 +304,7 @@ static void test_a_torn_record_ends_its_file(void **state)
         struct tape *t = NULL;
         assert_int_equal(truncate(file, size), 0);
         if (tape_open(file, &t, &text) != ERR_NONE) {
-            assert_non_null(strstr(text.text, "nothing that this version"));
+            assert_non_null(strstr(text.text, "no recording in a format"));
             break;
         }
         assert_true(tape_count(t) <= before && tape_count(t) < 10);
@@ -312,7 +315,7 @@ static void test_a_torn_record_ends_its_file(void **state)
     assert_int_equal(before, 1);
 }
 
-static void test_damage_is_named(void **state)
+static void test_corruption_error_names_file(void **state)
 {
     (void)state;
     char path[128];
@@ -336,26 +339,27 @@ static void test_damage_is_named(void **state)
     assert_int_equal(tape_open("/nowhere/at/all", &t, &text), ERR_NOT_FOUND);
 }
 
-static void test_what_cannot_be_written_is_said_once(void **state)
+static void test_write_error_is_reported_once(void **state)
 {
     (void)state;
     char path[128];
     struct err_text text = {""};
     cluster_folder(path);
-    int fd = open(path, O_WRONLY | O_CREAT, 0600); /* a file stands where the folder should */
+    /* A regular file blocks the creation of the cluster's directory. */
+    int fd = open(path, O_WRONLY | O_CREAT, 0600);
     close(fd);
     struct recorder *r = recorder_new(folder, false);
-    const struct model *m = at(1);
+    const struct model *m = snapshot_at(1);
     assert_int_not_equal(recorder_add(r, m, &text), ERR_NONE);
-    assert_non_null(strstr(text.text, "no history is recorded"));
+    assert_non_null(strstr(text.text, "history recording stopped"));
     model_unref(m);
-    m = at(2);
+    m = snapshot_at(2);
     assert_int_equal(recorder_add(r, m, &text), ERR_NONE);
     model_unref(m);
     recorder_free(r);
 }
 
-static void test_the_newest_is_found(void **state)
+static void test_find_newest_recording(void **state)
 {
     (void)state;
     char path[128];
@@ -370,7 +374,7 @@ static void test_the_newest_is_found(void **state)
     struct tape *t = NULL;
     struct err_text text;
     assert_int_equal(tape_open(newest, &t, &text), ERR_NONE);
-    assert_int_equal(tape_count(t), 6); /* not of its last file alone */
+    assert_int_equal(tape_count(t), 6); /* The snapshots of both files are included. */
     expect(t, 0, 0);
     expect(t, 5, 5);
     tape_close(t);
@@ -390,19 +394,19 @@ static void test_a_redacted_snapshot_has_no_names(void **state)
     m->events = events;
     m->event_count = 3;
     model_freeze(m);
-    const struct model *bare = redact(m, salt);
-    char *text = seen(bare);
+    const struct model *redacted = redact(m, salt);
+    char *text = render(redacted);
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         assert_null(strstr(text, names[i]));
     }
     assert_non_null(strstr(text, "__consumer_offsets"));
     assert_non_null(strstr(text, "broker 2"));
-    /* What belonged together still does. */
-    assert_int_equal(model_judge(bare), model_judge(m));
-    assert_int_equal(model_group_lag(&bare->groups[0]) + model_group_lag(&bare->groups[1]),
+    /* Redaction preserves references between objects, so health and lag are unchanged. */
+    assert_int_equal(model_judge(redacted), model_judge(m));
+    assert_int_equal(model_group_lag(&redacted->groups[0]) + model_group_lag(&redacted->groups[1]),
                      model_group_lag(&m->groups[0]) + model_group_lag(&m->groups[1]));
     free(text);
-    model_unref(bare);
+    model_unref(redacted);
     model_unref(m);
     model_unref(first);
 }
@@ -412,16 +416,16 @@ int main(void)
 #define IN_A_FOLDER(test) cmocka_unit_test_setup_teardown(test, make_folder, remove_folder)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_redacted_snapshot_has_no_names),
-        cmocka_unit_test(test_a_snapshot_comes_back_whole),
-        cmocka_unit_test(test_what_was_written_since_a_commit_was_read_is_no_lag),
-        cmocka_unit_test(test_other_bytes_are_refused_or_read_without_harm),
-        IN_A_FOLDER(test_what_was_recorded_is_stepped_through_both_ways),
-        IN_A_FOLDER(test_files_are_for_their_owner_and_small),
-        IN_A_FOLDER(test_a_new_file_every_ten_minutes_and_an_hour_of_them),
+        cmocka_unit_test(test_codec_round_trip),
+        cmocka_unit_test(test_later_writes_do_not_add_lag),
+        cmocka_unit_test(test_decode_corrupt_input),
+        IN_A_FOLDER(test_seek_in_both_directions),
+        IN_A_FOLDER(test_file_permissions_and_size),
+        IN_A_FOLDER(test_rolling_and_retention),
         IN_A_FOLDER(test_a_torn_record_ends_its_file),
-        IN_A_FOLDER(test_damage_is_named),
-        IN_A_FOLDER(test_what_cannot_be_written_is_said_once),
-        IN_A_FOLDER(test_the_newest_is_found),
+        IN_A_FOLDER(test_corruption_error_names_file),
+        IN_A_FOLDER(test_write_error_is_reported_once),
+        IN_A_FOLDER(test_find_newest_recording),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* What is said of the way to a cluster: properties as Java reads them, logins, what wins over what;
- * and that connections take it. */
+/* Tests connection settings: properties and JAAS parsing, precedence, validation and address
+ * mapping. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -23,7 +23,7 @@ static int start(void **state)
 {
     (void)state;
     why.text[0] = '\0';
-    snprintf(folder, sizeof folder, "/tmp/barnabas-way-XXXXXX");
+    snprintf(folder, sizeof folder, "/tmp/barnabas-connection-XXXXXX");
     assert_non_null(mkdtemp(folder));
     setenv("XDG_CONFIG_HOME", folder, 1);
     return 0;
@@ -37,12 +37,12 @@ static int stop(void **state)
     return system(command);
 }
 
-/* Returns its path, which is valid until the next but one. */
+/* Writes a file and returns its path. The two most recently returned paths remain valid. */
 static const char *write_file(const char *name, const char *text)
 {
     static char paths[2][128];
-    static int turn;
-    char *path = paths[turn = 1 - turn];
+    static int slot;
+    char *path = paths[slot = 1 - slot];
     snprintf(path, sizeof paths[0], "%s/%s", folder, name);
     FILE *out = fopen(path, "we");
     assert_non_null(out);
@@ -51,14 +51,12 @@ static const char *write_file(const char *name, const char *text)
     return path;
 }
 
-static void assert_says(const char *words)
+static void assert_error_contains(const char *message)
 {
-    if (strstr(why.text, words) == NULL) {
-        fail_msg("'%s' does not say '%s'", why.text, words);
+    if (strstr(why.text, message) == NULL) {
+        fail_msg("error '%s' does not contain '%s'", why.text, message);
     }
 }
-
-/* ---- properties ---------------------------------------------------------------------------- */
 
 static enum err on_pair(void *ctx, int line, const char *key, const char *value,
                         struct err_text *text)
@@ -98,11 +96,9 @@ static void test_properties_are_read_as_java_does(void **state)
     }
     struct bytes none = {0};
     assert_int_equal(properties_read("f", "\na=\\u12x4", 9, on_pair, &none, &why), ERR_INVALID);
-    assert_says("f:2: four hexadecimal digits");
+    assert_error_contains("f:2: four hexadecimal digits");
     bytes_free(&none);
 }
-
-/* ---- logins -------------------------------------------------------------------------------- */
 
 #define KAFKA "org.apache.kafka.common.security."
 
@@ -124,17 +120,17 @@ static void test_jaas(void **state)
     jaas_free(&j);
 }
 
-static void test_jaas_that_cannot_be_honoured(void **state)
+static void test_invalid_jaas(void **state)
 {
     static const struct {
-        const char *config, *words;
+        const char *config, *message;
     } rows[] = {
         {"", "PlainLoginModule or ScramLoginModule"},
         {"com.sun.security.auth.module.Krb5LoginModule required;", "PlainLoginModule or"},
         {KAFKA "scram.ScramLoginModule username=a password=secret;", "'required' is missing"},
-        {KAFKA "scram.ScramLoginModule required password=secret;", "there is no username"},
+        {KAFKA "scram.ScramLoginModule required password=secret;", "username is missing"},
         {KAFKA "scram.ScramLoginModule required username=\"a password=secret;", "not closed"},
-        {KAFKA "scram.ScramLoginModule required username a;", "something else than NAME="},
+        {KAFKA "scram.ScramLoginModule required username a;", "must have the form NAME="},
         {KAFKA "scram.ScramLoginModule required username=a password=secret tokenauth=true;",
          "tokenauth"},
     };
@@ -142,19 +138,17 @@ static void test_jaas_that_cannot_be_honoured(void **state)
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct jaas j;
         assert_int_equal(jaas_read(rows[i].config, &j, &why), ERR_INVALID);
-        assert_says(rows[i].words);
+        assert_error_contains(rows[i].message);
         assert_null(strstr(why.text, "secret"));
     }
 }
-
-/* ---- what wins ----------------------------------------------------------------------------- */
 
 static enum err apply(struct target *o, struct context *c)
 {
     return context_apply(o, c, &why);
 }
 
-static void test_what_stands_nearer_wins(void **state)
+static void test_setting_precedence(void **state)
 {
     char text[400];
     struct context c;
@@ -178,8 +172,8 @@ static void test_what_stands_nearer_wins(void **state)
     assert_string_equal(settings_string(c.settings, "sasl.mechanism"), "SCRAM-SHA-512");
     assert_string_equal(settings_string(c.settings, "socks5"), "here:1");
     assert_int_equal(settings_list(c.settings, "map").count, 2);
-    assert_non_null(strstr(o.notice, "a.properties: without effect here: acks, socks5, "
-                                     "security.protocl (is security.protocol meant?)"));
+    assert_non_null(strstr(o.notice, "a.properties: ignored properties: acks, socks5, "
+                                     "security.protocl (did you mean security.protocol?)"));
     context_free(&c);
     o = (struct target){.context = "prod",
                         .bootstrap = "b:1",
@@ -194,9 +188,7 @@ static void test_what_stands_nearer_wins(void **state)
     context_free(&c);
 }
 
-/* ---- ways ---------------------------------------------------------------------------------- */
-
-static struct way *way_of(const char *const *pairs, enum err expected)
+static struct way *options_of(const char *const *pairs, enum err expected)
 {
     struct settings *s = way_settings_new();
     struct way *w = NULL;
@@ -209,41 +201,43 @@ static struct way *way_of(const char *const *pairs, enum err expected)
     return w;
 }
 
-#define WAY(expected, ...) way_of((const char *const[]){__VA_ARGS__, NULL}, expected)
+#define OPTIONS(expected, ...) options_of((const char *const[]){__VA_ARGS__, NULL}, expected)
 
-static void test_what_cannot_be_honoured_is_said_by_name(void **state)
+static void test_invalid_settings_are_named(void **state)
 {
     const char *user = KAFKA "scram.ScramLoginModule required username=alice;";
     const char *known = KAFKA "scram.ScramLoginModule required username=alice password=pw;";
     (void)state;
-    assert_null(WAY(ERR_NONE, "security.protocol", "PLAINTEXT"));
-    assert_null(WAY(ERR_INVALID, "map", "a"));
-    assert_says("here: map a: expected ADVERTISED=REACHABLE");
-    assert_null(WAY(ERR_INVALID, "map", "a:x=b"));
-    assert_says("here: map a:x=b: the port must be a number");
-    assert_null(WAY(ERR_INVALID, "socks5", "a:99999"));
-    assert_says("here: socks5 a:99999: the port must be");
-    assert_null(WAY(ERR_INVALID, "security.protocol", "SASL_PLAINTEXT"));
-    assert_says("SASL_PLAINTEXT needs sasl.jaas.config");
-    assert_null(WAY(ERR_INVALID, "security.protocol", "SASL_PLAINTEXT", "sasl.jaas.config", known));
-    assert_says("sasl.mechanism GSSAPI is not supported");
-    assert_null(WAY(ERR_NOT_FOUND, "security.protocol", "SSL", "ssl.truststore.location", "/none"));
-    assert_says("ssl.truststore.location: read /none: No such file");
-    assert_null(WAY(ERR_INVALID, "security.protocol", "SSL",
-                    "ssl.endpoint.identification.algorithm", "ldaps"));
-    assert_says("expected https or nothing");
-    assert_null(WAY(ERR_NOT_FOUND, "security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", "PLAIN",
-                    "sasl.jaas.config", user, "password.file", "/none"));
-    assert_says("/none");
-    way_free(WAY(ERR_NONE, "security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", "PLAIN",
-                 "sasl.jaas.config", user, "password.file", write_file("pw", "secret\nrest")));
+    assert_null(OPTIONS(ERR_NONE, "security.protocol", "PLAINTEXT"));
+    assert_null(OPTIONS(ERR_INVALID, "map", "a"));
+    assert_error_contains("here: map a: expected ADVERTISED=REACHABLE");
+    assert_null(OPTIONS(ERR_INVALID, "map", "a:x=b"));
+    assert_error_contains("here: map a:x=b: the port must be a number");
+    assert_null(OPTIONS(ERR_INVALID, "socks5", "a:99999"));
+    assert_error_contains("here: socks5 a:99999: the port must be");
+    assert_null(OPTIONS(ERR_INVALID, "security.protocol", "SASL_PLAINTEXT"));
+    assert_error_contains("SASL_PLAINTEXT needs sasl.jaas.config");
+    assert_null(
+        OPTIONS(ERR_INVALID, "security.protocol", "SASL_PLAINTEXT", "sasl.jaas.config", known));
+    assert_error_contains("sasl.mechanism GSSAPI is not supported");
+    assert_null(
+        OPTIONS(ERR_NOT_FOUND, "security.protocol", "SSL", "ssl.truststore.location", "/none"));
+    assert_error_contains("ssl.truststore.location: read /none: No such file");
+    assert_null(OPTIONS(ERR_INVALID, "security.protocol", "SSL",
+                        "ssl.endpoint.identification.algorithm", "ldaps"));
+    assert_error_contains("expected https or an empty value");
+    assert_null(OPTIONS(ERR_NOT_FOUND, "security.protocol", "SASL_PLAINTEXT", "sasl.mechanism",
+                        "PLAIN", "sasl.jaas.config", user, "password.file", "/none"));
+    assert_error_contains("/none");
+    way_free(OPTIONS(ERR_NONE, "security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", "PLAIN",
+                     "sasl.jaas.config", user, "password.file", write_file("pw", "secret\nrest")));
     setenv("BARNABAS_PASSWORD", "secret", 1);
-    way_free(WAY(ERR_NONE, "security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", "PLAIN",
-                 "sasl.jaas.config", user));
+    way_free(OPTIONS(ERR_NONE, "security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", "PLAIN",
+                     "sasl.jaas.config", user));
     unsetenv("BARNABAS_PASSWORD");
 }
 
-/* Where a connection went: nobody listens at these ports, and the refusal names them. */
+/* Nothing listens on the test ports, so the connection error reveals which address was tried. */
 static void on_closed(void *ctx, struct net_conn *conn, enum err reason, const char *text)
 {
     (void)ctx;
@@ -259,7 +253,8 @@ static void on_frame(void *ctx, struct net_conn *conn, struct buf *frame)
     buf_unref(frame);
 }
 
-static void goes(const struct way *w, const char *host, uint16_t port, const char *where)
+static void assert_connects_to(const struct way *w, const char *host, uint16_t port,
+                               const char *where)
 {
     static const struct net_conn_events events = {.frame = on_frame, .closed = on_closed};
     uv_loop_t loop;
@@ -270,26 +265,26 @@ static void goes(const struct way *w, const char *host, uint16_t port, const cha
     while (why.text[0] == '\0') {
         uv_run(&loop, UV_RUN_ONCE);
     }
-    assert_says(where);
+    assert_error_contains(where);
     net_free(net);
     uv_run(&loop, UV_RUN_DEFAULT);
     uv_loop_close(&loop);
 }
 
-static void test_connections_go_where_the_map_says(void **state)
+static void test_address_mapping_and_proxy(void **state)
 {
     (void)state;
-    struct way *w =
-        WAY(ERR_NONE, "map", "kafka-1:9092=127.0.0.1:2,kafka-1=127.0.0.1,[fd00::7]=127.0.0.1:3");
-    goes(w, "kafka-1", 9092, "127.0.0.1:2:");
-    goes(w, "Kafka-1", 4, "127.0.0.1:4:");
-    goes(w, "fd00::7", 9092, "127.0.0.1:3:");
-    goes(w, "127.0.0.1", 5, "127.0.0.1:5:");
+    struct way *w = OPTIONS(ERR_NONE, "map",
+                            "kafka-1:9092=127.0.0.1:2,kafka-1=127.0.0.1,[fd00::7]=127.0.0.1:3");
+    assert_connects_to(w, "kafka-1", 9092, "127.0.0.1:2:");
+    assert_connects_to(w, "Kafka-1", 4, "127.0.0.1:4:");
+    assert_connects_to(w, "fd00::7", 9092, "127.0.0.1:3:");
+    assert_connects_to(w, "127.0.0.1", 5, "127.0.0.1:5:");
     way_free(w);
-    w = WAY(ERR_NONE, "socks5", "127.0.0.1:6");
-    goes(w, "kafka-1", 9092, "127.0.0.1:6:");
+    w = OPTIONS(ERR_NONE, "socks5", "127.0.0.1:6");
+    assert_connects_to(w, "kafka-1", 9092, "127.0.0.1:6:");
     way_free(w);
-    goes(NULL, "127.0.0.1", 7, "127.0.0.1:7:");
+    assert_connects_to(NULL, "127.0.0.1", 7, "127.0.0.1:7:");
 }
 
 int main(void)
@@ -297,10 +292,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_properties_are_read_as_java_does),
         cmocka_unit_test(test_jaas),
-        cmocka_unit_test(test_jaas_that_cannot_be_honoured),
-        cmocka_unit_test_setup_teardown(test_what_stands_nearer_wins, start, stop),
-        cmocka_unit_test_setup_teardown(test_what_cannot_be_honoured_is_said_by_name, start, stop),
-        cmocka_unit_test(test_connections_go_where_the_map_says),
+        cmocka_unit_test(test_invalid_jaas),
+        cmocka_unit_test_setup_teardown(test_setting_precedence, start, stop),
+        cmocka_unit_test_setup_teardown(test_invalid_settings_are_named, start, stop),
+        cmocka_unit_test(test_address_mapping_and_proxy),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
