@@ -5,7 +5,7 @@
 #include "console/model/clock.h"
 #include "console/cluster/poller_internal.h"
 
-enum { TOPICS_PER_REQUEST = 500, SETTINGS_PER_REQUEST = 100, NO_MAX = 32767 };
+enum { TOPICS_PER_REQUEST = 500, SETTINGS_PER_REQUEST = 100 };
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 }; /* ConfigResource.Type */
 
 static void got_configs(struct call *c, const void *response)
@@ -16,9 +16,9 @@ static void got_configs(struct call *c, const void *response)
 
 static void send_configs(struct poll *p, int first, int count)
 {
-    struct call *c = poll_call_new(p, ANY_BROKER, "DescribeConfigs", MODEL_CONFIGS, got_configs);
-    struct describe_configs_request *r = arena_alloc(&c->arena, sizeof *r);
-    wire_defaults(&wire_describe_configs_request, r);
+    struct call *c =
+        poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CONFIGS, MODEL_CONFIGS, got_configs);
+    struct describe_configs_request *r = c->request;
     struct wire_str *keys = arena_array(&c->arena, 3, sizeof *keys);
     keys[0] = wire_str("min.insync.replicas");
     keys[1] = wire_str("leader.replication.throttled.replicas");
@@ -32,7 +32,7 @@ static void send_configs(struct poll *p, int first, int count)
         r->resources.items[i].configuration_keys.items = keys;
         r->resources.items[i].configuration_keys.count = 3;
     }
-    poll_call_send(c, WIRE_DESCRIBE_CONFIGS, 1, NO_MAX, r);
+    poll_call_send(c, 1);
 }
 
 static bool is_due(struct poll *p, uint64_t *read_ms, uint64_t every_ms)
@@ -83,8 +83,7 @@ static void add_resource(struct call *c, struct describe_configs_request *r, int
 
 static struct describe_configs_request *new_settings(struct call *c, int count)
 {
-    struct describe_configs_request *r = arena_alloc(&c->arena, sizeof *r);
-    wire_defaults(&wire_describe_configs_request, r);
+    struct describe_configs_request *r = c->request;
     r->resources.items = arena_array(&c->arena, (size_t)count, sizeof *r->resources.items);
     r->include_synonyms = true;
     return r;
@@ -95,17 +94,18 @@ static void send_broker_settings(struct poll *p, int32_t broker)
 {
     char id[16];
     snprintf(id, sizeof id, "%d", (int)broker);
-    struct call *c = poll_call_new(p, broker, "DescribeConfigs", MODEL_SETTINGS, got_settings);
+    struct call *c = poll_call_new(p, broker, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, got_settings);
     struct describe_configs_request *r = new_settings(c, 1);
     add_resource(c, r, RESOURCE_BROKER, id);
-    poll_call_send(c, WIRE_DESCRIBE_CONFIGS, 1, NO_MAX, r);
+    poll_call_send(c, 1);
 }
 
 /* Requests all configs of `count` topics. `first` indexes the model's topics if all are in scope,
  * and the scope's own list otherwise. */
 static void send_topic_settings(struct poll *p, int first, int count)
 {
-    struct call *c = poll_call_new(p, ANY_BROKER, "DescribeConfigs", MODEL_SETTINGS, got_settings);
+    struct call *c =
+        poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, got_settings);
     struct describe_configs_request *r = new_settings(c, count + 1);
     for (int i = 0; i < count; i++) {
         const char *name = p->want.topic_settings ? p->draft->topics[first + i].name
@@ -114,7 +114,7 @@ static void send_topic_settings(struct poll *p, int first, int count)
             add_resource(c, r, RESOURCE_TOPIC, name);
         }
     }
-    poll_call_send(c, WIRE_DESCRIBE_CONFIGS, 1, NO_MAX, r);
+    poll_call_send(c, 1);
 }
 
 void poll_ask_settings(struct poll *p)
@@ -160,11 +160,11 @@ void poll_ask_log_dirs(struct poll *p)
         /* The request doubles as a liveness probe, so send it early if the broker may be down. */
         bool maybe_down = b->silent_ms != 0 || !asker_connected(p->ask, id);
         if (b->alive && (due || maybe_down) && !poll_owes(p, id)) {
-            struct call *c = poll_call_new(p, id, "DescribeLogDirs", MODEL_LOG_DIRS, got_log_dirs);
-            struct describe_log_dirs_request *r = arena_alloc(&c->arena, sizeof *r);
-            wire_defaults(&wire_describe_log_dirs_request, r);
+            struct call *c =
+                poll_call_new(p, id, WIRE_DESCRIBE_LOG_DIRS, MODEL_LOG_DIRS, got_log_dirs);
+            struct describe_log_dirs_request *r = c->request;
             r->topics.count = -1; /* A null array requests all entries. */
-            poll_call_send(c, WIRE_DESCRIBE_LOG_DIRS, 1, NO_MAX, r);
+            poll_call_send(c, 1);
         }
     }
 }

@@ -33,16 +33,15 @@ void poll_ask_eligible(struct poll *p)
         return;
     }
     struct call *c =
-        poll_call_new(p, ANY_BROKER, "DescribeTopicPartitions", MODEL_CLUSTER, got_eligible);
-    struct describe_topic_partitions_request *r = arena_alloc(&c->arena, sizeof *r);
-    wire_defaults(&wire_describe_topic_partitions_request, r);
+        poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_TOPIC_PARTITIONS, MODEL_CLUSTER, got_eligible);
+    struct describe_topic_partitions_request *r = c->request;
     r->topics.items = arena_array(&c->arena, (size_t)count, sizeof *r->topics.items);
     r->topics.count = count;
     for (int i = 0; i < count; i++) {
         r->topics.items[i].name = wire_str(arena_strdup(&c->arena, names[i]));
     }
     c->optional = true;
-    poll_call_send(c, WIRE_DESCRIBE_TOPIC_PARTITIONS, 0, INT16_MAX, r);
+    poll_call_send(c, 0);
 }
 
 /* ---- how much of a moving replica has come ------------------------------------------------------
@@ -101,12 +100,11 @@ void poll_ask_moving(struct poll *p)
         if (!p->draft->brokers[i].alive || poll_owes(p, id)) {
             continue;
         }
-        struct call *c = poll_call_new(p, id, "DescribeLogDirs", MODEL_LOG_DIRS, got_sizes);
-        struct describe_log_dirs_request *r = arena_alloc(&c->arena, sizeof *r);
-        wire_defaults(&wire_describe_log_dirs_request, r);
+        struct call *c = poll_call_new(p, id, WIRE_DESCRIBE_LOG_DIRS, MODEL_LOG_DIRS, got_sizes);
+        struct describe_log_dirs_request *r = c->request;
         add_reassigning(p->draft, &c->arena, r);
         c->optional = true;
-        poll_call_send(c, WIRE_DESCRIBE_LOG_DIRS, 1, INT16_MAX, r);
+        poll_call_send(c, 1);
     }
 }
 
@@ -131,11 +129,10 @@ static bool needs_record(const struct model_offset *o, const struct model_partit
 
 static struct fetch_request *new_fetch(struct call *c, int count)
 {
-    struct fetch_request *r = arena_alloc(&c->arena, sizeof *r);
-    wire_defaults(&wire_fetch_request, r);
+    struct fetch_request *r = c->request;
     r->max_bytes = RESPONSE_BYTES;
     r->topics.items = arena_array(&c->arena, (size_t)count, sizeof *r->topics.items);
-    c->request = r;
+    c->max_version = MAX_FETCH_VERSION;
     c->optional = true;
     return r;
 }
@@ -169,14 +166,14 @@ static void fetch_group_records(struct poll *p, const struct model_group *g, int
             continue;
         }
         if (c == NULL) {
-            c = poll_call_new(p, broker, "Fetch", MODEL_MEMBERS, got_records);
+            c = poll_call_new(p, broker, WIRE_FETCH, MODEL_MEMBERS, got_records);
             r = new_fetch(c, MAX_RECORDS);
         }
         add_offset(c, r, o);
         count++;
     }
     if (c != NULL) {
-        poll_call_send(c, WIRE_FETCH, 4, MAX_FETCH_VERSION, r);
+        poll_call_send(c, 4);
     }
 }
 

@@ -9,7 +9,7 @@
 #include "console/model/clock.h"
 #include "console/cluster/poller_internal.h"
 
-enum { GROUPS_PER_REQUEST = 100, NO_MAX = 32767 };
+enum { GROUPS_PER_REQUEST = 100 };
 enum { CONSUMER_REPLICA_ID = -1, DEBUGGING_REPLICA_ID = -2 }; /* ListOffsets.ReplicaId */
 enum { LATEST_TIMESTAMP = -1, EARLIEST_TIMESTAMP = -2 };      /* ListOffsets.Timestamp */
 enum { READ_COMMITTED = 1 };                                  /* ListOffsets.IsolationLevel */
@@ -17,22 +17,37 @@ enum { READ_COMMITTED = 1 };                                  /* ListOffsets.Iso
 /* ---- the cluster -------------------------------------------------------------------------------
  */
 
+/* Handles the first stage's response: Metadata from a broker, or DescribeCluster from a controller.
+ */
 static void got_metadata(struct call *c, const void *response)
 {
-    const struct metadata_response *r = response;
     struct poll *p = c->poll;
-    if (c->round != p->round || c->stage != p->stage) {
+    if (!poll_call_is_current(c)) {
         return; /* Ignore a late response, which could overwrite newer metadata. */
     }
     mem_free(p->failing[MODEL_CLUSTER]);
     p->failing[MODEL_CLUSTER] = NULL;
     p->trouble[0] = '\0';
-    learn_metadata(p->draft, r, clock_ms());
+    if (c->api->key == WIRE_METADATA) {
+        learn_metadata(p->draft, response, clock_ms());
+    } else {
+        learn_controllers(p->draft, response, clock_ms());
+    }
 }
 
 static void got_cluster(struct call *c, const void *response)
 {
     learn_cluster(c->poll->draft, response);
+}
+
+void poll_ask_controllers(struct poll *p)
+{
+    enum { CONTROLLERS = 2 };
+    struct call *c =
+        poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CLUSTER, MODEL_CLUSTER, got_metadata);
+    struct describe_cluster_request *r = c->request;
+    r->endpoint_type = CONTROLLERS;
+    poll_call_send(c, 1);
 }
 
 static void request_cluster(struct poll *p)
@@ -42,23 +57,22 @@ static void request_cluster(struct poll *p)
         poll_ask_controllers(p);
         return;
     }
-    struct call *c = poll_call_new(p, ANY_BROKER, "Metadata", MODEL_CLUSTER, got_metadata);
-    struct metadata_request *m = arena_alloc(&c->arena, sizeof *m);
-    wire_defaults(&wire_metadata_request, m);
+    struct call *c = poll_call_new(p, ANY_BROKER, WIRE_METADATA, MODEL_CLUSTER, got_metadata);
+    struct metadata_request *m = c->request;
     m->topics.count = -1; /* A null array requests all topics. */
     m->allow_auto_topic_creation = false;
-    poll_call_send(c, WIRE_METADATA, 7, NO_MAX, m);
+    poll_call_send(c, 7);
 }
 
 /* DescribeCluster lists fenced brokers only from v2 (KIP-1073). */
 static void request_fenced(struct poll *p)
 {
-    struct call *c = poll_call_new(p, ANY_BROKER, "DescribeCluster", MODEL_CLUSTER, got_cluster);
-    struct describe_cluster_request *r = arena_alloc(&c->arena, sizeof *r);
-    wire_defaults(&wire_describe_cluster_request, r);
+    struct call *c =
+        poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CLUSTER, MODEL_CLUSTER, got_cluster);
+    struct describe_cluster_request *r = c->request;
     r->include_fenced_brokers = true;
     c->optional = true;
-    poll_call_send(c, WIRE_DESCRIBE_CLUSTER, 2, NO_MAX, r);
+    poll_call_send(c, 2);
 }
 
 /* ---- offsets -----------------------------------------------------------------------------------
@@ -76,13 +90,15 @@ static void request_offsets(struct poll *p, const struct batches *b, enum learn_
         if (broker == NULL || !broker->alive || poll_owes(p, broker->id)) {
             continue; /* The broker is unavailable, so keep its previous sample. */
         }
-        struct call *c = poll_call_new(p, broker->id, "ListOffsets", MODEL_OFFSETS, got_offsets);
+        struct call *c =
+            poll_call_new(p, broker->id, WIRE_LIST_OFFSETS, MODEL_OFFSETS, got_offsets);
         c->kind = kind;
         int32_t replica_id = kind == LEARN_REPLICA_END ? DEBUGGING_REPLICA_ID : CONSUMER_REPLICA_ID;
         int64_t at = kind == LEARN_LOG_START ? EARLIEST_TIMESTAMP : LATEST_TIMESTAMP;
         struct list_offsets_request *r = batch_request_of(b, i, replica_id, at, &c->arena);
         r->isolation_level = kind == LEARN_STABLE ? READ_COMMITTED : 0;
-        poll_call_send(c, WIRE_LIST_OFFSETS, kind == LEARN_STABLE ? 2 : 1, NO_MAX, r);
+        c->request = r;
+        poll_call_send(c, kind == LEARN_STABLE ? 2 : 1);
     }
 }
 
@@ -95,11 +111,11 @@ static void on_offsets_for_time(struct call *c, const void *response)
 static void request_offsets_for_time(struct poll *p, const struct batches *b)
 {
     for (size_t i = 0; p->want.at_ms != 0 && i < b->count; i++) {
-        struct call *c = poll_call_new(p, b->requests[i].broker, "ListOffsets", MODEL_OFFSETS,
+        struct call *c = poll_call_new(p, b->requests[i].broker, WIRE_LIST_OFFSETS, MODEL_OFFSETS,
                                        on_offsets_for_time);
         c->at_ms = p->want.at_ms;
-        poll_call_send(c, WIRE_LIST_OFFSETS, 1, NO_MAX,
-                       batch_request_of(b, i, CONSUMER_REPLICA_ID, c->at_ms, &c->arena));
+        c->request = batch_request_of(b, i, CONSUMER_REPLICA_ID, c->at_ms, &c->arena);
+        poll_call_send(c, 1);
     }
 }
 
@@ -216,16 +232,15 @@ static void request_quorum(struct poll *p)
 {
     int32_t leader; /* Brokers forward DescribeQuorum to the leader; controllers do not. */
     int32_t target = asker_at_controllers(p->ask, &leader) && leader >= 0 ? leader : ANY_BROKER;
-    struct call *c = poll_call_new(p, target, "DescribeQuorum", MODEL_QUORUM, got_quorum);
-    struct describe_quorum_request *r = arena_alloc(&c->arena, sizeof *r);
-    wire_defaults(&wire_describe_quorum_request, r);
+    struct call *c = poll_call_new(p, target, WIRE_DESCRIBE_QUORUM, MODEL_QUORUM, got_quorum);
+    struct describe_quorum_request *r = c->request;
     r->topics.items = arena_array(&c->arena, 1, sizeof *r->topics.items);
     r->topics.count = 1;
     r->topics.items[0].topic_name = wire_str("__cluster_metadata");
     r->topics.items[0].partitions.items =
         arena_array(&c->arena, 1, sizeof *r->topics.items[0].partitions.items);
     r->topics.items[0].partitions.count = 1;
-    poll_call_send(c, WIRE_DESCRIBE_QUORUM, 0, NO_MAX, r);
+    poll_call_send(c, 0);
 }
 
 static void on_reassignments(struct call *c, const void *response)
@@ -235,13 +250,12 @@ static void on_reassignments(struct call *c, const void *response)
 
 static void request_reassignments(struct poll *p)
 {
-    struct call *c =
-        poll_call_new(p, ANY_BROKER, "ListPartitionReassignments", MODEL_MOVES, on_reassignments);
-    struct list_partition_reassignments_request *r = arena_alloc(&c->arena, sizeof *r);
-    wire_defaults(&wire_list_partition_reassignments_request, r);
+    struct call *c = poll_call_new(p, ANY_BROKER, WIRE_LIST_PARTITION_REASSIGNMENTS, MODEL_MOVES,
+                                   on_reassignments);
+    struct list_partition_reassignments_request *r = c->request;
     r->topics.count = -1; /* A null array requests all topics. */
     c->optional = true;
-    poll_call_send(c, WIRE_LIST_PARTITION_REASSIGNMENTS, 0, NO_MAX, r);
+    poll_call_send(c, 0);
 }
 
 /* ---- groups ------------------------------------------------------------------------------------
@@ -251,7 +265,7 @@ static void got_listing(struct call *c, const void *response)
 {
     const struct list_groups_response *r = response;
     struct poll *p = c->poll;
-    if (c->round != p->round || c->stage != p->stage) {
+    if (!poll_call_is_current(c)) {
         return; /* Too late: this round's group list has already been built. */
     }
     if (r->error_code == KAFKA_NONE) {
@@ -268,10 +282,9 @@ static void request_listings(struct poll *p)
     for (int i = 0; i < p->draft->broker_count; i++) {
         int32_t id = p->draft->brokers[i].id;
         if (p->draft->brokers[i].alive && !poll_owes(p, id)) {
-            struct call *c = poll_call_new(p, id, "ListGroups", MODEL_GROUPS, got_listing);
-            struct list_groups_request *r = arena_alloc(&c->arena, sizeof *r);
-            wire_defaults(&wire_list_groups_request, r);
-            poll_call_send(c, WIRE_LIST_GROUPS, 0, NO_MAX, r);
+            struct call *c = poll_call_new(p, id, WIRE_LIST_GROUPS, MODEL_GROUPS, got_listing);
+
+            poll_call_send(c, 0);
         }
     }
 }
@@ -348,30 +361,27 @@ static struct wire_str *copy_names(struct call *c, const struct names *names)
 
 static void send_members(struct poll *p, int32_t broker, const struct names *names)
 {
-    struct call *c = poll_call_new(p, broker, "DescribeGroups", MODEL_MEMBERS, got_members);
-    struct describe_groups_request *r = arena_alloc(&c->arena, sizeof *r);
-    wire_defaults(&wire_describe_groups_request, r);
+    struct call *c = poll_call_new(p, broker, WIRE_DESCRIBE_GROUPS, MODEL_MEMBERS, got_members);
+    struct describe_groups_request *r = c->request;
     r->groups.items = copy_names(c, names);
     r->groups.count = names->count;
-    poll_call_send(c, WIRE_DESCRIBE_GROUPS, 0, NO_MAX, r);
+    poll_call_send(c, 0);
 }
 
 static void send_consumers(struct poll *p, int32_t broker, const struct names *names)
 {
     struct call *c =
-        poll_call_new(p, broker, "ConsumerGroupDescribe", MODEL_MEMBERS, got_consumers);
-    struct consumer_group_describe_request *r = arena_alloc(&c->arena, sizeof *r);
-    wire_defaults(&wire_consumer_group_describe_request, r);
+        poll_call_new(p, broker, WIRE_CONSUMER_GROUP_DESCRIBE, MODEL_MEMBERS, got_consumers);
+    struct consumer_group_describe_request *r = c->request;
     r->group_ids.items = copy_names(c, names);
     r->group_ids.count = names->count;
-    poll_call_send(c, WIRE_CONSUMER_GROUP_DESCRIBE, 0, NO_MAX, r);
+    poll_call_send(c, 0);
 }
 
 static void send_committed(struct poll *p, int32_t broker, const struct names *names)
 {
-    struct call *c = poll_call_new(p, broker, "OffsetFetch", MODEL_MEMBERS, got_committed);
-    struct offset_fetch_request *r = arena_alloc(&c->arena, sizeof *r);
-    wire_defaults(&wire_offset_fetch_request, r);
+    struct call *c = poll_call_new(p, broker, WIRE_OFFSET_FETCH, MODEL_MEMBERS, got_committed);
+    struct offset_fetch_request *r = c->request;
     const struct wire_str *texts = copy_names(c, names);
     r->groups.items = arena_array(&c->arena, (size_t)names->count, sizeof *r->groups.items);
     r->groups.count = names->count;
@@ -381,7 +391,7 @@ static void send_committed(struct poll *p, int32_t broker, const struct names *n
         r->groups.items[i].member_epoch = -1;
         r->groups.items[i].topics.count = -1; /* A null array requests all committed offsets. */
     }
-    poll_call_send(c, WIRE_OFFSET_FETCH, 8, NO_MAX, r);
+    poll_call_send(c, 8);
 }
 
 static void rotate_groups(struct poll *p)

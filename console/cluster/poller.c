@@ -47,20 +47,19 @@ void poll_want_add_settings(struct poll_want *w, const char *topic, int32_t brok
     add_name(&w->settings, &w->setting_count, name, broker);
 }
 
+static void free_names(struct poll_name *names, int count)
+{
+    for (int i = 0; i < count; i++) {
+        mem_free(names[i].name);
+    }
+    mem_free(names);
+}
+
 void poll_want_free(struct poll_want *w)
 {
-    for (int i = 0; i < w->setting_count; i++) {
-        mem_free(w->settings[i].name);
-    }
-    mem_free(w->settings);
-    for (int i = 0; i < w->partition_count; i++) {
-        mem_free(w->partitions[i].name);
-    }
-    for (int i = 0; i < w->group_count; i++) {
-        mem_free(w->groups[i].name);
-    }
-    mem_free(w->partitions);
-    mem_free(w->groups);
+    free_names(w->settings, w->setting_count);
+    free_names(w->partitions, w->partition_count);
+    free_names(w->groups, w->group_count);
     memset(w, 0, sizeof *w);
 }
 
@@ -71,6 +70,107 @@ bool poll_wants(const struct poll *p, enum model_part_id part)
 
 /* ---- rounds ------------------------------------------------------------------------------------
  */
+
+bool poll_call_is_current(const struct call *c)
+{
+    return c->round == c->poll->round && c->stage == c->poll->stage;
+}
+
+static void poll_call_blame(const struct call *c, const char *why, char out[CALL_BLAME_BYTES])
+{
+    if (c->broker == ANY_BROKER) {
+        snprintf(out, CALL_BLAME_BYTES, "%s: %s", c->api->name, why);
+    } else {
+        snprintf(out, CALL_BLAME_BYTES, "%s, broker %d: %s", c->api->name, (int)c->broker, why);
+    }
+}
+
+static size_t late_index(const struct poll *p, int32_t broker)
+{
+    size_t i = 0;
+    while (i < p->late_count && p->late[i] != broker) {
+        i++;
+    }
+    return i;
+}
+
+static bool poll_is_late(const struct poll *p, int32_t broker)
+{
+    return late_index(p, broker) < p->late_count;
+}
+
+/* Reports a timeout in the first round, when there is no earlier data to fall back on. */
+static void report_first_timeout(const struct call *c)
+{
+    struct poll *p = c->poll;
+    char text[CALL_BLAME_BYTES];
+    if (p->round == 1 && !c->optional && p->failing[c->part] == NULL) {
+        poll_call_blame(c, "request timed out", text);
+        p->failing[c->part] = mem_strdup(text);
+    }
+}
+
+/* Marks the brokers that missed the stage deadline as late. Later stages do not wait for a late
+ * broker until it responds again. */
+static void poll_note_late(struct poll *p)
+{
+    LIST_FOREACH(node, &p->calls) {
+        const struct call *c = CONTAINER_OF(node, struct call, link);
+        if (!poll_call_is_current(c)) {
+            continue;
+        }
+        bool connected = c->broker == ANY_BROKER || asker_connected(p->ask, c->broker);
+        if (c->broker != ANY_BROKER && !poll_is_late(p, c->broker)) {
+            *MEM_PUSH(p->late, p->late_count, p->late_capacity) = c->broker;
+            if (!connected) { /* A broker that is still connected may only be slow. */
+                learn_silence(p->draft, c->broker, ERR_TIMEOUT, clock_ms());
+            }
+        }
+        if (connected) { /* A disconnected broker is already reported as unresponsive. */
+            report_first_timeout(c);
+        }
+    }
+}
+
+void poll_keep_refusal(const struct call *c)
+{
+    struct poll *p = c->poll;
+    const struct model_part *part = &p->draft->parts[c->part];
+    if (c->round == p->round && part->state != MODEL_READ && p->failing[c->part] == NULL) {
+        p->failing[c->part] = mem_strdup(part->error);
+        p->refused |= (unsigned)(part->state == MODEL_REFUSED) << c->part;
+    }
+}
+
+static void poll_forget_late(struct poll *p, int32_t broker)
+{
+    size_t at = late_index(p, broker);
+    if (at < p->late_count) {
+        p->late[at] = p->late[--p->late_count];
+    }
+}
+
+bool poll_owes(const struct poll *p, int32_t broker)
+{
+    LIST_FOREACH(node, &p->calls) {
+        const struct call *c = CONTAINER_OF(node, struct call, link);
+        if (c->broker == broker && c->round < p->round) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Handles the failure of a request from an earlier round. Its part of the model is marked as
+ * failed, unless a later request has refreshed it. */
+static void poll_note_unanswered(const struct call *c, const char *why)
+{
+    struct model_part *part = &c->poll->draft->parts[c->part];
+    if (part->read_ms < c->asked_ms && part->state != MODEL_REFUSED) {
+        part->state = MODEL_FAILED;
+        part->error = arena_strdup(&c->poll->draft->arena, why);
+    }
+}
 
 static void start_round(struct poll *p);
 
@@ -184,6 +284,14 @@ static void on_stage_timer(uv_timer_t *timer)
     }
     poll_note_late(p);
     next_stage(p);
+}
+
+/* Returns true if a controller responded to DescribeCluster in this round (KIP-919). */
+static bool poll_controllers_told(const struct poll *p)
+{
+    int32_t active;
+    return asker_at_controllers(p->ask, &active) && p->failing[MODEL_CLUSTER] == NULL &&
+           p->draft->parts[MODEL_CLUSTER].error != NULL;
 }
 
 static bool cluster_was_read(const struct poll *p)
@@ -304,8 +412,7 @@ static void start_round(struct poll *p)
 /* ---- calls -------------------------------------------------------------------------------------
  */
 
-struct call *poll_call_new(struct poll *p, int32_t broker, const char *what,
-                           enum model_part_id part,
+struct call *poll_call_new(struct poll *p, int32_t broker, int16_t api_key, enum model_part_id part,
                            void (*learn)(struct call *c, const void *response))
 {
     struct arena arena = {0};
@@ -316,7 +423,10 @@ struct call *poll_call_new(struct poll *p, int32_t broker, const char *what,
     c->stage = p->stage;
     c->asked_ms = clock_ms();
     c->broker = broker;
-    c->what = what;
+    c->api = wire_api_of(api_key);
+    c->max_version = INT16_MAX;
+    c->request = arena_alloc(&c->arena, wire_message_size(c->api->request));
+    wire_defaults(c->api->request, c->request);
     c->part = part;
     c->learn = learn;
     list_push(&p->calls, &c->link);
@@ -334,7 +444,7 @@ static void record_failure(struct call *c, const char *why)
 {
     struct poll *p = c->poll;
     char text[CALL_BLAME_BYTES];
-    bool superseded = c->part == MODEL_CLUSTER && (c->round != p->round || c->stage != p->stage);
+    bool superseded = c->part == MODEL_CLUSTER && !poll_call_is_current(c);
     if (c->optional || superseded) {
         return; /* Failures of optional or superseded requests are not reported. */
     }
@@ -358,7 +468,7 @@ static void on_response(void *ctx, const struct client_answer *answer)
 {
     struct call *c = ctx;
     struct poll *p = c->poll;
-    bool is_awaited = c->waited && c->round == p->round && c->stage == p->stage;
+    bool is_awaited = c->waited && poll_call_is_current(c);
     bool has_metadata = answer->error == ERR_NONE && c->stage == STAGE_CLUSTER;
     int32_t active;
     learn_silence(p->draft, c->broker, answer->error, clock_ms());
@@ -373,7 +483,7 @@ static void on_response(void *ctx, const struct client_answer *answer)
         /* Older clusters lack these APIs. That is not a failure and does not affect the health
          * status. */
         p->draft->parts[c->part].error =
-            arena_printf(&p->draft->arena, "%s: %s", c->what, answer->why);
+            arena_printf(&p->draft->arena, "%s: %s", c->api->name, answer->why);
     } else {
         record_failure(c, answer->why);
     }
@@ -384,13 +494,12 @@ static void on_response(void *ctx, const struct client_answer *answer)
     }
 }
 
-void poll_call_send(struct call *c, int16_t api_key, int16_t min_version, int16_t max_version,
-                    const void *request)
+void poll_call_send(struct call *c, int16_t min_version)
 {
     struct client_request r =
-        client_request_of(api_key, request, c->poll->request_ms, on_response, c);
+        client_request_of(c->api->key, c->request, c->poll->request_ms, on_response, c);
     r.min_version = min_version;
-    r.max_version = max_version;
+    r.max_version = c->max_version;
     c->waited = !poll_is_late(c->poll, c->broker);
     c->poll->outstanding += c->waited;
     count_request(c->poll, c->broker);

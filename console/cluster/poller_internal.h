@@ -89,8 +89,9 @@ struct call {
     enum learn_offset kind;    /* Which offset a ListOffsets request reads. */
     const char *const *groups; /* NULL-terminated group ids in the request, or NULL. */
     int64_t at_ms;             /* The timestamp of an offset-for-time lookup. */
-    const void *request;       /* The request body if the handler needs it, else NULL. */
-    const char *what;          /* The API name, for error messages. */
+    const struct wire_api *api;
+    void *request;       /* The request body. */
+    int16_t max_version; /* The highest API version to use; unlimited by default. */
     enum model_part_id part;
     bool optional; /* Ignore failures, since older brokers may lack the API. */
     /* Applies the response to the draft. */
@@ -110,25 +111,21 @@ void poll_ask_eligible(struct poll *p);
 void poll_ask_moving(struct poll *p);
 void poll_ask_records(struct poll *p);
 
-struct call *poll_call_new(struct poll *p, int32_t broker, const char *what,
-                           enum model_part_id part,
+/* Creates a call whose request body has default values. The caller fills in c->request and must
+ * then call poll_call_send(). The poller frees the call when it completes. */
+struct call *poll_call_new(struct poll *p, int32_t broker, int16_t api_key, enum model_part_id part,
                            void (*learn)(struct call *c, const void *response));
-void poll_call_send(struct call *c, int16_t api_key, int16_t min_version, int16_t max_version,
-                    const void *request);
+void poll_call_send(struct call *c, int16_t min_version);
+/* Returns true if the stage that sent the request is still running. */
+bool poll_call_is_current(const struct call *c);
 /* Sends DescribeCluster instead of Metadata when bootstrapped from controllers (KIP-919). */
 void poll_ask_controllers(struct poll *p);
-/* Returns true if a controller responded to DescribeCluster in this round. */
-bool poll_controllers_told(const struct poll *p);
+
 /* Preserves an error in the response just applied, so that successful responses to the round's
  * other requests do not hide it. */
 void poll_keep_refusal(const struct call *c);
-void poll_note_late(struct poll *p);
-void poll_forget_late(struct poll *p, int32_t broker);
-bool poll_is_late(const struct poll *p, int32_t broker);
 /* Returns true if a request to `broker` from an earlier round is still in flight. */
 bool poll_owes(const struct poll *p, int32_t broker);
-void poll_call_blame(const struct call *c, const char *why, char out[CALL_BLAME_BYTES]);
-void poll_note_unanswered(const struct call *c, const char *why);
 bool poll_wants(const struct poll *p, enum model_part_id part);
 
 #endif

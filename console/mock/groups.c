@@ -8,11 +8,6 @@
 
 enum { MOCK_GROUP_EPOCH = 7 };
 
-static struct wire_str host(void)
-{
-    return wire_str("127.0.0.1");
-}
-
 const void *mock_list_groups(struct mock_call *call)
 {
     const struct mock_cluster *c = call->c;
@@ -198,7 +193,7 @@ const void *mock_find_coordinator(struct mock_call *call)
                         : b == NULL      ? KAFKA_COORDINATOR_NOT_AVAILABLE
                                          : 0;
         r->coordinators.items[i] = (struct find_coordinator_response_coordinator){
-            name, id, host(), b == NULL ? -1 : b->port, error, WIRE_STR_NULL};
+            name, id, wire_str(MOCK_HOST), b == NULL ? -1 : b->port, error, WIRE_STR_NULL};
     }
     if (!many) { /* Versions before 4 return one coordinator in top-level fields. */
         const struct find_coordinator_response_coordinator *only = r->coordinators.items;

@@ -6,11 +6,6 @@
 
 #include "common/wire/kafka_error.h"
 
-static struct wire_str host(void)
-{
-    return wire_str("127.0.0.1");
-}
-
 /* ---- the cluster --------------------------------------------------------------------------------
  */
 
@@ -85,7 +80,8 @@ static const void *metadata(struct mock_call *call)
         const struct mock_broker *b = &c->brokers[i];
         if (!b->dead && !b->fenced) {
             struct metadata_response_broker *to = &r->brokers.items[r->brokers.count++];
-            *to = (struct metadata_response_broker){b->id, host(), b->port, wire_str(b->rack)};
+            *to = (struct metadata_response_broker){b->id, wire_str(MOCK_HOST), b->port,
+                                                    wire_str(b->rack)};
         }
     }
     r->cluster_id = wire_str(c->cluster_id);
@@ -119,7 +115,7 @@ static const void *describe_cluster(struct mock_call *call)
         const struct mock_broker *b = &c->brokers[i];
         if (!b->dead && (!b->fenced || q->include_fenced_brokers)) {
             struct describe_cluster_response_broker *to = &r->brokers.items[r->brokers.count++];
-            *to = (struct describe_cluster_response_broker){b->id, host(), b->port,
+            *to = (struct describe_cluster_response_broker){b->id, wire_str(MOCK_HOST), b->port,
                                                             wire_str(b->rack), b->fenced};
         }
     }

@@ -5,6 +5,8 @@
 #include "common/wire/messages.h"
 #include "console/mock/cluster.h"
 
+#define MOCK_HOST "127.0.0.1"
+
 struct mock_call {
     struct mock_cluster *c;
     struct arena *arena; /* Holds the response. */

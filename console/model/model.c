@@ -443,6 +443,11 @@ static int by_setting(const void *a, const void *b)
     return strcmp(x->name, y->name);
 }
 
+void model_sort_settings(struct model_settings *s)
+{
+    sort(s->settings, s->count, sizeof *s->settings, by_setting);
+}
+
 struct model_setting *model_find_setting(const struct model_settings *s, const char *name)
 {
     struct model_setting key = {.name = name};

@@ -27,6 +27,12 @@ static inline bool model_known(int64_t value)
     return value > MODEL_NONE;
 }
 
+/* Converts the negative values that Kafka uses for "not available" to MODEL_UNKNOWN. */
+static inline int64_t model_or_unknown(int64_t value)
+{
+    return value < 0 ? MODEL_UNKNOWN : value;
+}
+
 /* Adds two values, saturating on overflow. A sentinel is ignored unless both values are
  * sentinels. */
 static inline int64_t model_sum(int64_t a, int64_t b)
@@ -366,6 +372,7 @@ struct model_replica *model_set_replicas(struct model *draft, struct model_parti
 struct model_group *model_set_groups(struct model *draft, int count);
 /* Sorts all arrays. The model_find functions require a sorted model. */
 void model_sort(struct model *draft);
+void model_sort_settings(struct model_settings *s);
 void model_sort_offsets(struct model_group *g);
 
 /* Returns a group offset entry whose values are all unknown. `topic` is borrowed. */

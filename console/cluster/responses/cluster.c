@@ -32,14 +32,6 @@ void learn_part(struct model *draft, enum model_part_id part, const char *what, 
     p->error = arena_printf(&draft->arena, "%s: %s", what, kafka_error_name(error_code));
 }
 
-static void part_failed(struct model *draft, enum model_part_id part, const char *what,
-                        const char *why)
-{
-    ASSERT(!draft->frozen && part < MODEL_PART_COUNT);
-    draft->parts[part].state = MODEL_FAILED;
-    draft->parts[part].error = arena_printf(&draft->arena, "%s: %s", what, why);
-}
-
 /* ---- ListPartitionReassignments ----------------------------------------------------------------
  */
 
@@ -159,7 +151,7 @@ static void read_partition(struct model *draft, struct model_partition *p,
 {
     p->partition = from->partition_index;
     p->leader = from->leader_id < 0 ? MODEL_NO_BROKER : from->leader_id;
-    p->leader_epoch = from->leader_epoch < 0 ? MODEL_UNKNOWN : from->leader_epoch;
+    p->leader_epoch = model_or_unknown(from->leader_epoch);
     if (!same_replicas(p, from)) {
         const struct model_partition before = *p;
         int32_t count = from->replica_nodes.count > 0 ? from->replica_nodes.count : 0;
@@ -422,8 +414,9 @@ void learn_controllers(struct model *draft, const struct describe_cluster_respon
         draft->cluster_id = wire_str_dup(&draft->arena, r->cluster_id);
     }
     draft->taken_ms = now_ms;
-    part_failed(draft, MODEL_CLUSTER, "Metadata",
-                "connected to a controller (quorum only); use -b with a broker");
+    ASSERT(!draft->frozen);
+    draft->parts[MODEL_CLUSTER].state = MODEL_FAILED;
+draft->parts[MODEL_CLUSTER].error = "Metadata: connected to a controller (quorum only; use -b with a broker");
 }
 
 /* ---- ListOffsets ------------------------------------------------------------------------------
@@ -504,19 +497,14 @@ void learn_found(struct model *draft, int64_t at_ms, const struct list_offsets_r
 /* ---- DescribeQuorum ---------------------------------------------------------------------------
  */
 
-static int64_t time_or_unknown(int64_t ms)
-{
-    return ms < 0 ? MODEL_UNKNOWN : ms;
-}
-
 static void read_node(struct model_voter *v, bool voter,
                       const struct describe_quorum_response_replica_state *from)
 {
     v->node = from->replica_id;
     v->voter = voter;
-    v->end_offset = from->log_end_offset < 0 ? MODEL_UNKNOWN : from->log_end_offset;
-    v->last_fetch_ms = time_or_unknown(from->last_fetch_timestamp);
-    v->last_caught_ms = time_or_unknown(from->last_caught_up_timestamp);
+    v->end_offset = model_or_unknown(from->log_end_offset);
+    v->last_fetch_ms = model_or_unknown(from->last_fetch_timestamp);
+    v->last_caught_ms = model_or_unknown(from->last_caught_up_timestamp);
 }
 
 /* Carries a voter's last fetch time over an election. A new leader reports none at first, which
@@ -538,7 +526,7 @@ static void read_quorum(struct model *draft, const struct describe_quorum_respon
     int observers = from->observers.count > 0 ? from->observers.count : 0;
     q->leader = from->leader_id < 0 ? MODEL_NO_BROKER : from->leader_id;
     q->leader_epoch = from->leader_epoch;
-    q->high_watermark = from->high_watermark < 0 ? MODEL_UNKNOWN : from->high_watermark;
+    q->high_watermark = model_or_unknown(from->high_watermark);
     q->node_count = voters + observers;
     q->nodes = arena_array(&draft->arena, (size_t)q->node_count + 1, sizeof *q->nodes);
     for (int i = 0; i < voters; i++) {

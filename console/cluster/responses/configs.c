@@ -66,11 +66,6 @@ static const char *source_name(int8_t source)
     return source < 0 || (size_t)source >= sizeof names / sizeof *names ? names[0] : names[source];
 }
 
-static const char *text_or_null(struct model *draft, struct wire_str s)
-{
-    return s.size < 0 ? NULL : wire_str_dup(&draft->arena, s);
-}
-
 static bool ends_with(struct wire_str s, const char *end)
 {
     int32_t size = (int32_t)strlen(end);
@@ -88,7 +83,7 @@ static const char *convert_synonym(struct model *draft, struct wire_str name,
                                                           : 1;
     int64_t value = unit_ms == 1 ? MODEL_UNKNOWN : parse_number(from->value);
     if (!model_known(value) || value > INT64_MAX / unit_ms) {
-        return text_or_null(draft, from->value);
+        return wire_str_dup(&draft->arena, from->value);
     }
     return arena_printf(&draft->arena, "%lld", (long long)(value * unit_ms));
 }
@@ -98,7 +93,7 @@ static void read_setting(struct model *draft, struct model_setting *to, bool is_
                          const struct describe_configs_response_config *from)
 {
     to->name = wire_str_dup(&draft->arena, from->name);
-    to->value = from->is_sensitive ? NULL : text_or_null(draft, from->value);
+    to->value = from->is_sensitive ? NULL : wire_str_dup(&draft->arena, from->value);
     to->source = source_name(from->config_source);
     to->set = is_topic ? from->config_source == SOURCE_TOPIC
                        : from->config_source >= SOURCE_BROKER && from->config_source <= SOURCE_FILE;
@@ -110,13 +105,6 @@ static void read_setting(struct model *draft, struct model_setting *to, bool is_
             return;
         }
     }
-}
-
-static int by_name(const void *a, const void *b)
-{
-    const struct model_setting *x = a;
-    const struct model_setting *y = b;
-    return strcmp(x->name, y->name);
 }
 
 /* Returns the config list of a topic or broker, creating it if necessary. */
@@ -166,9 +154,7 @@ static void read_resource(struct model *draft, const struct describe_configs_res
             read_setting(draft, &s->settings[s->count++], is_topic, &from->configs.items[i]);
         }
     }
-    if (s->count > 1) {
-        qsort(s->settings, (size_t)s->count, sizeof *s->settings, by_name);
-    }
+    model_sort_settings(s);
 }
 
 void learn_settings(struct model *draft, const struct describe_configs_response *r, int64_t now_ms)
@@ -185,19 +171,6 @@ void learn_settings(struct model *draft, const struct describe_configs_response 
 /* ---- DescribeLogDirs ----------------------------------------------------------------------------
  */
 
-static int64_t add_volume(int64_t sum, int64_t bytes)
-{
-    if (bytes < 0) {
-        return sum;
-    }
-    return model_sum(sum, bytes);
-}
-
-static int64_t bytes_or_unknown(int64_t bytes)
-{
-    return bytes < 0 ? MODEL_UNKNOWN : bytes;
-}
-
 static void summarize_dir(struct model *draft, struct model_dir *to,
                           const struct describe_log_dirs_response_result *dir)
 {
@@ -205,8 +178,8 @@ static void summarize_dir(struct model *draft, struct model_dir *to,
     const char *path = wire_str_dup(&draft->arena, dir->log_dir);
     to->path = path == NULL ? "" : path;
     to->error = read ? NULL : kafka_error_name(dir->error_code);
-    to->total_bytes = bytes_or_unknown(dir->total_bytes);
-    to->usable_bytes = bytes_or_unknown(dir->usable_bytes);
+    to->total_bytes = model_or_unknown(dir->total_bytes);
+    to->usable_bytes = model_or_unknown(dir->usable_bytes);
     to->size_bytes = to->replicas = to->future = read ? 0 : MODEL_UNKNOWN;
     for (int32_t i = 0; read && i < dir->topics.count; i++) {
         for (int32_t j = 0; j < dir->topics.items[i].partitions.count; j++) {
@@ -214,7 +187,7 @@ static void summarize_dir(struct model *draft, struct model_dir *to,
                 &dir->topics.items[i].partitions.items[j];
             to->replicas++;
             to->future += p->is_future_key;
-            to->size_bytes = model_sum(to->size_bytes, bytes_or_unknown(p->partition_size));
+            to->size_bytes = model_sum(to->size_bytes, model_or_unknown(p->partition_size));
         }
     }
 }
@@ -222,8 +195,8 @@ static void summarize_dir(struct model *draft, struct model_dir *to,
 static void read_log_dir(struct model *draft, struct model_broker *b,
                          const struct describe_log_dirs_response_result *dir, int64_t now_ms)
 {
-    b->total_bytes = add_volume(b->total_bytes, dir->total_bytes);
-    b->usable_bytes = add_volume(b->usable_bytes, dir->usable_bytes);
+    b->total_bytes = model_sum(b->total_bytes, model_or_unknown(dir->total_bytes));
+    b->usable_bytes = model_sum(b->usable_bytes, model_or_unknown(dir->usable_bytes));
     for (int32_t i = 0; i < dir->topics.count; i++) {
         const struct describe_log_dirs_response_topic *t = &dir->topics.items[i];
         struct arena scratch = {0};
@@ -233,7 +206,7 @@ static void read_log_dir(struct model *draft, struct model_broker *b,
             struct model_partition *p = model_find_partition(draft, name, from->partition_index);
             struct model_replica *replica = p == NULL ? NULL : model_find_replica(p, b->id);
             if (from->partition_size >= 0) {
-                b->size_bytes = add_volume(b->size_bytes, from->partition_size);
+                b->size_bytes = model_sum(b->size_bytes, model_or_unknown(from->partition_size));
                 if (replica != NULL && !from->is_future_key) {
                     replica->size_bytes = from->partition_size;
                     if (replica->adding) {
