@@ -22,7 +22,7 @@ struct asker {
     struct cluster *forwarded;
     bool had_timeout; /* The client has closed a connection, usually after a timeout. */
     char *bootstrap;
-    struct connection *connection;
+    struct way *connection;
     bool read_only;
     uv_timer_t rejection_timer;
     struct list rejections; /* Rejected requests whose callbacks are still pending. */
@@ -141,7 +141,7 @@ static enum err new_cluster(struct asker *a, const char *bootstrap, struct clust
     return cluster_new(bootstrap, &options, &transport, a, out, text);
 }
 
-enum err asker_new(struct uv_loop_s *loop, const char *bootstrap, struct connection *connection,
+enum err asker_new(struct uv_loop_s *loop, const char *bootstrap, struct way *connection,
                    struct asker **out, struct err_text *text)
 {
     struct asker *a = mem_zalloc(sizeof *a);

@@ -9,11 +9,11 @@
 
 struct uv_loop_s;
 struct asker;
-struct connection;
+struct way;
 
 /* Creates a client. `bootstrap` is a comma-separated address list; a malformed list returns
  * ERR_INVALID and sets `text`. `connection` may be NULL, and must otherwise outlive the client. */
-enum err asker_new(struct uv_loop_s *loop, const char *bootstrap, struct connection *connection,
+enum err asker_new(struct uv_loop_s *loop, const char *bootstrap, struct way *connection,
                    struct asker **out, struct err_text *text);
 /* Frees the client and drops pending callbacks. Do not call it from a callback. The loop must run
  * afterwards to close the handles. */

@@ -8,16 +8,15 @@
 enum { TOPICS_PER_REQUEST = 500, SETTINGS_PER_REQUEST = 100 };
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 }; /* ConfigResource.Type */
 
-static void got_configs(struct call *c, const void *response)
+static void on_configs(struct call *c, const void *response)
 {
-    learn_configs(c->poll->draft, response, clock_ms());
-    poll_keep_refusal(c);
+    apply_health_configs(c->poll->draft, response, clock_ms());
+    poll_keep_error(c);
 }
 
 static void send_configs(struct poll *p, int first, int count)
 {
-    struct call *c =
-        poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CONFIGS, MODEL_CONFIGS, got_configs);
+    struct call *c = poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CONFIGS, MODEL_CONFIGS, on_configs);
     struct describe_configs_request *r = c->request;
     struct wire_str *keys = arena_array(&c->arena, 3, sizeof *keys);
     keys[0] = wire_str("min.insync.replicas");
@@ -45,7 +44,7 @@ static bool is_due(struct poll *p, uint64_t *read_ms, uint64_t every_ms)
     return true;
 }
 
-void poll_ask_configs(struct poll *p)
+void poll_request_configs(struct poll *p)
 {
     int topics = p->draft->topic_count;
     bool unread = false;
@@ -55,9 +54,9 @@ void poll_ask_configs(struct poll *p)
     }
     /* An explicit refresh of configs usually precedes a config change, which needs current
      * values. */
-    bool now = unread || (p->eager && poll_wants(p, MODEL_SETTINGS));
+    bool now = unread || (p->is_refresh && poll_part_in_scope(p, MODEL_SETTINGS));
     /* A throttle combines broker and topic configs, so refresh both at the same interval. */
-    uint64_t every_ms = p->want.broker_settings ? POLL_SETTINGS_EVERY_MS : POLL_CONFIGS_EVERY_MS;
+    uint64_t every_ms = p->scope.broker_settings ? POLL_SETTINGS_EVERY_MS : POLL_CONFIGS_EVERY_MS;
     if (!is_due(p, &p->configs_read_ms, now ? POLL_MIN_GAP_MS : every_ms)) {
         return;
     }
@@ -66,10 +65,10 @@ void poll_ask_configs(struct poll *p)
     }
 }
 
-static void got_settings(struct call *c, const void *response)
+static void on_settings(struct call *c, const void *response)
 {
-    learn_settings(c->poll->draft, response, clock_ms());
-    poll_keep_refusal(c);
+    apply_all_configs(c->poll->draft, response, clock_ms());
+    poll_keep_error(c);
 }
 
 static void add_resource(struct call *c, struct describe_configs_request *r, int8_t type,
@@ -94,7 +93,7 @@ static void send_broker_settings(struct poll *p, int32_t broker)
 {
     char id[16];
     snprintf(id, sizeof id, "%d", (int)broker);
-    struct call *c = poll_call_new(p, broker, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, got_settings);
+    struct call *c = poll_call_new(p, broker, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_settings);
     struct describe_configs_request *r = new_settings(c, 1);
     add_resource(c, r, RESOURCE_BROKER, id);
     poll_call_send(c, 1);
@@ -105,11 +104,11 @@ static void send_broker_settings(struct poll *p, int32_t broker)
 static void send_topic_settings(struct poll *p, int first, int count)
 {
     struct call *c =
-        poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, got_settings);
+        poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_settings);
     struct describe_configs_request *r = new_settings(c, count + 1);
     for (int i = 0; i < count; i++) {
-        const char *name = p->want.topic_settings ? p->draft->topics[first + i].name
-                                                  : p->want.settings[first + i].name;
+        const char *name = p->scope.topic_settings ? p->draft->topics[first + i].name
+                                                   : p->scope.settings[first + i].name;
         if (name[0] != '\0') {
             add_resource(c, r, RESOURCE_TOPIC, name);
         }
@@ -117,51 +116,51 @@ static void send_topic_settings(struct poll *p, int first, int count)
     poll_call_send(c, 1);
 }
 
-void poll_ask_settings(struct poll *p)
+void poll_request_settings(struct poll *p)
 {
     int topics = 0;
-    if (!is_due(p, &p->settings_read_ms, p->eager ? 0 : POLL_SETTINGS_EVERY_MS)) {
+    if (!is_due(p, &p->settings_read_ms, p->is_refresh ? 0 : POLL_SETTINGS_EVERY_MS)) {
         return;
     }
-    for (int i = 0; i < p->want.setting_count; i++) {
-        const struct poll_name *n = &p->want.settings[i];
+    for (int i = 0; i < p->scope.setting_count; i++) {
+        const struct poll_name *n = &p->scope.settings[i];
         topics += n->name[0] != '\0';
         if (n->name[0] == '\0') {
             send_broker_settings(p, (int32_t)n->number);
         }
     }
     if (topics > 0) {
-        send_topic_settings(p, 0, p->want.setting_count);
+        send_topic_settings(p, 0, p->scope.setting_count);
     }
-    for (int i = 0; p->want.topic_settings && i < p->draft->topic_count;
+    for (int i = 0; p->scope.topic_settings && i < p->draft->topic_count;
          i += SETTINGS_PER_REQUEST) {
         int left = p->draft->topic_count - i;
         send_topic_settings(p, i, left < SETTINGS_PER_REQUEST ? left : SETTINGS_PER_REQUEST);
     }
-    for (int i = 0; p->want.broker_settings && i < p->draft->broker_count; i++) {
-        if (p->draft->brokers[i].alive && !poll_owes(p, p->draft->brokers[i].id)) {
+    for (int i = 0; p->scope.broker_settings && i < p->draft->broker_count; i++) {
+        if (p->draft->brokers[i].alive && !poll_has_overdue_call(p, p->draft->brokers[i].id)) {
             send_broker_settings(p, p->draft->brokers[i].id);
         }
     }
 }
 
-static void got_log_dirs(struct call *c, const void *response)
+static void on_log_dirs(struct call *c, const void *response)
 {
-    learn_log_dirs(c->poll->draft, c->broker, response, clock_ms());
-    poll_keep_refusal(c);
+    apply_log_dirs(c->poll->draft, c->broker, response, clock_ms());
+    poll_keep_error(c);
 }
 
-void poll_ask_log_dirs(struct poll *p)
+void poll_request_log_dirs(struct poll *p)
 {
     bool due = is_due(p, &p->log_dirs_read_ms, POLL_LOG_DIRS_EVERY_MS);
     for (int i = 0; i < p->draft->broker_count; i++) {
         const struct model_broker *b = &p->draft->brokers[i];
         int32_t id = b->id;
         /* The request doubles as a liveness probe, so send it early if the broker may be down. */
-        bool maybe_down = b->silent_ms != 0 || !asker_connected(p->ask, id);
-        if (b->alive && (due || maybe_down) && !poll_owes(p, id)) {
+        bool maybe_down = b->silent_ms != 0 || !asker_connected(p->client, id);
+        if (b->alive && (due || maybe_down) && !poll_has_overdue_call(p, id)) {
             struct call *c =
-                poll_call_new(p, id, WIRE_DESCRIBE_LOG_DIRS, MODEL_LOG_DIRS, got_log_dirs);
+                poll_call_new(p, id, WIRE_DESCRIBE_LOG_DIRS, MODEL_LOG_DIRS, on_log_dirs);
             struct describe_log_dirs_request *r = c->request;
             r->topics.count = -1; /* A null array requests all entries. */
             poll_call_send(c, 1);

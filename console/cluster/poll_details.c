@@ -10,21 +10,21 @@ enum { RECORD_BYTES = 64 << 10, RESPONSE_BYTES = 4 << 20 };
 /* ---- who may lead -------------------------------------------------------------------------------
  */
 
-static void got_eligible(struct call *c, const void *response)
+static void on_eligible(struct call *c, const void *response)
 {
-    learn_eligible(c->poll->draft, response);
+    apply_eligible_leaders(c->poll->draft, response);
 }
 
-void poll_ask_eligible(struct poll *p)
+void poll_request_eligible(struct poll *p)
 {
     const char *names[MAX_TOPICS];
     int count = 0;
-    for (int i = 0; p->want.everything && i < p->draft->topic_count && count < MAX_TOPICS; i++) {
+    for (int i = 0; p->scope.everything && i < p->draft->topic_count && count < MAX_TOPICS; i++) {
         names[count++] = p->draft->topics[i].name;
     }
     /* The scope is already sorted, so the partitions of a topic are adjacent. */
-    for (int i = 0; !p->want.everything && i < p->want.partition_count; i++) {
-        const char *name = p->want.partitions[i].name;
+    for (int i = 0; !p->scope.everything && i < p->scope.partition_count; i++) {
+        const char *name = p->scope.partitions[i].name;
         if (count < MAX_TOPICS && (count == 0 || strcmp(names[count - 1], name) != 0)) {
             names[count++] = name;
         }
@@ -33,7 +33,7 @@ void poll_ask_eligible(struct poll *p)
         return;
     }
     struct call *c =
-        poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_TOPIC_PARTITIONS, MODEL_CLUSTER, got_eligible);
+        poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_TOPIC_PARTITIONS, MODEL_CLUSTER, on_eligible);
     struct describe_topic_partitions_request *r = c->request;
     r->topics.items = arena_array(&c->arena, (size_t)count, sizeof *r->topics.items);
     r->topics.count = count;
@@ -47,9 +47,9 @@ void poll_ask_eligible(struct poll *p)
 /* ---- how much of a moving replica has come ------------------------------------------------------
  */
 
-static void got_sizes(struct call *c, const void *response)
+static void on_sizes(struct call *c, const void *response)
 {
-    learn_sizes(c->poll->draft, c->broker, response, clock_ms());
+    apply_replica_sizes(c->poll->draft, c->broker, response, clock_ms());
 }
 
 /* Adds the partitions that are being reassigned to a DescribeLogDirs request. */
@@ -93,14 +93,14 @@ static bool any_reassigning(const struct model *m)
     return false;
 }
 
-void poll_ask_moving(struct poll *p)
+void poll_request_reassignment_sizes(struct poll *p)
 {
     for (int i = 0; any_reassigning(p->draft) && i < p->draft->broker_count; i++) {
         int32_t id = p->draft->brokers[i].id;
-        if (!p->draft->brokers[i].alive || poll_owes(p, id)) {
+        if (!p->draft->brokers[i].alive || poll_has_overdue_call(p, id)) {
             continue;
         }
-        struct call *c = poll_call_new(p, id, WIRE_DESCRIBE_LOG_DIRS, MODEL_LOG_DIRS, got_sizes);
+        struct call *c = poll_call_new(p, id, WIRE_DESCRIBE_LOG_DIRS, MODEL_LOG_DIRS, on_sizes);
         struct describe_log_dirs_request *r = c->request;
         add_reassigning(p->draft, &c->arena, r);
         c->optional = true;
@@ -111,9 +111,9 @@ void poll_ask_moving(struct poll *p)
 /* ---- what a group reads next --------------------------------------------------------------------
  */
 
-static void got_records(struct call *c, const void *response)
+static void on_records(struct call *c, const void *response)
 {
-    learn_records(c->poll->draft, c->request, response);
+    apply_committed_records(c->poll->draft, c->request, response);
 }
 
 /* Returns true if the record at the committed offset must be fetched, either for its timestamp or
@@ -166,7 +166,7 @@ static void fetch_group_records(struct poll *p, const struct model_group *g, int
             continue;
         }
         if (c == NULL) {
-            c = poll_call_new(p, broker, WIRE_FETCH, MODEL_MEMBERS, got_records);
+            c = poll_call_new(p, broker, WIRE_FETCH, MODEL_MEMBERS, on_records);
             r = new_fetch(c, MAX_RECORDS);
         }
         add_offset(c, r, o);
@@ -178,13 +178,13 @@ static void fetch_group_records(struct poll *p, const struct model_group *g, int
 }
 
 /* Records are fetched only when a single group is displayed, to limit the load on brokers. */
-void poll_ask_records(struct poll *p)
+void poll_request_records(struct poll *p)
 {
     const struct model_group *g =
-        p->want.group_count == 1 ? model_find_group(p->draft, p->want.groups[0].name) : NULL;
+        p->scope.group_count == 1 ? model_find_group(p->draft, p->scope.groups[0].name) : NULL;
     for (int i = 0; g != NULL && i < p->draft->broker_count; i++) {
         int32_t id = p->draft->brokers[i].id;
-        if (p->draft->brokers[i].alive && !poll_owes(p, id)) {
+        if (p->draft->brokers[i].alive && !poll_has_overdue_call(p, id)) {
             fetch_group_records(p, g, id);
         }
     }

@@ -19,32 +19,32 @@ enum { READ_COMMITTED = 1 };                                  /* ListOffsets.Iso
 
 /* Handles the first stage's response: Metadata from a broker, or DescribeCluster from a controller.
  */
-static void got_metadata(struct call *c, const void *response)
+static void on_metadata(struct call *c, const void *response)
 {
     struct poll *p = c->poll;
     if (!poll_call_is_current(c)) {
         return; /* Ignore a late response, which could overwrite newer metadata. */
     }
-    mem_free(p->failing[MODEL_CLUSTER]);
-    p->failing[MODEL_CLUSTER] = NULL;
-    p->trouble[0] = '\0';
+    mem_free(p->part_errors[MODEL_CLUSTER]);
+    p->part_errors[MODEL_CLUSTER] = NULL;
+    p->round_error[0] = '\0';
     if (c->api->key == WIRE_METADATA) {
-        learn_metadata(p->draft, response, clock_ms());
+        apply_metadata(p->draft, response, clock_ms());
     } else {
-        learn_controllers(p->draft, response, clock_ms());
+        apply_controllers(p->draft, response, clock_ms());
     }
 }
 
-static void got_cluster(struct call *c, const void *response)
+static void on_cluster(struct call *c, const void *response)
 {
-    learn_cluster(c->poll->draft, response);
+    apply_fenced_brokers(c->poll->draft, response);
 }
 
-void poll_ask_controllers(struct poll *p)
+void poll_request_controllers(struct poll *p)
 {
     enum { CONTROLLERS = 2 };
     struct call *c =
-        poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CLUSTER, MODEL_CLUSTER, got_metadata);
+        poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CLUSTER, MODEL_CLUSTER, on_metadata);
     struct describe_cluster_request *r = c->request;
     r->endpoint_type = CONTROLLERS;
     poll_call_send(c, 1);
@@ -53,11 +53,11 @@ void poll_ask_controllers(struct poll *p)
 static void request_cluster(struct poll *p)
 {
     int32_t active;
-    if (asker_at_controllers(p->ask, &active)) {
-        poll_ask_controllers(p);
+    if (asker_at_controllers(p->client, &active)) {
+        poll_request_controllers(p);
         return;
     }
-    struct call *c = poll_call_new(p, ANY_BROKER, WIRE_METADATA, MODEL_CLUSTER, got_metadata);
+    struct call *c = poll_call_new(p, ANY_BROKER, WIRE_METADATA, MODEL_CLUSTER, on_metadata);
     struct metadata_request *m = c->request;
     m->topics.count = -1; /* A null array requests all topics. */
     m->allow_auto_topic_creation = false;
@@ -67,8 +67,7 @@ static void request_cluster(struct poll *p)
 /* DescribeCluster lists fenced brokers only from v2 (KIP-1073). */
 static void request_fenced(struct poll *p)
 {
-    struct call *c =
-        poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CLUSTER, MODEL_CLUSTER, got_cluster);
+    struct call *c = poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CLUSTER, MODEL_CLUSTER, on_cluster);
     struct describe_cluster_request *r = c->request;
     r->include_fenced_brokers = true;
     c->optional = true;
@@ -78,43 +77,44 @@ static void request_fenced(struct poll *p)
 /* ---- offsets -----------------------------------------------------------------------------------
  */
 
-static void got_offsets(struct call *c, const void *response)
+static void on_offsets(struct call *c, const void *response)
 {
-    learn_offsets(c->poll->draft, c->kind, c->broker, response, clock_ms());
+    apply_list_offsets(c->poll->draft, c->kind, c->broker, response, clock_ms());
 }
 
-static void request_offsets(struct poll *p, const struct batches *b, enum learn_offset kind)
+static void request_offsets(struct poll *p, const struct list_offsets_builder *b,
+                            enum offset_kind kind)
 {
     for (size_t i = 0; i < b->count; i++) {
         const struct model_broker *broker = model_find_broker(p->draft, b->requests[i].broker);
-        if (broker == NULL || !broker->alive || poll_owes(p, broker->id)) {
+        if (broker == NULL || !broker->alive || poll_has_overdue_call(p, broker->id)) {
             continue; /* The broker is unavailable, so keep its previous sample. */
         }
-        struct call *c =
-            poll_call_new(p, broker->id, WIRE_LIST_OFFSETS, MODEL_OFFSETS, got_offsets);
+        struct call *c = poll_call_new(p, broker->id, WIRE_LIST_OFFSETS, MODEL_OFFSETS, on_offsets);
         c->kind = kind;
-        int32_t replica_id = kind == LEARN_REPLICA_END ? DEBUGGING_REPLICA_ID : CONSUMER_REPLICA_ID;
-        int64_t at = kind == LEARN_LOG_START ? EARLIEST_TIMESTAMP : LATEST_TIMESTAMP;
-        struct list_offsets_request *r = batch_request_of(b, i, replica_id, at, &c->arena);
-        r->isolation_level = kind == LEARN_STABLE ? READ_COMMITTED : 0;
+        int32_t replica_id =
+            kind == OFFSET_REPLICA_END ? DEBUGGING_REPLICA_ID : CONSUMER_REPLICA_ID;
+        int64_t at = kind == OFFSET_LOG_START ? EARLIEST_TIMESTAMP : LATEST_TIMESTAMP;
+        struct list_offsets_request *r = list_offsets_build(b, i, replica_id, at, &c->arena);
+        r->isolation_level = kind == OFFSET_STABLE ? READ_COMMITTED : 0;
         c->request = r;
-        poll_call_send(c, kind == LEARN_STABLE ? 2 : 1);
+        poll_call_send(c, kind == OFFSET_STABLE ? 2 : 1);
     }
 }
 
 static void on_offsets_for_time(struct call *c, const void *response)
 {
-    learn_found(c->poll->draft, c->at_ms, response);
+    apply_offsets_for_time(c->poll->draft, c->at_ms, response);
 }
 
 /* Looks up the offsets for the timestamp in the poll scope, if there is one. */
-static void request_offsets_for_time(struct poll *p, const struct batches *b)
+static void request_offsets_for_time(struct poll *p, const struct list_offsets_builder *b)
 {
-    for (size_t i = 0; p->want.at_ms != 0 && i < b->count; i++) {
+    for (size_t i = 0; p->scope.at_ms != 0 && i < b->count; i++) {
         struct call *c = poll_call_new(p, b->requests[i].broker, WIRE_LIST_OFFSETS, MODEL_OFFSETS,
                                        on_offsets_for_time);
-        c->at_ms = p->want.at_ms;
-        c->request = batch_request_of(b, i, CONSUMER_REPLICA_ID, c->at_ms, &c->arena);
+        c->at_ms = p->scope.at_ms;
+        c->request = list_offsets_build(b, i, CONSUMER_REPLICA_ID, c->at_ms, &c->arena);
         poll_call_send(c, 1);
     }
 }
@@ -127,19 +127,21 @@ static int by_name(const void *a, const void *b)
     return names != 0 ? names : (x->number > y->number) - (x->number < y->number);
 }
 
-static void add_replicas(struct batches *b, const struct model_partition *part, bool leaders)
+static void add_replicas(struct list_offsets_builder *b, const struct model_partition *part,
+                         bool leaders)
 {
     for (int i = 0; i < part->replica_count; i++) {
         if ((part->replicas[i].broker == part->leader) == leaders) {
-            batch_add(b, part->replicas[i].broker, part->topic->name, part->partition);
+            list_offsets_builder_add(b, part->replicas[i].broker, part->topic->name,
+                                     part->partition);
         }
     }
 }
 
 /* Collects either the leaders or the followers of the partitions in scope. */
-static void collect_replicas(struct poll *p, struct batches *b, bool leaders)
+static void collect_replicas(struct poll *p, struct list_offsets_builder *b, bool leaders)
 {
-    if (p->want.everything) {
+    if (p->scope.everything) {
         for (int i = 0; i < p->draft->topic_count; i++) {
             for (int j = 0; j < p->draft->topics[i].partition_count; j++) {
                 add_replicas(b, &p->draft->topics[i].partitions[j], leaders);
@@ -147,12 +149,12 @@ static void collect_replicas(struct poll *p, struct batches *b, bool leaders)
         }
         return;
     }
-    if (p->want.partition_count > 1) {
-        qsort(p->want.partitions, (size_t)p->want.partition_count, sizeof *p->want.partitions,
+    if (p->scope.partition_count > 1) {
+        qsort(p->scope.partitions, (size_t)p->scope.partition_count, sizeof *p->scope.partitions,
               by_name);
     }
-    for (int i = 0; i < p->want.partition_count; i++) {
-        const struct poll_name *n = &p->want.partitions[i];
+    for (int i = 0; i < p->scope.partition_count; i++) {
+        const struct poll_name *n = &p->scope.partitions[i];
         if (i > 0 && by_name(n, n - 1) == 0) {
             continue;
         }
@@ -166,10 +168,10 @@ static void collect_replicas(struct poll *p, struct batches *b, bool leaders)
 
 static void request_followers(struct poll *p)
 {
-    struct batches b = {0};
+    struct list_offsets_builder b = {0};
     collect_replicas(p, &b, false);
-    request_offsets(p, &b, LEARN_REPLICA_END);
-    batch_free(&b);
+    request_offsets(p, &b, OFFSET_REPLICA_END);
+    list_offsets_builder_free(&b);
 }
 
 /* Call collect_replicas() first, because it sorts the scope for this binary search. */
@@ -180,22 +182,22 @@ static bool partition_in_scope(const struct poll *p, const struct model_partitio
         char *name; /* Drops const for the search key, which is never modified. */
     } u = {.borrowed = part->topic->name};
     struct poll_name key = {u.name, part->partition};
-    return p->want.partition_count > 0 &&
-           bsearch(&key, p->want.partitions, (size_t)p->want.partition_count, sizeof key,
+    return p->scope.partition_count > 0 &&
+           bsearch(&key, p->scope.partitions, (size_t)p->scope.partition_count, sizeof key,
                    by_name) != NULL;
 }
 
 /* Requests the high watermarks of the next slice of off-screen partitions, round-robin. */
 static void request_background_offsets(struct poll *p)
 {
-    struct batches b = {0};
+    struct list_offsets_builder b = {0};
     size_t total = 0;
     size_t at = 0;
     for (int i = 0; i < p->draft->topic_count; i++) {
         total += (size_t)p->draft->topics[i].partition_count;
     }
-    size_t from = p->partition_turn < total ? p->partition_turn : 0;
-    size_t to = from + POLL_TURN_PARTITIONS;
+    size_t from = p->partition_cursor < total ? p->partition_cursor : 0;
+    size_t to = from + POLL_ROTATION_PARTITIONS;
     for (int i = 0; i < p->draft->topic_count; i++) {
         const struct model_topic *t = &p->draft->topics[i];
         for (int j = 0; j < t->partition_count; j++, at++) {
@@ -204,35 +206,35 @@ static void request_background_offsets(struct poll *p)
             }
         }
     }
-    p->partition_turn = to < total ? to : 0;
-    request_offsets(p, &b, LEARN_HIGH_WATERMARK);
-    batch_free(&b);
+    p->partition_cursor = to < total ? to : 0;
+    request_offsets(p, &b, OFFSET_HIGH_WATERMARK);
+    list_offsets_builder_free(&b);
 }
 
 static void request_leaders(struct poll *p)
 {
-    struct batches b = {0};
+    struct list_offsets_builder b = {0};
     collect_replicas(p, &b, true);
-    request_offsets(p, &b, LEARN_REPLICA_END);
-    request_offsets(p, &b, LEARN_HIGH_WATERMARK);
-    request_offsets(p, &b, LEARN_STABLE);
-    request_offsets(p, &b, LEARN_LOG_START);
-    batch_free(&b);
+    request_offsets(p, &b, OFFSET_REPLICA_END);
+    request_offsets(p, &b, OFFSET_HIGH_WATERMARK);
+    request_offsets(p, &b, OFFSET_STABLE);
+    request_offsets(p, &b, OFFSET_LOG_START);
+    list_offsets_builder_free(&b);
 }
 
 /* ---- quorum, moves -----------------------------------------------------------------------------
  */
 
-static void got_quorum(struct call *c, const void *response)
+static void on_quorum(struct call *c, const void *response)
 {
-    learn_quorum(c->poll->draft, response, clock_ms());
+    apply_quorum(c->poll->draft, response, clock_ms());
 }
 
 static void request_quorum(struct poll *p)
 {
     int32_t leader; /* Brokers forward DescribeQuorum to the leader; controllers do not. */
-    int32_t target = asker_at_controllers(p->ask, &leader) && leader >= 0 ? leader : ANY_BROKER;
-    struct call *c = poll_call_new(p, target, WIRE_DESCRIBE_QUORUM, MODEL_QUORUM, got_quorum);
+    int32_t target = asker_at_controllers(p->client, &leader) && leader >= 0 ? leader : ANY_BROKER;
+    struct call *c = poll_call_new(p, target, WIRE_DESCRIBE_QUORUM, MODEL_QUORUM, on_quorum);
     struct describe_quorum_request *r = c->request;
     r->topics.items = arena_array(&c->arena, 1, sizeof *r->topics.items);
     r->topics.count = 1;
@@ -245,7 +247,7 @@ static void request_quorum(struct poll *p)
 
 static void on_reassignments(struct call *c, const void *response)
 {
-    learn_moves(c->poll->draft, response, clock_ms());
+    apply_reassignments(c->poll->draft, response, clock_ms());
 }
 
 static void request_reassignments(struct poll *p)
@@ -261,7 +263,7 @@ static void request_reassignments(struct poll *p)
 /* ---- groups ------------------------------------------------------------------------------------
  */
 
-static void got_listing(struct call *c, const void *response)
+static void on_listing(struct call *c, const void *response)
 {
     const struct list_groups_response *r = response;
     struct poll *p = c->poll;
@@ -269,11 +271,11 @@ static void got_listing(struct call *c, const void *response)
         return; /* Too late: this round's group list has already been built. */
     }
     if (r->error_code == KAFKA_NONE) {
-        learn_listed(&p->listing, c->broker, r);
+        group_listing_add(&p->listing, c->broker, r);
         *MEM_PUSH(p->listed, p->listed_count, p->listed_capacity) = c->broker;
     } else {
-        learn_part(p->draft, MODEL_GROUPS, "ListGroups", r->error_code, clock_ms());
-        poll_keep_refusal(c);
+        apply_part_status(p->draft, MODEL_GROUPS, "ListGroups", r->error_code, clock_ms());
+        poll_keep_error(c);
     }
 }
 
@@ -281,8 +283,8 @@ static void request_listings(struct poll *p)
 {
     for (int i = 0; i < p->draft->broker_count; i++) {
         int32_t id = p->draft->brokers[i].id;
-        if (p->draft->brokers[i].alive && !poll_owes(p, id)) {
-            struct call *c = poll_call_new(p, id, WIRE_LIST_GROUPS, MODEL_GROUPS, got_listing);
+        if (p->draft->brokers[i].alive && !poll_has_overdue_call(p, id)) {
+            struct call *c = poll_call_new(p, id, WIRE_LIST_GROUPS, MODEL_GROUPS, on_listing);
 
             poll_call_send(c, 0);
         }
@@ -319,26 +321,27 @@ static void check_listing_complete(struct poll *p)
             snprintf(text, sizeof text, "ListGroups, broker %d: request timed out", (int)b->id);
         }
     }
-    if (text[0] != '\0' && p->failing[MODEL_GROUPS] == NULL) {
-        p->failing[MODEL_GROUPS] = mem_strdup(text);
+    if (text[0] != '\0' && p->part_errors[MODEL_GROUPS] == NULL) {
+        p->part_errors[MODEL_GROUPS] = mem_strdup(text);
     }
 }
 
-static void got_members(struct call *c, const void *response)
+static void on_members(struct call *c, const void *response)
 {
-    learn_members(c->poll->draft, response, clock_ms());
-    learn_part(c->poll->draft, MODEL_MEMBERS, "DescribeGroups", KAFKA_NONE, clock_ms());
+    apply_classic_groups(c->poll->draft, response, clock_ms());
+    apply_part_status(c->poll->draft, MODEL_MEMBERS, "DescribeGroups", KAFKA_NONE, clock_ms());
 }
 
-static void got_consumers(struct call *c, const void *response)
+static void on_consumers(struct call *c, const void *response)
 {
-    learn_consumers(c->poll->draft, response, clock_ms());
-    learn_part(c->poll->draft, MODEL_MEMBERS, "ConsumerGroupDescribe", KAFKA_NONE, clock_ms());
+    apply_consumer_groups(c->poll->draft, response, clock_ms());
+    apply_part_status(c->poll->draft, MODEL_MEMBERS, "ConsumerGroupDescribe", KAFKA_NONE,
+                      clock_ms());
 }
 
-static void got_committed(struct call *c, const void *response)
+static void on_committed(struct call *c, const void *response)
 {
-    learn_committed(c->poll->draft, response, clock_ms());
+    apply_committed_offsets(c->poll->draft, response, clock_ms());
 }
 
 struct names {
@@ -361,7 +364,7 @@ static struct wire_str *copy_names(struct call *c, const struct names *names)
 
 static void send_members(struct poll *p, int32_t broker, const struct names *names)
 {
-    struct call *c = poll_call_new(p, broker, WIRE_DESCRIBE_GROUPS, MODEL_MEMBERS, got_members);
+    struct call *c = poll_call_new(p, broker, WIRE_DESCRIBE_GROUPS, MODEL_MEMBERS, on_members);
     struct describe_groups_request *r = c->request;
     r->groups.items = copy_names(c, names);
     r->groups.count = names->count;
@@ -371,7 +374,7 @@ static void send_members(struct poll *p, int32_t broker, const struct names *nam
 static void send_consumers(struct poll *p, int32_t broker, const struct names *names)
 {
     struct call *c =
-        poll_call_new(p, broker, WIRE_CONSUMER_GROUP_DESCRIBE, MODEL_MEMBERS, got_consumers);
+        poll_call_new(p, broker, WIRE_CONSUMER_GROUP_DESCRIBE, MODEL_MEMBERS, on_consumers);
     struct consumer_group_describe_request *r = c->request;
     r->group_ids.items = copy_names(c, names);
     r->group_ids.count = names->count;
@@ -380,7 +383,7 @@ static void send_consumers(struct poll *p, int32_t broker, const struct names *n
 
 static void send_committed(struct poll *p, int32_t broker, const struct names *names)
 {
-    struct call *c = poll_call_new(p, broker, WIRE_OFFSET_FETCH, MODEL_MEMBERS, got_committed);
+    struct call *c = poll_call_new(p, broker, WIRE_OFFSET_FETCH, MODEL_MEMBERS, on_committed);
     struct offset_fetch_request *r = c->request;
     const struct wire_str *texts = copy_names(c, names);
     r->groups.items = arena_array(&c->arena, (size_t)names->count, sizeof *r->groups.items);
@@ -397,19 +400,20 @@ static void send_committed(struct poll *p, int32_t broker, const struct names *n
 static void rotate_groups(struct poll *p)
 {
     size_t count = (size_t)p->draft->group_count;
-    p->group_turn = p->group_turn_end < count ? p->group_turn_end : 0;
-    p->group_turn_end = p->group_turn + (count + POLL_TURN_ROUNDS - 1) / POLL_TURN_ROUNDS;
+    p->group_cursor = p->group_cursor_end < count ? p->group_cursor_end : 0;
+    p->group_cursor_end =
+        p->group_cursor + (count + POLL_ROTATION_ROUNDS - 1) / POLL_ROTATION_ROUNDS;
 }
 
 /* Returns true if the group is in scope or in this round's slice of the background rotation. */
 static bool group_is_due(const struct poll *p, const struct model_group *g)
 {
     size_t place = (size_t)(g - p->draft->groups);
-    if (p->want.everything || (place >= p->group_turn && place < p->group_turn_end)) {
+    if (p->scope.everything || (place >= p->group_cursor && place < p->group_cursor_end)) {
         return true;
     }
-    for (int i = 0; i < p->want.group_count; i++) {
-        if (strcmp(p->want.groups[i].name, g->group) == 0) {
+    for (int i = 0; i < p->scope.group_count; i++) {
+        if (strcmp(p->scope.groups[i].name, g->group) == 0) {
             return true;
         }
     }
@@ -450,7 +454,7 @@ static void request_from_coordinator(struct poll *p, int32_t broker)
 static void request_groups(struct poll *p)
 {
     for (int i = 0; i < p->draft->broker_count; i++) {
-        if (p->draft->brokers[i].alive && !poll_owes(p, p->draft->brokers[i].id)) {
+        if (p->draft->brokers[i].alive && !poll_has_overdue_call(p, p->draft->brokers[i].id)) {
             request_from_coordinator(p, p->draft->brokers[i].id);
         }
     }
@@ -463,7 +467,7 @@ static void request_group_ends(struct poll *p)
     struct poll_name *names = NULL;
     size_t count = 0;
     size_t capacity = 0;
-    struct batches b = {0};
+    struct list_offsets_builder b = {0};
     for (int i = 0; i < p->draft->group_count; i++) {
         const struct model_group *g = &p->draft->groups[i];
         for (int j = 0; group_is_due(p, g) && j < g->offset_count; j++) {
@@ -482,14 +486,14 @@ static void request_group_ends(struct poll *p)
         if (i == 0 || by_name(&names[i], &names[i - 1]) != 0) {
             const struct model_partition *part =
                 model_find_partition(p->draft, names[i].name, (int32_t)names[i].number);
-            batch_add(&b, part->leader, part->topic->name, part->partition);
+            list_offsets_builder_add(&b, part->leader, part->topic->name, part->partition);
         }
     }
-    request_offsets(p, &b, LEARN_LOG_START);
+    request_offsets(p, &b, OFFSET_LOG_START);
     request_offsets_for_time(p, &b);
-    request_offsets(p, &b, LEARN_STABLE);
-    request_offsets(p, &b, LEARN_HIGH_WATERMARK);
-    batch_free(&b);
+    request_offsets(p, &b, OFFSET_STABLE);
+    request_offsets(p, &b, OFFSET_HIGH_WATERMARK);
+    list_offsets_builder_free(&b);
     for (size_t i = 0; i < count; i++) {
         mem_free(names[i].name);
     }
@@ -502,50 +506,50 @@ static void request_group_ends(struct poll *p)
 static void begin_followers(struct poll *p)
 {
     int32_t active;
-    if (poll_wants(p, MODEL_CLUSTER) && !asker_at_controllers(p->ask, &active)) {
+    if (poll_part_in_scope(p, MODEL_CLUSTER) && !asker_at_controllers(p->client, &active)) {
         request_fenced(p);
-        if (p->cluster_asked_ms == p->round_began_ms) {
+        if (p->metadata_sent_ms == p->round_began_ms) {
             request_reassignments(
                 p); /* Reassignments are needed to interpret the ISRs just read. */
         }
     }
-    if (poll_wants(p, MODEL_OFFSETS)) {
+    if (poll_part_in_scope(p, MODEL_OFFSETS)) {
         request_followers(p);
-        poll_ask_eligible(p);
+        poll_request_eligible(p);
     }
-    if (poll_wants(p, MODEL_CONFIGS)) {
-        poll_ask_configs(p);
+    if (poll_part_in_scope(p, MODEL_CONFIGS)) {
+        poll_request_configs(p);
     }
-    if (poll_wants(p, MODEL_SETTINGS)) {
-        poll_ask_settings(p);
+    if (poll_part_in_scope(p, MODEL_SETTINGS)) {
+        poll_request_settings(p);
     }
-    if (poll_wants(p, MODEL_LOG_DIRS)) {
-        poll_ask_log_dirs(p);
-        poll_ask_moving(p);
+    if (poll_part_in_scope(p, MODEL_LOG_DIRS)) {
+        poll_request_log_dirs(p);
+        poll_request_reassignment_sizes(p);
     }
-    if (poll_wants(p, MODEL_QUORUM)) {
+    if (poll_part_in_scope(p, MODEL_QUORUM)) {
         request_quorum(p);
     }
-    if (poll_wants(p, MODEL_GROUPS)) {
+    if (poll_part_in_scope(p, MODEL_GROUPS)) {
         request_listings(p);
     }
 }
 
 static void begin_leaders(struct poll *p)
 {
-    if (poll_wants(p, MODEL_GROUPS) && p->listed_count > 0) {
-        learn_groups(p->draft, &p->listing, has_listed, p, clock_ms());
+    if (poll_part_in_scope(p, MODEL_GROUPS) && p->listed_count > 0) {
+        apply_group_listing(p->draft, &p->listing, has_listed, p, clock_ms());
     }
-    if (poll_wants(p, MODEL_GROUPS)) {
+    if (poll_part_in_scope(p, MODEL_GROUPS)) {
         check_listing_complete(p);
     }
-    if (poll_wants(p, MODEL_OFFSETS)) {
+    if (poll_part_in_scope(p, MODEL_OFFSETS)) {
         request_leaders(p);
     }
-    if (poll_wants(p, MODEL_OFFSETS) && !p->want.everything) {
+    if (poll_part_in_scope(p, MODEL_OFFSETS) && !p->scope.everything) {
         request_background_offsets(p);
     }
-    if (poll_wants(p, MODEL_MEMBERS)) {
+    if (poll_part_in_scope(p, MODEL_MEMBERS)) {
         rotate_groups(p);
         request_groups(p);
     }
@@ -564,9 +568,9 @@ void poll_stage_begin(struct poll *p, enum stage stage)
         begin_leaders(p);
         break;
     case STAGE_GROUP_ENDS:
-        if (poll_wants(p, MODEL_MEMBERS)) {
+        if (poll_part_in_scope(p, MODEL_MEMBERS)) {
             request_group_ends(p);
-            poll_ask_records(p);
+            poll_request_records(p);
         }
         break;
     case STAGE_IDLE:

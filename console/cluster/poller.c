@@ -63,9 +63,9 @@ void poll_want_free(struct poll_want *w)
     memset(w, 0, sizeof *w);
 }
 
-bool poll_wants(const struct poll *p, enum model_part_id part)
+bool poll_part_in_scope(const struct poll *p, enum model_part_id part)
 {
-    return (p->want.parts >> part & 1) != 0;
+    return (p->scope.parts >> part & 1) != 0;
 }
 
 /* ---- rounds ------------------------------------------------------------------------------------
@@ -76,12 +76,12 @@ bool poll_call_is_current(const struct call *c)
     return c->round == c->poll->round && c->stage == c->poll->stage;
 }
 
-static void poll_call_blame(const struct call *c, const char *why, char out[CALL_BLAME_BYTES])
+static void format_call_error(const struct call *c, const char *why, char out[CALL_ERROR_BYTES])
 {
     if (c->broker == ANY_BROKER) {
-        snprintf(out, CALL_BLAME_BYTES, "%s: %s", c->api->name, why);
+        snprintf(out, CALL_ERROR_BYTES, "%s: %s", c->api->name, why);
     } else {
-        snprintf(out, CALL_BLAME_BYTES, "%s, broker %d: %s", c->api->name, (int)c->broker, why);
+        snprintf(out, CALL_ERROR_BYTES, "%s, broker %d: %s", c->api->name, (int)c->broker, why);
     }
 }
 
@@ -94,7 +94,7 @@ static size_t late_index(const struct poll *p, int32_t broker)
     return i;
 }
 
-static bool poll_is_late(const struct poll *p, int32_t broker)
+static bool broker_is_late(const struct poll *p, int32_t broker)
 {
     return late_index(p, broker) < p->late_count;
 }
@@ -103,27 +103,27 @@ static bool poll_is_late(const struct poll *p, int32_t broker)
 static void report_first_timeout(const struct call *c)
 {
     struct poll *p = c->poll;
-    char text[CALL_BLAME_BYTES];
-    if (p->round == 1 && !c->optional && p->failing[c->part] == NULL) {
-        poll_call_blame(c, "request timed out", text);
-        p->failing[c->part] = mem_strdup(text);
+    char text[CALL_ERROR_BYTES];
+    if (p->round == 1 && !c->optional && p->part_errors[c->part] == NULL) {
+        format_call_error(c, "request timed out", text);
+        p->part_errors[c->part] = mem_strdup(text);
     }
 }
 
 /* Marks the brokers that missed the stage deadline as late. Later stages do not wait for a late
  * broker until it responds again. */
-static void poll_note_late(struct poll *p)
+static void mark_late_brokers(struct poll *p)
 {
     LIST_FOREACH(node, &p->calls) {
         const struct call *c = CONTAINER_OF(node, struct call, link);
         if (!poll_call_is_current(c)) {
             continue;
         }
-        bool connected = c->broker == ANY_BROKER || asker_connected(p->ask, c->broker);
-        if (c->broker != ANY_BROKER && !poll_is_late(p, c->broker)) {
+        bool connected = c->broker == ANY_BROKER || asker_connected(p->client, c->broker);
+        if (c->broker != ANY_BROKER && !broker_is_late(p, c->broker)) {
             *MEM_PUSH(p->late, p->late_count, p->late_capacity) = c->broker;
             if (!connected) { /* A broker that is still connected may only be slow. */
-                learn_silence(p->draft, c->broker, ERR_TIMEOUT, clock_ms());
+                apply_reachability(p->draft, c->broker, ERR_TIMEOUT, clock_ms());
             }
         }
         if (connected) { /* A disconnected broker is already reported as unresponsive. */
@@ -132,17 +132,17 @@ static void poll_note_late(struct poll *p)
     }
 }
 
-void poll_keep_refusal(const struct call *c)
+void poll_keep_error(const struct call *c)
 {
     struct poll *p = c->poll;
     const struct model_part *part = &p->draft->parts[c->part];
-    if (c->round == p->round && part->state != MODEL_READ && p->failing[c->part] == NULL) {
-        p->failing[c->part] = mem_strdup(part->error);
-        p->refused |= (unsigned)(part->state == MODEL_REFUSED) << c->part;
+    if (c->round == p->round && part->state != MODEL_READ && p->part_errors[c->part] == NULL) {
+        p->part_errors[c->part] = mem_strdup(part->error);
+        p->denied_parts |= (unsigned)(part->state == MODEL_REFUSED) << c->part;
     }
 }
 
-static void poll_forget_late(struct poll *p, int32_t broker)
+static void clear_late(struct poll *p, int32_t broker)
 {
     size_t at = late_index(p, broker);
     if (at < p->late_count) {
@@ -150,7 +150,7 @@ static void poll_forget_late(struct poll *p, int32_t broker)
     }
 }
 
-bool poll_owes(const struct poll *p, int32_t broker)
+bool poll_has_overdue_call(const struct poll *p, int32_t broker)
 {
     LIST_FOREACH(node, &p->calls) {
         const struct call *c = CONTAINER_OF(node, struct call, link);
@@ -163,10 +163,10 @@ bool poll_owes(const struct poll *p, int32_t broker)
 
 /* Handles the failure of a request from an earlier round. Its part of the model is marked as
  * failed, unless a later request has refreshed it. */
-static void poll_note_unanswered(const struct call *c, const char *why)
+static void record_late_failure(const struct call *c, const char *why)
 {
     struct model_part *part = &c->poll->draft->parts[c->part];
-    if (part->read_ms < c->asked_ms && part->state != MODEL_REFUSED) {
+    if (part->read_ms < c->sent_ms && part->state != MODEL_REFUSED) {
         part->state = MODEL_FAILED;
         part->error = arena_strdup(&c->poll->draft->arena, why);
     }
@@ -204,18 +204,20 @@ static uint64_t rate_limit_gap_ms(const struct poll *p)
         any = p->sent_to[i].broker == ANY_BROKER ? count : any;
         busiest = p->sent_to[i].broker != ANY_BROKER && count > busiest ? count : busiest;
     }
-    return (uint64_t)((busiest + any) * 1000 / POLL_MOST_PER_S);
+    return (uint64_t)((busiest + any) * 1000 / POLL_MAX_REQUESTS_PER_S);
 }
 
 static void schedule(struct poll *p)
 {
     bool waits = p->paused || (p->on_demand && p->round > 0);
-    if (p->stage != STAGE_IDLE || (waits && !p->again)) {
+    if (p->stage != STAGE_IDLE || (waits && !p->refresh_requested)) {
         return;
     }
     uint64_t now = uv_now(p->loop);
-    uint64_t gap = p->on_demand ? 0 : p->again ? POLL_MIN_GAP_MS : (uint64_t)p->interval_ms;
-    gap = p->silent_rounds == 1 && gap > POLL_DOUBT_MS ? POLL_DOUBT_MS : gap;
+    uint64_t gap = p->on_demand           ? 0
+                   : p->refresh_requested ? POLL_MIN_GAP_MS
+                                          : (uint64_t)p->interval_ms;
+    gap = p->failed_rounds == 1 && gap > POLL_RETRY_MS ? POLL_RETRY_MS : gap;
     gap = !p->on_demand && gap < rate_limit_gap_ms(p) ? rate_limit_gap_ms(p) : gap;
     uint64_t due = p->round == 0 ? now : p->round_began_ms + gap;
     uv_timer_start(&p->round_timer, on_round_timer, due > now ? due - now : 0, 0);
@@ -224,20 +226,21 @@ static void schedule(struct poll *p)
 static void publish(struct poll *p)
 {
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
-        if (p->failing[i] != NULL) {
-            p->draft->parts[i].error = arena_strdup(&p->draft->arena, p->failing[i]);
-            bool refused = (p->refused >> i & 1) != 0 || p->draft->parts[i].state == MODEL_REFUSED;
-            p->draft->parts[i].state = refused ? MODEL_REFUSED : MODEL_FAILED;
+        if (p->part_errors[i] != NULL) {
+            p->draft->parts[i].error = arena_strdup(&p->draft->arena, p->part_errors[i]);
+            bool denied =
+                (p->denied_parts >> i & 1) != 0 || p->draft->parts[i].state == MODEL_REFUSED;
+            p->draft->parts[i].state = denied ? MODEL_REFUSED : MODEL_FAILED;
         }
     }
     struct model *done = p->draft;
     model_derive(done);
     if (p->stage == STAGE_COUNT) {
-        history_note(p->history, done);
+        trends_update(p->trends, done);
     }
     model_freeze(done);
     if (p->stage == STAGE_COUNT) {
-        history_keep(p->history, done);
+        trends_keep_snapshot(p->trends, done);
     }
     /* Notify before copying, so that the listener releases the previous snapshot first and memory
      * peaks lower. The draft is read-only during the callback. */
@@ -251,10 +254,10 @@ static void publish(struct poll *p)
 static void handle_unreachable(struct poll *p)
 {
     bool took_long = uv_now(p->loop) - p->round_began_ms >= POLL_REQUEST_MS;
-    p->silent_rounds++;
-    if (p->draft->taken_ms != 0 && (p->silent_rounds > 1 || took_long)) {
+    p->failed_rounds++;
+    if (p->draft->taken_ms != 0 && (p->failed_rounds > 1 || took_long)) {
         p->draft->unanswered_ms = clock_ms();
-        p->draft->unanswered = arena_strdup(&p->draft->arena, p->trouble);
+        p->draft->unanswered = arena_strdup(&p->draft->arena, p->round_error);
         publish(p);
     }
 }
@@ -263,7 +266,7 @@ static void end_round(struct poll *p)
 {
     p->stage = STAGE_IDLE;
     uv_timer_stop(&p->stage_timer);
-    p->events->ended(p->ctx, p->trouble);
+    p->events->ended(p->ctx, p->round_error);
     schedule(p);
 }
 
@@ -272,53 +275,54 @@ static void next_stage(struct poll *p);
 static void on_stage_timer(uv_timer_t *timer)
 {
     struct poll *p = timer->data;
-    if (p->stage == STAGE_CLUSTER && !p->asked_another) {
-        p->asked_another = true;
+    if (p->stage == STAGE_CLUSTER && !p->metadata_retried) {
+        p->metadata_retried = true;
         poll_stage_begin(p, STAGE_CLUSTER);
         uv_timer_start(&p->stage_timer, on_stage_timer, POLL_REQUEST_MS, 0);
         return;
     }
-    if (p->stage == STAGE_CLUSTER && p->failing[MODEL_CLUSTER] == NULL) {
-        snprintf(p->trouble, sizeof p->trouble, "timed out waiting for cluster metadata");
-        p->failing[MODEL_CLUSTER] = mem_strdup(p->trouble);
+    if (p->stage == STAGE_CLUSTER && p->part_errors[MODEL_CLUSTER] == NULL) {
+        snprintf(p->round_error, sizeof p->round_error, "timed out waiting for cluster metadata");
+        p->part_errors[MODEL_CLUSTER] = mem_strdup(p->round_error);
     }
-    poll_note_late(p);
+    mark_late_brokers(p);
     next_stage(p);
 }
 
 /* Returns true if a controller responded to DescribeCluster in this round (KIP-919). */
-static bool poll_controllers_told(const struct poll *p)
+static bool controller_responded(const struct poll *p)
 {
     int32_t active;
-    return asker_at_controllers(p->ask, &active) && p->failing[MODEL_CLUSTER] == NULL &&
+    return asker_at_controllers(p->client, &active) && p->part_errors[MODEL_CLUSTER] == NULL &&
            p->draft->parts[MODEL_CLUSTER].error != NULL;
 }
 
 static bool cluster_was_read(const struct poll *p)
 {
-    return p->draft->parts[MODEL_CLUSTER].state == MODEL_READ && p->failing[MODEL_CLUSTER] == NULL;
+    return p->draft->parts[MODEL_CLUSTER].state == MODEL_READ &&
+           p->part_errors[MODEL_CLUSTER] == NULL;
 }
 
 static void next_stage(struct poll *p)
 {
     uv_timer_stop(&p->stage_timer);
-    if (p->stage == STAGE_CLUSTER && !cluster_was_read(p) && !poll_controllers_told(p)) {
+    if (p->stage == STAGE_CLUSTER && !cluster_was_read(p) && !controller_responded(p)) {
         struct err_text errors;
-        if (asker_unreachable(p->ask, &errors)) {
-            snprintf(p->trouble, sizeof p->trouble, "%s", errors.text);
-        } else if (p->trouble[0] == '\0') {
+        if (asker_unreachable(p->client, &errors)) {
+            snprintf(p->round_error, sizeof p->round_error, "%s", errors.text);
+        } else if (p->round_error[0] == '\0') {
             const char *why = p->draft->parts[MODEL_CLUSTER].error;
-            snprintf(p->trouble, sizeof p->trouble, "%s",
+            snprintf(p->round_error, sizeof p->round_error, "%s",
                      why != NULL ? why : "no broker is responding");
         }
         handle_unreachable(p);
         end_round(p);
         return;
     }
-    p->silent_rounds = 0;
+    p->failed_rounds = 0;
     /* The user is waiting during the first round and after a refresh, so publish partial results
      * too. */
-    bool awaited = p->round == 1 || p->eager;
+    bool awaited = p->round == 1 || p->is_refresh;
     if (p->stage == STAGE_CLUSTER && awaited) {
         publish(p);
     }
@@ -361,34 +365,34 @@ static bool cluster_is_due(const struct poll *p)
     }
     wait_ms /= POLL_PARTITIONS_PER_MS;
     wait_ms = wait_ms > POLL_CLUSTER_MS ? POLL_CLUSTER_MS : wait_ms;
-    return p->eager || p->silent_rounds > 0 || !cluster_was_read(p) ||
-           p->round_began_ms - p->cluster_asked_ms >= (uint64_t)wait_ms;
+    return p->is_refresh || p->failed_rounds > 0 || !cluster_was_read(p) ||
+           p->round_began_ms - p->metadata_sent_ms >= (uint64_t)wait_ms;
 }
 
 static void start_round(struct poll *p)
 {
     ASSERT(p->stage == STAGE_IDLE);
-    if (p->has_next_want) {
-        if (!same_settings(&p->want, &p->next_want)) {
+    if (p->has_next_scope) {
+        if (!same_settings(&p->scope, &p->next_scope)) {
             p->settings_read_ms = 0; /* Different configs are in scope, so read them now. */
         }
-        poll_want_free(&p->want);
-        p->want = p->next_want;
-        memset(&p->next_want, 0, sizeof p->next_want);
-        p->has_next_want = false;
+        poll_want_free(&p->scope);
+        p->scope = p->next_scope;
+        memset(&p->next_scope, 0, sizeof p->next_scope);
+        p->has_next_scope = false;
     }
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
-        mem_free(p->failing[i]);
-        p->failing[i] = NULL;
+        mem_free(p->part_errors[i]);
+        p->part_errors[i] = NULL;
     }
-    p->refused = 0;
-    p->trouble[0] = '\0';
+    p->denied_parts = 0;
+    p->round_error[0] = '\0';
     p->draft->unanswered_ms = 0;
     p->draft->unanswered = NULL;
-    p->eager = p->again;
-    p->again = false;
+    p->is_refresh = p->refresh_requested;
+    p->refresh_requested = false;
     p->listed_count = 0;
-    learn_listing_free(&p->listing);
+    group_listing_free(&p->listing);
     uint64_t now = uv_now(p->loop);
     if (p->round > 0 && now > p->round_began_ms && !clock_is_held()) {
         p->draft->asked_milli = p->sent * 1000000 / (int64_t)(now - p->round_began_ms);
@@ -399,12 +403,12 @@ static void start_round(struct poll *p)
     p->round_began_ms = now;
     p->stage = STAGE_CLUSTER;
     p->outstanding = 0;
-    p->asked_another = false;
+    p->metadata_retried = false;
     if (!cluster_is_due(p)) {
         next_stage(p);
         return;
     }
-    p->cluster_asked_ms = now;
+    p->metadata_sent_ms = now;
     poll_stage_begin(p, STAGE_CLUSTER);
     uv_timer_start(&p->stage_timer, on_stage_timer, (uint64_t)p->stage_ms, 0);
 }
@@ -413,7 +417,7 @@ static void start_round(struct poll *p)
  */
 
 struct call *poll_call_new(struct poll *p, int32_t broker, int16_t api_key, enum model_part_id part,
-                           void (*learn)(struct call *c, const void *response))
+                           void (*handler)(struct call *c, const void *response))
 {
     struct arena arena = {0};
     struct call *c = arena_alloc(&arena, sizeof *c);
@@ -421,14 +425,14 @@ struct call *poll_call_new(struct poll *p, int32_t broker, int16_t api_key, enum
     c->poll = p;
     c->round = p->round;
     c->stage = p->stage;
-    c->asked_ms = clock_ms();
+    c->sent_ms = clock_ms();
     c->broker = broker;
     c->api = wire_api_of(api_key);
     c->max_version = INT16_MAX;
     c->request = arena_alloc(&c->arena, wire_message_size(c->api->request));
     wire_defaults(c->api->request, c->request);
     c->part = part;
-    c->learn = learn;
+    c->handler = handler;
     list_push(&p->calls, &c->link);
     return c;
 }
@@ -443,49 +447,49 @@ static void call_free(struct call *c)
 static void record_failure(struct call *c, const char *why)
 {
     struct poll *p = c->poll;
-    char text[CALL_BLAME_BYTES];
+    char text[CALL_ERROR_BYTES];
     bool superseded = c->part == MODEL_CLUSTER && !poll_call_is_current(c);
     if (c->optional || superseded) {
         return; /* Failures of optional or superseded requests are not reported. */
     }
-    poll_call_blame(c, why, text);
+    format_call_error(c, why, text);
     if (c->round != p->round) {
-        poll_note_unanswered(c, text);
+        record_late_failure(c, text);
         return;
     }
     if (c->part == MODEL_CLUSTER) {
-        snprintf(p->trouble, sizeof p->trouble, "%s", why);
+        snprintf(p->round_error, sizeof p->round_error, "%s", why);
     }
-    if (p->failing[c->part] == NULL) {
-        p->failing[c->part] = mem_strdup(text);
+    if (p->part_errors[c->part] == NULL) {
+        p->part_errors[c->part] = mem_strdup(text);
     }
     for (int i = 0; c->groups != NULL && c->groups[i] != NULL; i++) {
-        learn_group_failed(p->draft, c->groups[i], text);
+        apply_group_error(p->draft, c->groups[i], text);
     }
 }
 
-static void on_response(void *ctx, const struct client_answer *answer)
+static void on_response(void *ctx, const struct client_answer *result)
 {
     struct call *c = ctx;
     struct poll *p = c->poll;
-    bool is_awaited = c->waited && poll_call_is_current(c);
-    bool has_metadata = answer->error == ERR_NONE && c->stage == STAGE_CLUSTER;
+    bool is_awaited = c->awaited && poll_call_is_current(c);
+    bool has_metadata = result->error == ERR_NONE && c->stage == STAGE_CLUSTER;
     int32_t active;
-    learn_silence(p->draft, c->broker, answer->error, clock_ms());
-    if (answer->error == ERR_NONE) {
-        poll_forget_late(p, c->broker);
-        c->learn(c, answer->response);
-    } else if (is_awaited && p->stage == STAGE_CLUSTER && answer->error == ERR_UNSUPPORTED &&
-               asker_at_controllers(p->ask, &active)) {
-        poll_ask_controllers(p); /* The endpoint turned out to be a controller. */
-    } else if (answer->error == ERR_UNSUPPORTED &&
+    apply_reachability(p->draft, c->broker, result->error, clock_ms());
+    if (result->error == ERR_NONE) {
+        clear_late(p, c->broker);
+        c->handler(c, result->response);
+    } else if (is_awaited && p->stage == STAGE_CLUSTER && result->error == ERR_UNSUPPORTED &&
+               asker_at_controllers(p->client, &active)) {
+        poll_request_controllers(p); /* The endpoint turned out to be a controller. */
+    } else if (result->error == ERR_UNSUPPORTED &&
                (c->part == MODEL_QUORUM || c->part == MODEL_MOVES)) {
         /* Older clusters lack these APIs. That is not a failure and does not affect the health
          * status. */
         p->draft->parts[c->part].error =
-            arena_printf(&p->draft->arena, "%s: %s", c->api->name, answer->why);
+            arena_printf(&p->draft->arena, "%s: %s", c->api->name, result->why);
     } else {
-        record_failure(c, answer->why);
+        record_failure(c, result->why);
     }
     call_free(c);
     ASSERT(!is_awaited || p->outstanding > 0);
@@ -500,17 +504,17 @@ void poll_call_send(struct call *c, int16_t min_version)
         client_request_of(c->api->key, c->request, c->poll->request_ms, on_response, c);
     r.min_version = min_version;
     r.max_version = c->max_version;
-    c->waited = !poll_is_late(c->poll, c->broker);
-    c->poll->outstanding += c->waited;
+    c->awaited = !broker_is_late(c->poll, c->broker);
+    c->poll->outstanding += c->awaited;
     count_request(c->poll, c->broker);
-    asker_send(c->poll->ask, c->broker == ANY_BROKER ? cluster_any() : cluster_broker(c->broker),
+    asker_send(c->poll->client, c->broker == ANY_BROKER ? cluster_any() : cluster_broker(c->broker),
                &r);
 }
 
 /* ---- life --------------------------------------------------------------------------------------
  */
 
-enum err poll_new(struct uv_loop_s *loop, const char *bootstrap, struct connection *connection,
+enum err poll_new(struct uv_loop_s *loop, const char *bootstrap, struct way *connection,
                   int64_t stage_ms, int64_t request_ms, const struct poll_events *events, void *ctx,
                   struct poll **out, struct err_text *text)
 {
@@ -522,14 +526,14 @@ enum err poll_new(struct uv_loop_s *loop, const char *bootstrap, struct connecti
     struct poll *p = mem_zalloc(sizeof *p);
     asker_set_read_only(client); /* Polling must never modify the cluster. */
     p->loop = loop;
-    p->ask = client;
+    p->client = client;
     p->events = events;
     p->ctx = ctx;
     p->stage_ms = stage_ms;
     p->request_ms = request_ms;
     p->interval_ms = 2000;
     p->draft = model_new();
-    p->history = history_new();
+    p->trends = trends_new();
     list_init(&p->calls);
     uv_timer_init(loop, &p->round_timer);
     uv_timer_init(loop, &p->stage_timer);
@@ -550,21 +554,21 @@ static void on_closed(uv_handle_t *handle)
 
 void poll_free(struct poll *p)
 {
-    asker_free(p->ask);
+    asker_free(p->client);
     LIST_FOREACH(node, &p->calls) {
         call_free(CONTAINER_OF(node, struct call, link));
     }
-    poll_want_free(&p->want);
-    poll_want_free(&p->next_want);
+    poll_want_free(&p->scope);
+    poll_want_free(&p->next_scope);
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
-        mem_free(p->failing[i]);
+        mem_free(p->part_errors[i]);
     }
-    learn_listing_free(&p->listing);
+    group_listing_free(&p->listing);
     mem_free(p->listed);
     mem_free(p->late);
     mem_free(p->sent_to);
     model_unref(p->draft);
-    history_free(p->history);
+    trends_free(p->trends);
     uv_close((uv_handle_t *)&p->round_timer, on_closed);
     uv_close((uv_handle_t *)&p->stage_timer, on_closed);
 }
@@ -580,45 +584,45 @@ static bool contains(const struct poll_name *names, int count, const struct poll
 }
 
 /* Returns true if the new scope adds an object that has no data yet. */
-static bool scope_has_unread(const struct poll *p, const struct poll_want *want)
+static bool scope_has_unread(const struct poll *p, const struct poll_want *scope)
 {
-    for (int i = 0; i < want->partition_count; i++) {
-        const struct poll_name *n = &want->partitions[i];
+    for (int i = 0; i < scope->partition_count; i++) {
+        const struct poll_name *n = &scope->partitions[i];
         const struct model_partition *part =
             model_find_partition(p->draft, n->name, (int32_t)n->number);
         if (part != NULL && part->sampled_ms == 0 &&
-            !contains(p->want.partitions, p->want.partition_count, n)) {
+            !contains(p->scope.partitions, p->scope.partition_count, n)) {
             return true;
         }
     }
-    for (int i = 0; i < want->group_count; i++) {
-        const struct poll_name *n = &want->groups[i];
+    for (int i = 0; i < scope->group_count; i++) {
+        const struct poll_name *n = &scope->groups[i];
         const struct model_group *g = model_find_group(p->draft, n->name);
         if (g != NULL && g->members_state == MODEL_UNREAD &&
-            !contains(p->want.groups, p->want.group_count, n)) {
+            !contains(p->scope.groups, p->scope.group_count, n)) {
             return true;
         }
     }
-    for (int i = 0; i < want->setting_count; i++) {
-        const struct poll_name *n = &want->settings[i];
+    for (int i = 0; i < scope->setting_count; i++) {
+        const struct poll_name *n = &scope->settings[i];
         const char *topic = n->name[0] == '\0' ? NULL : n->name;
         if (model_find_settings(p->draft, topic, (int32_t)n->number) == NULL &&
-            !contains(p->want.settings, p->want.setting_count, n)) {
+            !contains(p->scope.settings, p->scope.setting_count, n)) {
             return true;
         }
     }
     return false;
 }
 
-void poll_set_want(struct poll *p, struct poll_want *want)
+void poll_set_want(struct poll *p, struct poll_want *scope)
 {
-    if (!p->paused && scope_has_unread(p, want)) {
+    if (!p->paused && scope_has_unread(p, scope)) {
         poll_now(p);
     }
-    poll_want_free(&p->next_want);
-    p->next_want = *want;
-    memset(want, 0, sizeof *want);
-    p->has_next_want = true;
+    poll_want_free(&p->next_scope);
+    p->next_scope = *scope;
+    memset(scope, 0, sizeof *scope);
+    p->has_next_scope = true;
     if (p->round == 0) {
         schedule(p);
     }
@@ -647,7 +651,7 @@ void poll_set_paused(struct poll *p, bool paused)
 
 void poll_now(struct poll *p)
 {
-    p->again = true;
+    p->refresh_requested = true;
     schedule(p);
 }
 
@@ -658,10 +662,10 @@ void poll_on_demand(struct poll *p)
 
 bool poll_is_quiet(const struct poll *p)
 {
-    return p->round > 0 && p->stage == STAGE_IDLE && !p->again;
+    return p->round > 0 && p->stage == STAGE_IDLE && !p->refresh_requested;
 }
 
 bool poll_is_refused(const struct poll *p)
 {
-    return asker_refused(p->ask);
+    return asker_refused(p->client);
 }

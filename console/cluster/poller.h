@@ -29,20 +29,20 @@
 
 struct uv_loop_s;
 struct poll;
-struct connection;
+struct way;
 
 enum {
     POLL_MIN_GAP_MS = 500,
-    POLL_MOST_PER_S = 20, /* Requests per second to one broker, averaged over a round. */
+    POLL_MAX_REQUESTS_PER_S = 20, /* Requests per second to one broker, averaged over a round. */
     POLL_STAGE_MS = 1500,
     POLL_REQUEST_MS = 5000,
-    POLL_DOUBT_MS = 2000, /* The longest delay before retrying after the first failed round. */
+    POLL_RETRY_MS = 2000, /* The longest delay before retrying after the first failed round. */
     POLL_CLUSTER_MS = 5000,
     POLL_PARTITIONS_PER_MS = 8, /* This many partitions add 1 ms to the metadata interval. */
     POLL_CONFIGS_EVERY_MS = 60000,
     POLL_SETTINGS_EVERY_MS = 10000,
-    POLL_TURN_PARTITIONS = 2000, /* Off-screen partitions sampled per round. */
-    POLL_TURN_ROUNDS = 25,       /* Rounds needed to cycle through all groups. */
+    POLL_ROTATION_PARTITIONS = 2000, /* Off-screen partitions sampled per round. */
+    POLL_ROTATION_ROUNDS = 25,       /* Rounds needed to cycle through all groups. */
     POLL_LOG_DIRS_EVERY_MS = 30000
 };
 
@@ -80,7 +80,7 @@ struct poll_events {
 
 /* Creates a poller, which starts at the first poll_set_want(). `stage_ms` and `request_ms` are
  * timeouts. See asker_new() for `bootstrap`, `connection` and errors. */
-enum err poll_new(struct uv_loop_s *loop, const char *bootstrap, struct connection *connection,
+enum err poll_new(struct uv_loop_s *loop, const char *bootstrap, struct way *connection,
                   int64_t stage_ms, int64_t request_ms, const struct poll_events *events, void *ctx,
                   struct poll **out, struct err_text *text);
 /* Frees the poller; no further callbacks run. Do not call it from a callback. The loop must run
@@ -88,7 +88,7 @@ enum err poll_new(struct uv_loop_s *loop, const char *bootstrap, struct connecti
 void poll_free(struct poll *p);
 /* Sets the scope of the next round and takes ownership of the contents of `scope`. The round starts
  * early if the scope adds an object that has no data yet. */
-void poll_set_want(struct poll *p, struct poll_want *want);
+void poll_set_want(struct poll *p, struct poll_want *scope);
 void poll_set_interval(struct poll *p, int64_t interval_ms);
 void poll_set_paused(struct poll *p, bool paused);
 /* Starts a round as soon as possible, even while paused. That round publishes the metadata as soon

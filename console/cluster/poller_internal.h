@@ -26,22 +26,22 @@ struct poll {
     uv_timer_t round_timer;
     uv_timer_t stage_timer;
     int open_handles; /* Timers not yet closed. The last close callback frees the poller. */
-    struct asker *ask;
+    struct asker *client;
     const struct poll_events *events;
     void *ctx;
-    struct poll_want want;
-    struct poll_want next_want; /* Becomes the scope when the next round starts. */
-    bool has_next_want;
+    struct poll_want scope;
+    struct poll_want next_scope; /* Becomes the scope when the next round starts. */
+    bool has_next_scope;
     int64_t interval_ms;
     int64_t stage_ms;
     int64_t request_ms;
     bool paused;
     bool on_demand;
-    bool again;         /* poll_now() was called since the last round began. */
-    bool eager;         /* This round was triggered by poll_now(). */
-    bool asked_another; /* Metadata was requested a second time in this round. */
-    int silent_rounds;  /* Consecutive rounds in which no broker returned metadata. */
-    int32_t *late;      /* Brokers that missed a stage deadline. */
+    bool refresh_requested; /* poll_now() was called since the last round began. */
+    bool is_refresh;        /* This round was triggered by poll_now(). */
+    bool metadata_retried;  /* Metadata was requested a second time in this round. */
+    int failed_rounds;      /* Consecutive rounds in which no broker returned metadata. */
+    int32_t *late;          /* Brokers that missed a stage deadline. */
     size_t late_count;
     size_t late_capacity;
     uint64_t round_began_ms; /* Event-loop time. */
@@ -57,24 +57,24 @@ struct poll {
     int outstanding;   /* Requests that the current stage is waiting for. */
     struct list calls; /* All requests in flight, including those of earlier rounds. */
     struct model *draft;
-    struct history *history;
-    size_t partition_turn; /* Where the background rotation through partitions resumes. */
-    size_t group_turn;
-    size_t group_turn_end; /* Exclusive end of this round's slice of groups. */
-    struct learn_listing listing;
+    struct trends *trends;
+    size_t partition_cursor; /* Where the background rotation through partitions resumes. */
+    size_t group_cursor;
+    size_t group_cursor_end; /* Exclusive end of this round's slice of groups. */
+    struct group_listing listing;
     int32_t *listed; /* Brokers that responded to ListGroups in this round. */
     size_t listed_count;
     size_t listed_capacity;
-    uint64_t cluster_asked_ms;
+    uint64_t metadata_sent_ms;
     uint64_t configs_read_ms;
     uint64_t log_dirs_read_ms;
     uint64_t settings_read_ms;
-    char *failing[MODEL_PART_COUNT]; /* This round's first error for each part, or NULL. */
-    unsigned refused;                /* A bit mask of the parts that failed authorization. */
-    char trouble[512];               /* Why this round could not read metadata, or "". */
+    char *part_errors[MODEL_PART_COUNT]; /* This round's first error for each part, or NULL. */
+    unsigned denied_parts;               /* A bit mask of the parts that failed authorization. */
+    char round_error[512];               /* Why this round could not read metadata, or "". */
 };
 
-enum { ANY_BROKER = -1, CALL_BLAME_BYTES = 600 };
+enum { ANY_BROKER = -1, CALL_ERROR_BYTES = 600 };
 
 /* A request in flight. The struct and the request body both live in `arena`. */
 struct call {
@@ -83,10 +83,10 @@ struct call {
     struct poll *poll;
     uint64_t round;
     enum stage stage;
-    int64_t asked_ms;          /* Unix time. */
+    int64_t sent_ms;           /* Unix time. */
     int32_t broker;            /* The destination broker id, or ANY_BROKER. */
-    bool waited;               /* The stage waits for this response until its deadline. */
-    enum learn_offset kind;    /* Which offset a ListOffsets request reads. */
+    bool awaited;              /* The stage waits for this response until its deadline. */
+    enum offset_kind kind;     /* Which offset a ListOffsets request reads. */
     const char *const *groups; /* NULL-terminated group ids in the request, or NULL. */
     int64_t at_ms;             /* The timestamp of an offset-for-time lookup. */
     const struct wire_api *api;
@@ -95,37 +95,37 @@ struct call {
     enum model_part_id part;
     bool optional; /* Ignore failures, since older brokers may lack the API. */
     /* Applies the response to the draft. */
-    void (*learn)(struct call *c, const void *response);
+    void (*handler)(struct call *c, const void *response);
 };
 
 /* Sends the stage's requests and counts them in p->outstanding. */
 void poll_stage_begin(struct poll *p, enum stage stage);
 
 /* Each function sends its requests only if a refresh is due (poll_configs.c). */
-void poll_ask_configs(struct poll *p);
-void poll_ask_settings(struct poll *p);
-void poll_ask_log_dirs(struct poll *p);
+void poll_request_configs(struct poll *p);
+void poll_request_settings(struct poll *p);
+void poll_request_log_dirs(struct poll *p);
 /* Optional requests (poll_details.c) for eligible leader replicas, the sizes of replicas being
  * reassigned, and the records at a group's committed offsets. */
-void poll_ask_eligible(struct poll *p);
-void poll_ask_moving(struct poll *p);
-void poll_ask_records(struct poll *p);
+void poll_request_eligible(struct poll *p);
+void poll_request_reassignment_sizes(struct poll *p);
+void poll_request_records(struct poll *p);
 
 /* Creates a call whose request body has default values. The caller fills in c->request and must
  * then call poll_call_send(). The poller frees the call when it completes. */
 struct call *poll_call_new(struct poll *p, int32_t broker, int16_t api_key, enum model_part_id part,
-                           void (*learn)(struct call *c, const void *response));
+                           void (*handler)(struct call *c, const void *response));
 void poll_call_send(struct call *c, int16_t min_version);
 /* Returns true if the stage that sent the request is still running. */
 bool poll_call_is_current(const struct call *c);
 /* Sends DescribeCluster instead of Metadata when bootstrapped from controllers (KIP-919). */
-void poll_ask_controllers(struct poll *p);
+void poll_request_controllers(struct poll *p);
 
 /* Preserves an error in the response just applied, so that successful responses to the round's
  * other requests do not hide it. */
-void poll_keep_refusal(const struct call *c);
+void poll_keep_error(const struct call *c);
 /* Returns true if a request to `broker` from an earlier round is still in flight. */
-bool poll_owes(const struct poll *p, int32_t broker);
-bool poll_wants(const struct poll *p, enum model_part_id part);
+bool poll_has_overdue_call(const struct poll *p, int32_t broker);
+bool poll_part_in_scope(const struct poll *p, enum model_part_id part);
 
 #endif

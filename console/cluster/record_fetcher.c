@@ -16,8 +16,8 @@ enum {
 
 static void finish(struct peek *p)
 {
-    const struct messages *m = p->messages;
-    p->messages = NULL;
+    const struct messages *m = p->page;
+    p->page = NULL;
     p->busy = false;
     arena_free(&p->arena);
     p->done(p->ctx, m);
@@ -26,12 +26,12 @@ static void finish(struct peek *p)
 
 static void fail(struct peek *p, const char *what, const char *why)
 {
-    p->messages->error = arena_printf(&p->messages->arena, "%s: %s", what, why);
+    p->page->error = arena_printf(&p->page->arena, "%s: %s", what, why);
     finish(p);
 }
 
 static void send(struct peek *p, int16_t api_key, int16_t min_version, int16_t max_version,
-                 const void *body, void (*done)(void *ctx, const struct client_answer *answer))
+                 const void *body, void (*done)(void *ctx, const struct client_answer *result))
 {
     struct client_request r = client_request_of(api_key, body, PEEK_TIMEOUT_MS, done, p);
     r.min_version = min_version;
@@ -48,26 +48,26 @@ static void request_offset(struct peek *p, int64_t timestamp);
 static void add_records(struct peek *p, const struct fetch_response_partition *from)
 {
     int64_t before = p->next;
-    p->messages->log_end = from->high_watermark;
+    p->page->log_end = from->high_watermark;
     if (from->log_start_offset >= 0) {
-        p->messages->log_start = from->log_start_offset;
+        p->page->log_start = from->log_start_offset;
     }
-    p->next = messages_add(p->messages, from->records.data,
+    p->next = messages_add(p->page, from->records.data,
                            from->records.size > 0 ? (size_t)from->records.size : 0, p->next);
-    bool more = p->next > before && p->next < from->high_watermark && !messages_full(p->messages);
-    if (more && p->messages->error == NULL && ++p->fetches < PEEK_MOST_FETCHES) {
+    bool more = p->next > before && p->next < from->high_watermark && !messages_full(p->page);
+    if (more && p->page->error == NULL && ++p->fetches < PEEK_MOST_FETCHES) {
         fetch(p);
     } else {
         finish(p);
     }
 }
 
-static void got_records(void *ctx, const struct client_answer *answer)
+static void on_records(void *ctx, const struct client_answer *result)
 {
     struct peek *p = ctx;
-    const struct fetch_response *r = answer->response;
-    if (answer->error != ERR_NONE) {
-        fail(p, "Fetch", answer->why);
+    const struct fetch_response *r = result->response;
+    if (result->error != ERR_NONE) {
+        fail(p, "Fetch", result->why);
     } else if (r->error_code != KAFKA_NONE) {
         fail(p, "Fetch", kafka_error_name(r->error_code));
     } else if (r->responses.count != 1 || r->responses.items[0].partitions.count != 1) {
@@ -91,16 +91,16 @@ static void fetch(struct peek *p)
     r->max_bytes = PEEK_FETCH_BYTES;
     r->topics.items = arena_array(&p->arena, 1, sizeof *r->topics.items);
     r->topics.count = 1;
-    r->topics.items[0].topic = wire_str(p->messages->topic);
+    r->topics.items[0].topic = wire_str(p->page->topic);
     r->topics.items[0].partitions.items =
         arena_array(&p->arena, 1, sizeof *r->topics.items[0].partitions.items);
     r->topics.items[0].partitions.count = 1;
     struct fetch_request_partition *part = r->topics.items[0].partitions.items;
     wire_struct_defaults(&wire_struct_fetch_request_partition, part);
-    part->partition = p->messages->partition;
+    part->partition = p->page->partition;
     part->fetch_offset = p->next;
     part->partition_max_bytes = PEEK_FETCH_BYTES;
-    send(p, WIRE_FETCH, 4, MAX_FETCH_VERSION, r, got_records);
+    send(p, WIRE_FETCH, 4, MAX_FETCH_VERSION, r, on_records);
 }
 
 /* ---- where to begin -----------------------------------------------------------------------------
@@ -110,7 +110,7 @@ static void fetch(struct peek *p)
  * end. */
 static void clamp(struct peek *p, int64_t start)
 {
-    struct messages *m = p->messages;
+    struct messages *m = p->page;
     m->log_start = start;
     if (p->next < start) {
         p->next = start;
@@ -120,12 +120,12 @@ static void clamp(struct peek *p, int64_t start)
     }
 }
 
-static void got_offset(void *ctx, const struct client_answer *answer)
+static void on_offset(void *ctx, const struct client_answer *result)
 {
     struct peek *p = ctx;
-    const struct list_offsets_response *r = answer->response;
-    if (answer->error != ERR_NONE) {
-        fail(p, "ListOffsets", answer->why);
+    const struct list_offsets_response *r = result->response;
+    if (result->error != ERR_NONE) {
+        fail(p, "ListOffsets", result->why);
         return;
     }
     if (r->topics.count != 1 || r->topics.items[0].partitions.count != 1) {
@@ -140,7 +140,7 @@ static void got_offset(void *ctx, const struct client_answer *answer)
     } else if (p->out_of_range) {
         clamp(p, at->offset);
     } else {
-        int64_t back = p->messages->from.kind == MESSAGES_TAIL ? p->messages->from.value : 0;
+        int64_t back = p->page->from.kind == MESSAGES_TAIL ? p->page->from.value : 0;
         p->next = at->offset > back ? at->offset - back : 0;
         fetch(p);
     }
@@ -154,25 +154,25 @@ static void request_offset(struct peek *p, int64_t timestamp)
     r->replica_id = -1;
     r->topics.items = arena_array(&p->arena, 1, sizeof *r->topics.items);
     r->topics.count = 1;
-    r->topics.items[0].name = wire_str(p->messages->topic);
+    r->topics.items[0].name = wire_str(p->page->topic);
     r->topics.items[0].partitions.items =
         arena_array(&p->arena, 1, sizeof *r->topics.items[0].partitions.items);
     r->topics.items[0].partitions.count = 1;
     struct list_offsets_request_partition *part = r->topics.items[0].partitions.items;
     wire_struct_defaults(&wire_struct_list_offsets_request_partition, part);
-    part->partition_index = p->messages->partition;
+    part->partition_index = p->page->partition;
     part->timestamp = timestamp;
-    send(p, WIRE_LIST_OFFSETS, 1, INT16_MAX, r, got_offset);
+    send(p, WIRE_LIST_OFFSETS, 1, INT16_MAX, r, on_offset);
 }
 
-void peek_start(struct peek *p, struct client *client, const char *topic, int32_t partition,
+void peek_start(struct peek *p, struct asker *client, const char *topic, int32_t partition,
                 int32_t leader, struct messages_from from,
                 void (*done)(void *ctx, const struct messages *m), void *ctx)
 {
     ASSERT(!p->busy);
     *p = (struct peek){.busy = true,
                        .client = client,
-                       .messages = messages_new(topic, partition, from),
+                       .page = messages_new(topic, partition, from),
                        .leader = leader,
                        .done = done,
                        .ctx = ctx};
@@ -195,7 +195,7 @@ void peek_start(struct peek *p, struct client *client, const char *topic, int32_
 
 void peek_free(struct peek *p)
 {
-    messages_unref(p->messages);
+    messages_unref(p->page);
     arena_free(&p->arena);
     memset(p, 0, sizeof *p);
 }

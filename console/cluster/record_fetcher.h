@@ -9,14 +9,14 @@
 #include "common/base/arena.h"
 #include "console/cluster/record_page.h"
 
-struct client;
+struct asker;
 
 enum { PEEK_TIMEOUT_MS = 5000, PEEK_FETCH_BYTES = 1 << 20, PEEK_MOST_FETCHES = 50 };
 
 struct peek {
     bool busy;
-    struct client *client;
-    struct messages *messages; /* The page being filled; NULL unless busy. */
+    struct asker *client;
+    struct messages *page; /* The page being filled; NULL unless busy. */
     int32_t leader;
     int64_t next; /* The next offset to fetch. */
     int fetches;
@@ -29,7 +29,7 @@ struct peek {
 /* Starts reading; the fetcher must not be busy. `done` runs once, asynchronously, and must take a
  * reference to keep the page. On failure the page's `error` is set. `p` must stay at the same
  * address until `done` runs or the client is freed, which cancels the callback. */
-void peek_start(struct peek *p, struct client *client, const char *topic, int32_t partition,
+void peek_start(struct peek *p, struct asker *client, const char *topic, int32_t partition,
                 int32_t leader, struct messages_from from,
                 void (*done)(void *ctx, const struct messages *m), void *ctx);
 /* Frees the fetcher's memory. Free the admin client first, so that no callback is pending. */

@@ -348,7 +348,7 @@ bool mock_serves(int16_t api_key)
     return false;
 }
 
-const void *mock_answer(struct mock_call *call, int16_t api_key)
+const void *mock_dispatch(struct mock_call *call, int16_t api_key)
 {
     for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
         if (table[i].key == api_key) {

@@ -38,7 +38,7 @@ const void *mock_fetch(struct mock_call *call);
 int64_t mock_time_of(const struct mock_cluster *c, const struct mock_topic *t, int64_t offset);
 
 /* Returns the response, allocated in call->arena, or NULL if the API is not supported. */
-const void *mock_answer(struct mock_call *call, int16_t api_key);
+const void *mock_dispatch(struct mock_call *call, int16_t api_key);
 bool mock_serves(int16_t api_key);
 
 #endif

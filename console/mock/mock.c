@@ -146,7 +146,7 @@ static bool handle_request(struct client *c, struct wire_in *in,
     struct buf *frame = NULL;
     m->cluster.now_ms = clock_ms();
     if (wire_decode(api->request, h->api_version, in, request, &arena) == ERR_NONE) {
-        const void *response = mock_answer(&call, h->api_key);
+        const void *response = mock_dispatch(&call, h->api_key);
         frame = response == NULL ? NULL : encode_frame(h, response, fault.garbage);
     }
     arena_free(&arena);

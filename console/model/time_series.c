@@ -8,19 +8,19 @@
 
 enum { RATE_MIN_MS = 500, FIRST_CAPACITY = 4 };
 
-void trail_free(struct trail *t)
+void time_series_free(struct time_series *t)
 {
     mem_free(t->points);
     memset(t, 0, sizeof *t);
 }
 
-void trail_clear(struct trail *t)
+void time_series_clear(struct time_series *t)
 {
     t->count = 0;
 }
 
 /* Drops every second point in the older half of the series. */
-static void downsample(struct trail *t)
+static void downsample(struct time_series *t)
 {
     int kept = 0;
     for (int i = 0; i < t->count; i++) {
@@ -31,9 +31,9 @@ static void downsample(struct trail *t)
     t->count = kept;
 }
 
-void trail_add(struct trail *t, int64_t at_ms, int64_t value, int max_points)
+void time_series_add(struct time_series *t, int64_t at_ms, int64_t value, int max_points)
 {
-    ASSERT(max_points >= TRAIL_MIN_POINTS && max_points <= TRAIL_POINTS);
+    ASSERT(max_points >= TIME_SERIES_MIN_POINTS && max_points <= TIME_SERIES_MAX_POINTS);
     if (t->count > 0 && at_ms <= t->points[t->count - 1].at_ms) {
         return;
     }
@@ -45,16 +45,16 @@ void trail_add(struct trail *t, int64_t at_ms, int64_t value, int max_points)
         t->capacity = t->capacity > max_points ? max_points : t->capacity;
         t->points = mem_realloc(t->points, (size_t)t->capacity * sizeof *t->points);
     }
-    ASSERT(t->count < t->capacity && t->capacity <= TRAIL_POINTS);
-    t->points[t->count++] = (struct trail_point){at_ms, value};
+    ASSERT(t->count < t->capacity && t->capacity <= TIME_SERIES_MAX_POINTS);
+    t->points[t->count++] = (struct time_series_point){at_ms, value};
 }
 
-const struct trail_point *trail_last(const struct trail *t)
+const struct time_series_point *time_series_last(const struct time_series *t)
 {
     return t->count == 0 ? NULL : &t->points[t->count - 1];
 }
 
-int trail_window(const struct trail *t, int64_t window_ms, int points)
+int time_series_window(const struct time_series *t, int64_t window_ms, int points)
 {
     int first = t->count > points ? t->count - points : 0;
     while (first > 0 && t->points[t->count - 1].at_ms - t->points[first - 1].at_ms <= window_ms) {
@@ -63,13 +63,13 @@ int trail_window(const struct trail *t, int64_t window_ms, int points)
     return first;
 }
 
-int64_t trail_rate_milli(const struct trail *t, int64_t window_ms)
+int64_t time_series_rate_milli(const struct time_series *t, int64_t window_ms)
 {
     if (t->count < 2) {
         return MODEL_UNKNOWN;
     }
-    const struct trail_point *from = &t->points[trail_window(t, window_ms, 2)];
-    const struct trail_point *to = &t->points[t->count - 1];
+    const struct time_series_point *from = &t->points[time_series_window(t, window_ms, 2)];
+    const struct time_series_point *to = &t->points[t->count - 1];
     if (to->at_ms - from->at_ms < RATE_MIN_MS || to->value < from->value) {
         return MODEL_UNKNOWN;
     }
@@ -78,7 +78,7 @@ int64_t trail_rate_milli(const struct trail *t, int64_t window_ms)
     return (int64_t)(per_ms * 1e6 + 0.5);
 }
 
-int64_t trail_time_of(const struct trail *t, int64_t value)
+int64_t time_series_time_of(const struct time_series *t, int64_t value)
 {
     int at = t->count - 1;
     while (at >= 0 && t->points[at].value > value) {
@@ -87,11 +87,11 @@ int64_t trail_time_of(const struct trail *t, int64_t value)
     if (at < 0 || (at == t->count - 1 && t->points[at].value < value)) {
         return MODEL_UNKNOWN;
     }
-    const struct trail_point *from = &t->points[at];
+    const struct time_series_point *from = &t->points[at];
     if (from->value == value) {
         return from->at_ms;
     }
-    const struct trail_point *to = from + 1;
+    const struct time_series_point *to = from + 1;
     double share = (double)(value - from->value) / (double)(to->value - from->value);
     return from->at_ms + (int64_t)(share * (double)(to->at_ms - from->at_ms));
 }

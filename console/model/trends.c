@@ -40,30 +40,30 @@ enum kind {
 
 struct entry {
     UT_hash_handle hh;
-    struct trail series;
+    struct time_series series;
     char key[];
 };
 
-struct history {
+struct trends {
     struct entry *entries;
     const struct model *last; /* A reference to the previous snapshot, or NULL. */
     int64_t spark_ms;
     uint64_t update_count;
 };
 
-struct history *history_new(void)
+struct trends *trends_new(void)
 {
-    return mem_zalloc(sizeof(struct history));
+    return mem_zalloc(sizeof(struct trends));
 }
 
-static void drop(struct history *h, struct entry *e)
+static void drop(struct trends *h, struct entry *e)
 {
     HASH_DEL(h->entries, e);
-    trail_free(&e->series);
+    time_series_free(&e->series);
     mem_free(e);
 }
 
-void history_free(struct history *h)
+void trends_free(struct trends *h)
 {
     if (h == NULL) {
         return;
@@ -78,7 +78,7 @@ void history_free(struct history *h)
     mem_free(h);
 }
 
-void history_keep(struct history *h, const struct model *m)
+void trends_keep_snapshot(struct trends *h, const struct model *m)
 {
     const struct model *before = h->last;
     h->last = model_ref(m);
@@ -87,8 +87,9 @@ void history_keep(struct history *h, const struct model *m)
 
 /* Looks up a series by its composite key. A missing series is created if `create` is true;
  * otherwise the result is NULL. */
-static struct trail *find_series(struct history *h, enum kind kind, int32_t partition,
-                                 int32_t broker, const char *first, const char *second, bool create)
+static struct time_series *find_series(struct trends *h, enum kind kind, int32_t partition,
+                                       int32_t broker, const char *first, const char *second,
+                                       bool create)
 {
     char key[1024];
     unsigned char tag = (unsigned char)kind;
@@ -111,20 +112,20 @@ static struct trail *find_series(struct history *h, enum kind kind, int32_t part
     return e == NULL ? NULL : &e->series;
 }
 
-static struct trail *get_series(struct history *h, enum kind kind, int32_t partition,
-                                int32_t broker, const char *first, const char *second)
+static struct time_series *get_series(struct trends *h, enum kind kind, int32_t partition,
+                                      int32_t broker, const char *first, const char *second)
 {
     return find_series(h, kind, partition, broker, first, second, true);
 }
 
 /* Returns the point limit per series. It shrinks as series are added, to limit memory use. */
-static int point_limit(const struct history *h)
+static int point_limit(const struct trends *h)
 {
     unsigned count = HASH_COUNT(h->entries);
-    int limit = count == 0 ? TRAIL_POINTS : (int)(ALL_POINTS / count);
-    return limit > TRAIL_POINTS       ? TRAIL_POINTS
-           : limit < TRAIL_MIN_POINTS ? TRAIL_MIN_POINTS
-                                      : limit;
+    int limit = count == 0 ? TIME_SERIES_MAX_POINTS : (int)(ALL_POINTS / count);
+    return limit > TIME_SERIES_MAX_POINTS   ? TIME_SERIES_MAX_POINTS
+           : limit < TIME_SERIES_MIN_POINTS ? TIME_SERIES_MIN_POINTS
+                                            : limit;
 }
 
 /* Objects whose names are too long for a hash key get no time series. */
@@ -135,21 +136,21 @@ static bool name_fits_key(const char *name)
 
 /* Appends a sample. A decrease means that the log was truncated or recreated, so the series
  * restarts. */
-static void add_monotonic(struct history *h, struct trail *t, int64_t at_ms, int64_t value)
+static void add_monotonic(struct trends *h, struct time_series *t, int64_t at_ms, int64_t value)
 {
-    const struct trail_point *last = trail_last(t);
+    const struct time_series_point *last = time_series_last(t);
     if (last != NULL && value < last->value) {
-        trail_clear(t);
+        time_series_clear(t);
     }
-    trail_add(t, at_ms, value, point_limit(h));
+    time_series_add(t, at_ms, value, point_limit(h));
 }
 
-static enum model_trend trend_of(const struct trail *t, int64_t noise)
+static enum model_trend trend_of(const struct time_series *t, int64_t noise)
 {
     if (t->count < TREND_POINTS) {
         return MODEL_STEADY;
     }
-    int64_t from = t->points[trail_window(t, TREND_WINDOW_MS, TREND_POINTS)].value;
+    int64_t from = t->points[time_series_window(t, TREND_WINDOW_MS, TREND_POINTS)].value;
     int64_t to = t->points[t->count - 1].value;
     int64_t larger = from > to ? from : to;
     int64_t slack = larger / 20;
@@ -163,8 +164,8 @@ static enum model_trend trend_of(const struct trail *t, int64_t noise)
 /* ---- partitions ---------------------------------------------------------------------------------
  */
 
-static void update_follower(struct history *h, struct model *draft, const struct model_partition *p,
-                            struct model_replica *r, const struct trail *ends)
+static void update_follower(struct trends *h, struct model *draft, const struct model_partition *p,
+                            struct model_replica *r, const struct time_series *ends)
 {
     const struct model_lag lag = model_lag_of(p, r);
     if (!model_known(lag.records) || lag.taken_ms == 0) {
@@ -175,10 +176,10 @@ static void update_follower(struct history *h, struct model *draft, const struct
         return;
     }
     struct model_pace *progress = model_set_pace(draft, r);
-    struct trail *lags = get_series(h, KIND_LAG, p->partition, r->broker, p->topic->name, "");
-    trail_add(lags, lag.taken_ms, lag.records, point_limit(h));
+    struct time_series *lags = get_series(h, KIND_LAG, p->partition, r->broker, p->topic->name, "");
+    time_series_add(lags, lag.taken_ms, lag.records, point_limit(h));
     progress->lag_trend = trend_of(lags, lag.noise);
-    int64_t was_ms = trail_time_of(ends, r->end_offset);
+    int64_t was_ms = time_series_time_of(ends, r->end_offset);
     bool exact = model_known(was_ms) && !r->end_is_least;
     int64_t behind_ms = exact ? r->sampled_ms - was_ms : MODEL_UNKNOWN;
     progress->lag_ms =
@@ -186,7 +187,7 @@ static void update_follower(struct history *h, struct model *draft, const struct
 }
 
 /* Computes the copy rate of replicas that a reassignment is adding. */
-static void update_copy_rates(struct history *h, struct model_partition *p)
+static void update_copy_rates(struct trends *h, struct model_partition *p)
 {
     for (int i = 0; i < p->replica_count; i++) {
         struct model_replica *r = &p->replicas[i];
@@ -198,16 +199,17 @@ static void update_copy_rates(struct history *h, struct model_partition *p)
             r->pace->size_rate = MODEL_UNKNOWN;
             continue;
         }
-        struct trail *sizes = get_series(h, KIND_SIZE, p->partition, r->broker, p->topic->name, "");
+        struct time_series *sizes =
+            get_series(h, KIND_SIZE, p->partition, r->broker, p->topic->name, "");
         add_monotonic(h, sizes, r->pace->size_ms, r->size_bytes);
-        int64_t milli = trail_rate_milli(sizes, COPY_WINDOW_MS);
+        int64_t milli = time_series_rate_milli(sizes, COPY_WINDOW_MS);
         r->pace->size_rate = model_known(milli) ? milli / 1000 : milli;
     }
 }
 
 /* Computes a partition's produce rate. To save memory, only partitions that are sampled often or
  * consumed by a group get a time series. The others use the sample in the previous snapshot. */
-static void update_produce_rate(struct history *h, struct model_partition *p)
+static void update_produce_rate(struct trends *h, struct model_partition *p)
 {
     const struct model_partition *previous =
         h->last == NULL ? NULL : model_find_partition(h->last, p->topic->name, p->partition);
@@ -217,19 +219,19 @@ static void update_produce_rate(struct history *h, struct model_partition *p)
         return; /* There is no new sample since the previous snapshot. */
     }
     bool often = sampled && p->sampled_ms - previous->sampled_ms <= RATE_WINDOW_MS;
-    struct trail *watermarks =
+    struct time_series *watermarks =
         find_series(h, KIND_HIGH_WATERMARK, p->partition, 0, p->topic->name, "", often);
-    struct trail temporary = {0};
-    struct trail *t = watermarks == NULL ? &temporary : watermarks;
+    struct time_series temporary = {0};
+    struct time_series *t = watermarks == NULL ? &temporary : watermarks;
     if (t->count == 0 && sampled) {
         add_monotonic(h, t, previous->sampled_ms, previous->high_watermark);
     }
     add_monotonic(h, t, p->sampled_ms, p->high_watermark);
-    p->rate_milli = trail_rate_milli(t, RATE_WINDOW_MS);
-    trail_free(&temporary);
+    p->rate_milli = time_series_rate_milli(t, RATE_WINDOW_MS);
+    time_series_free(&temporary);
 }
 
-static void update_partition(struct history *h, struct model *m, struct model_partition *p)
+static void update_partition(struct trends *h, struct model *m, struct model_partition *p)
 {
     update_copy_rates(h, p);
     int64_t since_ms = h->last == NULL ? 0 : h->last->taken_ms;
@@ -242,7 +244,7 @@ static void update_partition(struct history *h, struct model *m, struct model_pa
     if (leader == NULL || leader->sampled_ms < since_ms || !model_known(leader->end_offset)) {
         return;
     }
-    struct trail *ends = get_series(h, KIND_END, p->partition, 0, p->topic->name, "");
+    struct time_series *ends = get_series(h, KIND_END, p->partition, 0, p->topic->name, "");
     add_monotonic(h, ends, leader->sampled_ms, leader->end_offset);
     for (int i = 0; i < p->replica_count; i++) {
         if (&p->replicas[i] != leader) {
@@ -251,7 +253,7 @@ static void update_partition(struct history *h, struct model *m, struct model_pa
     }
 }
 
-static void update_topics(struct history *h, struct model *draft)
+static void update_topics(struct trends *h, struct model *draft)
 {
     int64_t sum = MODEL_UNKNOWN;
     for (int i = 0; i < draft->topic_count; i++) {
@@ -277,7 +279,7 @@ static void update_topics(struct history *h, struct model *draft)
  */
 
 /* Returns true if the lag grew over the window and never decreased. */
-static bool grows_throughout(const struct trail *lags, int first)
+static bool grows_throughout(const struct time_series *lags, int first)
 {
     for (int i = first + 1; i < lags->count; i++) {
         if (lags->points[i].value < lags->points[i - 1].value) {
@@ -287,7 +289,7 @@ static bool grows_throughout(const struct trail *lags, int first)
     return lags->points[lags->count - 1].value > lags->points[first].value;
 }
 
-static bool reached_zero(const struct trail *lags, int first)
+static bool reached_zero(const struct time_series *lags, int first)
 {
     for (int i = first; i < lags->count; i++) {
         if (lags->points[i].value == 0) {
@@ -297,7 +299,7 @@ static bool reached_zero(const struct trail *lags, int first)
     return false;
 }
 
-static bool was_rewound(const struct trail *commits, int first)
+static bool was_rewound(const struct time_series *commits, int first)
 {
     for (int i = first + 1; i < commits->count; i++) {
         if (commits->points[i].value < commits->points[i - 1].value) {
@@ -310,21 +312,22 @@ static bool was_rewound(const struct trail *commits, int first)
 /* Returns true if the committed offset has stayed above a recent high watermark. A single sample is
  * not enough, because the two offsets are read at slightly different times. */
 static bool is_beyond_end(const struct model_group *g, const struct model_offset *o,
-                          const struct trail *commits)
+                          const struct time_series *commits)
 {
-    const struct trail_point *last = trail_last(commits);
+    const struct time_series_point *last = time_series_last(commits);
     if (!model_known(o->end_offset) || o->committed <= o->end_offset ||
         g->offsets_read_ms - o->ends_read_ms > MODEL_SILENT_MS || last == NULL) {
         return false;
     }
-    const struct trail_point *first =
-        &commits->points[trail_window(commits, PROGRESS_WINDOW_MS, PROGRESS_POINTS)];
+    const struct time_series_point *first =
+        &commits->points[time_series_window(commits, PROGRESS_WINDOW_MS, PROGRESS_POINTS)];
     return first->value == o->committed && last->at_ms - first->at_ms >= PROGRESS_MIN_MS;
 }
 
 static enum model_progress evaluate_progress(const struct model_group *g,
                                              const struct model_offset *o,
-                                             const struct trail *commits, const struct trail *lags)
+                                             const struct time_series *commits,
+                                             const struct time_series *lags)
 {
     if (is_beyond_end(g, o, commits)) {
         return MODEL_BEYOND_END;
@@ -332,8 +335,8 @@ static enum model_progress evaluate_progress(const struct model_group *g,
     if (o->lag == 0 || model_at_marker(o)) {
         return MODEL_KEEPS_UP;
     }
-    int first = trail_window(lags, PROGRESS_WINDOW_MS, PROGRESS_POINTS);
-    int first_commit = trail_window(commits, PROGRESS_WINDOW_MS, PROGRESS_POINTS);
+    int first = time_series_window(lags, PROGRESS_WINDOW_MS, PROGRESS_POINTS);
+    int first_commit = time_series_window(commits, PROGRESS_WINDOW_MS, PROGRESS_POINTS);
     int last = lags->count - 1;
     if (lags->count - first < PROGRESS_POINTS || commits->count < PROGRESS_POINTS ||
         lags->points[last].at_ms - lags->points[first].at_ms < PROGRESS_MIN_MS) {
@@ -358,30 +361,31 @@ static enum model_progress evaluate_progress(const struct model_group *g,
     }
     /* With no assigned member and no recent commit, the consumer may have just left rather than be
      * slow. */
-    int lately = trail_window(commits, PROGRESS_MIN_MS / 2, 3);
+    int lately = time_series_window(commits, PROGRESS_MIN_MS / 2, 3);
     return o->member < 0 && commits->points[lately].value == o->committed ? MODEL_PROGRESS_UNKNOWN
                                                                           : MODEL_FALLS_BEHIND;
 }
 
-static void update_offset(struct history *h, const struct model *m, const struct model_group *g,
+static void update_offset(struct trends *h, const struct model *m, const struct model_group *g,
                           struct model_offset *o)
 {
     if (!model_known(o->committed)) {
         return;
     }
-    struct trail *commits = get_series(h, KIND_COMMIT, o->partition, 0, g->group, o->topic);
-    trail_add(commits, g->offsets_read_ms, o->committed, point_limit(h));
-    o->rate_milli = trail_rate_milli(commits, RATE_WINDOW_MS);
+    struct time_series *commits = get_series(h, KIND_COMMIT, o->partition, 0, g->group, o->topic);
+    time_series_add(commits, g->offsets_read_ms, o->committed, point_limit(h));
+    o->rate_milli = time_series_rate_milli(commits, RATE_WINDOW_MS);
     const struct model_partition *p = model_find_partition(m, o->topic, o->partition);
     if (p == NULL || !model_known(o->lag)) {
         o->lag_ms = MODEL_UNKNOWN;
         o->progress = MODEL_PROGRESS_UNKNOWN;
         return;
     }
-    struct trail *lags = get_series(h, KIND_GROUP_LAG, o->partition, 0, g->group, o->topic);
-    struct trail *watermarks = get_series(h, KIND_HIGH_WATERMARK, o->partition, 0, o->topic, "");
-    trail_add(lags, g->offsets_read_ms, o->lag, point_limit(h));
-    int64_t was_ms = trail_time_of(watermarks, o->committed);
+    struct time_series *lags = get_series(h, KIND_GROUP_LAG, o->partition, 0, g->group, o->topic);
+    struct time_series *watermarks =
+        get_series(h, KIND_HIGH_WATERMARK, o->partition, 0, o->topic, "");
+    time_series_add(lags, g->offsets_read_ms, o->lag, point_limit(h));
+    int64_t was_ms = time_series_time_of(watermarks, o->committed);
     bool read = o->record_offset == o->committed && model_known(o->record_ms);
     o->lag_ms = o->lag == 0           ? 0
                 : model_known(was_ms) ? m->taken_ms - was_ms
@@ -393,13 +397,14 @@ static void update_offset(struct history *h, const struct model *m, const struct
 }
 
 /* Estimates the time until the lag reaches 0 from its recent rate of decrease. */
-static int64_t eta_of(const struct trail *sums)
+static int64_t eta_of(const struct time_series *sums)
 {
     if (sums->count < TREND_POINTS) {
         return MODEL_UNKNOWN;
     }
-    const struct trail_point *from = &sums->points[trail_window(sums, TREND_WINDOW_MS, 2)];
-    const struct trail_point *to = trail_last(sums);
+    const struct time_series_point *from =
+        &sums->points[time_series_window(sums, TREND_WINDOW_MS, 2)];
+    const struct time_series_point *to = time_series_last(sums);
     if (to->value == 0) {
         return 0;
     }
@@ -410,7 +415,7 @@ static int64_t eta_of(const struct trail *sums)
     return (int64_t)((double)to->value / per_ms);
 }
 
-static void sum_group(struct history *h, struct model_group *g)
+static void sum_group(struct trends *h, struct model_group *g)
 {
     int64_t lag = model_group_lag(g);
     g->rate_milli = g->lag_ms = g->eta_ms = MODEL_UNKNOWN;
@@ -423,14 +428,14 @@ static void sum_group(struct history *h, struct model_group *g)
         g->rate_milli = model_sum(g->rate_milli, o->rate_milli);
     }
     if (model_known(lag)) {
-        struct trail *sums = get_series(h, KIND_GROUP_SUM, 0, 0, g->group, "");
-        trail_add(sums, g->offsets_read_ms, lag, point_limit(h));
+        struct time_series *sums = get_series(h, KIND_GROUP_SUM, 0, 0, g->group, "");
+        time_series_add(sums, g->offsets_read_ms, lag, point_limit(h));
         g->eta_ms = eta_of(sums);
         g->lag_trend = trend_of(sums, MODEL_UNKNOWN);
     }
 }
 
-static void update_groups(struct history *h, struct model *draft)
+static void update_groups(struct trends *h, struct model *draft)
 {
     int64_t since_ms = h->last == NULL ? 0 : h->last->taken_ms;
     for (int i = 0; i < draft->group_count; i++) {
@@ -450,13 +455,13 @@ static void update_groups(struct history *h, struct model *draft)
 /* ---- all of it ----------------------------------------------------------------------------------
  */
 
-static void sweep(struct history *h, int64_t now_ms)
+static void sweep(struct trends *h, int64_t now_ms)
 {
     struct entry *e;
     struct entry *next;
     HASH_ITER(hh, h->entries, e, next)
     {
-        const struct trail_point *last = trail_last(&e->series);
+        const struct time_series_point *last = time_series_last(&e->series);
         if (last == NULL || now_ms - last->at_ms > EXPIRY_MS) {
             drop(h, e);
         }
@@ -479,7 +484,7 @@ static void update_reasons(struct model *draft)
     }
 }
 
-void history_note(struct history *h, struct model *draft)
+void trends_update(struct trends *h, struct model *draft)
 {
     ASSERT(!draft->frozen && draft->derived);
     update_topics(h, draft);

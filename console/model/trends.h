@@ -8,15 +8,15 @@
 
 #include "console/model/model.h"
 
-struct history;
+struct trends;
 
-struct history *history_new(void);
-void history_free(struct history *h); /* Accepts NULL. */
+struct trends *trends_new(void);
+void trends_free(struct trends *h); /* Accepts NULL. */
 /* Samples `draft` and fills in its trend fields. Call model_derive() first. Snapshot times must not
  * decrease. */
-void history_note(struct history *h, struct model *draft);
+void trends_update(struct trends *h, struct model *draft);
 /* Keeps a reference to the frozen snapshot `m`, to compare the next draft with. */
-void history_keep(struct history *h, const struct model *m);
+void trends_keep_snapshot(struct trends *h, const struct model *m);
 
 /* Adds an event to `draft` for each change since the snapshot `before`. */
 void events_compare(const struct model *before, struct model *draft);

@@ -131,8 +131,8 @@ static enum err read_sasl(struct way *c, const struct settings *s, struct err_te
         return e;
     }
     if (credentials.password == NULL) {
-        e = secret_get(settings_string(s, "password.file"), credentials.user, &credentials.password,
-                       text);
+        e = password_get(settings_string(s, "password.file"), credentials.user,
+                         &credentials.password, text);
     }
     if (e == ERR_NONE) {
         struct client_login_options o = {settings_string(s, "sasl.mechanism"), credentials.user,

@@ -11,7 +11,7 @@ enum { TOKEN_BYTES = 1024 };
 void jaas_free(struct jaas *j)
 {
     mem_free(j->user);
-    secret_free(j->password);
+    password_free(j->password);
     *j = (struct jaas){.user = NULL};
 }
 
@@ -70,7 +70,7 @@ static enum err set_option(struct jaas *j, const char *name, const char *value,
                 : strcmp(name, "password") == 0 ? &j->password
                                                 : NULL;
     if (to != NULL) {
-        secret_free(*to);
+        password_free(*to);
         *to = mem_strdup(value);
     }
     return ERR_NONE;

@@ -13,7 +13,7 @@
 
 enum { MAX_TYPED_BYTES = 1024, CTRL_C = 3, CTRL_D = 4, CTRL_U = 21, BACKSPACE = 8, DELETE = 127 };
 
-void secret_free(char *secret)
+void password_free(char *secret)
 {
     if (secret != NULL) {
         file_wipe(secret, strlen(secret));
@@ -93,7 +93,7 @@ static enum err from_terminal(const char *user, char **out, struct err_text *tex
     return e;
 }
 
-enum err secret_get(const char *file, const char *user, char **out, struct err_text *text)
+enum err password_get(const char *file, const char *user, char **out, struct err_text *text)
 {
     const char *set = getenv("BARNABAS_PASSWORD");
     if (file != NULL) {

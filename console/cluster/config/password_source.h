@@ -5,9 +5,9 @@
 #include "common/base/err.h"
 
 /* Uses the first available source: the first line of `file` (may be NULL), the BARNABAS_PASSWORD
- * environment variable, or a terminal prompt. Free *out with secret_free(). Returns ERR_NOT_FOUND
+ * environment variable, or a terminal prompt. Free *out with password_free(). Returns ERR_NOT_FOUND
  * if there is no source, and ERR_CANCELLED if the user aborts the prompt. */
-enum err secret_get(const char *file, const char *user, char **out, struct err_text *text);
-void secret_free(char *secret);
+enum err password_get(const char *file, const char *user, char **out, struct err_text *text);
+void password_free(char *secret);
 
 #endif

@@ -8,7 +8,7 @@
 #include "common/wire/kafka_error.h"
 #include "console/cluster/responses/responses.h"
 
-bool learn_is_denial(int16_t error_code)
+bool is_authorization_error(int16_t error_code)
 {
     return error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED ||
            error_code == KAFKA_GROUP_AUTHORIZATION_FAILED ||
@@ -16,8 +16,8 @@ bool learn_is_denial(int16_t error_code)
            error_code == KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
 }
 
-void learn_part(struct model *draft, enum model_part_id part, const char *what, int16_t error_code,
-                int64_t now_ms)
+void apply_part_status(struct model *draft, enum model_part_id part, const char *what,
+                       int16_t error_code, int64_t now_ms)
 {
     struct model_part *p = &draft->parts[part];
     ASSERT(!draft->frozen && part < MODEL_PART_COUNT);
@@ -28,7 +28,7 @@ void learn_part(struct model *draft, enum model_part_id part, const char *what, 
         draft->taken_ms = now_ms; /* Assigned even if the system clock has moved backwards. */
         return;
     }
-    p->state = learn_is_denial(error_code) ? MODEL_REFUSED : MODEL_FAILED;
+    p->state = is_authorization_error(error_code) ? MODEL_REFUSED : MODEL_FAILED;
     p->error = arena_printf(&draft->arena, "%s: %s", what, kafka_error_name(error_code));
 }
 
@@ -61,10 +61,10 @@ static void clear_reassignments(struct model *draft)
     }
 }
 
-void learn_moves(struct model *draft, const struct list_partition_reassignments_response *r,
-                 int64_t now_ms)
+void apply_reassignments(struct model *draft, const struct list_partition_reassignments_response *r,
+                         int64_t now_ms)
 {
-    learn_part(draft, MODEL_MOVES, "ListPartitionReassignments", r->error_code, now_ms);
+    apply_part_status(draft, MODEL_MOVES, "ListPartitionReassignments", r->error_code, now_ms);
     if (r->error_code != KAFKA_NONE) {
         return;
     }
@@ -87,7 +87,7 @@ void learn_moves(struct model *draft, const struct list_partition_reassignments_
     }
 }
 
-void learn_eligible(struct model *draft, const struct describe_topic_partitions_response *r)
+void apply_eligible_leaders(struct model *draft, const struct describe_topic_partitions_response *r)
 {
     for (int32_t i = 0; i < r->topics.count; i++) {
         const struct describe_topic_partitions_response_topic *t = &r->topics.items[i];
@@ -206,7 +206,7 @@ static void read_topic(struct model *draft, struct model_topic *t, const struct 
     t->min_insync = previous == NULL ? MODEL_UNKNOWN : previous->min_insync;
     t->throttled = previous != NULL && previous->throttled;
     if (from->error_code != KAFKA_NONE) {
-        t->denied = learn_is_denial(from->error_code);
+        t->denied = is_authorization_error(from->error_code);
         t->error = kafka_error_name(from->error_code);
     }
     if (update_in_place(draft, t, previous, from)) {
@@ -303,11 +303,11 @@ static void raise_isr_end_offsets(struct model *draft)
     }
 }
 
-void learn_metadata(struct model *draft, const struct metadata_response *r, int64_t now_ms)
+void apply_metadata(struct model *draft, const struct metadata_response *r, int64_t now_ms)
 {
     const struct model old = *draft;
     if (r->error_code != KAFKA_NONE) { /* An error response lists no topics; keep the old ones. */
-        learn_part(draft, MODEL_CLUSTER, "Metadata", r->error_code, now_ms);
+        apply_part_status(draft, MODEL_CLUSTER, "Metadata", r->error_code, now_ms);
         return;
     }
     struct model_topic *t = model_set_topics(draft, r->topics.count > 0 ? r->topics.count : 0);
@@ -335,10 +335,10 @@ void learn_metadata(struct model *draft, const struct metadata_response *r, int6
         draft->cluster_id = wire_str_dup(&draft->arena, r->cluster_id);
     }
     model_sort(draft);
-    learn_part(draft, MODEL_CLUSTER, "Metadata", KAFKA_NONE, now_ms);
+    apply_part_status(draft, MODEL_CLUSTER, "Metadata", KAFKA_NONE, now_ms);
 }
 
-void learn_silence(struct model *draft, int32_t broker, enum err error, int64_t now_ms)
+void apply_reachability(struct model *draft, int32_t broker, enum err error, int64_t now_ms)
 {
     bool silent = error == ERR_REFUSED || error == ERR_UNREACHABLE || error == ERR_TIMEOUT ||
                   error == ERR_CLOSED || error == ERR_IO;
@@ -383,7 +383,7 @@ static void forget_unregistered(struct model *draft, const struct describe_clust
     draft->broker_count = kept;
 }
 
-void learn_cluster(struct model *draft, const struct describe_cluster_response *r)
+void apply_fenced_brokers(struct model *draft, const struct describe_cluster_response *r)
 {
     if (r->error_code != KAFKA_NONE) {
         return; /* This response only supplements Metadata, so errors are ignored. */
@@ -403,11 +403,11 @@ void learn_cluster(struct model *draft, const struct describe_cluster_response *
     }
 }
 
-void learn_controllers(struct model *draft, const struct describe_cluster_response *r,
+void apply_controllers(struct model *draft, const struct describe_cluster_response *r,
                        int64_t now_ms)
 {
     if (r->error_code != KAFKA_NONE) {
-        learn_part(draft, MODEL_CLUSTER, "DescribeCluster", r->error_code, now_ms);
+        apply_part_status(draft, MODEL_CLUSTER, "DescribeCluster", r->error_code, now_ms);
         return;
     }
     if (r->cluster_id.size >= 0) {
@@ -416,7 +416,8 @@ void learn_controllers(struct model *draft, const struct describe_cluster_respon
     draft->taken_ms = now_ms;
     ASSERT(!draft->frozen);
     draft->parts[MODEL_CLUSTER].state = MODEL_FAILED;
-draft->parts[MODEL_CLUSTER].error = "Metadata: connected to a controller (quorum only; use -b with a broker");
+    draft->parts[MODEL_CLUSTER].error =
+        "Metadata: connected to a controller (quorum only); use -b with a broker";
 }
 
 /* ---- ListOffsets ------------------------------------------------------------------------------
@@ -427,10 +428,10 @@ static int64_t offset_or_sentinel(int16_t error_code, int64_t offset)
     if (error_code == KAFKA_NONE && offset >= 0) {
         return offset;
     }
-    return learn_is_denial(error_code) ? MODEL_DENIED : MODEL_UNKNOWN;
+    return is_authorization_error(error_code) ? MODEL_DENIED : MODEL_UNKNOWN;
 }
 
-static void read_offset(struct model_partition *p, enum learn_offset kind, int32_t broker,
+static void read_offset(struct model_partition *p, enum offset_kind kind, int32_t broker,
                         int64_t value, int64_t now_ms)
 {
     struct model_replica *replica = model_find_replica(p, broker);
@@ -438,28 +439,28 @@ static void read_offset(struct model_partition *p, enum learn_offset kind, int32
         return; /* Keep the previous sample and its timestamp. */
     }
     switch (kind) {
-    case LEARN_REPLICA_END:
+    case OFFSET_REPLICA_END:
         if (replica != NULL) {
             replica->end_offset = value;
             replica->end_is_least = false;
             replica->sampled_ms = now_ms;
         }
         break;
-    case LEARN_HIGH_WATERMARK:
+    case OFFSET_HIGH_WATERMARK:
         p->high_watermark = value;
         p->sampled_ms = now_ms;
         break;
-    case LEARN_STABLE:
+    case OFFSET_STABLE:
         p->stable_offset = value;
         break;
-    case LEARN_LOG_START:
+    case OFFSET_LOG_START:
         p->log_start_offset = value;
         break;
     }
 }
 
-void learn_offsets(struct model *draft, enum learn_offset kind, int32_t broker,
-                   const struct list_offsets_response *r, int64_t now_ms)
+void apply_list_offsets(struct model *draft, enum offset_kind kind, int32_t broker,
+                        const struct list_offsets_response *r, int64_t now_ms)
 {
     for (int32_t i = 0; i < r->topics.count; i++) {
         const struct list_offsets_response_topic *t = &r->topics.items[i];
@@ -475,10 +476,11 @@ void learn_offsets(struct model *draft, enum learn_offset kind, int32_t broker,
         }
         arena_free(&scratch);
     }
-    learn_part(draft, MODEL_OFFSETS, "ListOffsets", KAFKA_NONE, now_ms);
+    apply_part_status(draft, MODEL_OFFSETS, "ListOffsets", KAFKA_NONE, now_ms);
 }
 
-void learn_found(struct model *draft, int64_t at_ms, const struct list_offsets_response *r)
+void apply_offsets_for_time(struct model *draft, int64_t at_ms,
+                            const struct list_offsets_response *r)
 {
     for (int32_t i = 0; i < r->topics.count; i++) {
         const struct list_offsets_response_topic *t = &r->topics.items[i];
@@ -539,7 +541,7 @@ static void read_quorum(struct model *draft, const struct describe_quorum_respon
     model_sort(draft);
 }
 
-void learn_quorum(struct model *draft, const struct describe_quorum_response *r, int64_t now_ms)
+void apply_quorum(struct model *draft, const struct describe_quorum_response *r, int64_t now_ms)
 {
     int16_t error = r->error_code;
     if (error == KAFKA_NONE) {
@@ -550,5 +552,5 @@ void learn_quorum(struct model *draft, const struct describe_quorum_response *r,
     if (error == KAFKA_NONE) {
         read_quorum(draft, &r->topics.items[0].partitions.items[0]);
     }
-    learn_part(draft, MODEL_QUORUM, "DescribeQuorum", error, now_ms);
+    apply_part_status(draft, MODEL_QUORUM, "DescribeQuorum", error, now_ms);
 }

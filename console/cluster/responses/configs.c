@@ -22,7 +22,8 @@ static int64_t parse_number(struct wire_str text)
     return *end == '\0' && value >= 0 ? value : MODEL_UNKNOWN;
 }
 
-void learn_configs(struct model *draft, const struct describe_configs_response *r, int64_t now_ms)
+void apply_health_configs(struct model *draft, const struct describe_configs_response *r,
+                          int64_t now_ms)
 {
     int16_t error = KAFKA_NONE;
     for (int32_t i = 0; i < r->results.count; i++) {
@@ -35,7 +36,7 @@ void learn_configs(struct model *draft, const struct describe_configs_response *
             continue; /* The topic was deleted; the next Metadata response will remove it. */
         }
         if (from->error_code != KAFKA_NONE) {
-            t->min_insync = learn_is_denial(from->error_code) ? MODEL_DENIED : MODEL_UNKNOWN;
+            t->min_insync = is_authorization_error(from->error_code) ? MODEL_DENIED : MODEL_UNKNOWN;
             error = from->error_code;
         }
         t->throttled = t->throttled && from->error_code != KAFKA_NONE;
@@ -49,7 +50,7 @@ void learn_configs(struct model *draft, const struct describe_configs_response *
             }
         }
     }
-    learn_part(draft, MODEL_CONFIGS, "DescribeConfigs", error, now_ms);
+    apply_part_status(draft, MODEL_CONFIGS, "DescribeConfigs", error, now_ms);
 }
 
 /* ---- DescribeConfigs of all settings ------------------------------------------------------------
@@ -157,7 +158,8 @@ static void read_resource(struct model *draft, const struct describe_configs_res
     model_sort_settings(s);
 }
 
-void learn_settings(struct model *draft, const struct describe_configs_response *r, int64_t now_ms)
+void apply_all_configs(struct model *draft, const struct describe_configs_response *r,
+                       int64_t now_ms)
 {
     int16_t error = KAFKA_NONE;
     for (int32_t i = 0; i < r->results.count; i++) {
@@ -165,7 +167,7 @@ void learn_settings(struct model *draft, const struct describe_configs_response 
         read_resource(draft, from, now_ms);
         error = from->error_code != KAFKA_NONE ? from->error_code : error;
     }
-    learn_part(draft, MODEL_SETTINGS, "DescribeConfigs", error, now_ms);
+    apply_part_status(draft, MODEL_SETTINGS, "DescribeConfigs", error, now_ms);
 }
 
 /* ---- DescribeLogDirs ----------------------------------------------------------------------------
@@ -219,14 +221,14 @@ static void read_log_dir(struct model *draft, struct model_broker *b,
     }
 }
 
-void learn_log_dirs(struct model *draft, int32_t broker, const struct describe_log_dirs_response *r,
+void apply_log_dirs(struct model *draft, int32_t broker, const struct describe_log_dirs_response *r,
                     int64_t now_ms)
 {
     struct model_broker *b = model_find_broker(draft, broker);
     if (b == NULL) {
         return;
     }
-    bool denied = learn_is_denial(r->error_code);
+    bool denied = is_authorization_error(r->error_code);
     b->total_bytes = denied ? MODEL_DENIED : MODEL_UNKNOWN;
     b->usable_bytes = denied ? MODEL_DENIED : MODEL_UNKNOWN;
     b->size_bytes = denied ? MODEL_DENIED : r->error_code == KAFKA_NONE ? 0 : MODEL_UNKNOWN;
@@ -239,11 +241,11 @@ void learn_log_dirs(struct model *draft, int32_t broker, const struct describe_l
             read_log_dir(draft, b, &r->results.items[i], now_ms);
         }
     }
-    learn_part(draft, MODEL_LOG_DIRS, "DescribeLogDirs", r->error_code, now_ms);
+    apply_part_status(draft, MODEL_LOG_DIRS, "DescribeLogDirs", r->error_code, now_ms);
 }
 
-void learn_sizes(struct model *draft, int32_t broker, const struct describe_log_dirs_response *r,
-                 int64_t now_ms)
+void apply_replica_sizes(struct model *draft, int32_t broker,
+                         const struct describe_log_dirs_response *r, int64_t now_ms)
 {
     const struct model_broker *b = model_find_broker(draft, broker);
     for (int32_t i = 0; b != NULL && i < r->results.count; i++) {

@@ -12,12 +12,13 @@ static const char *text_or_null(struct arena *a, struct wire_str s)
     return s.size > 0 ? wire_str_dup(a, s) : NULL;
 }
 
-void learn_listed(struct learn_listing *l, int32_t broker, const struct list_groups_response *r)
+void group_listing_add(struct group_listing *l, int32_t broker,
+                       const struct list_groups_response *r)
 {
     for (int32_t i = 0; r->error_code == KAFKA_NONE && i < r->groups.count; i++) {
         const struct list_groups_response_group *from = &r->groups.items[i];
         if (from->group_id.size >= 0) {
-            struct learn_listed *g = MEM_PUSH(l->groups, l->group_count, l->group_capacity);
+            struct listed_group *g = MEM_PUSH(l->groups, l->group_count, l->group_capacity);
             g->group = wire_str_dup(&l->arena, from->group_id);
             g->state = text_or_null(&l->arena, from->group_state);
             g->type = text_or_null(&l->arena, from->group_type);
@@ -26,7 +27,7 @@ void learn_listed(struct learn_listing *l, int32_t broker, const struct list_gro
     }
 }
 
-void learn_listing_free(struct learn_listing *l)
+void group_listing_free(struct group_listing *l)
 {
     arena_free(&l->arena);
     mem_free(l->groups);
@@ -35,8 +36,8 @@ void learn_listing_free(struct learn_listing *l)
 
 static int by_name(const void *a, const void *b)
 {
-    const struct learn_listed *x = a;
-    const struct learn_listed *y = b;
+    const struct listed_group *x = a;
+    const struct listed_group *y = b;
     return strcmp(x->group, y->group);
 }
 
@@ -45,14 +46,14 @@ static const char *dup_or_null(struct arena *a, const char *s)
     return s == NULL ? NULL : arena_strdup(a, s);
 }
 
-void learn_groups(struct model *draft, struct learn_listing *l,
-                  bool (*responded)(void *ctx, int32_t broker), void *ctx, int64_t now_ms)
+void apply_group_listing(struct model *draft, struct group_listing *l,
+                         bool (*responded)(void *ctx, int32_t broker), void *ctx, int64_t now_ms)
 {
     const struct model old = *draft;
     for (int i = 0; i < old.group_count; i++) {
         const struct model_group *previous = &old.groups[i];
         if (previous->coordinator != MODEL_NO_BROKER && !responded(ctx, previous->coordinator)) {
-            struct learn_listed *g = MEM_PUSH(l->groups, l->group_count, l->group_capacity);
+            struct listed_group *g = MEM_PUSH(l->groups, l->group_count, l->group_capacity);
             g->group = arena_strdup(&l->arena, previous->group);
             g->state = dup_or_null(&l->arena, previous->state);
             g->type = dup_or_null(&l->arena, previous->type);
@@ -65,7 +66,7 @@ void learn_groups(struct model *draft, struct learn_listing *l,
     struct model_group *groups = model_set_groups(draft, (int)l->group_count);
     int count = 0;
     for (size_t i = 0; i < l->group_count; i++) {
-        const struct learn_listed *from = &l->groups[i];
+        const struct listed_group *from = &l->groups[i];
         if (count > 0 && strcmp(groups[count - 1].group, from->group) == 0) {
             continue; /* Two brokers can list a group while its coordinator moves. */
         }
@@ -80,8 +81,8 @@ void learn_groups(struct model *draft, struct learn_listing *l,
         g->coordinator = from->coordinator;
     }
     draft->group_count = count;
-    learn_listing_free(l);
-    learn_part(draft, MODEL_GROUPS, "ListGroups", KAFKA_NONE, now_ms);
+    group_listing_free(l);
+    apply_part_status(draft, MODEL_GROUPS, "ListGroups", KAFKA_NONE, now_ms);
 }
 
 static struct model_group *group_named(const struct model *draft, struct wire_str name)
@@ -209,7 +210,7 @@ static struct model_group *begin_group_update(struct model *draft, const char *a
 {
     struct model_group *g = group_named(draft, name);
     if (g != NULL && error_code != KAFKA_NONE) {
-        g->members_state = learn_is_denial(error_code) ? MODEL_REFUSED : MODEL_FAILED;
+        g->members_state = is_authorization_error(error_code) ? MODEL_REFUSED : MODEL_FAILED;
         g->member_count = 0;
         set_error(draft, g, api, error_code);
         merge_assignments(draft, g);
@@ -225,7 +226,8 @@ static struct model_group *begin_group_update(struct model *draft, const char *a
     return g;
 }
 
-void learn_members(struct model *draft, const struct describe_groups_response *r, int64_t now_ms)
+void apply_classic_groups(struct model *draft, const struct describe_groups_response *r,
+                          int64_t now_ms)
 {
     for (int32_t i = 0; i < r->groups.count; i++) {
         const struct describe_groups_response_group *from = &r->groups.items[i];
@@ -279,8 +281,8 @@ static void read_consumer(struct model *draft, struct model_member *to,
     }
 }
 
-void learn_consumers(struct model *draft, const struct consumer_group_describe_response *r,
-                     int64_t now_ms)
+void apply_consumer_groups(struct model *draft, const struct consumer_group_describe_response *r,
+                           int64_t now_ms)
 {
     for (int32_t i = 0; i < r->groups.count; i++) {
         const struct consumer_group_describe_response_group *from = &r->groups.items[i];
@@ -359,7 +361,7 @@ static void read_committed(struct model *draft, struct model_group *g,
             keep_trends(o, &old);
             o->committed = p->committed_offset;
             if (p->error_code != KAFKA_NONE) {
-                o->committed = learn_is_denial(p->error_code) ? MODEL_DENIED : MODEL_UNKNOWN;
+                o->committed = is_authorization_error(p->error_code) ? MODEL_DENIED : MODEL_UNKNOWN;
             } else if (p->committed_offset < 0) {
                 o->committed = MODEL_NONE;
             }
@@ -367,7 +369,8 @@ static void read_committed(struct model *draft, struct model_group *g,
     }
 }
 
-void learn_committed(struct model *draft, const struct offset_fetch_response *r, int64_t now_ms)
+void apply_committed_offsets(struct model *draft, const struct offset_fetch_response *r,
+                             int64_t now_ms)
 {
     for (int32_t i = 0; i < r->groups.count; i++) {
         const struct offset_fetch_response_group *from = &r->groups.items[i];
@@ -376,7 +379,8 @@ void learn_committed(struct model *draft, const struct offset_fetch_response *r,
             continue;
         }
         if (from->error_code != KAFKA_NONE) {
-            g->offsets_state = learn_is_denial(from->error_code) ? MODEL_REFUSED : MODEL_FAILED;
+            g->offsets_state =
+                is_authorization_error(from->error_code) ? MODEL_REFUSED : MODEL_FAILED;
             g->offset_count = 0;
             set_error(draft, g, "OffsetFetch", from->error_code);
         } else {
@@ -388,7 +392,7 @@ void learn_committed(struct model *draft, const struct offset_fetch_response *r,
     }
 }
 
-void learn_group_failed(struct model *draft, const char *group, const char *why)
+void apply_group_error(struct model *draft, const char *group, const char *why)
 {
     struct model_group *g = model_find_group(draft, group);
     if (g != NULL) {
@@ -445,8 +449,8 @@ static void apply_record(struct model *draft, const char *topic,
     }
 }
 
-void learn_records(struct model *draft, const struct fetch_request *request,
-                   const struct fetch_response *r)
+void apply_committed_records(struct model *draft, const struct fetch_request *request,
+                             const struct fetch_response *r)
 {
     for (int32_t i = 0; i < r->responses.count && i < request->topics.count; i++) {
         struct arena scratch = {0};

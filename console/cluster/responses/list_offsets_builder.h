@@ -1,7 +1,7 @@
 /* Groups partitions into ListOffsets requests by broker.
  *
  * Zero-initialize the builder, add the partitions of each topic consecutively, and release it with
- * batch_free(). */
+ * list_offsets_builder_free(). */
 #ifndef CONSOLE_CLUSTER_RESPONSES_LIST_OFFSETS_BUILDER_H
 #define CONSOLE_CLUSTER_RESPONSES_LIST_OFFSETS_BUILDER_H
 
@@ -10,36 +10,37 @@
 #include "common/base/arena.h"
 #include "common/wire/messages.h"
 
-enum { BATCH_MAX_PARTITIONS = 2000 }; /* Partitions per request. */
+enum { LIST_OFFSETS_MAX_PARTITIONS = 2000 }; /* Partitions per request. */
 
-struct batch_topic {
+struct list_offsets_topic {
     const char *name;
     struct list_offsets_request_partition *partitions;
     size_t count;
     size_t capacity;
 };
 
-struct batch_request {
+struct list_offsets_batch {
     int32_t broker;
     size_t partition_count;
-    struct batch_topic *topics;
+    struct list_offsets_topic *topics;
     size_t count;
     size_t capacity;
 };
 
-struct batches {
-    struct batch_request *requests;
+struct list_offsets_builder {
+    struct list_offsets_batch *requests;
     size_t count;
     size_t capacity;
 };
 
-/* `topic` is borrowed until batch_free. */
-void batch_add(struct batches *b, int32_t broker, const char *topic, int32_t partition);
+/* `topic` is borrowed until list_offsets_builder_free. */
+void list_offsets_builder_add(struct list_offsets_builder *b, int32_t broker, const char *topic,
+                              int32_t partition);
 /* Builds request number `index` in `arena`. `replica_id` is -1 to read as a consumer, or -2 to read
  * the replica's own log. `timestamp` is -1 (latest), -2 (earliest) or Unix time in ms. */
-struct list_offsets_request *batch_request_of(const struct batches *b, size_t index,
-                                              int32_t replica_id, int64_t timestamp,
-                                              struct arena *arena);
-void batch_free(struct batches *b);
+struct list_offsets_request *list_offsets_build(const struct list_offsets_builder *b, size_t index,
+                                                int32_t replica_id, int64_t timestamp,
+                                                struct arena *arena);
+void list_offsets_builder_free(struct list_offsets_builder *b);
 
 #endif

@@ -13,56 +13,60 @@
 #include "console/model/model.h"
 
 /* Returns true for Kafka's authorization errors (codes 29, 30, 31 and 53). */
-bool learn_is_denial(int16_t error_code);
+bool is_authorization_error(int16_t error_code);
 
 /* Records success or failure for a part of the model. `what` is the API name for the error
  * message. */
-void learn_part(struct model *draft, enum model_part_id part, const char *what, int16_t error_code,
-                int64_t now_ms);
+void apply_part_status(struct model *draft, enum model_part_id part, const char *what,
+                       int16_t error_code, int64_t now_ms);
 
 /* Applies Metadata (v7+). Partitions that still exist keep their offset samples. */
-void learn_metadata(struct model *draft, const struct metadata_response *r, int64_t now_ms);
+void apply_metadata(struct model *draft, const struct metadata_response *r, int64_t now_ms);
 /* Marks a broker as unresponsive after a network error, and as responsive after any other
  * outcome. */
-void learn_silence(struct model *draft, int32_t broker, enum err error, int64_t now_ms);
+void apply_reachability(struct model *draft, int32_t broker, enum err error, int64_t now_ms);
 /* Applies the fenced brokers in a DescribeCluster response. */
-void learn_cluster(struct model *draft, const struct describe_cluster_response *r);
+void apply_fenced_brokers(struct model *draft, const struct describe_cluster_response *r);
 
 /* Applies DescribeCluster from a controller, which provides the cluster id but no brokers or
  * topics. */
-void learn_controllers(struct model *draft, const struct describe_cluster_response *r,
+void apply_controllers(struct model *draft, const struct describe_cluster_response *r,
                        int64_t now_ms);
 
-enum learn_offset { LEARN_REPLICA_END, LEARN_HIGH_WATERMARK, LEARN_STABLE, LEARN_LOG_START };
+enum offset_kind { OFFSET_REPLICA_END, OFFSET_HIGH_WATERMARK, OFFSET_STABLE, OFFSET_LOG_START };
 /* Applies a ListOffsets response from `broker`. */
-void learn_offsets(struct model *draft, enum learn_offset kind, int32_t broker,
-                   const struct list_offsets_response *r, int64_t now_ms);
+void apply_list_offsets(struct model *draft, enum offset_kind kind, int32_t broker,
+                        const struct list_offsets_response *r, int64_t now_ms);
 /* Applies a ListOffsets response for the timestamp `at_ms`. */
-void learn_found(struct model *draft, int64_t at_ms, const struct list_offsets_response *r);
+void apply_offsets_for_time(struct model *draft, int64_t at_ms,
+                            const struct list_offsets_response *r);
 /* Applies the topic configs that affect health: min.insync.replicas and replication throttles. */
-void learn_configs(struct model *draft, const struct describe_configs_response *r, int64_t now_ms);
+void apply_health_configs(struct model *draft, const struct describe_configs_response *r,
+                          int64_t now_ms);
 /* Applies a full DescribeConfigs listing of topics or brokers. */
-void learn_settings(struct model *draft, const struct describe_configs_response *r, int64_t now_ms);
-void learn_log_dirs(struct model *draft, int32_t broker, const struct describe_log_dirs_response *r,
+void apply_all_configs(struct model *draft, const struct describe_configs_response *r,
+                       int64_t now_ms);
+void apply_log_dirs(struct model *draft, int32_t broker, const struct describe_log_dirs_response *r,
                     int64_t now_ms);
 /* Applies DescribeLogDirs for a subset of partitions. Updates replica sizes but not broker
  * totals. */
-void learn_sizes(struct model *draft, int32_t broker, const struct describe_log_dirs_response *r,
-                 int64_t now_ms);
+void apply_replica_sizes(struct model *draft, int32_t broker,
+                         const struct describe_log_dirs_response *r, int64_t now_ms);
 /* Applies the eligible leader replicas (KIP-966) from DescribeTopicPartitions. */
-void learn_eligible(struct model *draft, const struct describe_topic_partitions_response *r);
+void apply_eligible_leaders(struct model *draft,
+                            const struct describe_topic_partitions_response *r);
 /* Applies a Fetch at committed offsets. Only the first record of each partition is used. */
-void learn_records(struct model *draft, const struct fetch_request *request,
-                   const struct fetch_response *r);
+void apply_committed_records(struct model *draft, const struct fetch_request *request,
+                             const struct fetch_response *r);
 /* Applies a ListPartitionReassignments response that covers all topics. */
-void learn_moves(struct model *draft, const struct list_partition_reassignments_response *r,
-                 int64_t now_ms);
-void learn_quorum(struct model *draft, const struct describe_quorum_response *r, int64_t now_ms);
+void apply_reassignments(struct model *draft, const struct list_partition_reassignments_response *r,
+                         int64_t now_ms);
+void apply_quorum(struct model *draft, const struct describe_quorum_response *r, int64_t now_ms);
 
 /* Accumulates the ListGroups responses of all brokers. Zero-initialize it. */
-struct learn_listing {
+struct group_listing {
     struct arena arena;
-    struct learn_listed {
+    struct listed_group {
         const char *group;
         const char *state;
         const char *type;
@@ -71,19 +75,22 @@ struct learn_listing {
     size_t group_count;
     size_t group_capacity;
 };
-void learn_listed(struct learn_listing *l, int32_t broker, const struct list_groups_response *r);
+void group_listing_add(struct group_listing *l, int32_t broker,
+                       const struct list_groups_response *r);
 /* Replaces the draft's group list and empties the listing. Known group details are kept, as are the
  * groups of brokers for which `responded` returns false. */
-void learn_groups(struct model *draft, struct learn_listing *l,
-                  bool (*responded)(void *ctx, int32_t broker), void *ctx, int64_t now_ms);
-void learn_listing_free(struct learn_listing *l);
+void apply_group_listing(struct model *draft, struct group_listing *l,
+                         bool (*responded)(void *ctx, int32_t broker), void *ctx, int64_t now_ms);
+void group_listing_free(struct group_listing *l);
 
 /* These apply DescribeGroups, ConsumerGroupDescribe and OffsetFetch (v8+), respectively. */
-void learn_members(struct model *draft, const struct describe_groups_response *r, int64_t now_ms);
-void learn_consumers(struct model *draft, const struct consumer_group_describe_response *r,
-                     int64_t now_ms);
-void learn_committed(struct model *draft, const struct offset_fetch_response *r, int64_t now_ms);
+void apply_classic_groups(struct model *draft, const struct describe_groups_response *r,
+                          int64_t now_ms);
+void apply_consumer_groups(struct model *draft, const struct consumer_group_describe_response *r,
+                           int64_t now_ms);
+void apply_committed_offsets(struct model *draft, const struct offset_fetch_response *r,
+                             int64_t now_ms);
 /* Records that a request to the group's coordinator failed. */
-void learn_group_failed(struct model *draft, const char *group, const char *why);
+void apply_group_error(struct model *draft, const char *group, const char *why);
 
 #endif

@@ -18,11 +18,11 @@ enum {
 };
 
 struct tape_header {
-    uint32_t packed_bytes;
-    uint32_t flat_bytes;
+    uint32_t compressed_bytes;
+    uint32_t uncompressed_bytes;
     uint32_t crc; /* CRC32C of the compressed bytes. */
     int64_t taken_ms;
-    bool key; /* The snapshot was compressed without a dictionary. */
+    bool keyframe; /* The snapshot was compressed without a dictionary. */
 };
 
 /* Parses a snapshot header. Returns false if it is malformed. */

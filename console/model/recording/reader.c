@@ -100,11 +100,11 @@ static void read_headers(struct tape *t, int file)
                  memcmp(magic, TAPE_KIND, sizeof magic) == 0;
     while (valid && read_all(fd, raw, sizeof raw, at)) {
         struct index_entry p = {.file = file, .at = at + TAPE_HEADER_BYTES};
-        valid = tape_header_read(raw, &p.header) && (has_keyframe || p.header.key) &&
-                p.at + p.header.packed_bytes <= stat.st_size;
+        valid = tape_header_read(raw, &p.header) && (has_keyframe || p.header.keyframe) &&
+                p.at + p.header.compressed_bytes <= stat.st_size;
         if (valid) {
             *MEM_PUSH(t->entries, t->entry_count, t->entry_capacity) = p;
-            at = p.at + p.header.packed_bytes;
+            at = p.at + p.header.compressed_bytes;
             has_keyframe = true;
         }
     }
@@ -199,20 +199,21 @@ static enum err decompress(struct tape *t, const struct index_entry *p,
     struct bytes compressed = {0};
     int fd = open(t->files[p->file], O_RDONLY | O_CLOEXEC);
     bool valid = fd >= 0 &&
-                 read_all(fd, bytes_extend(&compressed, p->header.packed_bytes),
-                          p->header.packed_bytes, p->at) &&
+                 read_all(fd, bytes_extend(&compressed, p->header.compressed_bytes),
+                          p->header.compressed_bytes, p->at) &&
                  crc32c(compressed.data, compressed.size) == p->header.crc;
     if (fd >= 0) {
         close(fd);
     }
-    uint8_t *to = bytes_extend(plain, p->header.flat_bytes);
+    uint8_t *to = bytes_extend(plain, p->header.uncompressed_bytes);
     ZSTD_DCtx_reset(t->decompressor, ZSTD_reset_session_and_parameters);
     ZSTD_DCtx_setParameter(t->decompressor, ZSTD_d_windowLogMax, TAPE_WINDOW_LOG);
-    if (!p->header.key) {
+    if (!p->header.keyframe) {
         ZSTD_DCtx_refPrefix(t->decompressor, dictionary->data, dictionary->size);
     }
-    valid = valid && ZSTD_decompressDCtx(t->decompressor, to, p->header.flat_bytes, compressed.data,
-                                         compressed.size) == p->header.flat_bytes;
+    valid = valid &&
+            ZSTD_decompressDCtx(t->decompressor, to, p->header.uncompressed_bytes, compressed.data,
+                                compressed.size) == p->header.uncompressed_bytes;
     bytes_free(&compressed);
     return valid ? ERR_NONE : ERR_CORRUPT;
 }
@@ -239,7 +240,7 @@ static enum err seek_to(struct tape *t, int index)
             return ERR_CORRUPT;
         }
         chain[length++] = at;
-        if (t->entries[at].header.key) {
+        if (t->entries[at].header.keyframe) {
             break;
         }
         at = dictionary_index(t, at);

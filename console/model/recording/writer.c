@@ -35,7 +35,7 @@ struct recorder {
     int64_t file_began_ms;
     int64_t file_bytes;
     int64_t last_ms;
-    int since_key;
+    int since_keyframe;
     struct bytes previous; /* The previous snapshot, used as the compression dictionary. */
     ZSTD_CCtx *compressor;
 };
@@ -62,23 +62,23 @@ static uint64_t get_number(const uint8_t *in, int size)
 static void header_write(uint8_t out[TAPE_HEADER_BYTES], const struct tape_header *h)
 {
     memset(out, 0, TAPE_HEADER_BYTES);
-    put_number(out, h->packed_bytes, 4);
-    put_number(out + 4, h->flat_bytes, 4);
+    put_number(out, h->compressed_bytes, 4);
+    put_number(out + 4, h->uncompressed_bytes, 4);
     put_number(out + 8, h->crc, 4);
     put_number(out + 12, (uint64_t)h->taken_ms, 8);
-    out[20] = h->key;
+    out[20] = h->keyframe;
 }
 
 bool tape_header_read(const uint8_t in[TAPE_HEADER_BYTES], struct tape_header *h)
 {
-    h->packed_bytes = (uint32_t)get_number(in, 4);
-    h->flat_bytes = (uint32_t)get_number(in + 4, 4);
+    h->compressed_bytes = (uint32_t)get_number(in, 4);
+    h->uncompressed_bytes = (uint32_t)get_number(in + 4, 4);
     h->crc = (uint32_t)get_number(in + 8, 4);
     h->taken_ms = (int64_t)get_number(in + 12, 8);
-    h->key = in[20] == 1;
-    return in[20] <= 1 && in[21] == 0 && in[22] == 0 && in[23] == 0 && h->packed_bytes > 0 &&
-           h->packed_bytes <= TAPE_MAX_SNAPSHOT_BYTES && h->flat_bytes > 0 &&
-           h->flat_bytes <= TAPE_MAX_SNAPSHOT_BYTES && h->taken_ms > 0;
+    h->keyframe = in[20] == 1;
+    return in[20] <= 1 && in[21] == 0 && in[22] == 0 && in[23] == 0 && h->compressed_bytes > 0 &&
+           h->compressed_bytes <= TAPE_MAX_SNAPSHOT_BYTES && h->uncompressed_bytes > 0 &&
+           h->uncompressed_bytes <= TAPE_MAX_SNAPSHOT_BYTES && h->taken_ms > 0;
 }
 
 /* ---- life ---------------------------------------------------------------------------------------
@@ -228,7 +228,7 @@ static enum err roll_file(struct recorder *r, const struct model *m, struct err_
     }
     r->file_began_ms = m->taken_ms;
     r->file_bytes = TAPE_KIND_BYTES;
-    r->since_key = TAPE_KEY_EVERY; /* Every file starts with a keyframe. */
+    r->since_keyframe = TAPE_KEY_EVERY; /* Every file starts with a keyframe. */
     return ERR_NONE;
 }
 
@@ -268,13 +268,13 @@ static enum err write_snapshot(struct recorder *r, const struct model *m, struct
         bytes_free(&plain);
         return ERR_NONE; /* Oversized snapshots are skipped. */
     }
-    bool keyframe = r->since_key >= TAPE_KEY_EVERY;
+    bool keyframe = r->since_keyframe >= TAPE_KEY_EVERY;
     size_t compressed = compress_snapshot(r, &plain, keyframe, &out);
-    struct tape_header header = {.packed_bytes = (uint32_t)compressed,
-                                 .flat_bytes = (uint32_t)plain.size,
+    struct tape_header header = {.compressed_bytes = (uint32_t)compressed,
+                                 .uncompressed_bytes = (uint32_t)plain.size,
                                  .crc = crc32c(out.data + TAPE_HEADER_BYTES, compressed),
                                  .taken_ms = m->taken_ms,
-                                 .key = keyframe};
+                                 .keyframe = keyframe};
     header_write(out.data, &header);
     size_t size = TAPE_HEADER_BYTES + compressed;
     errno = ENOSPC; /* A short write does not set errno, but means that the disk is full. */
@@ -282,7 +282,7 @@ static enum err write_snapshot(struct recorder *r, const struct model *m, struct
         e = stop_with_error(r, "write to", r->cluster_folder, text);
     }
     r->file_bytes += (int64_t)size;
-    r->since_key = keyframe ? 1 : r->since_key + 1;
+    r->since_keyframe = keyframe ? 1 : r->since_keyframe + 1;
     r->last_ms = m->taken_ms;
     bytes_free(&r->previous);
     r->previous = plain;

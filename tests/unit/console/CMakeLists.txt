@@ -22,8 +22,8 @@ unit_test(test_console_layout
   SOURCES test_console_layout.c
   USES console_term console_model base)
 
-unit_test(test_console_messages
-  SOURCES test_console_messages.c
+unit_test(test_console_record_page
+  SOURCES test_console_record_page.c
   USES console_ui console_model wire base)
 
 unit_test(test_console_keys
@@ -34,22 +34,22 @@ unit_test(test_console_context
   SOURCES test_console_context.c
   USES console_config base)
 
-foreach(test test_console_learn test_console_quorum test_console_settings)
+foreach(test test_console_responses test_console_quorum test_console_configs)
   unit_test(${test}
     SOURCES ${test}.c
     USES console_responses console_model wire base)
 endforeach()
 
-unit_test(test_console_poll
-  SOURCES test_console_poll.c played.c
+unit_test(test_console_poller
+  SOURCES test_console_poller.c fake_cluster.c
   USES console_cluster console_model client wire base
   LINKS PkgConfig::LIBUV)
-unit_test(test_console_asker
-  SOURCES test_console_asker.c
+unit_test(test_console_admin_client
+  SOURCES test_console_admin_client.c
   USES console_mock console_cluster client wire base
   LINKS PkgConfig::LIBUV)
-unit_test(test_console_way
-  SOURCES test_console_way.c
+unit_test(test_console_connection
+  SOURCES test_console_connection.c
   USES console_config client net base
   LINKS PkgConfig::LIBUV)
 # The test is the asker.
@@ -89,10 +89,10 @@ unit_test(test_console_playback
   SOURCES test_console_playback.c fixture.c
   USES console_app console_recording console_ui console_model base)
 
-unit_test(test_console_history
-  SOURCES test_console_history.c
+unit_test(test_console_trends
+  SOURCES test_console_trends.c
   USES console_model base)
 
-unit_test(test_console_tape
-  SOURCES test_console_tape.c fixture.c
+unit_test(test_console_recording
+  SOURCES test_console_recording.c fixture.c
   USES console_recording console_app console_ui console_views console_term console_model base)

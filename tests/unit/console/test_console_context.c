@@ -15,7 +15,7 @@ static struct target options;
 static struct context context;
 static struct err_text why;
 
-static int start(void **state)
+static int setup(void **state)
 {
     (void)state;
     memset(&options, 0, sizeof options);
@@ -26,7 +26,7 @@ static int start(void **state)
     return 0;
 }
 
-static int stop(void **state)
+static int teardown(void **state)
 {
     char command[128];
     (void)state;
@@ -133,9 +133,9 @@ static void test_invalid_file_is_reported(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_without_a_file, start, stop),
-        cmocka_unit_test_setup_teardown(test_contexts, start, stop),
-        cmocka_unit_test_setup_teardown(test_invalid_file_is_reported, start, stop),
+        cmocka_unit_test_setup_teardown(test_without_a_file, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_contexts, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_invalid_file_is_reported, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

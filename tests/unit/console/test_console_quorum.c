@@ -21,7 +21,7 @@ static void set_quorum(struct model *m, int32_t leader, const int64_t fetch_ms[3
     }
     partition.current_voters.items = voters;
     partition.current_voters.count = 3;
-    learn_quorum(m, &r, now_ms);
+    apply_quorum(m, &r, now_ms);
 }
 
 static int silent_voters(const struct model *m)
@@ -76,8 +76,8 @@ static void test_clock_moves_backwards(void **state)
 {
     (void)state;
     struct model *m = model_new();
-    learn_part(m, MODEL_CLUSTER, "Metadata", KAFKA_NONE, 3600000);
-    learn_part(m, MODEL_CLUSTER, "Metadata", KAFKA_NONE, 2000);
+    apply_part_status(m, MODEL_CLUSTER, "Metadata", KAFKA_NONE, 3600000);
+    apply_part_status(m, MODEL_CLUSTER, "Metadata", KAFKA_NONE, 2000);
     assert_int_equal(m->taken_ms, 2000);
     model_unref(m);
 }

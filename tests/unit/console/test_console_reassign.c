@@ -437,7 +437,7 @@ static void test_list_reassignments_updates_model(void **state)
     struct list_partition_reassignments_response_topic topics[] = {
         {.name = wire_str("orders"), .partitions = {parts, 2}}, {.name = wire_str("unknown")}};
     struct list_partition_reassignments_response r = {.topics = {topics, 2}};
-    learn_moves(m, &r, AFTER_MS);
+    apply_reassignments(m, &r, AFTER_MS);
     assert_int_equal(m->parts[MODEL_MOVES].read_ms, AFTER_MS);
     assert_false(p->replicas[0].removing);
     assert_true(p->replicas[2].removing);
@@ -446,10 +446,10 @@ static void test_list_reassignments_updates_model(void **state)
     /* An adding replica does not make the partition under-replicated. */
     assert_int_equal(model_partition_fault(p), MODEL_HEALTHY);
     r.error_code = KAFKA_CLUSTER_AUTHORIZATION_FAILED;
-    learn_moves(m, &r, LATER_MS);
+    apply_reassignments(m, &r, LATER_MS);
     assert_true(model_is_moving(p)); /* An error keeps the last known state. */
     r = (struct list_partition_reassignments_response){0};
-    learn_moves(m, &r, LATER_MS);
+    apply_reassignments(m, &r, LATER_MS);
     assert_false(model_is_moving(p));
     model_freeze(m);
     model_unref(m);

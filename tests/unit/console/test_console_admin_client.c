@@ -14,22 +14,22 @@
 #include "console/cluster/admin_client.h"
 
 static uv_loop_t loop;
-static struct client *client;
+static struct asker *client;
 static enum err last_error;
 static int callback_count;
 
-static void done(void *ctx, const struct client_answer *answer)
+static void done(void *ctx, const struct client_answer *result)
 {
     assert_ptr_equal(ctx, &last_error);
-    last_error = answer->error;
+    last_error = result->error;
     callback_count++;
-    assert_null(answer->response);
-    if (answer->error == ERR_ACCESS) {
-        assert_non_null(strstr(answer->why, "this console is read-only"));
+    assert_null(result->response);
+    if (result->error == ERR_ACCESS) {
+        assert_non_null(strstr(result->why, "this console is read-only"));
     }
 }
 
-static int start(void **state)
+static int setup(void **state)
 {
     struct err_text why;
     (void)state;
@@ -38,7 +38,7 @@ static int start(void **state)
     return asker_new(&loop, "127.0.0.1:1", NULL, &client, &why) == ERR_NONE ? 0 : -1;
 }
 
-static int stop(void **state)
+static int teardown(void **state)
 {
     (void)state;
     asker_free(client);
@@ -93,10 +93,10 @@ static void test_free_with_pending_rejections(void **state)
 /* ---- coordinators ------------------------------------------------------------------------------
  */
 
-static void committed(void *ctx, const struct client_answer *answer)
+static void committed(void *ctx, const struct client_answer *result)
 {
     int *count = ctx;
-    assert_string_equal(answer->why, "");
+    assert_string_equal(result->why, "");
     (*count)++;
 }
 
@@ -147,14 +147,14 @@ static void test_coordinator_lookup_per_request(void **state)
     assert_non_null(strstr(counts, "FindCoordinator 2"));
     free(counts);
     mock_free(mock);
-    stop(NULL);
+    teardown(NULL);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_read_only_rejects_writes, start, stop),
-        cmocka_unit_test_setup_teardown(test_free_with_pending_rejections, start, stop),
+        cmocka_unit_test_setup_teardown(test_read_only_rejects_writes, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_free_with_pending_rejections, setup, teardown),
         cmocka_unit_test(test_coordinator_lookup_per_request),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -19,7 +19,7 @@
 static char folder[64];
 static struct err_text why;
 
-static int start(void **state)
+static int setup(void **state)
 {
     (void)state;
     why.text[0] = '\0';
@@ -29,7 +29,7 @@ static int start(void **state)
     return 0;
 }
 
-static int stop(void **state)
+static int teardown(void **state)
 {
     char command[128];
     (void)state;
@@ -293,8 +293,8 @@ int main(void)
         cmocka_unit_test(test_properties_are_read_as_java_does),
         cmocka_unit_test(test_jaas),
         cmocka_unit_test(test_invalid_jaas),
-        cmocka_unit_test_setup_teardown(test_setting_precedence, start, stop),
-        cmocka_unit_test_setup_teardown(test_invalid_settings_are_named, start, stop),
+        cmocka_unit_test_setup_teardown(test_setting_precedence, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_invalid_settings_are_named, setup, teardown),
         cmocka_unit_test(test_address_mapping_and_proxy),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -17,59 +17,62 @@ enum { TICK_MS = 2000 };
 static void test_series_downsampling(void **state)
 {
     (void)state;
-    struct trail t = {0};
+    struct time_series t = {0};
     for (int64_t i = 0; i < 10000; i++) {
-        trail_add(&t, i * 1000, i * 10, TRAIL_POINTS);
-        assert_true(t.count <= TRAIL_POINTS);
+        time_series_add(&t, i * 1000, i * 10, TIME_SERIES_MAX_POINTS);
+        assert_true(t.count <= TIME_SERIES_MAX_POINTS);
     }
-    assert_int_equal(trail_last(&t)->value, 99990);
+    assert_int_equal(time_series_last(&t)->value, 99990);
     assert_true(t.points[0].at_ms < 100000); /* Downsampling keeps the start of the series. */
     for (int i = 1; i < t.count; i++) {
         assert_true(t.points[i].at_ms > t.points[i - 1].at_ms);
     }
     assert_int_equal(t.points[t.count - 2].value, 99980); /* Recent samples are exact. */
-    trail_add(&t, 5, 7, TRAIL_POINTS);                    /* An out-of-order sample is ignored. */
-    assert_int_equal(trail_last(&t)->value, 99990);
-    trail_add(&t, 20000000, 7, TRAIL_MIN_POINTS); /* A lower point limit shrinks the series. */
-    assert_true(t.count <= TRAIL_MIN_POINTS);
-    assert_int_equal(trail_last(&t)->value, 7);
-    trail_free(&t);
+    time_series_add(&t, 5, 7, TIME_SERIES_MAX_POINTS);    /* An out-of-order sample is ignored. */
+    assert_int_equal(time_series_last(&t)->value, 99990);
+    time_series_add(&t, 20000000, 7,
+                    TIME_SERIES_MIN_POINTS); /* A lower point limit shrinks the series. */
+    assert_true(t.count <= TIME_SERIES_MIN_POINTS);
+    assert_int_equal(time_series_last(&t)->value, 7);
+    time_series_free(&t);
 }
 
 static void test_series_rate(void **state)
 {
     (void)state;
-    struct trail t = {0};
-    assert_int_equal(trail_rate_milli(&t, 10000), MODEL_UNKNOWN);
-    trail_add(&t, 1000, 100, TRAIL_POINTS);
-    assert_int_equal(trail_rate_milli(&t, 10000), MODEL_UNKNOWN);
-    trail_add(&t, 1400, 200, TRAIL_POINTS); /* 400 ms is too short to compute a rate. */
-    assert_int_equal(trail_rate_milli(&t, 10000), MODEL_UNKNOWN);
-    trail_add(&t, 3000, 300, TRAIL_POINTS);
-    assert_int_equal(trail_rate_milli(&t, 10000), 100000); /* 200 records in 2 s. */
+    struct time_series t = {0};
+    assert_int_equal(time_series_rate_milli(&t, 10000), MODEL_UNKNOWN);
+    time_series_add(&t, 1000, 100, TIME_SERIES_MAX_POINTS);
+    assert_int_equal(time_series_rate_milli(&t, 10000), MODEL_UNKNOWN);
+    time_series_add(&t, 1400, 200,
+                    TIME_SERIES_MAX_POINTS); /* 400 ms is too short to compute a rate. */
+    assert_int_equal(time_series_rate_milli(&t, 10000), MODEL_UNKNOWN);
+    time_series_add(&t, 3000, 300, TIME_SERIES_MAX_POINTS);
+    assert_int_equal(time_series_rate_milli(&t, 10000), 100000); /* 200 records in 2 s. */
     for (int i = 1; i <= 10; i++) {
-        trail_add(&t, 3000 + i * 2000, 300, TRAIL_POINTS); /* The offset stops advancing. */
+        time_series_add(&t, 3000 + i * 2000, 300,
+                        TIME_SERIES_MAX_POINTS); /* The offset stops advancing. */
     }
-    assert_int_equal(trail_rate_milli(&t, 10000), 0);
-    trail_add(&t, 30000, 5, TRAIL_POINTS); /* The offset moves backwards. */
-    assert_int_equal(trail_rate_milli(&t, 10000), MODEL_UNKNOWN);
-    trail_free(&t);
+    assert_int_equal(time_series_rate_milli(&t, 10000), 0);
+    time_series_add(&t, 30000, 5, TIME_SERIES_MAX_POINTS); /* The offset moves backwards. */
+    assert_int_equal(time_series_rate_milli(&t, 10000), MODEL_UNKNOWN);
+    time_series_free(&t);
 }
 
 static void test_series_interpolation(void **state)
 {
     (void)state;
-    struct trail t = {0};
-    assert_int_equal(trail_time_of(&t, 5), MODEL_UNKNOWN);
-    trail_add(&t, 1000, 100, TRAIL_POINTS);
-    trail_add(&t, 2000, 100, TRAIL_POINTS);
-    trail_add(&t, 4000, 300, TRAIL_POINTS);
-    assert_int_equal(trail_time_of(&t, 99), MODEL_UNKNOWN); /* Below the first sample. */
-    assert_int_equal(trail_time_of(&t, 100), 2000);         /* The latest time with this value. */
-    assert_int_equal(trail_time_of(&t, 200), 3000);
-    assert_int_equal(trail_time_of(&t, 300), 4000);
-    assert_int_equal(trail_time_of(&t, 301), MODEL_UNKNOWN); /* Above the last sample. */
-    trail_free(&t);
+    struct time_series t = {0};
+    assert_int_equal(time_series_time_of(&t, 5), MODEL_UNKNOWN);
+    time_series_add(&t, 1000, 100, TIME_SERIES_MAX_POINTS);
+    time_series_add(&t, 2000, 100, TIME_SERIES_MAX_POINTS);
+    time_series_add(&t, 4000, 300, TIME_SERIES_MAX_POINTS);
+    assert_int_equal(time_series_time_of(&t, 99), MODEL_UNKNOWN); /* Below the first sample. */
+    assert_int_equal(time_series_time_of(&t, 100), 2000); /* The latest time with this value. */
+    assert_int_equal(time_series_time_of(&t, 200), 3000);
+    assert_int_equal(time_series_time_of(&t, 300), 4000);
+    assert_int_equal(time_series_time_of(&t, 301), MODEL_UNKNOWN); /* Above the last sample. */
+    time_series_free(&t);
 }
 
 /* ---- a cluster of one partition and one group --------------------------------------------------
@@ -77,7 +80,7 @@ static void test_series_interpolation(void **state)
 
 /* A simulated cluster with two brokers, one partition and one consumer group. */
 struct fixture {
-    struct history *history;
+    struct trends *trends;
     const struct model *last;
     int64_t now_ms;
     int64_t end;
@@ -159,9 +162,9 @@ static void take_snapshot(struct fixture *s)
 {
     struct model *m = draft_of(s);
     model_derive(m);
-    history_note(s->history, m);
+    trends_update(s->trends, m);
     model_freeze(m);
-    history_keep(s->history, m);
+    trends_keep_snapshot(s->trends, m);
     model_unref(s->last);
     s->last = m;
 }
@@ -177,7 +180,7 @@ static void step(struct fixture *s, int64_t written, int64_t replicated, int64_t
 
 static struct fixture begin_with(int64_t committed)
 {
-    struct fixture s = {.history = history_new(),
+    struct fixture s = {.trends = trends_new(),
                         .now_ms = 1000000,
                         .end = 1000,
                         .follower = 1000,
@@ -195,7 +198,7 @@ static struct fixture begin(void)
 
 static void end(struct fixture *s)
 {
-    history_free(s->history);
+    trends_free(s->trends);
     model_unref(s->last);
 }
 

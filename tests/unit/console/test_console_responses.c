@@ -43,11 +43,11 @@ static struct model *new_fixture(void)
     r.brokers.count = 2;
     r.topics.items = topics;
     r.topics.count = 3;
-    learn_metadata(m, &r, 1000);
+    apply_metadata(m, &r, 1000);
     return m;
 }
 
-static void apply_offsets(struct model *m, enum learn_offset kind, int32_t broker, int16_t error,
+static void apply_offsets(struct model *m, enum offset_kind kind, int32_t broker, int16_t error,
                           int64_t offset)
 {
     struct list_offsets_response_partition p[] = {
@@ -62,7 +62,7 @@ static void apply_offsets(struct model *m, enum learn_offset kind, int32_t broke
     struct list_offsets_response r = {0};
     r.topics.items = t;
     r.topics.count = 2;
-    learn_offsets(m, kind, broker, &r, 2000);
+    apply_list_offsets(m, kind, broker, &r, 2000);
 }
 
 static void test_metadata(void **state)
@@ -91,14 +91,14 @@ static void test_fenced_and_unregistered_brokers(void **state)
         {.broker_id = 9, .host = wire_str("i"), .rack = WIRE_STR_NULL, .is_fenced = true},
         {.broker_id = 5, .host = wire_str("e"), .rack = WIRE_STR_NULL, .is_fenced = true}};
     struct describe_cluster_response r = {.brokers = {fenced, 2}};
-    learn_cluster(m, &r);
+    apply_fenced_brokers(m, &r);
     assert_int_equal(m->broker_count, 4);
     assert_string_equal(model_broker_state(model_find_broker(m, 5)), "fenced");
     assert_string_equal(model_broker_state(model_find_broker(m, 9)), "fenced");
     assert_string_equal(model_broker_state(model_find_broker(m, 2)), "up");
     model_derive(m);
     r.brokers.count = 0; /* Both fenced brokers were unregistered. */
-    learn_cluster(m, &r);
+    apply_fenced_brokers(m, &r);
     assert_null(model_find_broker(m, 5));
     assert_string_equal(model_broker_state(model_find_broker(m, 9)), "missing");
     model_unref(m);
@@ -108,10 +108,10 @@ static void test_offsets_survive_metadata_refresh(void **state)
 {
     (void)state;
     struct model *m = new_fixture();
-    apply_offsets(m, LEARN_REPLICA_END, 2, KAFKA_NONE, 40);
-    apply_offsets(m, LEARN_REPLICA_END, 1, KAFKA_NONE, 50);
-    apply_offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_NONE, 35);
-    apply_offsets(m, LEARN_LOG_START, 1, KAFKA_NONE, 4);
+    apply_offsets(m, OFFSET_REPLICA_END, 2, KAFKA_NONE, 40);
+    apply_offsets(m, OFFSET_REPLICA_END, 1, KAFKA_NONE, 50);
+    apply_offsets(m, OFFSET_HIGH_WATERMARK, 1, KAFKA_NONE, 35);
+    apply_offsets(m, OFFSET_LOG_START, 1, KAFKA_NONE, 4);
     struct model *again = new_fixture();
     struct metadata_response_partition one = partition_of(0, 2);
     struct metadata_response_topic topic = {.name = wire_str("orders"),
@@ -121,14 +121,14 @@ static void test_offsets_survive_metadata_refresh(void **state)
     struct metadata_response r = {.cluster_id = WIRE_STR_NULL};
     r.topics.items = &topic;
     r.topics.count = 1;
-    learn_metadata(m, &r, 3000);
+    apply_metadata(m, &r, 3000);
     const struct model_partition *p = model_find_partition(m, "orders", 0);
     assert_int_equal(p->high_watermark, 35);
     assert_int_equal(p->log_start_offset, 4);
     assert_int_equal(model_find_replica(p, 2)->end_offset, 40);
     /* A topic recreated with the same name does not inherit the old offsets. */
     topic.topic_id = uuid_from_number(8);
-    learn_metadata(m, &r, 3000);
+    apply_metadata(m, &r, 3000);
     p = model_find_partition(m, "orders", 0);
     assert_int_equal(p->high_watermark, MODEL_UNKNOWN);
     assert_int_equal(model_find_replica(p, 2)->end_offset, MODEL_UNKNOWN);
@@ -143,7 +143,7 @@ static void test_metadata_error_keeps_topics(void **state)
     struct model *m = new_fixture();
     struct metadata_response r = {.cluster_id = WIRE_STR_NULL,
                                   .error_code = KAFKA_REBOOTSTRAP_REQUIRED};
-    learn_metadata(m, &r, 3000);
+    apply_metadata(m, &r, 3000);
     assert_int_equal(m->topic_count, 2);
     assert_int_equal(m->broker_count, 3);
     assert_true(m->brokers[0].alive);
@@ -165,7 +165,7 @@ static void set_isr(struct model *m, int32_t *members, int32_t count)
     topic.partitions.count = 1;
     r.topics.items = &topic;
     r.topics.count = 1;
-    learn_metadata(m, &r, 3000);
+    apply_metadata(m, &r, 3000);
 }
 
 /* A follower seen in the ISR must have reached the high watermark, even if its own sample is
@@ -174,19 +174,19 @@ static void test_isr_membership_bounds_lag(void **state)
 {
     (void)state;
     struct model *m = new_fixture();
-    apply_offsets(m, LEARN_REPLICA_END, 2, KAFKA_NONE, 40);
-    apply_offsets(m, LEARN_REPLICA_END, 1, KAFKA_NONE, 1000);
-    apply_offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_NONE, 990);
+    apply_offsets(m, OFFSET_REPLICA_END, 2, KAFKA_NONE, 40);
+    apply_offsets(m, OFFSET_REPLICA_END, 1, KAFKA_NONE, 1000);
+    apply_offsets(m, OFFSET_HIGH_WATERMARK, 1, KAFKA_NONE, 990);
     set_isr(m, isr, 2);
     /* The leader advances after broker 2 has left the ISR. */
-    apply_offsets(m, LEARN_REPLICA_END, 1, KAFKA_NONE, 1500);
-    apply_offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_NONE, 1500);
+    apply_offsets(m, OFFSET_REPLICA_END, 1, KAFKA_NONE, 1500);
+    apply_offsets(m, OFFSET_HIGH_WATERMARK, 1, KAFKA_NONE, 1500);
     set_isr(m, isr, 1);
     const struct model_partition *p = model_find_partition(m, "orders", 0);
     struct model_lag lag = model_lag_of(p, model_find_replica(p, 2));
     assert_int_equal(lag.records, 510);
     assert_int_equal(lag.noise, 510); /* The lag is only an upper bound. */
-    apply_offsets(m, LEARN_REPLICA_END, 2, KAFKA_NONE, 995);
+    apply_offsets(m, OFFSET_REPLICA_END, 2, KAFKA_NONE, 995);
     lag = model_lag_of(p, model_find_replica(p, 2));
     assert_int_equal(lag.records, 505);
     assert_int_not_equal(lag.noise, 505);
@@ -198,11 +198,12 @@ static void test_offset_sentinels(void **state)
     (void)state;
     struct model *m = new_fixture();
     const struct model_partition *p = model_find_partition(m, "orders", 0);
-    apply_offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_NOT_LEADER_OR_FOLLOWER, -1);
+    apply_offsets(m, OFFSET_HIGH_WATERMARK, 1, KAFKA_NOT_LEADER_OR_FOLLOWER, -1);
     assert_int_equal(p->high_watermark, MODEL_UNKNOWN);
-    apply_offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_TOPIC_AUTHORIZATION_FAILED, -1);
+    apply_offsets(m, OFFSET_HIGH_WATERMARK, 1, KAFKA_TOPIC_AUTHORIZATION_FAILED, -1);
     assert_int_equal(p->high_watermark, MODEL_DENIED);
-    apply_offsets(m, LEARN_REPLICA_END, 5, KAFKA_NONE, 3); /* Ignored: broker 5 is not a replica. */
+    apply_offsets(m, OFFSET_REPLICA_END, 5, KAFKA_NONE,
+                  3); /* Ignored: broker 5 is not a replica. */
     model_unref(m);
 }
 
@@ -211,7 +212,7 @@ static void test_an_error_does_not_wipe_out_a_sample(void **state)
 {
     (void)state;
     struct model *m = new_fixture();
-    apply_offsets(m, LEARN_REPLICA_END, 2, KAFKA_NONE, 40);
+    apply_offsets(m, OFFSET_REPLICA_END, 2, KAFKA_NONE, 40);
     const struct model_partition *p = model_find_partition(m, "orders", 0);
     int64_t sampled_ms = model_find_replica(p, 2)->sampled_ms;
     assert_true(sampled_ms > 0);
@@ -223,7 +224,7 @@ static void test_an_error_does_not_wipe_out_a_sample(void **state)
     topic.partitions.count = 1;
     r.topics.items = &topic;
     r.topics.count = 1;
-    learn_offsets(m, LEARN_REPLICA_END, 2, &r, sampled_ms + 5000);
+    apply_list_offsets(m, OFFSET_REPLICA_END, 2, &r, sampled_ms + 5000);
     assert_int_equal(model_find_replica(p, 2)->end_offset, 40);
     assert_int_equal(model_find_replica(p, 2)->sampled_ms, sampled_ms);
     model_unref(m);
@@ -242,14 +243,14 @@ static bool only_broker_1_responded(void *ctx, int32_t broker)
     return broker == 1;
 }
 
-static void list(struct learn_listing *l, int32_t broker, const char *group)
+static void list(struct group_listing *l, int32_t broker, const char *group)
 {
     struct list_groups_response_group g = {.group_id = wire_str(group),
                                            .group_state = wire_str("Stable")};
     struct list_groups_response r = {0};
     r.groups.items = &g;
     r.groups.count = 1;
-    learn_listed(l, broker, &r);
+    group_listing_add(l, broker, &r);
 }
 
 static void describe(struct model *m, const char *group, const void *assignment, int32_t size)
@@ -267,7 +268,7 @@ static void describe(struct model *m, const char *group, const void *assignment,
     struct describe_groups_response r = {0};
     r.groups.items = &g;
     r.groups.count = 1;
-    learn_members(m, &r, 7);
+    apply_classic_groups(m, &r, 7);
 }
 
 /* Describes a member that owns `owned` of the two partitions in its target assignment. */
@@ -292,7 +293,7 @@ static void describe_consumers(struct model *m, const char *group, int32_t epoch
                                                        .assignor_name = wire_str("uniform"),
                                                        .members = {&member, 1}};
     struct consumer_group_describe_response r = {.groups = {&g, 1}};
-    learn_consumers(m, &r, 9);
+    apply_consumer_groups(m, &r, 9);
 }
 
 static void commit(struct model *m, const char *group, int16_t error, int64_t offset)
@@ -309,7 +310,7 @@ static void commit(struct model *m, const char *group, int16_t error, int64_t of
     struct offset_fetch_response r = {0};
     r.groups.items = &g;
     r.groups.count = 1;
-    learn_committed(m, &r, 8);
+    apply_committed_offsets(m, &r, 8);
 }
 
 /* A v3 consumer assignment: partitions 0 and 1 of "orders", and null user data. */
@@ -320,18 +321,18 @@ static void test_groups(void **state)
 {
     (void)state;
     struct model *m = new_fixture();
-    struct learn_listing l = {0};
+    struct group_listing l = {0};
     list(&l, 1, "a");
     list(&l, 2, "b");
     list(&l, 2, "a"); /* A group is listed twice while its coordinator moves. */
-    learn_groups(m, &l, all_responded, NULL, 1000);
+    apply_group_listing(m, &l, all_responded, NULL, 1000);
     assert_int_equal(m->group_count, 2);
     describe(m, "a", assignment, sizeof assignment);
     commit(m, "a", KAFKA_NONE, 30);
-    apply_offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_NONE, 45);
+    apply_offsets(m, OFFSET_HIGH_WATERMARK, 1, KAFKA_NONE, 45);
     /* Only broker 1 responds in the next round, so broker 2's groups are kept. */
     list(&l, 1, "a");
-    learn_groups(m, &l, only_broker_1_responded, NULL, 2000);
+    apply_group_listing(m, &l, only_broker_1_responded, NULL, 2000);
     assert_int_equal(m->group_count, 2);
     model_freeze(m);
     const struct model_group *g = model_find_group(m, "a");
@@ -350,10 +351,10 @@ static void test_stale_high_watermark_gives_unknown_lag(void **state)
 {
     (void)state;
     struct model *m = new_fixture();
-    struct learn_listing l = {0};
+    struct group_listing l = {0};
     list(&l, 1, "a");
-    learn_groups(m, &l, all_responded, NULL, 1000);
-    apply_offsets(m, LEARN_HIGH_WATERMARK, 1, KAFKA_NONE, 45);
+    apply_group_listing(m, &l, all_responded, NULL, 1000);
+    apply_offsets(m, OFFSET_HIGH_WATERMARK, 1, KAFKA_NONE, 45);
     commit(m, "a", KAFKA_NONE, 45);
     model_derive(m);
     struct model_group *g = model_find_group(m, "a");
@@ -389,9 +390,9 @@ static void test_truncated_assignment_is_ignored(void **state)
     (void)state;
     for (int32_t size = 0; size < (int32_t)sizeof assignment; size++) {
         struct model *m = new_fixture();
-        struct learn_listing l = {0};
+        struct group_listing l = {0};
         list(&l, 1, "a");
-        learn_groups(m, &l, all_responded, NULL, 1000);
+        apply_group_listing(m, &l, all_responded, NULL, 1000);
         describe(m, "a", assignment, size);
         assert_int_equal(model_find_group(m, "a")->members[0].partition_count, 0);
         model_unref(m);
@@ -404,7 +405,7 @@ static void list_reassignments(struct model *m, int32_t adding)
     struct list_partition_reassignments_response_topic t = {.name = wire_str("orders"),
                                                             .partitions = {&p, 1}};
     struct list_partition_reassignments_response r = {.topics = {&t, adding < 0 ? 0 : 1}};
-    learn_moves(m, &r, 9);
+    apply_reassignments(m, &r, 9);
 }
 
 /* A reassignment can complete between the Metadata and ListPartitionReassignments responses. */
@@ -431,9 +432,9 @@ static void test_consumer_protocol_groups(void **state)
 {
     (void)state;
     struct model *m = new_fixture();
-    struct learn_listing l = {0};
+    struct group_listing l = {0};
     list(&l, 1, "a");
-    learn_groups(m, &l, all_responded, NULL, 1000);
+    apply_group_listing(m, &l, all_responded, NULL, 1000);
     commit(m, "a", KAFKA_NONE, 30);
     describe_consumers(m, "a", 5, 1); /* Another member still owns partition 1. */
     const struct model_group *g = model_find_group(m, "a");
@@ -459,9 +460,9 @@ static void test_group_authorization_error(void **state)
 {
     (void)state;
     struct model *m = new_fixture();
-    struct learn_listing l = {0};
+    struct group_listing l = {0};
     list(&l, 1, "a");
-    learn_groups(m, &l, all_responded, NULL, 1000);
+    apply_group_listing(m, &l, all_responded, NULL, 1000);
     commit(m, "a", KAFKA_GROUP_AUTHORIZATION_FAILED, 0);
     const struct model_group *g = model_find_group(m, "a");
     assert_int_equal(g->offsets_state, MODEL_REFUSED);
@@ -472,25 +473,25 @@ static void test_group_authorization_error(void **state)
 static void test_list_offsets_grouped_by_broker(void **state)
 {
     (void)state;
-    struct batches b = {0};
+    struct list_offsets_builder b = {0};
     struct arena arena = {0};
-    batch_add(&b, 1, "a", 0);
-    batch_add(&b, 2, "a", 0);
-    batch_add(&b, 1, "a", 1);
-    batch_add(&b, 1, "b", 0);
+    list_offsets_builder_add(&b, 1, "a", 0);
+    list_offsets_builder_add(&b, 2, "a", 0);
+    list_offsets_builder_add(&b, 1, "a", 1);
+    list_offsets_builder_add(&b, 1, "b", 0);
     assert_int_equal(b.count, 2);
-    const struct list_offsets_request *end = batch_request_of(&b, 0, -2, -1, &arena);
-    const struct list_offsets_request *start = batch_request_of(&b, 0, -1, -2, &arena);
+    const struct list_offsets_request *end = list_offsets_build(&b, 0, -2, -1, &arena);
+    const struct list_offsets_request *start = list_offsets_build(&b, 0, -1, -2, &arena);
     assert_int_equal(end->topics.count, 2);
     assert_int_equal(end->topics.items[0].partitions.count, 2);
     assert_int_equal(end->topics.items[0].partitions.items[1].timestamp, -1);
     assert_int_equal(start->topics.items[0].partitions.items[1].timestamp, -2);
-    for (int i = 0; i < 2 * BATCH_MAX_PARTITIONS; i++) {
-        batch_add(&b, 3, "c", i);
+    for (int i = 0; i < 2 * LIST_OFFSETS_MAX_PARTITIONS; i++) {
+        list_offsets_builder_add(&b, 3, "c", i);
     }
     assert_int_equal(b.count, 4);
     arena_free(&arena);
-    batch_free(&b);
+    list_offsets_builder_free(&b);
 }
 
 static void test_eligible_leader_replicas(void **state)
@@ -507,12 +508,12 @@ static void test_eligible_leader_replicas(void **state)
     struct describe_topic_partitions_response r = {0};
     r.topics.items = &t;
     r.topics.count = 1;
-    learn_eligible(m, &r);
+    apply_eligible_leaders(m, &r);
     const struct model_partition *now = model_find_partition(m, "orders", 0);
     assert_true(model_find_replica(now, 9)->eligible);
     assert_false(model_find_replica(now, 1)->eligible);
     p.eligible_leader_replicas.count = 0;
-    learn_eligible(m, &r);
+    apply_eligible_leaders(m, &r);
     assert_false(model_find_replica(now, 9)->eligible);
     model_unref(m);
 }
@@ -534,10 +535,10 @@ static void test_record_at_committed_offset(void **state)
 {
     (void)state;
     struct model *m = new_fixture();
-    struct learn_listing l = {0};
+    struct group_listing l = {0};
     struct bytes data = {0};
     list(&l, 1, "a");
-    learn_groups(m, &l, all_responded, NULL, 1000);
+    apply_group_listing(m, &l, all_responded, NULL, 1000);
     commit(m, "a", KAFKA_NONE, 30);
     struct fetch_request_partition requested = {.partition = 0, .fetch_offset = 30};
     struct fetch_request_topic topic = {.topic = wire_str("orders")};
@@ -553,12 +554,12 @@ static void test_record_at_committed_offset(void **state)
     struct fetch_response r = {0};
     r.responses.items = &fetched_topic;
     r.responses.count = 1;
-    learn_records(m, &q, &r); /* The response contains no records. */
+    apply_committed_records(m, &q, &r); /* The response contains no records. */
     const struct model_offset *o = &model_find_group(m, "a")->offsets[0];
     assert_int_equal(o->record_offset, MODEL_UNKNOWN);
     put_batch(&data, 30, 555, BATCH_CONTROL | BATCH_TRANSACTIONAL);
     fetched.records = (struct wire_records){data.data, (int32_t)data.size, NULL};
-    learn_records(m, &q, &r);
+    apply_committed_records(m, &q, &r);
     assert_int_equal(o->record_offset, 30);
     assert_int_equal(o->record_ms, 555);
     assert_true(o->record_marker);

@@ -1,34 +1,34 @@
 /* A fake two-broker cluster that replaces admin_client.c at link time. It logs requests and
  * responds from an idle handle. The test allocates, configures and frees `fake`. */
-#ifndef TESTS_UNIT_CONSOLE_PLAYED_H
-#define TESTS_UNIT_CONSOLE_PLAYED_H
+#ifndef TESTS_UNIT_CONSOLE_FAKE_CLUSTER_H
+#define TESTS_UNIT_CONSOLE_FAKE_CLUSTER_H
 
 #include <uv.h>
 
 #include "console/cluster/admin_client.h"
 
-enum { LEADER = 1, FOLLOWER = 2, MAX_ASKED = 400 };
+enum { LEADER = 1, FOLLOWER = 2, MAX_REQUESTS = 400 };
 
-struct asked {
+struct sent_request {
     struct client_request request;
     int32_t broker;
     int32_t replica_id;
     int64_t timestamp;
-    bool answered;
+    bool completed;
     uint64_t at_ms; /* Event-loop time at which the request was sent. */
 };
 
 struct asker {
-    struct asked log[MAX_ASKED];
+    struct sent_request log[MAX_REQUESTS];
     int count;
     int partitions;        /* The number of partitions in addition to partition 0. */
     bool follower_is_dead; /* Requests to FOLLOWER get no response. */
-    bool nobody_answers;
+    bool unreachable;
     bool controllers;      /* The nodes are controllers, and LEADER is the active one. */
     bool quorum;           /* DescribeQuorum succeeds and reports LEADER as the leader. */
-    bool quorum_is_mute;   /* DescribeQuorum gets no response. */
+    bool quorum_hangs;     /* DescribeQuorum gets no response. */
     bool read_only;        /* Set by asker_set_read_only(). */
-    bool first_is_mute;    /* The first request gets no response. */
+    bool first_hangs;      /* The first request gets no response. */
     bool first_fails_late; /* The first request hangs, then fails during ListOffsets. */
     uv_idle_t idle;
 };
@@ -36,6 +36,6 @@ struct asker {
 extern struct asker *fake;
 
 /* Responds to a logged ListOffsets request, so that a test can deliver a late response. */
-void answer_offsets(const struct asked *q);
+void respond_offsets(const struct sent_request *q);
 
 #endif

@@ -11,7 +11,7 @@
 #include "common/wire/messages.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/poller.h"
-#include "tests/unit/console/played.h"
+#include "tests/unit/console/fake_cluster.h"
 
 struct run {
     uv_loop_t loop;
@@ -53,13 +53,13 @@ static void stop_loop(uv_timer_t *timer)
 static void begin(struct run *r, unsigned parts, int rounds)
 {
     struct err_text text;
-    struct poll_want want = {.everything = true, .parts = parts};
+    struct poll_want scope = {.everything = true, .parts = parts};
     memset(r, 0, sizeof *r);
     r->rounds_wanted = rounds;
     uv_loop_init(&r->loop);
     assert_int_equal(poll_new(&r->loop, "x", NULL, 30, 1000, &events, r, &r->poll, &text),
                      ERR_NONE);
-    poll_set_want(r->poll, &want);
+    poll_set_want(r->poll, &scope);
     uv_run(&r->loop, UV_RUN_DEFAULT);
 }
 
@@ -71,14 +71,14 @@ static void end(struct run *r)
     assert_int_equal(uv_loop_close(&r->loop), 0);
 }
 
-static int start(void **state)
+static int setup(void **state)
 {
     (void)state;
     fake = mem_zalloc(sizeof *fake);
     return 0;
 }
 
-static int stop(void **state)
+static int teardown(void **state)
 {
     (void)state;
     mem_free(fake);
@@ -88,7 +88,7 @@ static int stop(void **state)
 static int index_of(int16_t key, int32_t broker, int32_t replica_id)
 {
     for (int i = 0; i < fake->count; i++) {
-        const struct sent *q = &fake->log[i];
+        const struct sent_request *q = &fake->log[i];
         if (q->request.api_key == key && q->broker == broker && q->replica_id == replica_id) {
             return i;
         }
@@ -170,7 +170,7 @@ static int count_of(int16_t key, int32_t broker, int32_t replica_id)
 {
     int count = 0;
     for (int i = 0; i < fake->count; i++) {
-        const struct sent *q = &fake->log[i];
+        const struct sent_request *q = &fake->log[i];
         count += q->request.api_key == key && q->broker == broker && q->replica_id == replica_id;
     }
     return count;
@@ -186,8 +186,8 @@ static void test_pending_broker_is_skipped(void **state)
     assert_int_equal(count_of(WIRE_LIST_OFFSETS, FOLLOWER, -2), 1);
     /* After the pending request fails, the follower is polled again, but the round does not wait
      * for it. */
-    struct sent *pending = &fake->log[index_of(WIRE_LIST_OFFSETS, FOLLOWER, -2)];
-    pending->answered = true;
+    struct sent_request *pending = &fake->log[index_of(WIRE_LIST_OFFSETS, FOLLOWER, -2)];
+    pending->completed = true;
     pending->request.done(pending->request.ctx,
                           &(struct client_answer){.error = ERR_TIMEOUT, .why = "no answer"});
     r.poll->stage_ms = 3600000;
@@ -207,7 +207,7 @@ static void test_slow_metadata_is_retried(void **state)
 {
     (void)state;
     struct run r;
-    fake->first_is_mute = true;
+    fake->first_hangs = true;
     begin(&r, 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS, 1);
     assert_string_equal(r.why, "");
     assert_int_equal(fake->log[0].request.api_key, WIRE_METADATA);
@@ -217,9 +217,9 @@ static void test_slow_metadata_is_retried(void **state)
     assert_int_equal(model_find_partition(r.model, "orders", 0)->high_watermark, 70);
     /* The late Metadata response must be ignored. It lists no topics, so it would erase the
      * samples. */
-    fake->first_is_mute = false;
+    fake->first_hangs = false;
     fake->follower_is_dead = true;
-    fake->log[0].answered = true;
+    fake->log[0].completed = true;
     fake->log[0].request.done(
         fake->log[0].request.ctx,
         &(struct client_answer){.why = "", .response = &(struct metadata_response){0}});
@@ -236,7 +236,7 @@ static void test_superseded_failure_is_ignored(void **state)
     struct run r;
     fake->first_fails_late = true;
     begin(&r, 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS, 1);
-    assert_true(fake->log[0].answered);
+    assert_true(fake->log[0].completed);
     assert_string_equal(r.why, "");
     assert_null(r.model->parts[MODEL_CLUSTER].error);
     end(&r);
@@ -266,18 +266,18 @@ static void test_request_rate_limit(void **state)
 {
     (void)state;
     struct run r;
-    fake->partitions = 5 * BATCH_MAX_PARTITIONS;
+    fake->partitions = 5 * LIST_OFFSETS_MAX_PARTITIONS;
     begin(&r, 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS, 3);
     uint64_t began = fake->log[0].at_ms;
     uint64_t count = 0;
     for (int i = 0; i < fake->count; i++) {
-        const struct sent *q = &fake->log[i];
+        const struct sent_request *q = &fake->log[i];
         if (q->request.api_key == WIRE_METADATA) { /* Each round starts with Metadata. */
-            assert_true((q->at_ms - began) * POLL_MOST_PER_S >= count * 1000);
+            assert_true((q->at_ms - began) * POLL_MAX_REQUESTS_PER_S >= count * 1000);
         }
         count += q->broker == LEADER;
     }
-    assert_true(count > 2 * POLL_MOST_PER_S);
+    assert_true(count > 2 * POLL_MAX_REQUESTS_PER_S);
     end(&r);
 }
 
@@ -310,8 +310,8 @@ static void test_late_response_is_applied(void **state)
     fake->follower_is_dead = true;
     begin(&r, 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS, 1);
     fake->follower_is_dead = false;
-    fake->log[index_of(WIRE_LIST_OFFSETS, FOLLOWER, -2)].answered = true;
-    answer_offsets(&fake->log[index_of(WIRE_LIST_OFFSETS, FOLLOWER, -2)]);
+    fake->log[index_of(WIRE_LIST_OFFSETS, FOLLOWER, -2)].completed = true;
+    respond_offsets(&fake->log[index_of(WIRE_LIST_OFFSETS, FOLLOWER, -2)]);
     r.rounds_wanted = 2;
     poll_now(r.poll);
     uv_run(&r.loop, UV_RUN_DEFAULT);
@@ -330,14 +330,14 @@ static void test_timeout_invalidates_quorum_state(void **state)
     assert_int_equal(r.model->parts[MODEL_QUORUM].state, MODEL_READ);
     /* The fake's partitions have an empty ISR, which causes a warning. */
     assert_int_equal(model_judge(r.model), MODEL_VERDICT_WARNING);
-    fake->quorum_is_mute = true;
+    fake->quorum_hangs = true;
     r.rounds_wanted = 3;
     poll_now(r.poll);
     uv_run(&r.loop, UV_RUN_DEFAULT);
     for (int i = 0; i < fake->count; i++) {
-        struct sent *q = &fake->log[i];
-        if (q->request.api_key == WIRE_DESCRIBE_QUORUM && !q->answered) {
-            q->answered = true;
+        struct sent_request *q = &fake->log[i];
+        if (q->request.api_key == WIRE_DESCRIBE_QUORUM && !q->completed) {
+            q->completed = true;
             q->request.done(q->request.ctx,
                             &(struct client_answer){.error = ERR_TIMEOUT, .why = "no answer"});
             break; /* Leave the later requests pending. */
@@ -349,7 +349,7 @@ static void test_timeout_invalidates_quorum_state(void **state)
     assert_int_equal(r.model->parts[MODEL_QUORUM].state, MODEL_FAILED);
     assert_string_equal(r.model->parts[MODEL_QUORUM].error, "DescribeQuorum: no answer");
     assert_int_equal(model_judge(r.model), MODEL_VERDICT_UNKNOWN);
-    fake->quorum_is_mute = false;
+    fake->quorum_hangs = false;
     r.rounds_wanted = 5;
     poll_now(r.poll);
     uv_run(&r.loop, UV_RUN_DEFAULT);
@@ -382,25 +382,25 @@ static void test_new_partition_triggers_round(void **state)
 {
     (void)state;
     struct run r;
-    struct poll_want want = {.parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS};
+    struct poll_want scope = {.parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS};
     begin(&r, 1u << MODEL_CLUSTER, 1);
     poll_set_interval(r.poll, 3600000);
     assert_int_equal(count_of(WIRE_LIST_OFFSETS, LEADER, -2), 0);
-    poll_want_add_partition(&want, "orders", 0);
-    poll_set_want(r.poll, &want);
+    poll_want_add_partition(&scope, "orders", 0);
+    poll_set_want(r.poll, &scope);
     r.rounds_wanted = 2; /* The next periodic round is an hour away. */
     uv_run(&r.loop, UV_RUN_DEFAULT);
     assert_int_equal(count_of(WIRE_LIST_OFFSETS, LEADER, -2), 1);
     /* A partition that already has data triggers no extra round when it scrolls back into view. */
-    want.parts = 1u << MODEL_CLUSTER;
-    poll_set_want(r.poll, &want);
+    scope.parts = 1u << MODEL_CLUSTER;
+    poll_set_want(r.poll, &scope);
     r.rounds_wanted = 3;
     poll_now(r.poll);
     uv_run(&r.loop, UV_RUN_DEFAULT);
     int sent = fake->count;
-    want.parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS;
-    poll_want_add_partition(&want, "orders", 0);
-    poll_set_want(r.poll, &want);
+    scope.parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS;
+    poll_want_add_partition(&scope, "orders", 0);
+    poll_set_want(r.poll, &scope);
     uv_timer_t limit;
     uv_timer_init(&r.loop, &limit);
     uv_timer_start(&limit, stop_loop, (uint64_t)2 * POLL_MIN_GAP_MS, 0);
@@ -414,7 +414,7 @@ static void test_unreachable_cluster(void **state)
 {
     (void)state;
     struct run r;
-    fake->nobody_answers = true;
+    fake->unreachable = true;
     begin(&r, 1u << MODEL_CLUSTER, 1);
     assert_null(r.model);
     assert_string_equal(r.why, "1.2.3.4:9092: connection refused");
@@ -429,7 +429,7 @@ static void test_outage_marks_snapshot_stale(void **state)
     begin(&r, 1u << MODEL_CLUSTER, 1);
     int64_t taken_ms = r.model->taken_ms;
     assert_int_equal(r.model->unanswered_ms, 0);
-    fake->nobody_answers = true;
+    fake->unreachable = true;
     r.rounds_wanted = 2;
     poll_now(r.poll);
     uv_run(&r.loop, UV_RUN_DEFAULT);
@@ -442,7 +442,7 @@ static void test_outage_marks_snapshot_stale(void **state)
     assert_string_equal(r.model->unanswered, "1.2.3.4:9092: connection refused");
     assert_int_equal(r.model->topic_count, 1);
     assert_int_equal(model_judge(r.model), MODEL_VERDICT_CRITICAL);
-    fake->nobody_answers = false;
+    fake->unreachable = false;
     r.rounds_wanted = 4;
     poll_now(r.poll);
     uv_run(&r.loop, UV_RUN_DEFAULT);
@@ -490,36 +490,37 @@ static void test_bootstrap_from_controllers(void **state)
 static void test_config_scope_is_deduplicated(void **state)
 {
     (void)state;
-    struct poll_want want = {0};
-    poll_want_add_settings(&want, "orders", MODEL_NO_BROKER);
-    poll_want_add_settings(&want, NULL, 1);
-    poll_want_add_settings(&want, NULL, 2);
-    poll_want_add_settings(&want, "orders", MODEL_NO_BROKER);
-    assert_int_equal(want.setting_count, 3);
-    poll_want_free(&want);
+    struct poll_want scope = {0};
+    poll_want_add_settings(&scope, "orders", MODEL_NO_BROKER);
+    poll_want_add_settings(&scope, NULL, 1);
+    poll_want_add_settings(&scope, NULL, 2);
+    poll_want_add_settings(&scope, "orders", MODEL_NO_BROKER);
+    assert_int_equal(scope.setting_count, 3);
+    poll_want_free(&scope);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_followers_are_sampled_first, start, stop),
-        cmocka_unit_test_setup_teardown(test_dead_follower_does_not_block, start, stop),
-        cmocka_unit_test_setup_teardown(test_pending_broker_is_skipped, start, stop),
-        cmocka_unit_test_setup_teardown(test_connection_error_marks_broker, start, stop),
-        cmocka_unit_test_setup_teardown(test_timeout_marks_disconnected_broker, start, stop),
-        cmocka_unit_test_setup_teardown(test_slow_metadata_is_retried, start, stop),
-        cmocka_unit_test_setup_teardown(test_superseded_failure_is_ignored, start, stop),
-        cmocka_unit_test_setup_teardown(test_refresh_publishes_early, start, stop),
-        cmocka_unit_test_setup_teardown(test_large_cluster_metadata_interval, start, stop),
-        cmocka_unit_test_setup_teardown(test_late_response_is_applied, start, stop),
-        cmocka_unit_test_setup_teardown(test_timeout_invalidates_quorum_state, start, stop),
-        cmocka_unit_test_setup_teardown(test_request_rate_limit, start, stop),
-        cmocka_unit_test_setup_teardown(test_groups_of_every_broker_with_their_lag, start, stop),
-        cmocka_unit_test_setup_teardown(test_new_partition_triggers_round, start, stop),
-        cmocka_unit_test_setup_teardown(test_unreachable_cluster, start, stop),
-        cmocka_unit_test_setup_teardown(test_outage_marks_snapshot_stale, start, stop),
-        cmocka_unit_test_setup_teardown(test_minimum_gap_between_rounds, start, stop),
-        cmocka_unit_test_setup_teardown(test_bootstrap_from_controllers, start, stop),
+        cmocka_unit_test_setup_teardown(test_followers_are_sampled_first, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_dead_follower_does_not_block, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_pending_broker_is_skipped, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_connection_error_marks_broker, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_timeout_marks_disconnected_broker, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_slow_metadata_is_retried, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_superseded_failure_is_ignored, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_refresh_publishes_early, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_large_cluster_metadata_interval, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_late_response_is_applied, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_timeout_invalidates_quorum_state, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_request_rate_limit, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_groups_of_every_broker_with_their_lag, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_new_partition_triggers_round, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_unreachable_cluster, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_outage_marks_snapshot_stale, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_minimum_gap_between_rounds, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_bootstrap_from_controllers, setup, teardown),
         cmocka_unit_test(test_config_scope_is_deduplicated),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,4 @@
-#include "tests/unit/console/played.h"
+#include "tests/unit/console/fake_cluster.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -47,16 +47,16 @@ bool asker_connected(const struct asker *a, int32_t broker)
 bool asker_unreachable(const struct asker *a, struct err_text *text)
 {
     err_set(text, "%s", "1.2.3.4:9092: connection refused");
-    return a->nobody_answers;
+    return a->unreachable;
 }
 
 bool asker_at_controllers(const struct asker *a, int32_t *active)
 {
     *active = LEADER;
-    return a->controllers && a->count > 0 && a->log[0].answered;
+    return a->controllers && a->count > 0 && a->log[0].completed;
 }
 
-static void answer_metadata(const struct body *q)
+static void respond_metadata(const struct sent_request *q)
 {
     static int32_t replicas[] = {LEADER, FOLLOWER};
     struct metadata_response_broker brokers[] = {
@@ -84,7 +84,7 @@ static void answer_metadata(const struct body *q)
 
 /* Reports log end offsets of 100 for the leader and 70 for the follower, and a high watermark of
  * 70. */
-void answer_offsets(const struct body *q)
+void respond_offsets(const struct sent_request *q)
 {
     struct list_offsets_response_partition partition = {.offset = 0};
     struct list_offsets_response_topic topic = {.name = wire_str("orders")};
@@ -99,7 +99,7 @@ void answer_offsets(const struct body *q)
     q->request.done(q->request.ctx, &(struct client_answer){.why = "", .response = &r});
 }
 
-static void answer_listing(const struct body *q)
+static void respond_listing(const struct sent_request *q)
 {
     struct list_groups_response_group group = {
         .group_id = wire_str(q->broker == LEADER ? "one" : "two"),
@@ -111,7 +111,7 @@ static void answer_listing(const struct body *q)
     q->request.done(q->request.ctx, &(struct client_answer){.why = "", .response = &r});
 }
 
-static void answer_committed(const struct body *q)
+static void respond_committed(const struct sent_request *q)
 {
     const struct offset_fetch_request *body = q->request.body;
     struct offset_fetch_response_group_partition partition = {.committed_offset = 50};
@@ -127,13 +127,13 @@ static void answer_committed(const struct body *q)
     q->request.done(q->request.ctx, &(struct client_answer){.why = "", .response = &r});
 }
 
-static void refuse(const struct body *q)
+static void fail_request(const struct sent_request *q)
 {
     q->request.done(q->request.ctx,
                     &(struct client_answer){.error = ERR_REFUSED, .why = "connection refused"});
 }
 
-static void answer_quorum(const struct body *q)
+static void respond_quorum(const struct sent_request *q)
 {
     struct describe_quorum_response_replica_state voter = {.replica_id = LEADER};
     struct describe_quorum_response_partition partition = {.leader_id = LEADER,
@@ -144,9 +144,9 @@ static void answer_quorum(const struct body *q)
 }
 
 /* Controllers serve DescribeCluster and DescribeQuorum, but not Metadata. */
-static void answer_as_controller(const struct body *q)
+static void respond_as_controller(const struct sent_request *q)
 {
-    struct client_answer answer = {.error = ERR_UNSUPPORTED, .why = "not served here"};
+    struct client_answer result = {.error = ERR_UNSUPPORTED, .why = "not served here"};
     struct describe_cluster_response cluster = {.cluster_id = wire_str("c"), .endpoint_type = 2};
     struct describe_quorum_response_partition partition = {.leader_id = LEADER};
     struct describe_quorum_response_topic topic = {.partitions = {&partition, 1}};
@@ -154,12 +154,12 @@ static void answer_as_controller(const struct body *q)
     if (q->request.api_key == WIRE_DESCRIBE_CLUSTER) {
         assert_int_equal(((const struct describe_cluster_request *)q->request.body)->endpoint_type,
                          2);
-        answer = (struct client_answer){.why = "", .response = &cluster};
+        result = (struct client_answer){.why = "", .response = &cluster};
     } else if (q->request.api_key == WIRE_DESCRIBE_QUORUM) {
         assert_int_equal(q->broker, LEADER);
-        answer = (struct client_answer){.why = "", .response = &quorum};
+        result = (struct client_answer){.why = "", .response = &quorum};
     }
-    q->request.done(q->request.ctx, &answer);
+    q->request.done(q->request.ctx, &result);
 }
 
 static void on_idle(uv_idle_t *idle)
@@ -168,33 +168,33 @@ static void on_idle(uv_idle_t *idle)
     uv_idle_stop(idle);
     int count = a->count; /* Follow-up requests wait for the next loop iteration. */
     for (int i = 0; i < count; i++) {
-        struct body q = a->log[i];
-        bool mute = a->quorum_is_mute && q.request.api_key == WIRE_DESCRIBE_QUORUM;
-        if (q.answered || mute || (a->follower_is_dead && q.broker == FOLLOWER) ||
-            ((a->first_is_mute || a->first_fails_late) && i == 0)) {
+        struct sent_request q = a->log[i];
+        bool hangs = a->quorum_hangs && q.request.api_key == WIRE_DESCRIBE_QUORUM;
+        if (q.completed || hangs || (a->follower_is_dead && q.broker == FOLLOWER) ||
+            ((a->first_hangs || a->first_fails_late) && i == 0)) {
             continue;
         }
-        if (a->first_fails_late && !a->log[0].answered && q.request.api_key == WIRE_LIST_OFFSETS) {
-            a->log[0].answered = true;
-            refuse(&a->log[0]);
+        if (a->first_fails_late && !a->log[0].completed && q.request.api_key == WIRE_LIST_OFFSETS) {
+            a->log[0].completed = true;
+            fail_request(&a->log[0]);
         }
-        a->log[i].answered = true;
-        if (a->nobody_answers) {
-            refuse(&q);
+        a->log[i].completed = true;
+        if (a->unreachable) {
+            fail_request(&q);
         } else if (a->controllers) {
-            answer_as_controller(&q);
+            respond_as_controller(&q);
         } else if (q.request.api_key == WIRE_METADATA) {
-            answer_metadata(&q);
+            respond_metadata(&q);
         } else if (q.request.api_key == WIRE_LIST_OFFSETS) {
-            answer_offsets(&q);
+            respond_offsets(&q);
         } else if (q.request.api_key == WIRE_LIST_GROUPS) {
-            answer_listing(&q);
+            respond_listing(&q);
         } else if (q.request.api_key == WIRE_OFFSET_FETCH) {
-            answer_committed(&q);
+            respond_committed(&q);
         } else if (q.request.api_key == WIRE_DESCRIBE_QUORUM && a->quorum) {
-            answer_quorum(&q);
+            respond_quorum(&q);
         } else {
-            refuse(&q);
+            fail_request(&q);
         }
     }
 }
@@ -202,9 +202,9 @@ static void on_idle(uv_idle_t *idle)
 void asker_send(struct asker *a, struct cluster_target target, const struct client_request *request)
 {
     assert_true(a->read_only); /* The poller must use a read-only client. */
-    struct body *q = &a->log[a->count++];
-    assert_true(a->count < MAX_ASKED);
-    *q = (struct body){
+    struct sent_request *q = &a->log[a->count++];
+    assert_true(a->count < MAX_REQUESTS);
+    *q = (struct sent_request){
         .request = *request, .broker = target.broker_id, .at_ms = uv_now(a->idle.loop)};
     if (request->api_key == WIRE_LIST_OFFSETS) {
         const struct list_offsets_request *body = request->body;

@@ -14,7 +14,7 @@ static void set_topic(struct model *m, uint64_t id, int64_t now_ms)
     struct metadata_response_topic topic = {.name = wire_str("orders"),
                                             .topic_id = uuid_from_number(id)};
     struct metadata_response r = {.cluster_id = WIRE_STR_NULL, .topics = {&topic, 1}};
-    learn_metadata(m, &r, now_ms);
+    apply_metadata(m, &r, now_ms);
 }
 
 static void set_configs(struct model *m, int16_t error, int64_t now_ms)
@@ -27,7 +27,7 @@ static void set_configs(struct model *m, int16_t error, int64_t now_ms)
     orders.configs.items = configs;
     orders.configs.count = error == KAFKA_NONE ? 2 : 0;
     struct describe_configs_response r = {.results = {&orders, 1}};
-    learn_configs(m, &r, now_ms);
+    apply_health_configs(m, &r, now_ms);
 }
 
 static void test_recreated_topic_forgets_configs(void **state)
@@ -93,7 +93,7 @@ static void test_settings_of_a_topic_and_of_brokers(void **state)
         {.resource_type = 2, .resource_name = text("orders"), .configs = {configs, 3}},
         {.resource_type = 4, .resource_name = text("7"), .error_code = 29}};
     struct describe_configs_response r = {.results = {results, 2}};
-    learn_settings(m, &r, 9000);
+    apply_all_configs(m, &r, 9000);
     const struct model_settings *s = model_find_settings(m, "orders", MODEL_NO_BROKER);
     assert_non_null(s);
     assert_int_equal(s->read_ms, 9000);
@@ -109,7 +109,7 @@ static void test_settings_of_a_topic_and_of_brokers(void **state)
     assert_string_equal(s->error, "DescribeConfigs 7: TOPIC_AUTHORIZATION_FAILED");
     assert_int_equal(m->parts[MODEL_SETTINGS].state, MODEL_REFUSED);
     r.results.count = 1; /* A second response replaces the topic's entry. */
-    learn_settings(m, &r, 9500);
+    apply_all_configs(m, &r, 9500);
     assert_int_equal(m->settings_count, 2);
     assert_int_equal(model_find_settings(m, "orders", MODEL_NO_BROKER)->read_ms, 9500);
 
@@ -119,7 +119,7 @@ static void test_settings_of_a_topic_and_of_brokers(void **state)
         .name = text("log.retention.hours"), .value = text("168"), .source = 5};
     configs[0].synonyms.items = synonyms;
     configs[0].synonyms.count = 1;
-    learn_settings(m, &r, 9600);
+    apply_all_configs(m, &r, 9600);
     s = model_find_settings(m, "orders", MODEL_NO_BROKER);
     assert_string_equal(model_find_setting(s, "retention.ms")->fallback, "604800000");
     model_unref(m);
@@ -141,13 +141,13 @@ static void test_config_memory_is_linear(void **state)
     r.results.items = results;
     r.results.count = MANY;
     struct model *m = model_new();
-    learn_settings(m, &r, 1000);
+    apply_all_configs(m, &r, 1000);
     assert_int_equal(m->settings_count, MANY);
     assert_string_equal(model_find_settings(m, "t-2999", MODEL_NO_BROKER)->topic, "t-2999");
     assert_true(m->arena.used_bytes < (size_t)MANY * 1000);
     struct model *copy = model_copy(m); /* The copy's array has no spare capacity. */
     names[7][0] = 'u';
-    learn_settings(copy, &r, 2000);
+    apply_all_configs(copy, &r, 2000);
     assert_int_equal(copy->settings_count, MANY + 1);
     model_unref(copy);
     model_unref(m);
