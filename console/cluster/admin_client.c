@@ -32,7 +32,7 @@ struct asker {
 struct rejection {
     struct list link;
     char why[120];
-    void (*done)(void *ctx, const struct client_answer *answer);
+    void (*done)(void *ctx, const struct client_answer *result);
     void *ctx;
 };
 
@@ -65,9 +65,6 @@ static void on_timer(uv_timer_t *timer)
     }
     arm_timer(a);
 }
-
-/* ---- what net tells, handed on ------------------------------------------------------------------
- */
 
 static void on_connected(void *ctx, struct net_conn *conn)
 {
@@ -102,9 +99,6 @@ static const struct net_conn_events net_events = {
     .closed = on_closed,
 };
 
-/* ---- what cluster wants of a transport
- * ----------------------------------------------------------- */
-
 static void *open_link(void *ctx, const char *host, uint16_t port, struct cluster_link *link)
 {
     struct asker *a = ctx;
@@ -127,9 +121,6 @@ static void close_link(void *ctx, void *handle)
 }
 
 static const struct cluster_transport transport = {open_link, send_frame, close_link};
-
-/* ---- life
- * ---------------------------------------------------------------------------------------- */
 
 static enum err new_cluster(struct asker *a, const char *bootstrap, struct cluster **out,
                             struct err_text *text)
@@ -187,10 +178,6 @@ void asker_free(struct asker *a)
     uv_close((uv_handle_t *)&a->rejection_timer, on_closed_handle);
 }
 
-/* ---- read-only
- * -----------------------------------------------------------------------------------
- */
-
 void asker_set_read_only(struct asker *a)
 {
     a->read_only = true;
@@ -247,9 +234,6 @@ static void reject(struct asker *a, const struct client_request *request)
     list_push(&a->rejections, &r->link);
     uv_timer_start(&a->rejection_timer, on_rejection_timer, 0, 0);
 }
-
-/* ---- who waits for the controller ---------------------------------------------------------------
- */
 
 /* Returns true for requests that a broker forwards to the active controller. Without a controller
  * they block later responses on the connection, which makes a healthy broker look unresponsive. */

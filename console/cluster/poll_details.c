@@ -7,9 +7,6 @@
 enum { MAX_TOPICS = 200, MAX_PARTITIONS = 1000, MAX_RECORDS = 100, MAX_FETCH_VERSION = 12 };
 enum { RECORD_BYTES = 64 << 10, RESPONSE_BYTES = 4 << 20 };
 
-/* ---- who may lead -------------------------------------------------------------------------------
- */
-
 static void on_eligible(struct call *c, const void *response)
 {
     apply_eligible_leaders(c->poll->draft, response);
@@ -43,9 +40,6 @@ void poll_request_eligible(struct poll *p)
     c->optional = true;
     poll_call_send(c, 0);
 }
-
-/* ---- how much of a moving replica has come ------------------------------------------------------
- */
 
 static void on_sizes(struct call *c, const void *response)
 {
@@ -107,9 +101,6 @@ void poll_request_reassignment_sizes(struct poll *p)
         poll_call_send(c, 1);
     }
 }
-
-/* ---- what a group reads next --------------------------------------------------------------------
- */
 
 static void on_records(struct call *c, const void *response)
 {

@@ -14,9 +14,6 @@ enum { CONSUMER_REPLICA_ID = -1, DEBUGGING_REPLICA_ID = -2 }; /* ListOffsets.Rep
 enum { LATEST_TIMESTAMP = -1, EARLIEST_TIMESTAMP = -2 };      /* ListOffsets.Timestamp */
 enum { READ_COMMITTED = 1 };                                  /* ListOffsets.IsolationLevel */
 
-/* ---- the cluster -------------------------------------------------------------------------------
- */
-
 /* Handles the first stage's response: Metadata from a broker, or DescribeCluster from a controller.
  */
 static void on_metadata(struct call *c, const void *response)
@@ -73,9 +70,6 @@ static void request_fenced(struct poll *p)
     c->optional = true;
     poll_call_send(c, 2);
 }
-
-/* ---- offsets -----------------------------------------------------------------------------------
- */
 
 static void on_offsets(struct call *c, const void *response)
 {
@@ -222,9 +216,6 @@ static void request_leaders(struct poll *p)
     list_offsets_builder_free(&b);
 }
 
-/* ---- quorum, moves -----------------------------------------------------------------------------
- */
-
 static void on_quorum(struct call *c, const void *response)
 {
     apply_quorum(c->poll->draft, response, clock_ms());
@@ -259,9 +250,6 @@ static void request_reassignments(struct poll *p)
     c->optional = true;
     poll_call_send(c, 0);
 }
-
-/* ---- groups ------------------------------------------------------------------------------------
- */
 
 static void on_listing(struct call *c, const void *response)
 {
@@ -499,9 +487,6 @@ static void request_group_ends(struct poll *p)
     }
     mem_free(names);
 }
-
-/* ---- stages ------------------------------------------------------------------------------------
- */
 
 static void begin_followers(struct poll *p)
 {

@@ -16,9 +16,6 @@
 #include "console/model/clock.h"
 #include "console/cluster/poller_internal.h"
 
-/* ---- what is wanted ----------------------------------------------------------------------------
- */
-
 static void add_name(struct poll_name **names, int *count, const char *name, int64_t number)
 {
     *names = mem_realloc(*names, (size_t)(*count + 1) * sizeof **names);
@@ -67,9 +64,6 @@ bool poll_part_in_scope(const struct poll *p, enum model_part_id part)
 {
     return (p->scope.parts >> part & 1) != 0;
 }
-
-/* ---- rounds ------------------------------------------------------------------------------------
- */
 
 bool poll_call_is_current(const struct call *c)
 {
@@ -413,9 +407,6 @@ static void start_round(struct poll *p)
     uv_timer_start(&p->stage_timer, on_stage_timer, (uint64_t)p->stage_ms, 0);
 }
 
-/* ---- calls -------------------------------------------------------------------------------------
- */
-
 struct call *poll_call_new(struct poll *p, int32_t broker, int16_t api_key, enum model_part_id part,
                            void (*handler)(struct call *c, const void *response))
 {
@@ -510,9 +501,6 @@ void poll_call_send(struct call *c, int16_t min_version)
     asker_send(c->poll->client, c->broker == ANY_BROKER ? cluster_any() : cluster_broker(c->broker),
                &r);
 }
-
-/* ---- life --------------------------------------------------------------------------------------
- */
 
 enum err poll_new(struct uv_loop_s *loop, const char *bootstrap, struct way *connection,
                   int64_t stage_ms, int64_t request_ms, const struct poll_events *events, void *ctx,

@@ -39,9 +39,6 @@ static void send(struct peek *p, int16_t api_key, int16_t min_version, int16_t m
     asker_send(p->client, cluster_broker(p->leader), &r);
 }
 
-/* ---- the records --------------------------------------------------------------------------------
- */
-
 static void fetch(struct peek *p);
 static void request_offset(struct peek *p, int64_t timestamp);
 
@@ -102,9 +99,6 @@ static void fetch(struct peek *p)
     part->partition_max_bytes = PEEK_FETCH_BYTES;
     send(p, WIRE_FETCH, 4, MAX_FETCH_VERSION, r, on_records);
 }
-
-/* ---- where to begin -----------------------------------------------------------------------------
- */
 
 /* Handles an out-of-range offset: restarts at the log start offset, or fails if it is past the
  * end. */

@@ -35,9 +35,6 @@ bool messages_read_from(const char *word, int64_t now_ms, struct messages_from *
     return moment_read(word, now_ms, &out->value);
 }
 
-/* ---- life ---------------------------------------------------------------------------------------
- */
-
 struct messages *messages_new(const char *topic, int32_t partition, struct messages_from from)
 {
     struct messages *m = mem_zalloc(sizeof *m);
@@ -73,9 +70,6 @@ void messages_unref(const struct messages *m)
     mem_free(u.own->items);
     mem_free(u.own);
 }
-
-/* ---- reading ------------------------------------------------------------------------------------
- */
 
 static struct message_part copy_field(struct messages *m, struct wire_bytes bytes)
 {
@@ -187,9 +181,6 @@ int64_t messages_add(struct messages *m, const void *batches, size_t size, int64
     }
     return next;
 }
-
-/* ---- how bytes are shown ------------------------------------------------------------------------
- */
 
 const char *messages_format_name(enum messages_format format)
 {

@@ -77,9 +77,6 @@ void messages_unref(const struct messages *m); /* Accepts NULL. */
 int64_t messages_add(struct messages *m, const void *batches, size_t size, int64_t next);
 bool messages_full(const struct messages *m);
 
-/* ---- how bytes are shown ------------------------------------------------------------------------
- */
-
 enum messages_format {
     MESSAGES_AUTO,
     MESSAGES_TEXT,

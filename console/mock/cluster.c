@@ -11,9 +11,6 @@
 
 enum { MAX_BROKERS = 64, MAX_TOPICS = 100000, MAX_PARTITIONS = 10000, MAX_GROUPS = 100000 };
 
-/* ---- reading ------------------------------------------------------------------------------------
- */
-
 struct parser {
     struct mock_cluster *c;
     const char *path;
@@ -303,9 +300,6 @@ void mock_cluster_free(struct mock_cluster *c)
     arena_free(&c->arena);
     memset(c, 0, sizeof *c);
 }
-
-/* ---- what it says -------------------------------------------------------------------------------
- */
 
 struct mock_broker *mock_broker_of(const struct mock_cluster *c, int32_t id)
 {

@@ -6,9 +6,6 @@
 
 #include "common/wire/kafka_error.h"
 
-/* ---- the cluster --------------------------------------------------------------------------------
- */
-
 static bool is_absent(const struct mock_call *call, int16_t api_key)
 {
     for (int i = 0; i < call->c->fault_count; i++) {
@@ -149,9 +146,6 @@ static const void *describe_quorum(struct mock_call *call)
     return r;
 }
 
-/* ---- logs ---------------------------------------------------------------------------------------
- */
-
 /* Finds the first offset whose timestamp is at or after `at`, by binary search. */
 static void find_time(const struct mock_call *call, const struct mock_topic *t,
                       const struct mock_partition *p, int64_t at,
@@ -256,9 +250,6 @@ static const void *describe_log_dirs(struct mock_call *call)
     return r;
 }
 
-/* ---- settings -----------------------------------------------------------------------------------
- */
-
 static bool is_requested(const struct describe_configs_request_resource *q, const char *name)
 {
     for (int32_t i = 0; i < q->configuration_keys.count; i++) {
@@ -311,9 +302,6 @@ static const void *describe_configs(struct mock_call *call)
     }
     return r;
 }
-
-/* ---- the table ----------------------------------------------------------------------------------
- */
 
 static const struct {
     int16_t key;

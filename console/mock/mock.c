@@ -46,9 +46,6 @@ struct mock {
     int64_t counts[MAX_API];
 };
 
-/* ---- answers ------------------------------------------------------------------------------------
- */
-
 static void on_closed_timer(uv_handle_t *handle)
 {
     struct delayed_response *l = handle->data;
@@ -162,9 +159,6 @@ static bool handle_request(struct client *c, struct wire_in *in,
     return true;
 }
 
-/* ---- connections --------------------------------------------------------------------------------
- */
-
 static void client_free(struct client *c)
 {
     LIST_FOREACH(node, &c->delayed) {
@@ -210,9 +204,6 @@ static void *on_accepted(void *ctx, struct net_conn *conn, const struct net_peer
     list_push(&listener->mock->clients, &c->link);
     return c;
 }
-
-/* ---- life ---------------------------------------------------------------------------------------
- */
 
 static enum err listen_all(struct mock *m, uint16_t first_port, struct err_text *text)
 {

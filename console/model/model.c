@@ -46,9 +46,6 @@ void model_unref(const struct model *m)
     }
 }
 
-/* ---- building ---------------------------------------------------------------------------------
- */
-
 struct model_broker *model_set_brokers(struct model *draft, int count)
 {
     ASSERT(!draft->frozen && count >= 0);
@@ -148,9 +145,6 @@ struct model_offset model_offset_of(const char *topic, int32_t partition)
                                  .rate_milli = MODEL_UNKNOWN,
                                  .lag_ms = MODEL_UNKNOWN};
 }
-
-/* ---- copying ----------------------------------------------------------------------------------
- */
 
 static const char *copy_text(struct arena *a, const char *s)
 {
@@ -278,9 +272,6 @@ struct model *model_copy(const struct model *from)
     }
     return to;
 }
-
-/* ---- order and search -------------------------------------------------------------------------
- */
 
 bool model_topic_is_internal(const char *name)
 {

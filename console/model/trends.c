@@ -161,9 +161,6 @@ static enum model_trend trend_of(const struct time_series *t, int64_t noise)
     return to < from - slack ? MODEL_SHRINKING : MODEL_STEADY;
 }
 
-/* ---- partitions ---------------------------------------------------------------------------------
- */
-
 static void update_follower(struct trends *h, struct model *draft, const struct model_partition *p,
                             struct model_replica *r, const struct time_series *ends)
 {
@@ -274,9 +271,6 @@ static void update_topics(struct trends *h, struct model *draft)
     draft->spark[draft->spark_count++] = sum;
     h->spark_ms = draft->taken_ms;
 }
-
-/* ---- groups -------------------------------------------------------------------------------------
- */
 
 /* Returns true if the lag grew over the window and never decreased. */
 static bool grows_throughout(const struct time_series *lags, int first)
@@ -451,9 +445,6 @@ static void update_groups(struct trends *h, struct model *draft)
         }
     }
 }
-
-/* ---- all of it ----------------------------------------------------------------------------------
- */
 
 static void sweep(struct trends *h, int64_t now_ms)
 {

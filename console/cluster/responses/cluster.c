@@ -32,9 +32,6 @@ void apply_part_status(struct model *draft, enum model_part_id part, const char 
     p->error = arena_printf(&draft->arena, "%s: %s", what, kafka_error_name(error_code));
 }
 
-/* ---- ListPartitionReassignments ----------------------------------------------------------------
- */
-
 static bool contains(const int32_t *ids, int32_t count, int32_t id)
 {
     for (int32_t i = 0; i < count; i++) {
@@ -104,9 +101,6 @@ void apply_eligible_leaders(struct model *draft, const struct describe_topic_par
         }
     }
 }
-
-/* ---- Metadata ---------------------------------------------------------------------------------
- */
 
 static void keep_samples(struct model_partition *p, const struct model_partition *old)
 {
@@ -420,9 +414,6 @@ void apply_controllers(struct model *draft, const struct describe_cluster_respon
         "Metadata: connected to a controller (quorum only); use -b with a broker";
 }
 
-/* ---- ListOffsets ------------------------------------------------------------------------------
- */
-
 static int64_t offset_or_sentinel(int16_t error_code, int64_t offset)
 {
     if (error_code == KAFKA_NONE && offset >= 0) {
@@ -495,9 +486,6 @@ void apply_offsets_for_time(struct model *draft, int64_t at_ms,
         }
     }
 }
-
-/* ---- DescribeQuorum ---------------------------------------------------------------------------
- */
 
 static void read_node(struct model_voter *v, bool voter,
                       const struct describe_quorum_response_replica_state *from)

@@ -6,9 +6,6 @@
 #include "common/wire/kafka_error.h"
 #include "console/cluster/responses/responses.h"
 
-/* ---- DescribeConfigs of one setting of every topic ---------------------------------------------
- */
-
 static int64_t parse_number(struct wire_str text)
 {
     char digits[32];
@@ -52,9 +49,6 @@ void apply_health_configs(struct model *draft, const struct describe_configs_res
     }
     apply_part_status(draft, MODEL_CONFIGS, "DescribeConfigs", error, now_ms);
 }
-
-/* ---- DescribeConfigs of all settings ------------------------------------------------------------
- */
 
 /* The wire values of Kafka's ConfigResource.Type and ConfigEntry.ConfigSource. */
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
@@ -169,9 +163,6 @@ void apply_all_configs(struct model *draft, const struct describe_configs_respon
     }
     apply_part_status(draft, MODEL_SETTINGS, "DescribeConfigs", error, now_ms);
 }
-
-/* ---- DescribeLogDirs ----------------------------------------------------------------------------
- */
 
 static void summarize_dir(struct model *draft, struct model_dir *to,
                           const struct describe_log_dirs_response_result *dir)

@@ -101,9 +101,6 @@ static void set_error(struct model *draft, struct model_group *g, const char *wh
         arena_printf(&draft->arena, "%s %s: %s", what, g->group, kafka_error_name(error_code));
 }
 
-/* ---- which member has which partition ----------------------------------------------------------
- */
-
 /* Rebuilds g->offsets with one entry per partition that has a committed offset or is assigned. */
 static void merge_assignments(struct model *draft, struct model_group *g)
 {
@@ -141,9 +138,6 @@ static void merge_assignments(struct model *draft, struct model_group *g)
     g->offset_count = next.offset_count;
     model_sort_offsets(g);
 }
-
-/* ---- DescribeGroups ----------------------------------------------------------------------------
- */
 
 /* Decodes a ConsumerProtocolAssignment: an int16 version, then the body. Newer versions only append
  * fields, so they are decoded as the latest known version. */
@@ -242,9 +236,6 @@ void apply_classic_groups(struct model *draft, const struct describe_groups_resp
     }
 }
 
-/* ---- ConsumerGroupDescribe ---------------------------------------------------------------------
- */
-
 static int32_t count_partitions(const struct consumer_group_describe_response_assignment *a)
 {
     int32_t count = 0;
@@ -305,9 +296,6 @@ void apply_consumer_groups(struct model *draft, const struct consumer_group_desc
         merge_assignments(draft, g);
     }
 }
-
-/* ---- OffsetFetch -------------------------------------------------------------------------------
- */
 
 static const char *topic_of(struct model *draft,
                             const struct offset_fetch_response_group_topic *from)
@@ -401,9 +389,6 @@ void apply_group_error(struct model *draft, const char *group, const char *why)
         g->offsets_state = g->offsets_state == MODEL_UNREAD ? MODEL_FAILED : g->offsets_state;
     }
 }
-
-/* ---- Fetch -------------------------------------------------------------------------------------
- */
 
 enum { MAX_BATCH_BYTES = 8 << 20 }; /* Decompression limit for reading one timestamp. */
 

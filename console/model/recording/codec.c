@@ -14,9 +14,6 @@ struct codec {
     bool failed;
 };
 
-/* ---- values -------------------------------------------------------------------------------------
- */
-
 static bool is_decoding(const struct codec *c)
 {
     return c->out == NULL;
@@ -200,9 +197,6 @@ static void *visit_array(struct codec *c, void *items, int count, size_t item_by
     }
     return count == 0 ? NULL : arena_array(&c->m->arena, (size_t)count, item_bytes);
 }
-
-/* ---- things -------------------------------------------------------------------------------------
- */
 
 static void visit_broker(struct codec *c, struct model_broker *b)
 {
@@ -432,9 +426,6 @@ static void visit_model(struct codec *c)
         visit_trends(c, m);
     }
 }
-
-/* ---- both ways ----------------------------------------------------------------------------------
- */
 
 void tape_encode(const struct model *m, struct bytes *out)
 {

@@ -40,9 +40,6 @@ struct tape {
     ZSTD_DCtx *decompressor;
 };
 
-/* ---- opening ------------------------------------------------------------------------------------
- */
-
 static int by_text(const void *a, const void *b)
 {
     const char *const *x = a;
@@ -189,9 +186,6 @@ int tape_before(const struct tape *t, int64_t at_ms)
     }
     return index;
 }
-
-/* ---- loading ------------------------------------------------------------------------------------
- */
 
 static enum err decompress(struct tape *t, const struct index_entry *p,
                            const struct bytes *dictionary, struct bytes *plain)

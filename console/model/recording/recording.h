@@ -25,9 +25,6 @@ enum {
     TAPE_MAX_SNAPSHOT_BYTES = 64 << 20
 };
 
-/* ---- writing ------------------------------------------------------------------------------------
- */
-
 struct recorder;
 
 /* Creates a recorder that writes to `folder`/<cluster id>, creating directories on the first write.
@@ -37,9 +34,6 @@ void recorder_free(struct recorder *r); /* Accepts NULL. */
 /* Appends a snapshot, unless it has no cluster id or is not newer than the previous one. The first
  * I/O error is returned with `text` and stops the recording; later calls return ERR_NONE. */
 enum err recorder_add(struct recorder *r, const struct model *m, struct err_text *text);
-
-/* ---- reading ------------------------------------------------------------------------------------
- */
 
 struct tape;
 

@@ -40,9 +40,6 @@ struct recorder {
     ZSTD_CCtx *compressor;
 };
 
-/* ---- the header ---------------------------------------------------------------------------------
- */
-
 static void put_number(uint8_t *out, uint64_t value, int size)
 {
     for (int i = 0; i < size; i++) {
@@ -81,9 +78,6 @@ bool tape_header_read(const uint8_t in[TAPE_HEADER_BYTES], struct tape_header *h
            h->uncompressed_bytes <= TAPE_MAX_SNAPSHOT_BYTES && h->taken_ms > 0;
 }
 
-/* ---- life ---------------------------------------------------------------------------------------
- */
-
 struct recorder *recorder_new(const char *folder, bool redacted)
 {
     struct recorder *r = mem_zalloc(sizeof *r);
@@ -117,9 +111,6 @@ void recorder_free(struct recorder *r)
     mem_free(r->cluster_id);
     mem_free(r);
 }
-
-/* ---- files --------------------------------------------------------------------------------------
- */
 
 struct old_file {
     char name[256];
@@ -231,9 +222,6 @@ static enum err roll_file(struct recorder *r, const struct model *m, struct err_
     r->since_keyframe = TAPE_KEY_EVERY; /* Every file starts with a keyframe. */
     return ERR_NONE;
 }
-
-/* ---- snapshots ----------------------------------------------------------------------------------
- */
 
 static size_t compress_snapshot(struct recorder *r, const struct bytes *plain, bool keyframe,
                                 struct bytes *out)

@@ -90,9 +90,6 @@ static void test_free_with_pending_rejections(void **state)
                      0); /* Teardown frees the client with both callbacks pending. */
 }
 
-/* ---- coordinators ------------------------------------------------------------------------------
- */
-
 static void committed(void *ctx, const struct client_answer *result)
 {
     int *count = ctx;

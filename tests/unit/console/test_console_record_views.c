@@ -34,7 +34,7 @@ static void read_messages(void)
                                    .key = {NULL, -1, -1},
                                    .value = {raw, sizeof raw - 1, sizeof raw - 1}};
     m->items[2] = (struct message){
-        .offset = 99, .timestamp_ms = FIXTURE_NOW_MS, .marker = "commit of a transaction"};
+        .offset = 99, .timestamp_ms = FIXTURE_NOW_MS, .marker = "transaction commit marker"};
     view_set_messages(v, m);
     messages_unref(m);
     v->wants_messages = false;

@@ -90,9 +90,6 @@ static const struct model *snapshot_at(int64_t step)
     return m;
 }
 
-/* ---- the codec ----------------------------------------------------------------------------------
- */
-
 static void test_codec_round_trip(void **state)
 {
     (void)state;
@@ -172,9 +169,6 @@ static void test_later_writes_do_not_add_lag(void **state)
     model_unref(m);
     model_unref(first);
 }
-
-/* ---- recording ----------------------------------------------------------------------------------
- */
 
 static void record(int64_t first, int64_t last)
 {

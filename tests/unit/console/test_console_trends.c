@@ -11,9 +11,6 @@
 
 enum { TICK_MS = 2000 };
 
-/* ---- trails -------------------------------------------------------------------------------------
- */
-
 static void test_series_downsampling(void **state)
 {
     (void)state;
@@ -74,9 +71,6 @@ static void test_series_interpolation(void **state)
     assert_int_equal(time_series_time_of(&t, 301), MODEL_UNKNOWN); /* Above the last sample. */
     time_series_free(&t);
 }
-
-/* ---- a cluster of one partition and one group --------------------------------------------------
- */
 
 /* A simulated cluster with two brokers, one partition and one consumer group. */
 struct fixture {
@@ -234,9 +228,6 @@ static const struct model_event *last_event(const struct fixture *s)
     return &s->last->events[0];
 }
 
-/* ---- partitions ---------------------------------------------------------------------------------
- */
-
 static void test_rates_need_two_snapshots(void **state)
 {
     (void)state;
@@ -336,9 +327,6 @@ static void test_stalled_follower_time_lag(void **state)
     end(&s);
 }
 
-/* ---- groups -------------------------------------------------------------------------------------
- */
-
 static void steps(struct fixture *s, int count, int64_t written, int64_t consumed)
 {
     for (int i = 0; i < count; i++) {
@@ -425,9 +413,6 @@ static void test_group_time_lag_and_eta(void **state)
     assert_int_equal(group(&s)->lag_ms, 0);
     end(&s);
 }
-
-/* ---- events -------------------------------------------------------------------------------------
- */
 
 /* If the committed offset predates all samples, the time lag comes from the record's timestamp. */
 static void test_time_lag_from_record_timestamp(void **state)
