@@ -15,7 +15,7 @@
 #include "console/model/clock.h"
 #include "console/model/json_text.h"
 
-enum { MAX_FILE_BYTES = 256 << 20, TRIES = 100 };
+enum { MAX_FILE_BYTES = 256 << 20, MAX_ROWS = 10000000, TRIES = 100 };
 
 void journal_set(json_t *o, const char *name, json_t *value)
 {
@@ -337,7 +337,8 @@ static void read_row(struct action_record *r, const json_t *o)
     }
 }
 
-static void read_head(struct action_record *r, const json_t *o)
+/* Returns the number of rows that the header declares, or -1 if that number is invalid. */
+static int64_t read_head(struct action_record *r, const json_t *o)
 {
     r->kind = string_of(&r->arena, o, "action");
     r->title = string_of(&r->arena, o, "what");
@@ -357,8 +358,9 @@ static void read_head(struct action_record *r, const json_t *o)
         }
     }
     int64_t rows = number_of(o, "rows");
-    rows = rows < 0 || rows > 10000000 ? 0 : rows;
-    r->rows = arena_array(&r->arena, (size_t)rows + 1, sizeof *r->rows);
+    bool valid = rows >= 0 && rows <= MAX_ROWS;
+    r->rows = arena_array(&r->arena, valid ? (size_t)rows + 1 : 1, sizeof *r->rows);
+    return valid ? rows : -1;
 }
 
 static void read_line(struct action_record *r, const json_t *o, int64_t *expected_rows,
@@ -367,8 +369,7 @@ static void read_line(struct action_record *r, const json_t *o, int64_t *expecte
     const json_t *end = json_object_get(o, "end");
     const json_t *by = json_object_get(o, "undone_by");
     if (json_object_get(o, "plan") != NULL && r->rows == NULL) {
-        read_head(r, o);
-        *expected_rows = number_of(o, "rows");
+        *expected_rows = read_head(r, o);
     } else if (json_object_get(o, "row") != NULL && r->row_count < *expected_rows) {
         read_row(r, o);
     } else if (json_object_get(o, "planned") != NULL) {

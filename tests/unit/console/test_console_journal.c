@@ -486,6 +486,22 @@ static void test_incomplete_files(void **state)
     assert_non_null(strstr(why.text, "action missing is not in the journal"));
 }
 
+static void test_excessive_row_count(void **state)
+{
+    (void)state;
+    char id[ACTION_RECORD_ID_BYTES];
+    int fd = -1;
+    struct action_record *r = NULL;
+    assert_int_equal(journal_create_dirs(root, &why), ERR_NONE);
+    assert_int_equal(journal_create(root, id, &fd, &why), ERR_NONE);
+    dprintf(fd, "{\"plan\":\"x\",\"rows\":10000001}\n");
+    for (int i = 0; i < 20000; i++) {
+        dprintf(fd, "{\"row\":%d}\n", i);
+    }
+    close(fd);
+    assert_int_equal(journal_read(root, id, &r, &why), ERR_CORRUPT);
+}
+
 /* A temporarily full disk can leave a partial line. */
 static void test_append_after_torn_line(void **state)
 {
@@ -551,6 +567,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_cancellation_cannot_be_undone, setup, teardown),
         cmocka_unit_test_setup_teardown(test_undo_skips_modified_partitions, setup, teardown),
         cmocka_unit_test_setup_teardown(test_incomplete_files, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_excessive_row_count, setup, teardown),
         cmocka_unit_test_setup_teardown(test_group_id_with_nul_round_trips, setup, teardown),
         cmocka_unit_test_setup_teardown(test_append_after_torn_line, setup, teardown),
         cmocka_unit_test_setup_teardown(test_ids_increase_when_clock_goes_back, setup, teardown),
