@@ -279,6 +279,14 @@ static struct update update_of(struct controller *controller, struct api_call *c
     };
 }
 
+static void reject_request(const struct update *update)
+{
+    trace_info(controller_trace(update->controller), "controller: rejected UpdateFeatures: %s",
+               update->text.text);
+    update_features_reject(update->call, update->error,
+                           arena_strdup(update->call->arena, update->text.text));
+}
+
 static void fill_response(struct api_call *call)
 {
     const struct update_features_request *request = call->request;
@@ -310,9 +318,7 @@ void update_features_handle(struct controller *controller, struct api_call *call
         }
         error = update.error;
         if (error != 0) {
-            trace_info(controller_trace(controller), "controller: rejected UpdateFeatures: %s",
-                       update.text.text);
-            update_features_reject(call, error, arena_strdup(call->arena, update.text.text));
+            reject_request(&update);
         }
     }
     for (int32_t i = 0; i < request->feature_updates.count && error == 0; i++) {
@@ -329,6 +335,9 @@ void update_features_handle(struct controller *controller, struct api_call *call
         if (is_kraft_version(&update) && !request->validate_only) {
             upgrade_quorum(&update, false);
             error = update.error;
+        }
+        if (error != 0) {
+            reject_request(&update);
         }
     }
     if (error == 0) {
