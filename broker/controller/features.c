@@ -244,8 +244,9 @@ static void update_one(struct update *update)
     if (update->error == 0) {
         check_voters(update);
     }
+    const struct update_features_request *request = update->call->request;
     bool elr = strcmp(update->name, "eligible.leader.replicas.version") == 0;
-    if (update->error == 0 && elr && update->level > 0) {
+    if (update->error == 0 && elr && update->level > 0 && !request->validate_only) {
         elr_add_required_configs(update->controller, update->records);
     }
     if (update->error != 0 || update->level == current) {
@@ -341,11 +342,12 @@ void update_features_handle(struct controller *controller, struct api_call *call
         }
     }
     if (error == 0) {
-        elr_clear_unsafe(controller, records);
         fill_response(call);
     }
     if (error != 0 || request->validate_only) {
         record_list_cut(records, 0);
+    } else {
+        elr_clear_unsafe(controller, records);
     }
     name_set_free(&seen);
 }
