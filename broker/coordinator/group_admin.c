@@ -4,6 +4,7 @@
 #include "broker/coordinator/group_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/base/utf8.h"
 #include "common/wire/acl_operations.h"
 
 /* Limits a group ID in an error message, so that the message fits in a protocol string. */
@@ -127,7 +128,7 @@ static void describe_one(struct groups *service, struct group_call *call, uint64
         out->group_state = wire_str("Dead");
         if (call->api_version >= 6) { /* KIP-1043 */
             out->error_code = KAFKA_GROUP_ID_NOT_FOUND;
-            int shown = id.size < GROUP_ID_SHOWN_MAX ? id.size : GROUP_ID_SHOWN_MAX;
+            int shown = (int)utf8_prefix_size(id.data, (size_t)id.size, GROUP_ID_SHOWN_MAX);
             out->error_message =
                 wire_str(arena_printf(call->arena, "Group %.*s not found.", shown, id.data));
         }
