@@ -60,7 +60,7 @@ static void back_off(struct replica *replica, const char *reason)
     int64_t wait_ms = fetcher_backoff_ms(replica->manager, following->failures);
     int64_t now_ms = env_now_ms(replica->manager->env);
     following->retry_at_ms = now_ms + wait_ms;
-    bool warn = ++following->stalled_fetches >= WARN_AFTER_FAILURES &&
+    bool warn = following->failures >= WARN_AFTER_FAILURES &&
                 now_ms >= replica->manager->next_fetch_warning_ms;
     if (warn) {
         replica->manager->next_fetch_warning_ms = now_ms + WARN_INTERVAL_MS;
@@ -339,12 +339,12 @@ bool follower_handle_response(struct replica *replica, const struct fetch_respon
         handle_divergence(replica, part->diverging_epoch.epoch, part->diverging_epoch.end_offset);
         return false;
     }
-    following->failures = 0;
+    int32_t failures_before = following->failures;
     following->leader_high_watermark = part->high_watermark;
     following->leader_log_start = part->log_start_offset;
     bool appended = part->records.size > 0 && append_records(replica, &part->records, frame);
-    if (following->failures == 0) {
-        following->stalled_fetches = 0;
+    if (following->failures == failures_before) {
+        following->failures = 0;
     }
     if (replica->throttled_follower && part->records.size > 0) {
         throttle_record(&replica->manager->follower_throttle, env_now_ms(replica->manager->env),
@@ -411,7 +411,6 @@ void follower_start(struct replica *replica)
     }
     struct following *following = &replica->following;
     following->retry_at_ms = INT64_MIN;
-    following->stalled_fetches = 0;
     following->failures = 0;
     following->writing = false;
     following->in_session = false;

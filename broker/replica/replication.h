@@ -134,7 +134,6 @@ struct following {
     } last_sent;
     int64_t retry_at_ms;           /* The earliest time of the next fetch. */
     int32_t failures;              /* Consecutive fetch failures. */
-    int64_t stalled_fetches;       /* Like `failures`, but failed appends also accumulate. */
     bool writing;                  /* Fetched records are still being written or fsynced. */
     int64_t leader_high_watermark; /* Last value received in this leader epoch, or -1. */
     int64_t leader_log_start;      /* Last value received in this leader epoch, or -1. */
