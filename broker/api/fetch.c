@@ -36,20 +36,14 @@ struct fetch {
     bool urgent;     /* Respond at the end of this pass, regardless of min_bytes. */
     bool in_pass;
     bool changed; /* A partition changed during the pass. */
-    struct fetch_reader *reader;
+    struct log_read read;
+    struct log *log; /* The log that `read` refers to. */
     bool reading;
     /* The max_wait_ms timer, and the callback that starts a new pass. */
     struct env_timer timer;
     struct env_post wake;
     struct env_post next; /* Resumes a pass that yielded to the event loop. */
     bool wait_expired;
-};
-
-/* Allocated separately, because a disk read can outlive the request if the client disconnects. */
-struct fetch_reader {
-    struct log_read read;
-    struct log *log;
-    struct fetch *fetch; /* NULL once the client has disconnected. */
 };
 
 static void run_pass(struct fetch *fetch);
@@ -100,10 +94,8 @@ static void detach(struct fetch *fetch)
     env_timer_cancel(env, &fetch->timer);
     env_post_cancel(env, &fetch->wake);
     env_post_cancel(env, &fetch->next);
-    if (fetch->reading && !log_read_cancel(&fetch->reader->read)) {
-        fetch->reader->fetch = NULL; /* on_read() frees the reader. */
-    } else {
-        mem_free(fetch->reader);
+    if (fetch->reading) {
+        log_read_cancel(&fetch->read);
     }
 }
 
@@ -330,23 +322,23 @@ static void add_aborted(void *ctx, int64_t producer_id, int64_t first_offset)
 }
 
 /* Lists the aborted transactions in the range, whose records a read_committed consumer skips. */
-static void list_aborted_transactions(struct fetch_part *part, const struct fetch_reader *reader)
+static void list_aborted_transactions(struct fetch_part *part, const struct fetch *fetch)
 {
     struct request *request = fetch_part_request(part);
     int64_t from = part->requested.fetch_offset;
-    int64_t to = reader->read.next_offset;
+    int64_t to = fetch->read.next_offset;
     if (fetch_reads_committed(request)) {
         API_ARRAY(request, part->out.aborted_transactions,
-                  log_aborted(reader->log, from, to, NULL, NULL));
+                  log_aborted(fetch->log, from, to, NULL, NULL));
         part->out.aborted_transactions.count = 0;
-        (void)log_aborted(reader->log, from, to, add_aborted, &part->out.aborted_transactions);
+        (void)log_aborted(fetch->log, from, to, add_aborted, &part->out.aborted_transactions);
     }
 }
 
 static void apply_read_result(struct fetch *fetch)
 {
     struct fetch_part *part = fetch->current;
-    struct log_read *read = &fetch->reader->read;
+    struct log_read *read = &fetch->read;
     if (read->error == ERR_NONE) {
         ASSERT((read->size > 0) == (read->file != NULL || read->bytes != NULL));
         part->range = (struct api_range){read->file, read->bytes, read->at, read->size};
@@ -356,7 +348,7 @@ static void apply_read_result(struct fetch *fetch)
                          read->size < read->max_bytes;
         fetch->counted_bytes += hit_limit ? read->max_bytes : read->size;
         fetch->behind |= fetch->bytes > 0 && read->more_segments;
-        list_aborted_transactions(part, fetch->reader);
+        list_aborted_transactions(part, fetch);
         return;
     }
     if (read->error == ERR_OUT_OF_RANGE) {
@@ -389,14 +381,7 @@ static void continue_pass(struct fetch *fetch);
 
 static void on_read(struct log_read *read)
 {
-    struct fetch_reader *reader = read->ctx;
-    struct fetch *fetch = reader->fetch;
-    if (fetch == NULL) {
-        env_file_unref(read->file);
-        buf_unref(read->bytes);
-        mem_free(reader);
-        return;
-    }
+    struct fetch *fetch = read->ctx;
     fetch->reading = false;
     apply_read_result(fetch);
     requeue_current(fetch, true);
@@ -406,7 +391,7 @@ static void on_read(struct log_read *read)
 /* Starts reading a partition. Returns true if the read completed synchronously. */
 static bool start_read(struct fetch *fetch, struct fetch_part *part, struct log *log, int64_t left)
 {
-    struct log_read *read = &fetch->reader->read;
+    struct log_read *read = &fetch->read;
     *read = (struct log_read){0};
     read->offset = part->requested.fetch_offset;
     read->limit_offset = part->limit_offset;
@@ -420,8 +405,8 @@ static bool start_read(struct fetch *fetch, struct fetch_part *part, struct log 
                            : copies > 0            ? (uint32_t)copies
                                                    : 1;
     read->done = on_read;
-    read->ctx = fetch->reader;
-    fetch->reader->log = log;
+    read->ctx = fetch;
+    fetch->log = log;
     if (log_read(log, read)) {
         return true;
     }
@@ -576,8 +561,6 @@ void api_fetch(struct request *request)
     fetch->incremental = set != NULL && body->session_epoch > 0;
     fetch->set = set != NULL ? set : new_sessionless_set(request);
     fetch->set->fetch = fetch;
-    fetch->reader = mem_zalloc(sizeof *fetch->reader);
-    fetch->reader->fetch = fetch;
     fetch->timer.fire = on_timer;
     list_init(&fetch->touched);
     list_init(&fetch->todo);

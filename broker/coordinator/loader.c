@@ -16,7 +16,7 @@ enum { LOAD_RETRY_MS = 100, LOAD_ERROR_INTERVAL_MS = 60000, LOAD_BATCH_MAX_BYTES
 
 struct group_load {
     struct log_read read;
-    struct group_shard *shard; /* NULL if leadership was lost during a read. */
+    struct group_shard *shard;
     struct env_timer retry;
     struct env_post resume;
     struct replica_watch watch; /* Waits for pending writes, then for the high watermark. */
@@ -118,11 +118,6 @@ static void on_read(struct log_read *read)
     load->reading = false;
     env_file_unref(read->file); /* Only the in-memory bytes are needed. */
     read->file = NULL;
-    if (load->shard == NULL) {
-        buf_unref(read->bytes);
-        mem_free(load);
-        return;
-    }
     struct env *env = load->shard->service->env;
     if (read->error != ERR_NONE) {
         bool report = load->failed_reads++ % (LOAD_ERROR_INTERVAL_MS / LOAD_RETRY_MS) == 0;
@@ -218,9 +213,8 @@ void group_load_free(struct group_shard *shard)
     env_timer_cancel(shard->service->env, &load->retry);
     env_post_cancel(shard->service->env, &load->resume);
     replica_watch_cancel(&load->watch);
-    if (load->reading && !log_read_cancel(&load->read)) {
-        load->shard = NULL; /* on_read will free the load. */
-    } else {
-        mem_free(load);
+    if (load->reading) {
+        log_read_cancel(&load->read);
     }
+    mem_free(load);
 }

@@ -288,8 +288,8 @@ struct log_read {
 /* Reads whole batches, starting with the one that contains read->offset. Returns true if the result
  * is available immediately; `done` is then not called. Otherwise `done` is called later. */
 bool log_read(struct log *log, struct log_read *read);
-/* Cancels a read. Always returns true: `done` will not be called, and `read` may be freed. */
-bool log_read_cancel(struct log_read *read);
+/* Cancels a read: `done` will not be called, and `read` may be freed. */
+void log_read_cancel(struct log_read *read);
 
 /* Pass this as timestamp_ms to find the record with the largest timestamp (KIP-734). */
 #define LOG_MAX_TIMESTAMP INT64_C(-3)

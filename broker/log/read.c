@@ -434,7 +434,7 @@ bool log_read(struct log *log, struct log_read *read)
     return dispatch(log, read, -1);
 }
 
-bool log_read_cancel(struct log_read *read)
+void log_read_cancel(struct log_read *read)
 {
     struct read_task *task = read->log_task;
     if (task != NULL) {
@@ -442,5 +442,4 @@ bool log_read_cancel(struct log_read *read)
         task->read = NULL;
         read->log_task = NULL;
     }
-    return true;
 }

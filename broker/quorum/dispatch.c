@@ -152,7 +152,8 @@ void quorum_cancel(struct quorum *quorum, struct api_call *call)
     if (quorum->leader.change.pending == pending) {
         quorum->leader.change.pending = NULL; /* the voter change itself continues */
     }
-    if (pending->reading && log_read_cancel(&pending->read)) {
+    if (pending->reading) {
+        log_read_cancel(&pending->read);
         pending->reading = false;
     }
     free_request(pending);

@@ -189,7 +189,8 @@ void quorum_close(struct quorum *quorum, void (*done)(void *ctx), void *ctx)
     quorum_clear_batch_cache(quorum);
     quorum_load_cancel(quorum);
     quorum_download_cancel(quorum);
-    if (quorum->listener.reading && log_read_cancel(&quorum->listener.read)) {
+    if (quorum->listener.reading) {
+        log_read_cancel(&quorum->listener.read);
         quorum->listener.reading = false;
     }
     quorum_try_finish_close(quorum);

@@ -56,7 +56,7 @@ void cluster_drop_delayed(struct list *delayed)
     while (!list_empty(delayed)) {
         struct delayed_fetch *p = CONTAINER_OF(delayed->next, struct delayed_fetch, node);
         if (p->reading) {
-            assert_true(log_read_cancel(&p->read));
+            log_read_cancel(&p->read);
         }
         delayed_fetch_free(p);
     }
