@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/wire/kafka_error.h"
 #include "console/actions/action_ops.h"
 
 enum err action_spec_throttle(struct action_spec *spec, const char *word, struct err_text *text)
@@ -152,6 +153,14 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
              action_plural(a->plan.change_count));
 }
 
+static const char *error_advice(int16_t code)
+{
+    if (code == KAFKA_CLUSTER_AUTHORIZATION_FAILED || code == KAFKA_TOPIC_AUTHORIZATION_FAILED) {
+        return "Changing throttles requires the ALTER_CONFIGS permission.";
+    }
+    return action_resource_advice(code);
+}
+
 static const char unknown_advice[] =
     "The request may have succeeded and will not be retried. Repeating the command is safe.";
 
@@ -181,6 +190,6 @@ const struct action_ops action_throttle = {
     .row = format_row,
     .done = format_success,
     .unknown = unknown_advice,
-    .advice = action_reassign_advice,
+    .advice = error_advice,
     .verify = verify,
 };
