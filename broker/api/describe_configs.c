@@ -3,6 +3,7 @@
 
 #include "broker/api/handlers.h"
 #include "common/base/mem.h"
+#include "common/base/utf8.h"
 
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SOURCE_LOGGER = 6 };
 /* The limit on requested keys per resource; it exceeds the number of known settings. */
@@ -116,7 +117,8 @@ static bool reject_other_node(struct request *request, struct wire_str name, con
     if (api_is_this_node(request, name)) {
         return false;
     }
-    int32_t shown = name.size < 0 ? 0 : name.size < API_SHOWN_MAX ? name.size : API_SHOWN_MAX;
+    size_t shown =
+        name.size < 0 ? 0 : utf8_prefix_size(name.data, (size_t)name.size, API_SHOWN_MAX);
     result->error_code = KAFKA_INVALID_REQUEST;
     result->error_message = wire_str(
         arena_printf(&request->arena, "Unexpected broker id, expected %d%s, but received %.*s",
