@@ -1,4 +1,5 @@
 /* Tests UpdateFeatures and UnregisterBroker. */
+#include "broker/controller/controller_internal.h"
 #include "tests/unit/controller/fixture.h"
 #include "tests/unit/metadata/records.h"
 
@@ -204,6 +205,25 @@ static void unregister_broker_removes_it_from_isrs(void **state)
     fixture_stop(&fixture);
 }
 
+static int16_t fail_after_validation(void *ctx, int32_t epoch, int16_t to, bool validate_only,
+                                     struct err_text *reason)
+{
+    (void)ctx;
+    err_set(reason, "cannot write level %d in epoch %d", to, epoch);
+    return validate_only ? KAFKA_NONE : KAFKA_NOT_CONTROLLER;
+}
+
+static void failed_kraft_upgrade_is_reported(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    fixture_start_at(&fixture, 30);
+    fixture.controller->writer.upgrade_kraft = fail_after_validation;
+    assert_int_equal(UPDATE_FEATURE(&fixture, .name = "kraft.version", .to = 1, .type = UP),
+                     KAFKA_NOT_CONTROLLER);
+    fixture_stop(&fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -211,6 +231,7 @@ int main(void)
         cmocka_unit_test(unsupported_levels_are_rejected),
         cmocka_unit_test(open_transaction_is_aborted_on_activation),
         cmocka_unit_test(unregistered_voter_blocks_upgrade),
+        cmocka_unit_test(failed_kraft_upgrade_is_reported),
         cmocka_unit_test(unregister_broker_removes_it_from_isrs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

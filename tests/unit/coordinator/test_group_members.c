@@ -210,12 +210,16 @@ static void test_maximum_length_names(void **state)
     call_free(leader);
     call_free(one);
     name[5] = 'x';
+    memcpy(name + 1023, "\xc3\xa9", 2); /* This character straddles the limit of the message. */
     struct test_call *describe = call_new(f, WIRE_DESCRIBE_GROUPS, 6);
     struct wire_str twice[] = {wire_str(name), wire_str("g"), wire_str("g")};
     ((struct describe_groups_request *)(uintptr_t)describe->call.request)->groups.items = twice;
     ((struct describe_groups_request *)(uintptr_t)describe->call.request)->groups.count = 3;
     call_submit(describe); /* The error message with the long group ID must be encodable. */
     assert_true(describe->done);
+    const struct describe_groups_response *described = describe->call.response;
+    assert_int_equal(described->groups.items[0].error_message.size,
+                     1023 + strlen("Group  not found."));
     call_free(describe);
     mem_free(name);
     fixture_free(f);
