@@ -1,6 +1,6 @@
-/* A whole broker (node 1) in a quorum whose other two voters, nodes 2 and 3, are played by the
- * test: they know ApiVersions, write down what they are asked but the quorum's own requests, and
- * answer when told to. Who leads is what the test says; nobody stands by itself. */
+/* Test fixture: a real broker (node 1) in a KRaft quorum with two fake voters (nodes 2 and 3). The
+ * fake voters respond to ApiVersions, drop Raft requests, and record other requests so that the
+ * test can respond. Election timeouts never expire; the test chooses the leader. */
 #ifndef TESTS_BROKER_FAKE_VOTERS_H
 #define TESTS_BROKER_FAKE_VOTERS_H
 
@@ -16,70 +16,71 @@
 #include "broker/server/server_internal.h"
 #include "tests/sim/env/sim.h"
 
-enum { TROUPE_ASKED_MAX = 2000, TROUPE_LINES_MAX = 200 };
+enum { FAKE_VOTERS_MAX_REQUESTS = 2000, FAKE_VOTERS_MAX_CONNS = 200 };
 
-struct troupe;
+struct fake_voters;
 
-struct player_line { /* a connection from the broker */
-    struct troupe *troupe;
-    int32_t to; /* 2 or 3 */
+struct fake_voter_conn { /* A connection from the broker to a fake voter. */
+    struct fake_voters *fixture;
+    int32_t to; /* Node id of the fake voter: 2 or 3. */
     env_conn conn;
     bool closed;
 };
 
-struct asked {
-    struct player_line *line;
+struct recorded_request {
+    struct fake_voter_conn *link;
     struct wire_request_header header;
     struct buf *frame;
     struct wire_in body;
 };
 
-struct player {
-    struct troupe *troupe;
+struct fake_voter {
+    struct fake_voters *fixture;
     int32_t id;
     struct sim_node *node;
     struct env_listener listener;
     bool listening;
-    int16_t max_version[128]; /* by API key; -1: as our own tables have it */
-    int16_t least_version[128];
+    int16_t max_version[128]; /* Indexed by API key. -1 advertises the highest known version. */
+    int16_t min_version[128];
 };
 
-struct troupe {
+struct fake_voters {
     struct sim *sim;
     struct sim_node *node;
     struct broker_settings *settings;
     struct broker *broker;
     bool stopped;
     enum broker_exit code;
-    char why[256]; /* it stopped */
-    struct player players[2];
-    struct player_line lines[TROUPE_LINES_MAX];
-    int line_count;
-    struct asked asked[TROUPE_ASKED_MAX];
-    int asked_count;
-    bool registration_too; /* left to the test; else it is answered at once, with epoch 5 */
-    struct arena arena;    /* for whatever a test needs */
+    char why[256]; /* The reason that the broker gave for stopping. */
+    struct fake_voter voters[2];
+    struct fake_voter_conn conns[FAKE_VOTERS_MAX_CONNS];
+    int conn_count;
+    struct recorded_request requests[FAKE_VOTERS_MAX_REQUESTS];
+    int request_count;
+    /* If false, BrokerRegistration requests succeed immediately with broker epoch 5. */
+    bool manual_registration;
+    struct arena arena; /* Scratch memory for the test, freed with the fixture. */
 };
 
-/* No leader is known. */
-struct troupe *troupe_new(uint64_t seed);
-/* The node is crashed if it has not stopped, and freed: nothing is left behind. */
-void troupe_free(struct troupe *t);
-void troupe_run(struct troupe *t, int64_t for_ms);
-struct player *troupe_player(struct troupe *t, int32_t id);
-void player_listen(struct player *player, bool listening);
-/* The node hears that this one leads. */
-void troupe_leads(struct troupe *t, int32_t leader_id, int32_t epoch);
+/* Starts the broker and the fake voters. The quorum has no leader yet. */
+struct fake_voters *fake_voters_new(uint64_t seed);
+/* Kills the broker if it is running, checks for leaked connections and frees the fixture. */
+void fake_voters_free(struct fake_voters *t);
+void fake_voters_run(struct fake_voters *t, int64_t for_ms);
+struct fake_voter *fake_voters_get(struct fake_voters *t, int32_t id);
+void fake_voter_listen(struct fake_voter *voter, bool listening);
+/* Announces a new quorum leader to the broker with a BeginQuorumEpoch request. */
+void fake_voters_set_leader(struct fake_voters *t, int32_t leader_id, int32_t epoch);
 
-/* How often this API was asked of that player (0: of any) so far. */
-int troupe_count(const struct troupe *t, int16_t key, int32_t of);
-/* The last time it was; fails when it was not. */
-struct asked *troupe_last(struct troupe *t, int16_t key);
-/* Its body, decoded into the troupe's arena. */
-void *asked_body(struct troupe *t, struct asked *asked);
-void asked_answer(struct asked *asked, const void *response);
-/* A struct NAME_response with its defaults, in the troupe's arena. */
-void *troupe_response(struct troupe *t, int16_t key);
-void *troupe_request(struct troupe *t, int16_t key);
+/* Counts the requests with API key `key` that a voter has received. Id 0 counts both voters. */
+int fake_voters_count(const struct fake_voters *t, int16_t key, int32_t voter_id);
+/* Returns the latest request with API key `key`. Fails the test if there is none. */
+struct recorded_request *fake_voters_last(struct fake_voters *t, int16_t key);
+/* Decodes the request body into the fixture's arena. */
+void *fake_voters_decode(struct fake_voters *t, struct recorded_request *request);
+void fake_voters_respond(struct recorded_request *request, const void *response);
+/* Allocate a response or request for API `key` in the fixture's arena, with default values. */
+void *fake_voters_response(struct fake_voters *t, int16_t key);
+void *fake_voters_request(struct fake_voters *t, int16_t key);
 
 #endif

@@ -7,48 +7,46 @@ static bool is_set(void *ctx)
     return *(const bool *)ctx;
 }
 
-static void wait_flag(struct desk *d, bool *flag)
+static void wait_flag(struct one_broker *b, bool *flag)
 {
-    assert_true(*flag || sim_run_until(d->sim, is_set, flag, 60000, 0));
+    assert_true(*flag || sim_run_until(b->sim, is_set, flag, 60000, 0));
 }
 
-void desk_run(struct desk *d, int64_t for_ms)
+void one_broker_run(struct one_broker *b, int64_t for_ms)
 {
-    sim_run_for(d->sim, for_ms);
+    sim_run_for(b->sim, for_ms);
 }
-
-/* ---- the broker ---- */
 
 static void on_ready(void *ctx, struct broker *broker)
 {
-    struct desk *d = ctx;
+    struct one_broker *b = ctx;
     (void)broker;
-    d->ready = true;
+    b->ready = true;
 }
 
 static void on_stopped(void *ctx, struct broker *broker, enum broker_exit code, const char *why)
 {
-    struct desk *d = ctx;
+    struct one_broker *b = ctx;
     (void)broker;
     if (code != BROKER_EXIT_OK) {
         print_error("the broker stopped: %s\n", why);
     }
-    d->stopped = true;
-    d->code = code;
+    b->stopped = true;
+    b->code = code;
 }
 
-static void set(struct desk *d, const char *assignment)
+static void set(struct one_broker *b, const char *assignment)
 {
     struct err_text text = {""};
-    if (broker_settings_set(d->settings, assignment, &text) != ERR_NONE) {
+    if (broker_settings_set(b->settings, assignment, &text) != ERR_NONE) {
         fail_msg("%s", text.text);
     }
 }
 
-static void make_topic(struct desk *d)
+static void create_topic(struct one_broker *b)
 {
     struct arena arena = {0};
-    struct line *l = line_new(d);
+    struct raw_conn *c = raw_conn_new(b);
     struct create_topics_request *r = request_new(WIRE_CREATE_TOPICS, &arena);
     r->timeout_ms = 5000;
     r->topics.count = 1;
@@ -56,69 +54,68 @@ static void make_topic(struct desk *d)
     r->topics.items[0].name = wire_str("t");
     r->topics.items[0].num_partitions = 1;
     r->topics.items[0].replication_factor = 1;
-    struct create_topics_response *out = line_ask(l, WIRE_CREATE_TOPICS, 7, r, &arena);
+    struct create_topics_response *out = raw_conn_call(c, WIRE_CREATE_TOPICS, 7, r, &arena);
     assert_int_equal(out->topics.items[0].error_code, 0);
-    d->topic_id = out->topics.items[0].topic_id;
+    b->topic_id = out->topics.items[0].topic_id;
     struct find_coordinator_request *f = request_new(WIRE_FIND_COORDINATOR, &arena);
     f->key = wire_str("g");
-    line_ask(l, WIRE_FIND_COORDINATOR, 3, f, &arena); /* makes __consumer_offsets */
-    desk_run(d, 2000);
-    line_free(l);
+    /* FindCoordinator creates __consumer_offsets. */
+    raw_conn_call(c, WIRE_FIND_COORDINATOR, 3, f, &arena);
+    one_broker_run(b, 2000);
+    raw_conn_free(c);
     arena_free(&arena);
 }
 
-struct desk *desk_new(uint64_t seed, const char *const *more)
+struct one_broker *one_broker_new(uint64_t seed, const char *const *overrides)
 {
-    struct desk *d = mem_zalloc(sizeof *d);
+    struct one_broker *b = mem_zalloc(sizeof *b);
     struct sim_options options = {.seed = seed};
     struct err_text text = {""};
-    d->sim = sim_new(&options);
-    d->node = sim_node_new(d->sim, "one", "10.0.0.1");
-    d->client = sim_node_new(d->sim, "client", "10.0.0.2");
-    d->settings = broker_settings_new();
-    set(d, "node.id=1");
-    set(d, "log.dirs=/data/logs");
-    set(d, "listeners=PLAINTEXT://10.0.0.1:9092");
-    set(d, "offsets.topic.num.partitions=1");
-    set(d, "group.initial.rebalance.delay.ms=0");
-    for (int i = 0; more != NULL && more[i] != NULL; i++) {
-        set(d, more[i]);
+    b->sim = sim_new(&options);
+    b->node = sim_node_new(b->sim, "one", "10.0.0.1");
+    b->client = sim_node_new(b->sim, "client", "10.0.0.2");
+    b->settings = broker_settings_new();
+    set(b, "node.id=1");
+    set(b, "log.dirs=/data/logs");
+    set(b, "listeners=PLAINTEXT://10.0.0.1:9092");
+    set(b, "offsets.topic.num.partitions=1");
+    set(b, "group.initial.rebalance.delay.ms=0");
+    for (int i = 0; overrides != NULL && overrides[i] != NULL; i++) {
+        set(b, overrides[i]);
     }
-    if (broker_settings_check(d->settings, &text) != ERR_NONE) {
+    if (broker_settings_check(b->settings, &text) != ERR_NONE) {
         fail_msg("%s", text.text);
     }
-    struct broker_news news = {.ready = on_ready, .stopped = on_stopped, .ctx = d};
-    d->broker = broker_start(sim_node_env(d->node), d->settings, &news);
-    wait_flag(d, &d->ready);
-    make_topic(d);
-    return d;
+    struct broker_news callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = b};
+    b->broker = broker_start(sim_node_env(b->node), b->settings, &callbacks);
+    wait_flag(b, &b->ready);
+    create_topic(b);
+    return b;
 }
 
-void desk_free(struct desk *d)
+void one_broker_free(struct one_broker *b)
 {
-    if (!d->stopped) {
-        sim_node_crash(d->node, SIM_KILL);
+    if (!b->stopped) {
+        sim_node_crash(b->node, SIM_KILL);
     }
-    broker_free(d->broker);
-    broker_settings_free(d->settings);
-    sim_free(d->sim);
-    mem_free(d);
+    broker_free(b->broker);
+    broker_settings_free(b->settings);
+    sim_free(b->sim);
+    mem_free(b);
 }
-
-/* ---- lines ---- */
 
 static void on_connected(void *ctx, env_conn conn)
 {
     (void)conn;
-    ((struct line *)ctx)->connected = true;
+    ((struct raw_conn *)ctx)->connected = true;
 }
 
 static void on_frame(void *ctx, env_conn conn, struct buf *frame)
 {
-    struct line *l = ctx;
+    struct raw_conn *c = ctx;
     (void)conn;
-    assert_true(l->got < 2000);
-    l->frames[l->got++] = frame;
+    assert_true(c->received < 2000);
+    c->frames[c->received++] = frame;
 }
 
 static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why)
@@ -126,38 +123,38 @@ static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why
     (void)conn;
     (void)reason;
     (void)why;
-    ((struct line *)ctx)->closed = true;
+    ((struct raw_conn *)ctx)->closed = true;
 }
 
 static const struct env_conn_events events = {
     .connected = on_connected, .frame = on_frame, .closed = on_closed};
 
-struct line *line_new(struct desk *d)
+struct raw_conn *raw_conn_new(struct one_broker *b)
 {
-    return line_new_at(d, 9092);
+    return raw_conn_new_at(b, 9092);
 }
 
-struct line *line_new_at(struct desk *d, uint16_t port)
+struct raw_conn *raw_conn_new_at(struct one_broker *b, uint16_t port)
 {
-    struct line *l = mem_zalloc(sizeof *l);
-    l->desk = d;
-    l->next_id = 100;
-    l->conn = env_dial(sim_node_env(d->client), d->host != NULL ? d->host : "10.0.0.1", port,
-                       100 << 20, &events, l);
-    wait_flag(d, &l->connected);
-    return l;
+    struct raw_conn *c = mem_zalloc(sizeof *c);
+    c->server = b;
+    c->next_id = 100;
+    c->conn = env_dial(sim_node_env(b->client), b->host != NULL ? b->host : "10.0.0.1", port,
+                       100 << 20, &events, c);
+    wait_flag(b, &c->connected);
+    return c;
 }
 
-void line_free(struct line *l)
+void raw_conn_free(struct raw_conn *c)
 {
-    if (!l->closed) {
-        env_close(sim_node_env(l->desk->client), l->conn, false);
-        desk_run(l->desk, 50);
+    if (!c->closed) {
+        env_close(sim_node_env(c->server->client), c->conn, false);
+        one_broker_run(c->server, 50);
     }
-    for (int i = l->taken; i < l->got; i++) {
-        buf_unref(l->frames[i]);
+    for (int i = c->consumed; i < c->received; i++) {
+        buf_unref(c->frames[i]);
     }
-    mem_free(l);
+    mem_free(c);
 }
 
 void *request_new(int16_t key, struct arena *arena)
@@ -168,45 +165,46 @@ void *request_new(int16_t key, struct arena *arena)
     return request;
 }
 
-int32_t line_send(struct line *l, int16_t key, int16_t version, const void *request)
+int32_t raw_conn_send(struct raw_conn *c, int16_t key, int16_t version, const void *request)
 {
     struct wire_out out = {0};
     struct wire_request_header header = {.api_key = key,
                                          .api_version = version,
-                                         .correlation_id = l->next_id++,
-                                         .client_id = wire_str("desk")};
+                                         .correlation_id = c->next_id++,
+                                         .client_id = wire_str("test")};
     wire_put_i32(&out, 0);
     wire_put_request_header(&out, &header);
     enum err error = wire_encode(wire_api_of(key)->request, version, request, &out);
     if (error != ERR_NONE) {
-        fail_msg("request %d version %d does not encode", key, version);
+        fail_msg("cannot encode the request for API %d version %d", key, version);
     }
     wire_patch_i32(&out, 0, (int32_t)out.bytes.size - 4);
     struct buf *buf = buf_copy(out.bytes.data, out.bytes.size);
     struct env_piece piece = {.bytes = slice_of(buf, 0, buf->size)};
-    env_send(sim_node_env(l->desk->client), l->conn, &piece, 1);
+    env_send(sim_node_env(c->server->client), c->conn, &piece, 1);
     buf_unref(buf);
     wire_out_free(&out);
     return header.correlation_id;
 }
 
-static bool frame_or_end(void *ctx)
+static bool has_frame_or_closed(void *ctx)
 {
-    struct line *l = ctx;
-    return l->got > l->taken || l->closed;
+    struct raw_conn *c = ctx;
+    return c->received > c->consumed || c->closed;
 }
 
-void *line_take(struct line *l, int16_t key, int16_t version, int32_t id, struct arena *arena)
+void *raw_conn_receive(struct raw_conn *c, int16_t key, int16_t version, int32_t id,
+                       struct arena *arena)
 {
     const struct wire_message *message = wire_api_of(key)->response;
-    if (!frame_or_end(l)) {
-        sim_run_until(l->desk->sim, frame_or_end, l, 60000, 0);
+    if (!has_frame_or_closed(c)) {
+        sim_run_until(c->server->sim, has_frame_or_closed, c, 60000, 0);
     }
-    if (l->got == l->taken) {
-        fail_msg("no answer to API %d version %d: %s", key, version,
-                 l->closed ? "closed" : "silence");
+    if (c->received == c->consumed) {
+        fail_msg("no response to API %d version %d: %s", key, version,
+                 c->closed ? "connection closed" : "timed out");
     }
-    struct buf *frame = l->frames[l->taken++];
+    struct buf *frame = c->frames[c->consumed++];
     const uint8_t *copy = arena_dup(arena, frame->data, frame->size);
     struct wire_in in = wire_in_of(copy, frame->size);
     buf_unref(frame);
@@ -215,18 +213,18 @@ void *line_take(struct line *l, int16_t key, int16_t version, int32_t id, struct
     assert_int_equal(got_id, id);
     void *response = arena_alloc(arena, wire_message_size(message));
     if (wire_decode(message, version, &in, response, arena) != ERR_NONE || wire_in_left(&in) != 0) {
-        fail_msg("the answer to API %d version %d does not decode", key, version);
+        fail_msg("cannot decode the response to API %d version %d", key, version);
     }
     return response;
 }
 
-void *line_ask(struct line *l, int16_t key, int16_t version, const void *request,
-               struct arena *arena)
+void *raw_conn_call(struct raw_conn *c, int16_t key, int16_t version, const void *request,
+                    struct arena *arena)
 {
-    return line_take(l, key, version, line_send(l, key, version, request), arena);
+    return raw_conn_receive(c, key, version, raw_conn_send(c, key, version, request), arena);
 }
 
-struct produce_request *produce_of(struct arena *arena, int16_t acks, size_t size)
+struct produce_request *new_produce_request(struct arena *arena, int16_t acks, size_t size)
 {
     struct produce_request *r = request_new(WIRE_PRODUCE, arena);
     struct batch_builder builder;
@@ -252,8 +250,8 @@ struct produce_request *produce_of(struct arena *arena, int16_t acks, size_t siz
     return r;
 }
 
-struct fetch_request *fetch_of(struct arena *arena, int64_t offset, int32_t max_wait_ms,
-                               int32_t min_bytes)
+struct fetch_request *new_fetch_request(struct arena *arena, int64_t offset, int32_t max_wait_ms,
+                                        int32_t min_bytes)
 {
     struct fetch_request *r = request_new(WIRE_FETCH, arena);
     r->replica_id = -1;
@@ -272,7 +270,7 @@ struct fetch_request *fetch_of(struct arena *arena, int64_t offset, int32_t max_
     return r;
 }
 
-void line_create(struct line *l, const char *name, const char *cleanup_policy)
+void raw_conn_create_topic(struct raw_conn *c, const char *name, const char *cleanup_policy)
 {
     struct arena arena = {0};
     struct create_topics_request *request = request_new(WIRE_CREATE_TOPICS, &arena);
@@ -287,8 +285,9 @@ void line_create(struct line *l, const char *name, const char *cleanup_policy)
     request->topics.items[0].configs.count = cleanup_policy != NULL;
     request->topics.items[0].configs.items[0].name = wire_str("cleanup.policy");
     request->topics.items[0].configs.items[0].value = wire_str(cleanup_policy);
-    const struct create_topics_response *out = line_ask(l, WIRE_CREATE_TOPICS, 7, request, &arena);
+    const struct create_topics_response *out =
+        raw_conn_call(c, WIRE_CREATE_TOPICS, 7, request, &arena);
     assert_int_equal(out->topics.items[0].error_code, 0);
     arena_free(&arena);
-    desk_run(l->desk, 100);
+    one_broker_run(c->server, 100);
 }

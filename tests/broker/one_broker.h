@@ -1,4 +1,4 @@
-/* A whole broker on a simulated node, and raw connections to it from another. */
+/* Test fixture: a real broker on a simulated host, and raw Kafka protocol connections to it. */
 #ifndef TESTS_BROKER_ONE_BROKER_H
 #define TESTS_BROKER_ONE_BROKER_H
 
@@ -15,91 +15,94 @@
 #include "common/wire/messages.h"
 #include "tests/sim/env/sim.h"
 
-struct desk {
+struct one_broker {
     struct sim *sim;
     struct sim_node *node;
     struct sim_node *client;
     struct broker_settings *settings;
     struct broker *broker;
-    const char *host; /* the node's; NULL: 10.0.0.1 */
+    const char *host; /* The broker's address; NULL means 10.0.0.1. */
     bool ready;
     bool stopped;
-    enum broker_exit code; /* when stopped */
-    struct uuid topic_id;  /* of "t", 1 partition */
+    enum broker_exit code; /* Exit code; valid once `stopped` is set. */
+    struct uuid topic_id;  /* Id of topic "t", which has one partition. */
 };
 
-struct line {
-    struct desk *desk;
+struct raw_conn {
+    struct one_broker *server;
     env_conn conn;
     bool connected;
     bool closed;
     struct buf *frames[2000];
-    int got;
-    int taken;
+    int received;
+    int consumed;
     int32_t next_id;
 };
 
-/* Serving, with topic "t". `more` is a list of "KEY=VALUE", NULL-terminated; may be NULL. */
-struct desk *desk_new(uint64_t seed, const char *const *more);
-void desk_free(struct desk *d); /* as a crash */
-void desk_run(struct desk *d, int64_t for_ms);
+/* Starts a broker, waits until it is ready and creates topic "t". `overrides` is NULL or a
+ * NULL-terminated list of "KEY=VALUE" settings. */
+struct one_broker *one_broker_new(uint64_t seed, const char *const *overrides);
+void one_broker_free(struct one_broker *b); /* Kills the broker if it is still running. */
+void one_broker_run(struct one_broker *b, int64_t for_ms);
 
-struct line *line_new(struct desk *d); /* to port 9092 */
-struct line *line_new_at(struct desk *d, uint16_t port);
-void line_free(struct line *l); /* drops the connection */
-/* The body may be invalid: then it is sent as it is encoded. Returns the correlation id. */
-int32_t line_send(struct line *l, int16_t key, int16_t version, const void *request);
-/* Waits for the next frame, which must be the answer to `id` and decode to its last byte. The
- * response is in `arena`. */
-void *line_take(struct line *l, int16_t key, int16_t version, int32_t id, struct arena *arena);
-/* Both. */
-void *line_ask(struct line *l, int16_t key, int16_t version, const void *request,
-               struct arena *arena);
-/* Creates a topic of one partition. `cleanup_policy` NULL: it sets nothing itself. */
-void line_create(struct line *l, const char *name, const char *cleanup_policy);
-/* Zeroed with defaults, in the arena. */
+struct raw_conn *raw_conn_new(struct one_broker *b); /* Connects to port 9092. */
+struct raw_conn *raw_conn_new_at(struct one_broker *b, uint16_t port);
+void raw_conn_free(struct raw_conn *c); /* Closes the connection without flushing. */
+/* Sends a request without validating its contents. Returns the correlation id. */
+int32_t raw_conn_send(struct raw_conn *c, int16_t key, int16_t version, const void *request);
+/* Waits for the next response and decodes it into `arena`. Fails the test if its correlation id is
+ * not `id` or if it has trailing bytes. */
+void *raw_conn_receive(struct raw_conn *c, int16_t key, int16_t version, int32_t id,
+                       struct arena *arena);
+/* Sends a request and waits for its response. */
+void *raw_conn_call(struct raw_conn *c, int16_t key, int16_t version, const void *request,
+                    struct arena *arena);
+/* Creates a topic with one partition. A NULL `cleanup_policy` uses the broker's default. */
+void raw_conn_create_topic(struct raw_conn *c, const char *name, const char *cleanup_policy);
+/* Allocates a request for API `key` in `arena`, with the schema's default values. */
 void *request_new(int16_t key, struct arena *arena);
 
-/* A Produce 9 request for "t"-0 with one record of `size` bytes. */
-struct produce_request *produce_of(struct arena *arena, int16_t acks, size_t size);
-/* A Fetch 12 request for "t"-0. */
-struct fetch_request *fetch_of(struct arena *arena, int64_t offset, int32_t max_wait_ms,
-                               int32_t min_bytes);
+/* Builds a Produce v9 request for partition t-0 with one record whose value has `size` bytes. */
+struct produce_request *new_produce_request(struct arena *arena, int16_t acks, size_t size);
+/* Builds a consumer's Fetch v12 request for partition t-0. */
+struct fetch_request *new_fetch_request(struct arena *arena, int64_t offset, int32_t max_wait_ms,
+                                        int32_t min_bytes);
 
-/* requests.c: fills in a request that asks for something, at any version of any API. */
-void request_fill(struct desk *d, int16_t key, int16_t version, void *request, struct arena *arena);
+/* Fills `request` with sample content for the API and version, if sample_requests.c has any. */
+void request_fill(struct one_broker *b, int16_t key, int16_t version, void *request,
+                  struct arena *arena);
 
-/* test_node_fetch.c */
+/* Test cases defined in test_client_apis_fetch.c. */
 void test_fetch_waits(void **state);
 void test_fetch_limits(void **state);
-void test_fetch_full(void **state);
-void test_fetch_beside_unknown(void **state);
-void test_fetch_refusals(void **state);
+void test_fetch_limit_overrides_min_bytes(void **state);
+void test_fetch_with_unknown_topic(void **state);
+void test_fetch_errors(void **state);
 void test_fetch_slow_read(void **state);
-void test_answers_wait(void **state);
-void test_endless_lists(void **state);
+void test_queued_response_limit(void **state);
+void test_oversized_array(void **state);
 void test_idle_connections(void **state);
-void test_dropped_while_parked(void **state);
+void test_disconnect_with_delayed_requests(void **state);
 void test_list_offsets(void **state);
 
-/* test_node_topics.c */
+/* Test cases defined in test_client_apis_topics.c. */
 void test_topic_pages(void **state);
-void test_operations(void **state);
+void test_authorized_operations(void **state);
 
-/* test_node_delete.c */
+/* Test cases defined in test_client_apis_delete_records.c. */
 void test_delete_records(void **state);
-void test_delete_records_of_groups(void **state);
+void test_delete_records_of_offsets_topic(void **state);
 void test_retention_check(void **state);
 
-/* test_node_configs.c */
-void test_configs_while_running(void **state);
-void test_configs_of_several(void **state);
-void test_configs_refused(void **state);
+/* Test cases defined in test_client_apis_configs.c. */
+void test_configs_precedence(void **state);
+void test_configs_of_several_topics(void **state);
+void test_configs_validation(void **state);
 void test_configs_canonical(void **state);
 void test_configs_stored_unsupported(void **state);
 void test_configs_take_effect(void **state);
 void test_configs_of_lists(void **state);
-void test_configs_as_a_whole(void **state);
+void test_legacy_alter_configs(void **state);
 void test_configs_of_loggers(void **state);
 void test_configs_are_listed(void **state);
 void test_configs_of_new_topics(void **state);

@@ -1,11 +1,11 @@
-/* For every API a request that asks for something, at any version. */
+/* Builds non-empty sample requests for the client APIs, at any version. */
 #include "tests/broker/one_broker.h"
 
 static struct wire_str names[] = {{"t", 1}, {"nowhere", 7}};
 
-static void fill_metadata(struct desk *d, int16_t version, void *request, struct arena *arena)
+static void fill_metadata(struct one_broker *b, int16_t version, void *request, struct arena *arena)
 {
-    (void)d;
+    (void)b;
     struct metadata_request *r = request;
     r->topics.count = 2;
     r->topics.items = arena_array(arena, 2, sizeof *r->topics.items);
@@ -17,26 +17,27 @@ static void fill_metadata(struct desk *d, int16_t version, void *request, struct
     }
 }
 
-static void fill_produce(struct desk *d, int16_t version, void *request, struct arena *arena)
+static void fill_produce(struct one_broker *b, int16_t version, void *request, struct arena *arena)
 {
-    struct produce_request *r = produce_of(arena, -1, 10);
-    r->topic_data.items[0].topic_id = version >= 13 ? d->topic_id : uuid_zero();
+    struct produce_request *r = new_produce_request(arena, -1, 10);
+    r->topic_data.items[0].topic_id = version >= 13 ? b->topic_id : uuid_zero();
     memcpy(request, r, sizeof *r);
 }
 
-static void fill_fetch(struct desk *d, int16_t version, void *request, struct arena *arena)
+static void fill_fetch(struct one_broker *b, int16_t version, void *request, struct arena *arena)
 {
-    struct fetch_request *r = fetch_of(arena, 0, 0, 1);
+    struct fetch_request *r = new_fetch_request(arena, 0, 0, 1);
     if (version >= 13) {
-        r->topics.items[0].topic_id = d->topic_id;
+        r->topics.items[0].topic_id = b->topic_id;
         r->topics.items[0].topic = wire_str("");
     }
     memcpy(request, r, sizeof *r);
 }
 
-static void fill_list_offsets(struct desk *d, int16_t version, void *request, struct arena *arena)
+static void fill_list_offsets(struct one_broker *b, int16_t version, void *request,
+                              struct arena *arena)
 {
-    (void)d;
+    (void)b;
     (void)version;
     struct list_offsets_request *r = request;
     r->replica_id = -1;
@@ -55,14 +56,15 @@ static void fill_list_offsets(struct desk *d, int16_t version, void *request, st
     }
 }
 
-static void fill_offset_commit(struct desk *d, int16_t version, void *request, struct arena *arena)
+static void fill_offset_commit(struct one_broker *b, int16_t version, void *request,
+                               struct arena *arena)
 {
     struct offset_commit_request *r = request;
     r->group_id = wire_str("g");
     r->topics.count = 1;
     r->topics.items = arena_array(arena, 1, sizeof *r->topics.items);
     if (version >= 10) {
-        r->topics.items[0].topic_id = d->topic_id;
+        r->topics.items[0].topic_id = b->topic_id;
     }
     r->topics.items[0].name = version >= 10 ? wire_str("") : names[0];
     r->topics.items[0].partitions.count = 1;
@@ -72,9 +74,10 @@ static void fill_offset_commit(struct desk *d, int16_t version, void *request, s
     r->topics.items[0].partitions.items[0].committed_leader_epoch = -1;
 }
 
-static void fill_offset_fetch(struct desk *d, int16_t version, void *request, struct arena *arena)
+static void fill_offset_fetch(struct one_broker *b, int16_t version, void *request,
+                              struct arena *arena)
 {
-    (void)d;
+    (void)b;
     static int32_t zero[] = {0};
     struct offset_fetch_request *r = request;
     if (version < 8) {
@@ -98,10 +101,10 @@ static void fill_offset_fetch(struct desk *d, int16_t version, void *request, st
     }
 }
 
-static void fill_find_coordinator(struct desk *d, int16_t version, void *request,
+static void fill_find_coordinator(struct one_broker *b, int16_t version, void *request,
                                   struct arena *arena)
 {
-    (void)d;
+    (void)b;
     (void)arena;
     struct find_coordinator_request *r = request;
     if (version < 4) {
@@ -112,9 +115,10 @@ static void fill_find_coordinator(struct desk *d, int16_t version, void *request
     }
 }
 
-static void fill_join_group(struct desk *d, int16_t version, void *request, struct arena *arena)
+static void fill_join_group(struct one_broker *b, int16_t version, void *request,
+                            struct arena *arena)
 {
-    (void)d;
+    (void)b;
     (void)version;
     struct join_group_request *r = request;
     r->group_id = wire_str("joined");
@@ -126,9 +130,10 @@ static void fill_join_group(struct desk *d, int16_t version, void *request, stru
     r->protocols.items[0].name = wire_str("range");
 }
 
-static void fill_leave_group(struct desk *d, int16_t version, void *request, struct arena *arena)
+static void fill_leave_group(struct one_broker *b, int16_t version, void *request,
+                             struct arena *arena)
 {
-    (void)d;
+    (void)b;
     struct leave_group_request *r = request;
     r->group_id = wire_str("g");
     if (version >= 3) {
@@ -138,10 +143,10 @@ static void fill_leave_group(struct desk *d, int16_t version, void *request, str
     }
 }
 
-static void fill_describe_groups(struct desk *d, int16_t version, void *request,
+static void fill_describe_groups(struct one_broker *b, int16_t version, void *request,
                                  struct arena *arena)
 {
-    (void)d;
+    (void)b;
     (void)version;
     (void)arena;
     struct describe_groups_request *r = request;
@@ -150,9 +155,10 @@ static void fill_describe_groups(struct desk *d, int16_t version, void *request,
     r->groups.count = 3;
 }
 
-static void fill_delete_groups(struct desk *d, int16_t version, void *request, struct arena *arena)
+static void fill_delete_groups(struct one_broker *b, int16_t version, void *request,
+                               struct arena *arena)
 {
-    (void)d;
+    (void)b;
     (void)version;
     (void)arena;
     struct delete_groups_request *r = request;
@@ -160,9 +166,10 @@ static void fill_delete_groups(struct desk *d, int16_t version, void *request, s
     r->groups_names.count = 2;
 }
 
-static void fill_delete_records(struct desk *d, int16_t version, void *request, struct arena *arena)
+static void fill_delete_records(struct one_broker *b, int16_t version, void *request,
+                                struct arena *arena)
 {
-    (void)d;
+    (void)b;
     (void)version;
     struct delete_records_request *r = request;
     r->timeout_ms = 1000;
@@ -177,10 +184,10 @@ static void fill_delete_records(struct desk *d, int16_t version, void *request, 
     }
 }
 
-static void fill_describe_configs(struct desk *d, int16_t version, void *request,
+static void fill_describe_configs(struct one_broker *b, int16_t version, void *request,
                                   struct arena *arena)
 {
-    (void)d;
+    (void)b;
     struct describe_configs_request *r = request;
     static const char *const resources[] = {"t", "1", "nowhere", "7"};
     r->include_synonyms = version >= 1;
@@ -194,17 +201,17 @@ static void fill_describe_configs(struct desk *d, int16_t version, void *request
     }
 }
 
-static void fill_describe_log_dirs(struct desk *d, int16_t version, void *request,
+static void fill_describe_log_dirs(struct one_broker *b, int16_t version, void *request,
                                    struct arena *arena)
 {
-    (void)d;
+    (void)b;
     (void)version;
     (void)arena;
     struct describe_log_dirs_request *r = request;
     r->topics.count = -1;
 }
 
-static void fill_alter_replica_log_dirs(struct desk *d, int16_t version, void *request,
+static void fill_alter_replica_log_dirs(struct one_broker *b, int16_t version, void *request,
                                         struct arena *arena)
 {
     (void)version;
@@ -213,7 +220,7 @@ static void fill_alter_replica_log_dirs(struct desk *d, int16_t version, void *r
     r->dirs.count = 2;
     r->dirs.items = arena_array(arena, 2, sizeof *r->dirs.items);
     for (int i = 0; i < 2; i++) {
-        r->dirs.items[i].path = i == 0 ? wire_str(broker_data_dir(d->broker)) : names[1];
+        r->dirs.items[i].path = i == 0 ? wire_str(broker_data_dir(b->broker)) : names[1];
         r->dirs.items[i].topics.count = 2;
         r->dirs.items[i].topics.items =
             arena_array(arena, 2, sizeof *r->dirs.items[i].topics.items);
@@ -225,10 +232,10 @@ static void fill_alter_replica_log_dirs(struct desk *d, int16_t version, void *r
     }
 }
 
-static void fill_offset_for_leader_epoch(struct desk *d, int16_t version, void *request,
+static void fill_offset_for_leader_epoch(struct one_broker *b, int16_t version, void *request,
                                          struct arena *arena)
 {
-    (void)d;
+    (void)b;
     (void)version;
     struct offset_for_leader_epoch_request *r = request;
     r->replica_id = -1;
@@ -241,10 +248,10 @@ static void fill_offset_for_leader_epoch(struct desk *d, int16_t version, void *
     r->topics.items[0].partitions.items[0].current_leader_epoch = -1;
 }
 
-static void fill_describe_producers(struct desk *d, int16_t version, void *request,
+static void fill_describe_producers(struct one_broker *b, int16_t version, void *request,
                                     struct arena *arena)
 {
-    (void)d;
+    (void)b;
     (void)version;
     struct describe_producers_request *r = request;
     r->topics.count = 1;
@@ -254,9 +261,10 @@ static void fill_describe_producers(struct desk *d, int16_t version, void *reque
     r->topics.items[0].partition_indexes.items = arena_array(arena, 1, sizeof(int32_t));
 }
 
-static void fill_create_topics(struct desk *d, int16_t version, void *request, struct arena *arena)
+static void fill_create_topics(struct one_broker *b, int16_t version, void *request,
+                               struct arena *arena)
 {
-    (void)d;
+    (void)b;
     struct create_topics_request *r = request;
     r->timeout_ms = 5000;
     r->topics.count = 2;
@@ -269,9 +277,10 @@ static void fill_create_topics(struct desk *d, int16_t version, void *request, s
     }
 }
 
-static void fill_delete_topics(struct desk *d, int16_t version, void *request, struct arena *arena)
+static void fill_delete_topics(struct one_broker *b, int16_t version, void *request,
+                               struct arena *arena)
 {
-    (void)d;
+    (void)b;
     struct delete_topics_request *r = request;
     r->timeout_ms = 5000;
     if (version < 6) {
@@ -284,10 +293,10 @@ static void fill_delete_topics(struct desk *d, int16_t version, void *request, s
     }
 }
 
-static void fill_describe_quorum(struct desk *d, int16_t version, void *request,
+static void fill_describe_quorum(struct one_broker *b, int16_t version, void *request,
                                  struct arena *arena)
 {
-    (void)d;
+    (void)b;
     (void)version;
     struct describe_quorum_request *r = request;
     r->topics.count = 1;
@@ -298,19 +307,19 @@ static void fill_describe_quorum(struct desk *d, int16_t version, void *request,
         arena_array(arena, 1, sizeof *r->topics.items[0].partitions.items);
 }
 
-static void fill_init_producer_id(struct desk *d, int16_t version, void *request,
+static void fill_init_producer_id(struct one_broker *b, int16_t version, void *request,
                                   struct arena *arena)
 {
-    (void)d;
+    (void)b;
     (void)version;
     (void)arena;
     ((struct init_producer_id_request *)request)->transactional_id = WIRE_STR_NULL;
 }
 
-static void fill_describe_topic_partitions(struct desk *d, int16_t version, void *request,
+static void fill_describe_topic_partitions(struct one_broker *b, int16_t version, void *request,
                                            struct arena *arena)
 {
-    (void)d;
+    (void)b;
     (void)version;
     struct describe_topic_partitions_request *r = request;
     r->topics.count = 2;
@@ -319,10 +328,10 @@ static void fill_describe_topic_partitions(struct desk *d, int16_t version, void
     r->topics.items[1].name = names[1];
 }
 
-static void fill_alter_partition_reassignments(struct desk *d, int16_t version, void *request,
+static void fill_alter_partition_reassignments(struct one_broker *b, int16_t version, void *request,
                                                struct arena *arena)
 {
-    (void)d;
+    (void)b;
     (void)version;
     struct alter_partition_reassignments_request *r = request;
     r->topics.count = 1;
@@ -333,11 +342,12 @@ static void fill_alter_partition_reassignments(struct desk *d, int16_t version, 
         arena_array(arena, 1, sizeof *r->topics.items[0].partitions.items);
 }
 
-void request_fill(struct desk *d, int16_t key, int16_t version, void *request, struct arena *arena)
+void request_fill(struct one_broker *b, int16_t key, int16_t version, void *request,
+                  struct arena *arena)
 {
     static const struct {
         int16_t key;
-        void (*fill)(struct desk *d, int16_t version, void *request, struct arena *arena);
+        void (*fill)(struct one_broker *b, int16_t version, void *request, struct arena *arena);
     } table[] = {
         {WIRE_METADATA, fill_metadata},
         {WIRE_PRODUCE, fill_produce},
@@ -365,7 +375,7 @@ void request_fill(struct desk *d, int16_t key, int16_t version, void *request, s
     };
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
         if (table[i].key == key) {
-            table[i].fill(d, version, request, arena);
+            table[i].fill(b, version, request, arena);
         }
     }
 }

@@ -1,4 +1,5 @@
-/* bootstrap.checkpoint: what a new cluster begins with, and what is refused. */
+/* Tests that a new cluster takes its feature levels from bootstrap.checkpoint, and that an invalid
+ * file prevents startup. */
 #include "broker/server/server_internal.h"
 #include "tests/broker/one_broker.h"
 
@@ -6,12 +7,12 @@
 
 #define FILE_PATH "/data/a/bootstrap.checkpoint"
 
-struct start {
+struct fixture {
     struct sim *sim;
     struct sim_node *node;
     struct broker_settings *settings;
     struct broker *broker;
-    bool over; /* ready or stopped */
+    bool finished; /* The broker is ready or has stopped. */
     bool ready;
     enum broker_exit code;
     char why[512];
@@ -19,67 +20,67 @@ struct start {
 
 static void on_ready(void *ctx, struct broker *broker)
 {
-    struct start *start = ctx;
+    struct fixture *f = ctx;
     (void)broker;
-    start->over = start->ready = true;
+    f->finished = f->ready = true;
 }
 
 static void on_stopped(void *ctx, struct broker *broker, enum broker_exit code, const char *why)
 {
-    struct start *start = ctx;
+    struct fixture *f = ctx;
     (void)broker;
-    start->over = true;
-    start->code = code;
-    snprintf(start->why, sizeof start->why, "%s", why);
+    f->finished = true;
+    f->code = code;
+    snprintf(f->why, sizeof f->why, "%s", why);
 }
 
-static bool is_over(void *ctx)
+static bool is_finished(void *ctx)
 {
-    return ((struct start *)ctx)->over;
+    return ((struct fixture *)ctx)->finished;
 }
 
-static void set(struct start *start, const char *assignment)
+static void set(struct fixture *f, const char *assignment)
 {
     struct err_text text;
-    assert_int_equal(broker_settings_set(start->settings, assignment, &text), ERR_NONE);
+    assert_int_equal(broker_settings_set(f->settings, assignment, &text), ERR_NONE);
 }
 
-static void start_with(struct start *start, const void *file, size_t size)
+static void start_with(struct fixture *f, const void *file, size_t size)
 {
     struct sim_options options = {.seed = 3};
     struct err_text text;
-    *start = (struct start){.sim = sim_new(&options)};
-    start->node = sim_node_new(start->sim, "one", "10.0.0.1");
-    start->settings = broker_settings_new();
-    set(start, "log.dirs=/data/a");
-    set(start, "listeners=PLAINTEXT://10.0.0.1:9092");
-    assert_int_equal(broker_settings_check(start->settings, &text), ERR_NONE);
-    struct broker_news news = {.ready = on_ready, .stopped = on_stopped, .ctx = start};
-    for (int life = 0; life < 2; life++) {
-        /* The first life makes the directory and is gone before it reads the file. */
-        start->broker = broker_start(sim_node_env(start->node), start->settings, &news);
-        if (life == 0) {
-            sim_run_until(start->sim, is_over, start, 20000, 0);
-            sim_node_crash(start->node, SIM_KILL);
-            broker_free(start->broker);
-            sim_disk_remove(start->node, "/data/a/__cluster_metadata-0");
-            sim_node_restart(start->node);
-            sim_disk_put(start->node, FILE_PATH, file, size);
-            start->over = start->ready = false;
+    *f = (struct fixture){.sim = sim_new(&options)};
+    f->node = sim_node_new(f->sim, "one", "10.0.0.1");
+    f->settings = broker_settings_new();
+    set(f, "log.dirs=/data/a");
+    set(f, "listeners=PLAINTEXT://10.0.0.1:9092");
+    assert_int_equal(broker_settings_check(f->settings, &text), ERR_NONE);
+    struct broker_news callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = f};
+    for (int run = 0; run < 2; run++) {
+        /* The first run only formats the log directory. The second run reads the file. */
+        f->broker = broker_start(sim_node_env(f->node), f->settings, &callbacks);
+        if (run == 0) {
+            sim_run_until(f->sim, is_finished, f, 20000, 0);
+            sim_node_crash(f->node, SIM_KILL);
+            broker_free(f->broker);
+            sim_disk_remove(f->node, "/data/a/__cluster_metadata-0");
+            sim_node_restart(f->node);
+            sim_disk_put(f->node, FILE_PATH, file, size);
+            f->finished = f->ready = false;
         }
     }
-    assert_true(sim_run_until(start->sim, is_over, start, 20000, 0));
+    assert_true(sim_run_until(f->sim, is_finished, f, 20000, 0));
 }
 
-static void end(struct start *start)
+static void fixture_free(struct fixture *f)
 {
-    sim_node_crash(start->node, SIM_KILL);
-    broker_free(start->broker);
-    broker_settings_free(start->settings);
-    sim_free(start->sim);
+    sim_node_crash(f->node, SIM_KILL);
+    broker_free(f->broker);
+    broker_settings_free(f->settings);
+    sim_free(f->sim);
 }
 
-/* A file as Kafka's BatchFileWriter makes it. */
+/* Appends a batch in the format that Kafka's BatchFileWriter produces. */
 static void put_batch(struct bytes *file, int64_t *offset, bool control,
                       const struct record_list *records)
 {
@@ -104,7 +105,7 @@ static void put_batch(struct bytes *file, int64_t *offset, bool control,
     batch_builder_free(&b);
 }
 
-static struct bytes file_of(const char *feature, int16_t level)
+static struct bytes build_checkpoint(const char *feature, int16_t level)
 {
     struct bytes file = {0};
     struct record_list records = {0};
@@ -120,52 +121,52 @@ static struct bytes file_of(const char *feature, int16_t level)
     return file;
 }
 
-static void a_cluster_begins_with_what_was_ordered(void **state)
+static void test_initial_metadata_version(void **state)
 {
     (void)state;
-    struct start start;
-    struct bytes file = file_of("metadata.version", 25);
-    start_with(&start, file.data, file.size);
-    assert_true(start.ready);
-    assert_int_equal(image_feature_level(start.broker->image, "metadata.version"), 25);
-    end(&start);
+    struct fixture f;
+    struct bytes file = build_checkpoint("metadata.version", 25);
+    start_with(&f, file.data, file.size);
+    assert_true(f.ready);
+    assert_int_equal(image_feature_level(f.broker->image, "metadata.version"), 25);
+    fixture_free(&f);
     bytes_free(&file);
 }
 
-static void refuse(const void *file, size_t size, const char *word)
+static void expect_rejected(const void *file, size_t size, const char *message)
 {
-    struct start start;
-    start_with(&start, file, size);
-    assert_false(start.ready);
-    assert_int_equal(start.code, BROKER_EXIT_REFUSED);
-    assert_non_null(strstr(start.why, FILE_PATH));
-    assert_non_null(strstr(start.why, word));
-    end(&start);
+    struct fixture f;
+    start_with(&f, file, size);
+    assert_false(f.ready);
+    assert_int_equal(f.code, BROKER_EXIT_REFUSED);
+    assert_non_null(strstr(f.why, FILE_PATH));
+    assert_non_null(strstr(f.why, message));
+    fixture_free(&f);
 }
 
-static void what_cannot_be_done_is_refused(void **state)
+static void test_invalid_checkpoint_is_rejected(void **state)
 {
     (void)state;
-    struct bytes file = file_of("metadata.version", 31);
-    refuse(file.data, file.size, "metadata.version=31");
+    struct bytes file = build_checkpoint("metadata.version", 31);
+    expect_rejected(file.data, file.size, "metadata.version=31");
     bytes_free(&file);
-    file = file_of("metadata.version", 16);
-    refuse(file.data, file.size, "metadata.version=16");
-    refuse(file.data, file.size - 1, "truncated");
+    file = build_checkpoint("metadata.version", 16);
+    expect_rejected(file.data, file.size, "metadata.version=16");
+    expect_rejected(file.data, file.size - 1, "truncated");
     file.data[file.size - 1] ^= 1;
-    refuse(file.data, file.size, "corrupt");
+    expect_rejected(file.data, file.size, "corrupt");
     bytes_free(&file);
-    file = file_of("no.such.version", 1);
-    refuse(file.data, file.size, "metadata.version");
+    file = build_checkpoint("no.such.version", 1);
+    expect_rejected(file.data, file.size, "metadata.version");
     bytes_free(&file);
-    refuse("", 0, "metadata.version");
+    expect_rejected("", 0, "metadata.version");
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_cluster_begins_with_what_was_ordered),
-        cmocka_unit_test(what_cannot_be_done_is_refused),
+        cmocka_unit_test(test_initial_metadata_version),
+        cmocka_unit_test(test_invalid_checkpoint_is_rejected),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

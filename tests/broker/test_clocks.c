@@ -1,53 +1,53 @@
-/* A server's wall clock jumps by an hour, and its clocks run too fast or too slow: nobody is fenced
- * for it, nobody else is elected, and producing goes on. */
+/* Tests that wall-clock jumps of an hour and clock drift cause no fencing, no leader election and
+ * no produce failure. */
 #include "broker/server/server_internal.h"
 #include "tests/broker/three_brokers.h"
 
 enum { HOUR_MS = 60 * 60 * 1000, SLEW_PPM = 500, JUMPS = 300, JUMP_EVERY_MS = 70 };
 
-struct order {
+struct epochs {
     int32_t controller_epoch;
     int32_t leader_epoch;
-    int32_t partition_epoch; /* of any change of its in-sync replicas */
+    int32_t partition_epoch; /* Incremented by every ISR change. */
 };
 
-static struct order order_of(struct trio *t)
+static struct epochs read_epochs(struct three_brokers *t)
 {
-    const struct image_partition *partition = trio_partition(t, TRIO_ONE, "t");
-    return (struct order){quorum_epoch(trio_desk(t, TRIO_ONE)->broker->quorum),
-                          partition->leader_epoch, partition->partition_epoch};
+    const struct image_partition *partition = brokers_partition(t, 1, "t");
+    return (struct epochs){quorum_epoch(brokers_get(t, 1)->broker->quorum), partition->leader_epoch,
+                           partition->partition_epoch};
 }
 
-/* Again and again, so that some jump comes between any two looks at a clock. */
-static void jump(struct trio *t, struct sim_node *node)
+/* Steps the clock many times, so that jumps fall between the broker's clock readings. */
+static void disturb_clock(struct three_brokers *t, struct sim_node *node)
 {
     static const int64_t jumps_ms[] = {HOUR_MS, -HOUR_MS, 0};
     for (int i = 0; i < JUMPS; i++) {
         sim_node_wall_offset(node, jumps_ms[i % 3]);
         sim_node_drift(node, i % 2 == 0 ? SLEW_PPM : -SLEW_PPM);
-        trio_run(t, JUMP_EVERY_MS);
+        brokers_run(t, JUMP_EVERY_MS);
     }
 }
 
-static void clocks_change_nothing(void **state)
+static void test_clock_jumps_change_no_epoch(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(31, TRIO_ALL);
-    trio_topic(t, "t");
-    trio_produce(t, "t", 3);
-    trio_await_isr(t, TRIO_ONE, "t", TRIO_ALL);
-    struct order before = order_of(t);
-    for (int32_t id = 1; id <= TRIO_ALL; id++) {
-        jump(t, trio_desk(t, id)->node);
-        struct order now = order_of(t);
+    struct three_brokers *t = three_brokers_new(31, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", 3);
+    brokers_await_isr(t, 1, "t", THREE_BROKERS);
+    struct epochs before = read_epochs(t);
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        disturb_clock(t, brokers_get(t, id)->node);
+        struct epochs now = read_epochs(t);
         assert_memory_equal(&now, &before, sizeof now);
     }
-    trio_produce(t, "t", 2);
-    trio_free(t);
+    brokers_produce(t, "t", 2);
+    three_brokers_free(t);
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(clocks_change_nothing)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_clock_jumps_change_no_epoch)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,6 @@
-/* How nodes with empty directories get their cluster id, with mistakes in controller.quorum.voters.
- * Like Apache Kafka 4.4.0, a node warns about unreachable voters and never changes a stored id. */
+/* Tests how nodes with empty log directories obtain the cluster id, including when
+ * controller.quorum.voters is wrong. Like Apache Kafka 4.4.0, a node warns about unreachable voters
+ * and never changes a stored id. */
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "tests/broker/one_broker.h"
@@ -12,7 +13,7 @@ enum { BROKER = 4, FOREIGN = 5, HOSTS = 5 };
 
 struct fixture {
     struct sim *sim;
-    struct desk hosts[HOSTS + 1];
+    struct one_broker hosts[HOSTS + 1];
     char pattern[200];
     int matches;  /* warnings and errors that contain `pattern` */
     int warnings; /* all warnings and errors */
@@ -47,14 +48,14 @@ static struct fixture *fixture_new(uint64_t seed)
     return f;
 }
 
-static void crash(struct desk *d)
+static void crash(struct one_broker *b)
 {
-    if (d->broker != NULL) {
-        sim_node_crash(d->node, SIM_POWER);
-        broker_free(d->broker);
-        broker_settings_free(d->settings);
-        d->broker = NULL;
-        sim_node_restart(d->node);
+    if (b->broker != NULL) {
+        sim_node_crash(b->node, SIM_POWER);
+        broker_free(b->broker);
+        broker_settings_free(b->settings);
+        b->broker = NULL;
+        sim_node_restart(b->node);
     }
 }
 
@@ -70,7 +71,7 @@ static void fixture_free(struct fixture *f)
 /* Starts or restarts a node. `extra` is one more setting, or NULL. */
 static void start(struct fixture *f, int host, const char *voters, const char *extra)
 {
-    struct desk *d = &f->hosts[host];
+    struct one_broker *b = &f->hosts[host];
     struct arena arena = {0};
     struct err_text text;
     const char *settings[] = {arena_printf(&arena, "node.id=%d", host == FOREIGN ? 1 : host),
@@ -83,13 +84,13 @@ static void start(struct fixture *f, int host, const char *voters, const char *e
                               "log.dirs=/data/a",
                               extra,
                               NULL};
-    crash(d);
-    d->settings = broker_settings_new();
+    crash(b);
+    b->settings = broker_settings_new();
     for (int i = 0; settings[i] != NULL; i++) {
-        assert_int_equal(broker_settings_set(d->settings, settings[i], &text), ERR_NONE);
+        assert_int_equal(broker_settings_set(b->settings, settings[i], &text), ERR_NONE);
     }
-    assert_int_equal(broker_settings_check(d->settings, &text), ERR_NONE);
-    d->broker = broker_start(sim_node_env(d->node), d->settings, &(struct broker_news){0});
+    assert_int_equal(broker_settings_check(b->settings, &text), ERR_NONE);
+    b->broker = broker_start(sim_node_env(b->node), b->settings, &(struct broker_news){0});
     arena_free(&arena);
 }
 
@@ -131,7 +132,7 @@ static void correcting_a_typo_is_enough(void **state)
     };
     for (size_t k = 0; k < sizeof typos / sizeof typos[0]; k++) {
         struct fixture *f = fixture_new(k);
-        struct desk *d = &f->hosts[typos[k].host];
+        struct one_broker *b = &f->hosts[typos[k].host];
         start(f, FOREIGN, "1@host5:9093", "cluster.id=foreign");
         for (int i = 1; i <= BROKER; i++) {
             if (i != typos[k].host) {
@@ -143,10 +144,10 @@ static void correcting_a_typo_is_enough(void **state)
         start(f, typos[k].host, typos[k].voters, NULL);
         sim_run_for(f->sim, 10000);
         assert_int_equal(f->matches, 1);
-        assert_false(sim_disk_exists(d->node, "/data/a/meta.properties"));
-        broker_stop(d->broker);
+        assert_false(sim_disk_exists(b->node, "/data/a/meta.properties"));
+        broker_stop(b->broker);
         sim_run_for(f->sim, 100);
-        assert_int_equal(d->broker->phase, BROKER_STOPPED);
+        assert_int_equal(b->broker->phase, BROKER_STOPPED);
         start(f, typos[k].host, VOTERS, NULL);
         assert_one_cluster(f);
         fixture_free(f);
@@ -195,10 +196,10 @@ static struct fixture *running_cluster(void)
     return f;
 }
 
-static void wipe(struct desk *d)
+static void wipe(struct one_broker *b)
 {
-    crash(d);
-    sim_disk_remove(d->node, "/data/a");
+    crash(b);
+    sim_disk_remove(b->node, "/data/a");
 }
 
 static void empty_nodes_join_an_existing_cluster(void **state)

@@ -1,4 +1,5 @@
-/* How a broker's life ends: with our own controller, and a second broker that is played. */
+/* Tests controlled shutdown. Node 1 is a real broker and the active controller; the test sends the
+ * requests of broker 2. */
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "tests/broker/one_broker.h"
@@ -7,37 +8,37 @@ static const char *const two_listeners[] = {
     "listeners=PLAINTEXT://10.0.0.1:9092,CONTROLLER://10.0.0.1:9093",
     "controller.listener.names=CONTROLLER", NULL};
 
-/* Broker 2, played. */
-struct second {
-    struct desk *desk;
-    struct line *line;
+/* The real node 1, and the connection and broker epoch of the fake broker 2. */
+struct fixture {
+    struct one_broker *server;
+    struct raw_conn *conn;
     struct arena arena;
     int64_t epoch;
 };
 
-static int32_t send_heartbeat(struct second *s, bool want_shut_down)
+static int32_t send_heartbeat(struct fixture *s, bool want_shut_down)
 {
     struct broker_heartbeat_request *h = request_new(WIRE_BROKER_HEARTBEAT, &s->arena);
     h->broker_id = 2;
     h->broker_epoch = s->epoch;
     h->current_metadata_offset = INT32_MAX;
     h->want_shut_down = want_shut_down;
-    return line_send(s->line, WIRE_BROKER_HEARTBEAT, 1, h);
+    return raw_conn_send(s->conn, WIRE_BROKER_HEARTBEAT, 1, h);
 }
 
-/* True when it may go. */
-static bool heartbeat(struct second *s, bool want_shut_down)
+/* Sends a heartbeat as broker 2. Returns true if the controller allows it to shut down. */
+static bool heartbeat(struct fixture *s, bool want_shut_down)
 {
     int32_t id = send_heartbeat(s, want_shut_down);
     const struct broker_heartbeat_response *out =
-        line_take(s->line, WIRE_BROKER_HEARTBEAT, 1, id, &s->arena);
+        raw_conn_receive(s->conn, WIRE_BROKER_HEARTBEAT, 1, id, &s->arena);
     assert_int_equal(out->error_code, KAFKA_NONE);
     return out->should_shut_down;
 }
 
-static void create_led_by_second(struct second *s)
+static void create_led_by_second(struct fixture *s)
 {
-    struct line *l = line_new(s->desk);
+    struct raw_conn *c = raw_conn_new(s->server);
     struct create_topics_request *r = request_new(WIRE_CREATE_TOPICS, &s->arena);
     int32_t second = 2;
     struct create_topics_request_assignment assignment = {.broker_ids = {&second, 1}};
@@ -49,13 +50,14 @@ static void create_led_by_second(struct second *s)
     r->topics.items[0].replication_factor = -1;
     r->topics.items[0].assignments.items = &assignment;
     r->topics.items[0].assignments.count = 1;
-    const struct create_topics_response *out = line_ask(l, WIRE_CREATE_TOPICS, 7, r, &s->arena);
+    const struct create_topics_response *out =
+        raw_conn_call(c, WIRE_CREATE_TOPICS, 7, r, &s->arena);
     assert_int_equal(out->topics.items[0].error_code, KAFKA_NONE);
-    line_free(l);
+    raw_conn_free(c);
 }
 
-/* The same life, however often. */
-static int64_t register_second(struct second *s)
+/* Registers broker 2, always with the same incarnation id. Returns its broker epoch. */
+static int64_t register_second(struct fixture *s)
 {
     struct broker_registration_request *r = request_new(WIRE_BROKER_REGISTRATION, &s->arena);
     size_t count = 0;
@@ -64,7 +66,7 @@ static int64_t register_second(struct second *s)
         .name = wire_str("PLAINTEXT"), .host = wire_str("10.0.0.2"), .port = 9092};
     struct uuid dir = uuid_from_number(7777);
     r->broker_id = 2;
-    r->cluster_id = wire_str(broker_cluster_id(s->desk->broker));
+    r->cluster_id = wire_str(broker_cluster_id(s->server->broker));
     r->incarnation_id = uuid_from_number(4242);
     r->listeners.items = &listener;
     r->listeners.count = 1;
@@ -78,218 +80,223 @@ static int64_t register_second(struct second *s)
     r->log_dirs.items = &dir;
     r->log_dirs.count = 1;
     const struct broker_registration_response *out =
-        line_ask(s->line, WIRE_BROKER_REGISTRATION, 4, r, &s->arena);
+        raw_conn_call(s->conn, WIRE_BROKER_REGISTRATION, 4, r, &s->arena);
     assert_int_equal(out->error_code, KAFKA_NONE);
     return out->broker_epoch;
 }
 
-static struct second *second_new(uint64_t seed)
+static struct fixture *fixture_new(uint64_t seed)
 {
-    struct second *s = mem_zalloc(sizeof *s);
-    s->desk = desk_new(seed, two_listeners);
-    s->line = line_new_at(s->desk, 9093);
+    struct fixture *s = mem_zalloc(sizeof *s);
+    s->server = one_broker_new(seed, two_listeners);
+    s->conn = raw_conn_new_at(s->server, 9093);
     s->epoch = register_second(s);
     assert_false(heartbeat(s, false));
     create_led_by_second(s);
     return s;
 }
 
-static void second_free(struct second *s)
+static void fixture_free(struct fixture *s)
 {
-    line_free(s->line);
-    desk_free(s->desk);
+    raw_conn_free(s->conn);
+    one_broker_free(s->server);
     arena_free(&s->arena);
     mem_free(s);
 }
 
-/* Its registration was carried out, and the answer lost: asked again, nothing changes. */
+/* A registration that is retried after a lost response changes nothing. */
 static void test_registers_twice(void **state)
 {
     (void)state;
-    struct second *s = second_new(12);
-    const struct image *image = controller_image(s->desk->broker->controller);
+    struct fixture *s = fixture_new(12);
+    const struct image *image = controller_image(s->server->broker->controller);
     assert_false(image_broker(image, 2)->fenced);
     assert_int_equal(register_second(s), s->epoch);
-    image = controller_image(s->desk->broker->controller);
+    image = controller_image(s->server->broker->controller);
     assert_int_equal(image_broker(image, 2)->epoch, s->epoch);
     assert_false(image_broker(image, 2)->fenced);
     assert_false(heartbeat(s, false));
-    second_free(s);
+    fixture_free(s);
 }
 
 static void test_controlled_shutdown_disabled(void **state)
 {
     (void)state;
-    struct second *s = second_new(7);
+    struct fixture *s = fixture_new(7);
     assert_int_equal(
-        broker_settings_set(s->desk->settings, "controlled.shutdown.enable=false", NULL), ERR_NONE);
-    broker_stop(s->desk->broker);
-    assert_int_equal(s->desk->broker->phase, BROKER_STOPPING); /* not BROKER_LEAVING */
-    desk_run(s->desk, 500);
-    assert_true(s->desk->stopped);
-    second_free(s);
+        broker_settings_set(s->server->settings, "controlled.shutdown.enable=false", NULL),
+        ERR_NONE);
+    broker_stop(s->server->broker);
+    /* The broker skips the controlled shutdown phase. */
+    assert_int_equal(s->server->broker->phase, BROKER_STOPPING);
+    one_broker_run(s->server, 500);
+    assert_true(s->server->stopped);
+    fixture_free(s);
 }
 
-static void test_leaves_others_behind(void **state)
+static void test_shutdown_with_live_peer(void **state)
 {
     (void)state;
-    struct second *s = second_new(7);
-    broker_stop(s->desk->broker);
-    assert_false(s->desk->stopped);
-    send_heartbeat(s, false); /* it must have seen what was left */
-    desk_run(s->desk, 500);
-    assert_true(s->desk->stopped);
-    second_free(s);
+    struct fixture *s = fixture_new(7);
+    broker_stop(s->server->broker);
+    assert_false(s->server->stopped);
+    send_heartbeat(s, false); /* Broker 2 confirms that it has seen the leader changes. */
+    one_broker_run(s->server, 500);
+    assert_true(s->server->stopped);
+    fixture_free(s);
 }
 
-/* While it waits to be let go it serves on: who begins to produce gets his id. */
-static void test_serves_to_the_end(void **state)
+/* A broker in controlled shutdown still serves InitProducerId. */
+static void test_serves_during_shutdown(void **state)
 {
     (void)state;
-    struct second *s = second_new(14);
-    struct line *l = line_new(s->desk);
+    struct fixture *s = fixture_new(14);
+    struct raw_conn *c = raw_conn_new(s->server);
     struct init_producer_id_request *r = request_new(WIRE_INIT_PRODUCER_ID, &s->arena);
     r->transactional_id = WIRE_STR_NULL;
     assert_false(heartbeat(s, true));
-    broker_stop(s->desk->broker);
+    broker_stop(s->server->broker);
     const struct init_producer_id_response *out =
-        line_ask(l, WIRE_INIT_PRODUCER_ID, 5, r, &s->arena);
+        raw_conn_call(c, WIRE_INIT_PRODUCER_ID, 5, r, &s->arena);
     assert_int_equal(out->error_code, KAFKA_NONE);
-    assert_false(s->desk->stopped);
-    line_free(l);
-    second_free(s);
+    assert_false(s->server->stopped);
+    raw_conn_free(c);
+    fixture_free(s);
 }
 
-/* Our controller is the active one, and broker 2, which stops too, must be let go by it. */
-static void test_goes_after_who_stops_too(void **state)
+/* The active controller delays its exit until broker 2 has finished its controlled shutdown. */
+static void test_controller_waits_for_stopping_broker(void **state)
 {
     (void)state;
-    struct second *s = second_new(8);
-    assert_false(heartbeat(s, true)); /* it leads */
-    broker_stop(s->desk->broker);
-    desk_run(s->desk, 2000);
-    assert_false(s->desk->stopped);
-    assert_true(heartbeat(s, true)); /* nothing any more */
-    desk_run(s->desk, 500);
-    assert_true(s->desk->stopped);
-    second_free(s);
+    struct fixture *s = fixture_new(8);
+    assert_false(heartbeat(s, true)); /* Broker 2 still leads a partition. */
+    broker_stop(s->server->broker);
+    one_broker_run(s->server, 2000);
+    assert_false(s->server->stopped);
+    assert_true(heartbeat(s, true)); /* Broker 2 no longer leads any partition. */
+    one_broker_run(s->server, 500);
+    assert_true(s->server->stopped);
+    fixture_free(s);
 }
 
-/* Both were told to stop, and ours was the first to be let go: a moment is left to the other. */
-static void test_gives_others_a_moment_to_say_so(void **state)
+/* Both brokers are stopped together and node 1 finishes first. Its controller stays up briefly so
+ * that broker 2 can still request a controlled shutdown. */
+static void test_controller_grace_period(void **state)
 {
     (void)state;
-    struct second *s = second_new(13);
-    broker_stop(s->desk->broker);
-    assert_false(heartbeat(s, false)); /* it has seen what was left */
-    desk_run(s->desk, 60);
-    assert_false(s->desk->stopped);
-    assert_false(heartbeat(s, true)); /* it leads */
-    desk_run(s->desk, 2000);
-    assert_false(s->desk->stopped);
+    struct fixture *s = fixture_new(13);
+    broker_stop(s->server->broker);
+    assert_false(heartbeat(s, false)); /* Broker 2 confirms that it has seen the leader changes. */
+    one_broker_run(s->server, 60);
+    assert_false(s->server->stopped);
+    assert_false(heartbeat(s, true)); /* Broker 2 still leads a partition. */
+    one_broker_run(s->server, 2000);
+    assert_false(s->server->stopped);
     assert_true(heartbeat(s, true));
-    desk_run(s->desk, 500);
-    assert_true(s->desk->stopped);
-    second_free(s);
+    one_broker_run(s->server, 500);
+    assert_true(s->server->stopped);
+    fixture_free(s);
 }
 
-/* One that stops and is not heard of again holds nobody for longer than its session. */
-static void test_does_not_wait_for_the_dead(void **state)
+/* A broker that dies during controlled shutdown delays the controller's exit by at most one session
+ * timeout. */
+static void test_wait_ends_with_session_timeout(void **state)
 {
     (void)state;
-    struct second *s = second_new(9);
+    struct fixture *s = fixture_new(9);
     assert_false(heartbeat(s, true));
-    broker_stop(s->desk->broker);
-    desk_run(s->desk, 8000);
-    assert_false(s->desk->stopped);
-    desk_run(s->desk, 2000);
-    assert_true(s->desk->stopped);
-    second_free(s);
+    broker_stop(s->server->broker);
+    one_broker_run(s->server, 8000);
+    assert_false(s->server->stopped);
+    one_broker_run(s->server, 2000);
+    assert_true(s->server->stopped);
+    fixture_free(s);
 }
 
-/* Nobody to hand anything to; or told twice. */
+/* A broker stops immediately if it is the only broker, or on a second stop request. */
 static void test_stops_at_once(void **state)
 {
     (void)state;
-    struct desk *d = desk_new(10, two_listeners);
-    broker_stop(d->broker);
-    desk_run(d, 500);
-    assert_true(d->stopped);
-    desk_free(d);
-    struct second *s = second_new(11);
+    struct one_broker *b = one_broker_new(10, two_listeners);
+    broker_stop(b->broker);
+    one_broker_run(b, 500);
+    assert_true(b->stopped);
+    one_broker_free(b);
+    struct fixture *s = fixture_new(11);
     assert_false(heartbeat(s, true));
-    broker_stop(s->desk->broker);
-    desk_run(s->desk, 500);
-    assert_false(s->desk->stopped);
-    broker_stop(s->desk->broker);
-    desk_run(s->desk, 500);
-    assert_true(s->desk->stopped);
-    second_free(s);
+    broker_stop(s->server->broker);
+    one_broker_run(s->server, 500);
+    assert_false(s->server->stopped);
+    broker_stop(s->server->broker);
+    one_broker_run(s->server, 500);
+    assert_true(s->server->stopped);
+    fixture_free(s);
 }
 
-/* kafka-cluster unregister, of one that lives: the quorum keeps its voter. */
-static void test_unregistered_alive(void **state)
+/* Unregistering a running broker (kafka-cluster unregister) leaves its controller running. */
+static void test_unregister_running_broker(void **state)
 {
     (void)state;
-    struct second *s = second_new(14);
+    struct fixture *s = fixture_new(14);
     struct unregister_broker_request *r = request_new(WIRE_UNREGISTER_BROKER, &s->arena);
     r->broker_id = 1;
     const struct unregister_broker_response *out =
-        line_ask(s->line, WIRE_UNREGISTER_BROKER, 0, r, &s->arena);
+        raw_conn_call(s->conn, WIRE_UNREGISTER_BROKER, 0, r, &s->arena);
     assert_int_equal(out->error_code, KAFKA_NONE);
-    desk_run(s->desk, 5000);
-    assert_false(s->desk->stopped);
-    assert_null(image_broker(s->desk->broker->image, 1));
+    one_broker_run(s->server, 5000);
+    assert_false(s->server->stopped);
+    assert_null(image_broker(s->server->broker->image, 1));
     assert_false(heartbeat(s, false));
-    second_free(s);
+    fixture_free(s);
 }
 
-static void stop_it(void *ctx)
+static void request_stop(void *ctx)
 {
-    broker_stop(((struct desk *)ctx)->broker);
+    broker_stop(((struct one_broker *)ctx)->broker);
 }
 
 static void note_stopped(void *ctx, struct broker *broker, enum broker_exit code, const char *why)
 {
-    struct desk *d = ctx;
+    struct one_broker *b = ctx;
     (void)broker;
     assert_string_equal(why, "");
     assert_int_equal(code, BROKER_EXIT_OK);
-    d->stopped = true;
+    b->stopped = true;
 }
 
 static bool has_stopped(void *ctx)
 {
-    return ((struct desk *)ctx)->stopped;
+    return ((struct one_broker *)ctx)->stopped;
 }
 
-/* Another life, which is told to stop after that time. */
-static void live_for(struct desk *d, int64_t for_us)
+/* Restarts the broker, requests a stop after `for_us` and waits for a clean exit. */
+static void restart_and_stop(struct one_broker *b, int64_t for_us)
 {
-    struct broker_news news = {.stopped = note_stopped, .ctx = d};
-    sim_node_crash(d->node, SIM_KILL);
-    broker_free(d->broker);
-    d->stopped = false;
-    sim_node_restart(d->node);
-    d->broker = broker_start(sim_node_env(d->node), d->settings, &news);
-    sim_at(d->sim, sim_now_us(d->sim) + for_us, stop_it, d);
-    assert_true(sim_run_until(d->sim, has_stopped, d, 10000, 0));
+    struct broker_news callbacks = {.stopped = note_stopped, .ctx = b};
+    sim_node_crash(b->node, SIM_KILL);
+    broker_free(b->broker);
+    b->stopped = false;
+    sim_node_restart(b->node);
+    b->broker = broker_start(sim_node_env(b->node), b->settings, &callbacks);
+    sim_at(b->sim, sim_now_us(b->sim) + for_us, request_stop, b);
+    assert_true(sim_run_until(b->sim, has_stopped, b, 10000, 0));
 }
 
-/* Its directories are opened side by side, and one of them may be new: a stop waits for them. */
-static void test_it_can_be_stopped_while_it_starts(void **state)
+/* A stop during startup waits for the log directories, which are opened in parallel and may need
+ * formatting. */
+static void test_stop_during_startup(void **state)
 {
     (void)state;
     static const char *const two_dirs[] = {"log.dirs=/data/a,/data/b", NULL};
-    struct desk *d = desk_new(4, two_dirs);
+    struct one_broker *b = one_broker_new(4, two_dirs);
     for (int64_t after_us = 0; after_us < 60000; after_us += 250) {
-        live_for(d, 1000000); /* so that both were closed cleanly */
+        restart_and_stop(b, 1000000); /* A complete run closes both directories cleanly. */
         if (after_us % 500 == 0) {
-            sim_disk_remove(d->node, "/data/b");
+            sim_disk_remove(b->node, "/data/b");
         }
-        live_for(d, after_us);
+        restart_and_stop(b, after_us);
     }
-    desk_free(d);
+    one_broker_free(b);
 }
 
 int main(void)
@@ -297,14 +304,14 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_registers_twice),
         cmocka_unit_test(test_controlled_shutdown_disabled),
-        cmocka_unit_test(test_leaves_others_behind),
-        cmocka_unit_test(test_serves_to_the_end),
-        cmocka_unit_test(test_goes_after_who_stops_too),
-        cmocka_unit_test(test_gives_others_a_moment_to_say_so),
-        cmocka_unit_test(test_does_not_wait_for_the_dead),
+        cmocka_unit_test(test_shutdown_with_live_peer),
+        cmocka_unit_test(test_serves_during_shutdown),
+        cmocka_unit_test(test_controller_waits_for_stopping_broker),
+        cmocka_unit_test(test_controller_grace_period),
+        cmocka_unit_test(test_wait_ends_with_session_timeout),
         cmocka_unit_test(test_stops_at_once),
-        cmocka_unit_test(test_unregistered_alive),
-        cmocka_unit_test(test_it_can_be_stopped_while_it_starts),
+        cmocka_unit_test(test_unregister_running_broker),
+        cmocka_unit_test(test_stop_during_startup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* What becomes of partitions whose files are damaged, or that metadata does not list: brokers 1 to
- * 3 as they are. */
+/* Tests how brokers handle replicas with corrupt files, and partition directories that are not in
+ * the cluster metadata. */
 #include "broker/server/server_internal.h"
 #include "tests/broker/three_brokers.h"
 
@@ -14,25 +14,25 @@ static int32_t other_than(int32_t a, int32_t b)
     return id;
 }
 
-static void flip(struct trio *t, int32_t id, const char *topic, int64_t at)
+static void flip_segment_bit(struct three_brokers *t, int32_t id, const char *topic, int64_t at)
 {
     char path[128];
-    assert_true(trio_segment(t, id, topic, path, sizeof path));
-    assert_true(sim_disk_flip(trio_desk(t, id)->node, path, at, 0x40));
+    assert_true(brokers_segment(t, id, topic, path, sizeof path));
+    assert_true(sim_disk_flip(brokers_get(t, id)->node, path, at, 0x40));
 }
 
-static bool same_log(struct trio *t, int32_t a, int32_t b, const char *topic)
+static bool same_log(struct three_brokers *t, int32_t a, int32_t b, const char *topic)
 {
     char path_a[128];
     char path_b[128];
     struct bytes x = {0};
     struct bytes y = {0};
-    int64_t size = log_bytes(replica_log(trio_replica(t, a, topic)));
-    assert_int_equal(log_bytes(replica_log(trio_replica(t, b, topic))), size);
-    assert_true(trio_segment(t, a, topic, path_a, sizeof path_a));
-    assert_true(trio_segment(t, b, topic, path_b, sizeof path_b));
-    assert_true(sim_disk_get(trio_desk(t, a)->node, path_a, &x));
-    assert_true(sim_disk_get(trio_desk(t, b)->node, path_b, &y));
+    int64_t size = log_bytes(replica_log(brokers_replica(t, a, topic)));
+    assert_int_equal(log_bytes(replica_log(brokers_replica(t, b, topic))), size);
+    assert_true(brokers_segment(t, a, topic, path_a, sizeof path_a));
+    assert_true(brokers_segment(t, b, topic, path_b, sizeof path_b));
+    assert_true(sim_disk_get(brokers_get(t, a)->node, path_a, &x));
+    assert_true(sim_disk_get(brokers_get(t, b)->node, path_b, &y));
     assert_true(size > 0 && x.size >= (size_t)size && y.size >= (size_t)size);
     bool same = memcmp(x.data, y.data, (size_t)size) == 0;
     bytes_free(&x);
@@ -40,21 +40,21 @@ static bool same_log(struct trio *t, int32_t a, int32_t b, const char *topic)
     return same;
 }
 
-static bool is_lost(struct trio *t, int32_t seen_by, const char *topic, int32_t id)
+static bool is_lost(struct three_brokers *t, int32_t seen_by, const char *topic, int32_t id)
 {
     struct uuid lost = uuid_from_number(DIRECTORY_LOST);
-    const struct image_partition *partition = trio_partition(t, seen_by, topic);
+    const struct image_partition *partition = brokers_partition(t, seen_by, topic);
     for (int32_t i = 0; i < partition->replicas.count; i++) {
         if (partition->replicas.ids[i] == id) {
             return uuid_equal(&partition->directories[i], &lost);
         }
     }
-    fail_msg("no replica of broker %d", id);
+    fail_msg("broker %d has no replica of the partition", id);
     return false;
 }
 
-/* It is in the ISR, eligible to lead, or led last. */
-static bool is_held_by(const struct image_partition *partition, int32_t id)
+/* Returns true if broker `id` is in the ISR, the ELR or the last known ELR. */
+static bool is_in_isr_or_elr(const struct image_partition *partition, int32_t id)
 {
     const struct image_ids *sets[] = {&partition->isr, &partition->elr, &partition->last_known_elr};
     for (int i = 0; i < 3; i++) {
@@ -67,17 +67,17 @@ static bool is_held_by(const struct image_partition *partition, int32_t id)
     return false;
 }
 
-/* Everyone has all of it, in a directory that metadata names. */
-static void check_whole(struct trio *t, const char *topic, int64_t records)
+/* Checks that all three replicas are in sync, identical, and in their assigned log directories. */
+static void check_fully_replicated(struct three_brokers *t, const char *topic, int64_t records)
 {
-    int32_t leader = trio_leader(t, topic);
-    trio_await_isr(t, leader, topic, 3);
-    trio_run(t, 2000);
-    assert_int_equal(trio_read(t, leader, topic, 0), records);
+    int32_t leader = brokers_leader(t, topic);
+    brokers_await_isr(t, leader, topic, 3);
+    brokers_run(t, 2000);
+    assert_int_equal(brokers_read(t, leader, topic, 0), records);
     for (int32_t id = 1; id <= 3; id++) {
         assert_true(same_log(t, leader, id, topic));
-        struct uuid own = *log_dir_id(replica_dir(trio_replica(t, id, topic)));
-        const struct image_partition *partition = trio_partition(t, leader, topic);
+        struct uuid own = *log_dir_id(replica_dir(brokers_replica(t, id, topic)));
+        const struct image_partition *partition = brokers_partition(t, leader, topic);
         for (int32_t i = 0; i < 3; i++) {
             if (partition->replicas.ids[i] == id) {
                 assert_true(uuid_equal(&partition->directories[i], &own));
@@ -86,371 +86,375 @@ static void check_whole(struct trio *t, const char *topic, int64_t records)
     }
 }
 
-/* A follower finds out when it opens: it goes, begins anew, and is back. */
-static void damage_found_at_the_start(void **state)
+/* A follower that finds corruption at startup renames its log to -stray, replicates the partition
+ * from scratch and rejoins the ISR. */
+static void test_corruption_found_at_startup(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(1, TRIO_ALL);
-    trio_topic(t, "t");
-    trio_produce(t, "t", RECORDS);
-    trio_run(t, CHECKPOINT_MS);
-    int32_t leader = trio_leader(t, "t");
+    struct three_brokers *t = three_brokers_new(1, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", RECORDS);
+    brokers_run(t, CHECKPOINT_MS);
+    int32_t leader = brokers_leader(t, "t");
     int32_t victim = other_than(leader, 0);
-    trio_kill(t, victim);
-    flip(t, victim, "t", IN_BODY);
-    trio_start(t, victim);
-    trio_run(t, 5000);
-    check_whole(t, "t", RECORDS);
-    assert_true(trio_stray_files(t, victim, "t") > 0);
-    trio_produce(t, "t", 3);
-    check_whole(t, "t", RECORDS + 3);
-    trio_free(t);
+    brokers_kill(t, victim);
+    flip_segment_bit(t, victim, "t", IN_BODY);
+    brokers_start(t, victim);
+    brokers_run(t, 5000);
+    check_fully_replicated(t, "t", RECORDS);
+    assert_true(brokers_stray_files(t, victim, "t") > 0);
+    brokers_produce(t, "t", 3);
+    check_fully_replicated(t, "t", RECORDS + 3);
+    three_brokers_free(t);
 }
 
-/* On a full disk its directory finds no name to be set aside under: that is tried again. */
-static void damage_on_a_full_disk(void **state)
+/* Renaming a corrupt log to -stray fails on a full disk and is retried until it succeeds. */
+static void test_corruption_on_full_disk(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(1, TRIO_ALL);
-    trio_topic(t, "t");
-    trio_produce(t, "t", RECORDS);
-    trio_run(t, CHECKPOINT_MS);
-    int32_t leader = trio_leader(t, "t");
+    struct three_brokers *t = three_brokers_new(1, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", RECORDS);
+    brokers_run(t, CHECKPOINT_MS);
+    int32_t leader = brokers_leader(t, "t");
     int32_t victim = other_than(leader, 0);
-    trio_kill(t, victim);
-    flip(t, victim, "t", IN_BODY);
-    sim_disk_fail(trio_desk(t, victim)->node, 1U << SIM_RENAME, "/t-0", 1, ERR_NO_SPACE, true);
-    trio_start(t, victim);
-    trio_run(t, 40000);
+    brokers_kill(t, victim);
+    flip_segment_bit(t, victim, "t", IN_BODY);
+    sim_disk_fail(brokers_get(t, victim)->node, 1U << SIM_RENAME, "/t-0", 1, ERR_NO_SPACE, true);
+    brokers_start(t, victim);
+    brokers_run(t, 40000);
     assert_true(is_lost(t, leader, "t", victim));
-    assert_int_equal(trio_stray_files(t, victim, "t"), 0);
-    sim_disk_heal(trio_desk(t, victim)->node);
-    trio_await_isr(t, leader, "t", 3);
-    assert_true(trio_stray_files(t, victim, "t") > 0);
-    trio_free(t);
+    assert_int_equal(brokers_stray_files(t, victim, "t"), 0);
+    sim_disk_heal(brokers_get(t, victim)->node);
+    brokers_await_isr(t, leader, "t", 3);
+    assert_true(brokers_stray_files(t, victim, "t") > 0);
+    three_brokers_free(t);
 }
 
-/* Somebody puts a directory there before the partition has made its own. */
-static void a_directory_from_elsewhere(void **state)
+/* A foreign directory with the partition's name appears before the broker has created its own. */
+static void test_foreign_directory(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(1, TRIO_ALL);
-    trio_topic(t, "t");
-    int32_t victim = other_than(trio_leader(t, "t"), 0);
-    const char *path = log_dir_path(replica_dir(trio_replica(t, victim, "t")));
+    struct three_brokers *t = three_brokers_new(1, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    int32_t victim = other_than(brokers_leader(t, "t"), 0);
+    const char *path = log_dir_path(replica_dir(brokers_replica(t, victim, "t")));
     char name[128];
     snprintf(name, sizeof name, "%s/t-0", path);
-    sim_disk_mkdir(trio_desk(t, victim)->node, name);
+    sim_disk_mkdir(brokers_get(t, victim)->node, name);
     snprintf(name, sizeof name, "%s/t-0/00000000000000000000.log", path);
-    sim_disk_put(trio_desk(t, victim)->node, name, "abc", 3);
-    trio_produce(t, "t", RECORDS);
-    trio_run(t, 20000);
-    check_whole(t, "t", RECORDS);
-    assert_true(trio_stray_files(t, victim, "t") > 0);
-    trio_free(t);
+    sim_disk_put(brokers_get(t, victim)->node, name, "abc", 3);
+    brokers_produce(t, "t", RECORDS);
+    brokers_run(t, 20000);
+    check_fully_replicated(t, "t", RECORDS);
+    assert_true(brokers_stray_files(t, victim, "t") > 0);
+    three_brokers_free(t);
 }
 
-struct told {
-    struct trio *t;
+struct loss_query {
+    struct three_brokers *t;
     int32_t victim;
 };
 
-static bool is_told(void *ctx)
+static bool is_loss_reported(void *ctx)
 {
-    struct told *told = ctx;
+    struct loss_query *query = ctx;
     bool known = false;
     for (int32_t id = 1; id <= 3; id++) {
-        known = known || (id != told->victim && is_lost(told->t, id, "t", told->victim));
+        known = known || (id != query->victim && is_lost(query->t, id, "t", query->victim));
     }
     return known;
 }
 
-/* The same, and it dies when the controller knows of it and it has not begun anew: nobody tells it
- * anything new in its next life. */
-static void damage_told_in_an_earlier_life(void **state)
+/* The follower crashes after reporting the corruption but before replacing its log. It must recover
+ * after the restart without any further metadata change. */
+static void test_crash_after_reporting_corruption(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(7, TRIO_ALL);
-    trio_topic(t, "t");
-    trio_produce(t, "t", RECORDS);
-    trio_run(t, CHECKPOINT_MS);
-    int32_t leader = trio_leader(t, "t");
+    struct three_brokers *t = three_brokers_new(7, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", RECORDS);
+    brokers_run(t, CHECKPOINT_MS);
+    int32_t leader = brokers_leader(t, "t");
     int32_t victim = other_than(leader, 0);
-    trio_kill(t, victim);
-    flip(t, victim, "t", IN_BODY);
-    trio_begin(t, victim);
-    assert_true(sim_run_until(t->sim, is_told, &(struct told){t, victim}, 5000, 0));
-    trio_kill(t, victim);
-    assert_int_equal(trio_stray_files(t, victim, "t"), 0);
-    trio_start(t, victim);
-    trio_run(t, 5000);
-    check_whole(t, "t", RECORDS);
-    assert_true(trio_stray_files(t, victim, "t") > 0);
-    trio_free(t);
+    brokers_kill(t, victim);
+    flip_segment_bit(t, victim, "t", IN_BODY);
+    brokers_start_async(t, victim);
+    assert_true(sim_run_until(t->sim, is_loss_reported, &(struct loss_query){t, victim}, 5000, 0));
+    brokers_kill(t, victim);
+    assert_int_equal(brokers_stray_files(t, victim, "t"), 0);
+    brokers_start(t, victim);
+    brokers_run(t, 5000);
+    check_fully_replicated(t, "t", RECORDS);
+    assert_true(brokers_stray_files(t, victim, "t") > 0);
+    three_brokers_free(t);
 }
 
-/* The leader finds out when it reads: another leads at once. */
-static void damage_found_by_a_leader(void **state)
+/* A leader that finds corruption during a fetch gives up leadership immediately. */
+static void test_corruption_found_by_leader(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(2, TRIO_ALL);
-    trio_topic(t, "t");
-    trio_produce(t, "t", RECORDS);
-    int32_t first = trio_partition(t, 1, "t")->replicas.ids[0];
-    trio_stop(t, first);
-    trio_start(t, first); /* what it reads is cold now */
-    trio_await_isr(t, first, "t", 3);
-    int32_t second = trio_partition(t, first, "t")->leader;
+    struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", RECORDS);
+    int32_t first = brokers_partition(t, 1, "t")->replicas.ids[0];
+    brokers_stop(t, first);
+    brokers_start(t, first); /* The restart empties the broker's caches. */
+    brokers_await_isr(t, first, "t", 3);
+    int32_t second = brokers_partition(t, first, "t")->leader;
     assert_true(second != first);
-    trio_stop(t, second);
-    trio_start(t, second);
-    trio_await_isr(t, first, "t", 3);
-    assert_int_equal(trio_partition(t, first, "t")->leader, first);
-    flip(t, first, "t", IN_HEADER);
-    assert_int_equal(trio_read(t, first, "t", 0), -KAFKA_KAFKA_STORAGE_ERROR);
-    trio_run(t, 1000);
-    assert_true(trio_partition(t, first, "t")->leader != first);
-    check_whole(t, "t", RECORDS);
-    assert_true(trio_stray_files(t, first, "t") > 0);
-    trio_free(t);
+    brokers_stop(t, second);
+    brokers_start(t, second);
+    brokers_await_isr(t, first, "t", 3);
+    assert_int_equal(brokers_partition(t, first, "t")->leader, first);
+    flip_segment_bit(t, first, "t", IN_HEADER);
+    assert_int_equal(brokers_read(t, first, "t", 0), -KAFKA_KAFKA_STORAGE_ERROR);
+    brokers_run(t, 1000);
+    assert_true(brokers_partition(t, first, "t")->leader != first);
+    check_fully_replicated(t, "t", RECORDS);
+    assert_true(brokers_stray_files(t, first, "t") > 0);
+    three_brokers_free(t);
 }
 
-/* With nobody else to ask, nothing is touched and nothing served; whole again it leads again. */
-static void damage_of_the_only_copy(void **state)
+/* If the only replica is corrupt, the partition goes offline and its files stay in place. The
+ * replica leads again once the file is repaired. */
+static void test_only_replica_corrupt(void **state)
 {
     (void)state;
     for (int cold = 0; cold < 2; cold++) {
-        struct trio *t = trio_new(3, TRIO_ONE);
-        trio_topic(t, "t");
-        trio_topic(t, "other");
-        trio_produce(t, "t", RECORDS);
-        trio_produce(t, "other", RECORDS);
-        trio_run(t, CHECKPOINT_MS);
+        struct three_brokers *t = three_brokers_new(3, ONE_BROKER);
+        brokers_create_topic(t, "t");
+        brokers_create_topic(t, "other");
+        brokers_produce(t, "t", RECORDS);
+        brokers_produce(t, "other", RECORDS);
+        brokers_run(t, CHECKPOINT_MS);
         int64_t at = cold ? IN_HEADER : IN_BODY;
         if (cold) {
-            trio_stop(t, 1);
-            trio_start(t, 1);
-            flip(t, 1, "t", at);
-            assert_int_equal(trio_read(t, 1, "t", 0), -KAFKA_KAFKA_STORAGE_ERROR);
+            brokers_stop(t, 1);
+            brokers_start(t, 1);
+            flip_segment_bit(t, 1, "t", at);
+            assert_int_equal(brokers_read(t, 1, "t", 0), -KAFKA_KAFKA_STORAGE_ERROR);
         } else {
-            trio_kill(t, 1);
-            flip(t, 1, "t", at);
-            trio_start(t, 1);
+            brokers_kill(t, 1);
+            flip_segment_bit(t, 1, "t", at);
+            brokers_start(t, 1);
         }
-        for (int life = 0; life < 2; life++) {
-            trio_run(t, 3000);
+        for (int run = 0; run < 2; run++) {
+            brokers_run(t, 3000);
             assert_true(is_lost(t, 1, "t", 1));
-            assert_int_equal(trio_partition(t, 1, "t")->leader, -1);
-            assert_true(is_held_by(trio_partition(t, 1, "t"), 1));
-            assert_int_equal(trio_produce_at(t, 1, "t"), KAFKA_KAFKA_STORAGE_ERROR);
-            assert_int_equal(trio_stray_files(t, 1, "t"), 0);
-            assert_int_equal(trio_read(t, 1, "other", 0), RECORDS);
-            trio_stop(t, 1);
-            if (life == 1) {
-                flip(t, 1, "t", at); /* the file is put back */
+            assert_int_equal(brokers_partition(t, 1, "t")->leader, -1);
+            assert_true(is_in_isr_or_elr(brokers_partition(t, 1, "t"), 1));
+            assert_int_equal(brokers_produce_at(t, 1, "t"), KAFKA_KAFKA_STORAGE_ERROR);
+            assert_int_equal(brokers_stray_files(t, 1, "t"), 0);
+            assert_int_equal(brokers_read(t, 1, "other", 0), RECORDS);
+            brokers_stop(t, 1);
+            if (run == 1) {
+                flip_segment_bit(t, 1, "t", at); /* Flipping the bit again repairs the file. */
             }
-            trio_start(t, 1);
+            brokers_start(t, 1);
         }
-        trio_await_leader(t, 1, "t", true);
+        brokers_await_leader(t, 1, "t", true);
         assert_false(is_lost(t, 1, "t", 1));
-        assert_int_equal(trio_read(t, 1, "t", 0), RECORDS);
-        trio_produce(t, "t", 1);
-        trio_free(t);
+        assert_int_equal(brokers_read(t, 1, "t", 0), RECORDS);
+        brokers_produce(t, "t", 1);
+        three_brokers_free(t);
     }
 }
 
-/* ... or an operator has it begin anew, and finds the old files aside. */
-static void an_operator_gives_it_up(void **state)
+/* An unclean election of the only, corrupt replica starts an empty log and keeps the old files in a
+ * -stray directory. */
+static void test_unclean_election_resets_log(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(4, TRIO_ONE);
-    trio_topic(t, "t");
-    trio_produce(t, "t", RECORDS);
-    trio_run(t, CHECKPOINT_MS);
-    trio_kill(t, 1);
-    flip(t, 1, "t", IN_BODY);
-    trio_start(t, 1);
-    trio_run(t, 3000);
-    assert_int_equal(trio_partition(t, 1, "t")->leader, -1);
-    assert_int_equal(trio_elect_unclean(t, 1, "t"), KAFKA_NONE);
-    trio_run(t, 2000);
-    assert_int_equal(trio_partition(t, 1, "t")->leader, 1);
-    assert_true(trio_stray_files(t, 1, "t") > 0);
-    assert_int_equal(trio_read(t, 1, "t", 0), 0);
-    trio_produce(t, "t", 2);
-    assert_int_equal(trio_read(t, 1, "t", 0), 2);
-    trio_free(t);
+    struct three_brokers *t = three_brokers_new(4, ONE_BROKER);
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", RECORDS);
+    brokers_run(t, CHECKPOINT_MS);
+    brokers_kill(t, 1);
+    flip_segment_bit(t, 1, "t", IN_BODY);
+    brokers_start(t, 1);
+    brokers_run(t, 3000);
+    assert_int_equal(brokers_partition(t, 1, "t")->leader, -1);
+    assert_int_equal(brokers_elect_unclean(t, 1, "t"), KAFKA_NONE);
+    brokers_run(t, 2000);
+    assert_int_equal(brokers_partition(t, 1, "t")->leader, 1);
+    assert_true(brokers_stray_files(t, 1, "t") > 0);
+    assert_int_equal(brokers_read(t, 1, "t", 0), 0);
+    brokers_produce(t, "t", 2);
+    assert_int_equal(brokers_read(t, 1, "t", 0), 2);
+    three_brokers_free(t);
 }
 
-/* What he has given up finds no name to be set aside under: it is not taken up again meanwhile, to
- * have new records behind the damage. */
-static void given_up_on_a_full_disk(void **state)
+/* After an unclean election, a full disk prevents the rename to -stray. The broker must not reopen
+ * the corrupt log and append to it in the meantime. */
+static void test_unclean_election_on_full_disk(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(4, TRIO_ONE);
-    trio_topic(t, "t");
-    trio_produce(t, "t", RECORDS);
-    trio_run(t, CHECKPOINT_MS);
-    trio_stop(t, 1);
-    trio_start(t, 1);
-    flip(t, 1, "t", IN_BODY);
-    assert_int_equal(trio_read(t, 1, "t", 0), -KAFKA_KAFKA_STORAGE_ERROR);
-    trio_run(t, 3000);
-    sim_disk_fail(trio_desk(t, 1)->node, 1U << SIM_RENAME, "/t-0", 1, ERR_NO_SPACE, true);
-    assert_int_equal(trio_elect_unclean(t, 1, "t"), KAFKA_NONE);
-    trio_run(t, 100000);
-    assert_int_equal(trio_produce_at(t, 1, "t"), KAFKA_KAFKA_STORAGE_ERROR);
-    sim_disk_heal(trio_desk(t, 1)->node);
-    trio_run(t, 40000);
-    assert_true(trio_stray_files(t, 1, "t") > 0);
-    assert_int_equal(trio_read(t, 1, "t", 0), 0);
-    trio_produce(t, "t", 2);
-    trio_free(t);
+    struct three_brokers *t = three_brokers_new(4, ONE_BROKER);
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", RECORDS);
+    brokers_run(t, CHECKPOINT_MS);
+    brokers_stop(t, 1);
+    brokers_start(t, 1);
+    flip_segment_bit(t, 1, "t", IN_BODY);
+    assert_int_equal(brokers_read(t, 1, "t", 0), -KAFKA_KAFKA_STORAGE_ERROR);
+    brokers_run(t, 3000);
+    sim_disk_fail(brokers_get(t, 1)->node, 1U << SIM_RENAME, "/t-0", 1, ERR_NO_SPACE, true);
+    assert_int_equal(brokers_elect_unclean(t, 1, "t"), KAFKA_NONE);
+    brokers_run(t, 100000);
+    assert_int_equal(brokers_produce_at(t, 1, "t"), KAFKA_KAFKA_STORAGE_ERROR);
+    sim_disk_heal(brokers_get(t, 1)->node);
+    brokers_run(t, 40000);
+    assert_true(brokers_stray_files(t, 1, "t") > 0);
+    assert_int_equal(brokers_read(t, 1, "t", 0), 0);
+    brokers_produce(t, "t", 2);
+    three_brokers_free(t);
 }
 
-/* Who led last has all alone, and what it has is damaged. */
-static void damage_the_last(struct trio *t, int32_t *last, int32_t *broken)
+/* Shrinks the ISR to the leader alone, then corrupts the leader's log. */
+static void corrupt_last_isr_member(struct three_brokers *t, int32_t *last, int32_t *broken)
 {
-    trio_topic(t, "t");
-    trio_produce(t, "t", RECORDS);
-    int32_t leader = trio_leader(t, "t");
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", RECORDS);
+    int32_t leader = brokers_leader(t, "t");
     int32_t away = other_than(leader, 0);
     int32_t third = other_than(leader, away);
     *last = leader;
     *broken = third;
-    trio_kill(t, away);
-    trio_await_isr(t, leader, "t", 2);
-    sim_disk_fail(trio_desk(t, third)->node, 1U << SIM_WRITE, "/data/b/t-0", 1, ERR_IO, true);
-    trio_produce(t, "t", 2);
-    trio_await_isr(t, leader, "t", 1);
-    trio_produce(t, "t", 2);
-    trio_run(t, CHECKPOINT_MS);
-    trio_kill(t, leader);
-    trio_start(t, away); /* there is a majority again, for the metadata */
-    trio_run(t, 5000);
-    flip(t, leader, "t", IN_BODY);
-    trio_start(t, leader);
-    trio_run(t, 5000);
+    brokers_kill(t, away);
+    brokers_await_isr(t, leader, "t", 2);
+    sim_disk_fail(brokers_get(t, third)->node, 1U << SIM_WRITE, "/data/b/t-0", 1, ERR_IO, true);
+    brokers_produce(t, "t", 2);
+    brokers_await_isr(t, leader, "t", 1);
+    brokers_produce(t, "t", 2);
+    brokers_run(t, CHECKPOINT_MS);
+    brokers_kill(t, leader);
+    brokers_start(t, away); /* This restores a majority of the metadata quorum. */
+    brokers_run(t, 5000);
+    flip_segment_bit(t, leader, "t", IN_BODY);
+    brokers_start(t, leader);
+    brokers_run(t, 5000);
     for (int32_t id = 1; id <= 3; id++) {
         assert_true(is_lost(t, id, "t", leader));
-        assert_int_equal(trio_partition(t, id, "t")->leader, -1);
-        assert_true(is_held_by(trio_partition(t, id, "t"), leader));
-        assert_int_equal(trio_stray_files(t, id, "t"), 0);
+        assert_int_equal(brokers_partition(t, id, "t")->leader, -1);
+        assert_true(is_in_isr_or_elr(brokers_partition(t, id, "t"), leader));
+        assert_int_equal(brokers_stray_files(t, id, "t"), 0);
     }
-    assert_int_equal(trio_produce_at(t, leader, "t"), KAFKA_KAFKA_STORAGE_ERROR);
+    assert_int_equal(brokers_produce_at(t, leader, "t"), KAFKA_KAFKA_STORAGE_ERROR);
 }
 
-/* Nobody else has what the last of an ISR has: it waits until it can be read again, though others
- * are there who could lead with less. */
-static void damage_of_the_last_in_sync(void **state)
+/* If the last in-sync replica is corrupt, the partition stays offline until it is repaired.
+ * Out-of-sync replicas are not elected. */
+static void test_last_isr_member_corrupt(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(5, TRIO_ALL);
+    struct three_brokers *t = three_brokers_new(5, THREE_BROKERS);
     int32_t leader = 0;
     int32_t third = 0;
-    damage_the_last(t, &leader, &third);
-    trio_stop(t, leader);
-    flip(t, leader, "t", IN_BODY);
-    trio_start(t, leader);
-    trio_await_isr(t, leader, "t", 2);
-    assert_int_equal(trio_partition(t, leader, "t")->leader, leader);
-    assert_int_equal(trio_read(t, leader, "t", 0), RECORDS + 4);
-    sim_disk_heal(trio_desk(t, third)->node);
-    trio_stop(t, third);
-    trio_start(t, third);
-    check_whole(t, "t", RECORDS + 4);
-    trio_free(t);
+    corrupt_last_isr_member(t, &leader, &third);
+    brokers_stop(t, leader);
+    flip_segment_bit(t, leader, "t", IN_BODY);
+    brokers_start(t, leader);
+    brokers_await_isr(t, leader, "t", 2);
+    assert_int_equal(brokers_partition(t, leader, "t")->leader, leader);
+    assert_int_equal(brokers_read(t, leader, "t", 0), RECORDS + 4);
+    sim_disk_heal(brokers_get(t, third)->node);
+    brokers_stop(t, third);
+    brokers_start(t, third);
+    check_fully_replicated(t, "t", RECORDS + 4);
+    three_brokers_free(t);
 }
 
-/* Its directory gone, it does not pass an empty one for what it had; who decides that the partition
- * goes on with less is an operator. */
-static void the_last_in_sync_with_nothing(void **state)
+/* If the last in-sync replica loses its directory, it must not lead with an empty log. Only an
+ * unclean election brings the partition back. */
+static void test_last_isr_member_loses_directory(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(7, TRIO_ALL);
+    struct three_brokers *t = three_brokers_new(7, THREE_BROKERS);
     int32_t leader = 0;
     int32_t third = 0;
-    damage_the_last(t, &leader, &third);
-    trio_stop(t, leader);
-    sim_disk_remove(trio_desk(t, leader)->node, "/data/b/t-0");
-    trio_start(t, leader);
-    trio_run(t, 5000);
-    assert_int_equal(trio_partition(t, leader, "t")->leader, -1);
+    corrupt_last_isr_member(t, &leader, &third);
+    brokers_stop(t, leader);
+    sim_disk_remove(brokers_get(t, leader)->node, "/data/b/t-0");
+    brokers_start(t, leader);
+    brokers_run(t, 5000);
+    assert_int_equal(brokers_partition(t, leader, "t")->leader, -1);
     assert_true(is_lost(t, leader, "t", leader));
-    assert_null(replica_dir(trio_replica(t, leader, "t")));
-    assert_int_equal(trio_produce_at(t, leader, "t"), KAFKA_KAFKA_STORAGE_ERROR);
+    assert_null(replica_dir(brokers_replica(t, leader, "t")));
+    assert_int_equal(brokers_produce_at(t, leader, "t"), KAFKA_KAFKA_STORAGE_ERROR);
     int32_t away = other_than(leader, third);
-    trio_stop(t, leader); /* another is to be elected */
-    trio_await_leader(t, away, "t", false);
-    assert_int_equal(trio_elect_unclean(t, away, "t"), KAFKA_NONE);
-    trio_await_leader(t, away, "t", true);
-    assert_int_equal(trio_partition(t, away, "t")->leader, away);
-    trio_start(t, leader); /* it follows, anew */
-    trio_await_isr(t, away, "t", 2);
-    assert_int_equal(trio_read(t, away, "t", 0), RECORDS);
+    brokers_stop(t, leader); /* Stop this broker so that the election picks another replica. */
+    brokers_await_leader(t, away, "t", false);
+    assert_int_equal(brokers_elect_unclean(t, away, "t"), KAFKA_NONE);
+    brokers_await_leader(t, away, "t", true);
+    assert_int_equal(brokers_partition(t, away, "t")->leader, away);
+    brokers_start(t, leader); /* The old leader rejoins as a follower with an empty log. */
+    brokers_await_isr(t, away, "t", 2);
+    assert_int_equal(brokers_read(t, away, "t", 0), RECORDS);
     assert_true(same_log(t, away, leader, "t"));
     assert_false(is_lost(t, away, "t", leader));
-    trio_free(t);
+    three_brokers_free(t);
 }
 
-/* A topic deleted while the broker was away, and one made again under its name. */
-static void what_metadata_does_not_list(void **state)
+/* A topic is deleted, and optionally recreated, while a broker is down. On restart, the broker
+ * renames the old partition directory to -stray. */
+static void test_topic_deleted_while_down(void **state)
 {
     (void)state;
-    for (int made_again = 0; made_again < 2; made_again++) {
-        struct trio *t = trio_new(6, TRIO_ALL);
-        trio_topic(t, "t");
-        trio_topic(t, "kept");
-        trio_produce(t, "t", RECORDS);
-        trio_produce(t, "kept", RECORDS);
-        trio_kill(t, 3);
-        trio_run(t, 4000);
-        trio_delete_topic(t, "t");
-        if (made_again) {
-            trio_topic(t, "t");
-            trio_produce(t, "t", 2);
+    for (int recreated = 0; recreated < 2; recreated++) {
+        struct three_brokers *t = three_brokers_new(6, THREE_BROKERS);
+        brokers_create_topic(t, "t");
+        brokers_create_topic(t, "kept");
+        brokers_produce(t, "t", RECORDS);
+        brokers_produce(t, "kept", RECORDS);
+        brokers_kill(t, 3);
+        brokers_run(t, 4000);
+        brokers_delete_topic(t, "t");
+        if (recreated) {
+            brokers_create_topic(t, "t");
+            brokers_produce(t, "t", 2);
         }
-        trio_start(t, 3);
-        trio_run(t, 3000);
-        assert_true(trio_stray_files(t, 3, "t") > 0);
-        assert_int_equal(trio_stray_files(t, 3, "kept"), 0);
-        int strays = trio_stray_files(t, 3, "t");
-        check_whole(t, "kept", RECORDS);
-        if (made_again) { /* what was promised of the old one is no promise of the new one */
-            check_whole(t, "t", 2);
-            trio_kill(t, 3);
-            trio_start(t, 3);
-            check_whole(t, "t", 2);
-            assert_int_equal(trio_stray_files(t, 3, "t"), strays);
+        brokers_start(t, 3);
+        brokers_run(t, 3000);
+        assert_true(brokers_stray_files(t, 3, "t") > 0);
+        assert_int_equal(brokers_stray_files(t, 3, "kept"), 0);
+        int strays = brokers_stray_files(t, 3, "t");
+        check_fully_replicated(t, "kept", RECORDS);
+        if (recreated) { /* The old topic's checkpoints must not apply to the new topic. */
+            check_fully_replicated(t, "t", 2);
+            brokers_kill(t, 3);
+            brokers_start(t, 3);
+            check_fully_replicated(t, "t", 2);
+            assert_int_equal(brokers_stray_files(t, 3, "t"), strays);
         }
-        trio_stop(t, 3); /* what was set aside stays so */
-        trio_start(t, 3);
-        trio_run(t, 120000);
-        assert_int_equal(trio_stray_files(t, 3, "t"), strays);
-        /* while it is up it is deleted, not set aside */
-        trio_delete_topic(t, "kept");
-        trio_run(t, 120000);
+        brokers_stop(t, 3); /* Stray directories survive a restart. */
+        brokers_start(t, 3);
+        brokers_run(t, 120000);
+        assert_int_equal(brokers_stray_files(t, 3, "t"), strays);
+        /* A topic that is deleted while the broker is running leaves no stray directory. */
+        brokers_delete_topic(t, "kept");
+        brokers_run(t, 120000);
         char path[128];
-        assert_false(trio_segment(t, 3, "kept", path, sizeof path));
-        assert_int_equal(trio_stray_files(t, 3, "kept"), 0);
-        trio_free(t);
+        assert_false(brokers_segment(t, 3, "kept", path, sizeof path));
+        assert_int_equal(brokers_stray_files(t, 3, "kept"), 0);
+        three_brokers_free(t);
     }
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(damage_found_at_the_start),
-        cmocka_unit_test(damage_on_a_full_disk),
-        cmocka_unit_test(a_directory_from_elsewhere),
-        cmocka_unit_test(damage_told_in_an_earlier_life),
-        cmocka_unit_test(damage_found_by_a_leader),
-        cmocka_unit_test(damage_of_the_only_copy),
-        cmocka_unit_test(an_operator_gives_it_up),
-        cmocka_unit_test(given_up_on_a_full_disk),
-        cmocka_unit_test(damage_of_the_last_in_sync),
-        cmocka_unit_test(what_metadata_does_not_list),
-        cmocka_unit_test(the_last_in_sync_with_nothing),
+        cmocka_unit_test(test_corruption_found_at_startup),
+        cmocka_unit_test(test_corruption_on_full_disk),
+        cmocka_unit_test(test_foreign_directory),
+        cmocka_unit_test(test_crash_after_reporting_corruption),
+        cmocka_unit_test(test_corruption_found_by_leader),
+        cmocka_unit_test(test_only_replica_corrupt),
+        cmocka_unit_test(test_unclean_election_resets_log),
+        cmocka_unit_test(test_unclean_election_on_full_disk),
+        cmocka_unit_test(test_last_isr_member_corrupt),
+        cmocka_unit_test(test_topic_deleted_while_down),
+        cmocka_unit_test(test_last_isr_member_loses_directory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* Which directory holds what, as it is told to a controller that is played by the test. The broker
- * has two directories. */
+/* Tests the AssignReplicasToDirs requests (KIP-858) that a broker with two log directories sends to
+ * a fake controller. */
 #include "broker/log/log_internal.h"
 #include "broker/metadata/record.h"
 #include "tests/broker/one_broker.h"
@@ -11,10 +11,11 @@ static const struct uuid unassigned = {{[15] = DIRECTORY_UNASSIGNED}};
 static const struct uuid topic_id = {{[14] = 16}};
 static const struct uuid other_id = {{[14] = 17}};
 
-/* Of what was asked so far this much has been answered: a connection's answers keep its order. */
-static int answered;
+/* Index of the next recorded request to respond to. Responses must be sent in request order. */
+static int next_response;
 
-static void tell(struct troupe *t, enum record_key key, int16_t version, const void *message)
+static void publish(struct fake_voters *t, enum record_key key, int16_t version,
+                    const void *message)
 {
     struct record_list list = {0};
     struct image_delta delta = {0};
@@ -30,38 +31,38 @@ static void tell(struct troupe *t, enum record_key key, int16_t version, const v
     record_list_free(&list);
 }
 
-static void tell_us(struct troupe *t)
+static void publish_registration(struct fake_voters *t)
 {
-    struct register_broker_record us;
+    struct register_broker_record record;
     struct uuid dirs[] = {*log_dir_id(t->broker->dirs[0]), *log_dir_id(t->broker->dirs[1])};
-    wire_defaults(&wire_register_broker_record, &us);
-    us.broker_id = 1;
-    us.broker_epoch = EPOCH;
-    us.log_dirs.items = dirs;
-    us.log_dirs.count = 2;
-    tell(t, RECORD_REGISTER_BROKER, 4, &us);
+    wire_defaults(&wire_register_broker_record, &record);
+    record.broker_id = 1;
+    record.broker_epoch = EPOCH;
+    record.log_dirs.items = dirs;
+    record.log_dirs.count = 2;
+    publish(t, RECORD_REGISTER_BROKER, 4, &record);
 }
 
-static void tell_level(struct troupe *t, int16_t level)
+static void publish_level(struct fake_voters *t, int16_t level)
 {
     struct feature_level_record feature;
     wire_defaults(&wire_feature_level_record, &feature);
     feature.name = wire_str("metadata.version");
     feature.feature_level = level;
-    tell(t, RECORD_FEATURE_LEVEL, 0, &feature);
+    publish(t, RECORD_FEATURE_LEVEL, 0, &feature);
 }
 
-static void tell_topic(struct troupe *t, const char *name, struct uuid id)
+static void publish_topic(struct fake_voters *t, const char *name, struct uuid id)
 {
     struct topic_record topic;
     wire_defaults(&wire_topic_record, &topic);
     topic.name = wire_str(name);
     topic.topic_id = id;
-    tell(t, RECORD_TOPIC, 0, &topic);
+    publish(t, RECORD_TOPIC, 0, &topic);
 }
 
-static void tell_partition_of(struct troupe *t, struct uuid topic, int32_t partition,
-                              const struct uuid *directory, int32_t leader_epoch)
+static void publish_partition_of(struct fake_voters *t, struct uuid topic, int32_t partition,
+                                 const struct uuid *directory, int32_t leader_epoch)
 {
     struct partition_record record;
     struct uuid directories[] = {*directory, unassigned};
@@ -77,16 +78,17 @@ static void tell_partition_of(struct troupe *t, struct uuid topic, int32_t parti
     record.isr = (__typeof__(record.isr)){ids, 2};
     record.directories.items = directories;
     record.directories.count = 2;
-    tell(t, RECORD_PARTITION, 1, &record);
+    publish(t, RECORD_PARTITION, 1, &record);
 }
 
-static void tell_partition(struct troupe *t, int32_t partition, const struct uuid *directory)
-{
-    tell_partition_of(t, topic_id, partition, directory, 0);
-}
-
-static void tell_directory_of(struct troupe *t, struct uuid topic, int32_t partition,
+static void publish_partition(struct fake_voters *t, int32_t partition,
                               const struct uuid *directory)
+{
+    publish_partition_of(t, topic_id, partition, directory, 0);
+}
+
+static void publish_directory_of(struct fake_voters *t, struct uuid topic, int32_t partition,
+                                 const struct uuid *directory)
 {
     struct partition_change_record record;
     struct uuid directories[] = {*directory, unassigned};
@@ -95,53 +97,55 @@ static void tell_directory_of(struct troupe *t, struct uuid topic, int32_t parti
     record.topic_id = topic;
     record.directories.items = directories;
     record.directories.count = 2;
-    tell(t, RECORD_PARTITION_CHANGE, 2, &record);
+    publish(t, RECORD_PARTITION_CHANGE, 2, &record);
 }
 
-static void tell_directory(struct troupe *t, int32_t partition, const struct uuid *directory)
+static void publish_directory(struct fake_voters *t, int32_t partition,
+                              const struct uuid *directory)
 {
-    tell_directory_of(t, topic_id, partition, directory);
+    publish_directory_of(t, topic_id, partition, directory);
 }
 
-static struct troupe *registered(uint64_t seed, int16_t level)
+static struct fake_voters *start_registered_broker(uint64_t seed, int16_t level)
 {
-    struct troupe *t = troupe_new(seed);
-    answered = 0;
-    troupe_leads(t, 2, 4);
-    troupe_run(t, 200);
-    tell_level(t, level);
-    tell_us(t);
-    tell_topic(t, "orders", topic_id);
-    tell_topic(t, "others", other_id);
+    struct fake_voters *t = fake_voters_new(seed);
+    next_response = 0;
+    fake_voters_set_leader(t, 2, 4);
+    fake_voters_run(t, 200);
+    publish_level(t, level);
+    publish_registration(t);
+    publish_topic(t, "orders", topic_id);
+    publish_topic(t, "others", other_id);
     return t;
 }
 
-static const struct assign_replicas_to_dirs_request *asked(struct troupe *t)
+static const struct assign_replicas_to_dirs_request *last_assignment(struct fake_voters *t)
 {
-    struct asked last = *troupe_last(t, WIRE_ASSIGN_REPLICAS_TO_DIRS);
-    return asked_body(t, &last);
+    struct recorded_request last = *fake_voters_last(t, WIRE_ASSIGN_REPLICAS_TO_DIRS);
+    return fake_voters_decode(t, &last);
 }
 
-static int how_often(struct troupe *t)
+static int assignment_count(struct fake_voters *t)
 {
-    return troupe_count(t, WIRE_ASSIGN_REPLICAS_TO_DIRS, 0);
+    return fake_voters_count(t, WIRE_ASSIGN_REPLICAS_TO_DIRS, 0);
 }
 
-static void answer_others(struct troupe *t)
+static void respond_to_others(struct fake_voters *t)
 {
-    while (answered < t->asked_count &&
-           t->asked[answered].header.api_key != WIRE_ASSIGN_REPLICAS_TO_DIRS) {
-        asked_answer(&t->asked[answered], troupe_response(t, t->asked[answered].header.api_key));
-        answered++;
+    while (next_response < t->request_count &&
+           t->requests[next_response].header.api_key != WIRE_ASSIGN_REPLICAS_TO_DIRS) {
+        fake_voters_respond(&t->requests[next_response],
+                            fake_voters_response(t, t->requests[next_response].header.api_key));
+        next_response++;
     }
 }
 
-/* Runs for so long, answering all but what is under test. */
-static void run_beating(struct troupe *t, int64_t for_ms)
+/* Runs the simulation for `for_ms`, responding to every request except AssignReplicasToDirs. */
+static void run_with_heartbeats(struct fake_voters *t, int64_t for_ms)
 {
     for (int64_t run_ms = 0; run_ms < for_ms; run_ms += 20) {
-        answer_others(t);
-        troupe_run(t, 20);
+        respond_to_others(t);
+        fake_voters_run(t, 20);
     }
 }
 
@@ -156,13 +160,14 @@ static int32_t partitions_in(const struct assign_replicas_to_dirs_request *reque
     return count;
 }
 
-/* The same back, each partition with this error. */
-static void answer(struct troupe *t, const struct assign_replicas_to_dirs_request *request,
-                   int16_t whole, int16_t each)
+/* Responds to `request` with the given top-level and per-partition error codes. */
+static void respond(struct fake_voters *t, const struct assign_replicas_to_dirs_request *request,
+                    int16_t top_error, int16_t partition_error)
 {
-    struct assign_replicas_to_dirs_response *r = troupe_response(t, WIRE_ASSIGN_REPLICAS_TO_DIRS);
-    int32_t count = whole == KAFKA_NONE ? request->directories.count : 0;
-    r->error_code = whole;
+    struct assign_replicas_to_dirs_response *r =
+        fake_voters_response(t, WIRE_ASSIGN_REPLICAS_TO_DIRS);
+    int32_t count = top_error == KAFKA_NONE ? request->directories.count : 0;
+    r->error_code = top_error;
     r->directories.count = count;
     r->directories.items = arena_array(&t->arena, (size_t)count + 1, sizeof *r->directories.items);
     for (int32_t i = 0; i < count; i++) {
@@ -181,26 +186,28 @@ static void answer(struct troupe *t, const struct assign_replicas_to_dirs_reques
             for (int32_t p = 0; p < n; p++) {
                 to->topics.items[k].partitions.items[p].partition_index =
                     from->topics.items[k].partitions.items[p].partition_index;
-                to->topics.items[k].partitions.items[p].error_code = each;
+                to->topics.items[k].partitions.items[p].error_code = partition_error;
             }
         }
     }
-    answer_others(t);
-    assert_ptr_equal(&t->asked[answered], troupe_last(t, WIRE_ASSIGN_REPLICAS_TO_DIRS));
-    asked_answer(&t->asked[answered++], r);
-    run_beating(t, SHORT_MS);
+    respond_to_others(t);
+    assert_ptr_equal(&t->requests[next_response],
+                     fake_voters_last(t, WIRE_ASSIGN_REPLICAS_TO_DIRS));
+    fake_voters_respond(&t->requests[next_response++], r);
+    run_with_heartbeats(t, SHORT_MS);
 }
 
-static struct log_dir *dir_of(struct troupe *t, int32_t partition)
+static struct log_dir *dir_of(struct fake_voters *t, int32_t partition)
 {
     struct replica *replica = replicas_find(t->broker->replicas, &topic_id, partition);
     assert_non_null(replica);
     return replica_dir(replica);
 }
 
-/* Each partition of the request is where it says; counts those of either directory. */
-static void check_places(struct troupe *t, const struct assign_replicas_to_dirs_request *request,
-                         int count[2])
+/* Checks that each partition is in the directory that `request` reports, and counts the partitions
+ * per directory. */
+static void check_places(struct fake_voters *t,
+                         const struct assign_replicas_to_dirs_request *request, int count[2])
 {
     for (int32_t i = 0; i < request->directories.count; i++) {
         const __typeof__(request->directories.items[0]) *directory = &request->directories.items[i];
@@ -215,233 +222,245 @@ static void check_places(struct troupe *t, const struct assign_replicas_to_dirs_
     }
 }
 
-/* New ones go where fewest are, and the controller hears where that is, once. */
-static void test_unassigned(void **state)
+/* A new replica goes to the directory with the fewest partitions and is reported once. */
+static void test_placement_is_reported_once(void **state)
 {
     (void)state;
-    struct troupe *t = registered(1, 30);
+    struct fake_voters *t = start_registered_broker(1, 30);
     int count[2] = {0};
     for (int32_t i = 0; i < 6; i++) {
-        tell_partition(t, i, &unassigned);
+        publish_partition(t, i, &unassigned);
     }
-    run_beating(t, 1000);
+    run_with_heartbeats(t, 1000);
     for (int n = 1; count[0] + count[1] < 6; n++) {
-        assert_int_equal(how_often(t), n); /* one at a time */
-        assert_int_equal(asked(t)->broker_id, 1);
-        assert_int_equal(asked(t)->broker_epoch, EPOCH);
-        check_places(t, asked(t), count);
-        answer(t, asked(t), KAFKA_NONE, KAFKA_NONE);
+        assert_int_equal(assignment_count(t), n); /* Only one request is in flight at a time. */
+        assert_int_equal(last_assignment(t)->broker_id, 1);
+        assert_int_equal(last_assignment(t)->broker_epoch, EPOCH);
+        check_places(t, last_assignment(t), count);
+        respond(t, last_assignment(t), KAFKA_NONE, KAFKA_NONE);
     }
-    assert_in_range(count[0], 2, 3); /* the metadata log lies there too */
-    int before = how_often(t);
+    assert_in_range(count[0], 2, 3); /* The first directory also holds the metadata log. */
+    int before = assignment_count(t);
     for (int32_t i = 0; i < 6; i++) {
-        tell_directory(t, i, log_dir_id(dir_of(t, i)));
+        publish_directory(t, i, log_dir_id(dir_of(t, i)));
     }
-    run_beating(t, 20000);
-    assert_int_equal(how_often(t), before);
-    tell_directory(t, 3, &unassigned); /* whoever said that */
-    run_beating(t, SHORT_MS);
-    assert_int_equal(how_often(t), before + 1);
-    troupe_free(t);
+    run_with_heartbeats(t, 20000);
+    assert_int_equal(assignment_count(t), before);
+    /* An assignment that is reset in the metadata is reported again. */
+    publish_directory(t, 3, &unassigned);
+    run_with_heartbeats(t, SHORT_MS);
+    assert_int_equal(assignment_count(t), before + 1);
+    fake_voters_free(t);
 }
 
-static bool names(const struct assign_replicas_to_dirs_request *request, const struct uuid *dir,
-                  const struct uuid *topic, int32_t partition)
+static bool has_assignment(const struct assign_replicas_to_dirs_request *request,
+                           const struct uuid *dir, const struct uuid *topic, int32_t partition)
 {
     int found = 0;
     for (int32_t i = 0; i < request->directories.count; i++) {
-        const __typeof__(request->directories.items[0]) *d = &request->directories.items[i];
-        for (int32_t k = 0; k < d->topics.count; k++) {
-            for (int32_t p = 0; p < d->topics.items[k].partitions.count; p++) {
-                found += uuid_equal(&d->id, dir) &&
-                         uuid_equal(&d->topics.items[k].topic_id, topic) &&
-                         d->topics.items[k].partitions.items[p].partition_index == partition;
+        const __typeof__(request->directories.items[0]) *entry = &request->directories.items[i];
+        for (int32_t k = 0; k < entry->topics.count; k++) {
+            for (int32_t p = 0; p < entry->topics.items[k].partitions.count; p++) {
+                found += uuid_equal(&entry->id, dir) &&
+                         uuid_equal(&entry->topics.items[k].topic_id, topic) &&
+                         entry->topics.items[k].partitions.items[p].partition_index == partition;
             }
         }
     }
     return found == 1;
 }
 
-/* Partitions of two topics in two directories, each under its own. */
-static void test_grouped(void **state)
+/* One request groups its partitions by directory and topic. */
+static void test_request_grouping(void **state)
 {
     (void)state;
-    struct troupe *t = registered(8, 30);
+    struct fake_voters *t = start_registered_broker(8, 30);
     const struct uuid *dirs[] = {log_dir_id(t->broker->dirs[0]), log_dir_id(t->broker->dirs[1])};
     const struct uuid *topics[] = {&topic_id, &other_id};
     for (int32_t i = 0; i < 4; i++) {
-        tell_partition_of(t, *topics[i % 2], i / 2, dirs[i == 1 || i == 2], 0);
+        publish_partition_of(t, *topics[i % 2], i / 2, dirs[i == 1 || i == 2], 0);
     }
-    run_beating(t, 1000);
-    int before = how_often(t);
+    run_with_heartbeats(t, 1000);
+    int before = assignment_count(t);
     for (int32_t i = 0; i < 4; i++) {
-        tell_directory_of(t, *topics[i % 2], i / 2, &unassigned);
+        publish_directory_of(t, *topics[i % 2], i / 2, &unassigned);
     }
-    run_beating(t, SHORT_MS);
-    assert_int_equal(how_often(t), before + 1);
-    assert_int_equal(partitions_in(asked(t)), 4);
+    run_with_heartbeats(t, SHORT_MS);
+    assert_int_equal(assignment_count(t), before + 1);
+    assert_int_equal(partitions_in(last_assignment(t)), 4);
     for (int32_t i = 0; i < 4; i++) {
         struct replica *replica = replicas_find(t->broker->replicas, topics[i % 2], i / 2);
-        assert_true(names(asked(t), log_dir_id(replica_dir(replica)), topics[i % 2], i / 2));
+        assert_true(has_assignment(last_assignment(t), log_dir_id(replica_dir(replica)),
+                                   topics[i % 2], i / 2));
     }
-    troupe_free(t);
+    fake_voters_free(t);
 }
 
-/* Where metadata says. */
-static void test_named(void **state)
+/* A new replica is created in the directory that the metadata assigns. */
+static void test_assigned_directory_is_used(void **state)
 {
     (void)state;
-    struct troupe *t = registered(2, 30);
+    struct fake_voters *t = start_registered_broker(2, 30);
     for (int32_t i = 0; i < 6; i++) {
-        tell_partition(t, i, log_dir_id(t->broker->dirs[1]));
+        publish_partition(t, i, log_dir_id(t->broker->dirs[1]));
     }
-    run_beating(t, 1000);
+    run_with_heartbeats(t, 1000);
     for (int32_t i = 0; i < 6; i++) {
         assert_ptr_equal(dir_of(t, i), t->broker->dirs[1]);
     }
-    assert_int_equal(how_often(t), 0);
-    /* of ours, but not where it is: it stays, and says so */
-    tell_directory(t, 0, log_dir_id(t->broker->dirs[0]));
-    run_beating(t, SHORT_MS);
-    assert_int_equal(how_often(t), 1);
-    assert_int_equal(partitions_in(asked(t)), 1);
-    assert_true(uuid_equal(&asked(t)->directories.items[0].id, log_dir_id(t->broker->dirs[1])));
-    troupe_free(t);
+    assert_int_equal(assignment_count(t), 0);
+    /* If the metadata names the wrong directory, the replica stays and the broker corrects it. */
+    publish_directory(t, 0, log_dir_id(t->broker->dirs[0]));
+    run_with_heartbeats(t, SHORT_MS);
+    assert_int_equal(assignment_count(t), 1);
+    assert_int_equal(partitions_in(last_assignment(t)), 1);
+    assert_true(
+        uuid_equal(&last_assignment(t)->directories.items[0].id, log_dir_id(t->broker->dirs[1])));
+    fake_voters_free(t);
 }
 
-/* Asked again, ever less often, until it is taken. */
-static void test_refused(void **state)
+/* A rejected assignment is retried with increasing backoff until it succeeds. */
+static void test_retry_with_backoff(void **state)
 {
     (void)state;
-    static const int16_t wholes[] = {KAFKA_STALE_BROKER_EPOCH, KAFKA_NONE};
+    static const int16_t top_errors[] = {KAFKA_STALE_BROKER_EPOCH, KAFKA_NONE};
     for (int i = 0; i < 2; i++) {
-        struct troupe *t = registered(3, 30);
-        tell_partition(t, 0, &unassigned);
-        run_beating(t, SHORT_MS);
-        int asked_before = 0;
+        struct fake_voters *t = start_registered_broker(3, 30);
+        publish_partition(t, 0, &unassigned);
+        run_with_heartbeats(t, SHORT_MS);
+        int sent_before = 0;
         int64_t started_us = sim_now_us(t->sim);
         while (sim_now_us(t->sim) - started_us < 60000000) {
-            if (how_often(t) > asked_before) {
-                asked_before = how_often(t);
-                answer(t, asked(t), wholes[i], KAFKA_KAFKA_STORAGE_ERROR);
+            if (assignment_count(t) > sent_before) {
+                sent_before = assignment_count(t);
+                respond(t, last_assignment(t), top_errors[i], KAFKA_KAFKA_STORAGE_ERROR);
             }
-            run_beating(t, 20);
+            run_with_heartbeats(t, 20);
         }
-        assert_in_range(asked_before, 8, 14);
-        while (how_often(t) == asked_before) {
-            run_beating(t, 20);
+        assert_in_range(sent_before, 8, 14);
+        while (assignment_count(t) == sent_before) {
+            run_with_heartbeats(t, 20);
         }
-        answer(t, asked(t), KAFKA_NONE, KAFKA_NONE);
-        run_beating(t, 60000);
-        assert_int_equal(how_often(t), asked_before + 1);
-        troupe_free(t);
+        respond(t, last_assignment(t), KAFKA_NONE, KAFKA_NONE);
+        run_with_heartbeats(t, 60000);
+        assert_int_equal(assignment_count(t), sent_before + 1);
+        fake_voters_free(t);
     }
 }
 
-/* A request holds 2250; the next ones follow at once. */
-static void test_many(void **state)
+/* A request holds at most 2250 partitions. The remainder follows without delay. */
+static void test_request_size_limit(void **state)
 {
     (void)state;
-    struct troupe *t = registered(4, 30);
+    struct fake_voters *t = start_registered_broker(4, 30);
     for (int32_t i = 0; i < 2300; i++) {
-        tell_partition(t, i, &unassigned);
+        publish_partition(t, i, &unassigned);
     }
-    int32_t told = 0;
-    for (int i = 0; told < 2300; i++) {
-        run_beating(t, SHORT_MS);
-        assert_int_equal(how_often(t), i + 1);
-        assert_in_range(partitions_in(asked(t)), 1, 2250);
-        told += partitions_in(asked(t));
-        answer(t, asked(t), KAFKA_NONE, KAFKA_NONE);
+    int32_t reported = 0;
+    for (int i = 0; reported < 2300; i++) {
+        run_with_heartbeats(t, SHORT_MS);
+        assert_int_equal(assignment_count(t), i + 1);
+        assert_in_range(partitions_in(last_assignment(t)), 1, 2250);
+        reported += partitions_in(last_assignment(t));
+        respond(t, last_assignment(t), KAFKA_NONE, KAFKA_NONE);
         assert_in_range(i, 0, 5);
     }
-    assert_int_equal(told, 2300);
-    troupe_free(t);
+    assert_int_equal(reported, 2300);
+    fake_voters_free(t);
 }
 
 static void test_metadata_without_directories(void **state)
 {
     (void)state;
-    struct troupe *t = registered(5, 16);
-    tell_partition(t, 0, &unassigned);
-    run_beating(t, 5000);
-    assert_int_equal(how_often(t), 0);
-    troupe_free(t);
+    struct fake_voters *t = start_registered_broker(5, 16);
+    publish_partition(t, 0, &unassigned);
+    run_with_heartbeats(t, 5000);
+    assert_int_equal(assignment_count(t), 0);
+    fake_voters_free(t);
 }
 
-/* What stops meanwhile leaves nothing behind. */
-static void test_stopped_meanwhile(void **state)
+/* Stopping with a request in flight or awaiting a retry leaks nothing. */
+static void test_stop_with_pending_assignment(void **state)
 {
     (void)state;
     for (int waits = 0; waits < 2; waits++) {
-        struct troupe *t = registered(6, 30);
-        tell_partition(t, 0, &unassigned);
-        run_beating(t, SHORT_MS);
-        if (waits) { /* then it waits to ask again */
-            answer(t, asked(t), KAFKA_STALE_BROKER_EPOCH, KAFKA_NONE);
+        struct fake_voters *t = start_registered_broker(6, 30);
+        publish_partition(t, 0, &unassigned);
+        run_with_heartbeats(t, SHORT_MS);
+        if (waits) { /* The error starts the retry backoff. */
+            respond(t, last_assignment(t), KAFKA_STALE_BROKER_EPOCH, KAFKA_NONE);
         }
         broker_stop(t->broker);
-        troupe_run(t, 20);
+        fake_voters_run(t, 20);
         broker_stop(t->broker);
-        troupe_run(t, 2000);
+        fake_voters_run(t, 2000);
         assert_true(t->stopped);
-        troupe_free(t);
+        fake_voters_free(t);
     }
 }
 
-/* Damage found at the start is told as "lost", and a directory that fails at once with a heartbeat.
- */
+/* A failed log directory is reported immediately in a heartbeat and gets no new replicas. */
 static void test_failed_directory(void **state)
 {
     (void)state;
-    struct err_text why = {"the test says so"};
-    struct troupe *t = registered(7, 30);
-    tell_partition(t, 0, log_dir_id(t->broker->dirs[1]));
-    run_beating(t, SHORT_MS);
-    int beats = troupe_count(t, WIRE_BROKER_HEARTBEAT, 0);
+    struct err_text why = {"injected by the test"};
+    struct fake_voters *t = start_registered_broker(7, 30);
+    publish_partition(t, 0, log_dir_id(t->broker->dirs[1]));
+    run_with_heartbeats(t, SHORT_MS);
+    int beats = fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 0);
     dir_fail(t->broker->dirs[1], ERR_IO, &why);
-    run_beating(t, SHORT_MS);
-    assert_int_equal(troupe_count(t, WIRE_BROKER_HEARTBEAT, 0), beats + 1);
-    const struct broker_heartbeat_request *h = asked_body(t, troupe_last(t, WIRE_BROKER_HEARTBEAT));
+    run_with_heartbeats(t, SHORT_MS);
+    assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 0), beats + 1);
+    const struct broker_heartbeat_request *h =
+        fake_voters_decode(t, fake_voters_last(t, WIRE_BROKER_HEARTBEAT));
     assert_int_equal(h->offline_log_dirs.count, 1);
-    assert_int_equal(how_often(t), 0); /* it is where metadata says, and that is gone */
-    /* new ones go to the other, unless metadata takes this broker to have them */
-    tell_partition(t, 1, &unassigned);
-    tell_partition(t, 2, log_dir_id(t->broker->dirs[1]));
-    run_beating(t, SHORT_MS);
+    assert_int_equal(assignment_count(t),
+                     0); /* The replica stays assigned to the failed directory. */
+    /* New replicas use the healthy directory. Replicas that may already have data in the failed
+     * directory stay offline. */
+    publish_partition(t, 1, &unassigned);
+    publish_partition(t, 2, log_dir_id(t->broker->dirs[1]));
+    run_with_heartbeats(t, SHORT_MS);
     assert_ptr_equal(dir_of(t, 1), t->broker->dirs[0]);
-    tell_partition_of(t, topic_id, 3, &unassigned, 3);
-    run_beating(t, SHORT_MS);
+    publish_partition_of(t, topic_id, 3, &unassigned, 3);
+    run_with_heartbeats(t, SHORT_MS);
     for (int32_t i = 2; i < 4; i++) {
         struct replica *replica = replicas_find(t->broker->replicas, &topic_id, i);
         assert_null(replica_dir(replica));
         assert_int_equal(replica_check(replica, -1, false), KAFKA_KAFKA_STORAGE_ERROR);
     }
-    /* where metadata has it in no directory, it hears that it may be in the one that is offline */
-    while (partitions_in(asked(t)) == 1 &&
-           asked(t)->directories.items[0].topics.items[0].partitions.items[0].partition_index ==
-               1) {
-        int before = how_often(t);
-        answer(t, asked(t), KAFKA_NONE, KAFKA_NONE);
-        assert_int_equal(how_often(t), before + 1);
+    /* The broker reports the unassigned offline replica as being in the failed directory. */
+    while (partitions_in(last_assignment(t)) == 1 && last_assignment(t)
+                                                             ->directories.items[0]
+                                                             .topics.items[0]
+                                                             .partitions.items[0]
+                                                             .partition_index == 1) {
+        int before = assignment_count(t);
+        respond(t, last_assignment(t), KAFKA_NONE, KAFKA_NONE);
+        assert_int_equal(assignment_count(t), before + 1);
     }
-    assert_int_equal(partitions_in(asked(t)), 1);
-    assert_int_equal(
-        asked(t)->directories.items[0].topics.items[0].partitions.items[0].partition_index, 3);
-    assert_true(uuid_equal(&asked(t)->directories.items[0].id, log_dir_id(t->broker->dirs[1])));
-    troupe_free(t);
+    assert_int_equal(partitions_in(last_assignment(t)), 1);
+    assert_int_equal(last_assignment(t)
+                         ->directories.items[0]
+                         .topics.items[0]
+                         .partitions.items[0]
+                         .partition_index,
+                     3);
+    assert_true(
+        uuid_equal(&last_assignment(t)->directories.items[0].id, log_dir_id(t->broker->dirs[1])));
+    fake_voters_free(t);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_unassigned),
-        cmocka_unit_test(test_grouped),
-        cmocka_unit_test(test_named),
-        cmocka_unit_test(test_refused),
-        cmocka_unit_test(test_many),
+        cmocka_unit_test(test_placement_is_reported_once),
+        cmocka_unit_test(test_request_grouping),
+        cmocka_unit_test(test_assigned_directory_is_used),
+        cmocka_unit_test(test_retry_with_backoff),
+        cmocka_unit_test(test_request_size_limit),
         cmocka_unit_test(test_metadata_without_directories),
-        cmocka_unit_test(test_stopped_meanwhile),
+        cmocka_unit_test(test_stop_with_pending_assignment),
         cmocka_unit_test(test_failed_directory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

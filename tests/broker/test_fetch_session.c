@@ -1,5 +1,5 @@
-/* Fetch sessions (KIP-227) as a consumer has them: their epochs, what is answered and what is not,
- * what they cost, and who has to go when there are too many. */
+/* Tests incremental fetch sessions (KIP-227): session epochs, response contents, the work per
+ * request, and cache eviction. */
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "tests/broker/one_broker.h"
@@ -8,33 +8,33 @@ enum { MANY = 1000 };
 
 static const char *const two_slots[] = {"max.incremental.fetch.session.cache.slots=2", NULL};
 
-struct scene {
-    struct desk *desk;
-    struct line *line;
-    struct line *other;
+struct fixture {
+    struct one_broker *server;
+    struct raw_conn *conn;
+    struct raw_conn *other;
     struct arena arena;
-    struct uuid many_id; /* of a topic with MANY partitions */
+    struct uuid many_id; /* Id of a topic with MANY partitions. */
 };
 
-static struct scene *scene_new(uint64_t seed, const char *const *settings)
+static struct fixture *fixture_new(uint64_t seed, const char *const *settings)
 {
-    struct scene *s = mem_zalloc(sizeof *s);
-    s->desk = desk_new(seed, settings);
-    s->line = line_new(s->desk);
-    s->other = line_new(s->desk);
+    struct fixture *s = mem_zalloc(sizeof *s);
+    s->server = one_broker_new(seed, settings);
+    s->conn = raw_conn_new(s->server);
+    s->other = raw_conn_new(s->server);
     return s;
 }
 
-static void scene_free(struct scene *s)
+static void fixture_free(struct fixture *s)
 {
-    line_free(s->line);
-    line_free(s->other);
-    desk_free(s->desk);
+    raw_conn_free(s->conn);
+    raw_conn_free(s->other);
+    one_broker_free(s->server);
     arena_free(&s->arena);
     mem_free(s);
 }
 
-static void make_many(struct scene *s)
+static void create_large_topic(struct fixture *s)
 {
     struct create_topics_request *r = request_new(WIRE_CREATE_TOPICS, &s->arena);
     r->timeout_ms = 5000;
@@ -44,26 +44,26 @@ static void make_many(struct scene *s)
     r->topics.items[0].num_partitions = MANY;
     r->topics.items[0].replication_factor = 1;
     const struct create_topics_response *out =
-        line_ask(s->other, WIRE_CREATE_TOPICS, 7, r, &s->arena);
+        raw_conn_call(s->other, WIRE_CREATE_TOPICS, 7, r, &s->arena);
     assert_int_equal(out->topics.items[0].error_code, KAFKA_NONE);
     s->many_id = out->topics.items[0].topic_id;
-    desk_run(s->desk, 3000);
+    one_broker_run(s->server, 3000);
 }
 
-static void produce(struct scene *s, const char *topic, int32_t partition)
+static void produce(struct fixture *s, const char *topic, int32_t partition)
 {
-    struct produce_request *r = produce_of(&s->arena, -1, 100);
+    struct produce_request *r = new_produce_request(&s->arena, -1, 100);
     r->topic_data.items[0].name = wire_str(topic);
     r->topic_data.items[0].partition_data.items[0].index = partition;
-    const struct produce_response *out = line_ask(s->other, WIRE_PRODUCE, 9, r, &s->arena);
+    const struct produce_response *out = raw_conn_call(s->other, WIRE_PRODUCE, 9, r, &s->arena);
     assert_int_equal(out->responses.items[0].partition_responses.items[0].error_code, KAFKA_NONE);
 }
 
-/* Names `count` partitions of `topic_id` from `first` on, at `offset`. */
-static struct fetch_request *naming(struct scene *s, const struct uuid *topic_id, int32_t first,
-                                    int32_t count, int64_t offset)
+/* Builds a Fetch request at `offset` for `count` consecutive partitions, starting at `first`. */
+static struct fetch_request *build_fetch(struct fixture *s, const struct uuid *topic_id,
+                                         int32_t first, int32_t count, int64_t offset)
 {
-    struct fetch_request *r = fetch_of(&s->arena, offset, 0, 1);
+    struct fetch_request *r = new_fetch_request(&s->arena, offset, 0, 1);
     r->topics.count = count > 0;
     r->topics.items[0].topic = wire_str("");
     r->topics.items[0].topic_id = *topic_id;
@@ -80,28 +80,29 @@ static struct fetch_request *naming(struct scene *s, const struct uuid *topic_id
     return r;
 }
 
-static const struct fetch_response *ask(struct scene *s, struct fetch_request *r, int32_t id,
-                                        int32_t epoch)
+static const struct fetch_response *session_fetch(struct fixture *s, struct fetch_request *r,
+                                                  int32_t id, int32_t epoch)
 {
     r->session_id = id;
     r->session_epoch = epoch;
-    return line_ask(s->line, WIRE_FETCH, 13, r, &s->arena);
+    return raw_conn_call(s->conn, WIRE_FETCH, 13, r, &s->arena);
 }
 
-static const struct fetch_response *go_on(struct scene *s, int32_t id, int32_t epoch)
+static const struct fetch_response *incremental_fetch(struct fixture *s, int32_t id, int32_t epoch)
 {
-    return ask(s, naming(s, &s->desk->topic_id, 0, 0, 0), id, epoch);
+    return session_fetch(s, build_fetch(s, &s->server->topic_id, 0, 0, 0), id, epoch);
 }
 
-static int32_t begin(struct scene *s)
+static int32_t open_session(struct fixture *s)
 {
-    const struct fetch_response *r = ask(s, naming(s, &s->desk->topic_id, 0, 1, 0), 0, 0);
+    const struct fetch_response *r =
+        session_fetch(s, build_fetch(s, &s->server->topic_id, 0, 1, 0), 0, 0);
     assert_int_equal(r->error_code, KAFKA_NONE);
     assert_int_equal(r->responses.count, 1);
     return r->session_id;
 }
 
-static const struct fetch_response_partition *only(const struct fetch_response *r)
+static const struct fetch_response_partition *only_partition(const struct fetch_response *r)
 {
     assert_int_equal(r->error_code, KAFKA_NONE);
     assert_int_equal(r->responses.count, 1);
@@ -109,254 +110,260 @@ static const struct fetch_response_partition *only(const struct fetch_response *
     return &r->responses.items[0].partitions.items[0];
 }
 
-static void test_only_changes_are_told(void **state)
+static void test_only_changes_are_returned(void **state)
 {
     (void)state;
-    struct scene *s = scene_new(61, NULL);
-    int32_t id = begin(s);
+    struct fixture *s = fixture_new(61, NULL);
+    int32_t id = open_session(s);
     assert_true(id > 0);
-    assert_int_equal(go_on(s, id, 1)->responses.count, 0);
+    assert_int_equal(incremental_fetch(s, id, 1)->responses.count, 0);
     produce(s, "t", 0);
-    /* Told until the consumer says that it has it. */
+    /* The record is returned until the consumer advances its fetch offset. */
     for (int32_t epoch = 2; epoch < 4; epoch++) {
-        const struct fetch_response *r = go_on(s, id, epoch);
+        const struct fetch_response *r = incremental_fetch(s, id, epoch);
         assert_int_equal(r->session_id, id);
-        assert_true(only(r)->records.size > 100);
-        assert_int_equal(only(r)->high_watermark, 1);
-        assert_true(uuid_equal(&r->responses.items[0].topic_id, &s->desk->topic_id));
+        assert_true(only_partition(r)->records.size > 100);
+        assert_int_equal(only_partition(r)->high_watermark, 1);
+        assert_true(uuid_equal(&r->responses.items[0].topic_id, &s->server->topic_id));
     }
-    assert_int_equal(ask(s, naming(s, &s->desk->topic_id, 0, 1, 1), id, 4)->responses.count, 0);
-    assert_int_equal(go_on(s, id, 5)->responses.count, 0);
-    /* What has no answer but an error has one every time. */
-    struct uuid stranger = uuid_from_number(99);
-    const struct fetch_response *r = ask(s, naming(s, &stranger, 0, 1, 0), id, 6);
-    assert_int_equal(only(r)->error_code, KAFKA_UNKNOWN_TOPIC_ID);
-    r = go_on(s, id, 7);
-    assert_int_equal(only(r)->error_code, KAFKA_UNKNOWN_TOPIC_ID);
-    /* Forgotten: it is heard of no more. */
-    struct fetch_request *f = naming(s, &s->desk->topic_id, 0, 0, 0);
+    assert_int_equal(
+        session_fetch(s, build_fetch(s, &s->server->topic_id, 0, 1, 1), id, 4)->responses.count, 0);
+    assert_int_equal(incremental_fetch(s, id, 5)->responses.count, 0);
+    /* A partition with an error is included in every response. */
+    struct uuid unknown_id = uuid_from_number(99);
+    const struct fetch_response *r = session_fetch(s, build_fetch(s, &unknown_id, 0, 1, 0), id, 6);
+    assert_int_equal(only_partition(r)->error_code, KAFKA_UNKNOWN_TOPIC_ID);
+    r = incremental_fetch(s, id, 7);
+    assert_int_equal(only_partition(r)->error_code, KAFKA_UNKNOWN_TOPIC_ID);
+    /* A partition listed in forgotten_topics_data no longer appears in responses. */
+    struct fetch_request *f = build_fetch(s, &s->server->topic_id, 0, 0, 0);
     int32_t zero = 0;
     f->forgotten_topics_data.count = 1;
     f->forgotten_topics_data.items =
         arena_array(&s->arena, 1, sizeof *f->forgotten_topics_data.items);
-    f->forgotten_topics_data.items[0].topic_id = stranger;
+    f->forgotten_topics_data.items[0].topic_id = unknown_id;
     f->forgotten_topics_data.items[0].partitions.items = &zero;
     f->forgotten_topics_data.items[0].partitions.count = 1;
-    assert_int_equal(ask(s, f, id, 8)->responses.count, 0);
-    /* And with the last one the session ends. */
-    f->forgotten_topics_data.items[0].topic_id = s->desk->topic_id;
-    r = ask(s, f, id, 9);
+    assert_int_equal(session_fetch(s, f, id, 8)->responses.count, 0);
+    /* Removing the last partition closes the session. */
+    f->forgotten_topics_data.items[0].topic_id = s->server->topic_id;
+    r = session_fetch(s, f, id, 9);
     assert_int_equal(r->error_code, KAFKA_NONE);
     assert_int_equal(r->session_id, 0);
-    assert_int_equal(go_on(s, id, 10)->error_code, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
-    scene_free(s);
+    assert_int_equal(incremental_fetch(s, id, 10)->error_code, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
+    fixture_free(s);
 }
 
-/* A follower that began to follow again in the middle has forgotten the mark that it was told. */
-static void test_what_was_not_kept_is_told_again(void **state)
+/* The high watermark is sent again if a Fetch v18 request reports an older one, as a follower may
+ * after it restarts fetching a partition. */
+static void test_stale_high_watermark_is_resent(void **state)
 {
     (void)state;
-    struct scene *s = scene_new(66, NULL);
-    int32_t id = begin(s);
+    struct fixture *s = fixture_new(66, NULL);
+    int32_t id = open_session(s);
     produce(s, "t", 0);
-    assert_int_equal(only(go_on(s, id, 1))->high_watermark, 1);
-    struct fetch_request *f = naming(s, &s->desk->topic_id, 0, 1, 1);
+    assert_int_equal(only_partition(incremental_fetch(s, id, 1))->high_watermark, 1);
+    struct fetch_request *f = build_fetch(s, &s->server->topic_id, 0, 1, 1);
     f->session_id = id;
     f->session_epoch = 2;
-    f->topics.items[0].partitions.items[0].high_watermark = 1; /* kept */
-    const struct fetch_response *r = line_ask(s->line, WIRE_FETCH, 18, f, &s->arena);
+    f->topics.items[0].partitions.items[0].high_watermark = 1; /* The fetcher is up to date. */
+    const struct fetch_response *r = raw_conn_call(s->conn, WIRE_FETCH, 18, f, &s->arena);
     assert_int_equal(r->responses.count, 0);
     f->session_epoch = 3;
     f->topics.items[0].partitions.items[0].high_watermark = 0;
-    r = line_ask(s->line, WIRE_FETCH, 18, f, &s->arena);
-    assert_int_equal(only(r)->high_watermark, 1);
-    assert_int_equal(go_on(s, id, 4)->responses.count, 0); /* once is enough */
-    scene_free(s);
+    r = raw_conn_call(s->conn, WIRE_FETCH, 18, f, &s->arena);
+    assert_int_equal(only_partition(r)->high_watermark, 1);
+    /* The high watermark is resent only once. */
+    assert_int_equal(incremental_fetch(s, id, 4)->responses.count, 0);
+    fixture_free(s);
 }
 
-static void test_refusals(void **state)
+static void test_session_errors(void **state)
 {
     (void)state;
-    struct scene *s = scene_new(62, NULL);
-    int32_t id = begin(s);
-    assert_int_equal(go_on(s, id + 1, 1)->error_code, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
-    assert_int_equal(go_on(s, id, 2)->error_code, KAFKA_INVALID_FETCH_SESSION_EPOCH);
-    struct fetch_request *f = fetch_of(&s->arena, 0, 0, 1);
+    struct fixture *s = fixture_new(62, NULL);
+    int32_t id = open_session(s);
+    assert_int_equal(incremental_fetch(s, id + 1, 1)->error_code, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
+    assert_int_equal(incremental_fetch(s, id, 2)->error_code, KAFKA_INVALID_FETCH_SESSION_EPOCH);
+    struct fetch_request *f = new_fetch_request(&s->arena, 0, 0, 1);
     f->session_id = id;
     f->session_epoch = 1;
-    const struct fetch_response *r = line_ask(s->line, WIRE_FETCH, 12, f, &s->arena);
+    const struct fetch_response *r = raw_conn_call(s->conn, WIRE_FETCH, 12, f, &s->arena);
     assert_int_equal(r->error_code, KAFKA_FETCH_SESSION_TOPIC_ID_ERROR);
-    assert_int_equal(go_on(s, id, 1)->error_code, KAFKA_NONE); /* none of it cost anything */
-    /* A request that is still parked gives way to the next. */
-    f = naming(s, &s->desk->topic_id, 0, 0, 0);
+    /* The rejected requests did not advance the session epoch. */
+    assert_int_equal(incremental_fetch(s, id, 1)->error_code, KAFKA_NONE);
+    /* A new request in the session fails the delayed request before it. */
+    f = build_fetch(s, &s->server->topic_id, 0, 0, 0);
     f->max_wait_ms = 20000;
     f->session_id = id;
     f->session_epoch = 2;
-    int32_t parked = line_send(s->other, WIRE_FETCH, 13, f);
-    desk_run(s->desk, 100);
-    assert_int_equal(s->other->got, s->other->taken);
-    assert_int_equal(go_on(s, id, 3)->error_code, KAFKA_NONE);
-    r = line_take(s->other, WIRE_FETCH, 13, parked, &s->arena);
+    int32_t delayed = raw_conn_send(s->other, WIRE_FETCH, 13, f);
+    one_broker_run(s->server, 100);
+    assert_int_equal(s->other->received, s->other->consumed);
+    assert_int_equal(incremental_fetch(s, id, 3)->error_code, KAFKA_NONE);
+    r = raw_conn_receive(s->other, WIRE_FETCH, 13, delayed, &s->arena);
     assert_int_equal(r->error_code, KAFKA_INVALID_FETCH_SESSION_EPOCH);
-    /* A full request ends the session it names; a last one begins none. */
-    r = ask(s, naming(s, &s->desk->topic_id, 0, 1, 0), id, 0);
+    /* Epoch 0 replaces the session. Epoch -1 closes it without creating a new one. */
+    r = session_fetch(s, build_fetch(s, &s->server->topic_id, 0, 1, 0), id, 0);
     assert_true(r->session_id != 0 && r->session_id != id);
-    assert_int_equal(go_on(s, id, 4)->error_code, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
+    assert_int_equal(incremental_fetch(s, id, 4)->error_code, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
     id = r->session_id;
-    r = ask(s, naming(s, &s->desk->topic_id, 0, 1, 0), id, -1);
+    r = session_fetch(s, build_fetch(s, &s->server->topic_id, 0, 1, 0), id, -1);
     assert_int_equal(r->session_id, 0);
     assert_int_equal(r->responses.count, 1);
-    assert_int_equal(go_on(s, id, 1)->error_code, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
-    assert_int_equal(fetch_sessions_count(s->desk->broker->api.fetch_sessions), 0);
-    scene_free(s);
+    assert_int_equal(incremental_fetch(s, id, 1)->error_code, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
+    assert_int_equal(fetch_sessions_count(s->server->broker->api.fetch_sessions), 0);
+    fixture_free(s);
 }
 
-/* A consumer that closes ends its session while a request of it is parked: neither is kept waiting
- * nor told of an error. */
-static void test_closing(void **state)
+/* A consumer closes its session while a fetch is delayed. Both requests complete immediately and
+ * without an error. */
+static void test_close_with_delayed_fetch(void **state)
 {
     (void)state;
-    struct scene *s = scene_new(69, NULL);
-    struct fetch_request *f = naming(s, &s->desk->topic_id, 0, 0, 0);
+    struct fixture *s = fixture_new(69, NULL);
+    struct fetch_request *f = build_fetch(s, &s->server->topic_id, 0, 0, 0);
     f->max_wait_ms = 20000;
-    f->session_id = begin(s);
+    f->session_id = open_session(s);
     f->session_epoch = 1;
-    int32_t parked = line_send(s->line, WIRE_FETCH, 13, f);
+    int32_t delayed = raw_conn_send(s->conn, WIRE_FETCH, 13, f);
     f->session_epoch = -1;
-    int32_t last = line_send(s->line, WIRE_FETCH, 13, f);
-    desk_run(s->desk, 100);
-    assert_int_equal(s->line->got, s->line->taken + 2);
-    const struct fetch_response *r = line_take(s->line, WIRE_FETCH, 13, parked, &s->arena);
+    int32_t last = raw_conn_send(s->conn, WIRE_FETCH, 13, f);
+    one_broker_run(s->server, 100);
+    assert_int_equal(s->conn->received, s->conn->consumed + 2);
+    const struct fetch_response *r = raw_conn_receive(s->conn, WIRE_FETCH, 13, delayed, &s->arena);
     assert_int_equal(r->error_code, KAFKA_NONE);
-    r = line_take(s->line, WIRE_FETCH, 13, last, &s->arena);
+    r = raw_conn_receive(s->conn, WIRE_FETCH, 13, last, &s->arena);
     assert_int_equal(r->error_code, KAFKA_NONE);
     assert_int_equal(r->session_id, 0);
-    scene_free(s);
+    fixture_free(s);
 }
 
-/* A session outlives its connection, and what moved while nobody asked is told to the next. */
+/* A session survives a disconnect, and the next fetch returns the changes since then. */
 static void test_dropped_connection(void **state)
 {
     (void)state;
-    struct scene *s = scene_new(63, NULL);
-    int32_t id = begin(s);
-    struct fetch_request *f = naming(s, &s->desk->topic_id, 0, 0, 0);
+    struct fixture *s = fixture_new(63, NULL);
+    int32_t id = open_session(s);
+    struct fetch_request *f = build_fetch(s, &s->server->topic_id, 0, 0, 0);
     f->max_wait_ms = 20000;
     f->session_id = id;
     f->session_epoch = 1;
-    line_send(s->line, WIRE_FETCH, 13, f);
-    desk_run(s->desk, 100);
-    line_free(s->line);
-    desk_run(s->desk, 100);
+    raw_conn_send(s->conn, WIRE_FETCH, 13, f);
+    one_broker_run(s->server, 100);
+    raw_conn_free(s->conn);
+    one_broker_run(s->server, 100);
     produce(s, "t", 0);
-    s->line = line_new(s->desk);
-    assert_true(only(go_on(s, id, 2))->records.size > 100);
-    scene_free(s);
+    s->conn = raw_conn_new(s->server);
+    assert_true(only_partition(incremental_fetch(s, id, 2))->records.size > 100);
+    fixture_free(s);
 }
 
-/* An idle round looks at nothing, and one in which something moved at what moved. */
-static void test_cost_is_of_what_changed(void **state)
+/* An incremental fetch examines only the partitions that changed. */
+static void test_idle_partitions_are_skipped(void **state)
 {
     (void)state;
-    struct scene *s = scene_new(64, NULL);
-    make_many(s);
-    const struct fetch_sessions *all = s->desk->broker->api.fetch_sessions;
-    const struct fetch_response *r = ask(s, naming(s, &s->many_id, 0, MANY, 0), 0, 0);
+    struct fixture *s = fixture_new(64, NULL);
+    create_large_topic(s);
+    const struct fetch_sessions *all = s->server->broker->api.fetch_sessions;
+    const struct fetch_response *r =
+        session_fetch(s, build_fetch(s, &s->many_id, 0, MANY, 0), 0, 0);
     assert_int_equal(r->responses.items[0].partitions.count, MANY);
     int32_t id = r->session_id;
     int32_t epoch = 1;
     uint64_t before = fetch_sessions_looks(all);
     assert_int_equal(before, MANY);
     for (int i = 0; i < 50; i++) {
-        assert_int_equal(go_on(s, id, epoch++)->responses.count, 0);
+        assert_int_equal(incremental_fetch(s, id, epoch++)->responses.count, 0);
     }
     assert_int_equal(fetch_sessions_looks(all), before);
     for (int32_t i = 0; i < 3; i++) {
         produce(s, "many", 10 * i);
     }
-    r = go_on(s, id, epoch++);
+    r = incremental_fetch(s, id, epoch++);
     assert_int_equal(r->responses.count, 1);
     assert_int_equal(r->responses.items[0].partitions.count, 3);
     assert_int_equal(fetch_sessions_looks(all), before + 3);
-    scene_free(s);
+    fixture_free(s);
 }
 
-/* Retention moves the start of a log that nobody writes to. */
-static void test_start_is_told(void **state)
+/* When retention advances the log start offset of an idle partition, the session reports it. */
+static void test_log_start_offset_is_reported(void **state)
 {
     (void)state;
-    struct scene *s = scene_new(66, NULL);
-    produce(s, "t", 0); /* long ago, by its own time */
-    int32_t id = ask(s, naming(s, &s->desk->topic_id, 0, 1, 1), 0, 0)->session_id;
-    assert_int_equal(go_on(s, id, 1)->responses.count, 0);
-    desk_run(s->desk, 65000);
-    assert_int_equal(only(go_on(s, id, 2))->log_start_offset, 1);
-    assert_int_equal(go_on(s, id, 3)->responses.count, 0);
-    scene_free(s);
+    struct fixture *s = fixture_new(66, NULL);
+    produce(s, "t", 0); /* The record's timestamp is already past retention. */
+    int32_t id = session_fetch(s, build_fetch(s, &s->server->topic_id, 0, 1, 1), 0, 0)->session_id;
+    assert_int_equal(incremental_fetch(s, id, 1)->responses.count, 0);
+    one_broker_run(s->server, 65000);
+    assert_int_equal(only_partition(incremental_fetch(s, id, 2))->log_start_offset, 1);
+    assert_int_equal(incremental_fetch(s, id, 3)->responses.count, 0);
+    fixture_free(s);
 }
 
-/* With all slots taken: no session, unless one has been silent for two minutes, or is smaller and
- * older than that. */
-static void test_slots(void **state)
+/* When the cache is full, a new session can evict only a session that has been idle for two
+ * minutes, or a smaller one that is more than two minutes old. */
+static void test_eviction(void **state)
 {
     (void)state;
-    struct scene *s = scene_new(65, two_slots);
-    make_many(s);
-    int32_t first = begin(s);
-    int32_t second = begin(s);
+    struct fixture *s = fixture_new(65, two_slots);
+    create_large_topic(s);
+    int32_t first = open_session(s);
+    int32_t second = open_session(s);
     assert_true(first != 0 && second != 0);
-    assert_int_equal(begin(s), 0);
-    assert_int_equal(ask(s, naming(s, &s->many_id, 0, 5, 0), 0, 0)->session_id, 0);
-    desk_run(s->desk, 100000);
-    assert_int_equal(go_on(s, first, 1)->error_code, KAFKA_NONE);
-    assert_int_equal(go_on(s, second, 1)->error_code, KAFKA_NONE);
-    desk_run(s->desk, 30000);      /* both are old now, and neither is silent */
-    assert_int_equal(begin(s), 0); /* as large as they are */
-    int32_t larger = ask(s, naming(s, &s->many_id, 0, 5, 0), 0, 0)->session_id;
+    assert_int_equal(open_session(s), 0);
+    assert_int_equal(session_fetch(s, build_fetch(s, &s->many_id, 0, 5, 0), 0, 0)->session_id, 0);
+    one_broker_run(s->server, 100000);
+    assert_int_equal(incremental_fetch(s, first, 1)->error_code, KAFKA_NONE);
+    assert_int_equal(incremental_fetch(s, second, 1)->error_code, KAFKA_NONE);
+    one_broker_run(s->server,
+                   30000); /* Both sessions are now over two minutes old, but not idle. */
+    assert_int_equal(open_session(s), 0); /* A session of equal size evicts neither. */
+    int32_t larger = session_fetch(s, build_fetch(s, &s->many_id, 0, 5, 0), 0, 0)->session_id;
     assert_true(larger != 0);
-    assert_int_equal(go_on(s, first, 2)->error_code, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
-    assert_int_equal(go_on(s, second, 2)->error_code, KAFKA_NONE);
-    desk_run(s->desk, 110000);
-    assert_int_equal(go_on(s, second, 3)->error_code, KAFKA_NONE);
-    desk_run(s->desk, 20000);
-    assert_true(begin(s) != 0);
-    assert_int_equal(go_on(s, larger, 1)->error_code, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
-    assert_int_equal(fetch_sessions_count(s->desk->broker->api.fetch_sessions), 2);
-    scene_free(s);
+    assert_int_equal(incremental_fetch(s, first, 2)->error_code, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
+    assert_int_equal(incremental_fetch(s, second, 2)->error_code, KAFKA_NONE);
+    one_broker_run(s->server, 110000);
+    assert_int_equal(incremental_fetch(s, second, 3)->error_code, KAFKA_NONE);
+    one_broker_run(s->server, 20000);
+    assert_true(open_session(s) != 0);
+    assert_int_equal(incremental_fetch(s, larger, 1)->error_code, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
+    assert_int_equal(fetch_sessions_count(s->server->broker->api.fetch_sessions), 2);
+    fixture_free(s);
 }
 
-static void test_followers_leave_none_behind(void **state)
+static void test_abandoned_follower_sessions_expire(void **state)
 {
     (void)state;
-    struct scene *s = scene_new(67, NULL);
-    const struct fetch_sessions *all = s->desk->broker->api.fetch_sessions;
-    int32_t consumers = begin(s);
+    struct fixture *s = fixture_new(67, NULL);
+    const struct fetch_sessions *all = s->server->broker->api.fetch_sessions;
+    int32_t consumers = open_session(s);
     for (int32_t lost = 0; lost < 3; lost++) {
-        struct fetch_request *r = naming(s, &s->desk->topic_id, 0, 1, 0);
+        struct fetch_request *r = build_fetch(s, &s->server->topic_id, 0, 1, 0);
         r->replica_id = 1;
-        assert_true(ask(s, r, 0, 0)->session_id != 0);
+        assert_true(session_fetch(s, r, 0, 0)->session_id != 0);
     }
-    desk_run(s->desk, 25000);
-    assert_int_equal(go_on(s, consumers, 1)->error_code, KAFKA_NONE);
+    one_broker_run(s->server, 25000);
+    assert_int_equal(incremental_fetch(s, consumers, 1)->error_code, KAFKA_NONE);
     assert_int_equal(fetch_sessions_count(all), 4);
-    desk_run(s->desk, 15000);
-    assert_int_equal(go_on(s, consumers, 2)->error_code, KAFKA_NONE);
+    one_broker_run(s->server, 15000);
+    assert_int_equal(incremental_fetch(s, consumers, 2)->error_code, KAFKA_NONE);
     assert_int_equal(fetch_sessions_count(all), 1);
-    scene_free(s);
+    fixture_free(s);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_changes_are_told),
-        cmocka_unit_test(test_what_was_not_kept_is_told_again),
-        cmocka_unit_test(test_refusals),
-        cmocka_unit_test(test_closing),
+        cmocka_unit_test(test_only_changes_are_returned),
+        cmocka_unit_test(test_stale_high_watermark_is_resent),
+        cmocka_unit_test(test_session_errors),
+        cmocka_unit_test(test_close_with_delayed_fetch),
         cmocka_unit_test(test_dropped_connection),
-        cmocka_unit_test(test_cost_is_of_what_changed),
-        cmocka_unit_test(test_start_is_told),
-        cmocka_unit_test(test_slots),
-        cmocka_unit_test(test_followers_leave_none_behind),
+        cmocka_unit_test(test_idle_partitions_are_skipped),
+        cmocka_unit_test(test_log_start_offset_is_reported),
+        cmocka_unit_test(test_eviction),
+        cmocka_unit_test(test_abandoned_follower_sessions_expire),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

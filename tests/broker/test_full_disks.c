@@ -1,333 +1,340 @@
-/* Disks that records have filled, or something else: who serves and who leads. */
+/* Tests leadership and availability when disks are full. */
 #include "broker/server/server_internal.h"
 #include "tests/broker/three_brokers.h"
 
-static const char second[] = "/data/b";
+static const char second_dir[] = "/data/b";
 
-/* A follower's other directory is full: what is in the first goes on being copied. */
-static void a_full_one_holds_up_itself_alone(void **state)
+/* A follower with one full log directory keeps replicating the partitions in the other. */
+static void test_full_directory_does_not_block_others(void **state)
 {
     (void)state;
     enum { TOPICS = 8 };
-    struct trio *t = trio_new(7, TRIO_ALL);
+    struct three_brokers *t = three_brokers_new(7, THREE_BROKERS);
     char names[TOPICS][3] = {{0}};
     const char *full = NULL;
     const char *beside = NULL;
     for (int i = 0; i < TOPICS; i++) {
         names[i][0] = 't';
         names[i][1] = (char)('0' + i);
-        trio_topic(t, names[i]);
-        if (trio_leader(t, names[i]) == 1 && trio_in_second(t, 2, names[i])) {
+        brokers_create_topic(t, names[i]);
+        if (brokers_leader(t, names[i]) == 1 && brokers_in_second_dir(t, 2, names[i])) {
             full = names[i];
-        } else if (trio_leader(t, names[i]) == 1) {
+        } else if (brokers_leader(t, names[i]) == 1) {
             beside = names[i];
         }
     }
     assert_non_null(full);
     assert_non_null(beside);
-    trio_produce(t, full, 1);
-    trio_produce(t, beside, 1);
-    sim_disk_fail(trio_desk(t, 2)->node, 1U << SIM_WRITE, second, 1, ERR_NO_SPACE, true);
-    (void)trio_produce_at(t, 1, full); /* its followers are waited for */
+    brokers_produce(t, full, 1);
+    brokers_produce(t, beside, 1);
+    sim_disk_fail(brokers_get(t, 2)->node, 1U << SIM_WRITE, second_dir, 1, ERR_NO_SPACE, true);
+    (void)brokers_produce_at(t, 1, full); /* This acks=all request waits for the full follower. */
     for (int i = 0; i < 10; i++) {
-        trio_produce(t, beside, 1);
-        trio_run(t, 5000);
-        assert_int_equal(trio_partition(t, 1, beside)->isr.count, 3);
+        brokers_produce(t, beside, 1);
+        brokers_run(t, 5000);
+        assert_int_equal(brokers_partition(t, 1, beside)->isr.count, 3);
     }
-    assert_int_equal(trio_partition(t, 1, full)->isr.count, 2);
-    sim_disk_heal(trio_desk(t, 2)->node);
-    trio_await_isr(t, 1, full, 3);
-    trio_free(t);
+    assert_int_equal(brokers_partition(t, 1, full)->isr.count, 2);
+    sim_disk_heal(brokers_get(t, 2)->node);
+    brokers_await_isr(t, 1, full, 3);
+    three_brokers_free(t);
 }
 
-/* Who leads and has no room for records lets another lead that has some. */
-static void a_full_leader_lets_another_lead(void **state)
+/* A leader whose disk is full hands leadership to an in-sync follower with free space. */
+static void test_full_leader_hands_off(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(3, TRIO_ALL);
-    trio_topic(t, "b");
-    trio_produce(t, "b", 1);
-    int32_t first = trio_leader(t, "b");
+    struct three_brokers *t = three_brokers_new(3, THREE_BROKERS);
+    brokers_create_topic(t, "b");
+    brokers_produce(t, "b", 1);
+    int32_t first = brokers_leader(t, "b");
     int32_t next = first % 3 + 1;
     int32_t last = next % 3 + 1;
-    trio_leave_room(t, first, 0);
-    trio_leave_room(t, next, 20000);
-    trio_run(t, 6000); /* looked at with checkpoints */
-    assert_int_equal(trio_produce_at(t, first, "b"), KAFKA_KAFKA_STORAGE_ERROR);
-    trio_run(t, 10000);
-    assert_int_equal(trio_partition(t, last, "b")->leader, last);
-    (void)trio_produce_at(t, last, "b"); /* the other one is waited for */
-    trio_run(t, 60000);
-    assert_int_equal(trio_produce_at(t, last, "b"), 0);
-    /* No metadata of that fits on its disk: a consumer would wait there for what never comes. */
-    assert_int_equal(trio_read(t, first, "b", 0), -KAFKA_NOT_LEADER_OR_FOLLOWER);
-    assert_int_equal(trio_metadata(t, first, "b", first).leader, -1);
-    sim_disk_limit(trio_desk(t, first)->node, INT64_C(1) << 30);
-    sim_disk_limit(trio_desk(t, next)->node, INT64_C(1) << 30);
-    trio_await_isr(t, last, "b", 3);
-    assert_int_equal(trio_read(t, last, "b", 0), 3);
-    trio_free(t);
+    brokers_set_free_space(t, first, 0);
+    brokers_set_free_space(t, next, 20000);
+    brokers_run(t, 6000); /* Free space is measured at each checkpoint. */
+    assert_int_equal(brokers_produce_at(t, first, "b"), KAFKA_KAFKA_STORAGE_ERROR);
+    brokers_run(t, 10000);
+    assert_int_equal(brokers_partition(t, last, "b")->leader, last);
+    /* This request may wait for a full follower that is still in the ISR. */
+    (void)brokers_produce_at(t, last, "b");
+    brokers_run(t, 60000);
+    assert_int_equal(brokers_produce_at(t, last, "b"), 0);
+    /* The old leader cannot store the metadata of the leader change. It must still turn consumers
+     * away, or they would wait there forever. */
+    assert_int_equal(brokers_read(t, first, "b", 0), -KAFKA_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(brokers_metadata(t, first, "b", first).leader, -1);
+    sim_disk_limit(brokers_get(t, first)->node, INT64_C(1) << 30);
+    sim_disk_limit(brokers_get(t, next)->node, INT64_C(1) << 30);
+    brokers_await_isr(t, last, "b", 3);
+    assert_int_equal(brokers_read(t, last, "b", 0), 3);
+    three_brokers_free(t);
 }
 
-/* Balanced disks fill up together: it would help nobody to let another lead. */
-static void where_all_are_full_no_leader_moves(void **state)
+/* If all disks fill up together, moving leadership would not help, so the leader stays. */
+static void test_no_handoff_if_all_are_full(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(3, TRIO_ALL);
-    trio_topic(t, "b");
-    trio_produce(t, "b", 1);
-    int32_t first = trio_leader(t, "b");
+    struct three_brokers *t = three_brokers_new(3, THREE_BROKERS);
+    brokers_create_topic(t, "b");
+    brokers_produce(t, "b", 1);
+    int32_t first = brokers_leader(t, "b");
     for (int32_t id = 1; id <= 3; id++) {
-        trio_leave_room(t, id, 500);
+        brokers_set_free_space(t, id, 500);
     }
     for (int i = 0; i < 20; i++) {
-        trio_run(t, 3000);
-        (void)trio_produce_at(t, first, "b");
+        brokers_run(t, 3000);
+        (void)brokers_produce_at(t, first, "b");
     }
-    assert_int_equal(trio_produce_at(t, first, "b"), KAFKA_KAFKA_STORAGE_ERROR);
-    assert_int_equal(trio_partition(t, first, "b")->leader_epoch, 0);
-    assert_int_equal(trio_partition(t, first, "b")->isr.count, 3);
-    trio_free(t);
+    assert_int_equal(brokers_produce_at(t, first, "b"), KAFKA_KAFKA_STORAGE_ERROR);
+    assert_int_equal(brokers_partition(t, first, "b")->leader_epoch, 0);
+    assert_int_equal(brokers_partition(t, first, "b")->isr.count, 3);
+    three_brokers_free(t);
 }
 
-/* Where something else than bytes is lacking (a quota, inodes) the volume seems to have room. */
-static void no_leader_moves_to_who_is_full(void **state)
+/* Leadership does not move to a broker whose writes fail with ENOSPC although its volume reports
+ * free space, as with an exhausted quota or inode table. */
+static void test_no_handoff_to_full_follower(void **state)
 {
     (void)state;
     enum { TOPICS = 12 };
-    struct trio *t = trio_new(3, TRIO_ALL);
+    struct three_brokers *t = three_brokers_new(3, THREE_BROKERS);
     char names[TOPICS][3] = {{0}};
     const char *led[4] = {0};
     for (int i = 0; i < TOPICS; i++) {
         names[i][0] = 't';
         names[i][1] = (char)('a' + i);
-        trio_topic(t, names[i]);
-        if (trio_in_second(t, 1, names[i]) && trio_in_second(t, 2, names[i]) &&
-            trio_in_second(t, 3, names[i])) {
-            led[trio_leader(t, names[i])] = names[i];
+        brokers_create_topic(t, names[i]);
+        if (brokers_in_second_dir(t, 1, names[i]) && brokers_in_second_dir(t, 2, names[i]) &&
+            brokers_in_second_dir(t, 3, names[i])) {
+            led[brokers_leader(t, names[i])] = names[i];
         }
     }
     for (int32_t id = 1; id <= 3; id++) {
         assert_non_null(led[id]);
-        sim_disk_fail(trio_desk(t, id)->node, 1U << SIM_WRITE, second, 1, ERR_NO_SPACE, true);
+        sim_disk_fail(brokers_get(t, id)->node, 1U << SIM_WRITE, second_dir, 1, ERR_NO_SPACE, true);
     }
     for (int i = 0; i < 30; i++) {
         int32_t id = i % 3 + 1;
-        assert_int_equal(trio_produce_at(t, id, led[id]), KAFKA_KAFKA_STORAGE_ERROR);
-        trio_run(t, 500);
+        assert_int_equal(brokers_produce_at(t, id, led[id]), KAFKA_KAFKA_STORAGE_ERROR);
+        brokers_run(t, 500);
     }
     for (int32_t id = 1; id <= 3; id++) {
-        assert_int_equal(trio_partition(t, 1, led[id])->leader_epoch, 0);
-        assert_int_equal(trio_partition(t, 1, led[id])->isr.count, 3);
+        assert_int_equal(brokers_partition(t, 1, led[id])->leader_epoch, 0);
+        assert_int_equal(brokers_partition(t, 1, led[id])->isr.count, 3);
     }
-    trio_free(t);
+    three_brokers_free(t);
 }
 
-/* What the leader alone has acknowledged is not lost to one in sync that lags. */
-static void who_lacks_records_does_not_inherit(void **state)
+/* A lagging in-sync follower is not chosen as the new leader, as acks=1 records would be lost. */
+static void test_no_handoff_to_lagging_follower(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(3, TRIO_ALL);
-    trio_topic(t, "b");
-    trio_produce(t, "b", 1);
-    int32_t first = trio_leader(t, "b");
-    int32_t lags = first == 1 ? 2 : 1; /* would be asked first */
+    struct three_brokers *t = three_brokers_new(3, THREE_BROKERS);
+    brokers_create_topic(t, "b");
+    brokers_produce(t, "b", 1);
+    int32_t first = brokers_leader(t, "b");
+    int32_t lags = first == 1 ? 2 : 1; /* This follower would be the first candidate. */
     int32_t next = 6 - first - lags;
-    sim_disk_stall(trio_desk(t, lags)->node, 5000000);
-    assert_int_equal(trio_produce_with(t, first, "b", 1), 0);
-    trio_run(t, 500);
-    trio_leave_room(t, first, 0);
-    assert_int_equal(trio_produce_with(t, first, "b", 1), KAFKA_KAFKA_STORAGE_ERROR);
-    trio_run(t, 10000);
-    assert_int_equal(trio_partition(t, next, "b")->leader, next);
-    assert_int_equal(trio_read(t, next, "b", 0), 2);
-    trio_free(t);
+    sim_disk_stall(brokers_get(t, lags)->node, 5000000);
+    assert_int_equal(brokers_produce_acks(t, first, "b", 1), 0);
+    brokers_run(t, 500);
+    brokers_set_free_space(t, first, 0);
+    assert_int_equal(brokers_produce_acks(t, first, "b", 1), KAFKA_KAFKA_STORAGE_ERROR);
+    brokers_run(t, 10000);
+    assert_int_equal(brokers_partition(t, next, "b")->leader, next);
+    assert_int_equal(brokers_read(t, next, "b", 0), 2);
+    three_brokers_free(t);
 }
 
-/* Two topics that broker 1 leads out of its second directory. */
-static void two_led_in_second(struct trio *t, char led[2][3])
+/* Creates topics until broker 1 leads two from its second log directory; returns their names. */
+static void create_topics_in_second_dir(struct three_brokers *t, char led[2][3])
 {
     int count = 0;
     for (char letter = 'a'; letter <= 'z' && count < 2; letter++) {
         led[count][0] = 't';
         led[count][1] = letter;
         led[count][2] = '\0';
-        trio_topic(t, led[count]);
-        count += trio_leader(t, led[count]) == 1 && trio_in_second(t, 1, led[count]);
+        brokers_create_topic(t, led[count]);
+        count += brokers_leader(t, led[count]) == 1 && brokers_in_second_dir(t, 1, led[count]);
     }
     assert_int_equal(count, 2);
 }
 
-/* It lacks nothing yet, and would be waited for with the next record. */
-static void who_is_full_stays_out_of_sync(void **state)
+/* A full broker stays out of the ISR even while it is caught up, because it would block the next
+ * acks=all request. */
+static void test_full_broker_stays_out_of_isr(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(3, TRIO_ALL);
+    struct three_brokers *t = three_brokers_new(3, THREE_BROKERS);
     char led[2][3];
-    two_led_in_second(t, led);
-    trio_produce(t, led[1], 1);
-    sim_disk_fail(trio_desk(t, 1)->node, 1U << SIM_WRITE, second, 1, ERR_NO_SPACE, true);
-    assert_int_equal(trio_produce_at(t, 1, led[0]), KAFKA_KAFKA_STORAGE_ERROR);
-    assert_int_equal(trio_produce_at(t, 1, led[1]), KAFKA_KAFKA_STORAGE_ERROR);
-    trio_run(t, 4000);
-    assert_int_not_equal(trio_leader(t, led[1]), 1);
-    trio_produce(t, led[1], 2);
-    sim_disk_heal(trio_desk(t, 1)->node);
-    trio_await_isr(t, 1, led[1], 3);
-    trio_free(t);
+    create_topics_in_second_dir(t, led);
+    brokers_produce(t, led[1], 1);
+    sim_disk_fail(brokers_get(t, 1)->node, 1U << SIM_WRITE, second_dir, 1, ERR_NO_SPACE, true);
+    assert_int_equal(brokers_produce_at(t, 1, led[0]), KAFKA_KAFKA_STORAGE_ERROR);
+    assert_int_equal(brokers_produce_at(t, 1, led[1]), KAFKA_KAFKA_STORAGE_ERROR);
+    brokers_run(t, 4000);
+    assert_int_not_equal(brokers_leader(t, led[1]), 1);
+    brokers_produce(t, led[1], 2);
+    sim_disk_heal(brokers_get(t, 1)->node);
+    brokers_await_isr(t, 1, led[1], 3);
+    three_brokers_free(t);
 }
 
-/* However long others have found nobody. */
-static void who_is_refused_anew_need_not_wait(void **state)
+/* A newly failing partition is handed off promptly, even while another partition's handoff is in a
+ * long backoff. */
+static void test_new_handoff_skips_backoff(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(3, TRIO_ALL);
+    struct three_brokers *t = three_brokers_new(3, THREE_BROKERS);
     char led[2][3];
-    two_led_in_second(t, led);
-    sim_disk_fail(trio_desk(t, 2)->node, 1U << SIM_WRITE, second, 1, ERR_NO_SPACE, true);
-    sim_disk_fail(trio_desk(t, 3)->node, 1U << SIM_WRITE, second, 1, ERR_NO_SPACE, true);
-    assert_int_equal(trio_produce_with(t, 1, led[0], 1), 0);
-    sim_disk_fail(trio_desk(t, 1)->node, 1U << SIM_WRITE, second, 1, ERR_NO_SPACE, true);
-    assert_int_equal(trio_produce_with(t, 1, led[0], 1), KAFKA_KAFKA_STORAGE_ERROR);
-    trio_run(t, 70000); /* asked for the last time after 62 s, and again after 126 s */
-    sim_disk_heal(trio_desk(t, 2)->node);
-    trio_run(t, 2000);
-    assert_int_equal(trio_produce_at(t, 1, led[1]), KAFKA_KAFKA_STORAGE_ERROR);
-    trio_run(t, 4000);
-    assert_int_equal(trio_leader(t, led[1]), 2);
-    trio_free(t);
+    create_topics_in_second_dir(t, led);
+    sim_disk_fail(brokers_get(t, 2)->node, 1U << SIM_WRITE, second_dir, 1, ERR_NO_SPACE, true);
+    sim_disk_fail(brokers_get(t, 3)->node, 1U << SIM_WRITE, second_dir, 1, ERR_NO_SPACE, true);
+    assert_int_equal(brokers_produce_acks(t, 1, led[0], 1), 0);
+    sim_disk_fail(brokers_get(t, 1)->node, 1U << SIM_WRITE, second_dir, 1, ERR_NO_SPACE, true);
+    assert_int_equal(brokers_produce_acks(t, 1, led[0], 1), KAFKA_KAFKA_STORAGE_ERROR);
+    brokers_run(t, 70000); /* The handoff is retried after 62 s and then not until 126 s. */
+    sim_disk_heal(brokers_get(t, 2)->node);
+    brokers_run(t, 2000);
+    assert_int_equal(brokers_produce_at(t, 1, led[1]), KAFKA_KAFKA_STORAGE_ERROR);
+    brokers_run(t, 4000);
+    assert_int_equal(brokers_leader(t, led[1]), 2);
+    three_brokers_free(t);
 }
 
-/* Most voters lack room: what is there is served, no epoch is wasted, and they go on later. */
-static void a_full_quorum_goes_on_later(void **state)
+/* While a majority of voters have full disks, existing records stay readable and the quorum does
+ * not hold endless elections. The cluster recovers when space is freed. */
+static void test_full_quorum_recovers(void **state)
 {
     (void)state;
-    for (int count = TRIO_ONE; count <= TRIO_ALL; count += 2) {
-        struct trio *t = trio_new(2, count);
-        trio_topic(t, "b");
-        trio_produce(t, "b", 2);
+    for (int count = ONE_BROKER; count <= THREE_BROKERS; count += 2) {
+        struct three_brokers *t = three_brokers_new(2, count);
+        brokers_create_topic(t, "b");
+        brokers_produce(t, "b", 2);
         for (int32_t id = 1; id <= (count + 1) / 2; id++) {
-            sim_disk_limit(trio_desk(t, id)->node, sim_disk_used(trio_desk(t, id)->node));
+            sim_disk_limit(brokers_get(t, id)->node, sim_disk_used(brokers_get(t, id)->node));
         }
-        (void)trio_produce_at(t, trio_leader(t, "b"), "b");
-        trio_run(t, 120000);
-        assert_int_equal(trio_read(t, trio_leader(t, "b"), "b", 0), 2);
-        assert_true(quorum_epoch(trio_desk(t, count)->broker->quorum) < 10);
+        (void)brokers_produce_at(t, brokers_leader(t, "b"), "b");
+        brokers_run(t, 120000);
+        assert_int_equal(brokers_read(t, brokers_leader(t, "b"), "b", 0), 2);
+        assert_true(quorum_epoch(brokers_get(t, count)->broker->quorum) < 10);
         for (int32_t id = 1; id <= count; id++) {
-            sim_disk_limit(trio_desk(t, id)->node, INT64_C(1) << 30);
+            sim_disk_limit(brokers_get(t, id)->node, INT64_C(1) << 30);
         }
-        trio_run(t, 10000);
-        trio_topic(t, "new");
-        trio_produce(t, "new", 1);
-        trio_free(t);
+        brokers_run(t, 10000);
+        brokers_create_topic(t, "new");
+        brokers_produce(t, "new", 1);
+        three_brokers_free(t);
     }
 }
 
-/* Nobody would get what the active controller cannot write: another one takes over, and the cluster
- * goes on. */
-static void a_full_controller_lets_another_lead(void **state)
+/* An active controller whose disk is full resigns, and another voter takes over. */
+static void test_full_controller_resigns(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(1, TRIO_ALL);
-    int32_t first = trio_active_controller(t);
+    struct three_brokers *t = three_brokers_new(1, THREE_BROKERS);
+    int32_t first = brokers_active_controller(t);
     assert_true(first > 0);
-    struct desk *full = trio_desk(t, first);
+    struct one_broker *full = brokers_get(t, first);
     sim_disk_limit(full->node, sim_disk_used(full->node));
-    full->ready = false; /* others are asked */
-    trio_topic(t, "new");
-    int32_t next = trio_active_controller(t);
+    full->ready = false; /* The fixture now sends admin requests to other brokers. */
+    brokers_create_topic(t, "new");
+    int32_t next = brokers_active_controller(t);
     assert_true(next > 0 && next != first);
-    assert_int_equal(trio_partition(t, next, "new")->replicas.count, 3);
+    assert_int_equal(brokers_partition(t, next, "new")->replicas.count, 3);
     sim_disk_limit(full->node, INT64_C(1) << 30);
-    trio_await_isr(t, first, "new", 3);
-    trio_free(t);
+    brokers_await_isr(t, first, "new", 3);
+    three_brokers_free(t);
 }
 
-/* A disk that records have filled, and another broker that is started again: what the full one
- * leads, and what it is to lead now, is taken over by those who have room. */
-static void a_restart_beside_a_full_one(void **state)
+/* One broker is full while another restarts. Every partition ends up with a leader that can accept
+ * records. */
+static void test_restart_while_peer_is_full(void **state)
 {
     (void)state;
     enum { TOPICS = 40, FULL = 2 };
-    struct trio *t = trio_new(3, TRIO_ALL);
-    char names[TOPICS][TRIO_NAME_BYTES];
-    (void)trio_fill(t, FULL, names, TOPICS, 3, 30000);
-    trio_run(t, 3000);
-    trio_stop(t, 1);
-    trio_start(t, 1);
-    trio_run(t, 60000);
+    struct three_brokers *t = three_brokers_new(3, THREE_BROKERS);
+    char names[TOPICS][TEST_TOPIC_NAME_BYTES];
+    (void)brokers_fill_disk(t, FULL, names, TOPICS, 3, 30000);
+    brokers_run(t, 3000);
+    brokers_stop(t, 1);
+    brokers_start(t, 1);
+    brokers_run(t, 60000);
     for (int i = 0; i < TOPICS; i++) {
-        assert_in_range(trio_seconds_until_led(t, 3, names[i]), 0, 10);
+        assert_in_range(brokers_seconds_until_writable(t, 3, names[i]), 0, 10);
     }
-    trio_free(t);
+    three_brokers_free(t);
 }
 
-/* The way out that its trace names: topics are deleted. Its metadata log has had the last bytes for
- * what the restart has changed. */
-static void a_full_one_hears_of_deletions(void **state)
+/* A full broker must still apply topic deletions, since they are how an operator frees space. */
+static void test_full_broker_applies_deletions(void **state)
 {
     (void)state;
     enum { TOPICS = 40, FULL = 2 };
-    struct trio *t = trio_new(3, TRIO_ALL);
-    char names[TOPICS][TRIO_NAME_BYTES];
-    const char *led = trio_fill(t, FULL, names, TOPICS, 3, 30000);
-    trio_run(t, 3000);
-    trio_stop(t, 1); /* without this it does hear of them */
-    trio_start(t, 1);
-    trio_run(t, 60000);
-    trio_delete_topic(t, led);
-    trio_run(t, 600000);
-    print_message(
-        "image at the full one: %lld, elsewhere %lld; knows the topic: %d; its room %lld\n",
-        (long long)image_offset(trio_desk(t, FULL)->broker->image),
-        (long long)image_offset(trio_desk(t, 3)->broker->image),
-        trio_partition(t, FULL, led) != NULL, (long long)sim_disk_used(trio_desk(t, FULL)->node));
-    assert_null(trio_partition(t, FULL, led));
-    trio_free(t);
+    struct three_brokers *t = three_brokers_new(3, THREE_BROKERS);
+    char names[TOPICS][TEST_TOPIC_NAME_BYTES];
+    const char *led = brokers_fill_disk(t, FULL, names, TOPICS, 3, 30000);
+    brokers_run(t, 3000);
+    brokers_stop(t,
+                 1); /* The restart's metadata records use up the full broker's last free bytes. */
+    brokers_start(t, 1);
+    brokers_run(t, 60000);
+    brokers_delete_topic(t, led);
+    brokers_run(t, 600000);
+    print_message("metadata offset: %lld on the full broker, %lld on broker 3; topic exists: %d; "
+                  "disk bytes used: %lld\n",
+                  (long long)image_offset(brokers_get(t, FULL)->broker->image),
+                  (long long)image_offset(brokers_get(t, 3)->broker->image),
+                  brokers_partition(t, FULL, led) != NULL,
+                  (long long)sim_disk_used(brokers_get(t, FULL)->node));
+    assert_null(brokers_partition(t, FULL, led));
+    three_brokers_free(t);
 }
 
-/* Neither of two directories on one volume sees what the other writes. */
-static void two_directories_leave_as_much(void **state)
+/* Two log directories on one volume together leave at least half of the free-space reserve,
+ * although each counts only its own writes. */
+static void test_reserve_on_shared_volume(void **state)
 {
     (void)state;
-    const int64_t room = 3000000;
-    struct trio *t = trio_new(3, TRIO_ALL);
+    const int64_t free_bytes = 3000000;
+    struct three_brokers *t = three_brokers_new(3, THREE_BROKERS);
     char led[2][3];
     char name[3] = "ta";
     for (bool found[2] = {false}; !found[0] || !found[1]; name[1]++) {
-        trio_topic(t, name);
-        bool second_too = trio_in_second(t, trio_leader(t, name), name);
-        if (trio_leader(t, name) == 2) {
+        brokers_create_topic(t, name);
+        bool second_too = brokers_in_second_dir(t, brokers_leader(t, name), name);
+        if (brokers_leader(t, name) == 2) {
             memcpy(led[second_too], name, sizeof name);
             found[second_too] = true;
         }
     }
-    trio_leave_room(t, 2, room);
-    int64_t total = sim_disk_used(trio_desk(t, 2)->node) + room;
-    for (int refused = 0; refused < 4;) {
-        refused += trio_produce_much(t, 2, led[0], 230000) != 0;
-        refused += trio_produce_much(t, 2, led[1], 230000) != 0;
-        trio_run(t, 220);
+    brokers_set_free_space(t, 2, free_bytes);
+    int64_t total = sim_disk_used(brokers_get(t, 2)->node) + free_bytes;
+    for (int rejected = 0; rejected < 4;) {
+        rejected += brokers_produce_bytes(t, 2, led[0], 230000) != 0;
+        rejected += brokers_produce_bytes(t, 2, led[1], 230000) != 0;
+        brokers_run(t, 220);
     }
-    assert_true(total - sim_disk_used(trio_desk(t, 2)->node) >= log_room_kept(total) / 2);
-    trio_free(t);
+    assert_true(total - sim_disk_used(brokers_get(t, 2)->node) >= log_room_kept(total) / 2);
+    three_brokers_free(t);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_full_one_holds_up_itself_alone),
-        cmocka_unit_test(a_full_leader_lets_another_lead),
-        cmocka_unit_test(where_all_are_full_no_leader_moves),
-        cmocka_unit_test(no_leader_moves_to_who_is_full),
-        cmocka_unit_test(who_lacks_records_does_not_inherit),
-        cmocka_unit_test(who_is_full_stays_out_of_sync),
-        cmocka_unit_test(who_is_refused_anew_need_not_wait),
-        cmocka_unit_test(a_full_quorum_goes_on_later),
-        cmocka_unit_test(a_full_controller_lets_another_lead),
-        cmocka_unit_test(a_restart_beside_a_full_one),
-        cmocka_unit_test(a_full_one_hears_of_deletions),
-        cmocka_unit_test(two_directories_leave_as_much),
+        cmocka_unit_test(test_full_directory_does_not_block_others),
+        cmocka_unit_test(test_full_leader_hands_off),
+        cmocka_unit_test(test_no_handoff_if_all_are_full),
+        cmocka_unit_test(test_no_handoff_to_full_follower),
+        cmocka_unit_test(test_no_handoff_to_lagging_follower),
+        cmocka_unit_test(test_full_broker_stays_out_of_isr),
+        cmocka_unit_test(test_new_handoff_skips_backoff),
+        cmocka_unit_test(test_full_quorum_recovers),
+        cmocka_unit_test(test_full_controller_resigns),
+        cmocka_unit_test(test_restart_while_peer_is_full),
+        cmocka_unit_test(test_full_broker_applies_deletions),
+        cmocka_unit_test(test_reserve_on_shared_volume),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

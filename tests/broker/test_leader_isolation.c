@@ -1,88 +1,88 @@
-/* A leader that is cut off from its peers, or slept while another was elected, does not act the
- * leader to those who reach it; one that is new does not tell of ends that it does not know.
- * Sessions are 3 s here. */
+/* Tests that a partitioned or paused leader redirects its clients, and that a new leader reports no
+ * end offset before its high watermark has caught up. The broker session timeout is 3 s. */
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "tests/broker/three_brokers.h"
 
 enum { SESSION_MS = 3000 };
 
-struct scene {
-    struct trio *trio;
+struct fixture {
+    struct three_brokers *cluster;
     int32_t leader;
     int32_t other;
-    struct line *line; /* to the leader */
+    struct raw_conn *conn; /* Client connection to the leader. */
     struct arena arena;
 };
 
-static struct scene *scene_with(uint64_t seed, int records)
+static struct fixture *fixture_with(uint64_t seed, int records)
 {
-    struct scene *s = mem_zalloc(sizeof *s);
-    s->trio = trio_new(seed, TRIO_ALL);
-    trio_topic(s->trio, "t");
-    trio_produce(s->trio, "t", records);
-    s->leader = trio_leader(s->trio, "t");
-    s->other = s->leader % TRIO_ALL + 1;
-    s->line = line_new(trio_desk(s->trio, s->leader));
+    struct fixture *s = mem_zalloc(sizeof *s);
+    s->cluster = three_brokers_new(seed, THREE_BROKERS);
+    brokers_create_topic(s->cluster, "t");
+    brokers_produce(s->cluster, "t", records);
+    s->leader = brokers_leader(s->cluster, "t");
+    s->other = s->leader % THREE_BROKERS + 1;
+    s->conn = raw_conn_new(brokers_get(s->cluster, s->leader));
     return s;
 }
 
-static struct scene *scene_new(uint64_t seed)
+static struct fixture *fixture_new(uint64_t seed)
 {
-    return scene_with(seed, 3);
+    return fixture_with(seed, 3);
 }
 
-static void scene_free(struct scene *s)
+static void fixture_free(struct fixture *s)
 {
-    line_free(s->line);
-    trio_free(s->trio);
+    raw_conn_free(s->conn);
+    three_brokers_free(s->cluster);
     arena_free(&s->arena);
     mem_free(s);
 }
 
-static void cut_off(struct scene *s, bool apart)
+static void isolate_leader(struct fixture *s, bool isolated)
 {
-    for (int32_t id = 1; id <= TRIO_ALL; id++) {
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
         if (id != s->leader) {
-            sim_partition(trio_desk(s->trio, s->leader)->node, trio_desk(s->trio, id)->node, apart);
+            sim_partition(brokers_get(s->cluster, s->leader)->node,
+                          brokers_get(s->cluster, id)->node, isolated);
         }
     }
 }
 
-/* The connection has ended, as it should: another one. */
-static void dial_again(struct scene *s)
+/* Checks that the broker closed the connection, then reconnects. */
+static void reconnect(struct fixture *s)
 {
-    trio_run(s->trio, 50);
-    assert_true(s->line->closed);
-    line_free(s->line);
-    s->line = line_new(trio_desk(s->trio, s->leader));
+    brokers_run(s->cluster, 50);
+    assert_true(s->conn->closed);
+    raw_conn_free(s->conn);
+    s->conn = raw_conn_new(brokers_get(s->cluster, s->leader));
 }
 
-static int32_t send_produce(struct scene *s, int16_t acks)
+static int32_t send_produce(struct fixture *s, int16_t acks)
 {
-    struct produce_request *r = produce_of(&s->arena, acks, 100);
+    struct produce_request *r = new_produce_request(&s->arena, acks, 100);
     r->timeout_ms = 30000;
-    return line_send(s->line, WIRE_PRODUCE, 9, r);
+    return raw_conn_send(s->conn, WIRE_PRODUCE, 9, r);
 }
 
-static int16_t produced(struct scene *s, int32_t id)
+static int16_t receive_produce(struct fixture *s, int32_t id)
 {
-    const struct produce_response *out = line_take(s->line, WIRE_PRODUCE, 9, id, &s->arena);
+    const struct produce_response *out = raw_conn_receive(s->conn, WIRE_PRODUCE, 9, id, &s->arena);
     return out->responses.items[0].partition_responses.items[0].error_code;
 }
 
-static int32_t send_fetch(struct scene *s, int64_t offset)
+static int32_t send_fetch(struct fixture *s, int64_t offset)
 {
-    return line_send(s->line, WIRE_FETCH, 12, fetch_of(&s->arena, offset, 500, 1));
+    return raw_conn_send(s->conn, WIRE_FETCH, 12, new_fetch_request(&s->arena, offset, 500, 1));
 }
 
-static int16_t fetched(struct scene *s, int32_t id)
+static int16_t receive_fetch(struct fixture *s, int32_t id)
 {
-    const struct fetch_response *out = line_take(s->line, WIRE_FETCH, 12, id, &s->arena);
+    const struct fetch_response *out = raw_conn_receive(s->conn, WIRE_FETCH, 12, id, &s->arena);
     return out->responses.items[0].partitions.items[0].error_code;
 }
 
-static int32_t send_list(struct scene *s, int64_t time)
+static int32_t send_list(struct fixture *s, int64_t time)
 {
     struct list_offsets_request *r = request_new(WIRE_LIST_OFFSETS, &s->arena);
     r->replica_id = -1;
@@ -94,34 +94,34 @@ static int32_t send_list(struct scene *s, int64_t time)
         arena_array(&s->arena, 1, sizeof *r->topics.items[0].partitions.items);
     r->topics.items[0].partitions.items[0].timestamp = time;
     r->topics.items[0].partitions.items[0].current_leader_epoch = -1;
-    return line_send(s->line, WIRE_LIST_OFFSETS, 7, r);
+    return raw_conn_send(s->conn, WIRE_LIST_OFFSETS, 7, r);
 }
 
-static int16_t listed(struct scene *s, int32_t id)
+static int16_t receive_list(struct fixture *s, int32_t id)
 {
     const struct list_offsets_response *out =
-        line_take(s->line, WIRE_LIST_OFFSETS, 7, id, &s->arena);
+        raw_conn_receive(s->conn, WIRE_LIST_OFFSETS, 7, id, &s->arena);
     return out->topics.items[0].partitions.items[0].error_code;
 }
 
-/* The leader of "t" by the word of the cut-off broker. */
-static int32_t told_leader(struct scene *s)
+/* Returns the leader of "t" according to the isolated broker's Metadata response. */
+static int32_t reported_leader(struct fixture *s)
 {
     struct metadata_request *r = request_new(WIRE_METADATA, &s->arena);
     r->topics.count = -1;
-    const struct metadata_response *out = line_ask(s->line, WIRE_METADATA, 9, r, &s->arena);
+    const struct metadata_response *out = raw_conn_call(s->conn, WIRE_METADATA, 9, r, &s->arena);
     return out->topics.items[0].partitions.items[0].leader_id;
 }
 
-/* Who gives the followers less time than a session is told when it is up. */
-static void test_time_is_up(void **state)
+/* A produce request whose timeout is shorter than the broker session gets REQUEST_TIMED_OUT. */
+static void test_produce_timeout(void **state)
 {
     (void)state;
-    struct scene *s = scene_new(9);
-    cut_off(s, true);
-    struct produce_request *r = produce_of(&s->arena, -1, 100);
+    struct fixture *s = fixture_new(9);
+    isolate_leader(s, true);
+    struct produce_request *r = new_produce_request(&s->arena, -1, 100);
     r->timeout_ms = 500;
-    const struct produce_response *out = line_ask(s->line, WIRE_PRODUCE, 9, r, &s->arena);
+    const struct produce_response *out = raw_conn_call(s->conn, WIRE_PRODUCE, 9, r, &s->arena);
     const struct produce_response_partition_response *p =
         &out->responses.items[0].partition_responses.items[0];
     assert_int_equal(p->error_code, KAFKA_REQUEST_TIMED_OUT);
@@ -129,45 +129,45 @@ static void test_time_is_up(void **state)
     assert_int_equal(p->log_append_time_ms, -1);
     assert_int_equal(p->log_start_offset, -1);
     assert_int_equal(p->error_message.size, -1);
-    scene_free(s);
+    fixture_free(s);
 }
 
-/* Its clients do not wait for it until their own time is up, nor are they told that it leads; once
- * they have had the time to go elsewhere it serves those who are still there. */
-static void test_gives_way(void **state)
+/* An isolated leader fails pending produce requests early and reports no leader in Metadata. After
+ * clients have had time to move, it serves reads and acks=1 writes again. */
+static void test_isolated_leader_redirects_clients(void **state)
 {
     (void)state;
-    struct scene *s = scene_new(1);
-    cut_off(s, true);
-    int64_t cut_us = sim_now_us(s->trio->sim);
+    struct fixture *s = fixture_new(1);
+    isolate_leader(s, true);
+    int64_t cut_us = sim_now_us(s->cluster->sim);
     int32_t id = send_produce(s, -1);
-    assert_int_equal(produced(s, id), KAFKA_NOT_LEADER_OR_FOLLOWER);
-    int64_t took_ms = (sim_now_us(s->trio->sim) - cut_us) / 1000;
+    assert_int_equal(receive_produce(s, id), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    int64_t took_ms = (sim_now_us(s->cluster->sim) - cut_us) / 1000;
     assert_in_range(took_ms, SESSION_MS / 2, 3 * SESSION_MS);
-    dial_again(s);
-    assert_int_equal(told_leader(s), -1);
-    dial_again(s);
-    assert_int_equal(fetched(s, send_fetch(s, 3)), KAFKA_NOT_LEADER_OR_FOLLOWER);
-    assert_int_equal(listed(s, send_list(s, -1)), KAFKA_NOT_LEADER_OR_FOLLOWER);
-    trio_run(s->trio, 2 * SESSION_MS);
-    assert_int_not_equal(trio_partition(s->trio, s->other, "t")->leader, s->leader);
-    assert_int_equal(told_leader(s), s->leader);
-    assert_int_equal(fetched(s, send_fetch(s, 3)), KAFKA_NONE);
-    assert_int_equal(listed(s, send_list(s, -1)), KAFKA_NONE);
-    assert_int_equal(produced(s, send_produce(s, 1)), KAFKA_NONE);
-    assert_int_equal(produced(s, send_produce(s, -1)), KAFKA_NOT_LEADER_OR_FOLLOWER);
-    dial_again(s);
-    cut_off(s, false);
-    trio_await_isr(s->trio, s->other, "t", TRIO_ALL);
-    assert_int_not_equal(trio_leader(s->trio, "t"), s->leader);
-    scene_free(s);
+    reconnect(s);
+    assert_int_equal(reported_leader(s), -1);
+    reconnect(s);
+    assert_int_equal(receive_fetch(s, send_fetch(s, 3)), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(receive_list(s, send_list(s, -1)), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    brokers_run(s->cluster, 2 * SESSION_MS);
+    assert_int_not_equal(brokers_partition(s->cluster, s->other, "t")->leader, s->leader);
+    assert_int_equal(reported_leader(s), s->leader);
+    assert_int_equal(receive_fetch(s, send_fetch(s, 3)), KAFKA_NONE);
+    assert_int_equal(receive_list(s, send_list(s, -1)), KAFKA_NONE);
+    assert_int_equal(receive_produce(s, send_produce(s, 1)), KAFKA_NONE);
+    assert_int_equal(receive_produce(s, send_produce(s, -1)), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    reconnect(s);
+    isolate_leader(s, false);
+    brokers_await_isr(s->cluster, s->other, "t", THREE_BROKERS);
+    assert_int_not_equal(brokers_leader(s->cluster, "t"), s->leader);
+    fixture_free(s);
 }
 
-/* One record of an idempotent producer. */
-static int16_t numbered(struct scene *s, int32_t id, int32_t sequence)
+/* Produces one idempotent record to broker `id` and returns the error code. */
+static int16_t produce_idempotent(struct fixture *s, int32_t id, int32_t sequence)
 {
-    struct line *l = line_new(trio_desk(s->trio, id));
-    struct produce_request *r = produce_of(&s->arena, -1, 1);
+    struct raw_conn *c = raw_conn_new(brokers_get(s->cluster, id));
+    struct produce_request *r = new_produce_request(&s->arena, -1, 1);
     struct batch_builder builder;
     struct bytes bytes = {0};
     batch_builder_init(&builder);
@@ -182,167 +182,174 @@ static int16_t numbered(struct scene *s, int32_t id, int32_t sequence)
     records->size = (int32_t)bytes.size;
     bytes_free(&bytes);
     batch_builder_free(&builder);
-    const struct produce_response *out = line_ask(l, WIRE_PRODUCE, 9, r, &s->arena);
-    line_free(l);
+    const struct produce_response *out = raw_conn_call(c, WIRE_PRODUCE, 9, r, &s->arena);
+    raw_conn_free(c);
     return out->responses.items[0].partition_responses.items[0].error_code;
 }
 
-/* The producer wrote at the next leader, and is led back by metadata that is old: what it writes
- * then is not out of order, which it would take for the end, but at the wrong place. */
-static void test_judges_nobody(void **state)
+/* Stale metadata sends a producer back to the old leader after it wrote to the new one. The
+ * sequence gap must yield NOT_LEADER_OR_FOLLOWER, not the fatal OUT_OF_ORDER_SEQUENCE_NUMBER. */
+static void test_sequence_gap_is_retriable(void **state)
 {
     (void)state;
-    struct scene *s = scene_new(2);
-    assert_int_equal(numbered(s, s->leader, 0), KAFKA_NONE);
-    cut_off(s, true);
-    trio_run(s->trio, 4 * SESSION_MS);
-    int32_t next = trio_partition(s->trio, s->other, "t")->leader;
+    struct fixture *s = fixture_new(2);
+    assert_int_equal(produce_idempotent(s, s->leader, 0), KAFKA_NONE);
+    isolate_leader(s, true);
+    brokers_run(s->cluster, 4 * SESSION_MS);
+    int32_t next = brokers_partition(s->cluster, s->other, "t")->leader;
     assert_int_not_equal(next, s->leader);
-    assert_int_equal(numbered(s, next, 1), KAFKA_NONE);
-    assert_int_equal(numbered(s, s->leader, 2), KAFKA_NOT_LEADER_OR_FOLLOWER);
-    assert_int_equal(numbered(s, next, 2), KAFKA_NONE);
-    scene_free(s);
+    assert_int_equal(produce_idempotent(s, next, 1), KAFKA_NONE);
+    assert_int_equal(produce_idempotent(s, s->leader, 2), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(produce_idempotent(s, next, 2), KAFKA_NONE);
+    fixture_free(s);
 }
 
-/* What came while it slept is answered by nobody who takes himself for the leader. */
-static void test_wakes(void **state)
+/* A leader that was replaced while its process was paused rejects the requests that queued up. */
+static void test_paused_leader_rejects_requests(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed < 20; seed++) {
-        struct scene *s = scene_new(seed);
-        struct line *lines[] = {s->line, line_new(trio_desk(s->trio, s->leader)),
-                                line_new(trio_desk(s->trio, s->leader))};
-        sim_node_stall(trio_desk(s->trio, s->leader)->node, 3 * SESSION_MS * 1000);
-        trio_run(s->trio, 2 * SESSION_MS);
-        assert_int_not_equal(trio_partition(s->trio, s->other, "t")->leader, s->leader);
+        struct fixture *s = fixture_new(seed);
+        struct raw_conn *conns[] = {s->conn, raw_conn_new(brokers_get(s->cluster, s->leader)),
+                                    raw_conn_new(brokers_get(s->cluster, s->leader))};
+        sim_node_stall(brokers_get(s->cluster, s->leader)->node, 3 * SESSION_MS * 1000);
+        brokers_run(s->cluster, 2 * SESSION_MS);
+        assert_int_not_equal(brokers_partition(s->cluster, s->other, "t")->leader, s->leader);
         int32_t ids[3];
         for (int i = 0; i < 3; i++) {
-            s->line = lines[i];
+            s->conn = conns[i];
             ids[i] = i < 2 ? send_produce(s, i == 0 ? 1 : -1) : send_list(s, -1);
         }
         for (int i = 0; i < 3; i++) {
-            s->line = lines[i];
-            assert_int_equal(i < 2 ? produced(s, ids[i]) : listed(s, ids[i]),
+            s->conn = conns[i];
+            assert_int_equal(i < 2 ? receive_produce(s, ids[i]) : receive_list(s, ids[i]),
                              KAFKA_NOT_LEADER_OR_FOLLOWER);
         }
-        trio_await_isr(s->trio, s->other, "t", TRIO_ALL);
-        line_free(lines[0]);
-        line_free(lines[1]);
-        scene_free(s);
+        brokers_await_isr(s->cluster, s->other, "t", THREE_BROKERS);
+        raw_conn_free(conns[0]);
+        raw_conn_free(conns[1]);
+        fixture_free(s);
     }
 }
 
-static struct desk *desk_of(struct scene *s, int32_t id)
+static struct one_broker *node_of(struct fixture *s, int32_t id)
 {
-    return trio_desk(s->trio, id);
+    return brokers_get(s->cluster, id);
 }
 
-static bool leads(struct scene *s, int32_t id)
+static bool leads(struct fixture *s, int32_t id)
 {
-    return id != s->leader && replica_check(trio_replica(s->trio, id, "t"), -1, true) == KAFKA_NONE;
+    return id != s->leader &&
+           replica_check(brokers_replica(s->cluster, id, "t"), -1, true) == KAFKA_NONE;
 }
 
-/* Runs until that follower has written so many records, and lets it say so to nobody. */
-static void silence_once_written(struct scene *s, int32_t id, int64_t records)
+/* Runs until follower `id` has `records` records, then blocks its traffic to the leader. */
+static void silence_once_written(struct fixture *s, int32_t id, int64_t records)
 {
-    while (log_end(replica_log(trio_replica(s->trio, id, "t"))) < records) {
-        assert_true(sim_step(s->trio->sim));
+    while (log_end(replica_log(brokers_replica(s->cluster, id, "t"))) < records) {
+        assert_true(sim_step(s->cluster->sim));
     }
-    sim_block(desk_of(s, id)->node, desk_of(s, s->leader)->node, true);
+    sim_block(node_of(s, id)->node, node_of(s, s->leader)->node, true);
 }
 
-/* Two have the last record, one leads and does not know yet that it was committed: who asks by its
- * time is not told that there is none, and who asks for the latest is told of none before it. */
-static void mark_is_not_known(uint64_t seed, bool only)
+/* The new leader has the last record, but its high watermark does not cover it yet. ListOffsets
+ * must return OFFSET_NOT_AVAILABLE instead of a stale result (KIP-207). */
+static void check_offset_not_available(uint64_t seed, bool only)
 {
-    struct scene *s = scene_with(seed, 0);
+    struct fixture *s = fixture_with(seed, 0);
     int32_t third = 6 - s->leader - s->other;
-    struct line *lines[] = {s->line, line_new(desk_of(s, s->other)), line_new(desk_of(s, third))};
+    struct raw_conn *conns[] = {s->conn, raw_conn_new(node_of(s, s->other)),
+                                raw_conn_new(node_of(s, third))};
     if (!only) {
-        assert_int_equal(produced(s, send_produce(s, -1)), KAFKA_NONE);
-        trio_run(s->trio, 2000);
+        assert_int_equal(receive_produce(s, send_produce(s, -1)), KAFKA_NONE);
+        brokers_run(s->cluster, 2000);
     }
     send_produce(s, 1);
     silence_once_written(s, s->other, only ? 1 : 2);
     silence_once_written(s, third, only ? 1 : 2);
-    trio_kill(s->trio, s->leader);
-    struct sim_path slow = {.delay_min_us = 50000, .delay_max_us = 50000}; /* clients are quicker */
-    sim_path_set(desk_of(s, s->other)->node, desk_of(s, third)->node, slow);
-    sim_path_set(desk_of(s, third)->node, desk_of(s, s->other)->node, slow);
+    brokers_kill(s->cluster, s->leader);
+    /* Slow down replication so that the client's requests arrive first. */
+    struct sim_path slow = {.delay_min_us = 50000, .delay_max_us = 50000};
+    sim_path_set(node_of(s, s->other)->node, node_of(s, third)->node, slow);
+    sim_path_set(node_of(s, third)->node, node_of(s, s->other)->node, slow);
     while (!leads(s, s->other) && !leads(s, third)) {
-        assert_true(sim_step(s->trio->sim));
+        assert_true(sim_step(s->cluster->sim));
     }
     int32_t next = leads(s, s->other) ? s->other : third;
-    s->line = lines[next == third ? 2 : 1];
+    s->conn = conns[next == third ? 2 : 1];
     int32_t ids[] = {send_list(s, -1), send_list(s, -3), send_list(s, 1000), send_list(s, -2)};
-    assert_int_equal(listed(s, ids[0]), KAFKA_OFFSET_NOT_AVAILABLE);
-    assert_int_equal(listed(s, ids[1]), KAFKA_OFFSET_NOT_AVAILABLE);
-    assert_int_equal(listed(s, ids[2]), only ? KAFKA_OFFSET_NOT_AVAILABLE : KAFKA_NONE);
-    assert_int_equal(listed(s, ids[3]), KAFKA_NONE);
-    trio_run(s->trio, 2000);
-    assert_int_equal(listed(s, send_list(s, 1000)), KAFKA_NONE);
-    line_free(lines[0]);
-    line_free(lines[next == third ? 1 : 2]);
-    scene_free(s);
+    assert_int_equal(receive_list(s, ids[0]), KAFKA_OFFSET_NOT_AVAILABLE);
+    assert_int_equal(receive_list(s, ids[1]), KAFKA_OFFSET_NOT_AVAILABLE);
+    assert_int_equal(receive_list(s, ids[2]), only ? KAFKA_OFFSET_NOT_AVAILABLE : KAFKA_NONE);
+    assert_int_equal(receive_list(s, ids[3]), KAFKA_NONE);
+    brokers_run(s->cluster, 2000);
+    assert_int_equal(receive_list(s, send_list(s, 1000)), KAFKA_NONE);
+    raw_conn_free(conns[0]);
+    raw_conn_free(conns[next == third ? 1 : 2]);
+    fixture_free(s);
 }
 
-static void test_mark_not_known(void **state)
+static void test_offset_not_available(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 5; seed++) {
-        mark_is_not_known(seed, true);
-        mark_is_not_known(seed, false);
+        check_offset_not_available(seed, true);
+        check_offset_not_available(seed, false);
     }
 }
 
-/* Fetches from the follower that the cut-off broker is of "u": in session `id`, or to begin one. */
-static int32_t send_session_fetch(struct scene *s, int32_t id, int32_t epoch)
+/* Fetches topic "u", which the isolated broker follows, in session `id` (0 opens a session). */
+static int32_t send_session_fetch(struct fixture *s, int32_t id, int32_t epoch)
 {
-    struct fetch_request *r = fetch_of(&s->arena, 0, epoch > 0 ? 60000 : 0, 1);
+    struct fetch_request *r = new_fetch_request(&s->arena, 0, epoch > 0 ? 60000 : 0, 1);
     r->topics.items[0].topic = wire_str("u");
     r->session_id = id;
     r->session_epoch = epoch;
-    return line_send(s->line, WIRE_FETCH, 12, r);
+    return raw_conn_send(s->conn, WIRE_FETCH, 12, r);
 }
 
-/* The connection's last answer is given from inside the call for a request behind it, which goes
- * down with the connection while it is looked at. */
-static void test_farewell_in_a_call(void **state)
+/* Handling a request completes an earlier one, which releases a response that closes the
+ * connection. The handler must survive the cancellation of its own request. */
+static void test_connection_closes_inside_handler(void **state)
 {
     (void)state;
-    struct scene *s = scene_new(3);
-    struct metadata_request *ask = request_new(WIRE_METADATA, &s->arena);
-    ask->topics.count = -1;
-    trio_topic(s->trio, "u");
-    assert_int_not_equal(trio_leader(s->trio, "u"), s->leader);
+    struct fixture *s = fixture_new(3);
+    struct metadata_request *request = request_new(WIRE_METADATA, &s->arena);
+    request->topics.count = -1;
+    brokers_create_topic(s->cluster, "u");
+    assert_int_not_equal(brokers_leader(s->cluster, "u"), s->leader);
     const struct fetch_response *begun =
-        line_take(s->line, WIRE_FETCH, 12, send_session_fetch(s, 0, 0), &s->arena);
+        raw_conn_receive(s->conn, WIRE_FETCH, 12, send_session_fetch(s, 0, 0), &s->arena);
     assert_int_not_equal(begun->session_id, 0);
-    cut_off(s, true);
-    struct line *first = s->line;
-    s->line = line_new(trio_desk(s->trio, s->leader));
-    assert_int_equal(produced(s, send_produce(s, -1)), KAFKA_NOT_LEADER_OR_FOLLOWER);
-    line_free(s->line);
-    s->line = first;
-    int32_t parked = send_session_fetch(s, begun->session_id, 1);
-    int32_t told = line_send(s->line, WIRE_METADATA, 9, ask);
-    trio_run(s->trio, 50);
-    assert_int_equal(s->line->got, s->line->taken);
+    isolate_leader(s, true);
+    struct raw_conn *first = s->conn;
+    s->conn = raw_conn_new(brokers_get(s->cluster, s->leader));
+    assert_int_equal(receive_produce(s, send_produce(s, -1)), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    raw_conn_free(s->conn);
+    s->conn = first;
+    int32_t delayed = send_session_fetch(s, begun->session_id, 1);
+    int32_t metadata_id = raw_conn_send(s->conn, WIRE_METADATA, 9, request);
+    brokers_run(s->cluster, 50);
+    assert_int_equal(s->conn->received, s->conn->consumed);
     send_session_fetch(s, begun->session_id, 2);
-    const struct fetch_response *ended = line_take(s->line, WIRE_FETCH, 12, parked, &s->arena);
+    const struct fetch_response *ended =
+        raw_conn_receive(s->conn, WIRE_FETCH, 12, delayed, &s->arena);
     assert_int_equal(ended->error_code, KAFKA_INVALID_FETCH_SESSION_EPOCH);
-    line_take(s->line, WIRE_METADATA, 9, told, &s->arena);
-    trio_run(s->trio, 50);
-    assert_true(s->line->closed);
-    scene_free(s);
+    raw_conn_receive(s->conn, WIRE_METADATA, 9, metadata_id, &s->arena);
+    brokers_run(s->cluster, 50);
+    assert_true(s->conn->closed);
+    fixture_free(s);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_time_is_up),     cmocka_unit_test(test_gives_way),
-        cmocka_unit_test(test_judges_nobody),  cmocka_unit_test(test_wakes),
-        cmocka_unit_test(test_mark_not_known), cmocka_unit_test(test_farewell_in_a_call),
+        cmocka_unit_test(test_produce_timeout),
+        cmocka_unit_test(test_isolated_leader_redirects_clients),
+        cmocka_unit_test(test_sequence_gap_is_retriable),
+        cmocka_unit_test(test_paused_leader_rejects_requests),
+        cmocka_unit_test(test_offset_not_available),
+        cmocka_unit_test(test_connection_closes_inside_handler),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

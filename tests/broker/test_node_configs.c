@@ -1,12 +1,13 @@
-/* Settings that change while the broker runs (KIP-226): of it, of all brokers, of a topic. */
+/* Tests dynamic per-broker, cluster-wide and topic configs (KIP-226). */
 #include "broker/controller/controller_internal.h"
 #include "broker/server/server_internal.h"
 #include "tests/broker/one_broker.h"
 
 enum { TOPIC = 2, BROKER = 4, LOGGER = 8, SET = 0, DELETE = 1, APPEND = 2, SUBTRACT = 3 };
 
-/* One setting of one resource; the error. `why` (may be NULL) must be in its words. */
-static int16_t alter_by(struct line *l, int8_t type, const char *name, const char *key,
+/* Changes one config with IncrementalAlterConfigs and returns the error code. The error message
+ * must contain `why`, or be null if `why` is NULL. */
+static int16_t alter_by(struct raw_conn *c, int8_t type, const char *name, const char *key,
                         int8_t operation, const char *value, const char *why)
 {
     struct arena arena = {0};
@@ -21,29 +22,29 @@ static int16_t alter_by(struct line *l, int8_t type, const char *name, const cha
     r->resources.items[0].configs.items[0].name = wire_str(key);
     r->resources.items[0].configs.items[0].value = wire_str(value);
     r->resources.items[0].configs.items[0].config_operation = operation;
-    const struct incremental_alter_configs_response *out = line_ask(l, 44, 1, r, &arena);
+    const struct incremental_alter_configs_response *out = raw_conn_call(c, 44, 1, r, &arena);
     int16_t error = out->responses.items[0].error_code;
-    struct wire_str words = out->responses.items[0].error_message;
+    struct wire_str message = out->responses.items[0].error_message;
     if (why != NULL) {
-        assert_true(words.size > 0);
-        assert_non_null(strstr(wire_str_dup(&arena, words), why));
+        assert_true(message.size > 0);
+        assert_non_null(strstr(wire_str_dup(&arena, message), why));
     } else {
-        assert_int_equal(words.size, -1);
+        assert_int_equal(message.size, -1);
     }
     arena_free(&arena);
     return error;
 }
 
-static int16_t alter(struct line *l, int8_t type, const char *name, const char *key,
+static int16_t alter(struct raw_conn *c, int8_t type, const char *name, const char *key,
                      const char *value, const char *why)
 {
-    return alter_by(l, type, name, key, value == NULL ? DELETE : SET, value, why);
+    return alter_by(c, type, name, key, value == NULL ? DELETE : SET, value, why);
 }
 
-/* "5000@3 5000@3 9000@4": the value that holds and its source (1 the topic's, 2 this broker's, 3 of
- * all brokers, 4 from its file, 5 the default), then every synonym. */
-static void shows(struct line *l, int8_t type, const char *name, const char *key,
-                  const char *expected)
+/* Checks DescribeConfigs for one key. `expected` lists the effective value and then each synonym as
+ * VALUE@SOURCE. The sources are 1 topic, 2 broker, 3 cluster, 4 static and 5 default. */
+static void expect_config(struct raw_conn *c, int8_t type, const char *name, const char *key,
+                          const char *expected)
 {
     struct arena arena = {0};
     struct wire_str keys = wire_str(key);
@@ -55,7 +56,8 @@ static void shows(struct line *l, int8_t type, const char *name, const char *key
     r->resources.items[0].configuration_keys.items = &keys;
     r->resources.items[0].configuration_keys.count = 1;
     r->include_synonyms = true;
-    const struct describe_configs_response *out = line_ask(l, WIRE_DESCRIBE_CONFIGS, 4, r, &arena);
+    const struct describe_configs_response *out =
+        raw_conn_call(c, WIRE_DESCRIBE_CONFIGS, 4, r, &arena);
     assert_int_equal(out->results.items[0].error_code, 0);
     char shown[300] = "";
     size_t used = 0;
@@ -74,55 +76,54 @@ static void shows(struct line *l, int8_t type, const char *name, const char *key
     arena_free(&arena);
 }
 
-static int16_t produce(struct line *l, size_t size)
+static int16_t produce(struct raw_conn *c, size_t size)
 {
     struct arena arena = {0};
     const struct produce_response *out =
-        line_ask(l, WIRE_PRODUCE, 9, produce_of(&arena, -1, size), &arena);
+        raw_conn_call(c, WIRE_PRODUCE, 9, new_produce_request(&arena, -1, size), &arena);
     int16_t error = out->responses.items[0].partition_responses.items[0].error_code;
     arena_free(&arena);
     return error;
 }
 
-void test_configs_while_running(void **state)
+void test_configs_precedence(void **state)
 {
     (void)state;
-    const char *more[] = {"log.retention.ms=9000", NULL};
-    struct desk *d = desk_new(41, more);
-    struct line *l = line_new(d);
-    shows(l, TOPIC, "t", "retention.ms", "9000@4 9000@4 168@5");
-    assert_int_equal(alter(l, BROKER, "", "log.retention.ms", "5000", NULL), 0);
-    shows(l, BROKER, "1", "log.retention.ms", "5000@3 5000@3 9000@4 168@5");
-    shows(l, BROKER, "", "log.retention.ms", "5000@3 5000@3");
-    shows(l, TOPIC, "t", "retention.ms", "5000@3 5000@3 9000@4 168@5");
-    assert_int_equal(alter(l, BROKER, "1", "log.retention.ms", "6000", NULL), 0);
-    shows(l, TOPIC, "t", "retention.ms", "6000@2 6000@2 5000@3 9000@4 168@5");
-    assert_int_equal(alter(l, TOPIC, "t", "retention.ms", "7000", NULL), 0);
-    shows(l, TOPIC, "t", "retention.ms", "7000@1 7000@1 6000@2 5000@3 9000@4 168@5");
-    assert_int_equal(alter(l, TOPIC, "t", "retention.ms", NULL, NULL), 0);
-    assert_int_equal(alter(l, BROKER, "", "log.retention.ms", NULL, NULL), 0);
-    shows(l, TOPIC, "t", "retention.ms", "6000@2 6000@2 9000@4 168@5");
-    shows(l, BROKER, "", "log.retention.ms", "");
-    assert_int_equal(alter(l, BROKER, "1", "log.retention.ms", NULL, NULL), 0);
-    shows(l, TOPIC, "t", "retention.ms", "9000@4 9000@4 168@5");
+    const char *overrides[] = {"log.retention.ms=9000", NULL};
+    struct one_broker *b = one_broker_new(41, overrides);
+    struct raw_conn *c = raw_conn_new(b);
+    expect_config(c, TOPIC, "t", "retention.ms", "9000@4 9000@4 168@5");
+    assert_int_equal(alter(c, BROKER, "", "log.retention.ms", "5000", NULL), 0);
+    expect_config(c, BROKER, "1", "log.retention.ms", "5000@3 5000@3 9000@4 168@5");
+    expect_config(c, BROKER, "", "log.retention.ms", "5000@3 5000@3");
+    expect_config(c, TOPIC, "t", "retention.ms", "5000@3 5000@3 9000@4 168@5");
+    assert_int_equal(alter(c, BROKER, "1", "log.retention.ms", "6000", NULL), 0);
+    expect_config(c, TOPIC, "t", "retention.ms", "6000@2 6000@2 5000@3 9000@4 168@5");
+    assert_int_equal(alter(c, TOPIC, "t", "retention.ms", "7000", NULL), 0);
+    expect_config(c, TOPIC, "t", "retention.ms", "7000@1 7000@1 6000@2 5000@3 9000@4 168@5");
+    assert_int_equal(alter(c, TOPIC, "t", "retention.ms", NULL, NULL), 0);
+    assert_int_equal(alter(c, BROKER, "", "log.retention.ms", NULL, NULL), 0);
+    expect_config(c, TOPIC, "t", "retention.ms", "6000@2 6000@2 9000@4 168@5");
+    expect_config(c, BROKER, "", "log.retention.ms", "");
+    assert_int_equal(alter(c, BROKER, "1", "log.retention.ms", NULL, NULL), 0);
+    expect_config(c, TOPIC, "t", "retention.ms", "9000@4 9000@4 168@5");
 
-    /* heeded at once */
-    assert_int_equal(produce(l, 2000), 0);
-    assert_int_equal(alter(l, BROKER, "", "message.max.bytes", "1000", NULL), 0);
-    assert_int_equal(produce(l, 2000), KAFKA_MESSAGE_TOO_LARGE);
-    assert_int_equal(alter(l, BROKER, "1", "message.max.bytes", "3000", NULL), 0);
-    assert_int_equal(produce(l, 2000), 0);
-    assert_int_equal(alter(l, BROKER, "1", "message.max.bytes", NULL, NULL), 0);
-    assert_int_equal(produce(l, 2000), KAFKA_MESSAGE_TOO_LARGE);
-    assert_int_equal(alter(l, BROKER, "", "message.max.bytes", NULL, NULL), 0);
-    assert_int_equal(produce(l, 2000), 0);
-    line_free(l);
-    desk_free(d);
+    /* A change takes effect immediately. */
+    assert_int_equal(produce(c, 2000), 0);
+    assert_int_equal(alter(c, BROKER, "", "message.max.bytes", "1000", NULL), 0);
+    assert_int_equal(produce(c, 2000), KAFKA_MESSAGE_TOO_LARGE);
+    assert_int_equal(alter(c, BROKER, "1", "message.max.bytes", "3000", NULL), 0);
+    assert_int_equal(produce(c, 2000), 0);
+    assert_int_equal(alter(c, BROKER, "1", "message.max.bytes", NULL, NULL), 0);
+    assert_int_equal(produce(c, 2000), KAFKA_MESSAGE_TOO_LARGE);
+    assert_int_equal(alter(c, BROKER, "", "message.max.bytes", NULL, NULL), 0);
+    assert_int_equal(produce(c, 2000), 0);
+    raw_conn_free(c);
+    one_broker_free(b);
 }
 
-/* Each setting is looked for among the names asked for, of which there may be millions in a frame.
- */
-static void names_too_many(struct line *l)
+/* DescribeConfigs rejects an excessive list of keys, which would be expensive to search. */
+static void check_too_many_keys(struct raw_conn *c)
 {
     enum { NAMES = 1000 };
     struct arena arena = {0};
@@ -134,24 +135,24 @@ static void names_too_many(struct line *l)
     resource.configuration_keys.count = NAMES;
     r->resources.items = &resource;
     r->resources.count = 1;
-    const struct describe_configs_response *out = line_ask(l, WIRE_DESCRIBE_CONFIGS, 4, r, &arena);
+    const struct describe_configs_response *out =
+        raw_conn_call(c, WIRE_DESCRIBE_CONFIGS, 4, r, &arena);
     assert_int_equal(out->results.items[0].error_code, KAFKA_INVALID_REQUEST);
     arena_free(&arena);
 }
 
-/* What topics have in common is looked up once: one that has a setting of its own stands between.
- */
-void test_configs_of_several(void **state)
+/* Topic defaults are computed once per request. One topic's override must not leak to the next. */
+void test_configs_of_several_topics(void **state)
 {
     (void)state;
     static const char *const names[] = {"t", "u", "v"};
     static const char *const expected[] = {"604800000", "5000", "604800000"};
-    struct desk *d = desk_new(47, NULL);
-    struct line *l = line_new(d);
+    struct one_broker *b = one_broker_new(47, NULL);
+    struct raw_conn *c = raw_conn_new(b);
     struct arena arena = {0};
-    line_create(l, "u", NULL);
-    line_create(l, "v", NULL);
-    assert_int_equal(alter(l, TOPIC, "u", "retention.ms", "5000", NULL), 0);
+    raw_conn_create_topic(c, "u", NULL);
+    raw_conn_create_topic(c, "v", NULL);
+    assert_int_equal(alter(c, TOPIC, "u", "retention.ms", "5000", NULL), 0);
     struct describe_configs_request *r = request_new(WIRE_DESCRIBE_CONFIGS, &arena);
     r->resources.items = arena_array(&arena, 3, sizeof *r->resources.items);
     r->resources.count = 3;
@@ -160,7 +161,8 @@ void test_configs_of_several(void **state)
         r->resources.items[i].resource_name = wire_str(names[i]);
         r->resources.items[i].configuration_keys.count = -1;
     }
-    const struct describe_configs_response *out = line_ask(l, WIRE_DESCRIBE_CONFIGS, 4, r, &arena);
+    const struct describe_configs_response *out =
+        raw_conn_call(c, WIRE_DESCRIBE_CONFIGS, 4, r, &arena);
     for (int i = 0; i < 3; i++) {
         const struct describe_configs_response_result *result = &out->results.items[i];
         int found = 0;
@@ -175,58 +177,58 @@ void test_configs_of_several(void **state)
         assert_int_equal(found, 1);
     }
     arena_free(&arena);
-    line_free(l);
-    desk_free(d);
+    raw_conn_free(c);
+    one_broker_free(b);
 }
 
-void test_configs_refused(void **state)
+void test_configs_validation(void **state)
 {
     (void)state;
-    struct desk *d = desk_new(42, NULL);
-    struct line *l = line_new(d);
-    names_too_many(l);
-    assert_int_equal(alter(l, BROKER, "", "num.partitions", "3", "restart it"),
+    struct one_broker *b = one_broker_new(42, NULL);
+    struct raw_conn *c = raw_conn_new(b);
+    check_too_many_keys(c);
+    assert_int_equal(alter(c, BROKER, "", "num.partitions", "3", "restart it"),
                      KAFKA_INVALID_REQUEST);
-    assert_int_equal(alter(l, BROKER, "1", "max.connections", "3", "not supported"),
+    assert_int_equal(alter(c, BROKER, "1", "max.connections", "3", "not supported"),
                      KAFKA_INVALID_REQUEST);
-    assert_int_equal(alter(l, BROKER, "", "log.retention.mss", "3", "did you mean"),
+    assert_int_equal(alter(c, BROKER, "", "log.retention.mss", "3", "did you mean"),
                      KAFKA_INVALID_REQUEST);
-    assert_int_equal(alter(l, BROKER, "", "log.retention.ms", "x", "'x' is not a number"),
+    assert_int_equal(alter(c, BROKER, "", "log.retention.ms", "x", "'x' is not a number"),
                      KAFKA_INVALID_REQUEST);
-    /* As in a broker's file: it would delete everything. */
-    assert_int_equal(alter(l, BROKER, "", "log.retention.ms", "0", "'0' is not valid"),
+    /* Zero would delete all records, so it is rejected here as in the properties file. */
+    assert_int_equal(alter(c, BROKER, "", "log.retention.ms", "0", "'0' is not valid"),
                      KAFKA_INVALID_REQUEST);
-    assert_int_equal(alter(l, BROKER, "one", "log.retention.ms", "3", "not a broker id"),
+    assert_int_equal(alter(c, BROKER, "one", "log.retention.ms", "3", "not a broker id"),
                      KAFKA_INVALID_REQUEST);
-    assert_int_equal(alter(l, BROKER, "9", "log.retention.ms", "3", "not registered"),
+    assert_int_equal(alter(c, BROKER, "9", "log.retention.ms", "3", "not registered"),
                      KAFKA_INVALID_REQUEST);
-    assert_int_equal(alter(l, BROKER, "01", "log.retention.ms", "3", "not a broker id"),
+    assert_int_equal(alter(c, BROKER, "01", "log.retention.ms", "3", "not a broker id"),
                      KAFKA_INVALID_REQUEST);
     /* Apache Kafka 4.4.0 validates the value before it looks for the topic. */
-    assert_int_equal(alter(l, TOPIC, "missing", "flush.ms", "x", "'x'"), KAFKA_INVALID_CONFIG);
-    assert_int_equal(alter(l, TOPIC, "a b", "flush.ms", "1", ""), KAFKA_INVALID_TOPIC_EXCEPTION);
-    assert_int_equal(alter_by(l, TOPIC, "a b", "flush.ms", APPEND, "1", "not a list"),
+    assert_int_equal(alter(c, TOPIC, "missing", "flush.ms", "x", "'x'"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(alter(c, TOPIC, "a b", "flush.ms", "1", ""), KAFKA_INVALID_TOPIC_EXCEPTION);
+    assert_int_equal(alter_by(c, TOPIC, "a b", "flush.ms", APPEND, "1", "not a list"),
                      KAFKA_INVALID_CONFIG);
-    assert_int_equal(alter(l, TOPIC, "t", "", NULL, NULL), 0);
-    assert_int_equal(alter(l, 16, "m", "interval.ms", "3", "configs for client metrics"),
+    assert_int_equal(alter(c, TOPIC, "t", "", NULL, NULL), 0);
+    assert_int_equal(alter(c, 16, "m", "interval.ms", "3", "configs for client metrics"),
                      KAFKA_INVALID_REQUEST);
-    assert_int_equal(alter(l, 32, "g", "consumer.session.timeout.ms", "3", "configs for groups"),
+    assert_int_equal(alter(c, 32, "g", "consumer.session.timeout.ms", "3", "configs for groups"),
                      KAFKA_INVALID_REQUEST);
-    shows(l, BROKER, "1", "num.partitions", "1@5 1@5");
-    /* each is right by itself, both are not */
-    assert_int_equal(alter(l, TOPIC, "t", "max.compaction.lag.ms", "100", NULL), 0);
-    assert_int_equal(alter(l, TOPIC, "t", "min.compaction.lag.ms", "101", "is more than"),
+    expect_config(c, BROKER, "1", "num.partitions", "1@5 1@5");
+    /* Values that are valid individually can be invalid in combination. */
+    assert_int_equal(alter(c, TOPIC, "t", "max.compaction.lag.ms", "100", NULL), 0);
+    assert_int_equal(alter(c, TOPIC, "t", "min.compaction.lag.ms", "101", "is more than"),
                      KAFKA_INVALID_CONFIG);
-    assert_int_equal(alter(l, TOPIC, "t", "min.compaction.lag.ms", "100", NULL), 0);
-    /* it bounds nothing, and Kafka's tools set it together with the other rates */
-    static const char moves[] = "replica.alter.log.dirs.io.max.bytes.per.second";
-    assert_int_equal(alter(l, BROKER, "1", moves, "1000", NULL), 0);
-    shows(l, BROKER, "1", moves, "1000@2 1000@2");
-    assert_int_equal(alter(l, BROKER, "1", moves, NULL, NULL), 0);
-    /* what is there no more may be taken back, whoever set it */
-    assert_int_equal(alter(l, BROKER, "1", "leader.replication.throttled.rate", NULL, NULL), 0);
-    line_free(l);
-    desk_free(d);
+    assert_int_equal(alter(c, TOPIC, "t", "min.compaction.lag.ms", "100", NULL), 0);
+    /* This throttle has no effect, but is accepted because Kafka's reassignment tool sets it. */
+    static const char throttle[] = "replica.alter.log.dirs.io.max.bytes.per.second";
+    assert_int_equal(alter(c, BROKER, "1", throttle, "1000", NULL), 0);
+    expect_config(c, BROKER, "1", throttle, "1000@2 1000@2");
+    assert_int_equal(alter(c, BROKER, "1", throttle, NULL, NULL), 0);
+    /* Deleting a config that is not set succeeds. */
+    assert_int_equal(alter(c, BROKER, "1", "leader.replication.throttled.rate", NULL, NULL), 0);
+    raw_conn_free(c);
+    one_broker_free(b);
 }
 
 /* The expected values are the responses of Apache Kafka 4.4.0. */
@@ -242,16 +244,16 @@ void test_configs_canonical(void **state)
         {"min.cleanable.dirty.ratio", ".250", "0.25@1 0.25@1 0.5@5"},
         {"min.cleanable.dirty.ratio", "0.0001", "1.0E-4@1 1.0E-4@1 0.5@5"},
     };
-    struct desk *d = desk_new(48, NULL);
-    struct line *l = line_new(d);
+    struct one_broker *b = one_broker_new(48, NULL);
+    struct raw_conn *c = raw_conn_new(b);
     for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
-        assert_int_equal(alter(l, TOPIC, "t", CASES[i][0], CASES[i][1], NULL), 0);
-        shows(l, TOPIC, "t", CASES[i][0], CASES[i][2]);
+        assert_int_equal(alter(c, TOPIC, "t", CASES[i][0], CASES[i][1], NULL), 0);
+        expect_config(c, TOPIC, "t", CASES[i][0], CASES[i][2]);
     }
-    assert_int_equal(alter(l, BROKER, "1", "log.cleaner.threads", "02", NULL), 0);
-    shows(l, BROKER, "1", "log.cleaner.threads", "2@2 02@2 1@5");
-    line_free(l);
-    desk_free(d);
+    assert_int_equal(alter(c, BROKER, "1", "log.cleaner.threads", "02", NULL), 0);
+    expect_config(c, BROKER, "1", "log.cleaner.threads", "2@2 02@2 1@5");
+    raw_conn_free(c);
+    one_broker_free(b);
 }
 
 static void count_removal_hints(void *ctx, enum trace_level level, const char *line)
@@ -265,111 +267,114 @@ void test_configs_stored_unsupported(void **state)
     (void)state;
     static const char limit[] = "listener.name.plaintext.max.connections";
     static const char remote[] = "remote.storage.enable";
-    struct desk *d = desk_new(49, NULL);
-    struct line *l = line_new(d);
+    struct one_broker *b = one_broker_new(49, NULL);
+    struct raw_conn *c = raw_conn_new(b);
     int hints = 0;
-    *(struct trace *)(uintptr_t)env_trace(d->broker->env) =
+    *(struct trace *)(uintptr_t)env_trace(b->broker->env) =
         (struct trace){TRACE_WARN, count_removal_hints, &hints};
-    struct controller_settings_hooks *hooks = &d->broker->controller->config.settings;
+    struct controller_settings_hooks *hooks = &b->broker->controller->config.settings;
     const struct controller_settings_hooks original = *hooks;
     hooks->check = NULL;
-    assert_int_equal(alter(l, BROKER, "", limit, "5", NULL), 0);
-    assert_int_equal(alter(l, TOPIC, "t", remote, "true", NULL), 0);
-    assert_int_equal(alter(l, BROKER, "1", "plugin.option", "1", NULL), 0);
+    assert_int_equal(alter(c, BROKER, "", limit, "5", NULL), 0);
+    assert_int_equal(alter(c, TOPIC, "t", remote, "true", NULL), 0);
+    assert_int_equal(alter(c, BROKER, "1", "plugin.option", "1", NULL), 0);
     *hooks = original;
     assert_int_equal(hints, 3);
-    shows(l, BROKER, "", limit, "5@3 5@3");
-    shows(l, TOPIC, "t", remote, "true@1 true@1");
-    assert_int_equal(alter(l, TOPIC, "t", "flush.ms", "5", NULL), 0);
-    assert_int_equal(alter(l, BROKER, "", limit, NULL, NULL), 0);
-    assert_int_equal(alter(l, TOPIC, "t", remote, NULL, NULL), 0);
-    assert_int_equal(alter(l, BROKER, "1", "plugin.option", NULL, NULL), 0);
-    shows(l, BROKER, "1", limit, "");
-    shows(l, TOPIC, "t", remote, "false@5");
-    assert_int_equal(alter(l, TOPIC, "t", remote, "true", "not supported"), KAFKA_INVALID_CONFIG);
-    line_free(l);
-    desk_free(d);
+    expect_config(c, BROKER, "", limit, "5@3 5@3");
+    expect_config(c, TOPIC, "t", remote, "true@1 true@1");
+    assert_int_equal(alter(c, TOPIC, "t", "flush.ms", "5", NULL), 0);
+    assert_int_equal(alter(c, BROKER, "", limit, NULL, NULL), 0);
+    assert_int_equal(alter(c, TOPIC, "t", remote, NULL, NULL), 0);
+    assert_int_equal(alter(c, BROKER, "1", "plugin.option", NULL, NULL), 0);
+    expect_config(c, BROKER, "1", limit, "");
+    expect_config(c, TOPIC, "t", remote, "false@5");
+    assert_int_equal(alter(c, TOPIC, "t", remote, "true", "not supported"), KAFKA_INVALID_CONFIG);
+    raw_conn_free(c);
+    one_broker_free(b);
 }
 
 void test_configs_take_effect(void **state)
 {
     (void)state;
-    const char *more[] = {"offsets.topic.segment.bytes=2000000", "num.partitions=3", NULL};
-    struct desk *d = desk_new(50, more);
-    struct line *l = line_new(d);
-    shows(l, TOPIC, "__consumer_offsets", "segment.bytes", "2000000@1 2000000@1 1073741824@5");
+    const char *overrides[] = {"offsets.topic.segment.bytes=2000000", "num.partitions=3", NULL};
+    struct one_broker *b = one_broker_new(50, overrides);
+    struct raw_conn *c = raw_conn_new(b);
+    expect_config(c, TOPIC, "__consumer_offsets", "segment.bytes",
+                  "2000000@1 2000000@1 1073741824@5");
 
-    d->broker->controller->config.num_partitions = 1; /* as on a dedicated controller */
-    node_auto_create(d->broker, "auto");
-    desk_run(d, 1000);
-    assert_int_equal(image_topic_by_name(d->broker->image, "auto")->partition_count, 3);
+    /* Imitate a dedicated controller with a different default. */
+    b->broker->controller->config.num_partitions = 1;
+    node_auto_create(b->broker, "auto");
+    one_broker_run(b, 1000);
+    assert_int_equal(image_topic_by_name(b->broker->image, "auto")->partition_count, 3);
 
-    assert_int_equal(alter(l, BROKER, "", "max.connections.per.ip", "2", NULL), 0);
-    struct line *second = line_new(d);
-    struct line *third = line_new(d);
-    desk_run(d, 100);
+    assert_int_equal(alter(c, BROKER, "", "max.connections.per.ip", "2", NULL), 0);
+    struct raw_conn *second = raw_conn_new(b);
+    struct raw_conn *third = raw_conn_new(b);
+    one_broker_run(b, 100);
     assert_true(third->closed && !second->closed);
-    line_free(third);
-    line_free(second);
-    desk_run(d, 100);
-    second = line_new(d);
+    raw_conn_free(third);
+    raw_conn_free(second);
+    one_broker_run(b, 100);
+    second = raw_conn_new(b);
     assert_int_equal(produce(second, 10), 0);
-    line_free(second);
-    line_free(l);
-    desk_free(d);
+    raw_conn_free(second);
+    raw_conn_free(c);
+    one_broker_free(b);
 }
 
-/* What is added to a list, or taken out, is so of what holds now, be that the default. */
+/* APPEND and SUBTRACT operate on the effective value of a list, which may be the default. */
 void test_configs_of_lists(void **state)
 {
     (void)state;
-    struct desk *d = desk_new(44, NULL);
-    struct line *l = line_new(d);
+    struct one_broker *b = one_broker_new(44, NULL);
+    struct raw_conn *c = raw_conn_new(b);
     static const char key[] = "cleanup.policy";
-    assert_int_equal(alter_by(l, TOPIC, "t", key, APPEND, "compact", NULL), 0);
-    shows(l, TOPIC, "t", key, "delete,compact@1 delete,compact@1 delete@5");
-    assert_int_equal(alter_by(l, TOPIC, "t", key, APPEND, "compact", NULL), 0);
-    shows(l, TOPIC, "t", key, "delete,compact@1 delete,compact@1 delete@5");
-    assert_int_equal(alter_by(l, TOPIC, "t", key, SUBTRACT, "delete", NULL), 0);
-    shows(l, TOPIC, "t", key, "compact@1 compact@1 delete@5");
-    assert_int_equal(alter_by(l, TOPIC, "t", key, APPEND, "", "valid item"), KAFKA_INVALID_CONFIG);
-    assert_int_equal(alter_by(l, TOPIC, "t", key, APPEND, "burn", "'burn'"), KAFKA_INVALID_CONFIG);
-    assert_int_equal(alter_by(l, TOPIC, "t", "flush.ms", APPEND, "5", "is not a list"),
+    assert_int_equal(alter_by(c, TOPIC, "t", key, APPEND, "compact", NULL), 0);
+    expect_config(c, TOPIC, "t", key, "delete,compact@1 delete,compact@1 delete@5");
+    assert_int_equal(alter_by(c, TOPIC, "t", key, APPEND, "compact", NULL), 0);
+    expect_config(c, TOPIC, "t", key, "delete,compact@1 delete,compact@1 delete@5");
+    assert_int_equal(alter_by(c, TOPIC, "t", key, SUBTRACT, "delete", NULL), 0);
+    expect_config(c, TOPIC, "t", key, "compact@1 compact@1 delete@5");
+    assert_int_equal(alter_by(c, TOPIC, "t", key, APPEND, "", "valid item"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(alter_by(c, TOPIC, "t", key, APPEND, "burn", "'burn'"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(alter_by(c, TOPIC, "t", "flush.ms", APPEND, "5", "is not a list"),
                      KAFKA_INVALID_CONFIG);
-    assert_int_equal(alter_by(l, TOPIC, "t", key, SET, NULL, "null"), KAFKA_INVALID_REQUEST);
-    assert_int_equal(alter_by(l, TOPIC, "t", key, APPEND, NULL, "null"), KAFKA_INVALID_REQUEST);
-    assert_int_equal(alter_by(l, TOPIC, "t", key, 9, "compact", "operation 9"),
+    assert_int_equal(alter_by(c, TOPIC, "t", key, SET, NULL, "null"), KAFKA_INVALID_REQUEST);
+    assert_int_equal(alter_by(c, TOPIC, "t", key, APPEND, NULL, "null"), KAFKA_INVALID_REQUEST);
+    assert_int_equal(alter_by(c, TOPIC, "t", key, 9, "compact", "operation 9"),
                      KAFKA_INVALID_REQUEST);
-    assert_int_equal(alter_by(l, BROKER, "", "log.cleanup.policy", APPEND, "compact,compact", NULL),
+    assert_int_equal(alter_by(c, BROKER, "", "log.cleanup.policy", APPEND, "compact,compact", NULL),
                      0);
-    shows(l, BROKER, "", "log.cleanup.policy", "delete,compact@3 delete,compact@3");
-    shows(l, TOPIC, "t", key, "compact@1 compact@1 delete,compact@3 delete@5");
-    assert_int_equal(alter_by(l, TOPIC, "t", key, SUBTRACT, "compact", NULL), 0); /* for ever */
-    shows(l, TOPIC, "t", key, "@1 @1 delete,compact@3 delete@5");
-    line_free(l);
-    desk_free(d);
+    expect_config(c, BROKER, "", "log.cleanup.policy", "delete,compact@3 delete,compact@3");
+    expect_config(c, TOPIC, "t", key, "compact@1 compact@1 delete,compact@3 delete@5");
+    /* An empty cleanup.policy retains records forever. */
+    assert_int_equal(alter_by(c, TOPIC, "t", key, SUBTRACT, "compact", NULL), 0);
+    expect_config(c, TOPIC, "t", key, "@1 @1 delete,compact@3 delete@5");
+    raw_conn_free(c);
+    one_broker_free(b);
 }
 
-/* kafka-configs --entity-type broker-loggers */
+/* Tests the requests that kafka-configs --entity-type broker-loggers sends. */
 void test_configs_of_loggers(void **state)
 {
     (void)state;
-    struct desk *d = desk_new(47, NULL);
-    struct line *l = line_new(d);
-    const struct trace *trace = env_trace(sim_node_env(d->node));
-    shows(l, LOGGER, "1", "root", "ERROR@6");
-    assert_int_equal(alter(l, LOGGER, "1", "root", "WARN", NULL), 0);
-    shows(l, LOGGER, "1", "root", "WARN@6");
+    struct one_broker *b = one_broker_new(47, NULL);
+    struct raw_conn *c = raw_conn_new(b);
+    const struct trace *trace = env_trace(sim_node_env(b->node));
+    expect_config(c, LOGGER, "1", "root", "ERROR@6");
+    assert_int_equal(alter(c, LOGGER, "1", "root", "WARN", NULL), 0);
+    expect_config(c, LOGGER, "1", "root", "WARN@6");
     assert_int_equal(trace->level, TRACE_WARN);
-    assert_int_equal(alter(l, LOGGER, "1", "root", "LOUD", "unknown log level"),
+    assert_int_equal(alter(c, LOGGER, "1", "root", "LOUD", "unknown log level"),
                      KAFKA_INVALID_CONFIG);
-    assert_int_equal(alter(l, LOGGER, "1", "kafka", "INFO", "only logger"), KAFKA_INVALID_CONFIG);
-    assert_int_equal(alter(l, LOGGER, "1", "root", NULL, "single SET"), KAFKA_INVALID_REQUEST);
-    assert_int_equal(alter(l, LOGGER, "2", "root", "INFO", "id of the node"),
+    assert_int_equal(alter(c, LOGGER, "1", "kafka", "INFO", "only logger"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(alter(c, LOGGER, "1", "root", NULL, "single SET"), KAFKA_INVALID_REQUEST);
+    assert_int_equal(alter(c, LOGGER, "2", "root", "INFO", "id of the node"),
                      KAFKA_INVALID_REQUEST);
     assert_int_equal(trace->level, TRACE_WARN);
 
-    /* the broker's own settings in the same request, as the Java client sends them */
+    /* The Java client may combine logger and broker resources in one request. */
     struct arena arena = {0};
     struct incremental_alter_configs_request *r = request_new(44, &arena);
     struct incremental_alter_configs_request_config configs[2] = {
@@ -380,28 +385,28 @@ void test_configs_of_loggers(void **state)
         {.resource_type = BROKER, .resource_name = wire_str("1"), .configs = {&configs[1], 1}}};
     r->resources.items = resources;
     r->resources.count = 2;
-    const struct incremental_alter_configs_response *out = line_ask(l, 44, 1, r, &arena);
+    const struct incremental_alter_configs_response *out = raw_conn_call(c, 44, 1, r, &arena);
     for (int i = 0; i < 2; i++) {
         assert_int_equal(out->responses.items[i].error_code, KAFKA_NONE);
         assert_int_equal(out->responses.items[i].resource_type, resources[i].resource_type);
     }
     assert_int_equal(trace->level, TRACE_ERROR);
-    shows(l, BROKER, "1", "log.retention.ms", "5000@2 5000@2 168@5");
+    expect_config(c, BROKER, "1", "log.retention.ms", "5000@2 5000@2 168@5");
     arena_free(&arena);
-    line_free(l);
-    desk_free(d);
+    raw_conn_free(c);
+    one_broker_free(b);
 }
 
-/* "8/1 4/1 2/t ": types and names. */
-static void listed(struct line *l, int16_t version, int8_t *types, int32_t count, int16_t error,
-                   const char *expected)
+/* Checks ListConfigResources. `expected` lists TYPE/NAME pairs, such as "8/1 4/1 2/t ". */
+static void expect_resources(struct raw_conn *c, int16_t version, int8_t *types, int32_t count,
+                             int16_t error, const char *expected)
 {
     struct arena arena = {0};
     struct list_config_resources_request *r = request_new(WIRE_LIST_CONFIG_RESOURCES, &arena);
     r->resource_types.items = types;
     r->resource_types.count = count;
     const struct list_config_resources_response *out =
-        line_ask(l, WIRE_LIST_CONFIG_RESOURCES, version, r, &arena);
+        raw_conn_call(c, WIRE_LIST_CONFIG_RESOURCES, version, r, &arena);
     char shown[200] = "";
     size_t used = 0;
     for (int32_t i = 0; i < out->config_resources.count; i++) {
@@ -418,21 +423,22 @@ static void listed(struct line *l, int16_t version, int8_t *types, int32_t count
 void test_configs_are_listed(void **state)
 {
     (void)state;
-    struct desk *d = desk_new(46, NULL);
-    struct line *l = line_new(d);
+    struct one_broker *b = one_broker_new(46, NULL);
+    struct raw_conn *c = raw_conn_new(b);
     int8_t types[] = {TOPIC, BROKER, 16, 32, 3};
-    listed(l, 1, NULL, 0, KAFKA_NONE, "8/1 4/1 2/__consumer_offsets 2/t ");
-    listed(l, 1, types, 1, KAFKA_NONE, "2/__consumer_offsets 2/t ");
-    listed(l, 1, types, 4, KAFKA_NONE, "4/1 2/__consumer_offsets 2/t ");
-    listed(l, 1, types + 2, 2, KAFKA_NONE, "");
-    listed(l, 1, types, 5, KAFKA_UNSUPPORTED_VERSION, "");
-    listed(l, 0, NULL, 0, KAFKA_NONE, ""); /* of client metrics */
-    line_free(l);
-    desk_free(d);
+    expect_resources(c, 1, NULL, 0, KAFKA_NONE, "8/1 4/1 2/__consumer_offsets 2/t ");
+    expect_resources(c, 1, types, 1, KAFKA_NONE, "2/__consumer_offsets 2/t ");
+    expect_resources(c, 1, types, 4, KAFKA_NONE, "4/1 2/__consumer_offsets 2/t ");
+    expect_resources(c, 1, types + 2, 2, KAFKA_NONE, "");
+    expect_resources(c, 1, types, 5, KAFKA_UNSUPPORTED_VERSION, "");
+    expect_resources(c, 0, NULL, 0, KAFKA_NONE,
+                     ""); /* Version 0 lists only client metrics resources. */
+    raw_conn_free(c);
+    one_broker_free(b);
 }
 
-/* AlterConfigs names everything that is to be set. */
-static int16_t replace(struct line *l, const char *topic, const char *key, const char *value)
+/* Replaces all configs of a topic with the legacy AlterConfigs API. Returns the error code. */
+static int16_t replace(struct raw_conn *c, const char *topic, const char *key, const char *value)
 {
     struct arena arena = {0};
     struct alter_configs_request *r = request_new(33, &arena);
@@ -445,7 +451,7 @@ static int16_t replace(struct line *l, const char *topic, const char *key, const
     r->resources.items[0].configs.count = key != NULL;
     r->resources.items[0].configs.items[0].name = wire_str(key);
     r->resources.items[0].configs.items[0].value = wire_str(value);
-    const struct alter_configs_response *out = line_ask(l, 33, 2, r, &arena);
+    const struct alter_configs_response *out = raw_conn_call(c, 33, 2, r, &arena);
     int16_t error = out->responses.items[0].error_code;
     assert_true(wire_str_is(out->responses.items[0].resource_name, topic));
     assert_int_equal(out->responses.items[0].error_message.size > 0, error != 0);
@@ -453,39 +459,39 @@ static int16_t replace(struct line *l, const char *topic, const char *key, const
     return error;
 }
 
-void test_configs_as_a_whole(void **state)
+void test_legacy_alter_configs(void **state)
 {
     (void)state;
-    struct desk *d = desk_new(43, NULL);
-    struct line *l = line_new(d);
-    assert_int_equal(alter(l, TOPIC, "t", "retention.ms", "7000", NULL), 0);
-    assert_int_equal(replace(l, "t", "flush.ms", "100"), 0);
-    shows(l, TOPIC, "t", "flush.ms", "100@1 100@1");
-    shows(l, TOPIC, "t", "retention.ms", "604800000@5");
-    assert_int_equal(replace(l, "t", "flush.ms", "x"), KAFKA_INVALID_CONFIG);
-    assert_int_equal(replace(l, "t", "flush.ms", NULL), KAFKA_INVALID_REQUEST);
-    assert_int_equal(replace(l, "t", "min.compaction.lag.ms", "9223372036854775807"), 0);
-    assert_int_equal(replace(l, "t", "max.compaction.lag.ms", "1"), 0); /* in its place */
-    assert_int_equal(replace(l, "t", "flush.ms", "100"), 0);
-    shows(l, TOPIC, "t", "flush.ms", "100@1 100@1"); /* nothing was taken back either */
-    assert_int_equal(replace(l, "nowhere", "flush.ms", "1"), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
-    assert_int_equal(replace(l, "t", NULL, NULL), 0);
-    shows(l, TOPIC, "t", "flush.ms", "9223372036854775807@5");
-    line_free(l);
-    desk_free(d);
+    struct one_broker *b = one_broker_new(43, NULL);
+    struct raw_conn *c = raw_conn_new(b);
+    assert_int_equal(alter(c, TOPIC, "t", "retention.ms", "7000", NULL), 0);
+    assert_int_equal(replace(c, "t", "flush.ms", "100"), 0);
+    expect_config(c, TOPIC, "t", "flush.ms", "100@1 100@1");
+    expect_config(c, TOPIC, "t", "retention.ms", "604800000@5");
+    assert_int_equal(replace(c, "t", "flush.ms", "x"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(replace(c, "t", "flush.ms", NULL), KAFKA_INVALID_REQUEST);
+    assert_int_equal(replace(c, "t", "min.compaction.lag.ms", "9223372036854775807"), 0);
+    /* There is no conflict, because this request also removes the minimum lag. */
+    assert_int_equal(replace(c, "t", "max.compaction.lag.ms", "1"), 0);
+    assert_int_equal(replace(c, "t", "flush.ms", "100"), 0);
+    expect_config(c, TOPIC, "t", "flush.ms", "100@1 100@1");
+    assert_int_equal(replace(c, "nowhere", "flush.ms", "1"), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    assert_int_equal(replace(c, "t", NULL, NULL), 0);
+    expect_config(c, TOPIC, "t", "flush.ms", "9223372036854775807@5");
+    raw_conn_free(c);
+    one_broker_free(b);
 }
 
-/* What CreateTopics says of a setting is what DescribeConfigs says afterwards. The names differ in
- * a
- * '.' only: Apache Kafka looks for such among the topics there are. */
+/* CreateTopics returns the effective configs and their sources. "c.x" and "c_x" are both created
+ * because Apache Kafka checks for name collisions only against existing topics. */
 void test_configs_of_new_topics(void **state)
 {
     (void)state;
-    const char *more[] = {"log.retention.ms=9000", NULL};
-    struct desk *d = desk_new(45, more);
-    struct line *l = line_new(d);
-    assert_int_equal(alter(l, BROKER, "", "message.max.bytes", "5000", NULL), 0);
-    assert_int_equal(alter(l, BROKER, "1", "log.flush.interval.ms", "70", NULL), 0);
+    const char *overrides[] = {"log.retention.ms=9000", NULL};
+    struct one_broker *b = one_broker_new(45, overrides);
+    struct raw_conn *c = raw_conn_new(b);
+    assert_int_equal(alter(c, BROKER, "", "message.max.bytes", "5000", NULL), 0);
+    assert_int_equal(alter(c, BROKER, "1", "log.flush.interval.ms", "70", NULL), 0);
     struct arena arena = {0};
     struct create_topics_request_config own = {.name = wire_str("segment.ms"),
                                                .value = wire_str("600000")};
@@ -499,7 +505,7 @@ void test_configs_of_new_topics(void **state)
     }
     r->topics.items = topics;
     r->topics.count = 2;
-    const struct create_topics_response *out = line_ask(l, WIRE_CREATE_TOPICS, 7, r, &arena);
+    const struct create_topics_response *out = raw_conn_call(c, WIRE_CREATE_TOPICS, 7, r, &arena);
     assert_int_equal(out->topics.items[0].error_code, KAFKA_NONE);
     assert_int_equal(out->topics.items[1].error_code, KAFKA_NONE);
     char shown[200] = "";
@@ -515,6 +521,6 @@ void test_configs_of_new_topics(void **state)
     assert_string_equal(shown, "flush.ms=70@2 max.message.bytes=5000@3 min.insync.replicas=1@3 "
                                "retention.ms=9000@4 segment.ms=600000@1 ");
     arena_free(&arena);
-    line_free(l);
-    desk_free(d);
+    raw_conn_free(c);
+    one_broker_free(b);
 }

@@ -1,19 +1,19 @@
-/* DeleteRecords at a broker that is alone. */
+/* Tests DeleteRecords and time-based retention on a single broker. */
 #include "tests/broker/one_broker.h"
 
-static void produce(struct line *l, int count)
+static void produce(struct raw_conn *c, int count)
 {
     struct arena arena = {0};
     for (int i = 0; i < count; i++) {
         const struct produce_response *out =
-            line_ask(l, WIRE_PRODUCE, 9, produce_of(&arena, -1, 300), &arena);
+            raw_conn_call(c, WIRE_PRODUCE, 9, new_produce_request(&arena, -1, 300), &arena);
         assert_int_equal(out->responses.items[0].partition_responses.items[0].error_code, 0);
     }
     arena_free(&arena);
 }
 
-static void deletes(struct line *l, const char *topic, int32_t partition, int64_t offset,
-                    int16_t error, int64_t low_watermark)
+static void expect_delete(struct raw_conn *c, const char *topic, int32_t partition, int64_t offset,
+                          int16_t error, int64_t low_watermark)
 {
     struct arena arena = {0};
     for (int16_t version = 0; version <= 2; version++) {
@@ -28,7 +28,7 @@ static void deletes(struct line *l, const char *topic, int32_t partition, int64_
         r->topics.items[0].partitions.items[0].partition_index = partition;
         r->topics.items[0].partitions.items[0].offset = offset;
         const struct delete_records_response *out =
-            line_ask(l, WIRE_DELETE_RECORDS, version, r, &arena);
+            raw_conn_call(c, WIRE_DELETE_RECORDS, version, r, &arena);
         const struct delete_records_response_partition *p =
             &out->topics.items[0].partitions.items[0];
         assert_int_equal(p->partition_index, partition);
@@ -38,11 +38,11 @@ static void deletes(struct line *l, const char *topic, int32_t partition, int64_
     arena_free(&arena);
 }
 
-static int16_t fetch_error(struct line *l, int64_t offset)
+static int16_t fetch_error(struct raw_conn *c, int64_t offset)
 {
     struct arena arena = {0};
     const struct fetch_response *out =
-        line_ask(l, WIRE_FETCH, 12, fetch_of(&arena, offset, 0, 0), &arena);
+        raw_conn_call(c, WIRE_FETCH, 12, new_fetch_request(&arena, offset, 0, 0), &arena);
     int16_t error = out->responses.items[0].partitions.items[0].error_code;
     arena_free(&arena);
     return error;
@@ -51,51 +51,51 @@ static int16_t fetch_error(struct line *l, int64_t offset)
 void test_delete_records(void **state)
 {
     (void)state;
-    struct desk *d = desk_new(61, NULL);
-    struct line *l = line_new(d);
-    produce(l, 10);
-    deletes(l, "t", 0, 4, 0, 4);
-    assert_int_equal(fetch_error(l, 3), KAFKA_OFFSET_OUT_OF_RANGE);
-    assert_int_equal(fetch_error(l, 4), 0);
-    deletes(l, "t", 0, 2, 0, 4); /* they are gone already */
-    deletes(l, "t", 0, 11, KAFKA_OFFSET_OUT_OF_RANGE, -1);
-    deletes(l, "t", 0, -2, KAFKA_OFFSET_OUT_OF_RANGE, -1);
-    assert_int_equal(fetch_error(l, 4), 0);
-    deletes(l, "t", 0, -1, 0, 10);
-    assert_int_equal(fetch_error(l, 9), KAFKA_OFFSET_OUT_OF_RANGE);
-    produce(l, 1);
-    assert_int_equal(fetch_error(l, 10), 0);
-    deletes(l, "t", 1, 0, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, -1);
-    deletes(l, "nowhere", 0, 0, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, -1);
-    line_create(l, "keyed", "compact");
-    deletes(l, "keyed", 0, 0, KAFKA_POLICY_VIOLATION, -1);
-    line_create(l, "both", "compact,delete");
-    deletes(l, "both", 0, 0, 0, 0);
-    line_create(l, "neither", "");
-    deletes(l, "neither", 0, 0, 0, 0);
-    line_free(l);
-    desk_free(d);
+    struct one_broker *b = one_broker_new(61, NULL);
+    struct raw_conn *c = raw_conn_new(b);
+    produce(c, 10);
+    expect_delete(c, "t", 0, 4, 0, 4);
+    assert_int_equal(fetch_error(c, 3), KAFKA_OFFSET_OUT_OF_RANGE);
+    assert_int_equal(fetch_error(c, 4), 0);
+    expect_delete(c, "t", 0, 2, 0, 4); /* The log start offset never moves backwards. */
+    expect_delete(c, "t", 0, 11, KAFKA_OFFSET_OUT_OF_RANGE, -1);
+    expect_delete(c, "t", 0, -2, KAFKA_OFFSET_OUT_OF_RANGE, -1);
+    assert_int_equal(fetch_error(c, 4), 0);
+    expect_delete(c, "t", 0, -1, 0, 10);
+    assert_int_equal(fetch_error(c, 9), KAFKA_OFFSET_OUT_OF_RANGE);
+    produce(c, 1);
+    assert_int_equal(fetch_error(c, 10), 0);
+    expect_delete(c, "t", 1, 0, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, -1);
+    expect_delete(c, "nowhere", 0, 0, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, -1);
+    raw_conn_create_topic(c, "keyed", "compact");
+    expect_delete(c, "keyed", 0, 0, KAFKA_POLICY_VIOLATION, -1);
+    raw_conn_create_topic(c, "both", "compact,delete");
+    expect_delete(c, "both", 0, 0, 0, 0);
+    raw_conn_create_topic(c, "neither", "");
+    expect_delete(c, "neither", 0, 0, 0, 0);
+    raw_conn_free(c);
+    one_broker_free(b);
 }
 
-/* Their state is not theirs to delete. */
-void test_delete_records_of_groups(void **state)
+/* Clients cannot delete records from __consumer_offsets. */
+void test_delete_records_of_offsets_topic(void **state)
 {
     (void)state;
-    struct desk *d = desk_new(62, NULL);
-    struct line *l = line_new(d);
+    struct one_broker *b = one_broker_new(62, NULL);
+    struct raw_conn *c = raw_conn_new(b);
     struct arena arena = {0};
     struct find_coordinator_request *r = request_new(WIRE_FIND_COORDINATOR, &arena);
     r->key = wire_str("g");
-    (void)line_ask(l, WIRE_FIND_COORDINATOR, 3, r, &arena);
-    desk_run(d, 2000);
-    deletes(l, "__consumer_offsets", 0, 0, KAFKA_INVALID_TOPIC_EXCEPTION, -1);
+    (void)raw_conn_call(c, WIRE_FIND_COORDINATOR, 3, r, &arena);
+    one_broker_run(b, 2000);
+    expect_delete(c, "__consumer_offsets", 0, 0, KAFKA_INVALID_TOPIC_EXCEPTION, -1);
     arena_free(&arena);
-    line_free(l);
-    desk_free(d);
+    raw_conn_free(c);
+    one_broker_free(b);
 }
 
-/* What is too old is looked for as often as the settings say, first when the broker has been up for
- * that long, or for half a minute. */
+/* Retention runs every log.retention.check.interval.ms. The first check comes after one interval or
+ * 30 seconds, whichever is shorter. */
 void test_retention_check(void **state)
 {
     (void)state;
@@ -103,21 +103,21 @@ void test_retention_check(void **state)
                                         "log.retention.check.interval.ms=2000", NULL};
     static const char *const seldom[] = {"log.retention.ms=1000",
                                          "log.retention.check.interval.ms=100000", NULL};
-    struct desk *d = desk_new(63, often);
-    struct line *l = line_new(d);
-    produce(l, 1);
-    desk_run(d, 5000);
-    assert_int_equal(fetch_error(l, 0), KAFKA_OFFSET_OUT_OF_RANGE);
-    line_free(l);
-    desk_free(d);
-    d = desk_new(64, seldom);
-    desk_run(d, 35000);
-    l = line_new(d);
-    produce(l, 1);
-    desk_run(d, 60000);
-    assert_int_equal(fetch_error(l, 0), 0);
-    desk_run(d, 60000);
-    assert_int_equal(fetch_error(l, 0), KAFKA_OFFSET_OUT_OF_RANGE);
-    line_free(l);
-    desk_free(d);
+    struct one_broker *b = one_broker_new(63, often);
+    struct raw_conn *c = raw_conn_new(b);
+    produce(c, 1);
+    one_broker_run(b, 5000);
+    assert_int_equal(fetch_error(c, 0), KAFKA_OFFSET_OUT_OF_RANGE);
+    raw_conn_free(c);
+    one_broker_free(b);
+    b = one_broker_new(64, seldom);
+    one_broker_run(b, 35000);
+    c = raw_conn_new(b);
+    produce(c, 1);
+    one_broker_run(b, 60000);
+    assert_int_equal(fetch_error(c, 0), 0);
+    one_broker_run(b, 60000);
+    assert_int_equal(fetch_error(c, 0), KAFKA_OFFSET_OUT_OF_RANGE);
+    raw_conn_free(c);
+    one_broker_free(b);
 }

@@ -1,7 +1,7 @@
-/* A whole node on files that are not what it wrote: every small file and the metadata log with a
- * byte changed or cut off, after a clean stop. It refuses by name and changes nothing, or it serves
- * with all that was there, since the file was not needed or can be made anew. Kafka's small files
- * are text without a checksum: a digit that became another one is a number still. */
+/* Tests startup after a bit flip in, or truncation of, the metadata log and each top-level file of
+ * the log directory. The node must either refuse to start, naming the path and preserving its logs,
+ * or start with all its topics. Kafka's checkpoint files have no checksum, so some changes cannot
+ * be detected. */
 #include <stdlib.h>
 
 #include "common/base/mem.h"
@@ -9,9 +9,9 @@
 #include "tests/unit/log/images.h"
 #include "tests/broker/one_broker.h"
 
-enum { STRIDE = 41 }; /* of the bytes, unless LOG_FLIPS asks for each */
+enum { STRIDE = 41 }; /* Test every 41st byte, or every byte if LOG_FLIPS is set. */
 
-struct life {
+struct process {
     struct broker *broker;
     bool ready;
     bool stopped;
@@ -21,99 +21,101 @@ struct life {
 
 static void on_ready(void *ctx, struct broker *broker)
 {
-    struct life *life = ctx;
+    struct process *process = ctx;
     (void)broker;
-    life->ready = true;
+    process->ready = true;
 }
 
 static void on_stopped(void *ctx, struct broker *broker, enum broker_exit code, const char *why)
 {
-    struct life *life = ctx;
+    struct process *process = ctx;
     (void)broker;
-    life->stopped = true;
-    life->code = code;
-    snprintf(life->why, sizeof life->why, "%s", why);
+    process->stopped = true;
+    process->code = code;
+    snprintf(process->why, sizeof process->why, "%s", why);
 }
 
-static bool decided(void *ctx)
+static bool is_ready_or_stopped(void *ctx)
 {
-    const struct life *life = ctx;
-    return life->ready || life->stopped;
+    const struct process *process = ctx;
+    return process->ready || process->stopped;
 }
 
 static bool stopped(void *ctx)
 {
-    const struct life *life = ctx;
-    return life->stopped;
+    const struct process *process = ctx;
+    return process->stopped;
 }
 
-static void start(struct desk *d, struct life *life)
+static void start(struct one_broker *b, struct process *process)
 {
-    struct broker_news news = {.ready = on_ready, .stopped = on_stopped, .ctx = life};
-    *life = (struct life){0};
-    sim_node_restart(d->node);
-    life->broker = broker_start(sim_node_env(d->node), d->settings, &news);
-    assert_true(sim_run_until(d->sim, decided, life, 60000, 0));
+    struct broker_news callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = process};
+    *process = (struct process){0};
+    sim_node_restart(b->node);
+    process->broker = broker_start(sim_node_env(b->node), b->settings, &callbacks);
+    assert_true(sim_run_until(b->sim, is_ready_or_stopped, process, 60000, 0));
 }
 
-/* As a process that ends. */
-static void end(struct desk *d, struct life *life)
+/* Powers off the host and frees the broker. */
+static void power_off(struct one_broker *b, struct process *process)
 {
-    sim_node_crash(d->node, SIM_POWER);
-    broker_free(life->broker);
-    life->broker = NULL;
+    sim_node_crash(b->node, SIM_POWER);
+    broker_free(process->broker);
+    process->broker = NULL;
 }
 
-static void stop(struct desk *d, struct life *life)
+static void stop(struct one_broker *b, struct process *process)
 {
-    broker_stop(life->broker);
-    assert_true(sim_run_until(d->sim, stopped, life, 60000, 0));
-    assert_int_equal(life->code, BROKER_EXIT_OK);
-    end(d, life);
+    broker_stop(process->broker);
+    assert_true(sim_run_until(b->sim, stopped, process, 60000, 0));
+    assert_int_equal(process->code, BROKER_EXIT_OK);
+    power_off(b, process);
 }
 
-/* Stopped cleanly, with a topic of one record, a metadata log and snapshots of it. */
-static struct desk *set(struct dir_image *image)
+/* Creates a cleanly stopped node with one record and metadata snapshots, and saves its files in
+ * `image`. */
+static struct one_broker *fixture_new(struct dir_image *image)
 {
-    static const char *const more[] = {"metadata.log.max.record.bytes.between.snapshots=400", NULL};
-    struct desk *d = desk_new(5, more);
+    static const char *const overrides[] = {"metadata.log.max.record.bytes.between.snapshots=400",
+                                            NULL};
+    struct one_broker *b = one_broker_new(5, overrides);
     struct arena arena = {0};
-    struct line *l = line_new(d);
+    struct raw_conn *c = raw_conn_new(b);
     const struct produce_response *r =
-        line_ask(l, WIRE_PRODUCE, 9, produce_of(&arena, -1, 100), &arena);
+        raw_conn_call(c, WIRE_PRODUCE, 9, new_produce_request(&arena, -1, 100), &arena);
     assert_int_equal(r->responses.items[0].partition_responses.items[0].error_code, 0);
-    line_free(l);
+    raw_conn_free(c);
     arena_free(&arena);
-    sim_node_crash(d->node, SIM_KILL);
-    broker_free(d->broker);
-    d->broker = NULL;
-    struct life life;
-    start(d, &life);
-    assert_true(life.ready);
-    desk_run(d, 3000);
-    stop(d, &life);
-    dir_image_take(image, d->node, "/data/logs");
-    return d;
+    sim_node_crash(b->node, SIM_KILL);
+    broker_free(b->broker);
+    b->broker = NULL;
+    struct process process;
+    start(b, &process);
+    assert_true(process.ready);
+    one_broker_run(b, 3000);
+    stop(b, &process);
+    dir_image_take(image, b->node, "/data/logs");
+    return b;
 }
 
-static void strike(struct desk *d, struct dir_image *image)
+static void fixture_free(struct one_broker *b, struct dir_image *image)
 {
     dir_image_free(image);
-    broker_settings_free(d->settings);
-    sim_free(d->sim);
-    mem_free(d);
+    broker_settings_free(b->settings);
+    sim_free(b->sim);
+    mem_free(b);
 }
 
-/* The topic and its record are there: told to a client. */
-static void check_serves(struct desk *d)
+/* Checks that a Metadata response still lists both topics. */
+static void check_serves(struct one_broker *b)
 {
     struct arena arena = {0};
-    struct line *l = line_new(d);
+    struct raw_conn *c = raw_conn_new(b);
     struct metadata_request *m = request_new(WIRE_METADATA, &arena);
     m->topics.count = -1;
-    const struct metadata_response *topics = line_ask(l, WIRE_METADATA, 12, m, &arena);
+    const struct metadata_response *topics = raw_conn_call(c, WIRE_METADATA, 12, m, &arena);
     assert_int_equal(topics->topics.count, 2);
-    line_free(l);
+    raw_conn_free(c);
     arena_free(&arena);
 }
 
@@ -123,17 +125,17 @@ static bool ends_with(const char *text, const char *tail)
     return length >= strlen(tail) && strcmp(text + length - strlen(tail), tail) == 0;
 }
 
-/* Files of the data, whose damage is the log's own test. */
-static bool is_asked(const char *path)
+/* Excludes the files of data partitions, which the log module's tests cover. */
+static bool should_corrupt(const char *path)
 {
     bool metadata = strstr(path, "/__cluster_metadata-0/") != NULL;
     bool of_directory = strchr(path + strlen("/data/logs/"), '/') == NULL;
     return (metadata || of_directory) && !ends_with(path, "/.lock");
 }
 
-/* No byte of a log is gone or another. A node that finds damage to the metadata log when it leads
- * already, alone as it is, has written its epoch to the end of it. */
-static void check_kept(const struct desk *d, const struct dir_image *damaged)
+/* Checks that the existing bytes of every segment are unchanged. The metadata log may have grown,
+ * because a single voter can elect itself before it finds the corruption. */
+static void check_kept(const struct one_broker *b, const struct dir_image *damaged)
 {
     for (int i = 0; i < damaged->count; i++) {
         const struct file_image *file = &damaged->files[i];
@@ -142,7 +144,7 @@ static void check_kept(const struct desk *d, const struct dir_image *damaged)
         if (!ends_with(file->path, ".log")) {
             continue;
         }
-        assert_true(sim_disk_peek(d->node, file->path, &data, &size));
+        assert_true(sim_disk_peek(b->node, file->path, &data, &size));
         assert_true(size >= file->content.size);
         assert_true(file->content.size == 0 ||
                     memcmp(data, file->content.data, file->content.size) == 0);
@@ -154,42 +156,41 @@ struct counts {
     int served;
 };
 
-static void open_damaged(struct desk *d, const struct file_image *file, struct counts *counts)
+static void open_damaged(struct one_broker *b, const struct file_image *file, struct counts *counts)
 {
     struct dir_image damaged;
-    struct life life;
-    dir_image_take(&damaged, d->node, "/data/logs");
-    start(d, &life);
-    if (life.ready) {
+    struct process process;
+    dir_image_take(&damaged, b->node, "/data/logs");
+    start(b, &process);
+    if (process.ready) {
         counts->served++;
-        check_serves(d);
+        check_serves(b);
     } else {
         counts->refused++;
-        assert_int_not_equal(life.code, BROKER_EXIT_OK);
-        /* A log that ends too early, by what a checkpoint says, or is another's, is named by its
-         * directory. */
+        assert_int_not_equal(process.code, BROKER_EXIT_OK);
+        /* For files that are checked against each other, the error need only name the directory. */
         bool whole = ends_with(file->path, ".log") || ends_with(file->path, "-checkpoint") ||
                      ends_with(file->path, "partition.metadata") ||
                      ends_with(file->path, "meta.properties");
         int named = (int)(whole ? strrchr(file->path, '/') - file->path : (long)strlen(file->path));
         char name[sizeof file->path];
         snprintf(name, sizeof name, "%.*s", named, file->path);
-        if (strstr(life.why, name) == NULL) {
-            fail_msg("%s is not named: %s", file->path, life.why);
+        if (strstr(process.why, name) == NULL) {
+            fail_msg("the startup error does not mention %s: %s", file->path, process.why);
         }
         if (strstr(file->path, "/__cluster_metadata-0/") == NULL) {
             dir_image_same(&damaged, "");
         }
-        check_kept(d, &damaged);
+        check_kept(b, &damaged);
     }
-    end(d, &life);
+    power_off(b, &process);
     dir_image_free(&damaged);
 }
 
-static void damage_all(bool cut)
+static void corrupt_each_file(bool truncate_file)
 {
     struct dir_image image;
-    struct desk *d = set(&image);
+    struct one_broker *b = fixture_new(&image);
     struct rng rng;
     struct counts all = {0};
     size_t stride = getenv("LOG_FLIPS") != NULL ? 1 : STRIDE;
@@ -197,43 +198,44 @@ static void damage_all(bool cut)
     for (int i = 0; i < image.count; i++) {
         const struct file_image *file = &image.files[i];
         struct counts counts = {0};
-        for (size_t at = 0; is_asked(file->path) && at < file->content.size; at += stride) {
+        for (size_t at = 0; should_corrupt(file->path) && at < file->content.size; at += stride) {
             dir_image_put(&image);
-            if (cut) {
-                sim_disk_put(d->node, file->path, file->content.data, at);
+            if (truncate_file) {
+                sim_disk_put(b->node, file->path, file->content.data, at);
             } else {
-                sim_disk_flip(d->node, file->path, (int64_t)at,
+                sim_disk_flip(b->node, file->path, (int64_t)at,
                               (uint8_t)(1U << rng_below(&rng, 8)));
             }
-            open_damaged(d, file, &counts);
+            open_damaged(b, file, &counts);
         }
-        if (is_asked(file->path)) {
-            print_message("%s: %d refused, %d served\n", file->path, counts.refused, counts.served);
+        if (should_corrupt(file->path)) {
+            print_message("%s: %d starts failed, %d succeeded\n", file->path, counts.refused,
+                          counts.served);
         }
         all.refused += counts.refused;
         all.served += counts.served;
     }
     assert_true(all.refused > 0 && all.served > 0);
-    strike(d, &image);
+    fixture_free(b, &image);
 }
 
-static void test_flipped(void **state)
+static void test_bit_flips(void **state)
 {
     (void)state;
-    damage_all(false);
+    corrupt_each_file(false);
 }
 
-static void test_cut(void **state)
+static void test_truncated_files(void **state)
 {
     (void)state;
-    damage_all(true);
+    corrupt_each_file(true);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_flipped),
-        cmocka_unit_test(test_cut),
+        cmocka_unit_test(test_bit_flips),
+        cmocka_unit_test(test_truncated_files),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

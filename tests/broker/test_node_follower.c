@@ -1,5 +1,5 @@
-/* A leader and the fetches of a follower, which is played: broker 2 is registered and unfenced by
- * its own requests, and holds a copy of "r"-0 that broker 1 leads. */
+/* Tests how a leader handles follower fetches. Broker 1 is real and leads partition r-0. The test
+ * sends the requests of its follower, broker 2. */
 #include "common/base/mem.h"
 #include "broker/controller/controller.h"
 #include "broker/server/server_internal.h"
@@ -16,27 +16,27 @@ static const char *const two_listeners[] = {
     "leader.replication.throttled.rate=1000",
     NULL};
 
-struct pair {
-    struct desk *desk;
-    struct line *controller; /* carries broker 2's heartbeats: while it is open 2 is alive */
-    struct line *producer;
-    struct line *follower;
-    struct line *consumer;
+struct fixture {
+    struct one_broker *server;
+    struct raw_conn *controller; /* Heartbeat connection of broker 2, kept open to avoid fencing. */
+    struct raw_conn *producer;
+    struct raw_conn *follower;
+    struct raw_conn *consumer;
     struct arena arena;
     struct uuid topic_id;
-    int64_t epoch; /* of broker 2 */
+    int64_t epoch; /* Broker epoch of broker 2. */
     int32_t produced;
 };
 
-static int64_t register_second(struct pair *p, struct line *controller)
+static int64_t register_second(struct fixture *p, struct raw_conn *controller)
 {
     struct broker_registration_request *r = request_new(WIRE_BROKER_REGISTRATION, &p->arena);
     __typeof__(r->listeners.items) listener = arena_array(&p->arena, 1, sizeof *r->listeners.items);
     size_t count = 0;
     const struct controller_feature *features = controller_default_features(&count);
     r->broker_id = 2;
-    r->cluster_id = wire_str(broker_cluster_id(p->desk->broker));
-    r->incarnation_id = uuid_from_number((uint64_t)sim_now_us(p->desk->sim));
+    r->cluster_id = wire_str(broker_cluster_id(p->server->broker));
+    r->incarnation_id = uuid_from_number((uint64_t)sim_now_us(p->server->sim));
     listener->name = wire_str("PLAINTEXT");
     listener->host = wire_str("10.0.0.2");
     listener->port = 9092;
@@ -54,19 +54,19 @@ static int64_t register_second(struct pair *p, struct line *controller)
     r->log_dirs.items = arena_array(&p->arena, 1, sizeof *r->log_dirs.items);
     r->log_dirs.items[0] = uuid_from_number(7777);
     const struct broker_registration_response *out =
-        line_ask(controller, WIRE_BROKER_REGISTRATION, 4, r, &p->arena);
+        raw_conn_call(controller, WIRE_BROKER_REGISTRATION, 4, r, &p->arena);
     assert_int_equal(out->error_code, KAFKA_NONE);
     struct broker_heartbeat_request *h = request_new(WIRE_BROKER_HEARTBEAT, &p->arena);
     h->broker_id = 2;
     h->broker_epoch = out->broker_epoch;
     h->current_metadata_offset = INT32_MAX;
     const struct broker_heartbeat_response *beat =
-        line_ask(controller, WIRE_BROKER_HEARTBEAT, 1, h, &p->arena);
+        raw_conn_call(controller, WIRE_BROKER_HEARTBEAT, 1, h, &p->arena);
     assert_int_equal(beat->error_code, KAFKA_NONE);
     return out->broker_epoch;
 }
 
-static void make_topic(struct pair *p, const char *throttled)
+static void create_topic(struct fixture *p, const char *throttled)
 {
     struct create_topics_request *r = request_new(WIRE_CREATE_TOPICS, &p->arena);
     static int32_t both[] = {1, 2};
@@ -87,68 +87,69 @@ static void make_topic(struct pair *p, const char *throttled)
     r->topics.items[0].configs.items[0].name = wire_str("leader.replication.throttled.replicas");
     r->topics.items[0].configs.items[0].value = wire_str(throttled);
     r->topics.items[0].configs.items[1].name = wire_str("retention.ms");
-    r->topics.items[0].configs.items[1].value = wire_str("-1"); /* the records' time is long ago */
+    /* Disable retention, because the test records have old timestamps. */
+    r->topics.items[0].configs.items[1].value = wire_str("-1");
     const struct create_topics_response *out =
-        line_ask(p->producer, WIRE_CREATE_TOPICS, 7, r, &p->arena);
+        raw_conn_call(p->producer, WIRE_CREATE_TOPICS, 7, r, &p->arena);
     assert_int_equal(out->topics.items[0].error_code, KAFKA_NONE);
     p->topic_id = out->topics.items[0].topic_id;
 }
 
-static struct pair *pair_throttled(uint64_t seed, const char *throttled)
+static struct fixture *fixture_throttled(uint64_t seed, const char *throttled)
 {
-    struct pair *p = mem_zalloc(sizeof *p);
-    p->desk = desk_new(seed, two_listeners);
-    p->controller = line_new_at(p->desk, 9093);
-    p->producer = line_new(p->desk);
-    p->follower = line_new(p->desk);
-    p->consumer = line_new(p->desk);
+    struct fixture *p = mem_zalloc(sizeof *p);
+    p->server = one_broker_new(seed, two_listeners);
+    p->controller = raw_conn_new_at(p->server, 9093);
+    p->producer = raw_conn_new(p->server);
+    p->follower = raw_conn_new(p->server);
+    p->consumer = raw_conn_new(p->server);
     p->epoch = register_second(p, p->controller);
-    desk_run(p->desk, 200);
-    make_topic(p, throttled);
-    desk_run(p->desk, 500);
+    one_broker_run(p->server, 200);
+    create_topic(p, throttled);
+    one_broker_run(p->server, 500);
     return p;
 }
 
-static struct pair *pair_new(uint64_t seed)
+static struct fixture *fixture_new(uint64_t seed)
 {
-    return pair_throttled(seed, "");
+    return fixture_throttled(seed, "");
 }
 
-static void pair_free(struct pair *p)
+static void fixture_free(struct fixture *p)
 {
-    line_free(p->controller);
-    line_free(p->producer);
-    line_free(p->follower);
-    line_free(p->consumer);
-    desk_free(p->desk);
+    raw_conn_free(p->controller);
+    raw_conn_free(p->producer);
+    raw_conn_free(p->follower);
+    raw_conn_free(p->consumer);
+    one_broker_free(p->server);
     arena_free(&p->arena);
     mem_free(p);
 }
 
-/* One record, acks=all; answered when both have it. */
-static void produce(struct pair *p)
+/* Sends one record with acks=all without waiting for the response. */
+static void produce(struct fixture *p)
 {
-    struct produce_request *r = produce_of(&p->arena, -1, 100);
+    struct produce_request *r = new_produce_request(&p->arena, -1, 100);
     r->topic_data.items[0].name = wire_str("r");
     r->timeout_ms = 60000;
-    p->produced = line_send(p->producer, WIRE_PRODUCE, 9, r);
-    desk_run(p->desk, 100);
+    p->produced = raw_conn_send(p->producer, WIRE_PRODUCE, 9, r);
+    one_broker_run(p->server, 100);
 }
 
-static bool acknowledged(struct pair *p)
+static bool acknowledged(struct fixture *p)
 {
-    if (p->producer->got == p->producer->taken) {
+    if (p->producer->received == p->producer->consumed) {
         return false;
     }
     const struct produce_response *out =
-        line_take(p->producer, WIRE_PRODUCE, 9, p->produced, &p->arena);
+        raw_conn_receive(p->producer, WIRE_PRODUCE, 9, p->produced, &p->arena);
     assert_int_equal(out->responses.items[0].partition_responses.items[0].error_code, KAFKA_NONE);
     return true;
 }
 
-static struct fetch_request *fetch_as(struct pair *p, int32_t id, int64_t epoch, int64_t offset)
+static struct fetch_request *fetch_as(struct fixture *p, int32_t id, int64_t epoch, int64_t offset)
 {
-    struct fetch_request *r = fetch_of(&p->arena, offset, WAIT_MS, 1);
+    struct fetch_request *r = new_fetch_request(&p->arena, offset, WAIT_MS, 1);
     r->topics.items[0].topic = wire_str("");
     r->topics.items[0].topic_id = p->topic_id;
     r->replica_state.replica_id = id;
@@ -156,146 +157,151 @@ static struct fetch_request *fetch_as(struct pair *p, int32_t id, int64_t epoch,
     return r;
 }
 
-static const struct fetch_response_partition *ask(struct pair *p, const struct fetch_request *r,
-                                                  int16_t version)
+static const struct fetch_response_partition *
+follower_fetch(struct fixture *p, const struct fetch_request *r, int16_t version)
 {
-    const struct fetch_response *out = line_ask(p->follower, WIRE_FETCH, version, r, &p->arena);
+    const struct fetch_response *out =
+        raw_conn_call(p->follower, WIRE_FETCH, version, r, &p->arena);
     assert_int_equal(out->error_code, KAFKA_NONE);
     return &out->responses.items[0].partitions.items[0];
 }
 
-static bool waits(const struct line *l)
+static bool is_waiting(const struct raw_conn *c)
 {
-    return l->got == l->taken;
+    return c->received == c->consumed;
 }
 
-static void test_follower_moves_the_mark(void **state)
+static void test_fetch_advances_high_watermark(void **state)
 {
     (void)state;
-    struct pair *p = pair_new(1);
+    struct fixture *p = fixture_new(1);
     produce(p);
     assert_false(acknowledged(p));
-    /* It gets what consumers do not see yet. */
-    const struct fetch_response_partition *part = ask(p, fetch_as(p, 2, p->epoch, 0), 15);
+    /* The follower receives records above the high watermark; a consumer does not. */
+    const struct fetch_response_partition *part =
+        follower_fetch(p, fetch_as(p, 2, p->epoch, 0), 15);
     assert_int_equal(part->error_code, KAFKA_NONE);
     assert_true(part->records.size > 100);
     assert_int_equal(part->high_watermark, 0);
     assert_int_equal(part->log_start_offset, 0);
     struct fetch_request *consumer = fetch_as(p, -1, -1, 0);
     consumer->max_wait_ms = 100;
-    const struct fetch_response *seen = line_ask(p->consumer, WIRE_FETCH, 15, consumer, &p->arena);
+    const struct fetch_response *seen =
+        raw_conn_call(p->consumer, WIRE_FETCH, 15, consumer, &p->arena);
     assert_int_equal(seen->responses.items[0].partitions.items[0].records.size, 0);
     assert_false(acknowledged(p));
-    /* The next fetch says that it has it. Nothing else to tell: it waits, until there is more. */
-    int32_t id = line_send(p->follower, WIRE_FETCH, 15, fetch_as(p, 2, p->epoch, 1));
-    desk_run(p->desk, 1000);
+    /* The follower's next fetch acknowledges the record and then waits for more. */
+    int32_t id = raw_conn_send(p->follower, WIRE_FETCH, 15, fetch_as(p, 2, p->epoch, 1));
+    one_broker_run(p->server, 1000);
     assert_true(acknowledged(p));
-    assert_true(waits(p->follower));
+    assert_true(is_waiting(p->follower));
     produce(p);
-    assert_false(waits(p->follower));
-    const struct fetch_response *more = line_take(p->follower, WIRE_FETCH, 15, id, &p->arena);
+    assert_false(is_waiting(p->follower));
+    const struct fetch_response *more =
+        raw_conn_receive(p->follower, WIRE_FETCH, 15, id, &p->arena);
     assert_true(more->responses.items[0].partitions.items[0].records.size > 100);
     assert_int_equal(more->responses.items[0].partitions.items[0].high_watermark, 1);
-    assert_false(acknowledged(p)); /* that it was sent does not say that it arrived */
-    pair_free(p);
+    assert_false(acknowledged(p)); /* Sending a record to the follower does not commit it. */
+    fixture_free(p);
 }
 
-/* Version 18 names the mark that the follower knows: news of it does not wait (KIP-1166). */
-static void test_news_of_the_mark(void **state)
+/* A Fetch v18 request with an outdated high watermark completes immediately (KIP-1166). */
+static void test_high_watermark_propagation(void **state)
 {
     (void)state;
-    struct pair *p = pair_new(2);
+    struct fixture *p = fixture_new(2);
     produce(p);
-    ask(p, fetch_as(p, 2, p->epoch, 0), 18);
+    follower_fetch(p, fetch_as(p, 2, p->epoch, 0), 18);
     struct fetch_request *r = fetch_as(p, 2, p->epoch, 1);
     r->topics.items[0].partitions.items[0].high_watermark = 0;
-    int64_t start_us = sim_now_us(p->desk->sim);
-    const struct fetch_response_partition *part = ask(p, r, 18);
-    assert_true(sim_now_us(p->desk->sim) - start_us < 1000000);
+    int64_t start_us = sim_now_us(p->server->sim);
+    const struct fetch_response_partition *part = follower_fetch(p, r, 18);
+    assert_true(sim_now_us(p->server->sim) - start_us < 1000000);
     assert_int_equal(part->high_watermark, 1);
     assert_int_equal(part->records.size, 0);
     r->topics.items[0].partitions.items[0].high_watermark = 1;
-    line_send(p->follower, WIRE_FETCH, 18, r);
-    desk_run(p->desk, 1000);
-    assert_true(waits(p->follower)); /* nothing new; and a crash while it is parked */
-    pair_free(p);
+    raw_conn_send(p->follower, WIRE_FETCH, 18, r);
+    one_broker_run(p->server, 1000);
+    assert_true(
+        is_waiting(p->follower)); /* The fetch is still delayed when the broker is killed. */
+    fixture_free(p);
 }
 
-/* The high watermark moves on no word but that of a broker that holds the partition, in its present
- * incarnation (CVE-2018-1288, KIP-903). */
-static void test_strangers_move_nothing(void **state)
+/* Only a fetch from an assigned replica with its current broker epoch can advance the high
+ * watermark (CVE-2018-1288, KIP-903). */
+static void test_invalid_replica_is_rejected(void **state)
 {
     (void)state;
-    struct pair *p = pair_new(3);
+    struct fixture *p = fixture_new(3);
     produce(p);
-    ask(p, fetch_as(p, 2, p->epoch, 0), 15);
+    follower_fetch(p, fetch_as(p, 2, p->epoch, 0), 15);
     const struct {
         int32_t id;
         int64_t epoch;
         int16_t error;
     } rows[] = {{7, -1, KAFKA_UNKNOWN_LEADER_EPOCH},
                 {7, 5, KAFKA_UNKNOWN_LEADER_EPOCH},
-                {1, -1, KAFKA_UNKNOWN_LEADER_EPOCH}, /* this very broker */
+                {1, -1, KAFKA_UNKNOWN_LEADER_EPOCH}, /* The leader's own id. */
                 {2, p->epoch + 1, KAFKA_UNKNOWN_LEADER_EPOCH},
                 {2, p->epoch - 1, KAFKA_NOT_LEADER_OR_FOLLOWER}};
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        int64_t start_us = sim_now_us(p->desk->sim);
+        int64_t start_us = sim_now_us(p->server->sim);
         const struct fetch_response_partition *part =
-            ask(p, fetch_as(p, rows[i].id, rows[i].epoch, 1), 15);
+            follower_fetch(p, fetch_as(p, rows[i].id, rows[i].epoch, 1), 15);
         assert_int_equal(part->error_code, rows[i].error);
         assert_int_equal(part->high_watermark, -1);
         assert_int_equal(part->records.size, 0);
-        assert_true(sim_now_us(p->desk->sim) - start_us < 1000000);
-        desk_run(p->desk, 200);
+        assert_true(sim_now_us(p->server->sim) - start_us < 1000000);
+        one_broker_run(p->server, 200);
         assert_false(acknowledged(p));
     }
-    /* A broker that holds no copy of it. */
+    /* Broker 2 is not a replica of topic "t". */
     struct fetch_request *r = fetch_as(p, 2, p->epoch, 0);
-    r->topics.items[0].topic_id = p->desk->topic_id;
-    assert_int_equal(ask(p, r, 15)->error_code, KAFKA_UNKNOWN_LEADER_EPOCH);
-    /* And one that claims more than there is. */
-    assert_int_equal(ask(p, fetch_as(p, 2, p->epoch, 9), 15)->error_code,
+    r->topics.items[0].topic_id = p->server->topic_id;
+    assert_int_equal(follower_fetch(p, r, 15)->error_code, KAFKA_UNKNOWN_LEADER_EPOCH);
+    /* A fetch offset beyond the log end offset acknowledges nothing. */
+    assert_int_equal(follower_fetch(p, fetch_as(p, 2, p->epoch, 9), 15)->error_code,
                      KAFKA_OFFSET_OUT_OF_RANGE);
-    desk_run(p->desk, 200);
+    one_broker_run(p->server, 200);
     assert_false(acknowledged(p));
-    /* Versions before 15 say who they are elsewhere, and in no incarnation. */
+    /* Before version 15, the replica id is a top-level field and there is no broker epoch. */
     r = fetch_as(p, -1, -1, 1);
     r->replica_id = 2;
     r->max_wait_ms = 100;
-    assert_int_equal(ask(p, r, 14)->error_code, KAFKA_NONE);
+    assert_int_equal(follower_fetch(p, r, 14)->error_code, KAFKA_NONE);
     assert_true(acknowledged(p));
-    pair_free(p);
+    fixture_free(p);
 }
 
-/* Parked when the epoch ends: told at once. */
-static void test_parked_over_an_end(void **state)
+/* Deleting the topic completes a follower's delayed fetch immediately. */
+static void test_deletion_completes_delayed_fetch(void **state)
 {
     (void)state;
-    struct pair *p = pair_new(4);
-    int32_t id = line_send(p->follower, WIRE_FETCH, 15, fetch_as(p, 2, p->epoch, 0));
-    desk_run(p->desk, 300);
-    assert_true(waits(p->follower));
+    struct fixture *p = fixture_new(4);
+    int32_t id = raw_conn_send(p->follower, WIRE_FETCH, 15, fetch_as(p, 2, p->epoch, 0));
+    one_broker_run(p->server, 300);
+    assert_true(is_waiting(p->follower));
     struct delete_topics_request *r = request_new(WIRE_DELETE_TOPICS, &p->arena);
     struct wire_str name = wire_str("r");
     r->timeout_ms = 5000;
     r->topic_names.items = &name;
     r->topic_names.count = 1;
-    line_ask(p->producer, WIRE_DELETE_TOPICS, 5, r, &p->arena);
-    desk_run(p->desk, 300);
-    assert_false(waits(p->follower));
-    const struct fetch_response *out = line_take(p->follower, WIRE_FETCH, 15, id, &p->arena);
+    raw_conn_call(p->producer, WIRE_DELETE_TOPICS, 5, r, &p->arena);
+    one_broker_run(p->server, 300);
+    assert_false(is_waiting(p->follower));
+    const struct fetch_response *out = raw_conn_receive(p->follower, WIRE_FETCH, 15, id, &p->arena);
     assert_int_equal(out->responses.items[0].partitions.items[0].error_code,
                      KAFKA_UNKNOWN_TOPIC_ID);
-    pair_free(p);
+    fixture_free(p);
 }
 
-/* A consumer's copy of the tool: a follower's end is anybody's to ask (replica id -2), the
- * followers' own question is for the leader's end. */
-static void test_ends(void **state)
+/* ListOffsets returns the high watermark to consumers, and the log end offset to followers and to
+ * debugging clients (replica id -2). */
+static void test_latest_offset_by_replica_id(void **state)
 {
     (void)state;
-    struct pair *p = pair_new(5);
-    produce(p); /* not replicated: the mark stays at 0 */
+    struct fixture *p = fixture_new(5);
+    produce(p); /* The record is not replicated, so the high watermark stays at 0. */
     static const struct {
         int32_t replica_id;
         int64_t end;
@@ -312,18 +318,18 @@ static void test_ends(void **state)
         r->topics.items[0].partitions.items[0].current_leader_epoch = -1;
         r->topics.items[0].partitions.items[0].timestamp = -1;
         const struct list_offsets_response *out =
-            line_ask(p->follower, WIRE_LIST_OFFSETS, 9, r, &p->arena);
+            raw_conn_call(p->follower, WIRE_LIST_OFFSETS, 9, r, &p->arena);
         assert_int_equal(out->topics.items[0].partitions.items[0].error_code, KAFKA_NONE);
         assert_int_equal(out->topics.items[0].partitions.items[0].offset, rows[i].end);
     }
-    pair_free(p);
+    fixture_free(p);
 }
 
-/* Whoever asks the wrong broker is told the right one (KIP-951). */
-static void test_leader_instead(void **state)
+/* NOT_LEADER_OR_FOLLOWER responses include the current leader and its endpoint (KIP-951). */
+static void test_leader_hint(void **state)
 {
     (void)state;
-    struct pair *p = pair_new(6);
+    struct fixture *p = fixture_new(6);
     struct create_topics_request *r = request_new(WIRE_CREATE_TOPICS, &p->arena);
     static int32_t second[] = {2};
     r->timeout_ms = 5000;
@@ -340,12 +346,12 @@ static void test_leader_instead(void **state)
         r->topics.items[0].assignments.items[i].broker_ids.items = second;
         r->topics.items[0].assignments.items[i].broker_ids.count = 1;
     }
-    const struct create_topics_response *made =
-        line_ask(p->producer, WIRE_CREATE_TOPICS, 7, r, &p->arena);
-    assert_int_equal(made->topics.items[0].error_code, KAFKA_NONE);
-    desk_run(p->desk, 300);
+    const struct create_topics_response *created =
+        raw_conn_call(p->producer, WIRE_CREATE_TOPICS, 7, r, &p->arena);
+    assert_int_equal(created->topics.items[0].error_code, KAFKA_NONE);
+    one_broker_run(p->server, 300);
     struct fetch_request *f = fetch_as(p, -1, -1, 0);
-    f->topics.items[0].topic_id = made->topics.items[0].topic_id;
+    f->topics.items[0].topic_id = created->topics.items[0].topic_id;
     f->topics.items[0].partitions.items =
         arena_array(&p->arena, 2, sizeof *f->topics.items[0].partitions.items);
     f->topics.items[0].partitions.count = 2;
@@ -354,7 +360,7 @@ static void test_leader_instead(void **state)
                              &f->topics.items[0].partitions.items[i]);
         f->topics.items[0].partitions.items[i].partition = i;
     }
-    const struct fetch_response *got = line_ask(p->consumer, WIRE_FETCH, 16, f, &p->arena);
+    const struct fetch_response *got = raw_conn_call(p->consumer, WIRE_FETCH, 16, f, &p->arena);
     for (int32_t i = 0; i < 2; i++) {
         const struct fetch_response_partition *part = &got->responses.items[0].partitions.items[i];
         assert_int_equal(part->error_code, KAFKA_NOT_LEADER_OR_FOLLOWER);
@@ -365,33 +371,33 @@ static void test_leader_instead(void **state)
     assert_int_equal(got->node_endpoints.items[0].node_id, 2);
     assert_true(wire_str_is(got->node_endpoints.items[0].host, "10.0.0.2"));
     assert_int_equal(got->node_endpoints.items[0].port, 9092);
-    struct produce_request *w = produce_of(&p->arena, -1, 10);
+    struct produce_request *w = new_produce_request(&p->arena, -1, 10);
     w->topic_data.items[0].name = wire_str("elsewhere");
-    const struct produce_response *put = line_ask(p->producer, WIRE_PRODUCE, 10, w, &p->arena);
+    const struct produce_response *put = raw_conn_call(p->producer, WIRE_PRODUCE, 10, w, &p->arena);
     assert_int_equal(put->responses.items[0].partition_responses.items[0].error_code,
                      KAFKA_NOT_LEADER_OR_FOLLOWER);
     assert_int_equal(put->responses.items[0].partition_responses.items[0].current_leader.leader_id,
                      2);
     assert_int_equal(put->node_endpoints.count, 1);
     assert_int_equal(put->node_endpoints.items[0].port, 9092);
-    /* A good answer, and another error, name nobody. */
+    /* Other errors carry no leader hint. */
     f = fetch_as(p, -1, -1, 9);
-    got = line_ask(p->consumer, WIRE_FETCH, 16, f, &p->arena);
+    got = raw_conn_call(p->consumer, WIRE_FETCH, 16, f, &p->arena);
     assert_int_equal(got->responses.items[0].partitions.items[0].error_code,
                      KAFKA_OFFSET_OUT_OF_RANGE);
     assert_int_equal(got->responses.items[0].partitions.items[0].current_leader.leader_id, -1);
     assert_int_equal(got->node_endpoints.count, 0);
-    pair_free(p);
+    fixture_free(p);
 }
 
-/* A replica that has not come so far, as one that was just added, knows nothing of an offset: who
- * was told that it is out of range would begin again elsewhere. */
-static void test_not_so_far(void **state)
+/* A lagging follower returns OFFSET_NOT_AVAILABLE for an offset that it has not reached.
+ * OFFSET_OUT_OF_RANGE would make the consumer reset its position. */
+static void test_fetch_from_lagging_follower(void **state)
 {
     (void)state;
-    struct pair *p = pair_new(8);
+    struct fixture *p = fixture_new(8);
     struct create_topics_request *r = request_new(WIRE_CREATE_TOPICS, &p->arena);
-    static int32_t both[] = {2, 1}; /* 2, who is played, leads and gives nothing */
+    static int32_t both[] = {2, 1}; /* The fake broker 2 leads and serves no records. */
     r->timeout_ms = 5000;
     r->topics.count = 1;
     r->topics.items = arena_array(&p->arena, 1, sizeof *r->topics.items);
@@ -403,10 +409,10 @@ static void test_not_so_far(void **state)
         arena_array(&p->arena, 1, sizeof *r->topics.items[0].assignments.items);
     r->topics.items[0].assignments.items[0].broker_ids.items = both;
     r->topics.items[0].assignments.items[0].broker_ids.count = 2;
-    const struct create_topics_response *made =
-        line_ask(p->producer, WIRE_CREATE_TOPICS, 7, r, &p->arena);
-    assert_int_equal(made->topics.items[0].error_code, KAFKA_NONE);
-    desk_run(p->desk, 300);
+    const struct create_topics_response *created =
+        raw_conn_call(p->producer, WIRE_CREATE_TOPICS, 7, r, &p->arena);
+    assert_int_equal(created->topics.items[0].error_code, KAFKA_NONE);
+    one_broker_run(p->server, 300);
     static const struct {
         int64_t offset;
         int16_t error;
@@ -414,15 +420,15 @@ static void test_not_so_far(void **state)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct fetch_request *f = fetch_as(p, -1, -1, rows[i].offset);
         f->max_wait_ms = 0;
-        f->topics.items[0].topic_id = made->topics.items[0].topic_id;
-        const struct fetch_response *got = line_ask(p->consumer, WIRE_FETCH, 16, f, &p->arena);
+        f->topics.items[0].topic_id = created->topics.items[0].topic_id;
+        const struct fetch_response *got = raw_conn_call(p->consumer, WIRE_FETCH, 16, f, &p->arena);
         assert_int_equal(got->responses.items[0].partitions.items[0].error_code, rows[i].error);
     }
-    pair_free(p);
+    fixture_free(p);
 }
 
-/* A consumer is sent to the replica in its rack, if that has what it asks for (KIP-392). */
-static void test_nearest_replica(void **state)
+/* A consumer is redirected to the replica in its rack if that replica has the offset (KIP-392). */
+static void test_preferred_read_replica(void **state)
 {
     (void)state;
     static const struct {
@@ -432,143 +438,145 @@ static void test_nearest_replica(void **state)
         int32_t sent_to;
     } rows[] = {{"b", 13, 0, 2},  {"b", 13, 1, 2}, {"b", 13, 2, -1}, {"a", 13, 0, -1},
                 {"c", 13, 0, -1}, {"", 13, 0, -1}, {"b", 11, 0, 2},  {"b", 10, 0, -1}};
-    struct pair *p = pair_new(7);
+    struct fixture *p = fixture_new(7);
     produce(p);
-    ask(p, fetch_as(p, 2, p->epoch, 0), 15);
+    follower_fetch(p, fetch_as(p, 2, p->epoch, 0), 15);
     struct fetch_request *r = fetch_as(p, 2, p->epoch, 1);
     r->max_wait_ms = 0;
-    ask(p, r, 15);
-    produce(p); /* which the follower does not have */
+    follower_fetch(p, r, 15);
+    produce(p); /* The follower does not fetch this record. */
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         r = fetch_as(p, -1, -1, rows[i].offset);
         r->topics.items[0].topic = wire_str("r");
         r->rack_id = wire_str(rows[i].rack);
         r->max_wait_ms = rows[i].sent_to >= 0 ? WAIT_MS : 0;
-        int64_t start_us = sim_now_us(p->desk->sim);
+        int64_t start_us = sim_now_us(p->server->sim);
         const struct fetch_response *out =
-            line_ask(p->consumer, WIRE_FETCH, rows[i].version, r, &p->arena);
+            raw_conn_call(p->consumer, WIRE_FETCH, rows[i].version, r, &p->arena);
         const struct fetch_response_partition *part = &out->responses.items[0].partitions.items[0];
-        assert_true(sim_now_us(p->desk->sim) - start_us < 1000000);
+        assert_true(sim_now_us(p->server->sim) - start_us < 1000000);
         assert_int_equal(part->error_code, KAFKA_NONE);
         assert_int_equal(part->preferred_read_replica, rows[i].sent_to);
         assert_int_equal(part->records.size > 0, rows[i].sent_to < 0 && rows[i].offset == 0);
         assert_int_equal(part->high_watermark, 1);
     }
-    pair_free(p);
+    fixture_free(p);
 }
 
-/* A round of a follower's session tells of a partition when its mark or start has moved, at once,
- * and takes the follower's silence for being where it was. */
+/* A follower's fetch session reports changes of the high watermark and log start offset
+ * immediately. A partition omitted from a request keeps its previous fetch offset. */
 static void test_session_of_a_follower(void **state)
 {
     (void)state;
-    struct pair *p = pair_new(8);
+    struct fixture *p = fixture_new(8);
     struct fetch_request *r = fetch_as(p, 2, p->epoch, 0);
     r->max_wait_ms = 0;
     r->session_epoch = 0;
-    const struct fetch_response *out = line_ask(p->follower, WIRE_FETCH, 17, r, &p->arena);
+    const struct fetch_response *out = raw_conn_call(p->follower, WIRE_FETCH, 17, r, &p->arena);
     r->session_id = out->session_id;
     assert_true(r->session_id != 0);
     produce(p);
     struct fetch_request_partition *part = r->topics.items[0].partitions.items;
-    /* The record, twice: the follower has not said that it has it. */
+    /* The record is returned twice because the follower has not advanced its fetch offset. */
     r->topics.count = 0;
     for (r->session_epoch = 1; r->session_epoch < 3; r->session_epoch++) {
-        out = line_ask(p->follower, WIRE_FETCH, 17, r, &p->arena);
+        out = raw_conn_call(p->follower, WIRE_FETCH, 17, r, &p->arena);
         assert_true(out->responses.items[0].partitions.items[0].records.size > 100);
         assert_int_equal(out->responses.items[0].partitions.items[0].high_watermark, 0);
     }
     assert_false(acknowledged(p));
-    /* Nor may a client delete what only the leader has. */
-    struct replica *replica = replicas_find(p->desk->broker->replicas, &p->topic_id, 0);
+    /* DeleteRecords cannot delete above the high watermark. */
+    struct replica *replica = replicas_find(p->server->broker->replicas, &p->topic_id, 0);
     int64_t offset = 1;
     assert_int_equal(log_end(replica_log(replica)), 1);
     assert_int_equal(replica_delete_records(replica, &offset), KAFKA_OFFSET_OUT_OF_RANGE);
-    /* It has it: the mark moves, which it hears at once though version 17 names no mark. */
+    /* The follower acknowledges the record and gets the new high watermark immediately, even though
+     * a v17 request does not carry one. */
     r->topics.count = 1;
     part->fetch_offset = 1;
     r->max_wait_ms = WAIT_MS;
-    int64_t start_us = sim_now_us(p->desk->sim);
-    out = line_ask(p->follower, WIRE_FETCH, 17, r, &p->arena);
-    assert_true(sim_now_us(p->desk->sim) - start_us < 1000000);
+    int64_t start_us = sim_now_us(p->server->sim);
+    out = raw_conn_call(p->follower, WIRE_FETCH, 17, r, &p->arena);
+    assert_true(sim_now_us(p->server->sim) - start_us < 1000000);
     assert_int_equal(out->responses.items[0].partitions.items[0].high_watermark, 1);
-    desk_run(p->desk, 10);
+    one_broker_run(p->server, 10);
     assert_true(acknowledged(p));
-    /* A start that a client moved is told at once. */
+    /* The new log start offset after DeleteRecords is reported immediately. */
     r->topics.count = 0;
     r->session_epoch++;
-    int32_t id = line_send(p->follower, WIRE_FETCH, 17, r);
-    desk_run(p->desk, 100);
+    int32_t id = raw_conn_send(p->follower, WIRE_FETCH, 17, r);
+    one_broker_run(p->server, 100);
     assert_int_equal(replica_delete_records(replica, &offset), KAFKA_NONE);
-    desk_run(p->desk, 100);
-    assert_false(waits(p->follower));
-    out = line_take(p->follower, WIRE_FETCH, 17, id, &p->arena);
+    one_broker_run(p->server, 100);
+    assert_false(is_waiting(p->follower));
+    out = raw_conn_receive(p->follower, WIRE_FETCH, 17, id, &p->arena);
     assert_int_equal(out->responses.items[0].partitions.items[0].log_start_offset, 1);
-    /* Silent rounds, longer than replica.lag.time.max.ms allows: it is in sync when they end. */
+    /* Empty incremental fetches keep the follower in the ISR beyond replica.lag.time.max.ms. */
     r->max_wait_ms = 500;
     for (int i = 0; i < 100; i++) {
         r->session_epoch++;
-        out = line_ask(p->follower, WIRE_FETCH, 17, r, &p->arena);
+        out = raw_conn_call(p->follower, WIRE_FETCH, 17, r, &p->arena);
         assert_int_equal(out->responses.count, 0);
     }
     produce(p);
-    desk_run(p->desk, 20000); /* over a look for those that lag, which is every 15 s */
+    one_broker_run(p->server, 20000); /* This spans an ISR shrink check, which runs every 15 s. */
     assert_int_equal(replica_isr_count(replica), 2);
-    desk_run(p->desk, 40000); /* but not for ever */
+    one_broker_run(p->server, 40000); /* The follower has stopped fetching and leaves the ISR. */
     assert_int_equal(replica_isr_count(replica), 1);
-    pair_free(p);
+    fixture_free(p);
 }
 
-/* Whether the quota of 1000 bytes a second held a follower that lacks 25000. */
-static bool held(uint64_t seed, const char *throttled, bool in_sync)
+/* Returns true if the 1000 bytes/s leader throttle delays a follower that lags by 25000 bytes. */
+static bool is_throttled(uint64_t seed, const char *throttled, bool in_sync)
 {
-    struct pair *p = pair_throttled(seed, throttled);
+    struct fixture *p = fixture_throttled(seed, throttled);
     for (int i = 0; i < 5; i++) {
-        struct produce_request *w = produce_of(&p->arena, 1, 5000);
+        struct produce_request *w = new_produce_request(&p->arena, 1, 5000);
         w->topic_data.items[0].name = wire_str("r");
-        line_ask(p->producer, WIRE_PRODUCE, 9, w, &p->arena);
+        raw_conn_call(p->producer, WIRE_PRODUCE, 9, w, &p->arena);
     }
-    const struct replica *replica = replicas_find(p->desk->broker->replicas, &p->topic_id, 0);
-    desk_run(p->desk, in_sync ? 100 : 60000);
+    const struct replica *replica = replicas_find(p->server->broker->replicas, &p->topic_id, 0);
+    one_broker_run(p->server, in_sync ? 100 : 60000);
     assert_int_equal(replica_isr_count(replica), in_sync ? 2 : 1);
     int64_t at = 0;
     bool waited = false;
     for (int i = 0; i < 60 && at < 5; i++) {
         struct fetch_request *r = fetch_as(p, 2, p->epoch, at);
         r->max_wait_ms = 500;
-        r->topics.items[0].partitions.items[0].partition_max_bytes = 100; /* one batch */
-        const struct fetch_response_partition *part = ask(p, r, 15);
+        /* Fetch one batch at a time. */
+        r->topics.items[0].partitions.items[0].partition_max_bytes = 100;
+        const struct fetch_response_partition *part = follower_fetch(p, r, 15);
         assert_int_equal(part->error_code, KAFKA_NONE);
         waited = waited || part->records.size == 0;
         at += part->records.size > 0;
-        assert_true(at == i + 1 || i >= 1); /* the first goes at once, whatever its size */
+        assert_true(at == i + 1 || i >= 1); /* The first batch is never throttled. */
     }
-    assert_int_equal(at, 5); /* held, and then not any more */
-    pair_free(p);
+    assert_int_equal(at, 5); /* The follower catches up despite the throttle. */
+    fixture_free(p);
     return waited;
 }
 
 static void test_leader_throttle(void **state)
 {
     (void)state;
-    assert_true(held(9, "*", false));
-    assert_true(held(10, "3:1,0:1", false));
-    assert_false(held(11, "0:2,1:1", false));
-    assert_false(held(12, "", false));
-    assert_false(held(13, "*", true));
+    assert_true(is_throttled(9, "*", false));
+    assert_true(is_throttled(10, "3:1,0:1", false));
+    assert_false(is_throttled(11, "0:2,1:1", false));
+    assert_false(is_throttled(12, "", false));
+    assert_false(is_throttled(13, "*", true));
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_follower_moves_the_mark),
-        cmocka_unit_test(test_news_of_the_mark),
-        cmocka_unit_test(test_strangers_move_nothing),
-        cmocka_unit_test(test_parked_over_an_end),
-        cmocka_unit_test(test_ends),
-        cmocka_unit_test(test_leader_instead),
-        cmocka_unit_test(test_not_so_far),
-        cmocka_unit_test(test_nearest_replica),
+        cmocka_unit_test(test_fetch_advances_high_watermark),
+        cmocka_unit_test(test_high_watermark_propagation),
+        cmocka_unit_test(test_invalid_replica_is_rejected),
+        cmocka_unit_test(test_deletion_completes_delayed_fetch),
+        cmocka_unit_test(test_latest_offset_by_replica_id),
+        cmocka_unit_test(test_leader_hint),
+        cmocka_unit_test(test_fetch_from_lagging_follower),
+        cmocka_unit_test(test_preferred_read_replica),
         cmocka_unit_test(test_session_of_a_follower),
         cmocka_unit_test(test_leader_throttle),
     };

@@ -1,19 +1,19 @@
-/* One of two log directories fails while a broker runs, is still broken when it starts again, and
- * is repaired. */
+/* Tests a broker with two log directories when one fails, stays broken across restarts, and is
+ * repaired. */
 #include "broker/server/server_internal.h"
 #include "tests/broker/three_brokers.h"
 
 enum { RECORDS = 10, ANY_OP = SIM_ANY_OP };
-static const char second[] = "/data/b";
+static const char second_dir[] = "/data/b";
 
-/* What DescribeLogDirs says of the directory. */
-static int16_t described(struct trio *t, int32_t id, const char *path)
+/* Returns the error code that DescribeLogDirs reports for `path`. */
+static int16_t describe_dir_error(struct three_brokers *t, int32_t id, const char *path)
 {
     struct arena arena = {0};
-    struct line *l = line_new(trio_desk(t, id));
+    struct raw_conn *c = raw_conn_new(brokers_get(t, id));
     struct describe_log_dirs_request *r = request_new(WIRE_DESCRIBE_LOG_DIRS, &arena);
     r->topics.count = -1;
-    struct describe_log_dirs_response *out = line_ask(l, WIRE_DESCRIBE_LOG_DIRS, 4, r, &arena);
+    struct describe_log_dirs_response *out = raw_conn_call(c, WIRE_DESCRIBE_LOG_DIRS, 4, r, &arena);
     int16_t error = -1;
     assert_int_equal(out->results.count, 2);
     for (int32_t i = 0; i < 2; i++) {
@@ -21,262 +21,266 @@ static int16_t described(struct trio *t, int32_t id, const char *path)
             error = out->results.items[i].error_code;
         }
     }
-    line_free(l);
+    raw_conn_free(c);
     arena_free(&arena);
     return error;
 }
 
-/* On one broker: the other directory is served on, and nothing of the lost one begins anew. */
-static void the_other_goes_on(void **state)
+/* A single broker keeps serving its healthy directory and does not recreate offline partitions. */
+static void test_healthy_directory_keeps_serving(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(1, TRIO_ONE);
-    trio_topic(t, "b");
-    trio_topic(t, "a");
-    assert_true(trio_in_second(t, 1, "b"));
-    assert_false(trio_in_second(t, 1, "a"));
-    trio_produce(t, "b", RECORDS);
-    trio_produce(t, "a", RECORDS);
-    trio_break_second(t, 1, 1U << SIM_WRITE);
-    assert_int_equal(trio_produce_at(t, 1, "b"), KAFKA_KAFKA_STORAGE_ERROR);
-    trio_await_leader(t, 1, "b", false);
-    for (int life = 0; life < 3; life++) { /* as it fails, and started twice with it broken */
-        assert_true(trio_metadata(t, 1, "b", 1).offline);
-        assert_int_equal(trio_metadata(t, 1, "b", 1).leader, -1);
-        assert_false(trio_metadata(t, 1, "a", 1).offline);
-        assert_int_equal(trio_read(t, 1, "a", 0), RECORDS + life);
-        trio_produce(t, "a", 1);
-        assert_int_equal(trio_read(t, 1, "b", 0), -KAFKA_KAFKA_STORAGE_ERROR);
-        assert_int_equal(described(t, 1, second), KAFKA_KAFKA_STORAGE_ERROR);
-        assert_int_equal(described(t, 1, "/data/a"), KAFKA_NONE);
+    struct three_brokers *t = three_brokers_new(1, ONE_BROKER);
+    brokers_create_topic(t, "b");
+    brokers_create_topic(t, "a");
+    assert_true(brokers_in_second_dir(t, 1, "b"));
+    assert_false(brokers_in_second_dir(t, 1, "a"));
+    brokers_produce(t, "b", RECORDS);
+    brokers_produce(t, "a", RECORDS);
+    brokers_fail_second_dir(t, 1, 1U << SIM_WRITE);
+    assert_int_equal(brokers_produce_at(t, 1, "b"), KAFKA_KAFKA_STORAGE_ERROR);
+    brokers_await_leader(t, 1, "b", false);
+    for (int run = 0; run < 3; run++) { /* Check after the failure and after two restarts. */
+        assert_true(brokers_metadata(t, 1, "b", 1).offline);
+        assert_int_equal(brokers_metadata(t, 1, "b", 1).leader, -1);
+        assert_false(brokers_metadata(t, 1, "a", 1).offline);
+        assert_int_equal(brokers_read(t, 1, "a", 0), RECORDS + run);
+        brokers_produce(t, "a", 1);
+        assert_int_equal(brokers_read(t, 1, "b", 0), -KAFKA_KAFKA_STORAGE_ERROR);
+        assert_int_equal(describe_dir_error(t, 1, second_dir), KAFKA_KAFKA_STORAGE_ERROR);
+        assert_int_equal(describe_dir_error(t, 1, "/data/a"), KAFKA_NONE);
         char name[] = "new0";
-        name[3] = (char)('0' + life);
-        trio_topic(t, name);
-        assert_false(trio_in_second(t, 1, name));
-        trio_produce(t, name, 1);
-        if (life < 2) {
-            trio_stop(t, 1);
-            assert_int_equal(trio_desk(t, 1)->code, BROKER_EXIT_OK); /* known, and gone without */
-            trio_break_second(t, 1, ANY_OP);
-            trio_start(t, 1);
-            assert_true(trio_desk(t, 1)->ready);
-            trio_run(t, 2000);
+        name[3] = (char)('0' + run);
+        brokers_create_topic(t, name);
+        assert_false(brokers_in_second_dir(t, 1, name));
+        brokers_produce(t, name, 1);
+        if (run < 2) {
+            brokers_stop(t, 1);
+            /* An offline directory does not make the shutdown fail. */
+            assert_int_equal(brokers_get(t, 1)->code, BROKER_EXIT_OK);
+            brokers_fail_second_dir(t, 1, ANY_OP);
+            brokers_start(t, 1);
+            assert_true(brokers_get(t, 1)->ready);
+            brokers_run(t, 2000);
         }
     }
-    trio_stop(t, 1);
-    sim_disk_heal(trio_desk(t, 1)->node);
-    trio_start(t, 1);
-    trio_await_leader(t, 1, "b", true);
-    assert_int_equal(trio_read(t, 1, "b", 0), RECORDS);
-    trio_produce(t, "b", 1);
-    assert_int_equal(described(t, 1, second), KAFKA_NONE);
-    assert_false(trio_metadata(t, 1, "b", 1).offline);
-    assert_int_equal(trio_stray_files(t, 1, "b"), 0);
-    trio_free(t);
+    brokers_stop(t, 1);
+    sim_disk_heal(brokers_get(t, 1)->node);
+    brokers_start(t, 1);
+    brokers_await_leader(t, 1, "b", true);
+    assert_int_equal(brokers_read(t, 1, "b", 0), RECORDS);
+    brokers_produce(t, "b", 1);
+    assert_int_equal(describe_dir_error(t, 1, second_dir), KAFKA_NONE);
+    assert_false(brokers_metadata(t, 1, "b", 1).offline);
+    assert_int_equal(brokers_stray_files(t, 1, "b"), 0);
+    three_brokers_free(t);
 }
 
-/* Of three: leadership moves, the ISR shrinks, and is whole again when the directory is. */
-static void others_lead(void **state)
+/* With three brokers, leadership moves and the ISR shrinks until the directory is repaired. */
+static void test_leadership_moves(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(2, TRIO_ALL);
-    trio_topic(t, "b");
-    trio_produce(t, "b", RECORDS);
-    int32_t leader = trio_leader(t, "b");
+    struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
+    brokers_create_topic(t, "b");
+    brokers_produce(t, "b", RECORDS);
+    int32_t leader = brokers_leader(t, "b");
     int32_t other = leader == 1 ? 2 : 1;
-    assert_true(trio_in_second(t, leader, "b"));
-    trio_break_second(t, leader, 1U << SIM_SYNC);
+    assert_true(brokers_in_second_dir(t, leader, "b"));
+    brokers_fail_second_dir(t, leader, 1U << SIM_SYNC);
     int64_t broken_us = sim_now_us(t->sim);
-    (void)trio_produce_at(t, leader, "b");
-    trio_await_isr(t, other, "b", 2);
-    assert_in_range(sim_now_us(t->sim) - broken_us, 0, 1000000); /* told at once */
-    struct trio_seen seen = trio_metadata(t, leader, "b", leader);
+    (void)brokers_produce_at(t, leader, "b");
+    brokers_await_isr(t, other, "b", 2);
+    /* The controller learns of the failure within a second. */
+    assert_in_range(sim_now_us(t->sim) - broken_us, 0, 1000000);
+    struct partition_view seen = brokers_metadata(t, leader, "b", leader);
     assert_true(seen.leader != leader && seen.leader > 0);
     assert_true(seen.offline);
     int32_t led_by = seen.leader;
-    assert_int_equal(trio_produce_at(t, led_by, "b"), KAFKA_NONE);
-    trio_kill(t, leader);
-    trio_break_second(t, leader, ANY_OP);
-    trio_start(t, leader);
-    trio_run(t, 10000);
-    seen = trio_metadata(t, other, "b", leader);
+    assert_int_equal(brokers_produce_at(t, led_by, "b"), KAFKA_NONE);
+    brokers_kill(t, leader);
+    brokers_fail_second_dir(t, leader, ANY_OP);
+    brokers_start(t, leader);
+    brokers_run(t, 10000);
+    seen = brokers_metadata(t, other, "b", leader);
     assert_int_equal(seen.isr, 2);
     assert_true(seen.offline);
-    assert_int_equal(trio_produce_at(t, leader, "b"), KAFKA_KAFKA_STORAGE_ERROR);
-    trio_kill(t, leader);
-    sim_disk_heal(trio_desk(t, leader)->node);
-    trio_start(t, leader);
-    trio_await_isr(t, other, "b", 3);
-    assert_false(trio_metadata(t, other, "b", leader).offline);
-    assert_true(trio_in_second(t, leader, "b"));
-    trio_free(t);
+    assert_int_equal(brokers_produce_at(t, leader, "b"), KAFKA_KAFKA_STORAGE_ERROR);
+    brokers_kill(t, leader);
+    sim_disk_heal(brokers_get(t, leader)->node);
+    brokers_start(t, leader);
+    brokers_await_isr(t, other, "b", 3);
+    assert_false(brokers_metadata(t, other, "b", leader).offline);
+    assert_true(brokers_in_second_dir(t, leader, "b"));
+    three_brokers_free(t);
 }
 
-/* Chosen against its will, the broker begins b with nothing, in its first directory. */
-static void leads_anew(struct trio *t)
+/* Checks that an unclean election recreates topic "b", empty, in the first log directory. */
+static void check_recreated_by_election(struct three_brokers *t)
 {
-    assert_int_equal(trio_elect_unclean(t, 1, "b"), KAFKA_NONE);
-    trio_await_leader(t, 1, "b", true);
-    trio_run(t, 1000);
-    assert_false(trio_in_second(t, 1, "b"));
-    trio_produce(t, "b", 2);
-    assert_int_equal(trio_read(t, 1, "b", 0), 2);
+    assert_int_equal(brokers_elect_unclean(t, 1, "b"), KAFKA_NONE);
+    brokers_await_leader(t, 1, "b", true);
+    brokers_run(t, 1000);
+    assert_false(brokers_in_second_dir(t, 1, "b"));
+    brokers_produce(t, "b", 2);
+    assert_int_equal(brokers_read(t, 1, "b", 0), 2);
 }
 
-/* An operator has the partition begin anew with what is left: in the other directory. */
-static void begun_anew_in_the_other(void **state)
+/* An unclean election recreates an offline partition, empty, in the healthy directory. */
+static void test_recreate_in_healthy_directory(void **state)
 {
     (void)state;
     for (int restarted = 0; restarted < 2; restarted++) {
-        struct trio *t = trio_new(4, TRIO_ONE);
-        trio_topic(t, "b");
-        trio_produce(t, "b", RECORDS);
-        assert_true(trio_in_second(t, 1, "b"));
-        trio_break_second(t, 1, 1U << SIM_WRITE);
-        (void)trio_produce_at(t, 1, "b");
-        trio_await_leader(t, 1, "b", false);
+        struct three_brokers *t = three_brokers_new(4, ONE_BROKER);
+        brokers_create_topic(t, "b");
+        brokers_produce(t, "b", RECORDS);
+        assert_true(brokers_in_second_dir(t, 1, "b"));
+        brokers_fail_second_dir(t, 1, 1U << SIM_WRITE);
+        (void)brokers_produce_at(t, 1, "b");
+        brokers_await_leader(t, 1, "b", false);
         if (restarted) {
-            trio_stop(t, 1);
-            trio_break_second(t, 1, ANY_OP);
-            trio_start(t, 1);
-            trio_run(t, 2000);
+            brokers_stop(t, 1);
+            brokers_fail_second_dir(t, 1, ANY_OP);
+            brokers_start(t, 1);
+            brokers_run(t, 2000);
         }
-        assert_int_equal(trio_elect_unclean(t, 1, "b"), KAFKA_NONE);
-        trio_await_leader(t, 1, "b", true);
-        trio_run(t, 1000);
-        assert_false(trio_in_second(t, 1, "b"));
-        assert_int_equal(trio_read(t, 1, "b", 0), 0);
-        trio_produce(t, "b", 2);
-        assert_int_equal(trio_read(t, 1, "b", 0), 2);
-        assert_false(trio_metadata(t, 1, "b", 1).offline);
-        trio_stop(t, 1); /* the other is repaired: what it has is set aside */
-        sim_disk_heal(trio_desk(t, 1)->node);
-        trio_start(t, 1);
-        trio_await_leader(t, 1, "b", true);
-        assert_int_equal(trio_read(t, 1, "b", 0), 2);
-        assert_true(trio_stray_files(t, 1, "b") > 0);
-        trio_free(t);
+        assert_int_equal(brokers_elect_unclean(t, 1, "b"), KAFKA_NONE);
+        brokers_await_leader(t, 1, "b", true);
+        brokers_run(t, 1000);
+        assert_false(brokers_in_second_dir(t, 1, "b"));
+        assert_int_equal(brokers_read(t, 1, "b", 0), 0);
+        brokers_produce(t, "b", 2);
+        assert_int_equal(brokers_read(t, 1, "b", 0), 2);
+        assert_false(brokers_metadata(t, 1, "b", 1).offline);
+        brokers_stop(t, 1); /* After the repair, the old replica is renamed to -stray. */
+        sim_disk_heal(brokers_get(t, 1)->node);
+        brokers_start(t, 1);
+        brokers_await_leader(t, 1, "b", true);
+        assert_int_equal(brokers_read(t, 1, "b", 0), 2);
+        assert_true(brokers_stray_files(t, 1, "b") > 0);
+        three_brokers_free(t);
     }
 }
 
-/* There an older topic of that name is being deleted still, on a full disk: it waits for the name.
- */
-static void begun_anew_where_the_name_is_taken(void **state)
+/* The healthy directory still holds a deleted topic of the same name, which a full disk prevents
+ * removing. Recreating the partition waits for the removal. */
+static void test_recreate_waits_for_deletion(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(4, TRIO_ONE);
-    struct sim_node *node = trio_desk(t, 1)->node;
-    trio_topic(t, "other");
-    trio_topic(t, "b");
-    trio_produce(t, "b", RECORDS);
-    assert_false(trio_in_second(t, 1, "b"));
+    struct three_brokers *t = three_brokers_new(4, ONE_BROKER);
+    struct sim_node *node = brokers_get(t, 1)->node;
+    brokers_create_topic(t, "other");
+    brokers_create_topic(t, "b");
+    brokers_produce(t, "b", RECORDS);
+    assert_false(brokers_in_second_dir(t, 1, "b"));
     sim_disk_fail(node, 1U << SIM_RENAME | 1U << SIM_UNLINK, "/data/a/b-0", 1, ERR_NO_SPACE, true);
-    trio_delete_topic(t, "b");
-    trio_topic(t, "b");
-    assert_true(trio_in_second(t, 1, "b"));
-    trio_produce(t, "b", 1);
-    trio_break_second(t, 1, 1U << SIM_WRITE);
-    (void)trio_produce_at(t, 1, "b");
-    trio_await_leader(t, 1, "b", false);
-    assert_int_equal(trio_elect_unclean(t, 1, "b"), KAFKA_NONE);
-    trio_run(t, 1000);
+    brokers_delete_topic(t, "b");
+    brokers_create_topic(t, "b");
+    assert_true(brokers_in_second_dir(t, 1, "b"));
+    brokers_produce(t, "b", 1);
+    brokers_fail_second_dir(t, 1, 1U << SIM_WRITE);
+    (void)brokers_produce_at(t, 1, "b");
+    brokers_await_leader(t, 1, "b", false);
+    assert_int_equal(brokers_elect_unclean(t, 1, "b"), KAFKA_NONE);
+    brokers_run(t, 1000);
     sim_disk_heal(node);
-    trio_run(t, 5000);
-    assert_false(trio_in_second(t, 1, "b"));
-    assert_int_equal(trio_read(t, 1, "b", 0), 0);
-    trio_produce(t, "b", 2);
-    trio_free(t);
+    brokers_run(t, 5000);
+    assert_false(brokers_in_second_dir(t, 1, "b"));
+    assert_int_equal(brokers_read(t, 1, "b", 0), 0);
+    brokers_produce(t, "b", 2);
+    three_brokers_free(t);
 }
 
-/* The same of one that fails while its logs are opened. */
-static void begun_anew_after_a_bad_start(void **state)
+/* An unclean election also recreates a partition whose directory failed during log recovery. */
+static void test_recreate_after_failed_recovery(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(5, TRIO_ONE);
-    trio_topic(t, "b");
-    trio_produce(t, "b", RECORDS);
-    assert_true(trio_in_second(t, 1, "b"));
-    trio_kill(t, 1);
-    sim_disk_fail(trio_desk(t, 1)->node, 1U << SIM_SYNC | 1U << SIM_WRITE, "/data/b/b-0", 1, ERR_IO,
-                  true);
-    trio_start(t, 1);
-    trio_await_leader(t, 1, "b", false);
-    assert_int_equal(described(t, 1, second), KAFKA_KAFKA_STORAGE_ERROR);
-    leads_anew(t);
-    trio_free(t);
+    struct three_brokers *t = three_brokers_new(5, ONE_BROKER);
+    brokers_create_topic(t, "b");
+    brokers_produce(t, "b", RECORDS);
+    assert_true(brokers_in_second_dir(t, 1, "b"));
+    brokers_kill(t, 1);
+    sim_disk_fail(brokers_get(t, 1)->node, 1U << SIM_SYNC | 1U << SIM_WRITE, "/data/b/b-0", 1,
+                  ERR_IO, true);
+    brokers_start(t, 1);
+    brokers_await_leader(t, 1, "b", false);
+    assert_int_equal(describe_dir_error(t, 1, second_dir), KAFKA_KAFKA_STORAGE_ERROR);
+    check_recreated_by_election(t);
+    three_brokers_free(t);
 }
 
-/* Of a copy that was damaged before its directory failed: found at a start, or by who reads it. */
-static void damage_out_of_reach(bool at_start)
+/* A replica is found corrupt, at startup or by a fetch, and then its directory fails. An unclean
+ * election must still recreate it. */
+static void check_corrupt_offline_replica(bool at_start)
 {
-    struct trio *t = trio_new(6, TRIO_ONE);
+    struct three_brokers *t = three_brokers_new(6, ONE_BROKER);
     char path[128];
-    trio_topic(t, "b");
-    trio_topic(t, "a");
-    trio_topic(t, "c");
-    const char *beside = trio_in_second(t, 1, "a") ? "a" : "c";
-    assert_true(trio_in_second(t, 1, "b") && trio_in_second(t, 1, beside));
-    trio_produce(t, "b", RECORDS);
-    trio_run(t, 6000); /* until a checkpoint promises it */
-    assert_true(trio_segment(t, 1, "b", path, sizeof path));
+    brokers_create_topic(t, "b");
+    brokers_create_topic(t, "a");
+    brokers_create_topic(t, "c");
+    const char *beside = brokers_in_second_dir(t, 1, "a") ? "a" : "c";
+    assert_true(brokers_in_second_dir(t, 1, "b") && brokers_in_second_dir(t, 1, beside));
+    brokers_produce(t, "b", RECORDS);
+    brokers_run(t, 6000); /* Wait until a checkpoint covers the records. */
+    assert_true(brokers_segment(t, 1, "b", path, sizeof path));
     if (at_start) {
-        trio_kill(t, 1);
+        brokers_kill(t, 1);
     } else {
-        trio_stop(t, 1); /* then the next start does not look */
+        brokers_stop(t, 1); /* After a clean shutdown, startup does not validate the log. */
     }
-    assert_true(sim_disk_flip(trio_desk(t, 1)->node, path, at_start ? 70 : 16, 0x40));
-    trio_start(t, 1);
+    assert_true(sim_disk_flip(brokers_get(t, 1)->node, path, at_start ? 70 : 16, 0x40));
+    brokers_start(t, 1);
     if (!at_start) {
-        trio_await_leader(t, 1, "b", true);
-        assert_true(trio_read(t, 1, "b", 0) < 0);
+        brokers_await_leader(t, 1, "b", true);
+        assert_true(brokers_read(t, 1, "b", 0) < 0);
     }
-    trio_await_leader(t, 1, "b", false);
-    trio_await_leader(t, 1, beside, true);
-    trio_break_second(t, 1, 1U << SIM_WRITE | 1U << SIM_RENAME);
-    (void)trio_produce_at(t, 1, beside);
-    trio_await_leader(t, 1, beside, false);
-    leads_anew(t);
-    trio_free(t);
+    brokers_await_leader(t, 1, "b", false);
+    brokers_await_leader(t, 1, beside, true);
+    brokers_fail_second_dir(t, 1, 1U << SIM_WRITE | 1U << SIM_RENAME);
+    (void)brokers_produce_at(t, 1, beside);
+    brokers_await_leader(t, 1, beside, false);
+    check_recreated_by_election(t);
+    three_brokers_free(t);
 }
 
-static void begun_anew_of_damage_out_of_reach(void **state)
+static void test_recreate_corrupt_offline_replica(void **state)
 {
     (void)state;
-    damage_out_of_reach(true);
-    damage_out_of_reach(false);
+    check_corrupt_offline_replica(true);
+    check_corrupt_offline_replica(false);
 }
 
-/* Where the metadata log lies, or another process is at work, nothing goes without. */
-static void what_cannot_be_gone_without(void **state)
+/* Startup fails if the metadata log's directory is broken or another process has locked a
+ * directory. */
+static void test_fatal_directory_errors(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(3, TRIO_ONE);
-    trio_stop(t, 1);
-    sim_disk_fail(trio_desk(t, 1)->node, ANY_OP, "/data/a", 1, ERR_IO, true);
-    trio_start(t, 1);
-    assert_true(trio_desk(t, 1)->stopped);
-    trio_kill(t, 1);
-    sim_disk_heal(trio_desk(t, 1)->node);
-    sim_disk_fail(trio_desk(t, 1)->node, 1U << SIM_LOCK, second, 1, ERR_IN_USE, true);
-    trio_start(t, 1);
-    assert_true(trio_desk(t, 1)->stopped);
-    trio_kill(t, 1);
-    sim_disk_heal(trio_desk(t, 1)->node);
-    trio_start(t, 1);
-    assert_true(trio_desk(t, 1)->ready);
-    trio_free(t);
+    struct three_brokers *t = three_brokers_new(3, ONE_BROKER);
+    brokers_stop(t, 1);
+    sim_disk_fail(brokers_get(t, 1)->node, ANY_OP, "/data/a", 1, ERR_IO, true);
+    brokers_start(t, 1);
+    assert_true(brokers_get(t, 1)->stopped);
+    brokers_kill(t, 1);
+    sim_disk_heal(brokers_get(t, 1)->node);
+    sim_disk_fail(brokers_get(t, 1)->node, 1U << SIM_LOCK, second_dir, 1, ERR_IN_USE, true);
+    brokers_start(t, 1);
+    assert_true(brokers_get(t, 1)->stopped);
+    brokers_kill(t, 1);
+    sim_disk_heal(brokers_get(t, 1)->node);
+    brokers_start(t, 1);
+    assert_true(brokers_get(t, 1)->ready);
+    three_brokers_free(t);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_other_goes_on),
-        cmocka_unit_test(others_lead),
-        cmocka_unit_test(begun_anew_in_the_other),
-        cmocka_unit_test(begun_anew_where_the_name_is_taken),
-        cmocka_unit_test(begun_anew_after_a_bad_start),
-        cmocka_unit_test(begun_anew_of_damage_out_of_reach),
-        cmocka_unit_test(what_cannot_be_gone_without),
+        cmocka_unit_test(test_healthy_directory_keeps_serving),
+        cmocka_unit_test(test_leadership_moves),
+        cmocka_unit_test(test_recreate_in_healthy_directory),
+        cmocka_unit_test(test_recreate_waits_for_deletion),
+        cmocka_unit_test(test_recreate_after_failed_recovery),
+        cmocka_unit_test(test_recreate_corrupt_offline_replica),
+        cmocka_unit_test(test_fatal_directory_errors),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

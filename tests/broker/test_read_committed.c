@@ -1,4 +1,4 @@
-/* isolation.level=read_committed, over transactions that Apache Kafka has left in a log. */
+/* Tests isolation.level=read_committed on a log with transactions written by Apache Kafka. */
 #include "broker/log/log_internal.h"
 #include "broker/server/server_internal.h"
 #include "tests/unit/log/txns.h"
@@ -6,17 +6,17 @@
 
 enum { ABORTED = 1000, OPEN = 1001 };
 
-static struct log *log_of(struct desk *d)
+static struct log *log_of(struct one_broker *b)
 {
-    return replica_log(replicas_find(d->broker->replicas, &d->topic_id, 0));
+    return replica_log(replicas_find(b->broker->replicas, &b->topic_id, 0));
 }
 
-static const struct fetch_response_partition *fetch(struct line *l, int64_t offset,
+static const struct fetch_response_partition *fetch(struct raw_conn *c, int64_t offset,
                                                     int8_t isolation, struct arena *arena)
 {
-    struct fetch_request *f = fetch_of(arena, offset, 0, 1);
+    struct fetch_request *f = new_fetch_request(arena, offset, 0, 1);
     f->isolation_level = isolation;
-    const struct fetch_response *r = line_ask(l, WIRE_FETCH, 12, f, arena);
+    const struct fetch_response *r = raw_conn_call(c, WIRE_FETCH, 12, f, arena);
     assert_int_equal(r->responses.items[0].partitions.items[0].error_code, 0);
     return &r->responses.items[0].partitions.items[0];
 }
@@ -33,7 +33,7 @@ static int64_t end_of(const struct fetch_response_partition *p)
     return end;
 }
 
-static struct list_offsets_response_partition list(struct line *l, int8_t isolation,
+static struct list_offsets_response_partition list(struct raw_conn *c, int8_t isolation,
                                                    int64_t timestamp)
 {
     struct arena arena = {0};
@@ -48,15 +48,15 @@ static struct list_offsets_response_partition list(struct line *l, int8_t isolat
         arena_array(&arena, 1, sizeof *r->topics.items[0].partitions.items);
     r->topics.items[0].partitions.items[0].current_leader_epoch = -1;
     r->topics.items[0].partitions.items[0].timestamp = timestamp;
-    const struct list_offsets_response *out = line_ask(l, WIRE_LIST_OFFSETS, 5, r, &arena);
+    const struct list_offsets_response *out = raw_conn_call(c, WIRE_LIST_OFFSETS, 5, r, &arena);
     struct list_offsets_response_partition found = out->topics.items[0].partitions.items[0];
     arena_free(&arena);
     return found;
 }
 
-static int64_t latest(struct line *l, int8_t isolation)
+static int64_t latest(struct raw_conn *c, int8_t isolation)
 {
-    struct list_offsets_response_partition found = list(l, isolation, -1);
+    struct list_offsets_response_partition found = list(c, isolation, -1);
     assert_int_equal(found.error_code, KAFKA_NONE);
     return found.offset;
 }
@@ -72,64 +72,67 @@ static void test_read_committed(void **state)
                    {ABORTED, TXN_NONE},
                    {OPEN, TXN_DATA},
                    {ABORTED, TXN_NONE}};
-    struct desk *d = desk_new(31, NULL);
-    struct line *l = line_new(d);
+    struct one_broker *b = one_broker_new(31, NULL);
+    struct raw_conn *c = raw_conn_new(b);
     struct arena arena = {0};
     for (size_t i = 0; i < sizeof written / sizeof written[0]; i++) {
-        assert_int_equal(txn_append(log_of(d), written[i].producer, written[i].kind, 1), ERR_NONE);
+        assert_int_equal(txn_append(log_of(b), written[i].producer, written[i].kind, 1), ERR_NONE);
     }
-    desk_run(d, 500);
-    const struct fetch_response_partition *p = fetch(l, 0, 0, &arena);
+    one_broker_run(b, 500);
+    const struct fetch_response_partition *p = fetch(c, 0, 0, &arena);
     assert_int_equal(end_of(p), 5);
     assert_int_equal(p->last_stable_offset, 3);
-    assert_int_equal(p->aborted_transactions.count, -1); /* Kafka 4.4.0: null if uncommitted */
-    p = fetch(l, 0, 1, &arena);
+    /* Kafka 4.4.0 returns a null list for read_uncommitted. */
+    assert_int_equal(p->aborted_transactions.count, -1);
+    p = fetch(c, 0, 1, &arena);
     assert_int_equal(end_of(p), 3);
     assert_int_equal(p->high_watermark, 5);
     assert_int_equal(p->aborted_transactions.count, 1);
     assert_int_equal(p->aborted_transactions.items[0].producer_id, ABORTED);
     assert_int_equal(p->aborted_transactions.items[0].first_offset, 0);
-    p = fetch(l, 2, 1, &arena);
+    p = fetch(c, 2, 1, &arena);
     assert_int_equal(end_of(p), 3);
     assert_int_equal(p->aborted_transactions.count, 0);
-    assert_int_equal(latest(l, 0), 5);
-    assert_int_equal(latest(l, 1), 3);
-    assert_int_equal(txn_append(log_of(d), OPEN, TXN_COMMIT, 1), ERR_NONE);
-    desk_run(d, 500);
-    assert_int_equal(end_of(fetch(l, 3, 1, &arena)), 6);
-    assert_int_equal(latest(l, 1), 6);
+    assert_int_equal(latest(c, 0), 5);
+    assert_int_equal(latest(c, 1), 3);
+    assert_int_equal(txn_append(log_of(b), OPEN, TXN_COMMIT, 1), ERR_NONE);
+    one_broker_run(b, 500);
+    assert_int_equal(end_of(fetch(c, 3, 1, &arena)), 6);
+    assert_int_equal(latest(c, 1), 6);
     arena_free(&arena);
-    line_free(l);
-    desk_free(d);
+    raw_conn_free(c);
+    one_broker_free(b);
 }
 
-/* Who were told the log's start for its end would read all of it once more. */
-static void test_end_is_not_known_yet(void **state)
+/* While the last stable offset is unknown, ListOffsets returns OFFSET_NOT_AVAILABLE. Returning the
+ * log start offset would make the consumer reread the log. */
+static void test_unknown_last_stable_offset(void **state)
 {
     (void)state;
-    struct desk *d = desk_new(32, NULL);
-    struct line *l = line_new(d);
+    struct one_broker *b = one_broker_new(32, NULL);
+    struct raw_conn *c = raw_conn_new(b);
     for (int i = 0; i < 3; i++) {
-        assert_int_equal(txn_append(log_of(d), ABORTED, TXN_NONE, 10 + i), ERR_NONE);
+        assert_int_equal(txn_append(log_of(b), ABORTED, TXN_NONE, 10 + i), ERR_NONE);
     }
-    desk_run(d, 500);
-    log_of(d)->producers_known = false; /* as while a cut reads them anew */
-    assert_int_equal(list(l, 1, -1).error_code, KAFKA_OFFSET_NOT_AVAILABLE);
-    assert_int_equal(list(l, 1, 11).error_code, KAFKA_OFFSET_NOT_AVAILABLE);
-    assert_int_equal(latest(l, 0), 3);
-    assert_int_equal(list(l, 0, 11).offset, 1);
-    log_of(d)->producers_known = true;
-    assert_int_equal(latest(l, 1), 3);
-    assert_int_equal(list(l, 1, 11).offset, 1);
-    line_free(l);
-    desk_free(d);
+    one_broker_run(b, 500);
+    /* Imitate the reload of producer state after a truncation. */
+    log_of(b)->producers_known = false;
+    assert_int_equal(list(c, 1, -1).error_code, KAFKA_OFFSET_NOT_AVAILABLE);
+    assert_int_equal(list(c, 1, 11).error_code, KAFKA_OFFSET_NOT_AVAILABLE);
+    assert_int_equal(latest(c, 0), 3);
+    assert_int_equal(list(c, 0, 11).offset, 1);
+    log_of(b)->producers_known = true;
+    assert_int_equal(latest(c, 1), 3);
+    assert_int_equal(list(c, 1, 11).offset, 1);
+    raw_conn_free(c);
+    one_broker_free(b);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_read_committed),
-        cmocka_unit_test(test_end_is_not_known_yet),
+        cmocka_unit_test(test_unknown_last_stable_offset),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

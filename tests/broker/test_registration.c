@@ -1,5 +1,5 @@
-/* A broker's life as the controller sees it: registering with one in another node that is played by
- * the test. How it ends is in test_controlled_shutdown.c. */
+/* Tests broker registration, heartbeats and controller registration against a fake controller. See
+ * test_controlled_shutdown.c for shutdown. */
 #include "broker/log/log_internal.h"
 #include "broker/metadata/record.h"
 #include "tests/broker/one_broker.h"
@@ -11,8 +11,8 @@ static const char *const two_listeners[] = {
     "listeners=PLAINTEXT://10.0.0.1:9092,CONTROLLER://10.0.0.1:9093",
     "controller.listener.names=CONTROLLER", NULL};
 
-/* As if it had been committed. */
-static void apply(struct troupe *t, enum record_key key, int16_t version, const void *message)
+/* Applies a record to the broker's metadata image as if it had been committed. */
+static void apply(struct fake_voters *t, enum record_key key, int16_t version, const void *message)
 {
     struct record_list list = {0};
     struct image_delta delta = {0};
@@ -27,75 +27,75 @@ static void apply(struct troupe *t, enum record_key key, int16_t version, const 
     record_list_free(&list);
 }
 
-/* ---- registering ----------------------------------------------------------------------------- */
-
-static struct troupe *troupe_of_one_that_registers(uint64_t seed)
+static struct fake_voters *start_registering_broker(uint64_t seed)
 {
-    struct troupe *t = troupe_new(seed);
-    t->registration_too = true;
-    troupe_leads(t, 2, 4);
-    troupe_run(t, SHORT_MS);
-    assert_int_equal(troupe_count(t, WIRE_BROKER_REGISTRATION, 2), 1);
+    struct fake_voters *t = fake_voters_new(seed);
+    t->manual_registration = true;
+    fake_voters_set_leader(t, 2, 4);
+    fake_voters_run(t, SHORT_MS);
+    assert_int_equal(fake_voters_count(t, WIRE_BROKER_REGISTRATION, 2), 1);
     return t;
 }
 
-static const struct broker_registration_request *asked_to_register(struct troupe *t)
+static const struct broker_registration_request *last_registration(struct fake_voters *t)
 {
-    return asked_body(t, troupe_last(t, WIRE_BROKER_REGISTRATION));
+    return fake_voters_decode(t, fake_voters_last(t, WIRE_BROKER_REGISTRATION));
 }
 
-static void answer_registration(struct troupe *t, int16_t error)
+static void respond_to_registration(struct fake_voters *t, int16_t error)
 {
-    struct broker_registration_response *response = troupe_response(t, WIRE_BROKER_REGISTRATION);
+    struct broker_registration_response *response =
+        fake_voters_response(t, WIRE_BROKER_REGISTRATION);
     response->error_code = error;
     response->broker_epoch = error == KAFKA_NONE ? 77 : -1;
-    asked_answer(troupe_last(t, WIRE_BROKER_REGISTRATION), response);
-    troupe_run(t, 20);
+    fake_voters_respond(fake_voters_last(t, WIRE_BROKER_REGISTRATION), response);
+    fake_voters_run(t, 20);
 }
 
-static void test_what_it_says(void **state)
+static void test_registration_fields(void **state)
 {
     (void)state;
-    struct troupe *t = troupe_of_one_that_registers(1);
-    const struct broker_registration_request *r = asked_to_register(t);
+    struct fake_voters *t = start_registering_broker(1);
+    const struct broker_registration_request *r = last_registration(t);
     assert_int_equal(r->broker_id, 1);
     assert_true(wire_str_is(r->cluster_id, broker_cluster_id(t->broker)));
     assert_false(uuid_is_zero(&r->incarnation_id));
-    assert_int_equal(r->listeners.count, 1); /* the controller's is told elsewhere */
+    assert_int_equal(r->listeners.count, 1); /* The controller listener is not included. */
     assert_true(wire_str_is(r->listeners.items[0].name, "PLAINTEXT"));
     assert_true(wire_str_is(r->listeners.items[0].host, "10.0.0.1"));
     assert_int_equal(r->listeners.items[0].port, 9092);
     assert_int_equal(r->log_dirs.count, 2);
     assert_true(r->features.count > 0);
-    answer_registration(t, KAFKA_NONE);
+    respond_to_registration(t, KAFKA_NONE);
     assert_int_equal(t->broker->registration.broker_epoch, 77);
-    troupe_run(t, 20000); /* known: now its image is to reach the record */
-    assert_int_equal(troupe_count(t, WIRE_BROKER_REGISTRATION, 0), 1);
-    assert_int_equal(troupe_count(t, WIRE_BROKER_HEARTBEAT, 0), 0);
-    troupe_free(t);
+    /* Heartbeats start only once the registration record is in the metadata image. */
+    fake_voters_run(t, 20000);
+    assert_int_equal(fake_voters_count(t, WIRE_BROKER_REGISTRATION, 0), 1);
+    assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 0), 0);
+    fake_voters_free(t);
 }
 
-static void apply_us(struct troupe *t, bool fenced)
+static void apply_own_registration(struct fake_voters *t, bool fenced)
 {
-    struct register_broker_record us;
+    struct register_broker_record record;
     struct uuid dir = *log_dir_id(t->broker->dirs[0]);
-    wire_defaults(&wire_register_broker_record, &us);
-    us.broker_id = 1;
-    us.broker_epoch = t->broker->registration.broker_epoch;
-    us.fenced = fenced;
-    us.log_dirs.items = &dir;
-    us.log_dirs.count = 1;
-    apply(t, RECORD_REGISTER_BROKER, 4, &us);
+    wire_defaults(&wire_register_broker_record, &record);
+    record.broker_id = 1;
+    record.broker_epoch = t->broker->registration.broker_epoch;
+    record.fenced = fenced;
+    record.log_dirs.items = &dir;
+    record.log_dirs.count = 1;
+    apply(t, RECORD_REGISTER_BROKER, 4, &record);
 }
 
-/* Our image reaches the registration, and with it a partition that is ours to open. */
-static void reach_registration(struct troupe *t)
+/* Applies the broker's registration record and assigns it one partition. */
+static void reach_registration(struct fake_voters *t)
 {
     struct topic_record topic;
     struct partition_record partition;
     int32_t id = 1;
     struct uuid dir = *log_dir_id(t->broker->dirs[0]);
-    apply_us(t, true);
+    apply_own_registration(t, true);
     wire_defaults(&wire_topic_record, &topic);
     topic.name = wire_str("orders");
     topic.topic_id = uuid_from_number(4242);
@@ -116,40 +116,40 @@ static void reach_registration(struct troupe *t)
 static void on_stopped_again(void *ctx, struct broker *broker, enum broker_exit code,
                              const char *why)
 {
-    struct troupe *t = ctx;
+    struct fake_voters *t = ctx;
     (void)broker;
     t->stopped = true;
     t->code = code;
     snprintf(t->why, sizeof t->why, "%s", why);
 }
 
-/* Another life on the same disk, which registers. */
-static void begin_again(struct troupe *t, int32_t epoch)
+/* Restarts the broker on the same disk and runs until it sends its registration. */
+static void restart_broker(struct fake_voters *t, int32_t epoch)
 {
     if (!t->stopped) {
         sim_node_crash(t->node, SIM_KILL);
     } else {
-        sim_node_crash(t->node, SIM_POWER); /* what a clean stop says is durable */
+        sim_node_crash(t->node, SIM_POWER); /* The clean shutdown marker must survive power loss. */
     }
     broker_free(t->broker);
     t->stopped = false;
     sim_node_restart(t->node);
-    struct broker_news news = {.stopped = on_stopped_again, .ctx = t};
-    t->broker = broker_start(sim_node_env(t->node), t->settings, &news);
-    troupe_run(t, 500);
-    troupe_leads(t, 2, epoch);
-    troupe_run(t, SHORT_MS);
+    struct broker_news callbacks = {.stopped = on_stopped_again, .ctx = t};
+    t->broker = broker_start(sim_node_env(t->node), t->settings, &callbacks);
+    fake_voters_run(t, 500);
+    fake_voters_set_leader(t, 2, epoch);
+    fake_voters_run(t, SHORT_MS);
 }
 
-static void stop_cleanly(struct troupe *t)
+static void stop_cleanly(struct fake_voters *t)
 {
     broker_stop(t->broker);
-    troupe_run(t, 2000);
+    fake_voters_run(t, 2000);
     assert_true(t->stopped);
     assert_int_equal(t->code, BROKER_EXIT_OK);
 }
 
-static void take_away(struct troupe *t, int dir, const char *name)
+static void remove_file(struct fake_voters *t, int dir, const char *name)
 {
     char path[96];
     snprintf(path, sizeof path, "%s/%s", log_dir_path(t->broker->dirs[dir]), name);
@@ -157,34 +157,34 @@ static void take_away(struct troupe *t, int dir, const char *name)
     sim_disk_remove(t->node, path);
 }
 
-/* KIP-966: who lost nothing says which life that was: it closed its logs, or had synced whatever it
- * acknowledged. */
+/* A broker sends its previous epoch only if it lost no data: it shut down cleanly, or had fsynced
+ * everything that it acknowledged (KIP-966). */
 static void test_previous_epoch(void **state)
 {
     (void)state;
-    struct troupe *t = troupe_of_one_that_registers(19);
-    assert_int_equal(asked_to_register(t)->previous_broker_epoch, -1);
-    answer_registration(t, KAFKA_NONE);
+    struct fake_voters *t = start_registering_broker(19);
+    assert_int_equal(last_registration(t)->previous_broker_epoch, -1);
+    respond_to_registration(t, KAFKA_NONE);
     reach_registration(t);
     stop_cleanly(t);
-    begin_again(t, 5);
-    assert_int_equal(asked_to_register(t)->previous_broker_epoch, 77);
-    stop_cleanly(t); /* before it was registered: it is the life before still */
-    begin_again(t, 6);
-    assert_int_equal(asked_to_register(t)->previous_broker_epoch, 77);
-    begin_again(t, 7); /* killed */
-    assert_int_equal(asked_to_register(t)->previous_broker_epoch, 77);
-    answer_registration(t, KAFKA_NONE);
+    restart_broker(t, 5);
+    assert_int_equal(last_registration(t)->previous_broker_epoch, 77);
+    stop_cleanly(t); /* Stopping before registration keeps the previous epoch. */
+    restart_broker(t, 6);
+    assert_int_equal(last_registration(t)->previous_broker_epoch, 77);
+    restart_broker(t, 7); /* This restart kills the broker. */
+    assert_int_equal(last_registration(t)->previous_broker_epoch, 77);
+    respond_to_registration(t, KAFKA_NONE);
     reach_registration(t);
     stop_cleanly(t);
-    take_away(t, 1, DIR_CLEAN_FILE); /* as in a directory that had failed, or is new */
-    take_away(t, 1, DIR_SYNCED_FILE);
-    begin_again(t, 8);
-    assert_int_equal(asked_to_register(t)->previous_broker_epoch, -1);
-    troupe_free(t);
+    remove_file(t, 1, DIR_CLEAN_FILE); /* A failed or new directory has no markers. */
+    remove_file(t, 1, DIR_SYNCED_FILE);
+    restart_broker(t, 8);
+    assert_int_equal(last_registration(t)->previous_broker_epoch, -1);
+    fake_voters_free(t);
 }
 
-static void set_flush_messages(struct troupe *t, const char *value)
+static void set_flush_messages(struct fake_voters *t, const char *value)
 {
     struct config_record config;
     wire_defaults(&wire_config_record, &config);
@@ -195,211 +195,219 @@ static void set_flush_messages(struct troupe *t, const char *value)
     apply(t, RECORD_CONFIG, 0, &config);
 }
 
-static int64_t flush_messages_of_orders(struct troupe *t)
+static int64_t flush_messages_of_orders(struct fake_voters *t)
 {
     struct uuid id = uuid_from_number(4242);
     return log_configuration(replica_log(replicas_find(t->broker->replicas, &id, 0)))
         ->flush_messages;
 }
 
-/* Nothing is acknowledged sooner than it is synced before the disk has stopped saying so. */
-static void test_less_durable_meanwhile(void **state)
+/* A higher flush.messages takes effect only after the on-disk marker no longer claims that all
+ * acknowledged records are fsynced. */
+static void test_relaxed_flush_clears_previous_epoch(void **state)
 {
     (void)state;
-    struct troupe *t = troupe_of_one_that_registers(23);
-    answer_registration(t, KAFKA_NONE);
+    struct fake_voters *t = start_registering_broker(23);
+    respond_to_registration(t, KAFKA_NONE);
     reach_registration(t);
-    troupe_run(t, SHORT_MS);
+    fake_voters_run(t, SHORT_MS);
     set_flush_messages(t, "1000");
     replicas_reconfigure(t->broker->replicas);
     assert_int_equal(flush_messages_of_orders(t), 1);
-    troupe_run(t, SHORT_MS);
+    fake_voters_run(t, SHORT_MS);
     assert_int_equal(flush_messages_of_orders(t), 1000);
-    set_flush_messages(t, "1"); /* what was acknowledged in between may be lost all the same */
+    set_flush_messages(t, "1"); /* Records acknowledged in the meantime may still be lost. */
     replicas_reconfigure(t->broker->replicas);
-    troupe_run(t, SHORT_MS);
-    begin_again(t, 5);
-    assert_int_equal(asked_to_register(t)->previous_broker_epoch, -1);
-    troupe_free(t);
+    fake_voters_run(t, SHORT_MS);
+    restart_broker(t, 5);
+    assert_int_equal(last_registration(t)->previous_broker_epoch, -1);
+    fake_voters_free(t);
 }
 
-/* A partition that was there and is not: something is missing, whatever the marks say. */
-static void test_partition_taken_away(void **state)
+/* A checkpointed partition that is missing from disk counts as data loss, despite the markers. */
+static void test_missing_partition_clears_previous_epoch(void **state)
 {
     (void)state;
     static const char lost[] = "0\n1\norders 7 12\n";
     char path[96];
-    struct troupe *t = troupe_of_one_that_registers(24);
-    answer_registration(t, KAFKA_NONE);
+    struct fake_voters *t = start_registering_broker(24);
+    respond_to_registration(t, KAFKA_NONE);
     reach_registration(t);
-    troupe_run(t, SHORT_MS);
+    fake_voters_run(t, SHORT_MS);
     snprintf(path, sizeof path, "%s/replication-offset-checkpoint",
              log_dir_path(t->broker->dirs[1]));
     sim_disk_put(t->node, path, lost, sizeof lost - 1);
-    begin_again(t, 5);
-    assert_int_equal(asked_to_register(t)->previous_broker_epoch, -1);
-    troupe_free(t);
+    restart_broker(t, 5);
+    assert_int_equal(last_registration(t)->previous_broker_epoch, -1);
+    fake_voters_free(t);
 }
 
-/* Whatever became of the answer, it is the same life that asks again. */
-static void test_answer_lost(void **state)
+/* Registration retries keep the same incarnation id. */
+static void test_lost_response(void **state)
 {
     (void)state;
-    struct troupe *t = troupe_of_one_that_registers(2);
-    struct uuid life = asked_to_register(t)->incarnation_id;
-    sim_reset(t->node, troupe_player(t, 2)->node);
-    troupe_run(t, SHORT_MS);
-    assert_int_equal(troupe_count(t, WIRE_BROKER_REGISTRATION, 2), 2);
-    assert_true(uuid_equal(&asked_to_register(t)->incarnation_id, &life));
-    answer_registration(t, KAFKA_NOT_CONTROLLER);
-    troupe_leads(t, 3, 5);
-    troupe_run(t, SHORT_MS);
-    assert_int_equal(troupe_count(t, WIRE_BROKER_REGISTRATION, 3), 1);
-    assert_true(uuid_equal(&asked_to_register(t)->incarnation_id, &life));
-    answer_registration(t, KAFKA_NONE);
+    struct fake_voters *t = start_registering_broker(2);
+    struct uuid incarnation = last_registration(t)->incarnation_id;
+    sim_reset(t->node, fake_voters_get(t, 2)->node);
+    fake_voters_run(t, SHORT_MS);
+    assert_int_equal(fake_voters_count(t, WIRE_BROKER_REGISTRATION, 2), 2);
+    assert_true(uuid_equal(&last_registration(t)->incarnation_id, &incarnation));
+    respond_to_registration(t, KAFKA_NOT_CONTROLLER);
+    fake_voters_set_leader(t, 3, 5);
+    fake_voters_run(t, SHORT_MS);
+    assert_int_equal(fake_voters_count(t, WIRE_BROKER_REGISTRATION, 3), 1);
+    assert_true(uuid_equal(&last_registration(t)->incarnation_id, &incarnation));
+    respond_to_registration(t, KAFKA_NONE);
     assert_int_equal(t->broker->registration.broker_epoch, 77);
-    troupe_free(t);
+    fake_voters_free(t);
 }
 
-/* A controller that says nothing is asked again, by the same life, when half a session is over. */
-static void test_no_answer(void **state)
+/* A registration that gets no response is retried after half the session timeout. */
+static void test_registration_timeout(void **state)
 {
     (void)state;
-    struct troupe *t = troupe_of_one_that_registers(3);
-    struct uuid life = asked_to_register(t)->incarnation_id;
-    troupe_run(t, 4000);
-    assert_int_equal(troupe_count(t, WIRE_BROKER_REGISTRATION, 0), 1);
-    troupe_run(t, 1000);
-    assert_int_equal(troupe_count(t, WIRE_BROKER_REGISTRATION, 0), 2);
-    assert_true(uuid_equal(&asked_to_register(t)->incarnation_id, &life));
-    troupe_free(t);
+    struct fake_voters *t = start_registering_broker(3);
+    struct uuid incarnation = last_registration(t)->incarnation_id;
+    fake_voters_run(t, 4000);
+    assert_int_equal(fake_voters_count(t, WIRE_BROKER_REGISTRATION, 0), 1);
+    fake_voters_run(t, 1000);
+    assert_int_equal(fake_voters_count(t, WIRE_BROKER_REGISTRATION, 0), 2);
+    assert_true(uuid_equal(&last_registration(t)->incarnation_id, &incarnation));
+    fake_voters_free(t);
 }
 
-static void test_former_life_counts(void **state)
+static void test_duplicate_registration_is_retried(void **state)
 {
     (void)state;
-    struct troupe *t = troupe_of_one_that_registers(4);
+    struct fake_voters *t = start_registering_broker(4);
     int64_t started_us = sim_now_us(t->sim);
-    int asked = 1;
-    while (sim_now_us(t->sim) - started_us < 9000000) { /* a session */
-        if (troupe_count(t, WIRE_BROKER_REGISTRATION, 2) == asked) {
-            answer_registration(t, KAFKA_DUPLICATE_BROKER_REGISTRATION);
-            asked++;
+    int attempts = 1;
+    while (sim_now_us(t->sim) - started_us < 9000000) { /* 9 s is the broker session timeout. */
+        if (fake_voters_count(t, WIRE_BROKER_REGISTRATION, 2) == attempts) {
+            respond_to_registration(t, KAFKA_DUPLICATE_BROKER_REGISTRATION);
+            attempts++;
         }
-        troupe_run(t, 20);
+        fake_voters_run(t, 20);
     }
-    assert_in_range(asked, 9, 20); /* neither twenty times a second nor once in a while */
+    assert_in_range(attempts, 9, 20); /* The broker retries once or twice per second. */
     assert_false(t->stopped);
-    troupe_run(t, 1000);
-    answer_registration(t, KAFKA_NONE);
+    fake_voters_run(t, 1000);
+    respond_to_registration(t, KAFKA_NONE);
     assert_int_equal(t->broker->registration.broker_epoch, 77);
-    troupe_free(t);
+    fake_voters_free(t);
 }
 
-static void test_refused(void **state)
+static void test_fatal_registration_errors(void **state)
 {
     (void)state;
     static const int16_t errors[] = {KAFKA_INCONSISTENT_CLUSTER_ID, KAFKA_INVALID_REGISTRATION};
     for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++) {
-        struct troupe *t = troupe_of_one_that_registers(5);
-        answer_registration(t, errors[i]);
-        troupe_run(t, 1000);
+        struct fake_voters *t = start_registering_broker(5);
+        respond_to_registration(t, errors[i]);
+        fake_voters_run(t, 1000);
         assert_true(t->stopped);
         assert_int_equal(t->code, BROKER_EXIT_REFUSED);
-        troupe_free(t);
+        fake_voters_free(t);
     }
 }
 
-static void test_stopped_meanwhile(void **state)
+static void test_stop_during_registration(void **state)
 {
     (void)state;
-    for (int answered = 0; answered < 2; answered++) {
-        struct troupe *t = troupe_of_one_that_registers(6);
-        if (answered) {
-            answer_registration(t, KAFKA_NONE);
+    for (int responded = 0; responded < 2; responded++) {
+        struct fake_voters *t = start_registering_broker(6);
+        if (responded) {
+            respond_to_registration(t, KAFKA_NONE);
         }
         broker_stop(t->broker);
-        troupe_run(t, 1000);
+        fake_voters_run(t, 1000);
         assert_true(t->stopped);
         assert_int_equal(t->code, BROKER_EXIT_OK);
-        troupe_free(t);
+        fake_voters_free(t);
     }
 }
 
-/* What the first heartbeat could not say yet, that every partition is open, need not wait for the
- * next one's time. */
-static void test_opened_while_a_heartbeat_is_out(void **state)
+/* If the logs finish opening while a heartbeat is in flight, the broker requests unfencing without
+ * waiting for the heartbeat interval. */
+static void test_logs_open_during_heartbeat(void **state)
 {
     (void)state;
-    struct troupe *t = troupe_new(15);
-    troupe_leads(t, 2, 4);
-    troupe_run(t, SHORT_MS);
+    struct fake_voters *t = fake_voters_new(15);
+    fake_voters_set_leader(t, 2, 4);
+    fake_voters_run(t, SHORT_MS);
     reach_registration(t);
-    troupe_run(t, SHORT_MS);
-    assert_int_equal(troupe_count(t, WIRE_BROKER_HEARTBEAT, 2), 1);
-    const struct broker_heartbeat_request *h = asked_body(t, troupe_last(t, WIRE_BROKER_HEARTBEAT));
+    fake_voters_run(t, SHORT_MS);
+    assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 1);
+    const struct broker_heartbeat_request *h =
+        fake_voters_decode(t, fake_voters_last(t, WIRE_BROKER_HEARTBEAT));
     assert_int_equal(h->broker_epoch, 5);
     assert_true(h->want_fence);
-    asked_answer(troupe_last(t, WIRE_BROKER_HEARTBEAT), troupe_response(t, WIRE_BROKER_HEARTBEAT));
-    troupe_run(t, SHORT_MS);
-    assert_int_equal(troupe_count(t, WIRE_BROKER_HEARTBEAT, 2), 2);
-    h = asked_body(t, troupe_last(t, WIRE_BROKER_HEARTBEAT));
+    fake_voters_respond(fake_voters_last(t, WIRE_BROKER_HEARTBEAT),
+                        fake_voters_response(t, WIRE_BROKER_HEARTBEAT));
+    fake_voters_run(t, SHORT_MS);
+    assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 2);
+    h = fake_voters_decode(t, fake_voters_last(t, WIRE_BROKER_HEARTBEAT));
     assert_false(h->want_fence);
-    asked_answer(troupe_last(t, WIRE_BROKER_HEARTBEAT), troupe_response(t, WIRE_BROKER_HEARTBEAT));
-    troupe_run(t, 1000);
-    assert_int_equal(troupe_count(t, WIRE_BROKER_HEARTBEAT, 2), 2); /* and no third */
-    troupe_free(t);
+    fake_voters_respond(fake_voters_last(t, WIRE_BROKER_HEARTBEAT),
+                        fake_voters_response(t, WIRE_BROKER_HEARTBEAT));
+    fake_voters_run(t, 1000);
+    /* No third heartbeat is sent early. */
+    assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 2);
+    fake_voters_free(t);
 }
 
-static void answer_heartbeat(struct troupe *t)
+static void respond_to_heartbeat(struct fake_voters *t)
 {
-    asked_answer(troupe_last(t, WIRE_BROKER_HEARTBEAT), troupe_response(t, WIRE_BROKER_HEARTBEAT));
-    troupe_run(t, SHORT_MS);
+    fake_voters_respond(fake_voters_last(t, WIRE_BROKER_HEARTBEAT),
+                        fake_voters_response(t, WIRE_BROKER_HEARTBEAT));
+    fake_voters_run(t, SHORT_MS);
 }
 
-static struct troupe *troupe_of_one_that_lives(uint64_t seed)
+static struct fake_voters *start_unfenced_broker(uint64_t seed)
 {
-    struct troupe *t = troupe_new(seed);
-    troupe_leads(t, 2, 4);
-    troupe_run(t, SHORT_MS);
+    struct fake_voters *t = fake_voters_new(seed);
+    fake_voters_set_leader(t, 2, 4);
+    fake_voters_run(t, SHORT_MS);
     reach_registration(t);
-    troupe_run(t, SHORT_MS);
-    answer_heartbeat(t); /* fenced still, */
-    answer_heartbeat(t); /* and open */
-    apply_us(t, false);
+    fake_voters_run(t, SHORT_MS);
+    respond_to_heartbeat(t); /* The first heartbeat asks to stay fenced. */
+    respond_to_heartbeat(t); /* The second heartbeat asks to be unfenced. */
+    apply_own_registration(t, false);
     node_registration_image_changed(t->broker);
     assert_int_equal(t->broker->registration.phase, REGISTRATION_LIVE);
     return t;
 }
 
-/* A directory that fails is told; the one with the metadata log ends the node, cleanly. */
+/* A failed data directory is reported in the heartbeat. A failed metadata directory stops the
+ * node. */
 static void test_directories_that_fail(void **state)
 {
     (void)state;
-    struct err_text why = {"the test says so"};
-    struct troupe *t = troupe_new(18);
-    troupe_leads(t, 2, 4);
-    troupe_run(t, SHORT_MS);
+    struct err_text why = {"injected by the test"};
+    struct fake_voters *t = fake_voters_new(18);
+    fake_voters_set_leader(t, 2, 4);
+    fake_voters_run(t, SHORT_MS);
     reach_registration(t);
-    troupe_run(t, SHORT_MS);
-    const struct broker_heartbeat_request *h = asked_body(t, troupe_last(t, WIRE_BROKER_HEARTBEAT));
+    fake_voters_run(t, SHORT_MS);
+    const struct broker_heartbeat_request *h =
+        fake_voters_decode(t, fake_voters_last(t, WIRE_BROKER_HEARTBEAT));
     assert_int_equal(h->offline_log_dirs.count, 0);
     dir_fail(t->broker->dirs[1], ERR_IO, &why);
-    answer_heartbeat(t);
-    h = asked_body(t, troupe_last(t, WIRE_BROKER_HEARTBEAT));
+    respond_to_heartbeat(t);
+    h = fake_voters_decode(t, fake_voters_last(t, WIRE_BROKER_HEARTBEAT));
     assert_int_equal(h->offline_log_dirs.count, 1);
     assert_true(uuid_equal(&h->offline_log_dirs.items[0], log_dir_id(t->broker->dirs[1])));
     assert_false(t->stopped);
     dir_fail(t->broker->dirs[0], ERR_IO, &why);
-    troupe_run(t, 1000);
+    fake_voters_run(t, 1000);
     assert_true(t->stopped);
     assert_int_equal(t->code, BROKER_EXIT_FAILED);
-    assert_non_null(strstr(t->why, "the test says so"));
-    troupe_free(t);
+    assert_non_null(strstr(t->why, "injected by the test"));
+    fake_voters_free(t);
 }
 
-/* Broker 2 is there, and leaves or does not. */
-static void broker_2(struct troupe *t, int64_t epoch, bool leaves)
+/* Applies a registration of broker 2, optionally in controlled shutdown. */
+static void apply_peer_registration(struct fake_voters *t, int64_t epoch, bool shutting_down)
 {
     struct register_broker_record record;
     struct uuid dir = uuid_from_number(7777);
@@ -407,85 +415,84 @@ static void broker_2(struct troupe *t, int64_t epoch, bool leaves)
     record.broker_id = 2;
     record.broker_epoch = epoch;
     record.fenced = false;
-    record.in_controlled_shutdown = leaves;
+    record.in_controlled_shutdown = shutting_down;
     record.log_dirs.items = &dir;
     record.log_dirs.count = 1;
     apply(t, RECORD_REGISTER_BROKER, 4, &record);
     node_registration_image_changed(t->broker);
-    troupe_run(t, SHORT_MS);
+    fake_voters_run(t, SHORT_MS);
 }
 
-/* Another broker is let go when all have said that they know: that is not left to the next
- * heartbeat's time, and said once. */
-static void test_says_that_it_knows_who_leaves(void **state)
+/* A controlled shutdown waits until all brokers have seen it. The broker therefore sends one
+ * immediate heartbeat when a peer starts shutting down. */
+static void test_peer_shutdown_triggers_heartbeat(void **state)
 {
     (void)state;
-    struct troupe *t = troupe_of_one_that_lives(16);
-    broker_2(t, 20, false);
-    assert_int_equal(troupe_count(t, WIRE_BROKER_HEARTBEAT, 2), 2);
-    broker_2(t, 20, true);
-    assert_int_equal(troupe_count(t, WIRE_BROKER_HEARTBEAT, 2), 3);
-    answer_heartbeat(t);
-    broker_2(t, 20, true);
-    assert_int_equal(troupe_count(t, WIRE_BROKER_HEARTBEAT, 2), 3);
-    broker_2(t, 21, false); /* gone, and back */
-    assert_int_equal(troupe_count(t, WIRE_BROKER_HEARTBEAT, 2), 3);
-    broker_2(t, 21, true); /* the next life is another one */
-    assert_int_equal(troupe_count(t, WIRE_BROKER_HEARTBEAT, 2), 4);
-    troupe_free(t);
+    struct fake_voters *t = start_unfenced_broker(16);
+    apply_peer_registration(t, 20, false);
+    assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 2);
+    apply_peer_registration(t, 20, true);
+    assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 3);
+    respond_to_heartbeat(t);
+    apply_peer_registration(t, 20, true);
+    assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 3);
+    apply_peer_registration(t, 21, false); /* Broker 2 has restarted. */
+    assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 3);
+    apply_peer_registration(
+        t, 21, true); /* A shutdown in a new broker epoch triggers a heartbeat again. */
+    assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 4);
+    fake_voters_free(t);
 }
 
-static void refuse_heartbeat(struct troupe *t, int16_t error)
+static void reject_heartbeat(struct fake_voters *t, int16_t error)
 {
-    troupe_run(t, 3000); /* the next one's time has come */
-    struct broker_heartbeat_response *response = troupe_response(t, WIRE_BROKER_HEARTBEAT);
+    fake_voters_run(t, 3000); /* Wait for the next heartbeat. */
+    struct broker_heartbeat_response *response = fake_voters_response(t, WIRE_BROKER_HEARTBEAT);
     response->error_code = error;
-    asked_answer(troupe_last(t, WIRE_BROKER_HEARTBEAT), response);
+    fake_voters_respond(fake_voters_last(t, WIRE_BROKER_HEARTBEAT), response);
 }
 
-/* An operator unregistered it (kafka-cluster unregister), or its id was taken: the controller in
- * the same process goes on, and so does the process, without registering again. */
-static void test_gone(void **state)
+/* If a combined node's broker is unregistered or replaced, the process keeps running for its
+ * controller and does not register again. */
+static void test_unregistered_combined_node_keeps_running(void **state)
 {
     (void)state;
     static const int16_t errors[] = {KAFKA_BROKER_ID_NOT_REGISTERED, KAFKA_STALE_BROKER_EPOCH};
     for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++) {
-        struct troupe *t = troupe_of_one_that_lives(17);
-        int registrations = troupe_count(t, WIRE_BROKER_REGISTRATION, 0);
-        refuse_heartbeat(t, errors[i]);
-        int heartbeats = troupe_count(t, WIRE_BROKER_HEARTBEAT, 0);
-        troupe_run(t, 1900);
-        assert_int_equal(troupe_count(t, WIRE_BROKER_HEARTBEAT, 0), heartbeats);
-        refuse_heartbeat(t, errors[i]);
-        assert_int_equal(troupe_count(t, WIRE_BROKER_HEARTBEAT, 0), heartbeats + 1);
-        assert_int_equal(troupe_count(t, WIRE_BROKER_REGISTRATION, 0), registrations);
+        struct fake_voters *t = start_unfenced_broker(17);
+        int registrations = fake_voters_count(t, WIRE_BROKER_REGISTRATION, 0);
+        reject_heartbeat(t, errors[i]);
+        int heartbeats = fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 0);
+        fake_voters_run(t, 1900);
+        assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 0), heartbeats);
+        reject_heartbeat(t, errors[i]);
+        assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 0), heartbeats + 1);
+        assert_int_equal(fake_voters_count(t, WIRE_BROKER_REGISTRATION, 0), registrations);
         assert_false(t->stopped);
         broker_stop(t->broker);
-        troupe_run(t, 1000); /* it has nothing to hand over, and waits for nobody */
+        fake_voters_run(t, 1000); /* An unregistered broker skips controlled shutdown. */
         assert_true(t->stopped);
         assert_int_equal(t->code, BROKER_EXIT_OK);
-        troupe_free(t);
+        fake_voters_free(t);
     }
 }
 
-/* Who is a broker only leaves it to the other process that has its id. */
-static void test_replaced(void **state)
+/* A broker-only node exits when another process has registered with its node.id. */
+static void test_replaced_broker_exits(void **state)
 {
     (void)state;
-    struct troupe *t = troupe_of_one_that_lives(17);
+    struct fake_voters *t = start_unfenced_broker(17);
     t->broker->settings->roles = BROKER_ROLE_BROKER;
-    refuse_heartbeat(t, KAFKA_STALE_BROKER_EPOCH);
-    troupe_run(t, 1000);
+    reject_heartbeat(t, KAFKA_STALE_BROKER_EPOCH);
+    fake_voters_run(t, 1000);
     assert_true(t->stopped);
     assert_int_equal(t->code, BROKER_EXIT_FAILED);
     assert_non_null(strstr(t->why, "node.id"));
-    troupe_free(t);
+    fake_voters_free(t);
 }
 
-/* ---- controllers ----------------------------------------------------------------------------- */
-
-/* The cluster has a metadata.version: now a controller may say where it listens. */
-static void finalize(struct troupe *t)
+/* Finalizes metadata.version, which a controller needs before it can register. */
+static void finalize(struct fake_voters *t)
 {
     struct feature_level_record record;
     wire_defaults(&wire_feature_level_record, &record);
@@ -494,53 +501,55 @@ static void finalize(struct troupe *t)
     apply(t, RECORD_FEATURE_LEVEL, 0, &record);
 }
 
-static const struct controller_registration_request *asked_for_controller(struct troupe *t)
+static const struct controller_registration_request *
+last_controller_registration(struct fake_voters *t)
 {
     const struct controller_registration_request *r =
-        asked_body(t, troupe_last(t, WIRE_CONTROLLER_REGISTRATION));
+        fake_voters_decode(t, fake_voters_last(t, WIRE_CONTROLLER_REGISTRATION));
     assert_int_equal(r->controller_id, 1);
     assert_true(uuid_equal(&r->incarnation_id, &t->broker->registration.incarnation_id));
     return r;
 }
 
-static void answer_controller(struct troupe *t, int16_t error)
+static void respond_to_controller(struct fake_voters *t, int16_t error)
 {
     struct controller_registration_response *response =
-        troupe_response(t, WIRE_CONTROLLER_REGISTRATION);
+        fake_voters_response(t, WIRE_CONTROLLER_REGISTRATION);
     response->error_code = error;
-    asked_answer(troupe_last(t, WIRE_CONTROLLER_REGISTRATION), response);
+    fake_voters_respond(fake_voters_last(t, WIRE_CONTROLLER_REGISTRATION), response);
 }
 
-static void test_controller_says_where_it_listens(void **state)
+static void test_controller_registration(void **state)
 {
     (void)state;
-    struct troupe *t = troupe_new(13);
-    troupe_leads(t, 2, 4);
-    troupe_run(t, 2000);
-    assert_int_equal(troupe_count(t, WIRE_CONTROLLER_REGISTRATION, 0), 0);
+    struct fake_voters *t = fake_voters_new(13);
+    fake_voters_set_leader(t, 2, 4);
+    fake_voters_run(t, 2000);
+    assert_int_equal(fake_voters_count(t, WIRE_CONTROLLER_REGISTRATION, 0), 0);
     finalize(t);
-    troupe_leads(t, 2, 5);
-    troupe_run(t, SHORT_MS);
-    const struct controller_registration_request *r = asked_for_controller(t);
+    fake_voters_set_leader(t, 2, 5);
+    fake_voters_run(t, SHORT_MS);
+    const struct controller_registration_request *r = last_controller_registration(t);
     assert_int_equal(r->listeners.count, 1);
     assert_true(wire_str_is(r->listeners.items[0].name, "CONTROLLER"));
     assert_true(wire_str_is(r->listeners.items[0].host, "10.0.0.1"));
     assert_int_equal(r->listeners.items[0].port, 9093);
     assert_true(r->features.count > 0);
     assert_false(r->zk_migration_ready);
-    answer_controller(t, KAFKA_UNKNOWN_SERVER_ERROR);
-    troupe_run(t, 900);
-    assert_int_equal(troupe_count(t, WIRE_CONTROLLER_REGISTRATION, 0), 1);
-    troupe_run(t, 400); /* refused: asked again after a second */
-    assert_int_equal(troupe_count(t, WIRE_CONTROLLER_REGISTRATION, 0), 2);
-    asked_for_controller(t);
-    answer_controller(t, KAFKA_NONE);
-    troupe_run(t, 1300); /* agreed to, but nothing of it in the log */
-    assert_int_equal(troupe_count(t, WIRE_CONTROLLER_REGISTRATION, 0), 3);
-    broker_stop(t->broker); /* and one is out */
-    troupe_run(t, 1000);
+    respond_to_controller(t, KAFKA_UNKNOWN_SERVER_ERROR);
+    fake_voters_run(t, 900);
+    assert_int_equal(fake_voters_count(t, WIRE_CONTROLLER_REGISTRATION, 0), 1);
+    fake_voters_run(t, 400); /* A rejected registration is retried after one second. */
+    assert_int_equal(fake_voters_count(t, WIRE_CONTROLLER_REGISTRATION, 0), 2);
+    last_controller_registration(t);
+    respond_to_controller(t, KAFKA_NONE);
+    /* An accepted registration is retried if its record does not appear in the log. */
+    fake_voters_run(t, 1300);
+    assert_int_equal(fake_voters_count(t, WIRE_CONTROLLER_REGISTRATION, 0), 3);
+    broker_stop(t->broker); /* Stop while a request is in flight. */
+    fake_voters_run(t, 1000);
     assert_true(t->stopped);
-    troupe_free(t);
+    fake_voters_free(t);
 }
 
 static void on_ready(void *ctx, struct broker *broker)
@@ -549,49 +558,49 @@ static void on_ready(void *ctx, struct broker *broker)
     *(bool *)ctx = true;
 }
 
-/* The record of a former life does not do for the next. */
-static void test_life_after_life(void **state)
+/* A restarted controller registers again with its new incarnation id. */
+static void test_controller_registers_after_restart(void **state)
 {
     (void)state;
-    struct desk *d = desk_new(14, two_listeners);
-    const struct image_controller *known = image_controller(d->broker->image, 1);
-    struct uuid first = d->broker->registration.incarnation_id;
+    struct one_broker *b = one_broker_new(14, two_listeners);
+    const struct image_controller *known = image_controller(b->broker->image, 1);
+    struct uuid first = b->broker->registration.incarnation_id;
     assert_non_null(known);
     assert_true(uuid_equal(&known->incarnation_id, &first));
-    sim_node_crash(d->node, SIM_KILL);
-    broker_free(d->broker);
-    sim_node_restart(d->node);
+    sim_node_crash(b->node, SIM_KILL);
+    broker_free(b->broker);
+    sim_node_restart(b->node);
     bool ready = false;
-    struct broker_news news = {.ready = on_ready, .ctx = &ready};
-    d->broker = broker_start(sim_node_env(d->node), d->settings, &news);
-    desk_run(d, 1800);
+    struct broker_news callbacks = {.ready = on_ready, .ctx = &ready};
+    b->broker = broker_start(sim_node_env(b->node), b->settings, &callbacks);
+    one_broker_run(b, 1800);
     assert_true(ready);
-    struct uuid second = d->broker->registration.incarnation_id;
+    struct uuid second = b->broker->registration.incarnation_id;
     assert_false(uuid_equal(&first, &second));
-    known = image_controller(d->broker->image, 1);
+    known = image_controller(b->broker->image, 1);
     assert_true(uuid_equal(&known->incarnation_id, &second));
-    desk_free(d);
+    one_broker_free(b);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_it_says),
+        cmocka_unit_test(test_registration_fields),
         cmocka_unit_test(test_previous_epoch),
-        cmocka_unit_test(test_less_durable_meanwhile),
-        cmocka_unit_test(test_partition_taken_away),
-        cmocka_unit_test(test_answer_lost),
-        cmocka_unit_test(test_no_answer),
-        cmocka_unit_test(test_former_life_counts),
-        cmocka_unit_test(test_refused),
-        cmocka_unit_test(test_stopped_meanwhile),
-        cmocka_unit_test(test_opened_while_a_heartbeat_is_out),
+        cmocka_unit_test(test_relaxed_flush_clears_previous_epoch),
+        cmocka_unit_test(test_missing_partition_clears_previous_epoch),
+        cmocka_unit_test(test_lost_response),
+        cmocka_unit_test(test_registration_timeout),
+        cmocka_unit_test(test_duplicate_registration_is_retried),
+        cmocka_unit_test(test_fatal_registration_errors),
+        cmocka_unit_test(test_stop_during_registration),
+        cmocka_unit_test(test_logs_open_during_heartbeat),
         cmocka_unit_test(test_directories_that_fail),
-        cmocka_unit_test(test_says_that_it_knows_who_leaves),
-        cmocka_unit_test(test_gone),
-        cmocka_unit_test(test_replaced),
-        cmocka_unit_test(test_controller_says_where_it_listens),
-        cmocka_unit_test(test_life_after_life),
+        cmocka_unit_test(test_peer_shutdown_triggers_heartbeat),
+        cmocka_unit_test(test_unregistered_combined_node_keeps_running),
+        cmocka_unit_test(test_replaced_broker_exits),
+        cmocka_unit_test(test_controller_registration),
+        cmocka_unit_test(test_controller_registers_after_restart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* The replicas' way to other brokers, against a scripted one. */
+/* Tests the inter-broker client that replica fetchers use, against a fake peer. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,17 +13,17 @@
 #include "common/base/mem.h"
 #include "tests/sim/env/sim.h"
 
-enum { PORT = 9092, OTHER_PORT = 9094, LINES_MAX = 8, ASKED_MAX = 16 };
+enum { PORT = 9092, OTHER_PORT = 9094, CONNS_MAX = 8, REQUESTS_MAX = 16 };
 
-struct peer_line { /* a connection to the peer */
-    struct stage *stage;
+struct peer_conn { /* A connection that the fake peer accepted. */
+    struct fixture *fixture;
     env_conn conn;
     uint16_t port;
     bool closed;
 };
 
-struct asked { /* a request it got, other than ApiVersions */
-    int line;
+struct recorded_request { /* A request that the peer received, other than ApiVersions. */
+    int conn_index;
     int16_t key;
     int16_t version;
     int32_t correlation;
@@ -31,7 +31,7 @@ struct asked { /* a request it got, other than ApiVersions */
     size_t at;
 };
 
-struct stage {
+struct fixture {
     struct sim *sim;
     struct sim_node *us;
     struct sim_node *peer;
@@ -40,17 +40,15 @@ struct stage {
     struct node_replica_links *links;
     int64_t next_offset;
     struct env_listener listeners[2];
-    struct peer_line lines[LINES_MAX];
-    int line_count;
-    struct asked asked[ASKED_MAX];
-    int asked_count;
-    int16_t fetch_max; /* what the peer can */
+    struct peer_conn conns[CONNS_MAX];
+    int conn_count;
+    struct recorded_request requests[REQUESTS_MAX];
+    int request_count;
+    int16_t fetch_max; /* The highest Fetch version that the peer advertises. */
 };
 
-/* ---- the peer ---- */
-
-static void answer(struct stage *s, const struct peer_line *line, int32_t correlation, int16_t key,
-                   int16_t version, const void *response)
+static void send_response(struct fixture *s, const struct peer_conn *link, int32_t correlation,
+                          int16_t key, int16_t version, const void *response)
 {
     struct wire_out out = {0};
     wire_put_i32(&out, 0);
@@ -59,45 +57,46 @@ static void answer(struct stage *s, const struct peer_line *line, int32_t correl
     wire_patch_i32(&out, 0, (int32_t)out.bytes.size - 4);
     struct buf *buf = buf_copy(out.bytes.data, out.bytes.size);
     struct env_piece piece = {.bytes = slice_of(buf, 0, buf->size)};
-    env_send(sim_node_env(s->peer), line->conn, &piece, 1);
+    env_send(sim_node_env(s->peer), link->conn, &piece, 1);
     buf_unref(buf);
     wire_out_free(&out);
 }
 
-static void answer_versions(struct peer_line *line, const struct wire_request_header *header)
+static void respond_to_versions(struct peer_conn *link, const struct wire_request_header *header)
 {
     struct api_versions_response response;
     __typeof__(response.api_keys.items[0]) keys[] = {
-        {.api_key = WIRE_FETCH, .min_version = 4, .max_version = line->stage->fetch_max},
+        {.api_key = WIRE_FETCH, .min_version = 4, .max_version = link->fixture->fetch_max},
         {.api_key = WIRE_LIST_OFFSETS, .min_version = 1, .max_version = 11},
         {.api_key = WIRE_API_VERSIONS, .max_version = 4}};
     wire_defaults(&wire_api_versions_response, &response);
     response.api_keys.items = keys;
     response.api_keys.count = 3;
-    answer(line->stage, line, header->correlation_id, WIRE_API_VERSIONS, header->api_version,
-           &response);
+    send_response(link->fixture, link, header->correlation_id, WIRE_API_VERSIONS,
+                  header->api_version, &response);
 }
 
 static void on_frame(void *ctx, env_conn conn, struct buf *frame)
 {
-    struct peer_line *line = ctx;
-    struct stage *s = line->stage;
+    struct peer_conn *link = ctx;
+    struct fixture *s = link->fixture;
     struct wire_request_header header;
     struct wire_in in = wire_in_of(frame->data, frame->size);
     (void)conn;
     assert_int_equal(wire_get_request_header(&in, &header), ERR_NONE);
     if (header.api_key == WIRE_API_VERSIONS) {
-        answer_versions(line, &header);
+        respond_to_versions(link, &header);
         buf_unref(frame);
         return;
     }
-    assert_true(s->asked_count < ASKED_MAX);
-    s->asked[s->asked_count++] = (struct asked){.line = (int)(line - s->lines),
-                                                .key = header.api_key,
-                                                .version = header.api_version,
-                                                .correlation = header.correlation_id,
-                                                .frame = frame,
-                                                .at = frame->size - wire_in_left(&in)};
+    assert_true(s->request_count < REQUESTS_MAX);
+    s->requests[s->request_count++] =
+        (struct recorded_request){.conn_index = (int)(link - s->conns),
+                                  .key = header.api_key,
+                                  .version = header.api_version,
+                                  .correlation = header.correlation_id,
+                                  .frame = frame,
+                                  .at = frame->size - wire_in_left(&in)};
 }
 
 static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why)
@@ -105,18 +104,18 @@ static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why
     (void)conn;
     (void)reason;
     (void)why;
-    ((struct peer_line *)ctx)->closed = true;
+    ((struct peer_conn *)ctx)->closed = true;
 }
 
-static const struct env_conn_events line_events = {.frame = on_frame, .closed = on_closed};
+static const struct env_conn_events conn_events = {.frame = on_frame, .closed = on_closed};
 
 static void *on_accepted(void *ctx, env_conn conn, const struct env_peer *peer, uint16_t port)
 {
-    struct stage *s = ctx;
+    struct fixture *s = ctx;
     (void)peer;
-    assert_true(s->line_count < LINES_MAX);
-    s->lines[s->line_count] = (struct peer_line){.stage = s, .conn = conn, .port = port};
-    return &s->lines[s->line_count++];
+    assert_true(s->conn_count < CONNS_MAX);
+    s->conns[s->conn_count] = (struct peer_conn){.fixture = s, .conn = conn, .port = port};
+    return &s->conns[s->conn_count++];
 }
 
 static void *on_accepted_here(void *ctx, env_conn conn, const struct env_peer *peer)
@@ -129,11 +128,11 @@ static void *on_accepted_there(void *ctx, env_conn conn, const struct env_peer *
     return on_accepted(ctx, conn, peer, OTHER_PORT);
 }
 
-static void listen_at(struct stage *s, int i, uint16_t port,
+static void listen_at(struct fixture *s, int i, uint16_t port,
                       void *(*accepted)(void *, env_conn, const struct env_peer *))
 {
     struct err_text text;
-    s->listeners[i] = (struct env_listener){.events = &line_events,
+    s->listeners[i] = (struct env_listener){.events = &conn_events,
                                             .max_frame_bytes = 1 << 20,
                                             .accepted = accepted,
                                             .listener_ctx = s};
@@ -141,19 +140,17 @@ static void listen_at(struct stage *s, int i, uint16_t port,
                      ERR_NONE);
 }
 
-/* Answers a Fetch with an error code to know it by. */
-static void answer_fetch(struct stage *s, int i, int16_t error)
+/* Responds to the i-th request. The tests use `error` as a tag to identify the response. */
+static void respond_to_fetch(struct fixture *s, int i, int16_t error)
 {
     struct fetch_response response;
     wire_defaults(&wire_fetch_response, &response);
     response.error_code = error;
-    answer(s, &s->lines[s->asked[i].line], s->asked[i].correlation, WIRE_FETCH, s->asked[i].version,
-           &response);
+    send_response(s, &s->conns[s->requests[i].conn_index], s->requests[i].correlation, WIRE_FETCH,
+                  s->requests[i].version, &response);
 }
 
-/* ---- our side ---- */
-
-static void apply(struct stage *s, enum record_key key, int16_t version, const void *message)
+static void apply(struct fixture *s, enum record_key key, int16_t version, const void *message)
 {
     struct record_list list = {0};
     struct image_delta delta = {0};
@@ -168,7 +165,7 @@ static void apply(struct stage *s, enum record_key key, int16_t version, const v
     record_list_free(&list);
 }
 
-static void register_peer(struct stage *s, const char *listener, uint16_t port)
+static void register_peer(struct fixture *s, const char *listener, uint16_t port)
 {
     struct register_broker_record record;
     wire_defaults(&wire_register_broker_record, &record);
@@ -183,9 +180,9 @@ static void register_peer(struct stage *s, const char *listener, uint16_t port)
     apply(s, RECORD_REGISTER_BROKER, 4, &record);
 }
 
-static struct stage *stage_new(void)
+static struct fixture *fixture_new(void)
 {
-    struct stage *s = mem_zalloc(sizeof *s);
+    struct fixture *s = mem_zalloc(sizeof *s);
     struct sim_options options = {.seed = 5};
     s->sim = sim_new(&options);
     s->us = sim_node_new(s->sim, "one", "10.0.0.1");
@@ -203,15 +200,15 @@ static struct stage *stage_new(void)
     return s;
 }
 
-static void stage_free(struct stage *s)
+static void fixture_free(struct fixture *s)
 {
     node_replica_links_free(s->links);
     sim_run_for(s->sim, 100);
-    for (int i = 0; i < s->line_count; i++) {
-        assert_true(s->lines[i].closed); /* no connection is left behind */
+    for (int i = 0; i < s->conn_count; i++) {
+        assert_true(s->conns[i].closed); /* The client must not leak a connection. */
     }
-    for (int i = 0; i < s->asked_count; i++) {
-        buf_unref(s->asked[i].frame);
+    for (int i = 0; i < s->request_count; i++) {
+        buf_unref(s->requests[i].frame);
     }
     image_free(s->broker->image);
     mem_free(s->broker);
@@ -219,315 +216,318 @@ static void stage_free(struct stage *s)
     mem_free(s);
 }
 
-struct asker {
+struct caller {
     struct replica_call call;
     struct fetch_request fetch;
-    struct stage *stage;
-    bool sending; /* inside send: `done` may not come */
+    struct fixture *fixture;
+    bool sending; /* Set during send(), when the callback must not run. */
     int done;
     enum err error;
     int16_t version;
     int16_t code;
     bool framed;
-    struct asker *next;  /* asked from inside `done` */
-    struct asker *other; /* cancelled from there */
+    struct caller *next;  /* A call to send from the completion callback. */
+    struct caller *other; /* A call to cancel from the completion callback. */
 };
 
-static void ask(struct stage *s, struct asker *asker);
-static void cancel(struct stage *s, struct asker *asker);
+static void send_call(struct fixture *s, struct caller *caller);
+static void cancel(struct fixture *s, struct caller *caller);
 
 static void on_done(struct replica_call *call, const struct replica_answer *got)
 {
-    struct asker *asker = CONTAINER_OF(call, struct asker, call);
-    assert_false(asker->sending);
-    asker->done++;
-    asker->error = got->error;
-    asker->version = got->version;
+    struct caller *caller = CONTAINER_OF(call, struct caller, call);
+    assert_false(caller->sending);
+    caller->done++;
+    caller->error = got->error;
+    caller->version = got->version;
     if (got->error == ERR_NONE) {
         assert_string_equal(got->why, "");
-        asker->code = ((const struct fetch_response *)got->response)->error_code;
-        asker->framed = got->frame != NULL;
+        caller->code = ((const struct fetch_response *)got->response)->error_code;
+        caller->framed = got->frame != NULL;
     } else {
         assert_true(strlen(got->why) > 0);
     }
-    if (asker->next != NULL) {
-        ask(asker->stage, asker->next);
+    if (caller->next != NULL) {
+        send_call(caller->fixture, caller->next);
     }
-    if (asker->other != NULL) {
-        cancel(asker->stage, asker->other);
+    if (caller->other != NULL) {
+        cancel(caller->fixture, caller->other);
     }
 }
 
-static struct asker asker_of(enum replica_channel channel)
+static struct caller new_caller(enum replica_channel channel)
 {
-    struct asker asker = {.call = {.broker_id = 2,
-                                   .channel = channel,
-                                   .api_key = WIRE_FETCH,
-                                   .min_version = 15,
-                                   .max_version = 18,
-                                   .timeout_ms = 4000,
-                                   .done = on_done}};
-    wire_defaults(&wire_fetch_request, &asker.fetch);
-    asker.fetch.replica_state.replica_id = 1;
-    return asker;
+    struct caller caller = {.call = {.broker_id = 2,
+                                     .channel = channel,
+                                     .api_key = WIRE_FETCH,
+                                     .min_version = 15,
+                                     .max_version = 18,
+                                     .timeout_ms = 4000,
+                                     .done = on_done}};
+    wire_defaults(&wire_fetch_request, &caller.fetch);
+    caller.fetch.replica_state.replica_id = 1;
+    return caller;
 }
 
-static void ask(struct stage *s, struct asker *asker)
+static void send_call(struct fixture *s, struct caller *caller)
 {
     const struct replica_links *links = node_replica_links_vtable(s->links);
-    asker->stage = s;
-    asker->call.request = &asker->fetch;
-    asker->sending = true;
-    links->send(links->ctx, &asker->call);
-    asker->sending = false;
+    caller->fixture = s;
+    caller->call.request = &caller->fetch;
+    caller->sending = true;
+    links->send(links->ctx, &caller->call);
+    caller->sending = false;
 }
 
-static void cancel(struct stage *s, struct asker *asker)
+static void cancel(struct fixture *s, struct caller *caller)
 {
     const struct replica_links *links = node_replica_links_vtable(s->links);
-    links->cancel(links->ctx, &asker->call);
+    links->cancel(links->ctx, &caller->call);
 }
 
-static void run(struct stage *s, int64_t for_ms)
+static void run(struct fixture *s, int64_t for_ms)
 {
     sim_run_for(s->sim, for_ms);
 }
 
-/* ---- tests ---- */
-
 static void test_channels(void **state)
 {
     (void)state;
-    struct stage *s = stage_new();
-    struct asker durable = asker_of(REPLICA_CHANNEL_DURABLE);
-    struct asker others = asker_of(REPLICA_CHANNEL_OTHERS);
-    struct asker again = asker_of(REPLICA_CHANNEL_DURABLE);
+    struct fixture *s = fixture_new();
+    struct caller durable = new_caller(REPLICA_CHANNEL_DURABLE);
+    struct caller others = new_caller(REPLICA_CHANNEL_OTHERS);
+    struct caller again = new_caller(REPLICA_CHANNEL_DURABLE);
     register_peer(s, "BROKERS", PORT);
-    ask(s, &durable);
-    ask(s, &others);
+    send_call(s, &durable);
+    send_call(s, &others);
     run(s, 200);
-    assert_int_equal(s->asked_count, 2);
-    assert_int_equal(s->line_count, 2);
-    assert_int_not_equal(s->asked[0].line, s->asked[1].line);
-    assert_int_equal(s->asked[0].version, 18);
-    /* One that waits does not hold up the other. */
-    answer_fetch(s, 1, 7);
+    assert_int_equal(s->request_count, 2);
+    assert_int_equal(s->conn_count, 2);
+    assert_int_not_equal(s->requests[0].conn_index, s->requests[1].conn_index);
+    assert_int_equal(s->requests[0].version, 18);
+    /* A pending request on one channel does not block the other channel. */
+    respond_to_fetch(s, 1, 7);
     run(s, 200);
     assert_int_equal(durable.done + others.done, 1);
-    answer_fetch(s, 0, 7);
+    respond_to_fetch(s, 0, 7);
     run(s, 200);
     assert_int_equal(durable.done, 1);
     assert_int_equal(durable.error, ERR_NONE);
     assert_int_equal(durable.version, 18);
     assert_int_equal(durable.code, 7);
     assert_true(durable.framed);
-    /* The connections stay. */
-    ask(s, &again);
+    /* Later requests reuse the connections. */
+    send_call(s, &again);
     run(s, 200);
-    assert_int_equal(s->asked_count, 3);
-    assert_int_equal(s->line_count, 2);
-    stage_free(s); /* with a call under way */
+    assert_int_equal(s->request_count, 3);
+    assert_int_equal(s->conn_count, 2);
+    fixture_free(s); /* Free the client while a request is in flight. */
     assert_int_equal(again.done, 0);
 }
 
-static void test_versions(void **state)
+static void test_version_negotiation(void **state)
 {
     (void)state;
-    struct stage *s = stage_new();
-    struct asker first = asker_of(REPLICA_CHANNEL_DURABLE);
-    struct asker second = asker_of(REPLICA_CHANNEL_OTHERS);
+    struct fixture *s = fixture_new();
+    struct caller first = new_caller(REPLICA_CHANNEL_DURABLE);
+    struct caller second = new_caller(REPLICA_CHANNEL_OTHERS);
     register_peer(s, "BROKERS", PORT);
     s->fetch_max = 16;
-    ask(s, &first);
+    send_call(s, &first);
     run(s, 200);
-    assert_int_equal(s->asked_count, 1);
-    assert_int_equal(s->asked[0].version, 16);
+    assert_int_equal(s->request_count, 1);
+    assert_int_equal(s->requests[0].version, 16);
     s->fetch_max = 14;
-    ask(s, &second);
+    send_call(s, &second);
     run(s, 200);
     assert_int_equal(second.done, 1);
     assert_int_equal(second.error, ERR_UNSUPPORTED);
-    stage_free(s);
+    fixture_free(s);
 }
 
-static void test_nowhere(void **state)
+static void test_unknown_endpoint(void **state)
 {
     (void)state;
-    struct stage *s = stage_new();
-    struct asker a = asker_of(REPLICA_CHANNEL_DURABLE);
-    struct asker b = asker_of(REPLICA_CHANNEL_DURABLE);
-    struct asker c = asker_of(REPLICA_CHANNEL_DURABLE);
-    ask(s, &a); /* not registered */
+    struct fixture *s = fixture_new();
+    struct caller a = new_caller(REPLICA_CHANNEL_DURABLE);
+    struct caller b = new_caller(REPLICA_CHANNEL_DURABLE);
+    struct caller c = new_caller(REPLICA_CHANNEL_DURABLE);
+    send_call(s, &a); /* The peer is not registered yet. */
     run(s, 10);
     assert_int_equal(a.done, 1);
     assert_int_equal(a.error, ERR_UNREACHABLE);
     register_peer(s, "ELSEWHERE", PORT);
-    ask(s, &b);
-    ask(s, &c);
+    send_call(s, &b);
+    send_call(s, &c);
     cancel(s, &c);
     run(s, 10);
     assert_int_equal(b.done, 1);
     assert_int_equal(b.error, ERR_UNREACHABLE);
     assert_int_equal(c.done, 0);
-    a = asker_of(REPLICA_CHANNEL_DURABLE);
-    ask(s, &a); /* freed before it is told */
-    stage_free(s);
+    a = new_caller(REPLICA_CHANNEL_DURABLE);
+    send_call(s, &a); /* The client is freed before it can report this call's failure. */
+    fixture_free(s);
 }
 
-/* The peer registers again at another address: calls to the old one are told, the next goes
- * there, also when it is sent from inside an answer of the old connection. */
-static void test_moves(void **state)
+/* When the peer registers a new address, pending calls fail and new calls use that address, even if
+ * they are sent from a callback of the old connection. */
+static void test_address_change(void **state)
 {
     (void)state;
-    struct stage *s = stage_new();
-    struct asker a = asker_of(REPLICA_CHANNEL_LOOKUP);
-    struct asker parked = asker_of(REPLICA_CHANNEL_LOOKUP);
-    struct asker next = asker_of(REPLICA_CHANNEL_LOOKUP);
+    struct fixture *s = fixture_new();
+    struct caller a = new_caller(REPLICA_CHANNEL_LOOKUP);
+    struct caller delayed = new_caller(REPLICA_CHANNEL_LOOKUP);
+    struct caller next = new_caller(REPLICA_CHANNEL_LOOKUP);
     a.next = &next;
     register_peer(s, "BROKERS", PORT);
-    ask(s, &a);
-    ask(s, &parked);
+    send_call(s, &a);
+    send_call(s, &delayed);
     run(s, 200);
-    assert_int_equal(s->asked_count, 2);
-    assert_int_equal(s->line_count, 1);
+    assert_int_equal(s->request_count, 2);
+    assert_int_equal(s->conn_count, 1);
     register_peer(s, "BROKERS", OTHER_PORT);
-    answer_fetch(s, 0, 3);
+    respond_to_fetch(s, 0, 3);
     run(s, 300);
     assert_int_equal(a.code, 3);
-    assert_int_equal(parked.done, 1);
-    assert_int_equal(parked.error, ERR_CLOSED);
-    assert_true(s->lines[0].closed);
-    assert_int_equal(s->line_count, 2);
-    assert_int_equal(s->lines[1].port, OTHER_PORT);
-    assert_int_equal(s->asked_count, 3);
-    answer_fetch(s, 2, 4);
+    assert_int_equal(delayed.done, 1);
+    assert_int_equal(delayed.error, ERR_CLOSED);
+    assert_true(s->conns[0].closed);
+    assert_int_equal(s->conn_count, 2);
+    assert_int_equal(s->conns[1].port, OTHER_PORT);
+    assert_int_equal(s->request_count, 3);
+    respond_to_fetch(s, 2, 4);
     run(s, 200);
     assert_int_equal(next.code, 4);
-    stage_free(s);
+    fixture_free(s);
 }
 
-/* Nobody waits behind a request that was given up, be it cancelled or timed out; one that is
- * still wanted is not lost for it. */
-static void test_given_up(void **state)
+/* After a request is cancelled or times out, the next one uses a new connection instead of queueing
+ * behind it. */
+static void test_abandoned_request(void **state)
 {
     (void)state;
     for (int how = 0; how < 2; how++) {
-        struct stage *s = stage_new();
-        struct asker parked = asker_of(REPLICA_CHANNEL_DURABLE);
-        struct asker next = asker_of(REPLICA_CHANNEL_DURABLE);
-        struct asker third = asker_of(REPLICA_CHANNEL_DURABLE);
+        struct fixture *s = fixture_new();
+        struct caller delayed = new_caller(REPLICA_CHANNEL_DURABLE);
+        struct caller next = new_caller(REPLICA_CHANNEL_DURABLE);
+        struct caller third = new_caller(REPLICA_CHANNEL_DURABLE);
         register_peer(s, "BROKERS", PORT);
-        parked.call.timeout_ms = how == 0 ? 4000 : 300;
-        ask(s, &parked);
+        delayed.call.timeout_ms = how == 0 ? 4000 : 300;
+        send_call(s, &delayed);
         run(s, 200);
         if (how == 0) {
-            cancel(s, &parked);
+            cancel(s, &delayed);
         } else {
             run(s, 200);
-            assert_int_equal(parked.error, ERR_TIMEOUT);
+            assert_int_equal(delayed.error, ERR_TIMEOUT);
         }
-        assert_int_equal(parked.done, how);
-        ask(s, &next);
+        assert_int_equal(delayed.done, how);
+        send_call(s, &next);
         run(s, 200);
-        ask(s, &third); /* goes behind `next`, which is waited for */
+        send_call(
+            s, &third); /* This call shares the connection with `next`, which is still pending. */
         run(s, 200);
-        assert_true(s->lines[0].closed);
-        assert_int_equal(s->line_count, 2);
-        assert_int_equal(s->asked_count, 3);
-        assert_int_equal(s->asked[1].line, 1);
-        assert_int_equal(s->asked[2].line, 1);
-        answer_fetch(s, 1, 9);
-        answer_fetch(s, 2, 8);
+        assert_true(s->conns[0].closed);
+        assert_int_equal(s->conn_count, 2);
+        assert_int_equal(s->request_count, 3);
+        assert_int_equal(s->requests[1].conn_index, 1);
+        assert_int_equal(s->requests[2].conn_index, 1);
+        respond_to_fetch(s, 1, 9);
+        respond_to_fetch(s, 2, 8);
         run(s, 200);
-        assert_int_equal(parked.done, how);
+        assert_int_equal(delayed.done, how);
         assert_int_equal(next.code, 9);
         assert_int_equal(third.code, 8);
-        stage_free(s);
+        fixture_free(s);
     }
 }
 
-static void test_failures(void **state)
+static void test_connection_failures(void **state)
 {
     (void)state;
-    struct stage *s = stage_new();
-    struct asker a = asker_of(REPLICA_CHANNEL_DURABLE);
-    struct asker b = asker_of(REPLICA_CHANNEL_DURABLE);
-    struct asker c = asker_of(REPLICA_CHANNEL_DURABLE);
-    register_peer(s, "BROKERS", 9999); /* nobody listens */
-    ask(s, &a);
+    struct fixture *s = fixture_new();
+    struct caller a = new_caller(REPLICA_CHANNEL_DURABLE);
+    struct caller b = new_caller(REPLICA_CHANNEL_DURABLE);
+    struct caller c = new_caller(REPLICA_CHANNEL_DURABLE);
+    register_peer(s, "BROKERS", 9999); /* Nothing listens on this port. */
+    send_call(s, &a);
     run(s, 500);
     assert_int_equal(a.done, 1);
     assert_int_equal(a.error, ERR_REFUSED);
     register_peer(s, "BROKERS", PORT);
-    ask(s, &b);
+    send_call(s, &b);
     run(s, 200);
-    env_close(sim_node_env(s->peer), s->lines[0].conn, false);
-    s->lines[0].closed = true;
+    env_close(sim_node_env(s->peer), s->conns[0].conn, false);
+    s->conns[0].closed = true;
     run(s, 200);
     assert_int_equal(b.done, 1);
     assert_int_equal(b.error, ERR_CLOSED);
-    ask(s, &c);
+    send_call(s, &c);
     run(s, 200);
-    assert_int_equal(s->line_count, 2);
-    answer_fetch(s, 1, 5);
+    assert_int_equal(s->conn_count, 2);
+    respond_to_fetch(s, 1, 5);
     run(s, 200);
     assert_int_equal(c.code, 5);
     node_replica_links_close(s->links);
-    stage_free(s);
+    fixture_free(s);
 }
 
-/* A dial that nobody answers is not waited for beyond the call's time. */
-static void test_silence(void **state)
+/* The call's timeout also limits a connection attempt that hangs. */
+static void test_connect_timeout(void **state)
 {
     (void)state;
-    struct stage *s = stage_new();
-    struct asker a = asker_of(REPLICA_CHANNEL_DURABLE);
-    struct asker b = asker_of(REPLICA_CHANNEL_DURABLE);
+    struct fixture *s = fixture_new();
+    struct caller a = new_caller(REPLICA_CHANNEL_DURABLE);
+    struct caller b = new_caller(REPLICA_CHANNEL_DURABLE);
     register_peer(s, "BROKERS", PORT);
     sim_net_timeouts(s->sim, 60000, 60000);
     sim_partition(s->us, s->peer, true);
     a.call.timeout_ms = 300;
-    ask(s, &a);
+    send_call(s, &a);
     run(s, 310);
     assert_int_equal(a.done, 1);
     assert_int_equal(a.error, ERR_TIMEOUT);
     assert_int_equal(sim_net_conns(s->us), 0);
     sim_partition(s->us, s->peer, false);
-    ask(s, &b);
+    send_call(s, &b);
     run(s, 300);
-    assert_true(s->asked_count > 0);
-    answer_fetch(s, s->asked_count - 1, 6);
+    assert_true(s->request_count > 0);
+    respond_to_fetch(s, s->request_count - 1, 6);
     run(s, 200);
     assert_int_equal(b.code, 6);
     assert_int_equal(a.done, 1);
-    stage_free(s);
+    fixture_free(s);
 }
 
-/* Two wait for a connection that cannot be had: the first to hear of it gives the other up. */
-static void test_gives_up_another(void **state)
+/* Two calls wait for a connection that fails. The first call's callback cancels the second. */
+static void test_cancel_from_callback(void **state)
 {
     (void)state;
-    struct stage *s = stage_new();
-    struct asker a = asker_of(REPLICA_CHANNEL_DURABLE);
-    struct asker b = asker_of(REPLICA_CHANNEL_DURABLE);
+    struct fixture *s = fixture_new();
+    struct caller a = new_caller(REPLICA_CHANNEL_DURABLE);
+    struct caller b = new_caller(REPLICA_CHANNEL_DURABLE);
     register_peer(s, "BROKERS", 9999);
     a.other = &b;
-    ask(s, &a);
-    ask(s, &b);
+    send_call(s, &a);
+    send_call(s, &b);
     run(s, 500);
     assert_int_equal(a.done, 1);
     assert_int_not_equal(a.error, ERR_NONE);
     assert_int_equal(b.done, 0);
-    stage_free(s);
+    fixture_free(s);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_channels), cmocka_unit_test(test_versions),
-        cmocka_unit_test(test_nowhere),  cmocka_unit_test(test_moves),
-        cmocka_unit_test(test_given_up), cmocka_unit_test(test_silence),
-        cmocka_unit_test(test_failures), cmocka_unit_test(test_gives_up_another),
+        cmocka_unit_test(test_channels),
+        cmocka_unit_test(test_version_negotiation),
+        cmocka_unit_test(test_unknown_endpoint),
+        cmocka_unit_test(test_address_change),
+        cmocka_unit_test(test_abandoned_request),
+        cmocka_unit_test(test_connect_timeout),
+        cmocka_unit_test(test_connection_failures),
+        cmocka_unit_test(test_cancel_from_callback),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

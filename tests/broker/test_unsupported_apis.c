@@ -1,5 +1,5 @@
-/* Who asks for what is not here is told so in a way that its client takes for the end: otherwise
- * it tries for ever, without a word to its application. */
+/* Tests that unsupported features return errors that clients treat as fatal. Otherwise a client
+ * would retry forever without notifying its application. */
 #include "common/wire/kafka_error.h"
 #include "tests/broker/one_broker.h"
 
@@ -8,87 +8,89 @@ enum { KEY_TRANSACTION = 1 };
 static void test_transactions(void **state)
 {
     (void)state;
-    struct desk *d = desk_new(1, NULL);
-    struct line *l = line_new(d);
+    struct one_broker *b = one_broker_new(1, NULL);
+    struct raw_conn *c = raw_conn_new(b);
     struct arena arena = {0};
     struct find_coordinator_request *r = request_new(WIRE_FIND_COORDINATOR, &arena);
     r->key_type = KEY_TRANSACTION;
     struct wire_str id = wire_str("id");
     r->key = id;
-    const struct find_coordinator_response *out = line_ask(l, WIRE_FIND_COORDINATOR, 2, r, &arena);
+    const struct find_coordinator_response *out =
+        raw_conn_call(c, WIRE_FIND_COORDINATOR, 2, r, &arena);
     assert_int_equal(out->error_code, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
     assert_non_null(strstr(wire_str_dup(&arena, out->error_message), "not support transactions"));
     r->key = wire_str("");
     r->coordinator_keys.items = &id;
     r->coordinator_keys.count = 1;
-    out = line_ask(l, WIRE_FIND_COORDINATOR, 4, r, &arena);
+    out = raw_conn_call(c, WIRE_FIND_COORDINATOR, 4, r, &arena);
     assert_int_equal(out->coordinators.items[0].error_code, KAFKA_UNSUPPORTED_VERSION);
     arena_free(&arena);
-    line_free(l);
-    desk_free(d);
+    raw_conn_free(c);
+    one_broker_free(b);
 }
 
-/* An API that is not advertised is no answer to it either. */
+/* ConsumerGroupHeartbeat is advertised and rejected, because some clients report no error when the
+ * API is missing. */
 static void test_consumer_protocol(void **state)
 {
     (void)state;
-    struct desk *d = desk_new(1, NULL);
-    struct line *l = line_new(d);
+    struct one_broker *b = one_broker_new(1, NULL);
+    struct raw_conn *c = raw_conn_new(b);
     struct arena arena = {0};
     struct consumer_group_heartbeat_request *r = request_new(WIRE_CONSUMER_GROUP_HEARTBEAT, &arena);
     for (int16_t version = 0; version <= 1; version++) {
         const struct consumer_group_heartbeat_response *out =
-            line_ask(l, WIRE_CONSUMER_GROUP_HEARTBEAT, version, r, &arena);
+            raw_conn_call(c, WIRE_CONSUMER_GROUP_HEARTBEAT, version, r, &arena);
         assert_int_equal(out->error_code, KAFKA_UNSUPPORTED_VERSION);
         assert_non_null(strstr(wire_str_dup(&arena, out->error_message), "group.protocol=classic"));
     }
-    const struct api_versions_response *told =
-        line_ask(l, WIRE_API_VERSIONS, 2, request_new(WIRE_API_VERSIONS, &arena), &arena);
+    const struct api_versions_response *versions =
+        raw_conn_call(c, WIRE_API_VERSIONS, 2, request_new(WIRE_API_VERSIONS, &arena), &arena);
     bool advertised = false;
-    for (int32_t i = 0; i < told->api_keys.count; i++) {
-        advertised |= told->api_keys.items[i].api_key == WIRE_CONSUMER_GROUP_HEARTBEAT;
+    for (int32_t i = 0; i < versions->api_keys.count; i++) {
+        advertised |= versions->api_keys.items[i].api_key == WIRE_CONSUMER_GROUP_HEARTBEAT;
     }
     assert_true(advertised);
     arena_free(&arena);
-    line_free(l);
-    desk_free(d);
+    raw_conn_free(c);
+    one_broker_free(b);
 }
 
 static void test_sasl(void **state)
 {
     (void)state;
-    struct desk *d = desk_new(1, NULL);
-    struct line *l = line_new(d);
+    struct one_broker *b = one_broker_new(1, NULL);
+    struct raw_conn *c = raw_conn_new(b);
     struct arena arena = {0};
     struct sasl_handshake_request *r = request_new(WIRE_SASL_HANDSHAKE, &arena);
     r->mechanism = wire_str("PLAIN");
     for (int16_t version = 0; version <= 1; version++) {
         const struct sasl_handshake_response *out =
-            line_ask(l, WIRE_SASL_HANDSHAKE, version, r, &arena);
+            raw_conn_call(c, WIRE_SASL_HANDSHAKE, version, r, &arena);
         assert_int_equal(out->error_code, KAFKA_ILLEGAL_SASL_STATE);
         assert_int_equal(out->mechanisms.count, 0);
     }
     arena_free(&arena);
-    line_free(l);
-    desk_free(d);
+    raw_conn_free(c);
+    one_broker_free(b);
 }
 
 static void test_acls(void **state)
 {
     (void)state;
-    struct desk *d = desk_new(1, NULL);
-    struct line *l = line_new(d);
+    struct one_broker *b = one_broker_new(1, NULL);
+    struct raw_conn *c = raw_conn_new(b);
     struct arena arena = {0};
     struct describe_acls_request *r = request_new(WIRE_DESCRIBE_ACLS, &arena);
     for (int16_t version = 1; version <= 3; version++) {
         const struct describe_acls_response *out =
-            line_ask(l, WIRE_DESCRIBE_ACLS, version, r, &arena);
+            raw_conn_call(c, WIRE_DESCRIBE_ACLS, version, r, &arena);
         assert_int_equal(out->error_code, KAFKA_SECURITY_DISABLED);
         assert_int_equal(out->resources.count, 0);
     }
     arena_free(&arena);
-    line_free(l);
-    desk_free(d);
+    raw_conn_free(c);
+    one_broker_free(b);
 }
 
 int main(void)

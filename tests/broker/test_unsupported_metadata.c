@@ -37,7 +37,7 @@ static const struct {
 enum { CASE_COUNT = sizeof cases / sizeof cases[0], NOT_CONTROL = -1 };
 
 /* Appends a batch of `copies` records to a file, which may be new. */
-static void append_batch(struct desk *d, const char *path, int control_type,
+static void append_batch(struct one_broker *b, const char *path, int control_type,
                          struct wire_bytes value, int copies)
 {
     struct bytes file = {0};
@@ -45,7 +45,7 @@ static void append_batch(struct desk *d, const char *path, int control_type,
     struct batch last;
     batch_builder_init(&builder);
     builder.leader_epoch = 0;
-    sim_disk_get(d->node, path, &file);
+    sim_disk_get(b->node, path, &file);
     for (size_t at = 0; at < file.size; at += last.size) {
         assert_int_equal(batch_parse(file.data + at, file.size - at, &last, NULL), ERR_NONE);
         builder.base_offset = last.base_offset + last.last_offset_delta + 1;
@@ -58,23 +58,23 @@ static void append_batch(struct desk *d, const char *path, int control_type,
         batch_builder_add(&builder, 5, (struct wire_bytes){key, control ? 4 : -1}, value, NULL, 0);
     }
     assert_int_equal(batch_build(&builder, &file, NULL), ERR_NONE);
-    sim_disk_put(d->node, path, file.data, file.size);
+    sim_disk_put(b->node, path, file.data, file.size);
     batch_builder_free(&builder);
     bytes_free(&file);
 }
 
-static void append_to_log(struct desk *d, struct wire_bytes record)
+static void append_to_log(struct one_broker *b, struct wire_bytes record)
 {
-    append_batch(d, SEGMENT, NOT_CONTROL, record, 1);
+    append_batch(b, SEGMENT, NOT_CONTROL, record, 1);
 }
 
-static void write_snapshot(struct desk *d, const char *path, struct wire_bytes record)
+static void write_snapshot(struct one_broker *b, const char *path, struct wire_bytes record)
 {
     static const uint8_t zeros[11];
-    append_batch(d, path, CONTROL_SNAPSHOT_HEADER, (struct wire_bytes){zeros, 11}, 1);
-    append_batch(d, path, NOT_CONTROL, level_25, 1);
-    append_batch(d, path, NOT_CONTROL, record, 1);
-    append_batch(d, path, CONTROL_SNAPSHOT_FOOTER, (struct wire_bytes){zeros, 3}, 1);
+    append_batch(b, path, CONTROL_SNAPSHOT_HEADER, (struct wire_bytes){zeros, 11}, 1);
+    append_batch(b, path, NOT_CONTROL, level_25, 1);
+    append_batch(b, path, NOT_CONTROL, record, 1);
+    append_batch(b, path, CONTROL_SNAPSHOT_FOOTER, (struct wire_bytes){zeros, 3}, 1);
 }
 
 static void hash_file(void *ctx, const char *path, const uint8_t *data, size_t size)
@@ -83,40 +83,40 @@ static void hash_file(void *ctx, const char *path, const uint8_t *data, size_t s
     *hash = *hash * 31 + crc32c(path, strlen(path)) + (size > 0 ? crc32c(data, size) : 0);
 }
 
-static void assert_rejected(const struct desk *d, const char *message)
+static void assert_rejected(const struct one_broker *b, const char *message)
 {
-    assert_true(d->stopped);
-    assert_int_equal(d->code, BROKER_EXIT_REFUSED);
-    if (strstr(d->broker->why, message) == NULL) {
-        fail_msg("expected \"%s\" in \"%s\"", message, d->broker->why);
+    assert_true(b->stopped);
+    assert_int_equal(b->code, BROKER_EXIT_REFUSED);
+    if (strstr(b->broker->why, message) == NULL) {
+        fail_msg("expected \"%s\" in \"%s\"", message, b->broker->why);
     }
 }
 
-static void assert_start_rejected(struct trio *t, int32_t id, const char *message)
+static void assert_start_rejected(struct three_brokers *t, int32_t id, const char *message)
 {
-    struct desk *d = trio_desk(t, id);
+    struct one_broker *b = brokers_get(t, id);
     uint64_t before = 0;
     uint64_t after = 0;
-    sim_disk_remove(d->node, "/data/a/.lock"); /* as Kafka does when it stops */
-    sim_disk_walk(d->node, "/data", hash_file, &before);
-    trio_start(t, id);
-    assert_rejected(d, message);
-    sim_disk_walk(d->node, "/data", hash_file, &after);
+    sim_disk_remove(b->node, "/data/a/.lock"); /* as Kafka does when it stops */
+    sim_disk_walk(b->node, "/data", hash_file, &before);
+    brokers_start(t, id);
+    assert_rejected(b, message);
+    sim_disk_walk(b->node, "/data", hash_file, &after);
     assert_int_equal(before, after);
-    trio_kill(t, id);
+    brokers_kill(t, id);
 }
 
-static struct trio *killed_node(void)
+static struct three_brokers *killed_node(void)
 {
-    struct trio *t = trio_new(1, TRIO_ONE);
-    trio_kill(t, 1);
+    struct three_brokers *t = three_brokers_new(1, ONE_BROKER);
+    brokers_kill(t, 1);
     return t;
 }
 
-static void empty_log(struct desk *d)
+static void empty_log(struct one_broker *b)
 {
-    sim_disk_remove(d->node, LOG_DIR);
-    sim_disk_mkdir(d->node, LOG_DIR);
+    sim_disk_remove(b->node, LOG_DIR);
+    sim_disk_mkdir(b->node, LOG_DIR);
 }
 
 static void start_is_rejected_without_a_write(void **state)
@@ -125,16 +125,16 @@ static void start_is_rejected_without_a_write(void **state)
     static const char *const snapshots[] = {LOG_DIR "/00000000000000000100-0000000001.checkpoint",
                                             ZERO_SNAPSHOT, "/data/a/bootstrap.checkpoint"};
     for (int i = 0; i < CASE_COUNT; i++) {
-        struct trio *t = killed_node();
-        struct desk *d = trio_desk(t, 1);
-        append_to_log(d, *cases[i].record);
+        struct three_brokers *t = killed_node();
+        struct one_broker *b = brokers_get(t, 1);
+        append_to_log(b, *cases[i].record);
         assert_start_rejected(t, 1, cases[i].message);
         for (size_t k = 0; k < sizeof snapshots / sizeof snapshots[0]; k++) {
-            empty_log(d);
-            write_snapshot(d, snapshots[k], *cases[i].record);
+            empty_log(b);
+            write_snapshot(b, snapshots[k], *cases[i].record);
             assert_start_rejected(t, 1, cases[i].message);
         }
-        trio_free(t);
+        three_brokers_free(t);
     }
 }
 
@@ -142,52 +142,52 @@ static void kraft_version_is_checked(void **state)
 {
     (void)state;
     static const struct wire_bytes level_2 = RECORD("\0\0\0\2\0");
-    struct trio *t = killed_node();
-    append_batch(trio_desk(t, 1), SEGMENT, CONTROL_KRAFT_VERSION, level_2, 1);
+    struct three_brokers *t = killed_node();
+    append_batch(brokers_get(t, 1), SEGMENT, CONTROL_KRAFT_VERSION, level_2, 1);
     assert_start_rejected(t, 1, "kraft.version=2");
-    trio_free(t);
+    three_brokers_free(t);
 }
 
 static void only_the_final_state_counts(void **state)
 {
     (void)state;
-    struct trio *t = killed_node();
-    struct desk *d = trio_desk(t, 1);
-    write_snapshot(d, ZERO_SNAPSHOT, group_on);
-    append_to_log(d, group_on);
-    append_batch(d, SEGMENT, NOT_CONTROL, no_op, 10000); /* replay takes several steps */
-    append_to_log(d, group_off);
-    append_to_log(d, begin_transaction);
-    append_to_log(d, level_33);
-    append_to_log(d, abort_transaction);
-    trio_start(t, 1);
-    assert_true(d->ready);
-    trio_free(t);
+    struct three_brokers *t = killed_node();
+    struct one_broker *b = brokers_get(t, 1);
+    write_snapshot(b, ZERO_SNAPSHOT, group_on);
+    append_to_log(b, group_on);
+    append_batch(b, SEGMENT, NOT_CONTROL, no_op, 10000); /* replay takes several steps */
+    append_to_log(b, group_off);
+    append_to_log(b, begin_transaction);
+    append_to_log(b, level_33);
+    append_to_log(b, abort_transaction);
+    brokers_start(t, 1);
+    assert_true(b->ready);
+    three_brokers_free(t);
 }
 
 static void a_snapshot_supersedes_earlier_records(void **state)
 {
     (void)state;
-    struct trio *t = killed_node();
-    struct desk *d = trio_desk(t, 1);
-    append_to_log(d, scram_user);
-    write_snapshot(d, LOG_DIR "/00000000000000000100-0000000001.checkpoint", no_op);
-    trio_start(t, 1);
-    assert_true(d->ready);
-    trio_free(t);
+    struct three_brokers *t = killed_node();
+    struct one_broker *b = brokers_get(t, 1);
+    append_to_log(b, scram_user);
+    write_snapshot(b, LOG_DIR "/00000000000000000100-0000000001.checkpoint", no_op);
+    brokers_start(t, 1);
+    assert_true(b->ready);
+    three_brokers_free(t);
 }
 
 static void a_new_cluster_takes_its_levels_from_the_zero_snapshot(void **state)
 {
     (void)state;
-    struct trio *t = killed_node();
-    struct desk *d = trio_desk(t, 1);
-    empty_log(d);
-    write_snapshot(d, ZERO_SNAPSHOT, no_op);
-    trio_start(t, 1);
-    assert_true(d->ready);
-    assert_int_equal(image_feature_level(d->broker->image, "metadata.version"), 25);
-    trio_free(t);
+    struct three_brokers *t = killed_node();
+    struct one_broker *b = brokers_get(t, 1);
+    empty_log(b);
+    write_snapshot(b, ZERO_SNAPSHOT, no_op);
+    brokers_start(t, 1);
+    assert_true(b->ready);
+    assert_int_equal(image_feature_level(b->broker->image, "metadata.version"), 25);
+    three_brokers_free(t);
 }
 
 static void ignore_committed(void *ctx, const struct quorum_committed *committed)
@@ -198,19 +198,19 @@ static void ignore_committed(void *ctx, const struct quorum_committed *committed
 
 /* Makes the leader commit `record` without applying it, as a newer release could. Returns its id.
  */
-static int32_t commit_from_leader(struct trio *t, struct wire_bytes record)
+static int32_t commit_from_leader(struct three_brokers *t, struct wire_bytes record)
 {
     static struct quorum_events events;
     events = *node_quorum_events();
     events.committed = ignore_committed;
-    trio_run(t, 2000);
-    int32_t leader = trio_active_controller(t);
-    struct quorum *quorum = trio_desk(t, leader)->broker->quorum;
+    brokers_run(t, 2000);
+    int32_t leader = brokers_active_controller(t);
+    struct quorum *quorum = brokers_get(t, leader)->broker->quorum;
     quorum->events = &events;
     struct quorum_record row = {record.data, (size_t)record.size};
     int64_t offset = 0;
     assert_int_equal(quorum_append(quorum, quorum_epoch(quorum), &row, 1, &offset, NULL), ERR_NONE);
-    trio_run(t, 2000);
+    brokers_run(t, 2000);
     return leader;
 }
 
@@ -218,33 +218,33 @@ static void running_followers_stop(void **state)
 {
     (void)state;
     for (int i = 0; i < CASE_COUNT; i++) {
-        struct trio *t = trio_new(2, TRIO_ALL);
+        struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
         int32_t leader = commit_from_leader(t, *cases[i].record);
-        assert_rejected(trio_desk(t, leader % 3 + 1), cases[i].message);
-        assert_rejected(trio_desk(t, (leader + 1) % 3 + 1), cases[i].message);
-        trio_free(t);
+        assert_rejected(brokers_get(t, leader % 3 + 1), cases[i].message);
+        assert_rejected(brokers_get(t, (leader + 1) % 3 + 1), cases[i].message);
+        three_brokers_free(t);
     }
 }
 
 static void a_node_rejoins_after_the_cluster_disabled_the_feature(void **state)
 {
     (void)state;
-    struct trio *t = trio_new(3, TRIO_ALL);
-    trio_run(t, 2000);
+    struct three_brokers *t = three_brokers_new(3, THREE_BROKERS);
+    brokers_run(t, 2000);
     for (int32_t id = 1; id <= 3; id++) {
-        trio_kill(t, id);
-        append_to_log(trio_desk(t, id), group_on);
+        brokers_kill(t, id);
+        append_to_log(brokers_get(t, id), group_on);
     }
     assert_start_rejected(t, 3, "while the controllers are reachable");
     for (int32_t id = 1; id <= 2; id++) {
-        append_batch(trio_desk(t, id), SEGMENT, NOT_CONTROL, no_op, 10000);
-        append_to_log(trio_desk(t, id), group_off);
-        trio_begin(t, id);
+        append_batch(brokers_get(t, id), SEGMENT, NOT_CONTROL, no_op, 10000);
+        append_to_log(brokers_get(t, id), group_off);
+        brokers_start_async(t, id);
     }
-    trio_run(t, 10000);
-    trio_start(t, 3);
-    assert_true(trio_desk(t, 3)->ready);
-    trio_free(t);
+    brokers_run(t, 10000);
+    brokers_start(t, 3);
+    assert_true(brokers_get(t, 3)->ready);
+    three_brokers_free(t);
 }
 
 int main(void)

@@ -5,171 +5,167 @@
 
 static const char *const hosts[] = {"10.0.0.1", "10.0.0.2", "10.0.0.3"};
 
-void trio_run(struct trio *t, int64_t for_ms)
+void brokers_run(struct three_brokers *t, int64_t for_ms)
 {
     sim_run_for(t->sim, for_ms);
 }
 
-struct desk *trio_desk(struct trio *t, int32_t id)
+struct one_broker *brokers_get(struct three_brokers *t, int32_t id)
 {
     assert_in_range(id, 1, t->count);
-    return &t->desks[id - 1];
+    return &t->servers[id - 1];
 }
-
-/* ---- their lives ----------------------------------------------------------------------------- */
 
 static void on_ready(void *ctx, struct broker *broker)
 {
     (void)broker;
-    ((struct desk *)ctx)->ready = true;
+    ((struct one_broker *)ctx)->ready = true;
 }
 
 static void on_stopped(void *ctx, struct broker *broker, enum broker_exit code, const char *why)
 {
     (void)broker;
     (void)why;
-    ((struct desk *)ctx)->stopped = true;
-    ((struct desk *)ctx)->code = code;
+    ((struct one_broker *)ctx)->stopped = true;
+    ((struct one_broker *)ctx)->code = code;
 }
 
-static void begin(struct desk *d)
+static void start_broker(struct one_broker *b)
 {
-    struct broker_news news = {.ready = on_ready, .stopped = on_stopped, .ctx = d};
-    d->ready = false;
-    d->stopped = false;
-    d->broker = broker_start(sim_node_env(d->node), d->settings, &news);
+    struct broker_news callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = b};
+    b->ready = false;
+    b->stopped = false;
+    b->broker = broker_start(sim_node_env(b->node), b->settings, &callbacks);
 }
 
-static bool is_up_or_over(void *ctx)
+static bool is_ready_or_stopped(void *ctx)
 {
-    const struct desk *d = ctx;
-    return d->ready || d->stopped;
+    const struct one_broker *b = ctx;
+    return b->ready || b->stopped;
 }
 
-void trio_begin(struct trio *t, int32_t id)
+void brokers_start_async(struct three_brokers *t, int32_t id)
 {
-    struct desk *d = trio_desk(t, id);
-    assert_null(d->broker);
-    sim_node_restart(d->node);
-    begin(d);
+    struct one_broker *b = brokers_get(t, id);
+    assert_null(b->broker);
+    sim_node_restart(b->node);
+    start_broker(b);
 }
 
-void trio_start(struct trio *t, int32_t id)
+void brokers_start(struct three_brokers *t, int32_t id)
 {
-    struct desk *d = trio_desk(t, id);
-    trio_begin(t, id);
-    assert_true(sim_run_until(t->sim, is_up_or_over, d, 60000, 0));
+    struct one_broker *b = brokers_get(t, id);
+    brokers_start_async(t, id);
+    assert_true(sim_run_until(t->sim, is_ready_or_stopped, b, 60000, 0));
 }
 
-void trio_kill(struct trio *t, int32_t id)
+void brokers_kill(struct three_brokers *t, int32_t id)
 {
-    struct desk *d = trio_desk(t, id);
-    sim_node_crash(d->node, SIM_KILL);
-    broker_free(d->broker);
-    d->broker = NULL;
+    struct one_broker *b = brokers_get(t, id);
+    sim_node_crash(b->node, SIM_KILL);
+    broker_free(b->broker);
+    b->broker = NULL;
     (void)t;
 }
 
 static bool is_stopped(void *ctx)
 {
-    return ((const struct desk *)ctx)->stopped;
+    return ((const struct one_broker *)ctx)->stopped;
 }
 
-void trio_stop(struct trio *t, int32_t id)
+void brokers_stop(struct three_brokers *t, int32_t id)
 {
-    struct desk *d = trio_desk(t, id);
-    broker_stop(d->broker);
-    assert_true(sim_run_until(t->sim, is_stopped, d, 60000, 0));
-    trio_kill(t, id);
+    struct one_broker *b = brokers_get(t, id);
+    broker_stop(b->broker);
+    assert_true(sim_run_until(t->sim, is_stopped, b, 60000, 0));
+    brokers_kill(t, id);
 }
 
-static void set(struct desk *d, const char *key, const char *value)
+static void set(struct one_broker *b, const char *key, const char *value)
 {
     struct err_text text = {""};
     char assignment[256];
     snprintf(assignment, sizeof assignment, "%s=%s", key, value);
-    if (broker_settings_set(d->settings, assignment, &text) != ERR_NONE) {
+    if (broker_settings_set(b->settings, assignment, &text) != ERR_NONE) {
         fail_msg("%s", text.text);
     }
 }
 
-static void configure(struct trio *t, struct desk *d, int32_t id)
+static void configure(struct three_brokers *t, struct one_broker *b, int32_t id)
 {
     struct err_text text = {""};
     char number[8];
     char listeners[96];
     snprintf(number, sizeof number, "%d", id);
-    snprintf(listeners, sizeof listeners, "PLAINTEXT://%s:9092,CONTROLLER://%s:9093", d->host,
-             d->host);
-    d->settings = broker_settings_new();
-    set(d, "node.id", number);
-    set(d, "process.roles", "broker,controller");
-    set(d, "log.dirs", "/data/a,/data/b");
-    set(d, "listeners", listeners);
-    set(d, "controller.listener.names", "CONTROLLER");
-    set(d, "controller.quorum.voters",
+    snprintf(listeners, sizeof listeners, "PLAINTEXT://%s:9092,CONTROLLER://%s:9093", b->host,
+             b->host);
+    b->settings = broker_settings_new();
+    set(b, "node.id", number);
+    set(b, "process.roles", "broker,controller");
+    set(b, "log.dirs", "/data/a,/data/b");
+    set(b, "listeners", listeners);
+    set(b, "controller.listener.names", "CONTROLLER");
+    set(b, "controller.quorum.voters",
         t->count == 1 ? "1@10.0.0.1:9093" : "1@10.0.0.1:9093,2@10.0.0.2:9093,3@10.0.0.3:9093");
-    set(d, "broker.session.timeout.ms", "3000");
-    set(d, "broker.heartbeat.interval.ms", "500");
-    if (broker_settings_check(d->settings, &text) != ERR_NONE) {
+    set(b, "broker.session.timeout.ms", "3000");
+    set(b, "broker.heartbeat.interval.ms", "500");
+    if (broker_settings_check(b->settings, &text) != ERR_NONE) {
         fail_msg("%s", text.text);
     }
 }
 
-struct trio *trio_new(uint64_t seed, int count)
+struct three_brokers *three_brokers_new(uint64_t seed, int count)
 {
-    struct trio *t = mem_zalloc(sizeof *t);
+    struct three_brokers *t = mem_zalloc(sizeof *t);
     struct sim_options options = {.seed = seed};
     static const char *const names[] = {"one", "two", "three"};
     t->sim = sim_new(&options);
     t->client = sim_node_new(t->sim, "client", "10.0.0.9");
     t->count = count;
     for (int i = 0; i < count; i++) {
-        struct desk *d = &t->desks[i];
-        d->sim = t->sim;
-        d->client = t->client;
-        d->host = hosts[i];
-        d->node = sim_node_new(t->sim, names[i], hosts[i]);
-        configure(t, d, i + 1);
-        begin(d);
+        struct one_broker *b = &t->servers[i];
+        b->sim = t->sim;
+        b->client = t->client;
+        b->host = hosts[i];
+        b->node = sim_node_new(t->sim, names[i], hosts[i]);
+        configure(t, b, i + 1);
+        start_broker(b);
     }
     for (int i = 0; i < count; i++) {
-        assert_true(sim_run_until(t->sim, is_up_or_over, &t->desks[i], 60000, 0));
-        assert_true(t->desks[i].ready);
+        assert_true(sim_run_until(t->sim, is_ready_or_stopped, &t->servers[i], 60000, 0));
+        assert_true(t->servers[i].ready);
     }
     return t;
 }
 
-void trio_free(struct trio *t)
+void three_brokers_free(struct three_brokers *t)
 {
     for (int32_t id = 1; id <= t->count; id++) {
-        if (trio_desk(t, id)->broker != NULL) {
-            trio_kill(t, id);
+        if (brokers_get(t, id)->broker != NULL) {
+            brokers_kill(t, id);
         }
-        broker_settings_free(trio_desk(t, id)->settings);
+        broker_settings_free(brokers_get(t, id)->settings);
     }
     sim_free(t->sim);
     mem_free(t);
 }
 
-/* ---- topics ---------------------------------------------------------------------------------- */
-
-static struct desk *any_up(struct trio *t)
+static struct one_broker *any_ready_broker(struct three_brokers *t)
 {
     for (int i = 0; i < t->count; i++) {
-        if (t->desks[i].ready && t->desks[i].broker != NULL) {
-            return &t->desks[i];
+        if (t->servers[i].ready && t->servers[i].broker != NULL) {
+            return &t->servers[i];
         }
     }
-    fail_msg("no broker is up");
+    fail_msg("no broker is running");
     return NULL;
 }
 
-struct uuid trio_topic(struct trio *t, const char *name)
+struct uuid brokers_create_topic(struct three_brokers *t, const char *name)
 {
     struct arena arena = {0};
-    struct desk *d = any_up(t);
-    struct line *l = line_new(d);
+    struct one_broker *b = any_ready_broker(t);
+    struct raw_conn *c = raw_conn_new(b);
     struct create_topics_request *r = request_new(WIRE_CREATE_TOPICS, &arena);
     r->timeout_ms = 5000;
     r->topics.count = 1;
@@ -177,78 +173,79 @@ struct uuid trio_topic(struct trio *t, const char *name)
     r->topics.items[0].name = wire_str(name);
     r->topics.items[0].num_partitions = 1;
     r->topics.items[0].replication_factor = (int16_t)t->count;
-    struct create_topics_response *out = line_ask(l, WIRE_CREATE_TOPICS, 7, r, &arena);
+    struct create_topics_response *out = raw_conn_call(c, WIRE_CREATE_TOPICS, 7, r, &arena);
     assert_int_equal(out->topics.items[0].error_code, 0);
     struct uuid id = out->topics.items[0].topic_id;
-    line_free(l);
+    raw_conn_free(c);
     arena_free(&arena);
-    trio_run(t, 1000);
+    brokers_run(t, 1000);
     return id;
 }
 
-void trio_delete_topic(struct trio *t, const char *name)
+void brokers_delete_topic(struct three_brokers *t, const char *name)
 {
     struct arena arena = {0};
-    struct line *l = line_new(any_up(t));
+    struct raw_conn *c = raw_conn_new(any_ready_broker(t));
     struct delete_topics_request *r = request_new(WIRE_DELETE_TOPICS, &arena);
     r->timeout_ms = 5000;
     r->topics.count = 1;
     r->topics.items = arena_array(&arena, 1, sizeof *r->topics.items);
     r->topics.items[0].name = wire_str(name);
-    struct delete_topics_response *out = line_ask(l, WIRE_DELETE_TOPICS, 6, r, &arena);
+    struct delete_topics_response *out = raw_conn_call(c, WIRE_DELETE_TOPICS, 6, r, &arena);
     assert_int_equal(out->responses.items[0].error_code, 0);
-    line_free(l);
+    raw_conn_free(c);
     arena_free(&arena);
-    trio_run(t, 1000);
+    brokers_run(t, 1000);
 }
 
-static int16_t produce(struct trio *t, int32_t id, const char *topic, int16_t acks, size_t size)
+static int16_t produce(struct three_brokers *t, int32_t id, const char *topic, int16_t acks,
+                       size_t size)
 {
     struct arena arena = {0};
-    struct line *l = line_new(trio_desk(t, id));
-    struct produce_request *r = produce_of(&arena, acks, size);
+    struct raw_conn *c = raw_conn_new(brokers_get(t, id));
+    struct produce_request *r = new_produce_request(&arena, acks, size);
     r->topic_data.items[0].name = wire_str(topic);
-    struct produce_response *out = line_ask(l, WIRE_PRODUCE, 9, r, &arena);
+    struct produce_response *out = raw_conn_call(c, WIRE_PRODUCE, 9, r, &arena);
     int16_t error = out->responses.items[0].partition_responses.items[0].error_code;
-    line_free(l);
+    raw_conn_free(c);
     arena_free(&arena);
     return error;
 }
 
-int16_t trio_produce_with(struct trio *t, int32_t id, const char *topic, int16_t acks)
+int16_t brokers_produce_acks(struct three_brokers *t, int32_t id, const char *topic, int16_t acks)
 {
     return produce(t, id, topic, acks, 100);
 }
 
-int16_t trio_produce_much(struct trio *t, int32_t id, const char *topic, size_t size)
+int16_t brokers_produce_bytes(struct three_brokers *t, int32_t id, const char *topic, size_t size)
 {
     return produce(t, id, topic, 1, size);
 }
 
-int16_t trio_produce_at(struct trio *t, int32_t id, const char *topic)
+int16_t brokers_produce_at(struct three_brokers *t, int32_t id, const char *topic)
 {
-    return trio_produce_with(t, id, topic, -1);
+    return brokers_produce_acks(t, id, topic, -1);
 }
 
-void trio_produce(struct trio *t, const char *topic, int count)
+void brokers_produce(struct three_brokers *t, const char *topic, int count)
 {
     for (int i = 0; i < count; i++) {
-        int32_t leader = trio_leader(t, topic);
+        int32_t leader = brokers_leader(t, topic);
         assert_true(leader > 0);
-        assert_int_equal(trio_produce_at(t, leader, topic), KAFKA_NONE);
+        assert_int_equal(brokers_produce_at(t, leader, topic), KAFKA_NONE);
     }
 }
 
-int64_t trio_read(struct trio *t, int32_t id, const char *topic, int64_t offset)
+int64_t brokers_read(struct three_brokers *t, int32_t id, const char *topic, int64_t offset)
 {
     struct arena arena = {0};
-    struct line *l = line_new(trio_desk(t, id));
+    struct raw_conn *c = raw_conn_new(brokers_get(t, id));
     int64_t read = 0;
     int64_t high = INT64_MAX;
     while (offset < high) {
-        struct fetch_request *r = fetch_of(&arena, offset, 100, 1);
+        struct fetch_request *r = new_fetch_request(&arena, offset, 100, 1);
         r->topics.items[0].topic = wire_str(topic);
-        struct fetch_response *out = line_ask(l, WIRE_FETCH, 12, r, &arena);
+        struct fetch_response *out = raw_conn_call(c, WIRE_FETCH, 12, r, &arena);
         const __typeof__(out->responses.items[0].partitions.items[0]) *part =
             &out->responses.items[0].partitions.items[0];
         if (part->error_code != KAFKA_NONE) {
@@ -265,18 +262,18 @@ int64_t trio_read(struct trio *t, int32_t id, const char *topic, int64_t offset)
             at += (int32_t)batch.size;
         }
         if (part->records.size == 0 && offset < high) {
-            trio_run(t, 50);
+            brokers_run(t, 50);
         }
     }
-    line_free(l);
+    raw_conn_free(c);
     arena_free(&arena);
     return read;
 }
 
-int16_t trio_elect_unclean(struct trio *t, int32_t id, const char *topic)
+int16_t brokers_elect_unclean(struct three_brokers *t, int32_t id, const char *topic)
 {
     struct arena arena = {0};
-    struct line *l = line_new(trio_desk(t, id));
+    struct raw_conn *c = raw_conn_new(brokers_get(t, id));
     struct elect_leaders_request *r = request_new(WIRE_ELECT_LEADERS, &arena);
     int32_t zero = 0;
     r->election_type = 1;
@@ -286,32 +283,31 @@ int16_t trio_elect_unclean(struct trio *t, int32_t id, const char *topic)
     r->topic_partitions.items[0].topic = wire_str(topic);
     r->topic_partitions.items[0].partitions.items = &zero;
     r->topic_partitions.items[0].partitions.count = 1;
-    struct elect_leaders_response *out = line_ask(l, WIRE_ELECT_LEADERS, 2, r, &arena);
+    struct elect_leaders_response *out = raw_conn_call(c, WIRE_ELECT_LEADERS, 2, r, &arena);
     int16_t error = out->replica_election_results.items[0].partition_result.items[0].error_code;
-    line_free(l);
+    raw_conn_free(c);
     arena_free(&arena);
     return error;
 }
 
-/* ---- looking --------------------------------------------------------------------------------- */
-
-const struct image_partition *trio_partition(struct trio *t, int32_t id, const char *topic)
+const struct image_partition *brokers_partition(struct three_brokers *t, int32_t id,
+                                                const char *topic)
 {
-    const struct image_topic *found = image_topic_by_name(trio_desk(t, id)->broker->image, topic);
+    const struct image_topic *found = image_topic_by_name(brokers_get(t, id)->broker->image, topic);
     return found != NULL ? found->partitions[0] : NULL;
 }
 
-int32_t trio_leader(struct trio *t, const char *topic)
+int32_t brokers_leader(struct three_brokers *t, const char *topic)
 {
-    const struct desk *d = any_up(t);
+    const struct one_broker *b = any_ready_broker(t);
     const struct image_topic *found =
-        d != NULL ? image_topic_by_name(d->broker->image, topic) : NULL;
+        b != NULL ? image_topic_by_name(b->broker->image, topic) : NULL;
     assert_non_null(found);
     return found != NULL ? found->partitions[0]->leader : -1;
 }
 
 struct awaited {
-    struct trio *trio;
+    struct three_brokers *cluster;
     int32_t id;
     const char *topic;
     int32_t isr;
@@ -321,45 +317,46 @@ struct awaited {
 static bool has_isr(void *ctx)
 {
     const struct awaited *a = ctx;
-    const struct image_partition *partition = trio_partition(a->trio, a->id, a->topic);
+    const struct image_partition *partition = brokers_partition(a->cluster, a->id, a->topic);
     return partition != NULL && partition->isr.count == a->isr && partition->leader >= 0;
 }
 
-void trio_await_isr(struct trio *t, int32_t id, const char *topic, int32_t count)
+void brokers_await_isr(struct three_brokers *t, int32_t id, const char *topic, int32_t count)
 {
-    struct awaited awaited = {.trio = t, .id = id, .topic = topic, .isr = count};
+    struct awaited awaited = {.cluster = t, .id = id, .topic = topic, .isr = count};
     assert_true(has_isr(&awaited) || sim_run_until(t->sim, has_isr, &awaited, 60000, 0));
-    trio_run(t, 300); /* for the others to hear it */
+    brokers_run(t, 300); /* Let the change reach the other brokers. */
 }
 
 static bool is_led(void *ctx)
 {
     const struct awaited *a = ctx;
-    const struct image_partition *partition = trio_partition(a->trio, a->id, a->topic);
+    const struct image_partition *partition = brokers_partition(a->cluster, a->id, a->topic);
     return partition != NULL && (partition->leader >= 0) == a->led;
 }
 
-void trio_await_leader(struct trio *t, int32_t id, const char *topic, bool there)
+void brokers_await_leader(struct three_brokers *t, int32_t id, const char *topic, bool has_leader)
 {
-    struct awaited awaited = {.trio = t, .id = id, .topic = topic, .led = there};
+    struct awaited awaited = {.cluster = t, .id = id, .topic = topic, .led = has_leader};
     assert_true(is_led(&awaited) || sim_run_until(t->sim, is_led, &awaited, 60000, 0));
-    trio_run(t, 300);
+    brokers_run(t, 300);
 }
 
-struct replica *trio_replica(struct trio *t, int32_t id, const char *topic)
+struct replica *brokers_replica(struct three_brokers *t, int32_t id, const char *topic)
 {
-    struct broker *broker = trio_desk(t, id)->broker;
+    struct broker *broker = brokers_get(t, id)->broker;
     const struct image_topic *found = image_topic_by_name(broker->image, topic);
     assert_non_null(found);
     return replicas_find(broker->replicas, &found->id, 0);
 }
 
-bool trio_segment(struct trio *t, int32_t id, const char *topic, char *path, size_t size)
+bool brokers_segment(struct three_brokers *t, int32_t id, const char *topic, char *path,
+                     size_t size)
 {
     static const char *const dirs[] = {"/data/a", "/data/b"};
     for (int i = 0; i < 2; i++) {
         snprintf(path, size, "%s/%s-0/00000000000000000000.log", dirs[i], topic);
-        if (sim_disk_exists(trio_desk(t, id)->node, path)) {
+        if (sim_disk_exists(brokers_get(t, id)->node, path)) {
             return true;
         }
     }
@@ -379,95 +376,91 @@ static void count_stray(void *ctx, const char *path, const uint8_t *data, size_t
     stray->count += strstr(path, stray->part) != NULL && strstr(path, "-stray/") != NULL;
 }
 
-int trio_stray_files(struct trio *t, int32_t id, const char *topic)
+int brokers_stray_files(struct three_brokers *t, int32_t id, const char *topic)
 {
     struct stray_files stray = {.count = 0};
     snprintf(stray.part, sizeof stray.part, "/%s-0.", topic);
-    sim_disk_walk(trio_desk(t, id)->node, "/data", count_stray, &stray);
+    sim_disk_walk(brokers_get(t, id)->node, "/data", count_stray, &stray);
     return stray.count;
 }
 
-/* ---- their second directories ------------------------------------------------------------------
- */
+static const char second_dir[] = "/data/b";
 
-static const char second[] = "/data/b";
-
-void trio_break_second(struct trio *t, int32_t id, unsigned ops)
+void brokers_fail_second_dir(struct three_brokers *t, int32_t id, unsigned ops)
 {
-    sim_disk_fail(trio_desk(t, id)->node, ops, second, 1, ERR_IO, true);
+    sim_disk_fail(brokers_get(t, id)->node, ops, second_dir, 1, ERR_IO, true);
 }
 
-bool trio_in_second(struct trio *t, int32_t id, const char *topic)
+bool brokers_in_second_dir(struct three_brokers *t, int32_t id, const char *topic)
 {
-    return strcmp(log_dir_path(replica_dir(trio_replica(t, id, topic))), second) == 0;
+    return strcmp(log_dir_path(replica_dir(brokers_replica(t, id, topic))), second_dir) == 0;
 }
 
-struct trio_seen trio_metadata(struct trio *t, int32_t asked, const char *topic, int32_t id)
+struct partition_view brokers_metadata(struct three_brokers *t, int32_t via_id, const char *topic,
+                                       int32_t id)
 {
     struct arena arena = {0};
-    struct line *l = line_new(trio_desk(t, asked));
+    struct raw_conn *c = raw_conn_new(brokers_get(t, via_id));
     struct metadata_request *r = request_new(WIRE_METADATA, &arena);
     r->topics.count = 1;
     r->topics.items = arena_array(&arena, 1, sizeof *r->topics.items);
     r->topics.items[0].name = wire_str(topic);
-    struct metadata_response *out = line_ask(l, WIRE_METADATA, 9, r, &arena);
+    struct metadata_response *out = raw_conn_call(c, WIRE_METADATA, 9, r, &arena);
     const __typeof__(out->topics.items[0].partitions.items[0]) *part =
         &out->topics.items[0].partitions.items[0];
-    struct trio_seen seen = {.leader = part->leader_id, .isr = part->isr_nodes.count};
+    struct partition_view seen = {.leader = part->leader_id, .isr = part->isr_nodes.count};
     for (int32_t i = 0; i < part->offline_replicas.count; i++) {
         seen.offline = seen.offline || part->offline_replicas.items[i] == id;
     }
-    line_free(l);
+    raw_conn_free(c);
     arena_free(&arena);
     return seen;
 }
 
-/* ---- full disks --------------------------------------------------------------------------------
- */
-
-void trio_leave_room(struct trio *t, int32_t id, int64_t bytes)
+void brokers_set_free_space(struct three_brokers *t, int32_t id, int64_t bytes)
 {
-    static const char much[1 << 20];
-    struct sim_node *node = trio_desk(t, id)->node;
-    sim_disk_put(node, "/data/much", much, sizeof much);
+    static const char filler[1 << 20];
+    struct sim_node *node = brokers_get(t, id)->node;
+    sim_disk_put(node, "/data/much", filler, sizeof filler);
     sim_disk_limit(node, sim_disk_used(node) + bytes);
 }
 
-int32_t trio_active_controller(struct trio *t)
+int32_t brokers_active_controller(struct three_brokers *t)
 {
     for (int32_t id = 1; id <= 3; id++) {
-        if (controller_active(trio_desk(t, id)->broker->controller)) {
+        if (controller_active(brokers_get(t, id)->broker->controller)) {
             return id;
         }
     }
     return 0;
 }
 
-int trio_seconds_until_led(struct trio *t, int32_t asked, const char *topic)
+int brokers_seconds_until_writable(struct three_brokers *t, int32_t via_id, const char *topic)
 {
     for (int s = 0; s < 1200; s++) {
-        const struct image_partition *partition = trio_partition(t, asked, topic);
+        const struct image_partition *partition = brokers_partition(t, via_id, topic);
         int32_t leader = partition != NULL ? partition->leader : -1;
-        if (leader > 0 && trio_produce_with(t, leader, topic, 1) == 0) {
+        if (leader > 0 && brokers_produce_acks(t, leader, topic, 1) == 0) {
             return s;
         }
-        trio_run(t, 1000);
+        brokers_run(t, 1000);
     }
     return -1;
 }
 
-const char *trio_fill(struct trio *t, int32_t id, char (*names)[TRIO_NAME_BYTES], int count,
-                      int digits, int64_t bytes)
+const char *brokers_fill_disk(struct three_brokers *t, int32_t id,
+                              char (*names)[TEST_TOPIC_NAME_BYTES], int count, int digits,
+                              int64_t bytes)
 {
     const char *led = NULL;
     for (int i = 0; i < count; i++) {
-        snprintf(names[i], TRIO_NAME_BYTES, "%0*d", digits, i);
-        trio_topic(t, names[i]);
-        trio_produce(t, names[i], 1);
-        led = trio_leader(t, names[i]) == id ? names[i] : led;
+        snprintf(names[i], TEST_TOPIC_NAME_BYTES, "%0*d", digits, i);
+        brokers_create_topic(t, names[i]);
+        brokers_produce(t, names[i], 1);
+        led = brokers_leader(t, names[i]) == id ? names[i] : led;
     }
-    trio_leave_room(t, id, bytes);
-    while (trio_produce_with(t, id, led, 1) == 0) {
+    brokers_set_free_space(t, id, bytes);
+    while (brokers_produce_acks(t, id, led, 1) == 0) {
     }
     return led;
 }

@@ -1,78 +1,88 @@
-/* Three whole brokers, 1 to 3, each also a voter, with two log directories each (the metadata log
- * is in the first), and a client. */
+/* Test fixture: a simulated cluster of combined broker and controller nodes with ids 1 to 3. Each
+ * has the log directories /data/a, which holds the metadata log, and /data/b. Functions that take a
+ * topic operate on its partition 0. */
 #ifndef TESTS_BROKER_THREE_BROKERS_H
 #define TESTS_BROKER_THREE_BROKERS_H
 
 #include "tests/broker/one_broker.h"
 
-enum { TRIO_ONE = 1, TRIO_ALL = 3, TRIO_NAME_BYTES = 240 };
+enum { ONE_BROKER = 1, THREE_BROKERS = 3, TEST_TOPIC_NAME_BYTES = 240 };
 
-struct trio {
+struct three_brokers {
     struct sim *sim;
     struct sim_node *client;
     int count;
-    struct desk desks[3];
+    struct one_broker servers[3];
 };
 
-/* All of them serving. One: broker 1 alone. */
-struct trio *trio_new(uint64_t seed, int count);
-void trio_free(struct trio *t);
-struct desk *trio_desk(struct trio *t, int32_t id);
-void trio_start(struct trio *t, int32_t id); /* waits until it serves, unless it stops */
-void trio_begin(struct trio *t, int32_t id); /* the same, without waiting */
-void trio_stop(struct trio *t, int32_t id);  /* cleanly */
-void trio_kill(struct trio *t, int32_t id);
-void trio_run(struct trio *t, int64_t for_ms);
+/* Starts `count` brokers (1 or 3) and waits until they are ready. */
+struct three_brokers *three_brokers_new(uint64_t seed, int count);
+void three_brokers_free(struct three_brokers *t);
+struct one_broker *brokers_get(struct three_brokers *t, int32_t id);
+/* Restarts a broker and waits until it is ready or has failed. */
+void brokers_start(struct three_brokers *t, int32_t id);
+void brokers_start_async(struct three_brokers *t,
+                         int32_t id);                   /* Restarts a broker without waiting. */
+void brokers_stop(struct three_brokers *t, int32_t id); /* Shuts a broker down cleanly. */
+void brokers_kill(struct three_brokers *t, int32_t id);
+void brokers_run(struct three_brokers *t, int64_t for_ms);
 
-/* On all brokers, of one partition, durable. */
-struct uuid trio_topic(struct trio *t, const char *name);
-void trio_delete_topic(struct trio *t, const char *name);
-/* Batches of one record with acks=all, each in a write of its own; waits for each. */
-void trio_produce(struct trio *t, const char *topic, int count);
-/* The code of one more. */
-int16_t trio_produce_at(struct trio *t, int32_t id, const char *topic);
-int16_t trio_produce_with(struct trio *t, int32_t id, const char *topic, int16_t acks);
-/* Of a batch of so many bytes, with acks=1. */
-int16_t trio_produce_much(struct trio *t, int32_t id, const char *topic, size_t size);
-int16_t trio_elect_unclean(struct trio *t, int32_t asked, const char *topic);
-/* All records that this broker has as a leader, from `offset`; negative: an error code. */
-int64_t trio_read(struct trio *t, int32_t id, const char *topic, int64_t offset);
+/* Creates a topic with one partition that is replicated on every broker. Returns the topic id. */
+struct uuid brokers_create_topic(struct three_brokers *t, const char *name);
+void brokers_delete_topic(struct three_brokers *t, const char *name);
+/* Produces `count` records to the leader, one at a time with acks=all. Each must succeed. */
+void brokers_produce(struct three_brokers *t, const char *topic, int count);
+/* Produces one record to broker `id` with acks=all and returns the error code. */
+int16_t brokers_produce_at(struct three_brokers *t, int32_t id, const char *topic);
+int16_t brokers_produce_acks(struct three_brokers *t, int32_t id, const char *topic, int16_t acks);
+/* Produces a record of `size` bytes with acks=1 and returns the error code. */
+int16_t brokers_produce_bytes(struct three_brokers *t, int32_t id, const char *topic, size_t size);
+int16_t brokers_elect_unclean(struct three_brokers *t, int32_t via_id, const char *topic);
+/* Consumes from `offset` to the high watermark on broker `id`. Returns the number of records, or a
+ * negated Kafka error code. */
+int64_t brokers_read(struct three_brokers *t, int32_t id, const char *topic, int64_t offset);
 
-/* As that broker's image has it; NULL: no such topic. */
-const struct image_partition *trio_partition(struct trio *t, int32_t id, const char *topic);
-int32_t trio_leader(struct trio *t, const char *topic); /* as any broker that is up has it */
-/* Runs until broker `id` sees all three in the ISR, or `count` of them. */
-void trio_await_isr(struct trio *t, int32_t id, const char *topic, int32_t count);
-void trio_await_leader(struct trio *t, int32_t id, const char *topic, bool there);
-struct replica *trio_replica(struct trio *t, int32_t id, const char *topic);
+/* Returns the partition from broker `id`'s metadata image, or NULL if the topic is unknown. */
+const struct image_partition *brokers_partition(struct three_brokers *t, int32_t id,
+                                                const char *topic);
+/* Returns the leader according to the first running broker. */
+int32_t brokers_leader(struct three_brokers *t, const char *topic);
+/* Runs until broker `id` sees a leader and an ISR of `count` replicas. */
+void brokers_await_isr(struct three_brokers *t, int32_t id, const char *topic, int32_t count);
+void brokers_await_leader(struct three_brokers *t, int32_t id, const char *topic, bool has_leader);
+struct replica *brokers_replica(struct three_brokers *t, int32_t id, const char *topic);
 
-/* What Metadata says of the partition, asked at `asked`, and of its replica at broker `id`. */
-struct trio_seen {
+/* The state of a partition in a Metadata response from broker `via_id`. */
+struct partition_view {
     int32_t leader;
     int32_t isr;
-    bool offline; /* the replica */
+    bool offline; /* The replica on broker `id` is listed as offline. */
 };
-struct trio_seen trio_metadata(struct trio *t, int32_t asked, const char *topic, int32_t id);
+struct partition_view brokers_metadata(struct three_brokers *t, int32_t via_id, const char *topic,
+                                       int32_t id);
 
-/* Whether that broker has it in its second directory; and these operations fail there from now on.
- */
-bool trio_in_second(struct trio *t, int32_t id, const char *topic);
-void trio_break_second(struct trio *t, int32_t id, unsigned ops);
+/* Returns true if broker `id` keeps its replica in /data/b. */
+bool brokers_in_second_dir(struct three_brokers *t, int32_t id, const char *topic);
+/* Makes the disk operations in the bit mask `ops` fail with an I/O error in /data/b. */
+void brokers_fail_second_dir(struct three_brokers *t, int32_t id, unsigned ops);
 
-/* The path of the log's first segment on that broker's disk, wherever it is. */
-bool trio_segment(struct trio *t, int32_t id, const char *topic, char *path, size_t size);
-/* How many files are in directories of that broker that were set aside, with "-stray". */
-int trio_stray_files(struct trio *t, int32_t id, const char *topic);
+/* Finds the path of the partition's first segment on broker `id`. Returns false if it is absent. */
+bool brokers_segment(struct three_brokers *t, int32_t id, const char *topic, char *path,
+                     size_t size);
+/* Counts the files in the partition's -stray directories on broker `id`. */
+int brokers_stray_files(struct three_brokers *t, int32_t id, const char *topic);
 
-/* Something else takes a megabyte there, and leaves so much. */
-void trio_leave_room(struct trio *t, int32_t id, int64_t bytes);
-/* Topics with a record each, called by numbers of so many digits; then records fill that broker's
- * disk, on which so much was left. Returns one that it led. */
-const char *trio_fill(struct trio *t, int32_t id, char (*names)[TRIO_NAME_BYTES], int count,
-                      int digits, int64_t bytes);
-/* How long until the partition takes a record again, asked for at whom `asked` takes for its
- * leader; -1: not within twenty minutes. */
-int trio_seconds_until_led(struct trio *t, int32_t asked, const char *topic);
-int32_t trio_active_controller(struct trio *t); /* 0: none */
+/* Writes a 1 MiB filler file and limits the broker's disk so that `bytes` remain free. */
+void brokers_set_free_space(struct three_brokers *t, int32_t id, int64_t bytes);
+/* Creates `count` topics with one record each and names of `digits` digits. Then leaves `bytes`
+ * free on broker `id` and produces until its disk is full. Returns the topic that filled it. */
+const char *brokers_fill_disk(struct three_brokers *t, int32_t id,
+                              char (*names)[TEST_TOPIC_NAME_BYTES], int count, int digits,
+                              int64_t bytes);
+/* Returns the seconds until the leader known to broker `via_id` accepts a record, or -1 after 20
+ * minutes. */
+int brokers_seconds_until_writable(struct three_brokers *t, int32_t via_id, const char *topic);
+/* Returns the node id of the active controller, or 0 if there is none. */
+int32_t brokers_active_controller(struct three_brokers *t);
 
 #endif

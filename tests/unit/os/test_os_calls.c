@@ -1,5 +1,5 @@
-/* A thread that is called and does not hear it: C libraries have lost such calls (glibc's bug
- * 25847). It is called again with the next job, or whatever it does would stand still for good. */
+/* Tests that the thread pool survives a lost pthread_cond_signal() wakeup (glibc bug 25847).
+ * Submitting the next job must signal the worker again. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,20 +13,20 @@
 #include "broker/os/os.h"
 #include "common/base/mem.h"
 
-enum { PATIENCE_S = 60 };
+enum { TIMEOUT_S = 60 };
 
 int __real_pthread_cond_signal(pthread_cond_t *cond);
 int __wrap_pthread_cond_signal(pthread_cond_t *cond);
 
 static struct os *the_os;
-static struct env_lane *lanes[2];
+static struct env_lane *queues[2];
 static struct env_job jobs[3];
 static int done_count;
-static bool loses;
+static bool drop_signals;
 
 int __wrap_pthread_cond_signal(pthread_cond_t *cond)
 {
-    return loses ? 0 : __real_pthread_cond_signal(cond);
+    return drop_signals ? 0 : __real_pthread_cond_signal(cond);
 }
 
 static void run(struct env_job *job, struct env_fs *fs)
@@ -38,41 +38,42 @@ static void run(struct env_job *job, struct env_fs *fs)
 static void done(struct env_job *job)
 {
     if (job == &jobs[0]) {
-        usleep(50000); /* the thread rests by now, most likely */
-        loses = true;
-        env_job_submit(os_env(the_os), lanes[0], &jobs[1]);
-        loses = false;
-        env_job_submit(os_env(the_os), lanes[1], &jobs[2]);
+        usleep(50000); /* Give the worker thread time to become idle. */
+        drop_signals = true;
+        env_job_submit(os_env(the_os), queues[0], &jobs[1]);
+        drop_signals = false;
+        env_job_submit(os_env(the_os), queues[1], &jobs[2]);
     } else if (++done_count == 2) {
         os_stop(the_os, 0);
     }
 }
 
-static void a_lost_call_is_made_up_for(void **state)
+static void next_job_recovers_a_lost_wakeup(void **state)
 {
     (void)state;
     struct err_text text = {""};
     the_os = os_open(NULL, &text);
     assert_non_null(the_os);
     for (int i = 0; i < 2; i++) {
-        lanes[i] = env_lane_open(os_env(the_os), ENV_WORKER_META); /* one thread */
+        /* This pool has a single thread. */
+        queues[i] = env_lane_open(os_env(the_os), ENV_WORKER_META);
     }
     for (int i = 0; i < 3; i++) {
         jobs[i] = (struct env_job){.run = run, .done = done};
     }
-    env_job_submit(os_env(the_os), lanes[0], &jobs[0]);
-    alarm(PATIENCE_S);
+    env_job_submit(os_env(the_os), queues[0], &jobs[0]);
+    alarm(TIMEOUT_S);
     os_run(the_os);
     alarm(0);
     assert_int_equal(done_count, 2);
     for (int i = 0; i < 2; i++) {
-        env_lane_close(os_env(the_os), lanes[i]);
+        env_lane_close(os_env(the_os), queues[i]);
     }
     os_free(the_os);
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_lost_call_is_made_up_for)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(next_job_recovers_a_lost_wakeup)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
-/* A small broker on the real env: frames in are appended by a job, synced by another, answered with
- * a range of the file. Many clients come, are served, hang up at odd moments; everything given out
- * must come back. Meant to be run under the thread sanitizer too. */
+/* Tests the real I/O environment with an echo server that appends each frame to a file, fsyncs it
+ * and responds from the file. Some clients disconnect at random times. The sanitizers check for
+ * leaks and data races. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -16,12 +16,10 @@
 #include "common/base/mem.h"
 #include "common/base/rng.h"
 
-enum { CLIENTS = 40, REQUESTS = 60, MOST_BYTES = 200000, MAX_FRAME = 1 << 20 };
+enum { CLIENTS = 40, REQUESTS = 60, MAX_BYTES = 200000, MAX_FRAME = 1 << 20 };
 
 static struct os *os;
 static struct env *env;
-
-/* ---- the broker ---- */
 
 static struct {
     struct env_listener listener;
@@ -32,7 +30,7 @@ static struct {
     int writing;
 } broker;
 
-/* One request's way: append, commit, answer. */
+/* State of one request as it is appended, fsynced and echoed. */
 struct write {
     struct env_job append;
     struct env_job commit;
@@ -132,20 +130,18 @@ static void broker_open(const char *path)
     assert_int_equal(env_listen(env, &broker.listener, "127.0.0.1", 0, NULL), ERR_NONE);
 }
 
-/* ---- its clients ---- */
-
 struct client {
     env_conn conn;
     struct env_timer hang_up;
     int number;
-    int asked;
-    int answered;
-    bool hurried; /* hangs up without waiting */
+    int sent;
+    int received;
+    bool disconnects_early; /* The client disconnects without waiting for its responses. */
 };
 
 static struct client clients[CLIENTS];
 static struct rng rng;
-static int present;
+static int connected_count;
 
 static void fill(struct buf *b, int client, int request)
 {
@@ -154,33 +150,33 @@ static void fill(struct buf *b, int client, int request)
     }
 }
 
-static void ask(struct client *c)
+static void send_request(struct client *c)
 {
-    size_t size = rng_below(&rng, rng_below(&rng, 4) == 0 ? MOST_BYTES : 500) + 1;
+    size_t size = rng_below(&rng, rng_below(&rng, 4) == 0 ? MAX_BYTES : 500) + 1;
     struct buf *b = buf_new(size + 4);
     b->size = size;
-    fill(b, c->number, c->asked);
+    fill(b, c->number, c->sent);
     memmove(b->data + 4, b->data, size);
     put_length(b->data, (uint32_t)size);
     b->size = size + 4;
     struct env_piece piece = {.bytes = slice_of(b, 0, b->size)};
     buf_unref(b);
     env_send(env, c->conn, &piece, 1);
-    c->asked++;
+    c->sent++;
 }
 
-static void leave(struct client *c)
+static void disconnect(struct client *c)
 {
     env_timer_cancel(env, &c->hang_up);
     env_close(env, c->conn, rng_below(&rng, 2) == 0);
-    if (--present == 0) {
+    if (--connected_count == 0) {
         os_stop(os, 0);
     }
 }
 
 static void client_hang_up(struct env_timer *timer)
 {
-    leave(CONTAINER_OF(timer, struct client, hang_up));
+    disconnect(CONTAINER_OF(timer, struct client, hang_up));
 }
 
 static void client_connected(void *ctx, env_conn conn)
@@ -188,9 +184,9 @@ static void client_connected(void *ctx, env_conn conn)
     struct client *c = ctx;
     assert_true(env_conn_equal(c->conn, conn));
     for (int i = 0; i < 5; i++) {
-        ask(c);
+        send_request(c);
     }
-    if (c->hurried) {
+    if (c->disconnects_early) {
         env_timer_after(env, &c->hang_up, (int64_t)rng_below(&rng, 20));
     }
 }
@@ -201,15 +197,15 @@ static void client_frame(void *ctx, env_conn conn, struct buf *frame)
     assert_true(env_conn_equal(c->conn, conn));
     struct buf *expected = buf_new(frame->size);
     expected->size = frame->size;
-    fill(expected, c->number, c->answered);
+    fill(expected, c->number, c->received);
     assert_memory_equal(frame->data, expected->data, frame->size);
     buf_unref(expected);
     buf_unref(frame);
-    c->answered++;
-    if (c->asked < REQUESTS) {
-        ask(c);
-    } else if (c->answered == REQUESTS) {
-        leave(c);
+    c->received++;
+    if (c->sent < REQUESTS) {
+        send_request(c);
+    } else if (c->received == REQUESTS) {
+        disconnect(c);
     }
 }
 
@@ -218,13 +214,13 @@ static void client_closed(void *ctx, env_conn conn, enum err reason, const char 
     (void)ctx;
     (void)conn;
     (void)reason;
-    fail_msg("a client was cut off: %s", why);
+    fail_msg("a client connection closed unexpectedly: %s", why);
 }
 
 static const struct env_conn_events client_events = {
     .connected = client_connected, .frame = client_frame, .closed = client_closed};
 
-static void a_small_broker_serves_clients_that_come_and_go(void **state)
+static void echo_server_handles_disconnects(void **state)
 {
     (void)state;
     char path[] = "/tmp/barnabas-env-XXXXXX";
@@ -233,12 +229,12 @@ static void a_small_broker_serves_clients_that_come_and_go(void **state)
     env = os_env(os);
     rng_seed(&rng, 42);
     broker_open(path);
-    present = CLIENTS;
+    connected_count = CLIENTS;
     memset(clients, 0, sizeof clients);
     for (int i = 0; i < CLIENTS; i++) {
         struct client *c = &clients[i];
         c->number = i;
-        c->hurried = i % 3 == 0;
+        c->disconnects_early = i % 3 == 0;
         c->hang_up.fire = client_hang_up;
         c->conn = env_dial(env, i % 2 ? "127.0.0.1" : "localhost", broker.listener.bound_port,
                            MAX_FRAME, &client_events, c);
@@ -246,7 +242,7 @@ static void a_small_broker_serves_clients_that_come_and_go(void **state)
     assert_int_equal(os_run(os), 0);
     assert_int_equal(broker.writing, 0);
     for (int i = 0; i < CLIENTS; i++) {
-        assert_true(clients[i].hurried || clients[i].answered == REQUESTS);
+        assert_true(clients[i].disconnects_early || clients[i].received == REQUESTS);
     }
     env_unlisten(env, &broker.listener);
     env_lane_close(env, broker.append);
@@ -256,8 +252,6 @@ static void a_small_broker_serves_clients_that_come_and_go(void **state)
     close(fd);
     unlink(path);
 }
-
-/* ---- time ---- */
 
 struct ticks {
     struct env_timer timer;
@@ -284,7 +278,7 @@ static void on_tick(struct env_timer *timer)
     env_post(env, &t->post);
 }
 
-static void timers_are_never_early_and_posts_follow(void **state)
+static void timers_and_deferred_callbacks(void **state)
 {
     (void)state;
     os = os_open(NULL, NULL);
@@ -304,8 +298,8 @@ static void timers_are_never_early_and_posts_follow(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_small_broker_serves_clients_that_come_and_go),
-        cmocka_unit_test(timers_are_never_early_and_posts_follow),
+        cmocka_unit_test(echo_server_handles_disconnects),
+        cmocka_unit_test(timers_and_deferred_callbacks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* env_fs on a real disk: what the contract suite cannot see from inside. */
+/* Tests the file system layer on a real disk: permissions, error messages, short I/O and locks. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -27,31 +27,30 @@ static char dir[] = "/tmp/barnabas-os-XXXXXX";
 static struct os *os;
 static struct env_fs *fs;
 
-/* In place of the C library's: a kernel that takes and gives little at a time, and is interrupted.
- */
-static size_t most_per_call = SIZE_MAX;
+/* pwritev() and pread() below replace the C library's, to simulate short transfers and EINTR. */
+static size_t max_bytes_per_call = SIZE_MAX;
 static int calls;
 
 ssize_t pwritev(int fd, const struct iovec *iov, int count, off_t at)
 {
-    if (most_per_call == SIZE_MAX) {
+    if (max_bytes_per_call == SIZE_MAX) {
         return syscall(SYS_pwritev, fd, iov, count, at, 0);
     }
     if (++calls % 3 == 0) {
         errno = EINTR;
         return -1;
     }
-    return pwrite(fd, iov->iov_base, iov->iov_len < most_per_call ? iov->iov_len : most_per_call,
-                  at);
+    return pwrite(fd, iov->iov_base,
+                  iov->iov_len < max_bytes_per_call ? iov->iov_len : max_bytes_per_call, at);
 }
 
 ssize_t pread(int fd, void *to, size_t size, off_t at)
 {
-    if (most_per_call != SIZE_MAX && ++calls % 3 == 0) {
+    if (max_bytes_per_call != SIZE_MAX && ++calls % 3 == 0) {
         errno = EINTR;
         return -1;
     }
-    return syscall(SYS_pread64, fd, to, size < most_per_call ? size : most_per_call, at);
+    return syscall(SYS_pread64, fd, to, size < max_bytes_per_call ? size : max_bytes_per_call, at);
 }
 
 static const char *path(const char *name)
@@ -107,10 +106,10 @@ static void errors_name_path_and_cause(void **state)
     (void)state;
     struct env_file *file = NULL;
     struct err_text text;
-    char words[300];
+    char expected[300];
     assert_int_equal(env_fs_open(fs, path("none"), ENV_OPEN_READ, &file, &text), ERR_NOT_FOUND);
-    snprintf(words, sizeof words, "open %s/none: No such file or directory", dir);
-    assert_string_equal(text.text, words);
+    snprintf(expected, sizeof expected, "open %s/none: No such file or directory", dir);
+    assert_string_equal(text.text, expected);
     assert_int_equal(env_fs_mkdir(fs, dir, &text), ERR_EXISTS);
     env_file_unref(create("there"));
     int flags = ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_EXCLUSIVE;
@@ -118,7 +117,7 @@ static void errors_name_path_and_cause(void **state)
     assert_int_equal(env_fs_list(fs, path("there"), NULL, NULL, &text), ERR_NOT_FOUND);
 }
 
-static void a_full_device_is_told(void **state)
+static void a_full_device_is_reported(void **state)
 {
     (void)state;
     struct env_file *file = NULL;
@@ -130,7 +129,7 @@ static void a_full_device_is_told(void **state)
     env_file_unref(file);
 }
 
-static void many_pieces_go_out_in_order(void **state)
+static void vectored_writes_keep_their_order(void **state)
 {
     (void)state;
     enum { PIECES = 200 };
@@ -157,7 +156,7 @@ static void many_pieces_go_out_in_order(void **state)
     env_file_unref(file);
 }
 
-static void short_and_interrupted_calls_go_on(void **state)
+static void short_and_interrupted_calls_are_retried(void **state)
 {
     (void)state;
     enum { HALF = 5000 };
@@ -169,10 +168,10 @@ static void short_and_interrupted_calls_go_on(void **state)
     struct env_file *file = create("slow");
     struct env_iov iov[] = {{bytes, HALF}, {bytes + HALF, HALF}};
     size_t got = 0;
-    most_per_call = 777;
+    max_bytes_per_call = 777;
     enum err written = env_fs_write(fs, file, iov, 2, 3, NULL);
     enum err read = env_fs_read(fs, file, back, sizeof back, 3, &got, NULL);
-    most_per_call = SIZE_MAX;
+    max_bytes_per_call = SIZE_MAX;
     assert_int_equal(written, ERR_NONE);
     assert_int_equal(read, ERR_NONE);
     assert_int_equal(got, sizeof back);
@@ -180,8 +179,8 @@ static void short_and_interrupted_calls_go_on(void **state)
     env_file_unref(file);
 }
 
-/* A file size limit makes the kernel write part of what was asked, then fail. */
-static void a_short_write_goes_on_and_then_fails(void **state)
+/* A file size limit makes the kernel write part of the data and then fail. */
+static void an_error_after_a_short_write_is_reported(void **state)
 {
     (void)state;
     struct rlimit before;
@@ -204,7 +203,7 @@ static void a_short_write_goes_on_and_then_fails(void **state)
     mem_free(big);
 }
 
-static void a_lock_excludes_other_processes_and_goes_with_the_file(void **state)
+static void a_lock_is_exclusive_until_close(void **state)
 {
     (void)state;
     struct err_text text = {""};
@@ -215,7 +214,7 @@ static void a_lock_excludes_other_processes_and_goes_with_the_file(void **state)
     assert_non_null(strstr(text.text, "another process holds it"));
     pid_t child = fork();
     if (child == 0) {
-        /* As the JVM does it. */
+        /* Take the lock with fcntl(), as Kafka's JVM does. */
         int fd = open(path(".lock"), O_RDWR);
         struct flock whole = {.l_type = F_WRLCK};
         _exit(fcntl(fd, F_SETLK, &whole) == 0 ? 1 : 0);
@@ -274,8 +273,8 @@ static int open_descriptors(void)
     return count;
 }
 
-/* Freeing a deleted file's blocks is a worker's; the loop's end waits for it. A file that keeps its
- * name is closed at once, and no thread starts for it. */
+/* Closing a deleted file frees its blocks, which can be slow, so a worker thread does it and
+ * shutdown waits for it. Other files are closed synchronously. */
 static void a_deleted_file_is_closed_by_a_worker(void **state)
 {
     (void)state;
@@ -304,11 +303,11 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(modes_are_private),
         cmocka_unit_test(errors_name_path_and_cause),
-        cmocka_unit_test(a_full_device_is_told),
-        cmocka_unit_test(many_pieces_go_out_in_order),
-        cmocka_unit_test(short_and_interrupted_calls_go_on),
-        cmocka_unit_test(a_short_write_goes_on_and_then_fails),
-        cmocka_unit_test(a_lock_excludes_other_processes_and_goes_with_the_file),
+        cmocka_unit_test(a_full_device_is_reported),
+        cmocka_unit_test(vectored_writes_keep_their_order),
+        cmocka_unit_test(short_and_interrupted_calls_are_retried),
+        cmocka_unit_test(an_error_after_a_short_write_is_reported),
+        cmocka_unit_test(a_lock_is_exclusive_until_close),
         cmocka_unit_test(a_list_is_sorted_by_bytes),
         cmocka_unit_test(whole_files_are_replaced),
         cmocka_unit_test(a_deleted_file_is_closed_by_a_worker),

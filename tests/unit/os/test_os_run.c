@@ -1,4 +1,4 @@
-/* The loop, its workers and its surroundings. */
+/* Tests the event loop, worker threads, shutdown, signals and systemd integration. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -32,21 +32,19 @@ static struct os *open_os(void)
     return os;
 }
 
-/* ---- jobs ---- */
+enum { QUEUES = 10, JOBS = 200 };
 
-enum { LANES = 10, JOBS = 200 };
-
-struct lane_log {
-    struct env_lane *lane;
-    int next_run; /* touched by one job at a time */
+struct queue_state {
+    struct env_lane *queue;
+    int next_run; /* Needs no lock, because a queue runs one job at a time. */
     int next_done;
     _Atomic int running;
-    _Atomic int most_running;
+    _Atomic int max_running;
 };
 
 struct numbered {
     struct env_job job;
-    struct lane_log *log;
+    struct queue_state *log;
     int number;
 };
 
@@ -59,10 +57,10 @@ static void run_numbered(struct env_job *job, struct env_fs *fs)
     struct numbered *n = CONTAINER_OF(job, struct numbered, job);
     (void)fs;
     int now = atomic_fetch_add(&n->log->running, 1) + 1;
-    if (now > atomic_load(&n->log->most_running)) {
-        atomic_store(&n->log->most_running, now);
+    if (now > atomic_load(&n->log->max_running)) {
+        atomic_store(&n->log->max_running, now);
     }
-    /* Not an assert: cmocka's cannot leave a thread. */
+    /* Record a failure for later, because cmocka assertions do not work on other threads. */
     n->log->next_run = n->log->next_run == n->number ? n->number + 1 : -1000000;
     atomic_fetch_sub(&n->log->running, 1);
 }
@@ -73,53 +71,51 @@ static void numbered_done(struct env_job *job)
     assert_true(pthread_equal(pthread_self(), loop_thread));
     assert_int_equal(n->log->next_done, n->number);
     n->log->next_done++;
-    if (++done_count == LANES * JOBS) {
+    if (++done_count == QUEUES * JOBS) {
         os_stop(the_os, 0);
     }
 }
 
-static void lanes_keep_their_order_and_run_one_job_at_a_time(void **state)
+static void a_queue_runs_jobs_serially_in_order(void **state)
 {
     (void)state;
     the_os = open_os();
     loop_thread = pthread_self();
     done_count = 0;
-    struct lane_log logs[LANES];
+    struct queue_state logs[QUEUES];
     memset(logs, 0, sizeof logs);
-    struct numbered *jobs = mem_array((size_t)LANES * JOBS, sizeof *jobs);
-    for (int l = 0; l < LANES; l++) {
-        logs[l].lane = env_lane_open(os_env(the_os), (enum env_worker)(l % ENV_WORKERS));
+    struct numbered *jobs = mem_array((size_t)QUEUES * JOBS, sizeof *jobs);
+    for (int q = 0; q < QUEUES; q++) {
+        logs[q].queue = env_lane_open(os_env(the_os), (enum env_worker)(q % ENV_WORKERS));
     }
     for (int j = 0; j < JOBS; j++) {
-        for (int l = 0; l < LANES; l++) {
-            struct numbered *n = &jobs[j * LANES + l];
-            *n = (struct numbered){.log = &logs[l], .number = j};
+        for (int q = 0; q < QUEUES; q++) {
+            struct numbered *n = &jobs[j * QUEUES + q];
+            *n = (struct numbered){.log = &logs[q], .number = j};
             n->job.run = run_numbered;
             n->job.done = numbered_done;
-            env_job_submit(os_env(the_os), logs[l].lane, &n->job);
+            env_job_submit(os_env(the_os), logs[q].queue, &n->job);
         }
     }
     assert_int_equal(done_count, 0);
-    for (int l = 0; l < LANES; l++) {
-        env_lane_close(os_env(the_os), logs[l].lane); /* goes with its last job */
+    for (int q = 0; q < QUEUES; q++) {
+        env_lane_close(os_env(the_os), logs[q].queue); /* The queue is freed after its last job. */
     }
     os_run(the_os);
-    assert_int_equal(done_count, LANES * JOBS);
-    for (int l = 0; l < LANES; l++) {
-        assert_int_equal(logs[l].next_run, JOBS);
-        assert_int_equal(logs[l].most_running, 1);
+    assert_int_equal(done_count, QUEUES * JOBS);
+    for (int q = 0; q < QUEUES; q++) {
+        assert_int_equal(logs[q].next_run, JOBS);
+        assert_int_equal(logs[q].max_running, 1);
     }
     os_free(the_os);
     mem_free(jobs);
 }
 
-/* ---- two that are asked for in one breath, while one thread rests ---- */
+enum { TIMEOUT_S = 20 };
 
-enum { PATIENCE_S = 20 };
-
-struct meeting {
+struct rendezvous {
     struct env_job jobs[2];
-    struct env_lane *lanes[2];
+    struct env_lane *queues[2];
     struct env_job before;
     pthread_mutex_t lock;
     pthread_cond_t came;
@@ -127,34 +123,34 @@ struct meeting {
     int done;
 };
 
-/* Each waits for the other, who is on another lane. */
-static void run_meeting(struct meeting *m)
+/* Waits for the job on the other queue, which proves that both run concurrently. */
+static void run_rendezvous(struct rendezvous *m)
 {
     struct timespec until;
     clock_gettime(CLOCK_REALTIME, &until);
-    until.tv_sec += PATIENCE_S;
+    until.tv_sec += TIMEOUT_S;
     pthread_mutex_lock(&m->lock);
     m->present++;
     pthread_cond_signal(&m->came);
     while (m->present == 1 && pthread_cond_timedwait(&m->came, &m->lock, &until) == 0) {
     }
-    m->present = m->present == 1 ? -1 : m->present; /* nobody came */
+    m->present = m->present == 1 ? -1 : m->present; /* -1 marks a timeout. */
     pthread_mutex_unlock(&m->lock);
 }
 
 static void run_first(struct env_job *job, struct env_fs *fs)
 {
     (void)fs;
-    run_meeting(CONTAINER_OF(job, struct meeting, jobs[0]));
+    run_rendezvous(CONTAINER_OF(job, struct rendezvous, jobs[0]));
 }
 
 static void run_second(struct env_job *job, struct env_fs *fs)
 {
     (void)fs;
-    run_meeting(CONTAINER_OF(job, struct meeting, jobs[1]));
+    run_rendezvous(CONTAINER_OF(job, struct rendezvous, jobs[1]));
 }
 
-static void met(struct env_job *job)
+static void rendezvous_done(struct env_job *job)
 {
     (void)job;
     if (++done_count == 2) {
@@ -170,30 +166,31 @@ static void run_before(struct env_job *job, struct env_fs *fs)
 
 static void before_done(struct env_job *job)
 {
-    struct meeting *m = CONTAINER_OF(job, struct meeting, before);
-    usleep(50000); /* the thread rests by now, most likely */
+    struct rendezvous *m = CONTAINER_OF(job, struct rendezvous, before);
+    usleep(50000); /* Give the worker thread time to become idle. */
     for (int i = 0; i < 2; i++) {
-        m->jobs[i] = (struct env_job){.run = i == 0 ? run_first : run_second, .done = met};
-        env_job_submit(os_env(the_os), m->lanes[i], &m->jobs[i]);
+        m->jobs[i] =
+            (struct env_job){.run = i == 0 ? run_first : run_second, .done = rendezvous_done};
+        env_job_submit(os_env(the_os), m->queues[i], &m->jobs[i]);
     }
 }
 
-static void lanes_run_side_by_side(void **state)
+static void queues_run_concurrently(void **state)
 {
     (void)state;
-    struct meeting m = {.before = {.run = run_before, .done = before_done}};
+    struct rendezvous m = {.before = {.run = run_before, .done = before_done}};
     the_os = open_os();
     done_count = 0;
     pthread_mutex_init(&m.lock, NULL);
     pthread_cond_init(&m.came, NULL);
     for (int i = 0; i < 2; i++) {
-        m.lanes[i] = env_lane_open(os_env(the_os), ENV_WORKER_BULK);
+        m.queues[i] = env_lane_open(os_env(the_os), ENV_WORKER_BULK);
     }
-    env_job_submit(os_env(the_os), m.lanes[0], &m.before);
+    env_job_submit(os_env(the_os), m.queues[0], &m.before);
     os_run(the_os);
     assert_int_equal(m.present, 2);
     for (int i = 0; i < 2; i++) {
-        env_lane_close(os_env(the_os), m.lanes[i]);
+        env_lane_close(os_env(the_os), m.queues[i]);
     }
     os_free(the_os);
     pthread_cond_destroy(&m.came);
@@ -202,7 +199,7 @@ static void lanes_run_side_by_side(void **state)
 
 struct relay {
     struct env_job job;
-    struct env_lane *lane;
+    struct env_lane *queue;
     int left;
 };
 
@@ -217,7 +214,7 @@ static void relay_done(struct env_job *job)
 {
     struct relay *r = CONTAINER_OF(job, struct relay, job);
     if (--r->left > 0) {
-        env_job_submit(os_env(the_os), r->lane, &r->job);
+        env_job_submit(os_env(the_os), r->queue, &r->job);
     }
 }
 
@@ -225,15 +222,15 @@ static void a_stop_waits_for_jobs_and_what_they_submit(void **state)
 {
     (void)state;
     the_os = open_os();
-    struct relay r = {.left = 5, .lane = env_lane_open(os_env(the_os), ENV_WORKER_BULK)};
+    struct relay r = {.left = 5, .queue = env_lane_open(os_env(the_os), ENV_WORKER_BULK)};
     r.job.run = run_nothing;
     r.job.done = relay_done;
-    env_job_submit(os_env(the_os), r.lane, &r.job);
+    env_job_submit(os_env(the_os), r.queue, &r.job);
     os_stop(the_os, 7);
     os_stop(the_os, 8);
     assert_int_equal(os_run(the_os), 7);
     assert_int_equal(r.left, 0);
-    env_lane_close(os_env(the_os), r.lane);
+    env_lane_close(os_env(the_os), r.queue);
     os_free(the_os);
 }
 
@@ -242,18 +239,18 @@ static void threads_start_with_the_first_job_and_end_with_the_os(void **state)
     (void)state;
     the_os = open_os();
     assert_int_equal(worker_threads(), 0);
-    struct relay r = {.left = 1, .lane = env_lane_open(os_env(the_os), ENV_WORKER_META)};
+    struct relay r = {.left = 1, .queue = env_lane_open(os_env(the_os), ENV_WORKER_META)};
     assert_int_equal(worker_threads(), 0);
     r.job.run = run_nothing;
     r.job.done = relay_done;
-    env_job_submit(os_env(the_os), r.lane, &r.job);
+    env_job_submit(os_env(the_os), r.queue, &r.job);
     assert_int_equal(worker_threads(), 1);
     os_stop(the_os, 0);
     os_run(the_os);
-    env_lane_close(os_env(the_os), r.lane);
+    env_lane_close(os_env(the_os), r.queue);
     os_free(the_os);
     while (worker_threads() > 0) {
-        sched_yield(); /* joined, but not yet out of the list */
+        sched_yield(); /* A joined thread can remain in /proc/self/task briefly. */
     }
 }
 
@@ -275,8 +272,6 @@ static void an_os_never_run_is_freed(void **state)
     assert_int_equal(os_run(the_os), 4);
     os_free(the_os);
 }
-
-/* ---- connections at the end ---- */
 
 struct pair {
     struct env_listener listener;
@@ -358,7 +353,7 @@ static void *ignore_accepted(void *ctx, env_conn conn, const struct env_peer *pe
     return ctx;
 }
 
-static void an_old_handle_does_not_reach_the_row_s_next_holder(void **state)
+static void a_stale_handle_does_not_affect_a_reused_slot(void **state)
 {
     (void)state;
     static const struct env_conn_events events = {
@@ -381,22 +376,22 @@ static void an_old_handle_does_not_reach_the_row_s_next_holder(void **state)
     os_free(the_os);
 }
 
-enum { PARTING_BYTES = 8 << 20 };
+enum { QUEUED_BYTES = 8 << 20 };
 
-static void *parting_accepted(void *ctx, env_conn conn, const struct env_peer *peer)
+static void *send_and_stop(void *ctx, env_conn conn, const struct env_peer *peer)
 {
     (void)peer;
-    struct buf *b = buf_new(PARTING_BYTES);
-    memset(b->data, 'x', PARTING_BYTES);
-    b->size = PARTING_BYTES;
-    struct env_piece piece = {.bytes = slice_of(b, 0, PARTING_BYTES)};
+    struct buf *b = buf_new(QUEUED_BYTES);
+    memset(b->data, 'x', QUEUED_BYTES);
+    b->size = QUEUED_BYTES;
+    struct env_piece piece = {.bytes = slice_of(b, 0, QUEUED_BYTES)};
     buf_unref(b);
     env_send(os_env(the_os), conn, &piece, 1);
     os_stop(the_os, 0);
     return ctx;
 }
 
-/* A peer on its own thread: how many bytes it was sent. */
+/* Client thread: reads until end of file and returns the number of bytes. */
 static void *read_all(void *arg)
 {
     int fd = *(int *)arg;
@@ -409,13 +404,13 @@ static void *read_all(void *arg)
     return (void *)total;
 }
 
-static void a_stop_lets_queued_output_leave(void **state)
+static void shutdown_flushes_queued_output(void **state)
 {
     (void)state;
     static const struct env_conn_events events = {.frame = pair_frame, .closed = pair_closed};
     the_os = open_os();
     struct env_listener listener = {.events = &events, .max_frame_bytes = 100};
-    listener.accepted = parting_accepted;
+    listener.accepted = send_and_stop;
     assert_int_equal(env_listen(os_env(the_os), &listener, "127.0.0.1", 0, NULL), ERR_NONE);
     struct sockaddr_in to = {.sin_family = AF_INET,
                              .sin_port = htons(listener.bound_port),
@@ -427,13 +422,11 @@ static void a_stop_lets_queued_output_leave(void **state)
     os_run(the_os);
     void *total = NULL;
     pthread_join(reader, &total);
-    assert_int_equal((size_t)total, PARTING_BYTES);
+    assert_int_equal((size_t)total, QUEUED_BYTES);
     close(fd);
     env_unlisten(os_env(the_os), &listener);
     os_free(the_os);
 }
-
-/* ---- surroundings ---- */
 
 static void note_signal(void *ctx, int signum)
 {
@@ -447,7 +440,7 @@ static void raise_in_post(struct env_post *post)
     raise(SIGTERM);
 }
 
-static void a_signal_is_a_turn(void **state)
+static void signals_are_handled_on_the_event_loop(void **state)
 {
     (void)state;
     int seen = 0;
@@ -461,7 +454,7 @@ static void a_signal_is_a_turn(void **state)
     os_free(the_os);
 }
 
-static void the_service_manager_is_told(void **state)
+static void systemd_is_notified(void **state)
 {
     (void)state;
     char path[] = "/tmp/barnabas-notify-XXXXXX";
@@ -485,8 +478,8 @@ static void the_service_manager_is_told(void **state)
     rmdir(path);
 }
 
-/* What a trace writes to stderr, by way of a file there. */
-static void traced(bool journal, char *out, size_t size)
+/* Logs a warning and a debug message, and captures stderr in `out`. */
+static void capture_log(bool journal, char *out, size_t size)
 {
     char path[] = "/tmp/barnabas-trace-XXXXXX";
     int fd = mkstemp(path);
@@ -501,8 +494,8 @@ static void traced(bool journal, char *out, size_t size)
         setenv("JOURNAL_STREAM", stream, 1);
     }
     struct trace trace = os_trace(TRACE_INFO);
-    trace_warn(&trace, "disk of %d is slow", 3);
-    trace_debug(&trace, "not this");
+    trace_warn(&trace, "disk %d is slow", 3);
+    trace_debug(&trace, "this debug message must be filtered out");
     dup2(before, STDERR_FILENO);
     close(before);
     ssize_t n = pread(fd, out, size - 1, 0);
@@ -516,10 +509,10 @@ static void lines_carry_time_or_the_journals_priority(void **state)
 {
     (void)state;
     char got[256];
-    traced(true, got, sizeof got);
-    assert_string_equal(got, "<4>disk of 3 is slow\n");
-    traced(false, got, sizeof got);
-    assert_string_equal(got + 24, " WARN disk of 3 is slow\n");
+    capture_log(true, got, sizeof got);
+    assert_string_equal(got, "<4>disk 3 is slow\n");
+    capture_log(false, got, sizeof got);
+    assert_string_equal(got + 24, " WARN disk 3 is slow\n");
     assert_int_equal(got[10], 'T');
     assert_int_equal(got[23], 'Z');
 }
@@ -527,16 +520,16 @@ static void lines_carry_time_or_the_journals_priority(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(lanes_keep_their_order_and_run_one_job_at_a_time),
-        cmocka_unit_test(lanes_run_side_by_side),
+        cmocka_unit_test(a_queue_runs_jobs_serially_in_order),
+        cmocka_unit_test(queues_run_concurrently),
         cmocka_unit_test(a_stop_waits_for_jobs_and_what_they_submit),
         cmocka_unit_test(threads_start_with_the_first_job_and_end_with_the_os),
         cmocka_unit_test(an_os_never_run_is_freed),
         cmocka_unit_test(after_a_stop_connections_are_silent_and_handles_stale),
-        cmocka_unit_test(an_old_handle_does_not_reach_the_row_s_next_holder),
-        cmocka_unit_test(a_stop_lets_queued_output_leave),
-        cmocka_unit_test(a_signal_is_a_turn),
-        cmocka_unit_test(the_service_manager_is_told),
+        cmocka_unit_test(a_stale_handle_does_not_affect_a_reused_slot),
+        cmocka_unit_test(shutdown_flushes_queued_output),
+        cmocka_unit_test(signals_are_handled_on_the_event_loop),
+        cmocka_unit_test(systemd_is_notified),
         cmocka_unit_test(lines_carry_time_or_the_journals_priority),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,5 @@
-/* Ranges of a file that is not in memory leave without the loop reading from the disk. */
+/* Tests that sending a file range that is not in the page cache causes no disk reads on the
+ * event-loop thread. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -24,7 +25,7 @@ enum { SIZE = 8 << 20, FROM = 777 };
 static struct os *os;
 static struct env_file *file;
 static struct env_listener listener;
-static char path[] = "warm.XXXXXX";
+static char path[] = "prefetch.XXXXXX";
 
 static uint8_t byte_at(int64_t at)
 {
@@ -37,8 +38,6 @@ static long blocks_read(void)
     assert_int_equal(getrusage(RUSAGE_THREAD, &usage), 0);
     return usage.ru_inblock;
 }
-
-/* ---- the other side: asks once, reads all ---- */
 
 static bool all_good;
 
@@ -57,14 +56,14 @@ static bool read_all(int fd, uint8_t *to, size_t size)
 
 static void *client(void *arg)
 {
-    const uint8_t ask[5] = {0, 0, 0, 1, 'x'};
+    const uint8_t request[5] = {0, 0, 0, 1, 'x'};
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(listener.bound_port)};
     (void)arg;
     to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     uint8_t *bytes = mem_alloc(SIZE);
     int fd = socket(AF_INET, SOCK_STREAM, 0);
     bool good = connect(fd, (const struct sockaddr *)&to, sizeof to) == 0 &&
-                write(fd, ask, sizeof ask) == sizeof ask && read_all(fd, bytes, SIZE);
+                write(fd, request, sizeof request) == sizeof request && read_all(fd, bytes, SIZE);
     for (int64_t i = 0; good && i < SIZE; i++) {
         good = bytes[i] == byte_at(FROM + i);
     }
@@ -73,8 +72,6 @@ static void *client(void *arg)
     mem_free(bytes);
     return NULL;
 }
-
-/* ---- this side ---- */
 
 static void on_frame(void *ctx, env_conn conn, struct buf *frame)
 {
@@ -117,7 +114,7 @@ static void write_file(void)
     mem_free(bytes);
 }
 
-static void test_the_loop_reads_no_disk(void **state)
+static void test_event_loop_does_not_read_from_disk(void **state)
 {
     (void)state;
     struct err_text text;
@@ -144,15 +141,14 @@ static void test_the_loop_reads_no_disk(void **state)
     os_free(os);
     unlink(path);
     if (!evicted) {
-        skip(); /* a file system in memory */
+        skip(); /* The pages could not be evicted, for example on tmpfs. */
     }
-    /* A page of the program itself may have gone meanwhile; of the file the system reads far more.
-     */
+    /* Allow a few blocks for paging in the program itself. Reading the file would take far more. */
     assert_in_range(after - before, 0, 64);
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_the_loop_reads_no_disk)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_event_loop_does_not_read_from_disk)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

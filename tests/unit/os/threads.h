@@ -1,4 +1,4 @@
-/* How many threads of broker/os the process has, by their names. */
+/* Counts the worker threads of this process, identified by the "bnb-" name prefix. */
 #ifndef TESTS_UNIT_OS_THREADS_H
 #define TESTS_UNIT_OS_THREADS_H
 
