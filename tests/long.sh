@@ -124,7 +124,7 @@ run_damage() {
     say "Cutting every file of a log at every byte, flipping 20000 bits"
     LOG_FLIPS=10000 build/release/tests/unit/log/test_log_damage
     count $? "damage to logs"
-    LOG_FLIPS=1 build/release/tests/broker/test_node_files
+    LOG_FLIPS=1 build/release/tests/broker/test_corrupt_startup_files
     count $? "damage to small files and metadata"
 }
 

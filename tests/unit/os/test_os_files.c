@@ -21,7 +21,7 @@
 
 #include "broker/os/os.h"
 #include "common/base/mem.h"
-#include "tests/unit/os/threads.h"
+#include "tests/unit/os/thread_count.h"
 
 static char dir[] = "/tmp/barnabas-os-XXXXXX";
 static struct os *os;

@@ -1,4 +1,4 @@
-#include "tests/unit/os/threads.h"
+#include "tests/unit/os/thread_count.h"
 
 #include <dirent.h>
 #include <stdio.h>
