@@ -42,12 +42,15 @@ struct raw_conn {
 /* Starts a broker, waits until it is ready and creates topic "t". `overrides` is NULL or a
  * NULL-terminated list of "KEY=VALUE" settings. */
 struct one_broker *one_broker_new(uint64_t seed, const char *const *overrides);
-void one_broker_free(struct one_broker *b); /* Kills the broker if it is still running. */
+/* Kills the broker if it is still running. */
+void one_broker_free(struct one_broker *b);
 void one_broker_run(struct one_broker *b, int64_t for_ms);
 
-struct raw_conn *raw_conn_new(struct one_broker *b); /* Connects to port 9092. */
+/* Connects to port 9092. */
+struct raw_conn *raw_conn_new(struct one_broker *b);
 struct raw_conn *raw_conn_new_at(struct one_broker *b, uint16_t port);
-void raw_conn_free(struct raw_conn *c); /* Closes the connection without flushing. */
+/* Closes the connection without flushing. */
+void raw_conn_free(struct raw_conn *c);
 /* Sends a request without validating its contents. Returns the correlation id. */
 int32_t raw_conn_send(struct raw_conn *c, int16_t key, int16_t version, const void *request);
 /* Waits for the next response and decodes it into `arena`. Fails the test if its correlation id is

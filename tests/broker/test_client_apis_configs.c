@@ -431,8 +431,8 @@ void test_configs_are_listed(void **state)
     expect_resources(c, 1, types, 4, KAFKA_NONE, "4/1 2/__consumer_offsets 2/t ");
     expect_resources(c, 1, types + 2, 2, KAFKA_NONE, "");
     expect_resources(c, 1, types, 5, KAFKA_UNSUPPORTED_VERSION, "");
-    expect_resources(c, 0, NULL, 0, KAFKA_NONE,
-                     ""); /* Version 0 lists only client metrics resources. */
+    /* Version 0 lists only client metrics resources. */
+    expect_resources(c, 0, NULL, 0, KAFKA_NONE, "");
     raw_conn_free(c);
     one_broker_free(b);
 }

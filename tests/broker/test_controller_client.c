@@ -347,8 +347,8 @@ static void test_not_controller_for_every_api(void **state)
         fake_voters_run(t, SHORT_MS);
         assert_int_equal(op->done, 0);
         assert_int_equal(fake_voters_count(t, key, 2), 2);
-        assert_ptr_equal(fake_voters_last(t, key)->link,
-                         conn); /* The retry uses the same connection. */
+        /* The retry uses the same connection. */
+        assert_ptr_equal(fake_voters_last(t, key)->link, conn);
         node_controller_cancel(t->broker, &op->call);
         fake_voters_respond(fake_voters_last(t, key), refusal.response);
         fake_voters_run(t, SHORT_MS);

@@ -414,8 +414,8 @@ static void test_failed_directory(void **state)
     const struct broker_heartbeat_request *h =
         fake_voters_decode(t, fake_voters_last(t, WIRE_BROKER_HEARTBEAT));
     assert_int_equal(h->offline_log_dirs.count, 1);
-    assert_int_equal(assignment_count(t),
-                     0); /* The replica stays assigned to the failed directory. */
+    /* The replica stays assigned to the failed directory. */
+    assert_int_equal(assignment_count(t), 0);
     /* New replicas use the healthy directory. Replicas that may already have data in the failed
      * directory stay offline. */
     publish_partition(t, 1, &unassigned);

@@ -316,8 +316,8 @@ static void test_eviction(void **state)
     one_broker_run(s->server, 100000);
     assert_int_equal(incremental_fetch(s, first, 1)->error_code, KAFKA_NONE);
     assert_int_equal(incremental_fetch(s, second, 1)->error_code, KAFKA_NONE);
-    one_broker_run(s->server,
-                   30000); /* Both sessions are now over two minutes old, but not idle. */
+    /* Both sessions are now over two minutes old, but not idle. */
+    one_broker_run(s->server, 30000);
     assert_int_equal(open_session(s), 0); /* A session of equal size evicts neither. */
     int32_t larger = session_fetch(s, build_fetch(s, &s->many_id, 0, 5, 0), 0, 0)->session_id;
     assert_true(larger != 0);

@@ -222,8 +222,8 @@ static void test_high_watermark_propagation(void **state)
     r->topics.items[0].partitions.items[0].high_watermark = 1;
     raw_conn_send(p->follower, WIRE_FETCH, 18, r);
     one_broker_run(p->server, 1000);
-    assert_true(
-        is_waiting(p->follower)); /* The fetch is still delayed when the broker is killed. */
+    /* The fetch is still delayed when the broker is killed. */
+    assert_true(is_waiting(p->follower));
     fixture_free(p);
 }
 

@@ -276,8 +276,8 @@ static void test_full_broker_applies_deletions(void **state)
     char names[TOPICS][TEST_TOPIC_NAME_BYTES];
     const char *led = brokers_fill_disk(t, FULL, names, TOPICS, 3, 30000);
     brokers_run(t, 3000);
-    brokers_stop(t,
-                 1); /* The restart's metadata records use up the full broker's last free bytes. */
+    /* The restart's metadata records use up the full broker's last free bytes. */
+    brokers_stop(t, 1);
     brokers_start(t, 1);
     brokers_run(t, 60000);
     brokers_delete_topic(t, led);

@@ -438,8 +438,8 @@ static void test_peer_shutdown_triggers_heartbeat(void **state)
     assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 3);
     apply_peer_registration(t, 21, false); /* Broker 2 has restarted. */
     assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 3);
-    apply_peer_registration(
-        t, 21, true); /* A shutdown in a new broker epoch triggers a heartbeat again. */
+    /* A shutdown in a new broker epoch triggers a heartbeat again. */
+    apply_peer_registration(t, 21, true);
     assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 4);
     fake_voters_free(t);
 }

@@ -424,8 +424,8 @@ static void test_abandoned_request(void **state)
         assert_int_equal(delayed.done, how);
         send_call(s, &next);
         run(s, 200);
-        send_call(
-            s, &third); /* This call shares the connection with `next`, which is still pending. */
+        /* This call shares the connection with `next`, which is still pending. */
+        send_call(s, &third);
         run(s, 200);
         assert_true(s->conns[0].closed);
         assert_int_equal(s->conn_count, 2);

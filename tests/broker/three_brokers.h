@@ -21,9 +21,10 @@ void three_brokers_free(struct three_brokers *t);
 struct one_broker *brokers_get(struct three_brokers *t, int32_t id);
 /* Restarts a broker and waits until it is ready or has failed. */
 void brokers_start(struct three_brokers *t, int32_t id);
-void brokers_start_async(struct three_brokers *t,
-                         int32_t id);                   /* Restarts a broker without waiting. */
-void brokers_stop(struct three_brokers *t, int32_t id); /* Shuts a broker down cleanly. */
+/* Restarts a broker without waiting. */
+void brokers_start_async(struct three_brokers *t, int32_t id);
+/* Shuts a broker down cleanly. */
+void brokers_stop(struct three_brokers *t, int32_t id);
 void brokers_kill(struct three_brokers *t, int32_t id);
 void brokers_run(struct three_brokers *t, int64_t for_ms);
 
